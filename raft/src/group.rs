@@ -8,11 +8,11 @@ use node_world::{BoxFuture, Instant, Peer, World};
 use raft_meta::TableError;
 use tokio::sync::{Semaphore, mpsc, watch};
 
+use crate::machine::{Rules, Machine};
 use crate::address::AddressBook;
 use crate::folder::{Folder, FolderError, Identity};
 use crate::forward::Forwarded;
 use crate::log::LogStore;
-use crate::machine::Machine;
 use crate::overload::Delays;
 use crate::pacing::FollowerReads;
 use crate::propose::Waiting;
@@ -36,8 +36,7 @@ pub(crate) struct Group {
     pub(crate) cluster: watch::Sender<Option<u128>>,
     /// A feature level that the cluster has reached. It saves most proposals a read.
     pub(crate) known_level: std::sync::atomic::AtomicU32,
-    /// Whether this version can apply an encoded proposal.
-    pub(crate) check: fn(&[u8]) -> bool,
+    pub(crate) rules: Rules,
     pub(crate) folder: tokio::sync::Mutex<Option<Folder>>,
     pub(crate) incoming: Arc<tokio::sync::Mutex<Option<Incoming>>>,
     pub(crate) proposals: mpsc::UnboundedSender<Waiting>,

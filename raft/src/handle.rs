@@ -6,20 +6,20 @@ use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 
+use raft_meta::{StateMachine, Outcome, Proposal, Reader, TableError};
 use node_base::plant::{self, Bug};
 use node_base::{Duration, Levels, Misfit, NodeId, Sha256, sha256};
 use node_world::{Class, Peer, Task, World};
 use openraft::ServerState;
 use openraft::error::{InitializeError, RaftError};
 use raft_meta::query::topic::Topic;
-use raft_meta::{Outcome, Proposal, Reader, TableError};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
 use crate::folder::{Folder, FolderError};
 use crate::gather::Gatherer;
 use crate::group::Group;
 use crate::log::{LogError, LogStore};
-use crate::machine::{Machine, RULES, Rules};
+use crate::machine::{Machine, Rules};
 use crate::network::Network;
 use crate::older::Acknowledged;
 use crate::overload::{self, Delays};
@@ -149,11 +149,16 @@ impl Raft {
         node: NodeId,
         folder: PathBuf,
         settings: &'a Settings,
-        levels: Levels,
+state_machine: &'static StateMachine,levels: Levels,
     ) -> Pin<Box<dyn Future<Output = Result<Self, OpenError>> + Send + 'a>> {
-        let rules = Rules { levels, ..RULES };
+        let rules = Rules { levels, ..Rules::new(state_machine) };
         // Boxed, so that openraft is compiled in this package and with its optimisation level.
         Box::pin(Self::open_with(world, node, folder, settings, rules))
+    }
+
+    /// Returns the rules that this node applies, for previews and imports.
+    pub fn state_machine(&self) -> &'static StateMachine {
+        self.group.rules.state_machine
     }
 
     pub(crate) async fn open_with(
@@ -607,7 +612,7 @@ async fn start(
         addresses,
         delays,
         cluster,
-        check: rules.check,
+        rules,
         known_level: node_base::FIRST_LEVEL.into(),
         folder: tokio::sync::Mutex::new(Some(folder)),
         incoming: Arc::default(),

@@ -10,7 +10,7 @@
 //! - A node joins by a token ([`join`]); who votes follows from the agreed nodes.
 //! - The tables are made durable now and then; the log makes up for the rest.
 //!
-//! Never here: chunks, HTTP, or any rule about files; those of the tables are `raft-meta`'s.
+//! Never here: chunks, HTTP, or any rule about files; those of the tables are `raft-apply`'s.
 
 mod address;
 mod alone;

@@ -5,15 +5,14 @@ mod prepare;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 
+use raft_meta::state_machine::{ApplyEncoded, StateMachine};
 use bytes::Bytes;
 use node_base::{LEVELS, Levels, Misfit};
 use node_world::World;
 use openraft::storage::RaftStateMachine;
-use openraft::{
-    AnyError, EntryPayload, OptionalSend, RaftSnapshotBuilder, StorageIOError, StoredMembership,
-};
+use openraft::{AnyError, EntryPayload, OptionalSend, RaftSnapshotBuilder, StorageIOError, StoredMembership};
 use raft_meta::query::level;
-use raft_meta::{Outcome, Proposal, Reader, TableError, Writer};
+use raft_meta::{Proposal, Reader, TableError, Writer};
 use tokio::sync::{oneshot, watch};
 
 use self::prepare::Preparation;
@@ -26,37 +25,30 @@ use crate::watch::Watches;
 
 type Moment = openraft::Snapshot<Types>;
 
-/// Applies one encoded proposal as the command with this number, and answers the encoded outcome.
-pub(crate) type Apply = fn(&mut dyn Writer, u64, &[u8]) -> Result<Vec<u8>, TableError>;
 
 /// What is agreed on: the product's commands, or those of a test.
 #[derive(Clone, Copy)]
 pub(crate) struct Rules {
     /// Whether bytes are a proposal that can be applied.
     pub(crate) check: fn(&[u8]) -> bool,
-    pub(crate) apply: Apply,
+    pub(crate) apply: ApplyEncoded,
     /// The levels at which they are known.
     pub(crate) levels: Levels,
+    pub(crate) state_machine: &'static StateMachine,
 }
 
-/// The rules of the product.
-pub(crate) const RULES: Rules = Rules {
-    check: |proposal| Proposal::decode(proposal).is_ok(),
-    apply: apply_proposal,
-    levels: LEVELS,
-};
-
-fn apply_proposal(
-    tables: &mut dyn Writer,
-    number: u64,
-    proposal: &[u8],
-) -> Result<Vec<u8>, TableError> {
-    // It was checked when it was proposed: a replica that skipped it would part from the others.
-    let proposal = Proposal::decode(proposal)
-        .map_err(|_| TableError::Invariant("cannot decode a proposal in the Raft log"))?;
-    let outcome: Outcome = raft_meta::apply(tables, number, &proposal)?;
-    Ok(encode(&outcome))
+impl Rules {
+    pub(crate) const fn new(state_machine: &'static StateMachine) -> Self {
+        Self {
+            check: |proposal| Proposal::decode(proposal).is_ok(),
+            apply: state_machine.apply_encoded,
+            levels: LEVELS,
+            state_machine,
+        }
+    }
 }
+
+
 
 /// How far the tables of this node are.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

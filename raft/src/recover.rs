@@ -22,7 +22,7 @@ use std::str::FromStr;
 use node_base::{Duration, NodeId, Sha256, sha256};
 use node_world::{CredentialError, World};
 use openraft::{EntryPayload, StoredMembership};
-use raft_meta::recover::{Recovery, take_over};
+use raft_meta::state_machine::{Recovery, StateMachine};
 use raft_meta::table::cluster::{Authority, Clusters, JoinToken, Node, Nodes};
 use raft_meta::{Reader, TableError, Writer, table};
 
@@ -30,7 +30,7 @@ use crate::folder::{Folder, FolderError, Half, Identity};
 use crate::handle::open_tables;
 use crate::join::{JoinError, JoinRequest, enter, keep};
 use crate::log::{self, LogError, LogStore};
-use crate::machine::{Machine, RULES, Rules};
+use crate::machine::{Machine, Rules};
 use crate::settings::Settings;
 use crate::snapshot::Note;
 use crate::tables::Engine;
@@ -263,7 +263,7 @@ impl Remains {
 
     /// Makes the tables those of the recovered cluster, with this node, which is reached at
     /// `address`, as its one member; answers the last entry of the old one.
-    async fn take_over(&self, recovery: Recovery, address: String) -> Result<LogId, RecoverError> {
+    async fn take_over(&self, rules: Rules, recovery: Recovery, address: String) -> Result<LogId, RecoverError> {
         let before = self.note().await?;
         let end = before.applied.ok_or(RecoverError::Empty)?;
         let node = self.identity.node.0;
@@ -273,7 +273,7 @@ impl Remains {
         let note = Note { applied: Some(end), members, commands: before.commands + LEAP };
         let write = move |tables: &dyn Engine| {
             let mut work = |rows: &mut dyn Writer| {
-                take_over(rows, &recovery)?;
+                (rules.state_machine.take_over)(rows, &recovery)?;
                 Ok(note.encode())
             };
             tables.write(&mut work, true)
@@ -309,9 +309,8 @@ fn open_there(world: &World, path: PathBuf) -> Result<(Folder, Identity, u128), 
 pub async fn survey(
     world: &World,
     path: PathBuf,
-    settings: &Settings,
-) -> Result<Survey, RecoverError> {
-    survey_with(world, path, settings, RULES).await
+    settings: &Settings,state_machine: &'static StateMachine,) -> Result<Survey, RecoverError> {
+    survey_with(world, path, settings, Rules::new(state_machine)).await
 }
 
 pub(crate) async fn survey_with(
@@ -328,8 +327,8 @@ pub(crate) async fn survey_with(
 }
 
 /// Where the log of a node ends that does not run.
-async fn end_of(world: &World, path: PathBuf, settings: &Settings) -> Result<Place, RecoverError> {
-    let (folder, remains) = Remains::open(world, path, settings, RULES, false).await?;
+async fn end_of(world: &World, path: PathBuf, settings: &Settings, rules: Rules) -> Result<Place, RecoverError> {
+    let (folder, remains) = Remains::open(world, path, settings, rules, false).await?;
     let tail = remains.tail().await;
     remains.close().await;
     drop(folder);
@@ -343,9 +342,8 @@ async fn end_of(world: &World, path: PathBuf, settings: &Settings) -> Result<Pla
 pub async fn recover(
     world: &World,
     path: PathBuf,
-    settings: &Settings,
-) -> Result<Recovered, RecoverError> {
-    recover_with(world, path, settings, RULES).await
+    settings: &Settings,state_machine: &'static StateMachine,) -> Result<Recovered, RecoverError> {
+    recover_with(world, path, settings, Rules::new(state_machine)).await
 }
 
 pub(crate) async fn recover_with(
@@ -366,7 +364,7 @@ pub(crate) async fn recover_with(
     remains.apply_all().await?;
     let cluster = world.random().max(1);
     let (recovery, token) = found(world, cluster, &survey)?;
-    let end = remains.take_over(recovery, address.clone()).await?;
+    let end = remains.take_over(rules, recovery, address.clone()).await?;
     let voted = remains.log.end().vote.map_or(0, |vote| vote.leader_id.term);
     let vote = Vote::new_committed(voted.max(end.leader_id.term) + 1, node.0);
     let identity = Identity { cluster: Some(cluster), ..remains.identity };
@@ -416,12 +414,12 @@ pub async fn follow(
     world: &World,
     path: PathBuf,
     settings: &Settings,
-    request: &JoinRequest,
+state_machine: &'static StateMachine,request: &JoinRequest,
     accept_loss: bool,
 ) -> Result<Identity, FollowError> {
     let (end, token) = split_token(&request.token);
     if !accept_loss {
-        check_end(end_of(world, path.clone(), settings).await, end)?;
+        check_end(end_of(world, path.clone(), settings, Rules::new(state_machine)).await, end)?;
     }
     let inner = world.clone();
     let open = move || {

@@ -205,7 +205,7 @@ impl Group {
         }
         Ok(match message {
             Control::Propose { term, message, proposals } => {
-                if !proposals.iter().all(|proposal| (self.check)(proposal.0)) {
+                if !proposals.iter().all(|proposal| (self.rules.check)(proposal.0)) {
                     let why = "a proposal cannot be decoded by this version";
                     return Err(self.unreadable(from, why));
                 }

@@ -153,7 +153,7 @@ impl Targets {
     /// If the metadata cannot be read.
     pub async fn owner(&self, tenant: Option<TenantId>) -> Result<Owner> {
         Ok(Owner {
-            cluster: self.ops.read_linearizable(raft_meta::restore::cluster_of).await?.id,
+            cluster: self.ops.read_linearizable(raft_meta::backup::cluster_of).await?.id,
             tenant,
         })
     }

@@ -19,6 +19,11 @@ impl Ops {
         self.raft.committed_entry().await
     }
 
+    /// Returns the rules of commands, to run them on a snapshot or on temporary tables.
+    pub fn state_machine(&self) -> &'static raft_meta::StateMachine {
+        self.raft.state_machine()
+    }
+
     /// Returns the usage and repair state of this node's drives.
     pub fn storage_stats(&self) -> Stats {
         self.store.stats()

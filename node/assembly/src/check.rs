@@ -11,7 +11,7 @@ use raft::{CheckError, Checked};
 use raft_meta::query::audit::{self, Drift};
 use raft_meta::query::deletion::stray_rows;
 use raft_meta::query::lost::{self, ChunkSet, Damage, FileSummary};
-use raft_meta::restore::cluster_of;
+use raft_meta::backup::cluster_of;
 use raft_meta::table::chunk::{Chunk, Chunks};
 use raft_meta::table::cluster::Maps;
 use raft_meta::table::people::Tenants;

@@ -20,6 +20,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
+use raft_apply::STATE_MACHINE;
 use api::{ApiState, Parts};
 use api_backup::Backups;
 use api_connectors::Connectors;
@@ -208,7 +209,7 @@ impl Node {
         }
         let identity = first::identity(&world, settings, &addresses, &release).await?;
         let (folder, levels) = (home.join("raft"), release.levels);
-        let raft = Raft::open(&world, identity.node, folder, &settings.raft, levels).await?;
+        let raft = Raft::open(&world, identity.node, folder, &settings.raft, &STATE_MACHINE, levels).await?;
         let raft = Arc::new(raft);
         let dead = raft.dead();
         let duplicate = Box::pin(raft.advertise(addresses.cluster.clone())).await?;

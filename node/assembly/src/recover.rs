@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use raft_apply::STATE_MACHINE;
 use node_base::{DriveId, NodeId, Release};
 use node_world::World;
 use raft::{FolderError, Half};
@@ -48,7 +49,7 @@ pub struct Survey {
 /// When they are no node's of a cluster, a node runs on them, or they are half recovered.
 pub async fn survey(world: &World, settings: &Settings) -> Result<Survey, RecoverError> {
     let home = settings.data_dirs.first().ok_or(RecoverError::NoFolder)?;
-    let agreement = raft::survey(world, home.join("raft"), &settings.raft).await?;
+    let agreement = raft::survey(world, home.join("raft"), &settings.raft, &STATE_MACHINE).await?;
     let (inner, folders) = (world.clone(), settings.data_dirs.clone());
     let id = agreement.cluster_id;
     let look = move || {
@@ -103,7 +104,7 @@ pub async fn recover(
         _ => {}
     }
     let home = settings.data_dirs.first().ok_or(RecoverError::NoFolder)?;
-    Ok(raft::recover(world, home.join("raft"), &settings.raft).await?)
+    Ok(raft::recover(world, home.join("raft"), &settings.raft, &STATE_MACHINE).await?)
 }
 
 /// How a node follows a recovered one.
@@ -147,7 +148,7 @@ pub async fn follow(
     let Following { join, wish, release, .. } = following;
     let request = join.request(address, &settings.zone, *wish, release);
     let (path, accept_loss) = (home.join("raft"), following.accept_loss);
-    Ok(raft::follow(world, path, &settings.raft, &request, accept_loss).await?.node)
+    Ok(raft::follow(world, path, &settings.raft, &STATE_MACHINE, &request, accept_loss).await?.node)
 }
 
 /// Whether a node may follow without what cannot be read.

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use node_base::TenantId;
 use node_base::crypto::{DecryptError, KeyFingerprint, Salt, SecretKey};
+use raft_schema::table;
+use raft_schema::table::chunk::Coded;
+use raft_schema::table::keys::{RootKey, RootKeys, TenantKey, TenantKeys, WrappedRoot};
+use raft_schema::table::people::Tenants;
+use raft_schema::tables::{Reader, TableError, Writer};
 
 use crate::query;
-use crate::table::chunk::Coded;
-use crate::table::keys::{RootKey, RootKeys, TenantKey, TenantKeys, WrappedRoot};
-use crate::table::people::Tenants;
-use crate::table::{self};
-use crate::tables::{Reader, TableError, Writer};
 
 const PREVIOUS_ROOT: &[u8] = b"previous root key";
 

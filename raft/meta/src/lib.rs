@@ -1,49 +1,19 @@
-//! What the cluster agrees on: commands, apply, tables, queries, permissions, quotas.
+//! Reads the replicated metadata: queries, and the permission evaluator.
 //!
-//! A [`Proposal`] that the cluster agreed on comes to [`apply`], which judges it against the tables
-//! as they are at its log index, changes them, and says what came of it. [`query`] reads them for
-//! everybody else. Both ask the same evaluator of permissions.
+//! [`query`] and the rules in `raft-apply` both check permissions with [`access`]. The schema is
+//! re-exported, because every query takes and returns its types.
 //!
-//! Never here: tokio, openraft, the world, HTTP; no clock and no randomness either, both come
-//! inside the commands.
+//! Never here: the rules of commands, tokio, openraft, `World`, HTTP, a clock or randomness.
+
+// The fixture is also compiled into the tests of `raft-apply`, and names both packages.
+#[cfg(test)]
+extern crate self as raft_meta;
 
 pub mod access;
-pub mod actor;
-pub mod apply;
-pub mod archive;
-pub mod backup_target;
-mod buffer;
-pub mod caller;
-pub mod chain;
-pub mod command;
 #[cfg(test)]
-mod counted;
-#[cfg(test)]
+#[allow(dead_code, reason = "the tests of `raft-apply` use the rest")]
 mod fixture;
-pub mod format;
-pub mod hidden;
 pub mod keys;
-pub mod outcome;
-mod overlay;
 pub mod query;
-#[cfg(test)]
-mod recording;
-pub mod recover;
-pub mod restore;
-pub mod secret;
-pub mod staging;
-pub mod table;
-pub mod tables;
-mod transaction;
 
-pub use actor::{Actor, ConnectorActor, LinkVisitor, SystemService};
-pub use apply::{apply, media_type};
-pub use caller::{
-    Caller, Delegation, Proposal, Remember, Scope, Scopes, TOKEN_LIMITS_LEVEL, TokenLimit,
-    UserCaller,
-};
-pub use command::{Command, CommandOutput, TypedCommand};
-pub use outcome::{Answer, Outcome, Refusal};
-pub use overlay::{Overlay, scan_changed, scan_over};
-pub use tables::{Changes, MemoryTables, Reader, TableError, Writer};
-pub use transaction::{RowCache, Transaction};
+pub use raft_schema::*;

@@ -114,7 +114,6 @@ mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicU64, Ordering};
 
-    use node_base::LEVELS;
     use openraft::{CommittedLeaderId, Membership};
     use raft_meta::Writer;
     use tokio::sync::watch;
@@ -178,7 +177,7 @@ mod tests {
             ] {
                 let tables = Arc::new(Buffered::over(Arc::new(Memory::default())).unwrap());
                 let rules =
-                    Rules { check: |_| true, apply: |_, _, _| Ok(Vec::new()), levels: LEVELS };
+                    Rules { check: |_| true, apply: |_, _, _| Ok(Vec::new()), ..crate::tests::PRODUCT };
                 let (machine, _closed) = Machine::new(&world, tables, rules).unwrap();
                 let nodes: BTreeMap<u64, String> =
                     (1..=voters).map(|id| (id, String::new())).collect();
@@ -211,7 +210,7 @@ mod tests {
                 ("a", vec![vec!["b", "a"]], 3),
             ] {
                 let tables = Arc::new(Buffered::over(Arc::new(Memory::default())).unwrap());
-                let rules = Rules { check: |_| true, apply: append, levels: LEVELS };
+                let rules = Rules { check: |_| true, apply: append, ..crate::tests::PRODUCT };
                 let (machine, _closed) = Machine::new(&world, tables, rules).unwrap();
                 assert_eq!(check(machine, prepared, &groups).await, runs);
             }

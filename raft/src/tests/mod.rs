@@ -19,7 +19,7 @@ use node_world::World;
 use raft_meta::{Reader, TableError, Writer};
 
 use crate::handle::{OpenError, Raft};
-use crate::machine::{RULES as PRODUCT, Rules};
+use crate::machine::Rules;
 use crate::settings::Settings;
 use crate::tables::Row;
 
@@ -27,7 +27,8 @@ use crate::tables::Row;
 const KEY: u8 = 250;
 
 /// A proposal is a key, whose row says which command it was, or one of the product.
-const RULES: Rules = Rules { check, apply, levels: LEVELS };
+const RULES: Rules = Rules { check, apply, ..PRODUCT };
+pub(crate) const PRODUCT: Rules = Rules::new(&raft_apply::STATE_MACHINE);
 
 fn check(proposal: &[u8]) -> bool {
     proposal.first() == Some(&KEY) || (PRODUCT.check)(proposal)

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use raft_apply::STATE_MACHINE;
 use node_base::limits::COMMAND_MAX;
 use node_base::{Duration, LEVELS, NodeId};
 use node_world::World;
@@ -10,10 +11,10 @@ use raft_meta::command::{Command, Upkeep};
 use raft_meta::{Caller, MemoryTables, Proposal, TableError, Writer};
 use simulator_world::{DiskFaults, Options, Sim, Simulation, run};
 
-use super::{KEY, key, open, rows, settings};
+use super::{PRODUCT, KEY, key, open, rows, settings};
 use crate::folder::FolderError;
 use crate::handle::{FoundError, OpenError, Raft};
-use crate::machine::{Durable, RULES, Rules};
+use crate::machine::{Durable, Rules};
 use crate::propose::ProposeError;
 use crate::read::Consistency;
 use crate::settings::Settings;
@@ -229,7 +230,7 @@ fn a_node_whose_drive_fails_leaves_the_agreement_and_says_so() {
 fn a_command_of_the_product_is_agreed_and_one_that_cannot_be_read_is_not_proposed() {
     run(11, async |world| {
         let folder = std::path::PathBuf::from("/raft");
-        let raft = Raft::open(&world, NODE, folder, &settings(), LEVELS).await.expect("it opens");
+        let raft = Raft::open(&world, NODE, folder, &settings(), &STATE_MACHINE, LEVELS).await.expect("it opens");
         raft.found("node-1").await.expect("it is new");
         let proposal = Proposal {
             at: world.wall(),
@@ -241,13 +242,13 @@ fn a_command_of_the_product_is_agreed_and_one_that_cannot_be_read_is_not_propose
         };
         let outcome = raft.propose(&proposal).await.expect("it leads");
         let mut tables = MemoryTables::default();
-        let expected = raft_meta::apply(&mut tables, 1, &proposal).expect("memory never fails");
+        let expected = raft_apply::apply(&mut tables, 1, &proposal).expect("memory never fails");
         assert_eq!(outcome, expected, "it was applied as the first command");
         assert_eq!(raft.applied(), 1);
         let found = raft.query(Consistency::Linearizable, rows).await.expect("it leads");
         assert!(found.iter().map(|(key, value)| (&key[..], &value[..])).eq(tables.rows()));
-        assert!((RULES.check)(&proposal.encode()));
-        assert!(!(RULES.check)(b"\xff no proposal"));
+        assert!((PRODUCT.check)(&proposal.encode()));
+        assert!(!(PRODUCT.check)(b"\xff no proposal"));
     });
 }
 

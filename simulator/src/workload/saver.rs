@@ -8,7 +8,7 @@ use node_assembly::backup::{self, BackupError, ClusterIdReader, DirectoryBackup,
 use node_assembly::{Settings, check};
 use node_base::NodeId;
 use node_world::World;
-use raft_meta::restore::Needed;
+use raft_meta::backup::Needed;
 use serde_json::{Value, json};
 
 use super::ground::Actor;

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use node_base::{Sha256, TenantId, sha256_each};
-use raft_meta::restore::needed;
+use raft_meta::backup::needed;
 use serde::{Deserialize, Serialize};
 
 use super::format::{

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use node_base::plant::{self, Bug};
-use raft_meta::restore::needed;
+use raft_meta::backup::needed;
 use raft_meta::table::backup::BackupDamage;
 use serde::{Deserialize, Serialize};
 

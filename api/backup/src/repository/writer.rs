@@ -7,7 +7,7 @@ use api_ops::{Copied, Ops};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::{Sha256, sha256, sha256_each};
 use raft::CopyReader;
-use raft_meta::restore::{Needed, needed};
+use raft_meta::backup::{Needed, needed};
 
 use super::Repository;
 use super::format::{

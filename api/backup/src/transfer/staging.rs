@@ -124,8 +124,9 @@ impl Attempt<'_> {
         let (index, at) = (self.view.transfer.index, self.view.job.created_at);
         let mut to = Destination { level, index, at, secret: [0; 32] };
         targets.world.fill_random(&mut to.secret);
+        let prepare = targets.ops.state_machine().prepare_import;
         let mut prepared =
-            tables.with(move |tables| rows.prepare(tables, to).map(Box::new)).await?;
+            tables.with(move |tables| prepare(rows, tables, to).map(Box::new)).await?;
         inherit_suspension(&mut prepared.row, &read_table::<Partners>(snapshot).await?);
         prepared.notes.extend(note_unreadable(unreadable));
         Ok(StagedTenant { prepared, tables })

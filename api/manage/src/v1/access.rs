@@ -134,9 +134,10 @@ async fn preview_access(
         return Err(ApiError::invalid("body", &["limit"], message));
     }
     let changes = request.changes.into_iter().map(change).collect::<Result<Vec<_>, _>>()?;
+    let machine = state.ops.state_machine();
     let preview = state
         .ops
-        .query(&call, move |tables, viewer| access_report::preview(tables, viewer, &changes))
+        .query(&call, move |tables, viewer| access_report::preview(machine, tables, viewer, &changes))
         .await?;
     Ok(Json(present::access::preview(preview, (request.offset.unwrap_or(0).into(), limit))))
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
 use node_base::{Duration, TenantId, Timestamp, UserId};
-use raft_meta::access::Pass;
+use raft_meta::command::permission::Pass;
 use raft_meta::table::acl::Target;
 use raft_meta::{UserCaller, command};
 

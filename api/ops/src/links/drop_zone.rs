@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use node_base::{Name, Sha256};
-use raft_meta::apply::link::{check_folders, check_upload, normalize_sender};
+use raft_meta::query::link_input::{check_folders, check_upload, normalize_sender};
 use raft_meta::command::link::DropFolder;
 use raft_meta::command::{FileDestination, ParentRef};
 use raft_meta::table::acl::Target;

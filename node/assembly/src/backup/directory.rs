@@ -14,7 +14,7 @@ use bytes::{Buf, Bytes};
 use node_base::crypto::SecretKey;
 use node_world::{OpenMode, World};
 use raft::CopyReader;
-use raft_meta::restore::Needed;
+use raft_meta::backup::Needed;
 use raft_meta::table;
 use raft_meta::table::cluster::Clusters;
 

@@ -10,7 +10,7 @@ use node_base::crypto::{KeyFingerprint, SecretKey};
 use node_world::{OpenMode, World};
 use raft::CopyReader;
 use raft_meta::query::lost::ChunkSet;
-use raft_meta::restore::{Needed, check_level, needed};
+use raft_meta::backup::{Needed, check_level, needed};
 use raft_meta::table::keys::Encryptions;
 use raft_meta::{TableError, table};
 

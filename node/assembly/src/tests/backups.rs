@@ -8,7 +8,7 @@ use axum::http::{Request, StatusCode, header};
 use chunkstore::ChunkKey;
 use node_base::{Duration, LEVELS, NodeId, sha256};
 use node_world::{OpenMode, World};
-use raft_meta::restore::Needed;
+use raft_meta::backup::Needed;
 use simulator_world::Sim;
 use tower::ServiceExt;
 
@@ -36,7 +36,7 @@ async fn back_up(cluster: &Cluster, number: usize, to: &str, keep: u32) -> Repor
     let (inner, ops, to) = (world.clone(), node.ops().clone(), PathBuf::from(to));
     let back_up = async move {
         let hold = ops.backup().hold(None, 60).await.expect("a leader");
-        let id = ops.read_local(raft_meta::restore::cluster_of).await.expect("tables").id;
+        let id = ops.read_local(raft_meta::backup::cluster_of).await.expect("tables").id;
         let begin = Box::pin(DirectoryBackup::begin(&inner, &to, id, Vec::new()));
         let mut backup = begin.await.expect("an empty folder");
         backup.writer.copy_tables(&ops).await.expect("tables");

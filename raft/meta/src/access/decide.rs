@@ -2,9 +2,9 @@
 
 use node_base::PermissionSet;
 use node_base::plant::{self, Bug};
+use raft_schema::table::acl::{AppliesTo, Effect, Entry, Trustee};
 
 use super::{Footing, Viewer};
-use crate::table::acl::{AppliesTo, Effect, Entry, Trustee};
 
 /// What has been decided so far, walking from near to far.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -49,7 +49,7 @@ pub(super) enum Level {
 
 /// Brings a list into the order in which it is evaluated: by layer, deny before allow. The rest of
 /// the order only makes it one order.
-pub(crate) fn sort(entries: &mut [Entry]) {
+pub fn sort(entries: &mut [Entry]) {
     entries.sort_by_key(|e| (e.layer, e.effect, e.trustee, e.applies_to, e.membership, e.id));
 }
 
@@ -96,7 +96,7 @@ pub(super) fn decide(
 
 /// Returns what entries allow on their item, and on a child that the viewer does not own. They are
 /// taken in the given order, and with the permissions that they state.
-pub(crate) fn allowed_by(entries: &[Entry], viewer: &Viewer) -> [PermissionSet; 2] {
+pub fn allowed_by(entries: &[Entry], viewer: &Viewer) -> [PermissionSet; 2] {
     [Level::Own, Level::Above { is_owner: false }].map(|level| {
         let mut decision = Decision::default();
         for entry in entries.iter().filter(|entry| bears(entry, viewer, level)) {

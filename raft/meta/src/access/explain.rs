@@ -1,16 +1,16 @@
 //! Why a verdict is what it is: for each permission, what decided it.
 
 use node_base::{Permission, PermissionSet, Role};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{Effect, Entry, Target};
+use raft_schema::table::people::Principal;
+use raft_schema::table::share::Members;
+use raft_schema::tables::{Reader, TableError};
 
 use super::decide::{Level, bears, names};
 use super::filter::Lists;
 use super::{Footing, Viewer};
-use crate::chain::Chain;
-use crate::table::acl::{Effect, Entry, Target};
-use crate::table::people::Principal;
-use crate::table::share::Members;
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
 
 /// How one permission was decided.
 #[derive(Debug, Clone, PartialEq, Eq)]

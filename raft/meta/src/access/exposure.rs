@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{Permission, TenantId, Timestamp, UserId};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{Effect, Lists, Target, Trustee};
+use raft_schema::table::item::{Item, ItemId, Parent};
+use raft_schema::table::people::{GroupMembers, UserStatus, Users};
+use raft_schema::table::share::Members;
+use raft_schema::tables::{Reader, TableError};
 
 use super::{FolderFilter, Viewer};
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::{Effect, Lists, Target, Trustee};
-use crate::table::item::{Item, ItemId, Parent};
-use crate::table::people::{GroupMembers, UserStatus, Users};
-use crate::table::share::Members;
-use crate::tables::{Reader, TableError};
 
 /// Users that one check evaluates. With more possible readers, a move counts as exposing.
 const READERS_MAX: usize = 20_000;
@@ -21,14 +21,14 @@ const READERS_MAX: usize = 20_000;
 type Move = (Vec<ItemId>, Vec<ItemId>, Option<UserId>, bool);
 
 /// Checks moves in one share. It caches results, so it must not outlive a change of permissions.
-pub(crate) struct ExposureCheck {
+pub struct ExposureCheck {
     tenant: TenantId,
     now: Timestamp,
     results: BTreeMap<Move, bool>,
 }
 
 impl ExposureCheck {
-    pub(crate) fn new(tenant: TenantId, now: Timestamp) -> Self {
+    pub fn new(tenant: TenantId, now: Timestamp) -> Self {
         Self { tenant, now, results: BTreeMap::new() }
     }
 
@@ -39,7 +39,7 @@ impl ExposureCheck {
 
     /// Returns whether any user would gain READ on the chain's bottom, or on something in it, if it
     /// were in the folder `to`.
-    pub(crate) fn exposes(
+    pub fn exposes(
         &mut self,
         tables: &dyn Reader,
         chain: &Chain,

@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use node_base::plant::{self, Bug};
 use node_base::{FolderId, Permission, PermissionSet, ShareId, limits};
+use raft_schema::actor::Actor;
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{self, Entry, Target};
+use raft_schema::table::change::{ListBefore, Turns};
+use raft_schema::table::item::{Child, Item, ItemId, ItemState, Items, Parent};
+use raft_schema::table::link::OwnFileLinkShares;
+use raft_schema::table::share::{Share, Shares};
+use raft_schema::tables::{Reader, TableError};
 
 use super::decide::{Decision, Level, decide, decide_membership};
 use super::{Footing, TOKEN_PERMISSIONS, Verdict, Viewer};
-use crate::actor::Actor;
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::{self, Entry, Target};
-use crate::table::change::{ListBefore, Turns};
-use crate::table::item::{Child, Item, ItemId, ItemState, Items, Parent};
-use crate::table::link::OwnFileLinkShares;
-use crate::table::share::{Share, Shares};
-use crate::tables::{Reader, TableError};
 
 /// Where lists are read from: the tables, with one of them as it was before, perhaps.
 pub(super) struct Lists<'a> {
@@ -266,7 +266,7 @@ impl<'v> FolderFilter<'v> {
 
     /// Returns a digest of everything that decides what the viewer may READ below the folder,
     /// except for the ACLs and owners of the items there.
-    pub(crate) fn fingerprint(&self) -> Result<[u8; 32], TableError> {
+    pub fn fingerprint(&self) -> Result<[u8; 32], TableError> {
         let Self {
             viewer,
             handed: Handed { footing, decisions, in_reach, contributors_can_share },

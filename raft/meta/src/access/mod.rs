@@ -19,39 +19,33 @@
 //! Who was removed from a share, or whose membership expired, is found out here, at each question:
 //! nothing is rewritten when rights change.
 
+pub mod copy;
 mod decide;
 mod explain;
 mod exposure;
 mod filter;
 mod pass;
-mod require;
 #[cfg(test)]
 mod tests;
 
 use node_base::{GroupId, Permission, PermissionSet, Role, ShareId, TenantId, Timestamp, UserId};
+use raft_schema::actor::{Actor, LinkVisitor};
+use raft_schema::caller::{Scope, Scopes, TokenLimit, UserCaller};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::{Membership, Target, Trustee};
+use raft_schema::table::change::ListBefore;
+use raft_schema::table::connector::RoleLimits;
+use raft_schema::table::item::ItemId;
+use raft_schema::table::people::{AdminRole, Principal, UserGroups, Users};
+use raft_schema::table::share::{Member, Members, Share};
+use raft_schema::tables::{Reader, TableError};
 
-use crate::actor::{Actor, LinkVisitor};
-use crate::caller::{Scope, Scopes, TokenLimit, UserCaller};
-use crate::chain::Chain;
-use crate::outcome::Refusal;
-use crate::table::acl::{Membership, Target, Trustee};
-use crate::table::change::ListBefore;
-use crate::table::connector::RoleLimits;
-use crate::table::item::ItemId;
-use crate::table::people::{AdminRole, Principal, UserGroups, Users};
-use crate::table::share::{Member, Members, Share};
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
-
-pub(crate) use decide::{allowed_by, sort};
+pub use decide::{allowed_by, sort};
 pub use explain::{Explained, Reason, explain};
-pub(crate) use exposure::ExposureCheck;
+pub use exposure::ExposureCheck;
 pub use filter::{FolderFilter, Memo};
-pub use pass::{Extent, Pass};
-pub(crate) use require::{
-    id_text, noun, require, require_admin, require_below, require_not_token_root,
-    require_partner_admin, require_provisioner, require_revision, require_row, require_verdict,
-};
 
 use filter::Lists;
 use pass::Passes;
@@ -169,7 +163,7 @@ impl Viewer {
     }
 
     /// Returns the same viewer without its token's limit. It gets no administrator's role back.
-    pub(crate) fn without_limit(&self) -> Self {
+    pub fn without_limit(&self) -> Self {
         let mut viewer = Self { is_root_gone: false, ..self.clone() };
         if let Actor::User(user) = &mut viewer.actor {
             (user.limit, user.delegation) = (None, None);
@@ -328,7 +322,7 @@ pub fn roles(
 }
 
 /// Returns the permissions that no ACL in the chain's share can give the viewer.
-pub(crate) fn withheld(
+pub fn withheld(
     tables: &dyn Reader,
     viewer: &Viewer,
     chain: &Chain,
@@ -416,6 +410,24 @@ impl Footing {
 }
 
 /// Whether a membership counts at this time.
-pub(crate) fn is_live(member: &Member, now: Timestamp) -> bool {
+pub fn is_live(member: &Member, now: Timestamp) -> bool {
     member.expires_at.is_none_or(|end| now < end)
+}
+
+/// What a thing with a list is called.
+pub fn noun(target: Target) -> Noun {
+    match target {
+        Target::Share(_) => Noun::Share,
+        Target::Item(ItemId::Folder(_)) => Noun::Folder,
+        Target::Item(ItemId::File(_)) => Noun::File,
+    }
+}
+
+/// The text of its id.
+pub fn id_text(target: Target) -> String {
+    match target {
+        Target::Share(share) => share.to_string(),
+        Target::Item(ItemId::Folder(folder)) => folder.to_string(),
+        Target::Item(ItemId::File(file)) => file.to_string(),
+    }
 }

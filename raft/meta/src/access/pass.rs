@@ -7,30 +7,15 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use node_base::Permission;
+use raft_schema::chain::Chain;
+use raft_schema::command::permission::{Extent, Pass};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::tables::{Reader, TableError};
 use serde::{Deserialize, Serialize};
 
 use super::{Verdict, Viewer};
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::item::{ItemId, Items};
-use crate::tables::{Reader, TableError};
-
-/// Something that a stored role alone let pass.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Pass {
-    pub target: Target,
-    pub permission: Permission,
-    pub extent: Extent,
-}
-
-/// How much of a target.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Extent {
-    Itself,
-    /// Something below it, met by a listing.
-    Below,
-}
 
 /// The passes of one question.
 #[derive(Debug, Clone, Default)]
@@ -50,7 +35,7 @@ impl Viewer {
     }
 
     /// Notes that the bottom of the chain is shown, if only the stored role lets it be.
-    pub(crate) fn note(
+    pub fn note(
         &self,
         tables: &dyn Reader,
         chain: &Chain,

@@ -1,28 +1,30 @@
 //! Decides which accounts may have one-time codes, and whether a link is still valid.
 
 use node_base::{Sha256, TenantId, Timestamp, UserId, sha256};
+use raft_schema::command::account::ACCOUNTS_MAX;
+use raft_schema::field::{self, folded};
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::account_code::{
+    AccountCodeState, AccountCodes, AccountKey, CodeKind, OneTimeCode,
+};
+use raft_schema::table::account_link::AccountLinks;
+use raft_schema::table::acl::{Named, Trustee};
+use raft_schema::table::directory_sync::DirectoryUsers;
+use raft_schema::table::guest::Guests;
+use raft_schema::table::identity::Passwords;
+use raft_schema::table::people::{
+    AdminRole, Principal, ProvisioningSource, User, UserGroups, Users,
+};
+use raft_schema::table::provisioning::UserProfiles;
+use raft_schema::table::share::{
+    InvitationState, Invitations, InvitationsByEmail, Members, PrincipalShares,
+};
+use raft_schema::tables::{Reader, TableError};
 
 use super::page::Reply;
 use super::{Denied, directory, grant, identity, mail, people, second_factor, sign_in};
 use crate::access::Viewer;
-use crate::apply::people::field::{self, folded};
-use crate::command::account::ACCOUNTS_MAX;
-use crate::outcome::{Noun, Refusal};
-use crate::table;
-use crate::table::account_code::{
-    AccountCodeState, AccountCodes, AccountKey, CodeKind, OneTimeCode,
-};
-use crate::table::account_link::AccountLinks;
-use crate::table::acl::{Named, Trustee};
-use crate::table::directory_sync::DirectoryUsers;
-use crate::table::guest::Guests;
-use crate::table::identity::Passwords;
-use crate::table::people::{AdminRole, Principal, ProvisioningSource, User, UserGroups, Users};
-use crate::table::provisioning::UserProfiles;
-use crate::table::share::{
-    InvitationState, Invitations, InvitationsByEmail, Members, PrincipalShares,
-};
-use crate::tables::{Reader, TableError};
 
 /// The secret of a link, with the account that it is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -55,23 +57,19 @@ pub fn code_digest(typed: &str) -> Sha256 {
     sha256(format!("account code {digits}").as_bytes())
 }
 
-pub(crate) fn state(tables: &dyn Reader, key: AccountKey) -> Result<AccountCodeState, TableError> {
+pub fn state(tables: &dyn Reader, key: AccountKey) -> Result<AccountCodeState, TableError> {
     Ok(table::get::<AccountCodes>(tables, &key)?.unwrap_or_default())
 }
 
 /// Returns the digest of what a code must not outlast.
-pub(crate) fn fingerprint(
-    tables: &dyn Reader,
-    key: AccountKey,
-    row: &User,
-) -> Result<Sha256, TableError> {
+pub fn fingerprint(tables: &dyn Reader, key: AccountKey, row: &User) -> Result<Sha256, TableError> {
     let epoch = identity::password_epoch(tables, key.0, key.1)?;
     let role = row.admin_role.map_or(0, |role| role as u8 + 1);
     Ok(sha256(format!("{epoch} {role} {} {}", row.is_guest(), folded(&row.email)).as_bytes()))
 }
 
 /// Returns the account's codes that have not ended.
-pub(crate) fn live_codes(
+pub fn live_codes(
     tables: &dyn Reader,
     now: Timestamp,
     key: AccountKey,
@@ -83,7 +81,7 @@ pub(crate) fn live_codes(
 }
 
 /// Returns an account that may sign in at the built-in issuer, or why it may not.
-pub(crate) fn built_in_account(tables: &dyn Reader, key: AccountKey) -> Reply<User> {
+pub fn built_in_account(tables: &dyn Reader, key: AccountKey) -> Reply<User> {
     let Some(row) = table::get::<Users>(tables, &key)? else {
         return Ok(Err(Refusal::NotFound(Noun::User)));
     };
@@ -116,10 +114,7 @@ pub(crate) fn is_managed(
 
 /// Returns the account if the holder of its address may get in with a mailed code. A user who was
 /// never given a password may not: the account can be waiting for single sign-on.
-pub(crate) fn code_recipient(
-    tables: &dyn Reader,
-    key: AccountKey,
-) -> Result<Option<User>, TableError> {
+pub fn code_recipient(tables: &dyn Reader, key: AccountKey) -> Result<Option<User>, TableError> {
     let Ok(row) = built_in_account(tables, key)? else { return Ok(None) };
     let state = state(tables, key)?;
     let is_expected = row.is_guest() || state.is_welcomed || table::has::<Passwords>(tables, &key)?;

@@ -5,24 +5,24 @@ use std::ops::ControlFlow;
 
 use node_base::plant::{self, Bug};
 use node_base::{TenantId, Timestamp, UserId};
-
-use super::page::Reply;
-use crate::apply::people::field::{self, folded};
-use crate::command::people::IdentityClaims;
-use crate::outcome::Refusal;
-use crate::table::account_link::{
+use raft_schema::command::people::IdentityClaims;
+use raft_schema::field::{self, folded};
+use raft_schema::outcome::Refusal;
+use raft_schema::table::account_link::{
     ADDRESS_HISTORY_LEVEL, AccountLink, AccountLinks, DeletedAddresses, PendingLinks,
     UsersBySignInName, WantedAddresses,
 };
-use crate::table::credential::ExternalIdentity;
-use crate::table::directory_sync::DirectoryUsers;
-use crate::table::identity::Passwords;
-use crate::table::people::{
+use raft_schema::table::credential::ExternalIdentity;
+use raft_schema::table::directory_sync::DirectoryUsers;
+use raft_schema::table::identity::Passwords;
+use raft_schema::table::people::{
     AdminRole, ProvisioningSource, User, UserStatus, Users, UsersByEmail, UsersBySubject,
 };
-use crate::table::provisioning::{UserProfiles, UsersByUserName};
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::provisioning::{UserProfiles, UsersByUserName};
+use raft_schema::table::{self, guest, level};
+use raft_schema::tables::{Reader, TableError};
+
+use super::page::Reply;
 
 /// What a sign-in leads to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,7 +80,7 @@ pub fn resolve(
     let mut holders = holders(tables, tenant, &address)?;
     // The account that the sign-in creates takes a guest's place.
     for user in holders.clone() {
-        if super::guest::is_guest(tables, tenant, user)? {
+        if guest::is_guest(tables, tenant, user)? {
             holders.remove(&user);
         }
     }
@@ -103,7 +103,7 @@ pub fn require_successor_token(
     tenant: TenantId,
     claims: &IdentityClaims,
 ) -> Reply<()> {
-    if super::level::agreed(tables)? < ADDRESS_HISTORY_LEVEL {
+    if level::agreed(tables)? < ADDRESS_HISTORY_LEVEL {
         return Ok(Ok(()));
     }
     let deleted_at = |email: &str| table::get::<DeletedAddresses>(tables, &(tenant, folded(email)));
@@ -165,7 +165,7 @@ fn may_claim(
 }
 
 /// Returns whether an account was created for a person who has not signed in yet.
-pub(crate) fn is_unclaimed(
+pub fn is_unclaimed(
     tables: &dyn Reader,
     key: (TenantId, UserId),
     row: &User,
@@ -204,7 +204,7 @@ impl ProfileChange {
 }
 
 /// Returns the link of an account that has taken nothing from the provider yet.
-pub(crate) fn new_link(row: &User, identity: &ExternalIdentity) -> AccountLink {
+pub fn new_link(row: &User, identity: &ExternalIdentity) -> AccountLink {
     AccountLink {
         identity: identity.clone(),
         email: row.email.clone(),
@@ -252,7 +252,7 @@ pub fn profile_change(
         }
         if others.is_empty() || change.swap.is_some() {
             change.email = Some(email.clone());
-        } else if super::level::agreed(tables)? >= ADDRESS_HISTORY_LEVEL {
+        } else if level::agreed(tables)? >= ADDRESS_HISTORY_LEVEL {
             wanted = Some(email.clone());
         }
     }

@@ -8,18 +8,17 @@ mod tests;
 mod visibility;
 
 use node_base::{ChangeId, Name, ShareId, Timestamp, UserId};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Expired, Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{Arrivals, ChangeAssistants, ChangeKind, Changes};
+use raft_schema::table::link::Sender;
+use raft_schema::tables::Reader;
 
 use super::cipher::Cipher;
 use super::denied::{self, Denied};
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::outcome::{Expired, Invalid, Refusal};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::{Arrivals, ChangeAssistants, ChangeKind, Changes};
-use crate::table::link::Sender;
-use crate::tables::Reader;
-
 use visibility::Visibility;
 
 /// The rows that one page scans, less what its lookups cost.

@@ -1,13 +1,13 @@
 //! Reads the attributes of files and folders.
 
 use node_base::TenantId;
+use raft_schema::actor::Actor;
+use raft_schema::table;
+use raft_schema::table::attribute::{Attributes, ItemAttributes};
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::tables::{Reader, TableError};
 
 use crate::access::Viewer;
-use crate::actor::Actor;
-use crate::table;
-use crate::table::attribute::{Attributes, ItemAttributes};
-use crate::table::item::{ItemId, Items};
-use crate::tables::{Reader, TableError};
 
 /// Returns an item's attributes, which may be empty. The caller checks permissions.
 pub fn of(tables: &dyn Reader, tenant: TenantId, item: ItemId) -> Result<Attributes, TableError> {

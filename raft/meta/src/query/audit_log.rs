@@ -3,14 +3,14 @@
 use std::ops::ControlFlow;
 
 use node_base::{TenantId, Timestamp, UserId};
-
-use super::page::{Page, Pager};
-use crate::format::{Format, Upgraded};
-use crate::table::audit::{
+use raft_schema::format::{Format, Upgraded};
+use raft_schema::table;
+use raft_schema::table::audit::{
     AuditPolicies, AuditPolicy, Category, Chain, ChainStarts, Chains, Event, Events, Severity,
 };
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
+use raft_schema::tables::{Reader, TableError};
+
+use super::page::{Page, Pager};
 
 /// Which events are asked for. What is not set does not matter.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -211,11 +211,11 @@ pub fn verify(
 ///
 /// The stored form is the oldest version that holds the event, so later fields do not change the
 /// hash of earlier events. Version 1 is hashed without its version byte.
-pub(crate) fn link(before: [u8; 32], event: &Event) -> [u8; 32] {
+pub fn link(before: [u8; 32], event: &Event) -> [u8; 32] {
     let mut hasher = blake3::Hasher::new();
     hasher.update(&before);
     let stored = Upgraded::encode(event).expect("an event is plain data in memory").bytes;
     hasher.update(stored.strip_prefix(&[1]).unwrap_or(&stored));
-    crate::buffer::recycle(stored);
+    raft_schema::buffer::recycle(stored);
     *hasher.finalize().as_bytes()
 }

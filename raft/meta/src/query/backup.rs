@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::Timestamp;
-
-use super::{job, keys, restore};
-use crate::command::backup::PARTIAL_RESTORE_JOB;
-use crate::table;
-use crate::table::backup::{
+use raft_schema::command::backup::PARTIAL_RESTORE_JOB;
+use raft_schema::table;
+use raft_schema::table::backup::{
     BackupDamage, BackupRecord, BackupRecords, BackupRun, BackupRuns, BackupSchedule,
     BackupSchedules, RunKind, TargetState, TargetStates,
 };
-use crate::table::job::{Job, JobFailure, JobState};
-use crate::table::restore::Integration;
-use crate::tables::{Reader, TableError};
+use raft_schema::table::job::{Job, JobFailure, JobState};
+use raft_schema::table::restore::Integration;
+use raft_schema::tables::{Reader, TableError};
+
+use super::{job, keys, restore};
 
 pub fn schedule(tables: &dyn Reader) -> Result<Option<BackupSchedule>, TableError> {
     table::get::<BackupSchedules>(tables, &())
@@ -77,7 +77,7 @@ pub fn runs(tables: &dyn Reader) -> Result<Vec<BackupRun>, TableError> {
 }
 
 /// Returns why a job failed or waits for another attempt.
-pub(crate) fn error_of(job: &Job) -> Option<String> {
+pub fn error_of(job: &Job) -> Option<String> {
     let is_relevant = matches!(job.state, JobState::Queued | JobState::Failed);
     job.failure.as_ref().filter(|_| is_relevant).map(|failure| match failure {
         JobFailure::Refused(refusal) => refusal.to_string(),

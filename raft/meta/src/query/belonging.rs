@@ -3,24 +3,24 @@
 use std::ops::ControlFlow;
 
 use node_base::{TenantId, Timestamp, UserId};
+use raft_schema::table::backup::BackupSchedules;
+use raft_schema::table::belonging::{
+    BELONGINGS_LEVEL, Belonging, BelongingSummary, ClusterSponsors, Disposition, Sponsors,
+};
+use raft_schema::table::cluster::{JoinToken, JoinTokens};
+use raft_schema::table::connector::Connectors;
+use raft_schema::table::credential::{CredentialKind, Credentials, ServiceAccounts};
+use raft_schema::table::directory_sync::Directories;
+use raft_schema::table::identity::Passwords;
+use raft_schema::table::people::{AdminRole, UserStatus, Users};
+use raft_schema::table::share::{InvitationState, Invitations};
+use raft_schema::table::vectorization::{ProviderKind, Providers};
+use raft_schema::table::webhook::Webhooks;
+use raft_schema::table::{self, level};
+use raft_schema::tables::{Reader, TableError};
 
 use super::{Denied, people, session, sign_in};
 use crate::access::Viewer;
-use crate::table;
-use crate::table::backup::BackupSchedules;
-use crate::table::belonging::{
-    BELONGINGS_LEVEL, Belonging, BelongingSummary, ClusterSponsors, Disposition, Sponsors,
-};
-use crate::table::cluster::{JoinToken, JoinTokens};
-use crate::table::connector::Connectors;
-use crate::table::credential::{CredentialKind, Credentials, ServiceAccounts};
-use crate::table::directory_sync::Directories;
-use crate::table::identity::Passwords;
-use crate::table::people::{AdminRole, UserStatus, Users};
-use crate::table::share::{InvitationState, Invitations};
-use crate::table::vectorization::{ProviderKind, Providers};
-use crate::table::webhook::Webhooks;
-use crate::tables::{Reader, TableError};
 
 /// A belonging with the tenant that it is in.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,7 +34,7 @@ pub struct BelongingView {
 
 /// Describes a belonging, or returns `None` if it no longer exists. Each kind states here what an
 /// off-boarding does with it.
-pub(crate) fn describe(
+pub fn describe(
     tables: &dyn Reader,
     now: Timestamp,
     tenant: TenantId,
@@ -115,7 +115,7 @@ fn open_join_token(
 }
 
 /// Returns the users who created or changed a belonging.
-pub(crate) fn sponsors(
+pub fn sponsors(
     tables: &dyn Reader,
     tenant: TenantId,
     belonging: Belonging,
@@ -129,7 +129,7 @@ pub(crate) fn sponsors(
 }
 
 /// Returns what a user has set up, in any tenant. Their own devices are not included.
-pub(crate) fn of_sponsor(
+pub fn of_sponsor(
     tables: &dyn Reader,
     viewer: &Viewer,
     user: UserId,
@@ -176,7 +176,7 @@ pub(crate) fn of_sponsor(
 }
 
 /// Returns the devices on which a user is signed in.
-pub(crate) fn devices(
+pub fn devices(
     tables: &dyn Reader,
     now: Timestamp,
     (tenant, user): (TenantId, UserId),
@@ -192,7 +192,7 @@ pub(crate) fn devices(
 
 /// Returns the keys and integrations that have no sponsor: they are from below level 4, or from the
 /// server's command line.
-pub(crate) fn without_sponsor(
+pub fn without_sponsor(
     tables: &dyn Reader,
     viewer: &Viewer,
 ) -> Result<Vec<BelongingView>, TableError> {
@@ -233,7 +233,7 @@ pub(crate) fn of_leaver(
     was_administrator: bool,
 ) -> Result<Vec<BelongingView>, TableError> {
     let mut views = devices(tables, viewer.now(), (viewer.tenant(), leaver))?;
-    if super::level::agreed(tables)? >= BELONGINGS_LEVEL {
+    if level::agreed(tables)? >= BELONGINGS_LEVEL {
         views.extend(of_sponsor(tables, viewer, leaver)?);
     }
     if was_administrator {

@@ -3,17 +3,17 @@
 use std::ops::ControlFlow;
 
 use node_base::{TenantId, Timestamp, UserId};
-
-use super::page::{Page, Pager};
-use crate::outcome::{QuotaLevel, Refusal};
-use crate::table;
-use crate::table::budget::{
+use raft_schema::outcome::{QuotaLevel, Refusal};
+use raft_schema::table;
+use raft_schema::table::budget::{
     Budget, BudgetKey, BudgetUsage, BudgetUsages, Budgets, RateLimits, TenantRateLimits,
 };
-use crate::table::people::{Groups, Partners, Tenants, UserGroups, Users};
-use crate::table::quota::QuotaTarget;
-use crate::table::share::Shares;
-use crate::tables::{Reader, TableError};
+use raft_schema::table::people::{Groups, Partners, Tenants, UserGroups, Users};
+use raft_schema::table::quota::QuotaTarget;
+use raft_schema::table::share::Shares;
+use raft_schema::tables::{Reader, TableError};
+
+use super::page::{Page, Pager};
 
 /// A budget with its use in one period.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub fn exceeded((target, kind, period): BudgetKey, period_start: Timestamp) -> R
 }
 
 pub fn level(target: QuotaTarget) -> QuotaLevel {
-    crate::apply::quota::level(target)
+    crate::query::usage::level(target)
 }
 
 /// Adds the use in the period that starts at `period_start` to a budget.
@@ -125,7 +125,7 @@ pub fn of_tenant(
 }
 
 /// Returns the name that people know a target by, or an empty string if it no longer exists.
-pub(crate) fn target_name(tables: &dyn Reader, target: QuotaTarget) -> Result<String, TableError> {
+pub fn target_name(tables: &dyn Reader, target: QuotaTarget) -> Result<String, TableError> {
     let name = match target {
         QuotaTarget::Partner(id) => {
             table::get::<Partners>(tables, &(id,))?.map(|row| row.display_name)

@@ -34,16 +34,17 @@ pub use paged_map::PagedMap;
 pub use pages::{Page, PageCache, PageFile};
 pub use readable::{Visible, visible};
 
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::ChangeKind;
+use raft_schema::table::item::ItemId;
+use raft_schema::table::share::Shares;
+use raft_schema::tables::{Reader, TableError};
+
 use self::attribute_index::AttributeIndex;
 use self::backlog::Backlog;
 use super::system_feed::{self, FeedEntry, FeedPosition};
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::ChangeKind;
-use crate::table::item::ItemId;
-use crate::table::share::Shares;
-use crate::tables::{Reader, TableError};
 
 /// The changes or children that are read at once.
 const ROWS_PER_READ: usize = if cfg!(test) { 3 } else { 1_024 };

@@ -2,10 +2,9 @@
 
 use node_base::limits::CLOCKS_DIFFER_MAX;
 use node_base::{Duration, Timestamp};
-
-use crate::table;
-use crate::table::certificate::{Certificate, OrderFailure, Site, Sites};
-use crate::tables::{Reader, TableError};
+use raft_schema::table;
+use raft_schema::table::certificate::{Certificate, OrderFailure, Site, Sites};
+use raft_schema::tables::{Reader, TableError};
 
 /// A certificate of up to this lifetime is renewed halfway, and others after two thirds.
 const SHORT_LIFETIME: Duration = Duration::from_secs(10 * 24 * 3_600);

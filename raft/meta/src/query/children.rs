@@ -10,18 +10,18 @@ mod tests;
 use std::ops::ControlFlow;
 
 use node_base::{FolderId, Name, NamePolicy, Permission, ShareId, TenantId};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Invalid, ItemView, Noun, Refusal};
+use raft_schema::table::item::{Children, ItemId, ItemState, Items, Parent};
 
 use super::denied::{self, Denied};
 use super::item;
 use crate::access::{FolderFilter, Viewer};
-use crate::chain::Chain;
-use crate::outcome::{Invalid, ItemView, Noun, Refusal};
-use crate::table::item::{Children, ItemId, ItemState, Items, Parent};
-pub use crate::table::listing::Sort;
-use crate::table::listing::{Backfill, ListingBackfill};
-use crate::table::share::Share;
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
+use raft_schema::table;
+pub use raft_schema::table::listing::Sort;
+use raft_schema::table::listing::{Backfill, ListingBackfill};
+use raft_schema::table::share::Share;
+use raft_schema::tables::{Reader, TableError};
 
 pub use natural::OrderCache;
 use source::Source;
@@ -31,7 +31,7 @@ use source::Source;
 const CASED: char = '\u{1}';
 
 /// Under which key a name is listed by a share of this policy.
-pub(crate) fn key(name: &Name, policy: NamePolicy) -> String {
+pub fn key(name: &Name, policy: NamePolicy) -> String {
     let folded = String::from(name.key(NamePolicy::Portable));
     match policy {
         NamePolicy::Portable => folded,
@@ -41,7 +41,7 @@ pub(crate) fn key(name: &Name, policy: NamePolicy) -> String {
 
 /// Who but `except` has a name that `name` may not be used beside. Names that were given before the
 /// share changed its policy count as well, so that there may be several.
-pub(crate) fn find(
+pub fn find(
     tables: &dyn Reader,
     (tenant, share_id, parent): (TenantId, ShareId, Parent),
     name: &Name,

@@ -7,18 +7,18 @@ use std::ops::ControlFlow;
 use node_base::{
     Generation, Permission, PermissionSet, Profile, Sha256, ShareId, TenantId, Timestamp,
 };
-
-use crate::access::{Memo, Viewer};
-use crate::table::acl::Listed;
-use crate::table::chunk::{
+use raft_schema::table;
+use raft_schema::table::acl::Listed;
+use raft_schema::table::chunk::{
     Chunk, Chunks, Coded, Condemned, Holds, Lost, Reaped, ShareChunks, Spent,
 };
-use crate::table::cluster::{Maps, Nodes, Seat};
-use crate::table::item::ItemId;
-use crate::table::people::{DedupScope, Tenants};
-use crate::table::upload::Writers;
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::cluster::{Maps, Nodes, Seat};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::people::{DedupScope, Tenants};
+use raft_schema::table::upload::Writers;
+use raft_schema::tables::{Reader, TableError};
+
+use crate::access::{Memo, Viewer};
 
 /// The tenant's chunk of this hash: where it is and how it is coded. For nodes; what a client may
 /// be told of is [`visible`].

@@ -8,9 +8,9 @@
 //! construction). A cursor may hold a file name, and ends up in URLs and proxy logs, which is why
 //! it is encrypted as well as authenticated. Both keys derive from the cluster's cursor key.
 
-use crate::table::cluster::Clusters;
-use crate::table::{self, Key, KeyReader};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::cluster::Clusters;
+use raft_schema::table::{self, Key, KeyReader};
+use raft_schema::tables::{Reader, TableError};
 
 const TAG_BYTES: usize = 16;
 /// The longest text that is decoded. The longest name gives about half of it.

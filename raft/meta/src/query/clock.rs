@@ -2,11 +2,11 @@
 
 use node_base::Timestamp;
 use node_base::limits::CLOCKS_DIFFER_MAX;
+use raft_schema::table;
+use raft_schema::table::clock::{ClockJump, ClockJumps, ClockReset, ClockResets};
+use raft_schema::tables::{Reader, TableError};
 
 use super::log_time;
-use crate::table;
-use crate::table::clock::{ClockJump, ClockJumps, ClockReset, ClockResets};
-use crate::tables::{Reader, TableError};
 
 /// A doubt about the time that an operator should settle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -41,7 +41,7 @@ pub fn problem(tables: &dyn Reader, wall: Timestamp) -> Result<Option<ClockProbl
     Ok(jump.map(|ClockJump { from, to, until }| ClockProblem::Jumped { from, to, until }))
 }
 
-pub(crate) fn unconfirmed_jump(tables: &dyn Reader) -> Result<Option<ClockJump>, TableError> {
+pub fn unconfirmed_jump(tables: &dyn Reader) -> Result<Option<ClockJump>, TableError> {
     let Some(jump) = table::get::<ClockJumps>(tables, &())? else { return Ok(None) };
     Ok((log_time(tables)? < jump.until).then_some(jump))
 }
@@ -52,7 +52,7 @@ pub fn is_unconfirmed(tables: &dyn Reader) -> Result<bool, TableError> {
 }
 
 /// Returns the time by which a retention period ends: `now`, or the time before a doubtful jump.
-pub(crate) fn confirmed_time(tables: &dyn Reader, now: Timestamp) -> Result<Timestamp, TableError> {
+pub fn confirmed_time(tables: &dyn Reader, now: Timestamp) -> Result<Timestamp, TableError> {
     Ok(unconfirmed_jump(tables)?.map_or(now, |jump| jump.from))
 }
 

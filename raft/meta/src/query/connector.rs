@@ -5,34 +5,34 @@ pub mod reach;
 use std::collections::BTreeSet;
 
 use node_base::{ConnectorId, JobId, Name, NamePolicy, ShareId, TenantId, UserId};
-
-use super::departure::{self, DepartedItems};
-use super::page::{Page, Pager};
-use super::{Denied, children};
-use crate::access::Viewer;
-use crate::actor::{Actor, ConnectorActor};
-use crate::caller::Scope;
-use crate::chain::Chain;
-use crate::command::connector::{ImportedAcl, ImportedEntry};
-use crate::outcome::{Noun, Refusal};
-use crate::table;
-use crate::table::acl::{Lists, Target};
-use crate::table::change::ShareFeeds;
-use crate::table::conflict::Conflicts;
-use crate::table::connector::{
+use raft_schema::actor::{Actor, ConnectorActor};
+use raft_schema::caller::Scope;
+use raft_schema::chain::Chain;
+use raft_schema::command::connector::{ImportedAcl, ImportedEntry};
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::acl::{Lists, Target};
+use raft_schema::table::change::ShareFeeds;
+use raft_schema::table::conflict::Conflicts;
+use raft_schema::table::connector::{
     AUTHORS_LEVEL, AuthoredItems, Connector, ConnectorKind, ConnectorRuns, ConnectorState,
     ConnectorStates, Connectors, DeletedFiles, IdentityMapping, IdentityMappings, PathList,
     RecentDeletions, Run, RunPaths, RunStatus, SourcePrincipal, SourcePrincipals, StaleRecords,
     SyncRecord, SyncRecords,
 };
-use crate::table::item::{Body, Children, File, Item, ItemId, Items, Parent};
-use crate::table::job::ActiveJobs;
-use crate::table::people::{AdminRole, Groups, Principal};
-use crate::table::restore::Integration;
-use crate::tables::{Reader, TableError};
+use raft_schema::table::item::{Body, Children, File, Item, ItemId, Items, Parent};
+use raft_schema::table::job::ActiveJobs;
+use raft_schema::table::people::{AdminRole, Groups, Principal};
+use raft_schema::table::restore::Integration;
+use raft_schema::table::{self, level};
+use raft_schema::tables::{Reader, TableError};
+
+use super::departure::{self, DepartedItems};
+use super::page::{Page, Pager};
+use super::{Denied, children};
+use crate::access::Viewer;
 
 /// The error of a run whose job ended without a final report.
-pub(crate) const INTERRUPTED: &str = "The run's job was cancelled, or failed repeatedly.";
+pub const INTERRUPTED: &str = "The run's job was cancelled, or failed repeatedly.";
 
 /// A connector's settings and state.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,7 +55,7 @@ pub fn actor(tenant: TenantId, id: ConnectorId, state: &ConnectorState) -> Actor
     Actor::Connector(ConnectorActor::new(tenant, id, state.account))
 }
 
-pub(crate) fn is_running(tables: &dyn Reader, state: &ConnectorState) -> Result<bool, TableError> {
+pub fn is_running(tables: &dyn Reader, state: &ConnectorState) -> Result<bool, TableError> {
     state.job.map_or(Ok(false), |job| table::has::<ActiveJobs>(tables, &(job,)))
 }
 
@@ -256,7 +256,7 @@ pub struct TargetTree {
 }
 
 /// Returns how many files the connector has deleted within the deletion guard's period.
-pub(crate) fn recently_deleted(
+pub fn recently_deleted(
     tables: &dyn Reader,
     key: (TenantId, ConnectorId),
 ) -> Result<DeletedFiles, TableError> {
@@ -288,7 +288,7 @@ pub fn target_tree(
         conflicted: BTreeSet::new(),
         departed: departure::read(tables, (tenant, view.id), &view.state)?,
         recently_deleted: recently_deleted(tables, (tenant, view.id))?,
-        has_authors: super::level::agreed(tables)? >= AUTHORS_LEVEL,
+        has_authors: level::agreed(tables)? >= AUTHORS_LEVEL,
     };
     for (item, record) in &tree.records {
         let Some(conflict) = record.conflict else { continue };

@@ -1,14 +1,14 @@
 //! A tenant's content rules.
 
 use node_base::{ContentRuleId, TenantId};
+use raft_schema::outcome::Noun;
+use raft_schema::table::content_rule::{ContentRule, ContentRules};
+use raft_schema::table::{self, Rows};
+use raft_schema::tables::{Reader, TableError};
 
 use super::Denied;
 use super::vectorization::{administered_tenant, marked};
 use crate::access::Viewer;
-use crate::outcome::Noun;
-use crate::table::content_rule::{ContentRule, ContentRules};
-use crate::table::{self, Rows};
-use crate::tables::{Reader, TableError};
 
 /// Lists the rules of the viewer's tenant, oldest first.
 ///

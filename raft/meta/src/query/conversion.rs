@@ -3,17 +3,17 @@
 use std::ops::ControlFlow;
 
 use node_base::{Generation, NodeId, Sha256, TenantId, Timestamp};
+use raft_schema::table;
+use raft_schema::table::chunk::{Chunks, Lost};
+use raft_schema::table::cluster::{Nodes, Seat};
+use raft_schema::table::conversion::{Conversion, Conversions};
+use raft_schema::table::people::Tenants;
+use raft_schema::table::upload::{Writer, Writers};
+use raft_schema::tables::{Reader, TableError};
 
 use super::Denied;
 use super::chunk::Page;
 use crate::access::Viewer;
-use crate::table::chunk::{Chunks, Lost};
-use crate::table::cluster::{Nodes, Seat};
-use crate::table::conversion::{Conversion, Conversions};
-use crate::table::people::Tenants;
-use crate::table::upload::{Writer, Writers};
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
 
 /// Returns the running or the last conversion; `None` while encryption is off.
 pub fn current(tables: &dyn Reader) -> Result<Option<Conversion>, TableError> {

@@ -1,10 +1,9 @@
 //! The CORS origins of tenants. These queries check no permission.
 
 use node_base::TenantId;
-
-use crate::table;
-use crate::table::cors::{CorsPolicies, CorsPolicy, TenantsByOrigin};
-use crate::tables::{Reader, TableError};
+use raft_schema::table;
+use raft_schema::table::cors::{CorsPolicies, CorsPolicy, TenantsByOrigin};
+use raft_schema::tables::{Reader, TableError};
 
 /// The most origins that one tenant can list.
 pub const ORIGINS_MAX: usize = 50;
@@ -23,7 +22,7 @@ pub fn is_listed(tables: &dyn Reader, origin: &str) -> Result<bool, TableError> 
 }
 
 /// Returns whether a text is a scheme and an authority in lower case, which makes it a valid key.
-pub(crate) fn is_storable(origin: &str) -> bool {
+pub fn is_storable(origin: &str) -> bool {
     let is_part = |part: &str| {
         let is_allowed = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9');
         !part.is_empty() && part.bytes().all(|byte| is_allowed(byte) || b"+-._:[]".contains(&byte))

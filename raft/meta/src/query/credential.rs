@@ -5,20 +5,20 @@ mod limit;
 use std::collections::BTreeSet;
 
 use node_base::{CredentialId, GroupId, Sha256, ShareId, TenantId, Timestamp, UserId, limits};
-
-use super::Denied;
-use crate::access::Viewer;
-use crate::apply::people::field;
-use crate::caller::{Scope, Scopes, TokenLimit, UserCaller};
-use crate::command::credential::ClaimedGroups;
-use crate::outcome::{Noun, Refusal};
-use crate::table::credential::{
+use raft_schema::caller::{Scope, Scopes, TokenLimit, UserCaller};
+use raft_schema::command::credential::ClaimedGroups;
+use raft_schema::field;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::credential::{
     Credential, CredentialKey, CredentialKind, CredentialUserNames, CredentialUses, Credentials,
     CredentialsByDigest, ExternalIdentity, GroupClaims, ServiceAccounts,
 };
-use crate::table::people::{AdminRole, Groups, GroupsByName, User, UserGroups, Users};
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::people::{AdminRole, Groups, GroupsByName, User, UserGroups, Users};
+use raft_schema::table::{self, level};
+use raft_schema::tables::{Reader, TableError};
+
+use super::Denied;
+use crate::access::Viewer;
 
 pub use limit::{DelegationDenial, check_root, delegation_denial, is_within};
 
@@ -67,8 +67,7 @@ fn effective_scopes(
     let own = row.scopes.unwrap_or(Scopes::ALL);
     let account = table::get::<ServiceAccounts>(tables, &(tenant, owner))?;
     // Below level 3, a service account could be given a password and create app passwords.
-    if row.kind == CredentialKind::AppPassword
-        && (account.is_none() || super::level::agreed(tables)? < 3)
+    if row.kind == CredentialKind::AppPassword && (account.is_none() || level::agreed(tables)? < 3)
     {
         return Ok(own);
     }
@@ -116,7 +115,7 @@ pub(super) fn has_ended(
     let Some(id) = caller.credential() else { return Ok(false) };
     let key = (caller.tenant, caller.user, id);
     let Some(row) = table::get::<Credentials>(tables, &key)? else {
-        return Ok(super::level::agreed(tables)? >= 2);
+        return Ok(level::agreed(tables)? >= 2);
     };
     if let Some(stored) = row.limit
         && !limit::stays_within(tables, caller, stored)?
@@ -158,7 +157,7 @@ pub fn with_email(
 
 /// Rejects a caller that uses a credential, or a delegated or narrowed token: a stolen one must not
 /// be able to create its own replacement.
-pub(crate) fn require_sign_in(viewer: &Viewer) -> Result<(), Refusal> {
+pub fn require_sign_in(viewer: &Viewer) -> Result<(), Refusal> {
     match viewer.actor().as_user() {
         Some(caller) if caller.service_account.is_none() && !caller.is_narrowed() => Ok(()),
         _ => Err(Refusal::SignInRequired),
@@ -269,7 +268,7 @@ pub fn service_account_ids(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<U
 }
 
 /// Returns the names in a claim that a group can have.
-pub(crate) fn usable_names(claim: &ClaimedGroups) -> impl Iterator<Item = &str> {
+pub fn usable_names(claim: &ClaimedGroups) -> impl Iterator<Item = &str> {
     let names = claim.names.iter().map(|name| name.trim());
     names.filter(|name| field::display_name("name", name).is_ok()).take(limits::USER_GROUPS_MAX)
 }

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::{NodeId, TenantId, Timestamp};
-
-use crate::table::chunk::Chunks;
-use crate::table::cluster::Nodes;
-use crate::table::deletion::{DeletionPhase, TenantDeletion, TenantDeletions};
-use crate::table::owner;
-use crate::tables::{Reader, TableError};
-use crate::{hidden, table};
+use raft_schema::hidden;
+use raft_schema::table::chunk::Chunks;
+use raft_schema::table::cluster::Nodes;
+use raft_schema::table::deletion::{DeletionPhase, TenantDeletion, TenantDeletions};
+use raft_schema::table::{self, owner};
+use raft_schema::tables::{Reader, TableError};
 
 /// Returns all unfinished deletions, without a permission check.
 pub fn all(tables: &dyn Reader) -> Result<Vec<(TenantId, TenantDeletion)>, TableError> {

@@ -1,13 +1,13 @@
 //! Questions that are refused, and the checks that refuse them.
 
 use node_base::{Permission, ShareId};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::ItemId;
+use raft_schema::tables::{Reader, TableError};
 
 use crate::access::{Verdict, Viewer};
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
-use crate::table::acl::Target;
-use crate::table::item::ItemId;
-use crate::tables::{Reader, TableError};
 
 /// Why a question has no answer.
 #[derive(Debug, thiserror::Error)]

@@ -1,13 +1,12 @@
 //! The items that may return to a connector's source.
 
 use node_base::{ConnectorId, Duration, TenantId, Timestamp, UserId};
-
-use crate::chain::Chain;
-use crate::table;
-use crate::table::connector::ConnectorState;
-use crate::table::item::{ItemId, ItemState, Trashed};
-use crate::table::save::{Departure, Departures};
-use crate::tables::{Reader, TableError};
+use raft_schema::chain::Chain;
+use raft_schema::table::connector::ConnectorState;
+use raft_schema::table::item::{ItemId, ItemState, Trashed};
+use raft_schema::table::save::{Departure, Departures};
+use raft_schema::table::{self, level};
+use raft_schema::tables::{Reader, TableError};
 
 /// How long a run may take to see the end of a save. It covers a connector that runs weekly.
 const SIGN_KEPT: Duration = Duration::from_secs(8 * 24 * 3_600);
@@ -25,12 +24,12 @@ pub struct DepartedItems {
 }
 
 /// Returns `None` below feature level 3, which keeps no departures.
-pub(crate) fn read(
+pub fn read(
     tables: &dyn Reader,
     (tenant, connector): (TenantId, ConnectorId),
     state: &ConnectorState,
 ) -> Result<Option<DepartedItems>, TableError> {
-    if super::level::agreed(tables)? < 3 {
+    if level::agreed(tables)? < 3 {
         return Ok(None);
     }
     let now = super::log_time(tables)?;
@@ -51,7 +50,7 @@ pub(crate) fn read(
 }
 
 /// Returns the deletion that keeps an item in the trash, if it is the one that `departure` records.
-pub(crate) fn deletion_of(chain: &Chain, departure: &Departure, by: UserId) -> Option<Trashed> {
+pub fn deletion_of(chain: &Chain, departure: &Departure, by: UserId) -> Option<Trashed> {
     let deletion = Trashed { at: departure.at, by };
     let (_, nearest) = chain.items.iter().find(|(_, item)| item.state != ItemState::Live)?;
     (nearest.state == ItemState::Trashed(deletion)).then_some(deletion)

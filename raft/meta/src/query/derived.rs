@@ -1,15 +1,15 @@
 //! The sources of derived results, and the state of those results. Checks no permissions.
 
 use node_base::{FileId, Sha256, TenantId, Timestamp};
-
-use super::{chunk, version};
-use crate::command::derived::DerivedTarget;
-use crate::table;
-use crate::table::derived::{
+use raft_schema::command::derived::DerivedTarget;
+use raft_schema::table;
+use raft_schema::table::derived::{
     DerivedResult, DerivedResults, DerivedStatus, FAILURE_KEPT, SOURCE_CHUNKS_MAX, source_id,
 };
-use crate::table::item::{Content, Versions};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::item::{Content, Versions};
+use raft_schema::tables::{Reader, TableError};
+
+use super::{chunk, version};
 
 /// Returns the chunks that hold the first `bytes` of a file's version. Returns `None` if the
 /// version is gone or has more chunks than a source may have.
@@ -65,7 +65,7 @@ pub fn result(
 }
 
 /// Returns whether a result has lost a chunk, or is a failure that is due for another attempt.
-pub(crate) fn is_obsolete(
+pub fn is_obsolete(
     tables: &dyn Reader,
     tenant: TenantId,
     row: &DerivedResult,

@@ -5,14 +5,13 @@
 use std::ops::ControlFlow;
 
 use node_base::{ClusterMap, NodeId, PartnerId, Sha256, TenantId, UserId};
-
-use crate::table;
-use crate::table::cluster::{Clusters, Maps, Node, Nodes};
-use crate::table::identity::{Grant, Grants, SigningKeys};
-use crate::table::people::{
+use raft_schema::table;
+use raft_schema::table::cluster::{Clusters, Maps, Node, Nodes};
+use raft_schema::table::identity::{Grant, Grants, SigningKeys};
+use raft_schema::table::people::{
     Partner, Partners, Tenant, Tenants, User, UserStatus, Users, UsersByEmail,
 };
-use crate::tables::{Reader, TableError};
+use raft_schema::tables::{Reader, TableError};
 
 /// Returns all partners in the order of their ids.
 pub fn partners(tables: &dyn Reader) -> Result<Vec<(PartnerId, Partner)>, TableError> {

@@ -3,18 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{GroupId, TenantId, Timestamp, UserId};
+use raft_schema::table;
+use raft_schema::table::directory_sync::{
+    Directories, Directory, DirectoryGroups, DirectoryStates, DirectoryUsers, EntryIds, SyncState,
+    UserLink,
+};
+use raft_schema::table::people::{
+    GroupMembers, Groups, Principal, Standing, Tenants, UserStatus, Users,
+};
+use raft_schema::table::restore::Integration;
+use raft_schema::tables::{Reader, TableError};
 
 use super::vectorization::administered_tenant;
 use super::{Denied, offboarding, people, restore};
 use crate::access::Viewer;
-use crate::table;
-use crate::table::directory_sync::{
-    Directories, Directory, DirectoryGroups, DirectoryStates, DirectoryUsers, EntryIds, SyncState,
-    UserLink,
-};
-use crate::table::people::{GroupMembers, Groups, Principal, Standing, Tenants, UserStatus, Users};
-use crate::table::restore::Integration;
-use crate::tables::{Reader, TableError};
 
 #[derive(Debug, Clone)]
 pub struct DirectoryView {

@@ -1,18 +1,18 @@
 //! What an office editor needs to know about a file.
 
 use node_base::{FileId, Name, Permission, Timestamp, UserId, VersionId};
+use raft_schema::command::ParentRef;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::Listed;
+use raft_schema::table::item::{Body, Item, ItemId, Versions};
+use raft_schema::table::lock::FileLock;
+use raft_schema::tables::{Reader, TableError};
 
 use super::denied::{self, Denied};
 use super::lock::{self, ShareLocks};
 use super::{children, directory};
 use crate::access::Viewer;
-use crate::command::ParentRef;
-use crate::outcome::{Noun, Refusal};
-use crate::table;
-use crate::table::acl::Listed;
-use crate::table::item::{Body, Item, ItemId, Versions};
-use crate::table::lock::FileLock;
-use crate::tables::{Reader, TableError};
 
 /// A file, with what the viewer may do to it.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -11,18 +11,18 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use node_base::{FolderId, Permission, ShareId, TenantId};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::ShareFeeds;
+use raft_schema::table::dav::FolderStamps;
+use raft_schema::table::item::{Child, Children, Item, ItemId, ItemState, Items, Parent};
+use raft_schema::table::listing::{Position, Section, Sort, SortedChildren};
+use raft_schema::tables::{Reader, TableError};
 
 use super::cache::Cache;
 use super::children;
 use crate::access::{FolderFilter, Viewer};
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::ShareFeeds;
-use crate::table::dav::FolderStamps;
-use crate::table::item::{Child, Children, Item, ItemId, ItemState, Items, Parent};
-use crate::table::listing::{Position, Section, Sort, SortedChildren};
-use crate::tables::{Reader, TableError};
 
 /// A child that needs lookups costs as much as this many rows of a scan.
 const LOOKUP_ROWS: u64 = 8;

@@ -4,35 +4,28 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{Permission, PermissionSet, Role, ShareId, TenantId, Timestamp, UserId};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::Refusal;
+use raft_schema::table::acl::{AppliesTo, Effect, Entry, Listed, Lists, Named, Target, Trustee};
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::table::link::{LinksByTarget, OwnFileLinkShares};
+use raft_schema::table::people::{Groups, Principal, UserStatus, Users};
+use raft_schema::table::share::{Member, Members};
+use raft_schema::table::sharing::{AccessRequest, AccessRequests, REQUEST_KEPT};
+use raft_schema::table::{self, level};
+use raft_schema::tables::{Reader, TableError};
 
 use super::link::{self, LinkState, LinkStatus};
 use super::page::{Page, Pager};
 use super::{Denied, guest, item};
 use crate::access::{self, Viewer};
-use crate::chain::Chain;
-use crate::outcome::Refusal;
-use crate::table;
-use crate::table::acl::{AppliesTo, Effect, Entry, Listed, Lists, Named, Target, Trustee};
-use crate::table::item::{ItemId, Items};
-use crate::table::link::{LinksByTarget, OwnFileLinkShares};
-use crate::table::people::{Groups, Principal, UserStatus, Users};
-use crate::table::share::{Member, Members};
-use crate::table::sharing::{AccessRequest, AccessRequests, REQUEST_KEPT};
-use crate::tables::{Reader, TableError};
 
-pub use crate::table::acl::Grant;
+pub use raft_schema::table::acl::Grant;
 
 /// The newest links of one item that [`marks`] examines.
 const LINKS_MAX: usize = 50;
 /// The ACLs that [`inner`] examines, and the grants that it finds.
 const INNER_MAX: usize = 10_000;
-
-impl From<&Member> for Grant {
-    fn from(member: &Member) -> Self {
-        let Member { added_by, added_at, expires_at, .. } = *member;
-        Self { granted_by: added_by, granted_at: added_at, expires_at }
-    }
-}
 
 /// Returns who gave a principal its newest allow entry on an item, or its membership of a share.
 /// Checks neither the caller's permissions nor the end date.
@@ -75,9 +68,9 @@ pub fn end_of_entry(
 
 /// Returns what kind of account has this address. Checks no permission.
 pub fn invitee(tables: &dyn Reader, tenant: TenantId, email: &str) -> Result<Invitee, TableError> {
-    let key = (tenant, crate::apply::people::field::folded(email));
+    let key = (tenant, raft_schema::field::folded(email));
     Ok(match table::get::<table::people::UsersByEmail>(tables, &key)? {
-        Some(user) if guest::is_guest(tables, tenant, user)? => Invitee::Guest(user),
+        Some(user) if table::guest::is_guest(tables, tenant, user)? => Invitee::Guest(user),
         Some(_) => Invitee::User,
         None => Invitee::Unknown,
     })
@@ -98,11 +91,7 @@ pub fn may_grant(tables: &dyn Reader, viewer: &Viewer, chain: &Chain) -> Result<
 
 /// Returns whether the viewer shares under a contributor's limits, because they do not manage the
 /// bottom of the chain, or only as its owner.
-pub(crate) fn is_limited(
-    tables: &dyn Reader,
-    viewer: &Viewer,
-    chain: &Chain,
-) -> Result<bool, TableError> {
+pub fn is_limited(tables: &dyn Reader, viewer: &Viewer, chain: &Chain) -> Result<bool, TableError> {
     let mut unowned = chain.clone();
     if let Some((_, item)) = unowned.items.first_mut() {
         item.owner = UserId::from(0);
@@ -193,7 +182,7 @@ fn in_acl(
 }
 
 /// Returns what a principal was given on the bottom of the chain itself.
-pub(crate) fn direct(
+pub fn direct(
     tables: &dyn Reader,
     (tenant, now): (TenantId, Timestamp),
     chain: &Chain,
@@ -333,7 +322,7 @@ pub fn sharing(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Result<S
         can_link: (verdict.listed & verdict.cap).contains(Permission::Share)
             || link::may_link_as_owner(tables, viewer, &chain)?,
         has_denials: manages && has_denials,
-        awaits_upgrade: super::level::agreed(tables)? < table::sharing::GRANTS_LEVEL,
+        awaits_upgrade: level::agreed(tables)? < table::sharing::GRANTS_LEVEL,
         grants,
         requests: if may_grant { requests_for(tables, viewer, &chain)? } else { Vec::new() },
     })
@@ -568,7 +557,7 @@ pub fn marks(
                 && (manages || entry.grant.is_some_and(|grant| grant.granted_by == me));
             match entry.trustee {
                 _ if !counts || entry.trustee == Trustee::User(me) => {}
-                Trustee::User(user) if guest::is_guest(tables, tenant, user)? => {
+                Trustee::User(user) if table::guest::is_guest(tables, tenant, user)? => {
                     marks.guests = true
                 }
                 Trustee::CreatorOwner => {}

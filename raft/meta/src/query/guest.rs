@@ -3,49 +3,37 @@
 use std::collections::BTreeSet;
 
 use node_base::{Duration, Permission, TenantId, Timestamp, UserId};
+pub use raft_schema::table::guest::is_guest;
+use raft_schema::chain::Chain;
+use raft_schema::field::folded;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::{Effect, Entry, Lists, Named, Target, Trustee};
+use raft_schema::table::guest::{Guest, GuestPolicies, GuestPolicy, GuestRefusal, Guests, row};
+use raft_schema::table::people::{Principal, User, UserStatus, Users};
+use raft_schema::table::quota::QuotaTarget;
+use raft_schema::table::share::{
+    InvitationState, Invitations, InvitationsByEmail, Members, PrincipalShares,
+};
+use raft_schema::tables::{Reader, TableError};
 
 use super::Denied;
 use super::page::{Page, Pager};
 use crate::access::{self, Viewer};
-use crate::apply::people::field::folded;
-use crate::apply::quota::usage_of;
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
-use crate::table::acl::{Effect, Entry, Lists, Named, Target, Trustee};
-use crate::table::guest::{Guest, GuestPolicies, GuestPolicy, GuestRefusal, Guests, is_tagged};
-use crate::table::people::{Principal, User, UserStatus, Users};
-use crate::table::quota::QuotaTarget;
-use crate::table::share::{
-    InvitationState, Invitations, InvitationsByEmail, Members, PrincipalShares,
-};
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
+use crate::query::usage::usage_of;
 
 /// How long a guest lasts without a grant or a sponsor, so that a mistake can be undone.
 pub const GRACE_PERIOD: Duration = Duration::from_secs(7 * 24 * 3_600);
 /// The grants of a guest that a list counts, and that are searched for people to name.
 const GRANTS_MAX: usize = 200;
 
-pub fn is_guest(tables: &dyn Reader, tenant: TenantId, user: UserId) -> Result<bool, TableError> {
-    Ok(row(tables, tenant, user)?.is_some())
-}
-
 /// Returns whether any tenant has a guest.
 pub fn any(tables: &dyn Reader) -> Result<bool, TableError> {
     Ok(!table::some::<Guests>(tables, &(), 1)?.is_empty())
 }
 
-/// Returns `None` for a user who is not a guest, nearly always without reading a row.
-pub fn row(
-    tables: &dyn Reader,
-    tenant: TenantId,
-    user: UserId,
-) -> Result<Option<Guest>, TableError> {
-    if is_tagged(user) { table::get::<Guests>(tables, &(tenant, user)) } else { Ok(None) }
-}
-
 /// Returns a user, followed by their sponsor if they are a guest. Usage counts for each of them.
-pub(crate) fn payers(
+pub fn payers(
     tables: &dyn Reader,
     tenant: TenantId,
     user: UserId,
@@ -55,7 +43,7 @@ pub(crate) fn payers(
 }
 
 /// Returns the guests that entries name. An allow entry for everyone does not cover them.
-pub(crate) fn among(
+pub fn among(
     tables: &dyn Reader,
     tenant: TenantId,
     entries: &[Entry],
@@ -102,7 +90,7 @@ pub fn reaches_guest(
 }
 
 /// Returns up to `limit` shares and items on which a guest has a membership or an allow entry.
-pub(crate) fn granted(
+pub fn granted(
     tables: &dyn Reader,
     now: Timestamp,
     (tenant, guest): (TenantId, UserId),
@@ -130,7 +118,7 @@ pub(crate) fn granted(
 }
 
 /// Returns whether an invitation to a share waits for this address.
-pub(crate) fn is_invited(
+pub fn is_invited(
     tables: &dyn Reader,
     now: Timestamp,
     tenant: TenantId,
@@ -170,7 +158,7 @@ pub fn may_see_name(
 }
 
 /// Returns when a guest that stays unused expires.
-pub(crate) fn idle_deadline(guest: &Guest, policy: GuestPolicy) -> Timestamp {
+pub fn idle_deadline(guest: &Guest, policy: GuestPolicy) -> Timestamp {
     guest.used_at.unwrap_or_default().max(guest.renewed_at).after(policy.idle_period())
 }
 

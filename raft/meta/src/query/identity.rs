@@ -3,13 +3,12 @@
 use std::ops::ControlFlow;
 
 use node_base::{Duration, Sha256, TenantId, Timestamp, UserId, backoff};
-
-use crate::apply::identity::{family_key, user_code_key};
-use crate::table;
-use crate::table::identity::{
+use raft_schema::table;
+use raft_schema::table::identity::{
     Grant, GrantKind, Grants, Password, PasswordEpochs, Passwords, SigningKey, SigningKeys,
+    family_key, user_code_key,
 };
-use crate::tables::{Reader, TableError};
+use raft_schema::tables::{Reader, TableError};
 
 /// Wrong attempts that cost nothing; each one more doubles the wait, from a second up to the most.
 const FREE_ATTEMPTS: u32 = 5;

@@ -1,15 +1,15 @@
 //! One item, as a caller may see it.
 
 use node_base::{Permission, PermissionSet, ShareId, TenantId};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::ItemView;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::{Item, ItemId, Items};
+use raft_schema::tables::{Reader, TableError};
 
 use super::denied::{self, Denied};
 use crate::access::{FolderFilter, Viewer};
-use crate::chain::Chain;
-use crate::outcome::ItemView;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::item::{Item, ItemId, Items};
-use crate::tables::{Reader, TableError};
 
 /// Returns whether an item exists in this share. Checks no permission.
 pub fn is_in_share(
@@ -32,7 +32,7 @@ pub fn view(tables: &dyn Reader, viewer: &Viewer, chain: &Chain) -> Result<ItemV
 }
 
 /// Like [`view`], without the attributes, which the outcome of a command does not store.
-pub(crate) fn stored_view(
+pub fn stored_view(
     tables: &dyn Reader,
     viewer: &Viewer,
     chain: &Chain,

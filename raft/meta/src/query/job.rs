@@ -3,19 +3,19 @@
 use std::ops::ControlFlow;
 
 use node_base::{JobId, ShareId, TenantId};
+use raft_schema::caller::Scope;
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::job::{
+    ActiveJobs, Job, JobLimits, JobState, Jobs, JobsByExpiry, SubtreeLocks, TenantJobs,
+};
+use raft_schema::table::people::AdminRole;
+use raft_schema::tables::{Reader, TableError};
 
 use super::denied::Denied;
 use super::page::{Page, Pager};
 use crate::access::Viewer;
-use crate::caller::Scope;
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
-use crate::table;
-use crate::table::job::{
-    ActiveJobs, Job, JobLimits, JobState, Jobs, JobsByExpiry, SubtreeLocks, TenantJobs,
-};
-use crate::table::people::AdminRole;
-use crate::tables::{Reader, TableError};
 
 /// Finished jobs that [`counts`] looks at, newest first.
 const COUNTED_MAX: usize = 10_000;
@@ -100,7 +100,7 @@ fn require_scope(viewer: &Viewer, scope: JobScope) -> Result<(), Refusal> {
 }
 
 /// Whether the viewer administers the job's tenant, or the cluster.
-pub(crate) fn administers(viewer: &Viewer, job: &Job) -> bool {
+pub fn administers(viewer: &Viewer, job: &Job) -> bool {
     require_scope(viewer, JobScope::Cluster).is_ok()
         || (job.tenant == Some(viewer.tenant()) && require_scope(viewer, JobScope::Tenant).is_ok())
 }
@@ -164,11 +164,7 @@ pub fn list(
 }
 
 /// Whether a job has made the bottom of the chain read-only.
-pub(crate) fn is_locked(
-    tables: &dyn Reader,
-    tenant: TenantId,
-    chain: &Chain,
-) -> Result<bool, TableError> {
+pub fn is_locked(tables: &dyn Reader, tenant: TenantId, chain: &Chain) -> Result<bool, TableError> {
     if chain.items.is_empty() {
         return Ok(false);
     }
@@ -177,7 +173,7 @@ pub(crate) fn is_locked(
 }
 
 /// Whether a job has made any part of the share read-only.
-pub(crate) fn has_locks(
+pub fn has_locks(
     tables: &dyn Reader,
     (tenant, share): (TenantId, ShareId),
 ) -> Result<bool, TableError> {

@@ -3,14 +3,13 @@
 use std::ops::ControlFlow;
 
 use node_base::{NodeId, TenantId};
-
-use crate::table::cluster::{Nodes, Seat};
-use crate::table::keys::{
+use raft_schema::table::cluster::{Nodes, Seat};
+use raft_schema::table::keys::{
     Encryption, Encryptions, KeyReport, KeyReports, RootKey, RootKeys, TenantKey, TenantKeys,
     TenantRotations,
 };
-use crate::table::{self, Key, KeyedRow, Table};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::{self, Key, KeyedRow, Table};
+use raft_schema::tables::{Reader, TableError};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeyStatus {

@@ -7,28 +7,29 @@ use std::ops::ControlFlow;
 
 use node_base::{Duration, LinkId, Permission, ShareId, TenantId, Timestamp, UserId, VersionId};
 
-pub(crate) use self::control::LinkControl;
+pub use self::control::LinkControl;
 pub use self::sender::{sender, sender_at, senders};
-use super::page::{Page, Pager};
-use super::{Denied, directory, item, path, people};
-use crate::access::Viewer;
-use crate::actor::{Actor, LinkVisitor};
-use crate::caller::Scope;
-use crate::chain::Chain;
-use crate::command::link::SessionId;
-use crate::outcome::{ItemView, Noun, Refusal};
-use crate::table::acl::Target;
-use crate::table::link::{
+use raft_schema::actor::{Actor, LinkVisitor};
+use raft_schema::caller::Scope;
+use raft_schema::chain::Chain;
+use raft_schema::command::link::SessionId;
+use raft_schema::outcome::{ItemView, Noun, Refusal};
+use raft_schema::table::acl::Target;
+use raft_schema::table::link::{
     Attempts, Link, LinkAccesses, LinkAttempts, LinkGrants, LinkKeys, LinkKind, LinkPolicies,
     LinkPolicy, LinkRefusal, LinkUsage, LinkUsages, Links, LinksByCreator, LinksByTarget,
     LoggedAccess, days, view_grant,
 };
-use crate::table::people::UserStatus;
-use crate::table::{self, range};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::people::UserStatus;
+use raft_schema::table::{self, range};
+use raft_schema::tables::{Reader, TableError};
+
+use super::page::{Page, Pager};
+use super::{Denied, directory, item, path, people};
+use crate::access::Viewer;
 
 /// How long a revoked link and its access log are kept.
-pub(crate) const REVOKED_KEPT: Duration = Duration::from_secs(90 * 86_400);
+pub const REVOKED_KEPT: Duration = Duration::from_secs(90 * 86_400);
 
 /// A link with everything that decides whether it works at one moment.
 #[derive(Debug, Clone)]
@@ -319,7 +320,7 @@ fn require_read_scope(viewer: &Viewer) -> Result<(), Refusal> {
     if is_allowed { Ok(()) } else { Err(Refusal::ScopeMissing(Scope::FilesRead)) }
 }
 
-pub(crate) fn manages(
+pub fn manages(
     tables: &dyn Reader,
     viewer: &Viewer,
     state: &LinkState,

@@ -3,29 +3,21 @@
 use std::collections::BTreeMap;
 
 use node_base::{Permission, ShareId, TenantId, Timestamp};
+pub use raft_schema::command::lock::LockView;
+use raft_schema::chain::Chain;
+use raft_schema::outcome::Refusal;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::table::lock::{FileLock, LockScope, Locks};
+use raft_schema::table::people::Users;
+use raft_schema::tables::{Reader, TableError};
 use serde::{Deserialize, Serialize};
 
 use super::denied::{self, Denied};
 use super::item;
 use crate::access::Viewer;
-use crate::apply::item::subtree::is_below;
-use crate::chain::Chain;
-use crate::outcome::Refusal;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::item::{ItemId, Items};
-use crate::table::lock::{FileLock, LockScope, Locks};
-use crate::table::people::Users;
-use crate::tables::{Reader, TableError};
-
-/// A lock as a caller may see it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LockView {
-    pub lock: FileLock,
-    pub holder_name: String,
-    /// The path of the locked item. Names that the caller may not read are `None`.
-    pub path: Vec<Option<String>>,
-}
+use crate::query::tree::is_below;
 
 /// Which locks to list for a target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -92,7 +84,7 @@ pub fn write_refusal(
 
 /// Returns the lock that stops the viewer, among those that cover one item. A link's visitor does
 /// not share the locks of the link's creator.
-pub(crate) fn blocking<'a>(viewer: &Viewer, locks: &'a [FileLock]) -> Option<&'a FileLock> {
+pub fn blocking<'a>(viewer: &Viewer, locks: &'a [FileLock]) -> Option<&'a FileLock> {
     let is_user = viewer.actor().as_user().is_some();
     let holds = |lock: &FileLock| is_user && lock.is_held_by(viewer.user());
     let shares = locks.iter().any(holds);
@@ -100,7 +92,7 @@ pub(crate) fn blocking<'a>(viewer: &Viewer, locks: &'a [FileLock]) -> Option<&'a
 }
 
 /// Describes a lock that is in the way. Only users who may read the item learn who holds it.
-pub(crate) fn refusal(
+pub fn refusal(
     tables: &dyn Reader,
     viewer: &Viewer,
     lock: &FileLock,
@@ -115,7 +107,7 @@ pub(crate) fn refusal(
     Ok(Refusal::FileLocked { holder, until: lock.expires_at })
 }
 
-pub(crate) fn view(
+pub fn view(
     tables: &dyn Reader,
     viewer: &Viewer,
     root: &Chain,
@@ -135,7 +127,7 @@ fn holder_name(
 }
 
 /// Reads the unexpired locks of one share.
-pub(crate) struct ShareLocks<'a> {
+pub struct ShareLocks<'a> {
     tables: &'a dyn Reader,
     tenant: TenantId,
     share: ShareId,
@@ -144,7 +136,7 @@ pub(crate) struct ShareLocks<'a> {
 
 impl<'a> ShareLocks<'a> {
     /// Returns `None` for a share without locks, which is all that most writes have to find out.
-    pub(crate) fn open(
+    pub fn open(
         tables: &'a dyn Reader,
         tenant: TenantId,
         share: ShareId,
@@ -159,16 +151,16 @@ impl<'a> ShareLocks<'a> {
         Ok(rows.into_iter().map(|row| row.1).filter(|lock| lock.expires_at > self.now).collect())
     }
 
-    pub(crate) fn all(&self) -> Result<Vec<FileLock>, TableError> {
+    pub fn all(&self) -> Result<Vec<FileLock>, TableError> {
         self.unexpired(&(self.tenant, self.share))
     }
 
-    pub(crate) fn on(&self, target: Target) -> Result<Vec<FileLock>, TableError> {
+    pub fn on(&self, target: Target) -> Result<Vec<FileLock>, TableError> {
         self.unexpired(&(self.tenant, self.share, target))
     }
 
     /// Returns the locks on the bottom of the chain, and the deep locks above it.
-    pub(crate) fn covering(&self, chain: &Chain) -> Result<Vec<FileLock>, TableError> {
+    pub fn covering(&self, chain: &Chain) -> Result<Vec<FileLock>, TableError> {
         let items = chain.items.iter().map(|(id, _)| Target::Item(*id));
         let mut found = Vec::new();
         for (height, target) in items.chain([Target::Share(self.share)]).enumerate() {
@@ -178,7 +170,7 @@ impl<'a> ShareLocks<'a> {
     }
 
     /// Returns the locks on the descendants of `top`.
-    pub(crate) fn below(&self, top: Target) -> Result<Vec<FileLock>, TableError> {
+    pub fn below(&self, top: Target) -> Result<Vec<FileLock>, TableError> {
         let mut known = match top {
             Target::Item(ItemId::File(_)) => return Ok(Vec::new()),
             Target::Item(ItemId::Folder(folder)) => BTreeMap::from([(folder, true)]),

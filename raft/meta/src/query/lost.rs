@@ -10,16 +10,16 @@ use std::ops::ControlFlow;
 use std::str::FromStr;
 
 use node_base::{ConflictId, FileId, IdError, Sha256, ShareId, TenantId, VersionId, limits};
+use raft_schema::table;
+use raft_schema::table::chunk::{ContentChecks, Lost};
+use raft_schema::table::conflict::{Conflict, Conflicts};
+use raft_schema::table::derived::DerivedResults;
+use raft_schema::table::item::{Body, ItemId, ItemState, Items, Version, Versions};
+use raft_schema::table::people::Tenants;
+use raft_schema::table::share::Shares;
+use raft_schema::tables::{Reader, TableError};
 
 use super::version;
-use crate::table;
-use crate::table::chunk::{ContentChecks, Lost};
-use crate::table::conflict::{Conflict, Conflicts};
-use crate::table::derived::DerivedResults;
-use crate::table::item::{Body, ItemId, ItemState, Items, Version, Versions};
-use crate::table::people::Tenants;
-use crate::table::share::Shares;
-use crate::tables::{Reader, TableError};
 
 /// A page ends after the version with which it has examined this many rows and chunks.
 const PAGE_WORK: usize = 100_000;

@@ -3,20 +3,24 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use node_base::{NodeId, TenantId};
-
-use crate::apply::nodes;
-use crate::table::mail::{
-    MailAllowances, MailCounters, MailKey, MailQueue, MailSenders, MailTotals,
+use node_base::{Duration, NodeId, TenantId, Timestamp};
+use raft_schema::table::mail::{
+    MailAllowance, MailAllowances, MailCounters, MailKey, MailQueue, MailSenders, MailTotals,
 };
-use crate::table::restore::Integration;
-use crate::table::{self, Rows};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::restore::Integration;
+use raft_schema::table::{self, Rows, cluster};
+use raft_schema::tables::{Reader, TableError};
+
+/// Messages of one class that a tenant may have in the queue.
+pub const QUEUED_MAX: u32 = 5_000;
+/// Messages of one class that a tenant may queue in an hour.
+pub const HOURLY_MAX: u32 = 10_000;
+pub const HOUR: Duration = Duration::from_secs(3_600);
 
 /// Returns whether any node of the cluster can send mail.
 pub fn is_configured(tables: &dyn Reader) -> Result<bool, TableError> {
     for ((node,), ()) in table::all::<MailSenders>(tables, &())? {
-        if !nodes::is_removed(tables, NodeId(node))? {
+        if !cluster::is_removed(tables, NodeId(node))? {
             return Ok(true);
         }
     }
@@ -61,4 +65,30 @@ pub fn totals(tables: &dyn Reader) -> Result<MailTotals, TableError> {
 pub fn queued(tables: &dyn Reader, tenant: TenantId) -> Result<u64, TableError> {
     let classes = table::all::<MailAllowances>(tables, &(tenant,))?;
     Ok(classes.iter().map(|(_, row)| u64::from(row.queued)).sum())
+}
+
+/// Returns whether the tenant's allowance for this class admits another message.
+pub fn has_room(
+    tables: &dyn Reader,
+    now: Timestamp,
+    tenant: TenantId,
+    class: u8,
+) -> Result<bool, TableError> {
+    current_allowance(tables, now, (tenant, class)).map(is_open)
+}
+
+pub fn current_allowance(
+    tables: &dyn Reader,
+    now: Timestamp,
+    class: (TenantId, u8),
+) -> Result<MailAllowance, TableError> {
+    let mut allowance = table::get::<MailAllowances>(tables, &class)?.unwrap_or_default();
+    if now.since(allowance.hour_started_at) >= HOUR {
+        (allowance.hour_started_at, allowance.accepted) = (now, 0);
+    }
+    Ok(allowance)
+}
+
+const fn is_open(allowance: MailAllowance) -> bool {
+    allowance.queued < QUEUED_MAX && allowance.accepted < HOURLY_MAX
 }

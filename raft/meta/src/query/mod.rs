@@ -39,8 +39,8 @@ pub mod guest;
 pub mod item;
 pub mod job;
 pub mod keys;
-pub mod level;
 pub mod link;
+pub mod link_input;
 pub mod lock;
 pub mod lost;
 pub mod mail;
@@ -66,8 +66,10 @@ pub mod system_feed;
 pub mod topic;
 pub mod transfer;
 pub mod trash;
+pub mod tree;
 pub mod upkeep;
 pub mod upload;
+pub mod usage;
 pub mod user_import;
 pub mod vectorization;
 pub mod version;
@@ -77,13 +79,13 @@ pub mod webhook;
 mod workload;
 
 pub use denied::Denied;
+pub use raft_schema::table::level;
 pub mod identity;
 
 use node_base::Timestamp;
-
-use crate::table;
-use crate::table::cluster::Clusters;
-use crate::tables::{Reader, TableError};
+use raft_schema::table;
+use raft_schema::table::cluster::Clusters;
+use raft_schema::tables::{Reader, TableError};
 
 /// Log time: the largest time that any command brought.
 pub fn log_time(tables: &dyn Reader) -> Result<Timestamp, TableError> {

@@ -1,16 +1,16 @@
 //! Display names for ids.
 
 use node_base::{FileId, FolderId, GroupId, Permission, ShareId, UserId};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::conflict::ItemConflicts;
+use raft_schema::table::item::ItemId;
+use raft_schema::table::people::Users;
+use raft_schema::tables::{Reader, TableError};
 
 use super::{Denied, guest, item, people, share, sync};
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::table::acl::Target;
-use crate::table::conflict::ItemConflicts;
-use crate::table::item::ItemId;
-use crate::table::people::Users;
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
 
 /// Returns the name of a user or group of the viewer's tenant, or of a share or item that the
 /// viewer may see. Deleted users keep their name, because what they created still refers to them.

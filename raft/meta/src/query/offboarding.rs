@@ -3,27 +3,26 @@
 use std::collections::BTreeSet;
 
 use node_base::{ShareId, TenantId, UserId};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::credential::Credentials;
+use raft_schema::table::device::Devices;
+use raft_schema::table::identity::GrantKind;
+use raft_schema::table::job::Job;
+use raft_schema::table::link::LinkCounts;
+use raft_schema::table::lock::Locks;
+use raft_schema::table::offboarding::{Offboarding, Offboardings};
+use raft_schema::table::people::{Principal, User, UserStatus, Users};
+use raft_schema::table::quota::{QuotaTarget, Quotas, Usage};
+use raft_schema::table::share::PrincipalShares;
+use raft_schema::tables::{Reader, TableError};
+use raft_schema::{field, table};
 
 use super::Denied;
 use super::belonging::{self, BelongingView};
 use super::credential::require_admin;
 use crate::access::{self, Viewer};
-use crate::apply::people::field;
-use crate::apply::quota::usage_of;
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
-use crate::table;
-use crate::table::credential::Credentials;
-use crate::table::device::Devices;
-use crate::table::identity::GrantKind;
-use crate::table::job::Job;
-use crate::table::link::LinkCounts;
-use crate::table::lock::Locks;
-use crate::table::offboarding::{Offboarding, Offboardings};
-use crate::table::people::{Principal, User, UserStatus, Users};
-use crate::table::quota::{QuotaTarget, Quotas, Usage};
-use crate::table::share::PrincipalShares;
-use crate::tables::{Reader, TableError};
+use crate::query::usage::usage_of;
 
 /// The shares that a preview examines.
 const SHARES_MAX: usize = 1_000;
@@ -59,12 +58,12 @@ pub fn is_offboarded(
 }
 
 /// Returns whether a user may have set up keys and integrations. Deletion removes the role.
-pub(crate) fn may_have_administered(user: &User) -> bool {
+pub fn may_have_administered(user: &User) -> bool {
     user.admin_role.is_some() || user.status == UserStatus::Deleted
 }
 
 /// Checks that the viewer may hand a user's data to this successor, and returns the user.
-pub(crate) fn authorize(
+pub fn authorize(
     tables: &dyn Reader,
     viewer: &Viewer,
     (leaver, successor): (UserId, UserId),
@@ -87,10 +86,7 @@ pub(crate) fn authorize(
     Err(field::rule(name, rule).into())
 }
 
-pub(crate) fn require_successor(
-    tables: &dyn Reader,
-    successor: (TenantId, UserId),
-) -> Result<(), Denied> {
+pub fn require_successor(tables: &dyn Reader, successor: (TenantId, UserId)) -> Result<(), Denied> {
     let row = table::get::<Users>(tables, &successor)?;
     if row.as_ref().is_some_and(|row| row.is_guest()) {
         return Err(field::rule("successor_id", "must not be a guest").into());

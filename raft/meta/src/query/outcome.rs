@@ -1,12 +1,13 @@
 //! What callers who ask again are told.
 
+use raft_schema::actor::Actor;
+use raft_schema::caller::Remember;
+use raft_schema::idempotency;
+use raft_schema::outcome::{Outcome, Refusal};
+use raft_schema::table::audit::KeptAnswer;
+use raft_schema::tables::{Reader, TableError};
+
 use crate::access::Viewer;
-use crate::actor::Actor;
-use crate::apply::outcomes;
-use crate::caller::Remember;
-use crate::outcome::{Outcome, Refusal};
-use crate::table::audit::KeptAnswer;
-use crate::tables::{Reader, TableError};
 
 /// What the caller's request was answered before, as far as it is remembered.
 pub fn remembered(
@@ -16,11 +17,11 @@ pub fn remembered(
 ) -> Result<Option<Outcome>, TableError> {
     let key = match (viewer.actor(), viewer.actor().as_user()) {
         // A link visitor must not see the outcomes of the link's creator.
-        (Actor::Link(visitor), _) => outcomes::visitor_key(visitor, remember),
-        (_, Some(user)) => outcomes::user_key(user, remember),
+        (Actor::Link(visitor), _) => idempotency::visitor_key(visitor, remember),
+        (_, Some(user)) => idempotency::user_key(user, remember),
         (_, None) => return Ok(None),
     };
-    let remembered = outcomes::remembered(tables, viewer.now(), &key, remember.request)?;
+    let remembered = idempotency::remembered(tables, viewer.now(), &key, remember.request)?;
     Ok(remembered.filter(|outcome| !matches!(outcome, Err(Refusal::Withdrawn { .. }))))
 }
 
@@ -34,8 +35,8 @@ pub fn kept(
     match remembered(tables, viewer, remember)? {
         Some(Ok(_)) => {
             let Some(user) = viewer.actor().as_user() else { return Ok(None) };
-            let key = outcomes::user_key(user, remember);
-            Ok(outcomes::kept(tables, viewer.now(), &key, remember.request)?.map(Ok))
+            let key = idempotency::user_key(user, remember);
+            Ok(idempotency::kept(tables, viewer.now(), &key, remember.request)?.map(Ok))
         }
         Some(Err(refusal)) => Ok(Some(Err(refusal))),
         None => Ok(None),

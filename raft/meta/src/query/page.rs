@@ -1,7 +1,7 @@
 //! Pages of a list: a stretch of it, and how long it is in all.
 
-use crate::outcome::Refusal;
-use crate::tables::TableError;
+use raft_schema::outcome::Refusal;
+use raft_schema::tables::TableError;
 
 /// A stretch of what a caller may see.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,18 +20,18 @@ pub(crate) struct Pager<T> {
 }
 
 impl<T> Pager<T> {
-    pub(crate) fn new(offset: u64, limit: u32) -> Self {
+    pub fn new(offset: u64, limit: u32) -> Self {
         Self { page: Page { items: Vec::new(), total: 0 }, offset, limit: limit as usize }
     }
 
-    pub(crate) fn push(&mut self, item: T) {
+    pub fn push(&mut self, item: T) {
         if self.page.total >= self.offset && self.page.items.len() < self.limit {
             self.page.items.push(item);
         }
         self.page.total += 1;
     }
 
-    pub(crate) fn page(self) -> Page<T> {
+    pub fn page(self) -> Page<T> {
         self.page
     }
 }

@@ -1,15 +1,15 @@
 //! Path lookup: from a share and a path to the file or folder there.
 
 use node_base::{Name, NameError, NamePolicy, ShareId, TenantId, limits};
+use raft_schema::outcome::{Invalid, ItemView, Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::item::{Children, ItemId, Items, Parent};
+use raft_schema::table::share::{Share, Shares};
+use raft_schema::tables::{Reader, TableError};
 
 use super::denied::{self, Denied};
 use super::{children, item};
 use crate::access::Viewer;
-use crate::outcome::{Invalid, ItemView, Noun, Refusal};
-use crate::table;
-use crate::table::item::{Children, ItemId, Items, Parent};
-use crate::table::share::{Share, Shares};
-use crate::tables::{Reader, TableError};
 
 /// The deepest folder, and a file in it.
 const SEGMENTS_MAX: usize = limits::DEPTH_MAX + 1;
@@ -133,15 +133,15 @@ fn lookup(
 #[cfg(test)]
 mod tests {
     use node_base::{NamePolicy, UserId};
+    use raft_schema::command::{Command, ItemCommand, PermissionCommand};
+    use raft_schema::outcome::{Noun, Refusal};
+    use raft_schema::table::acl::Target;
+    use raft_schema::table::item::ItemId;
 
     use super::{Resolved, resolve};
-    use crate::command::{Command, ItemCommand, PermissionCommand};
-    use crate::outcome::{Noun, Refusal};
+    use crate::fixture::follower::Tree;
     use crate::query::Denied;
-    use crate::query::feed::tests::Tree;
     use crate::query::workload::set_name_policy;
-    use crate::table::acl::Target;
-    use crate::table::item::ItemId;
 
     const NOT_FOUND: Result<Option<ItemId>, Refusal> = Err(Refusal::NotFound(Noun::Path));
 

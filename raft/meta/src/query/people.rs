@@ -7,28 +7,28 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{GroupId, PartnerId, Permission, TenantId, Timestamp, UserId};
-
-use super::page::{Page, Pager, Reply};
-use crate::access::{self, Viewer};
-use crate::actor::Actor;
-use crate::apply::people::field::folded;
-use crate::caller::{Scope, UserCaller};
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
-use crate::table::account_link::AccountLinks;
-use crate::table::acl::Target;
-use crate::table::budget::{Budgets, TenantRateLimits};
-use crate::table::credential::{Credentials, ExternalIdentity, ServiceAccounts};
-use crate::table::guest::{GuestRefusal, Guests};
-use crate::table::identity::{PasswordEpochs, SigningKeys};
-use crate::table::people::{
+use raft_schema::actor::Actor;
+use raft_schema::caller::{Scope, UserCaller};
+use raft_schema::chain::Chain;
+use raft_schema::field::folded;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::account_link::AccountLinks;
+use raft_schema::table::acl::Target;
+use raft_schema::table::budget::{Budgets, TenantRateLimits};
+use raft_schema::table::credential::{Credentials, ExternalIdentity, ServiceAccounts};
+use raft_schema::table::guest::{GuestRefusal, Guests};
+use raft_schema::table::identity::{PasswordEpochs, SigningKeys};
+use raft_schema::table::people::{
     AdminRole, Favorites, Group, GroupMembers, Groups, Partner, Partners, Standing, Tenant,
     Tenants, User, UserGroups, UserLanguage, UserLanguages, UserStatus, Users, UsersByEmail,
 };
-use crate::table::session::RevokedTokens;
-use crate::table::sign_in::TenantSignIns;
-use crate::table::{self, Table};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::session::RevokedTokens;
+use raft_schema::table::sign_in::TenantSignIns;
+use raft_schema::table::{self, Table};
+use raft_schema::tables::{Reader, TableError};
+
+use super::page::{Page, Pager, Reply};
+use crate::access::{self, Viewer};
 
 /// Checks that a user, the tenant and the partner are active, and that no new password has ended
 /// the token.
@@ -417,9 +417,10 @@ pub fn search_principals(
 mod tests {
     use std::cell::RefCell;
 
+    use raft_schema::tables::{MemoryTables, Reader, TableError, Visitor};
+
     use super::{admit, is_of_admission};
     use crate::fixture::Fixture;
-    use crate::tables::{MemoryTables, Reader, TableError, Visitor};
 
     /// Notes which rows are asked for.
     struct Asked<'a>(&'a MemoryTables, RefCell<Vec<Vec<u8>>>);
@@ -445,7 +446,7 @@ mod tests {
     fn who_is_admitted_hangs_on_no_other_row() {
         let fixture = Fixture::new();
         let asked = Asked(&fixture.tables, RefCell::default());
-        let caller = crate::UserCaller {
+        let caller = raft_schema::UserCaller {
             password_epoch: Some(0),
             token: Some(1.into()),
             ..fixture.caller(fixture.ann)

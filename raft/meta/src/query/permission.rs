@@ -1,17 +1,17 @@
 //! What somebody may do, why, and the lists that say so.
 
 use node_base::{AceId, Permission, PermissionSet, UserId};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::{AppliesTo, Effect, Entry, Lists, Membership, Target, Trustee};
+use raft_schema::table::people::{Principal, UserStatus, Users};
+use raft_schema::table::share::Members;
+use raft_schema::tables::{Reader, TableError};
 
 use super::page::Reply;
 use super::share;
 use crate::access::{self, Explained, Verdict, Viewer, explain};
-use crate::chain::Chain;
-use crate::outcome::{Invalid, Refusal};
-use crate::table::acl::{AppliesTo, Effect, Entry, Lists, Membership, Target, Trustee};
-use crate::table::people::{Principal, UserStatus, Users};
-use crate::table::share::Members;
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
 
 /// The verdict on something; where the viewer may do nothing with it, it is not there.
 pub fn verdict(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Reply<Verdict> {

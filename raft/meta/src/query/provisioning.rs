@@ -3,17 +3,16 @@
 use std::ops::ControlFlow;
 
 use node_base::{GroupId, TenantId, UserId};
-
-use crate::apply::people::field::folded;
-use crate::table::people::{
+use raft_schema::field::folded;
+use raft_schema::table::people::{
     Group, GroupMembers, Groups, GroupsByName, Principal, User, UserStatus, Users, UsersByEmail,
 };
-use crate::table::provisioning::{
+use raft_schema::table::provisioning::{
     ExternalIds, GroupAliases, GroupProfile, GroupProfiles, UserProfile, UserProfiles,
     UsersByUserName,
 };
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::{self, guest};
+use raft_schema::tables::{Reader, TableError};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProvisionedUser {
@@ -68,7 +67,7 @@ pub fn user_by_name(
         return Ok(Some(id));
     }
     let Some(id) = table::get::<UsersByEmail>(tables, &key)? else { return Ok(None) };
-    let is_hidden = super::guest::is_guest(tables, tenant, id)?;
+    let is_hidden = guest::is_guest(tables, tenant, id)?;
     Ok((!is_hidden && !table::has::<UserProfiles>(tables, &(tenant, id))?).then_some(id))
 }
 

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::{FileId, PartnerId, ShareId, TenantId, UserId};
-
-use crate::table::item::{Children, ItemId, Items, Parent, Trash, Versions};
-use crate::table::people::{Principal, Tenants};
-use crate::table::quota::{Quota, QuotaTarget, Quotas, Usage, Usages};
-use crate::table::share::{Share, Shares};
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
+use raft_schema::table;
+use raft_schema::table::item::{Children, ItemId, Items, Parent, Trash, Versions};
+use raft_schema::table::people::{Principal, Tenants};
+use raft_schema::table::quota::{Quota, QuotaTarget, Quotas, Usage, Usages};
+use raft_schema::table::share::{Share, Shares};
+use raft_schema::tables::{Reader, TableError};
 
 /// The limit that is set, if one is.
 pub fn quota(tables: &dyn Reader, target: QuotaTarget) -> Result<Option<Quota>, TableError> {
@@ -73,10 +72,7 @@ pub fn usage_of_users(
 }
 
 /// The tenants that a partner looks after.
-pub(crate) fn tenants_of(
-    tables: &dyn Reader,
-    partner: PartnerId,
-) -> Result<Vec<TenantId>, TableError> {
+pub fn tenants_of(tables: &dyn Reader, partner: PartnerId) -> Result<Vec<TenantId>, TableError> {
     let mut tenants = Vec::new();
     table::scan::<Tenants>(tables, &(), &mut |(id,), tenant| {
         if tenant.partner == partner {

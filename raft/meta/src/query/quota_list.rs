@@ -4,16 +4,15 @@ use std::cmp::Reverse;
 use std::ops::ControlFlow;
 
 use node_base::{TenantId, UserId};
+use raft_schema::table::people::{AdminRole, Partners, Tenants, UserStatus, Users};
+use raft_schema::table::quota::{Quota, QuotaTarget, Quotas};
+use raft_schema::table::share::Shares;
+use raft_schema::tables::{Reader, TableError};
+use raft_schema::{Scope, table};
 
 use super::page::{Page, Pager};
 use super::{Denied, people, quota};
-use crate::Scope;
 use crate::access::Viewer;
-use crate::table::people::{AdminRole, Partners, Tenants, UserStatus, Users};
-use crate::table::quota::{Quota, QuotaTarget, Quotas};
-use crate::table::share::Shares;
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
 
 /// A quota with the name and usage of its target.
 #[derive(Debug, Clone)]

@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::FileId;
+use raft_schema::chain::Chain;
+use raft_schema::outcome::ItemView;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{ChangeKind, Changes, TenantChanges};
+use raft_schema::table::item::ItemId;
+use raft_schema::tables::{Reader, TableError};
 
 use super::{item, link};
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::outcome::ItemView;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::{ChangeKind, Changes, TenantChanges};
-use crate::table::item::ItemId;
-use crate::tables::{Reader, TableError};
 
 /// Changes that a list of recent items looks at.
 const CHANGES_MAX: usize = 5_000;

@@ -3,16 +3,16 @@
 //! Only a restore starts a pause, before any node runs. A stale read therefore never misses one.
 
 use node_base::{ConnectorId, TenantId, Timestamp};
+use raft_schema::caller::Scope;
+use raft_schema::table;
+use raft_schema::table::people::AdminRole;
+use raft_schema::table::restore::{
+    Integration, LastBackup, MergingConnectors, PausedIntegrations, Restores,
+};
+use raft_schema::tables::{Reader, TableError};
 
 use super::Denied;
 use crate::access::Viewer;
-use crate::caller::Scope;
-use crate::table;
-use crate::table::people::AdminRole;
-use crate::table::restore::{
-    Integration, LastBackup, MergingConnectors, PausedIntegrations, Restores,
-};
-use crate::tables::{Reader, TableError};
 
 pub fn paused(tables: &dyn Reader) -> Result<Vec<Integration>, TableError> {
     Ok(table::get::<PausedIntegrations>(tables, &())?.unwrap_or_default())

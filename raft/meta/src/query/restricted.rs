@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{Permission, ShareId};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{Effect, Listed, Lists, Target};
+use raft_schema::table::item::ItemId;
+use raft_schema::tables::{Reader, TableError};
 
 use super::denied::Denied;
 use super::feed;
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::{Effect, Listed, Lists, Target};
-use crate::table::item::ItemId;
-use crate::tables::{Reader, TableError};
 
 /// The most items on one page.
 pub const PAGE_MAX: usize = 1_000;

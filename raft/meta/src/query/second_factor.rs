@@ -1,17 +1,17 @@
 //! Reads second factors, and whether a tenant requires them.
 
 use node_base::{TenantId, UserId};
+use raft_schema::caller::Scope;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::identity::Passwords;
+use raft_schema::table::people::Users;
+use raft_schema::table::second_factor::{SecondFactor, SecondFactorTenants, SecondFactors};
+use raft_schema::tables::{Reader, TableError};
 
 use super::Denied;
 use super::credential::{require_admin, require_sign_in};
 use crate::access::Viewer;
-use crate::caller::Scope;
-use crate::outcome::{Noun, Refusal};
-use crate::table;
-use crate::table::identity::Passwords;
-use crate::table::people::Users;
-use crate::table::second_factor::{SecondFactor, SecondFactorTenants, SecondFactors};
-use crate::tables::{Reader, TableError};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FactorStatus {

@@ -4,41 +4,37 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::{Duration, FileId, SessionId, TenantId, Timestamp, UserId, VersionId};
+use raft_schema::caller::UserCaller;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::credential::{
+    Credential, CredentialKey, CredentialKind, CredentialUses, Credentials,
+};
+use raft_schema::table::device::Devices;
+use raft_schema::table::identity::Grants;
+use raft_schema::table::item::Versions;
+use raft_schema::table::people::{Tenants, Users};
+use raft_schema::table::session::{
+    DeviceSessions, OpenWipes, Session, SessionKey, SessionKind, Sessions, Wipe, id_of,
+};
+use raft_schema::tables::{Reader, TableError};
 
 use super::Denied;
 use super::credential::{require_admin, require_sign_in};
 use crate::access::Viewer;
-use crate::caller::UserCaller;
-use crate::outcome::{Noun, Refusal};
-use crate::table;
-use crate::table::credential::{
-    Credential, CredentialKey, CredentialKind, CredentialUses, Credentials,
-};
-use crate::table::device::Devices;
-use crate::table::identity::Grants;
-use crate::table::item::Versions;
-use crate::table::people::{Tenants, Users};
-use crate::table::session::{
-    DeviceSessions, OpenWipes, Session, SessionKey, SessionKind, Sessions, Wipe, id_of,
-};
-use crate::tables::{Reader, TableError};
 
 /// How long a device that is signed out stays listed, so that it can still be wiped. A browser's
 /// session at an external provider ends after as long without a renewal.
 const KEPT: Duration = Duration::from_secs(90 * 24 * 3_600);
 
 /// Returns the session of an app password that has no row.
-pub(crate) fn of_app_password(key: CredentialKey, row: &Credential) -> Option<Session> {
+pub fn of_app_password(key: CredentialKey, row: &Credential) -> Option<Session> {
     let kind = SessionKind::AppPassword { id: key.2, name: row.name.clone() };
     (row.kind == CredentialKind::AppPassword).then(|| Session::new(kind, row.created_at))
 }
 
 /// Returns whether a row can be dropped: it gives no access, and there is nothing to wipe.
-pub(crate) fn is_obsolete(
-    tables: &dyn Reader,
-    now: Timestamp,
-    row: &Session,
-) -> Result<bool, TableError> {
+pub fn is_obsolete(tables: &dyn Reader, now: Timestamp, row: &Session) -> Result<bool, TableError> {
     let is_old = |at: Timestamp| now.since(at) > KEPT;
     let is_idle = is_old(row.last_seen_at.unwrap_or(row.started_at));
     Ok(match (&row.wipe, row.ended_at) {
@@ -57,7 +53,7 @@ fn has_lapsed(tables: &dyn Reader, row: &Session) -> Result<bool, TableError> {
 }
 
 /// Returns a user's sessions, including app passwords, without a permission check.
-pub(crate) fn of_user(
+pub fn of_user(
     tables: &dyn Reader,
     now: Timestamp,
     user: (TenantId, UserId),
@@ -87,7 +83,7 @@ pub(crate) fn of_user(
 }
 
 /// Returns the session that a token belongs to. A token that belongs to none is its own session.
-pub(crate) fn of_token(tables: &dyn Reader, key: SessionKey) -> Result<SessionId, TableError> {
+pub fn of_token(tables: &dyn Reader, key: SessionKey) -> Result<SessionId, TableError> {
     let (tenant, user, token) = key;
     if table::has::<Sessions>(tables, &key)? {
         return Ok(token);
@@ -98,7 +94,7 @@ pub(crate) fn of_token(tables: &dyn Reader, key: SessionKey) -> Result<SessionId
 }
 
 /// Returns the id of the token or app password that a caller uses, and the app password's session.
-pub(crate) fn secret_of(
+pub fn secret_of(
     tables: &dyn Reader,
     caller: &UserCaller,
 ) -> Result<Option<(SessionId, Option<Session>)>, TableError> {
@@ -115,7 +111,7 @@ pub fn current(tables: &dyn Reader, caller: &UserCaller) -> Result<Option<Sessio
 }
 
 /// Checks that the viewer is the user, and signed in, or administers the user.
-pub(crate) fn authorize(tables: &dyn Reader, viewer: &Viewer, user: UserId) -> Result<(), Denied> {
+pub fn authorize(tables: &dyn Reader, viewer: &Viewer, user: UserId) -> Result<(), Denied> {
     if user == viewer.user() {
         return Ok(require_sign_in(viewer)?);
     }

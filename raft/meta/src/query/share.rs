@@ -4,21 +4,21 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{InvitationId, Permission, PermissionSet, Role, ShareId};
-
-use super::page::{Page, Pager, Reply};
-use crate::access::{self, Viewer};
-use crate::apply::people::field::folded;
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
-use crate::table::acl::{Named, Target, Trustee};
-use crate::table::people::{Groups, Principal, Users};
-use crate::table::quota::{QuotaTarget, Quotas, Usages};
-use crate::table::share::{
+use raft_schema::chain::Chain;
+use raft_schema::field::folded;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::{Named, Target, Trustee};
+use raft_schema::table::people::{Groups, Principal, Users};
+use raft_schema::table::quota::{QuotaTarget, Quotas, Usages};
+use raft_schema::table::share::{
     Invitation, InvitationState, Invitations, InvitationsByEmail, Member, Members, PrincipalShares,
     Share, Shares,
 };
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
+use raft_schema::tables::{Reader, TableError};
+
+use super::page::{Page, Pager, Reply};
+use crate::access::{self, Viewer};
 
 /// A share, and how the viewer stands to it.
 #[derive(Debug, Clone, PartialEq, Eq)]

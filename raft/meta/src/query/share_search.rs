@@ -1,11 +1,12 @@
 //! Searches and sorts the shares that a caller can see.
 
+use raft_schema::field::folded;
+use raft_schema::tables::{Reader, TableError};
+
 use super::children::collation;
 use super::page::{Page, Pager};
 use super::share::{self, ShareView};
 use crate::access::Viewer;
-use crate::apply::people::field::folded;
-use crate::tables::{Reader, TableError};
 
 /// What a list of shares is sorted by. Shares with equal keys stay in the order of creation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use node_base::{Permission, ShareId};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::ItemView;
+use raft_schema::table::acl::{Effect, Grant, Lists, Named, Target, Trustee};
+use raft_schema::table::item::{Children, ItemId, Items, TrashByAge};
+use raft_schema::table::{self, range};
+use raft_schema::tables::{Reader, TableError};
 
 use super::item;
 use super::page::{Page, Pager};
 use crate::access::{FolderFilter, Memo, Verdict, Viewer};
-use crate::chain::Chain;
-use crate::outcome::ItemView;
-use crate::table::acl::{Effect, Grant, Lists, Named, Target, Trustee};
-use crate::table::item::{Children, ItemId, Items, TrashByAge};
-use crate::table::{self, range};
-use crate::tables::{Reader, TableError};
 
 /// Children of one closed folder that are examined.
 const CLOSED_CHILDREN_MAX: usize = 10_000;

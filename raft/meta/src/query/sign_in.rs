@@ -3,18 +3,18 @@
 use std::ops::ControlFlow;
 
 use node_base::{TenantId, UserId};
+use raft_schema::caller::Scope;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::people::{AdminRole, Tenants, Users};
+use raft_schema::table::sign_in::{
+    SignInPolicies, SignInPolicy, TenantProvider, TenantSignIn, TenantSignIns,
+};
+use raft_schema::tables::{Reader, TableError};
 
 use super::Denied;
 use super::page::Reply;
 use crate::access::Viewer;
-use crate::caller::Scope;
-use crate::outcome::{Noun, Refusal};
-use crate::table;
-use crate::table::people::{AdminRole, Tenants, Users};
-use crate::table::sign_in::{
-    SignInPolicies, SignInPolicy, TenantProvider, TenantSignIn, TenantSignIns,
-};
-use crate::tables::{Reader, TableError};
 
 /// Returns a tenant's settings, without a permission check.
 pub fn of_tenant(tables: &dyn Reader, tenant: TenantId) -> Result<TenantSignIn, TableError> {
@@ -63,7 +63,7 @@ pub fn find_active(
 
 /// Requires an administrator of the tenant itself, or a super administrator. A partner's
 /// administrator could otherwise sign in as any user of the partner's tenants.
-pub(crate) fn require_manager(tables: &dyn Reader, viewer: &Viewer, tenant: TenantId) -> Reply<()> {
+pub fn require_manager(tables: &dyn Reader, viewer: &Viewer, tenant: TenantId) -> Reply<()> {
     let is_visible = tenant == viewer.tenant()
         || viewer.require_role(Scope::AdminAll, AdminRole::SuperAdmin).is_ok()
             && table::has::<Tenants>(tables, &(tenant,))?;

@@ -6,17 +6,17 @@
 use std::ops::ControlFlow;
 
 use node_base::ShareId;
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{ItemView, Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::{Child, Children, ItemId, ItemState, Items, Parent};
+use raft_schema::tables::{Reader, TableError};
 
 use super::denied::Denied;
 use super::feed::{self, Eyes, Sight, Stream};
 use super::item;
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::outcome::{ItemView, Noun, Refusal};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::item::{Child, Children, ItemId, ItemState, Items, Parent};
-use crate::tables::{Reader, TableError};
 
 /// A walk in progress: small, and good on any later moment of the tables.
 #[derive(Debug, Clone)]

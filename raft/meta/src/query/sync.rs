@@ -4,19 +4,21 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{ConflictId, DeviceId, Permission, ShareId, Timestamp};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::conflict::{Conflict, Conflicts, ShareConflicts};
+use raft_schema::table::device::{
+    Device, DeviceCursor, DeviceCursors, Devices, Preference, Preferences,
+};
+use raft_schema::tables::{Reader, TableError};
 
 use super::denied::Denied;
 use super::feed::{self, Since, Stream};
 use super::page::{Page, Pager};
 use super::{share, shared_item};
 use crate::access::{Memo, Verdict, Viewer};
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::conflict::{Conflict, Conflicts, ShareConflicts};
-use crate::table::device::{Device, DeviceCursor, DeviceCursors, Devices, Preference, Preferences};
-use crate::tables::{Reader, TableError};
 
 /// Where a device stands in a share.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -189,7 +191,7 @@ pub fn conflicts(
 /// The root of the share, for a conflict whose item is gone for good: what a client sent outlives
 /// that. Only its sender is shown it, and who manages the share: the item may have been closed to
 /// all others.
-pub(crate) fn left_behind(
+pub fn left_behind(
     tables: &dyn Reader,
     viewer: &Viewer,
     row: &Conflict,

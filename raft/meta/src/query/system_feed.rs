@@ -9,10 +9,9 @@ mod record;
 mod tests;
 
 use node_base::{ShareId, TenantId};
-
-use crate::table;
-use crate::table::change::{Change, Changes, Feed, ShareFeeds, TenantChanges, TenantFeeds};
-use crate::tables::{Reader, TableError};
+use raft_schema::table;
+use raft_schema::table::change::{Change, Changes, Feed, ShareFeeds, TenantChanges, TenantFeeds};
+use raft_schema::tables::{Reader, TableError};
 
 pub use record::Record;
 use record::Records;

@@ -8,20 +8,20 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{ShareId, TenantId, UserId};
+use raft_schema::table::acl::{Listed, Named, Target, Trustee};
+use raft_schema::table::change::{ShareFeeds, TenantFeeds};
+use raft_schema::table::credential::Credentials;
+use raft_schema::table::device::{Devices, Preferences};
+use raft_schema::table::item::Items;
+use raft_schema::table::notice::{Inboxes, Notices};
+use raft_schema::table::people::{Partners, Principal, Tenants, UserGroups, Users};
+use raft_schema::table::share::{Members, PrincipalShares, Shares};
+use raft_schema::table::vectorization::{Policies, Providers};
+use raft_schema::table::{self, Key, KeyReader, Table};
+use raft_schema::tables::{Reader, TableError};
 
 use super::feed::Stream;
 use crate::access::Viewer;
-use crate::table::acl::{Listed, Named, Target, Trustee};
-use crate::table::change::{ShareFeeds, TenantFeeds};
-use crate::table::credential::Credentials;
-use crate::table::device::{Devices, Preferences};
-use crate::table::item::Items;
-use crate::table::notice::{Inboxes, Notices};
-use crate::table::people::{Partners, Principal, Tenants, UserGroups, Users};
-use crate::table::share::{Members, PrincipalShares, Shares};
-use crate::table::vectorization::{Policies, Providers};
-use crate::table::{self, Key, KeyReader, Table};
-use crate::tables::{Reader, TableError};
 
 /// The most memberships and ACL entries that are read to find a user's shares. A user with more
 /// watches the whole tenant, which bounds the cost of starting to wait.

@@ -1,12 +1,11 @@
 //! Exports and imports of tenants. The caller checks that the user is a super administrator.
 
 use node_base::{JobId, TenantId};
-
-use crate::table;
-use crate::table::job::Job;
-use crate::table::people::{Partners, Standing, Tenants};
-use crate::table::transfer::{Transfer, Transfers};
-use crate::tables::{Reader, TableError};
+use raft_schema::table;
+use raft_schema::table::job::Job;
+use raft_schema::table::people::{Partners, Standing, Tenants};
+use raft_schema::table::transfer::{Transfer, Transfers};
+use raft_schema::tables::{Reader, TableError};
 
 const LISTED_MAX: usize = 100;
 

@@ -3,18 +3,18 @@
 use std::ops::ControlFlow;
 
 use node_base::{Permission, ShareId};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{ItemView, Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::TrashByAge;
+use raft_schema::tables::{Reader, TableError};
 
 use super::denied::Denied;
 use super::feed::{Eyes, Sight};
 use super::item;
 use super::page::{Page, Pager};
 use crate::access::{Memo, Viewer};
-use crate::chain::Chain;
-use crate::outcome::{ItemView, Noun, Refusal};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::item::TrashByAge;
-use crate::tables::{Reader, TableError};
 
 /// A page of what was itself deleted and the viewer may READ, the last deleted first.
 ///

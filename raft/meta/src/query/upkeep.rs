@@ -3,17 +3,15 @@
 use std::ops::ControlFlow;
 
 use node_base::{FileId, Generation, TenantId, Timestamp};
-
-use crate::apply::upkeep::hold;
-use crate::table::audit::OutcomesByAge;
-use crate::table::chunk::{Condemned, Holds, Reaped, Spent};
-use crate::table::identity::GrantsByAge;
-use crate::table::item::{Purges, Unverified, Version, Versions};
-use crate::table::people::LeftUsers;
-use crate::table::share::{MemberExpiries, PurgedShares};
-use crate::table::upload::{Dropped, UploadsDue, Writers};
-use crate::table::{self, Table};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::audit::OutcomesByAge;
+use raft_schema::table::chunk::{Condemned, Holds, Reaped, Spent};
+use raft_schema::table::identity::GrantsByAge;
+use raft_schema::table::item::{Purges, Unverified, Version, Versions};
+use raft_schema::table::people::LeftUsers;
+use raft_schema::table::share::{MemberExpiries, PurgedShares};
+use raft_schema::table::upload::{Dropped, UploadsDue, Writers};
+use raft_schema::table::{self, Table};
+use raft_schema::tables::{Reader, TableError};
 
 /// What upkeep would find to do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -39,7 +37,7 @@ pub fn work_pending(tables: &dyn Reader, now: Timestamp) -> Result<Pending, Tabl
         first_key::<GrantsByAge>(tables)?.map(|key| key.0),
     ];
     let holds = table::all::<Holds>(tables, &())?;
-    let held = hold::held_from(tables, now)?.unwrap_or(u64::MAX);
+    let held = held_from(tables, now)?.unwrap_or(u64::MAX);
     Ok(Pending {
         expire: expire.into_iter().flatten().any(|at| at <= now)
             || holds.iter().any(|(_, until)| *until <= now),
@@ -124,4 +122,17 @@ fn is_spent_pending(tables: &dyn Reader) -> Result<bool, TableError> {
         from = Generation::new(generation.writer() + 1, 0);
     }
     Ok(false)
+}
+
+/// The log index from which on nothing that is condemned may be reaped.
+pub fn held_from(tables: &dyn Reader, now: Timestamp) -> Result<Option<u64>, TableError> {
+    let mut first = None;
+    table::scan::<Holds>(tables, &(), &mut |(number,), until| {
+        if until <= now {
+            return ControlFlow::Continue(());
+        }
+        first = Some(number);
+        ControlFlow::Break(())
+    })?;
+    Ok(first)
 }

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{Permission, TenantId, Timestamp, UploadId, UserId, limits};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::item::{ChunkRef, ItemId, ManifestPages};
+use raft_schema::table::upload::{Cutting, Destination, Upload, UploadState, Uploads, Wants};
+use raft_schema::tables::{Reader, TableError};
 
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::table::item::{ChunkRef, ItemId, ManifestPages};
-use crate::table::upload::{Cutting, Destination, Upload, UploadState, Uploads, Wants};
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
 
 /// A session as its owner may see it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -97,7 +97,7 @@ pub fn chunk_at(
 }
 
 /// At most `limit` indexes from `from` on that have to be sent, ascending.
-pub(crate) fn missing(
+pub fn missing(
     tables: &dyn Reader,
     tenant: TenantId,
     id: UploadId,

@@ -1,18 +1,18 @@
 //! Works out what a row of an import changes. The dry run and the import both follow this plan.
 
 use node_base::{TenantId, Timestamp, limits};
-
-use super::{Denied, account_code, people, sign_in};
-use crate::apply::people::field::{self, folded};
-use crate::command::account::{
+use raft_schema::command::account::{
     AccountChange, ImportRow, NewLink, ROW_GROUPS_MAX, RowChange, RowOutcome, WelcomeOutcome,
 };
-use crate::outcome::{Invalid, Refusal};
-use crate::table;
-use crate::table::account_code::{AccountKey, CodeKind};
-use crate::table::identity::Passwords;
-use crate::table::people::{AdminRole, GroupMembers, GroupsByName, User, UserGroups};
-use crate::tables::{Reader, TableError};
+use raft_schema::field::{self, folded};
+use raft_schema::outcome::{Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::account_code::{AccountKey, CodeKind};
+use raft_schema::table::identity::Passwords;
+use raft_schema::table::people::{AdminRole, GroupMembers, GroupsByName, User, UserGroups};
+use raft_schema::tables::{Reader, TableError};
+
+use super::{Denied, account_code, people, sign_in};
 
 /// Who imports, and when.
 #[derive(Debug, Clone, Copy)]

@@ -4,15 +4,15 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{ProviderId, ShareId, TenantId, VectorPolicyId};
+use raft_schema::caller::Scope;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::people::{AdminRole, Tenants};
+use raft_schema::table::vectorization::{Policies, Policy, Provider, Providers};
+use raft_schema::table::{self, Rows, Table};
+use raft_schema::tables::{Reader, TableError};
 
 use super::Denied;
 use crate::access::Viewer;
-use crate::caller::Scope;
-use crate::outcome::{Noun, Refusal};
-use crate::table::people::{AdminRole, Tenants};
-use crate::table::vectorization::{Policies, Policy, Provider, Providers};
-use crate::table::{self, Rows, Table};
-use crate::tables::{Reader, TableError};
 
 /// Lists the providers of the viewer's tenant.
 ///

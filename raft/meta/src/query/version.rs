@@ -5,19 +5,19 @@ use std::collections::btree_map::Entry;
 use std::ops::ControlFlow;
 
 use node_base::{FileId, ShareId, TenantId, VersionId, limits};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::{
+    Body, ChunkRef, Content, Item, ItemId, ItemState, Items, ManifestPages, Parent, Version,
+    Versions,
+};
+use raft_schema::tables::{Reader, TableError};
 
 use super::denied::{self, Denied};
 use super::page::{Page, Pager};
 use crate::access::{FolderFilter, Viewer};
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::item::{
-    Body, ChunkRef, Content, Item, ItemId, ItemState, Items, ManifestPages, Parent, Version,
-    Versions,
-};
-use crate::tables::{Reader, TableError};
 
 /// Which version is meant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -141,7 +141,7 @@ fn of_readable(
 }
 
 /// The number that a version has now. The newest first: mostly it is one of the last.
-pub(crate) fn number_of(
+pub fn number_of(
     tables: &dyn Reader,
     viewer: &Viewer,
     file: FileId,
@@ -201,7 +201,7 @@ pub fn page_of_byte(
     let Content::Paged(manifest) = content else { return chunks(tables, tenant, content, 0) };
     let length = limits::MANIFEST_PAGE as u64;
     let manifest = (tenant, *manifest);
-    let Some(row) = table::get::<crate::table::item::Manifests>(tables, &manifest)? else {
+    let Some(row) = table::get::<raft_schema::table::item::Manifests>(tables, &manifest)? else {
         return Ok(None);
     };
     let (mut low, mut high) = (0, row.pages);
@@ -218,10 +218,11 @@ pub fn page_of_byte(
 mod tests {
     use std::cell::Cell;
 
+    use raft_schema::command::ItemCommand;
+    use raft_schema::tables::Visitor;
+
     use super::{CurrentVersions, ItemId, Reader, TableError, Which, get};
-    use crate::command::ItemCommand;
-    use crate::query::feed::tests::Tree;
-    use crate::tables::Visitor;
+    use crate::fixture::follower::Tree;
 
     /// Counts the rows that are looked up.
     struct Counter<'a>(&'a dyn Reader, Cell<usize>);

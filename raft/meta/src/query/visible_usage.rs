@@ -6,18 +6,18 @@
 use std::ops::ControlFlow;
 
 use node_base::{Permission, ShareId, TenantId};
+use raft_schema::chain::{Chain, parent_of};
+use raft_schema::table;
+use raft_schema::table::acl::Listed;
+use raft_schema::table::conflict::{Conflicts, ItemConflicts};
+use raft_schema::table::item::{ItemId, ItemState, Items, Versions};
+use raft_schema::table::quota::QuotaTarget;
+use raft_schema::tables::{Reader, TableError};
 
 use super::denied::{self, Denied};
 use super::quota::{self, Used};
 use crate::access::{FolderFilter, Viewer};
-use crate::apply::item::place::{contents, parent_of};
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::Listed;
-use crate::table::conflict::{Conflicts, ItemConflicts};
-use crate::table::item::{ItemId, ItemState, Items, Versions};
-use crate::table::quota::QuotaTarget;
-use crate::tables::{Reader, TableError};
+use crate::query::tree::contents;
 
 /// Returns the usage of the items that the viewer may read in a share.
 ///
@@ -103,9 +103,9 @@ mod tests {
     use proptest::collection::vec;
     use proptest::prelude::{ProptestConfig, prop_assert_eq, proptest};
     use proptest::test_runner::RngSeed;
+    use raft_schema::command::{Command, Upkeep};
 
     use super::{Chain, ItemId, Versions, of_share, table};
-    use crate::command::{Command, Upkeep};
     use crate::query::workload::{Workload, operations};
 
     proptest! {

@@ -3,21 +3,21 @@
 use std::ops::ControlFlow;
 
 use node_base::{Duration, TenantId, Timestamp, WebhookId};
-
-use super::page::Page;
-use super::vectorization::{administered_tenant, marked};
-use super::{Denied, audit_log, level, restore};
-use crate::access::Viewer;
-use crate::outcome::Noun;
-use crate::table::audit::{Event, Events};
-use crate::table::restore::Integration;
-use crate::table::webhook::{
+use raft_schema::outcome::Noun;
+use raft_schema::table::audit::{Event, Events};
+use raft_schema::table::restore::Integration;
+use raft_schema::table::webhook::{
     Cursor, DELIVERIES_KEPT, Delivery, RETRIES_MAX, Retry, SET_ASIDE_LEVEL, SET_ASIDE_MAX,
     SetAsideEvents, SetAsideOverflows, Webhook, WebhookCursors, WebhookDeliveries, WebhookKey,
     WebhookRetries, Webhooks, retry_stages,
 };
-use crate::table::{self, range};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::{self, level, range};
+use raft_schema::tables::{Reader, TableError};
+
+use super::page::Page;
+use super::vectorization::{administered_tenant, marked};
+use super::{Denied, audit_log, restore};
+use crate::access::Viewer;
 
 /// New events in one round of a webhook, and retries of each stage in it.
 const WEBHOOK_ROUND_EVENTS: usize = 64;
@@ -117,12 +117,12 @@ pub fn set_aside(
     Ok(Page { items: rows.into_iter().skip(skipped).map(|(_, row)| row).collect(), total })
 }
 
-pub(crate) fn cursor(tables: &dyn Reader, key: WebhookKey) -> Result<Cursor, TableError> {
+pub fn cursor(tables: &dyn Reader, key: WebhookKey) -> Result<Cursor, TableError> {
     Ok(table::get::<WebhookCursors>(tables, &key)?.unwrap_or_default())
 }
 
 /// Returns the number up to which no enabled destination of a tenant needs the events any more.
-pub(crate) fn forwarded_up_to(tables: &dyn Reader, tenant: TenantId) -> Result<u64, TableError> {
+pub fn forwarded_up_to(tables: &dyn Reader, tenant: TenantId) -> Result<u64, TableError> {
     let mut least = u64::MAX;
     for (key, row) in table::all::<Webhooks>(tables, &(tenant,))? {
         if row.is_enabled {

@@ -3,18 +3,18 @@
 use node_base::{Duration, NamePolicy, PermissionSet, Role, ShareId, TenantId, UserId};
 use proptest::prelude::{Strategy, any};
 use proptest::sample::{Index, select};
-
-use super::feed::tests::Tree;
-use crate::command::{
+use raft_schema::command::{
     Command, EntryFilter, FileDestination, ItemCommand, ParentRef, People, PermissionCommand,
     ShareCommand, ShareSettingsChange, Upkeep,
 };
-use crate::outcome::Answer;
-use crate::table;
-use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
-use crate::table::item::ItemId;
-use crate::table::people::{AdminRole, Principal};
-use crate::table::share::Shares;
+use raft_schema::outcome::Answer;
+use raft_schema::table;
+use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::people::{AdminRole, Principal};
+use raft_schema::table::share::Shares;
+
+use crate::fixture::follower::Tree;
 
 const NAMES: [&str; 10] = ["a", "A", "ab", "B", "c.txt", "C.TXT", "d", "é", "e\u{301}", "z z"];
 

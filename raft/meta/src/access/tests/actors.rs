@@ -1,17 +1,17 @@
 //! Link visitors and system services in the evaluator, in apply and in the audit log.
 
 use node_base::{Permission, PermissionSet, UserId};
+use raft_schema::actor::{Actor, SystemService};
+use raft_schema::chain::Chain;
+use raft_schema::command::{self, ParentRef, TypedCommand};
+use raft_schema::outcome::{Answer, Outcome, Refusal};
+use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
+use raft_schema::table::item::ItemId;
 
 use crate::access::{Memo, Viewer};
-use crate::actor::{Actor, SystemService};
-use crate::chain::Chain;
-use crate::command::{self, ParentRef, TypedCommand};
 use crate::fixture::Fixture;
-use crate::outcome::{Answer, Outcome, Refusal};
 use crate::query::people;
 use crate::query::snapshot::Snapshot;
-use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
-use crate::table::item::ItemId;
 
 /// Ann's share holds `linked/{open,secret}` and `other`.
 struct Tree {

@@ -3,11 +3,11 @@
 use node_base::FileId;
 use proptest::prelude::{ProptestConfig, prop_assert_eq, proptest};
 use proptest::test_runner::RngSeed;
+use raft_schema::table;
+use raft_schema::table::item::{Item, ItemId, Items};
 
 use super::sketch::{folder, sketches, tenant, user};
 use crate::query::version::{self, CurrentVersions, Which};
-use crate::table;
-use crate::table::item::{Item, ItemId, Items};
 
 proptest! {
     #![proptest_config(ProptestConfig {

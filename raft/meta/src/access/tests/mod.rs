@@ -6,12 +6,12 @@ mod sketch;
 
 use node_base::{AceId, Permission, PermissionSet, Role};
 use proptest::prelude::{prop_assert_eq, proptest};
+use raft_schema::table::acl::{AppliesTo, Effect, Entry, Target, Trustee};
+use raft_schema::table::item::Child;
+use raft_schema::table::people::Principal;
 
 use super::{FolderFilter, Memo, Reason, explain};
-use crate::apply::permission::{adopt, reaching};
-use crate::table::acl::{AppliesTo, Effect, Entry, Target, Trustee};
-use crate::table::item::Child;
-use crate::table::people::Principal;
+use crate::access::copy::{adopt, reaching};
 use sketch::{NOW, Node, Sketch, chain, group, share, sketches, tenant, user};
 
 proptest! {

@@ -7,18 +7,18 @@ use node_base::{
 };
 use proptest::collection::vec;
 use proptest::prelude::{Just, Strategy, any, prop_oneof};
-
-use crate::access::{Viewer, sort};
-use crate::caller::{Scopes, UserCaller};
-use crate::chain::Chain;
-use crate::table::acl::{AppliesTo, Effect, Entry, Lists, Membership, Target, Trustee};
-use crate::table::item::{Body, Checksum, File, Item, ItemId, ItemState, Items};
-use crate::table::people::{
+use raft_schema::caller::{Scopes, UserCaller};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{AppliesTo, Effect, Entry, Lists, Membership, Target, Trustee};
+use raft_schema::table::item::{Body, Checksum, File, Item, ItemId, ItemState, Items};
+use raft_schema::table::people::{
     AdminRole, Principal, ProvisioningSource, User, UserGroups, UserStatus, Users,
 };
-use crate::table::share::{Member, Members, Share, ShareKind, ShareSettings, Shares};
-use crate::table::{self};
-use crate::tables::MemoryTables;
+use raft_schema::table::share::{Member, Members, Share, ShareKind, ShareSettings, Shares};
+use raft_schema::tables::MemoryTables;
+
+use crate::access::{Viewer, sort};
 
 pub(super) const NOW: Timestamp = Timestamp::from_millis(1_000_000);
 

@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 
 use node_base::{ShareId, TenantId, UserId};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{Lists, Target, Trustee};
+use raft_schema::table::connector::RoleLimits;
+use raft_schema::table::people::{AdminRole, Principal};
+use raft_schema::table::share::Members;
+use raft_schema::tables::{Reader, TableError};
 
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::{Lists, Target, Trustee};
-use crate::table::connector::RoleLimits;
-use crate::table::people::{AdminRole, Principal};
-use crate::table::share::Members;
-use crate::tables::{Reader, TableError};
 
 /// All that the evaluator can use to tell two users apart at the places that were added.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]

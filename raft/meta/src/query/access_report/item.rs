@@ -4,6 +4,13 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use node_base::{LinkId, Timestamp, UserId};
+use raft_schema::actor::Actor;
+use raft_schema::chain::Chain;
+use raft_schema::table::acl::Target;
+use raft_schema::table::link::LinksByTarget;
+use raft_schema::table::people::{User, UserStatus, Users};
+use raft_schema::table::range;
+use raft_schema::tables::{Reader, TableError};
 
 use super::classes::{Class, Classes};
 use super::meter::Meter;
@@ -13,16 +20,9 @@ use super::{
     is_usable, targets,
 };
 use crate::access::Viewer;
-use crate::actor::Actor;
-use crate::chain::Chain;
 use crate::query::cipher::Cipher;
 use crate::query::link::LinkState;
 use crate::query::{Denied, permission};
-use crate::table::acl::Target;
-use crate::table::link::LinksByTarget;
-use crate::table::people::{User, UserStatus, Users};
-use crate::table::range;
-use crate::tables::{Reader, TableError};
 
 /// Differs from the first byte of all other cursors.
 const CURSOR_KIND: u8 = 160;

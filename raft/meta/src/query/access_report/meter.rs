@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::ops::ControlFlow;
 
-use crate::tables::{Reader, TableError, ValueVisitor, Visitor};
+use raft_schema::tables::{Reader, TableError, ValueVisitor, Visitor};
 
 /// A value counts as one more row for each this many bytes, because long ACLs cost more.
 const BYTES_PER_ROW: usize = 256;

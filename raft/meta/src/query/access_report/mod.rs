@@ -8,6 +8,7 @@
 //! - Users whom the ACLs in question cannot tell apart are evaluated once.
 
 mod classes;
+mod dry_run;
 mod item;
 mod meter;
 mod preview;
@@ -23,19 +24,20 @@ pub use self::item::{ItemRow, of_item};
 pub use self::preview::{Change, Delta, Disclosure, Preview, preview};
 pub use self::sources::{Source, SourceKind};
 pub use self::user::{UserRow, of_user};
+use raft_schema::actor::Actor;
+use raft_schema::caller::{Scopes, UserCaller};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::table::link::LinkKind;
+use raft_schema::table::people::{User, UserStatus, Users};
+use raft_schema::tables::{Reader, TableError};
+
 use super::link::LinkState;
 use super::people;
 use crate::access::{self, FolderFilter, Memo, Viewer};
-use crate::actor::Actor;
-use crate::caller::{Scopes, UserCaller};
-use crate::chain::Chain;
-use crate::outcome::{Invalid, Refusal};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::item::{ItemId, Items};
-use crate::table::link::LinkKind;
-use crate::table::people::{User, UserStatus, Users};
-use crate::tables::{Reader, TableError};
 
 /// The rows that a page of a report reads before it ends, even if it is still empty.
 const PAGE_READS: u64 = 200_000;

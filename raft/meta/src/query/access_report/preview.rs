@@ -4,26 +4,27 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{LinkId, Permission, PermissionSet, ShareId};
+use raft_schema::actor::Actor;
+use raft_schema::chain::Chain;
+use raft_schema::command::{Command, ParentRef};
+use raft_schema::outcome::{Invalid, Noun, Refusal};
+use raft_schema::state_machine::{StateMachine, TrialMove};
+use raft_schema::table;
+use raft_schema::table::acl::{Lists, Target};
+use raft_schema::table::item::{ItemId, Items, Parent};
+use raft_schema::table::people::{UserStatus, Users};
+use raft_schema::table::range::RowCursor;
+use raft_schema::tables::{Reader, TableError};
+use raft_schema::transaction::{RowCache, Transaction};
 
 use super::classes::Classes;
+use super::dry_run::DryRun;
 use super::meter::Meter;
 use super::subtree::{self, Subtree, links_on};
 use super::{Access, Evaluation, LinkSubject, Subject, UserSubject, is_file, is_usable, targets};
 use crate::access::{self, ExposureCheck, FolderFilter, Viewer};
-use crate::actor::Actor;
-use crate::apply::dry_run::DryRun;
-use crate::chain::Chain;
-use crate::command::{Command, ParentRef};
-use crate::outcome::{Invalid, Noun, Refusal};
 use crate::query::Denied;
 use crate::query::link::LinkState;
-use crate::table;
-use crate::table::acl::{Lists, Target};
-use crate::table::item::{ItemId, Items, Parent};
-use crate::table::people::{UserStatus, Users};
-use crate::table::range::RowCursor;
-use crate::tables::{Reader, TableError};
-use crate::transaction::{RowCache, Transaction};
 
 /// The rows that one preview reads. It then ends as incomplete.
 const READS_MAX: u64 = 3_000_000;
@@ -102,14 +103,16 @@ pub struct Preview {
 /// # Errors
 /// The refusal of a change, as if it had been proposed. Of several moves, only if all are refused.
 pub fn preview(
+    machine: &StateMachine,
     tables: &dyn Reader,
     reader: &Viewer,
     changes: &[Change],
 ) -> Result<Preview, Denied> {
-    preview_within(tables, reader, changes, (READS_MAX, subtree::WALK_MAX))
+    preview_within(machine, tables, reader, changes, (READS_MAX, subtree::WALK_MAX))
 }
 
 pub(super) fn preview_within(
+    machine: &StateMachine,
     tables: &dyn Reader,
     reader: &Viewer,
     changes: &[Change],
@@ -123,7 +126,7 @@ pub(super) fn preview_within(
         before: &before,
         reader,
         walk_max,
-        dry_run: DryRun::new(&stored, reader, CACHED_ROWS)?,
+        dry_run: DryRun::new(machine, &stored, reader, CACHED_ROWS)?,
         trees: Vec::new(),
         sees_acls: true,
         has_noted_override: false,
@@ -222,7 +225,8 @@ impl Plan<'_> {
         let tree = self.tree(source, true)?;
         let to = ParentRef { share: share.unwrap_or(destination.share_id), parent };
         let spots = tree.subtree.spots.iter().skip(1).map(|spot| spot.target);
-        self.dry_run.relocate((item, to, name), tree.subtree.is_walked, spots)??;
+        let (checks_descendants, below) = (tree.subtree.is_walked, spots.collect());
+        self.dry_run.relocate(TrialMove { item, to, name, checks_descendants, below })??;
         self.note_acl(&tree.chain)?;
         self.note_acl(&destination)?;
         self.add(tree);

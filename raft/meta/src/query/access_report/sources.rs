@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 
 use node_base::{FolderId, GroupId, Name, NamePolicy, PermissionSet, Role, Timestamp, UserId};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{Target, Trustee};
+use raft_schema::table::item::{Body, Item, ItemId, ItemState};
+use raft_schema::table::people::Principal;
+use raft_schema::table::share::{Member, Members};
+use raft_schema::tables::{Reader, TableError};
 
 use super::{Access, Place, is_file};
 use crate::access::{self, Reason, Viewer};
-use crate::chain::Chain;
 use crate::query::people;
-use crate::table;
-use crate::table::acl::{Target, Trustee};
-use crate::table::item::{Body, Item, ItemId, ItemState};
-use crate::table::people::Principal;
-use crate::table::share::{Member, Members};
-use crate::tables::{Reader, TableError};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SourceKind {

@@ -3,14 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{FolderId, LinkId, TenantId, UserId};
-
-use crate::chain::Chain;
-use crate::table::acl::{Listed, Target};
-use crate::table::item::{Children, Item, ItemId, Items};
-use crate::table::link::LinksByTarget;
-use crate::table::range::RowCursor;
-use crate::table::{self, range};
-use crate::tables::{Reader, TableError};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{Listed, Target};
+use raft_schema::table::item::{Children, Item, ItemId, Items};
+use raft_schema::table::link::LinksByTarget;
+use raft_schema::table::range::{self, RowCursor};
+use raft_schema::tables::{Reader, TableError};
 
 /// The items that are visited one by one. In a larger subtree, their owners stay unknown.
 pub(super) const WALK_MAX: usize = 10_000;

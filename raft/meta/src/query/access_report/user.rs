@@ -4,6 +4,15 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 
 use node_base::{FolderId, PermissionSet, ShareId, Timestamp, UserId};
+use raft_schema::caller::Scope;
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::acl::{Effect, Listed, Lists, Named, Target, Trustee};
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::table::people::{AdminRole, UserStatus, Users};
+use raft_schema::table::share::{PrincipalShares, Shares};
+use raft_schema::table::{self, range};
+use raft_schema::tables::{Reader, TableError};
 
 use super::meter::Meter;
 use super::sources::{Explainer, Source};
@@ -12,17 +21,8 @@ use super::{
     is_file, subtree,
 };
 use crate::access::{FolderFilter, Viewer};
-use crate::caller::Scope;
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
 use crate::query::Denied;
 use crate::query::cipher::Cipher;
-use crate::table::acl::{Effect, Listed, Lists, Named, Target, Trustee};
-use crate::table::item::{ItemId, Items};
-use crate::table::people::{AdminRole, UserStatus, Users};
-use crate::table::share::{PrincipalShares, Shares};
-use crate::table::{self, range};
-use crate::tables::{Reader, TableError};
 
 /// Differs from the first byte of all other cursors.
 const CURSOR_KIND: u8 = 161;

@@ -1,15 +1,16 @@
 //! The changes that the digest of a followed item reports.
 
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{Change, ChangeKind, Changes};
+use raft_schema::table::item::Items;
+use raft_schema::table::notice::DIGEST_ITEMS_MAX;
+use raft_schema::tables::{Reader, TableError};
+
 use super::visibility::Visibility;
 use super::{BATCH_ROWS, Event, LOOKUP_ROWS};
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::{Change, ChangeKind, Changes};
-use crate::table::item::Items;
-use crate::table::notice::DIGEST_ITEMS_MAX;
-use crate::tables::{Reader, TableError};
 
 /// The result of reading a stretch of the feed.
 #[derive(Debug, Default)]

@@ -4,18 +4,18 @@ use node_base::{Permission, UserId};
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, proptest};
 use proptest::test_runner::RngSeed;
+use raft_schema::chain::Chain;
+use raft_schema::counted::Counted;
+use raft_schema::outcome::Refusal;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{Arrivals, Change, ChangeKind, Changes};
+use raft_schema::table::item::{ItemId, Parent};
+use raft_schema::{backup, table};
 
 use super::{Event, page};
-use crate::chain::Chain;
-use crate::counted::Counted;
-use crate::outcome::Refusal;
-use crate::query::feed::tests::Tree;
+use crate::fixture::follower::Tree;
 use crate::query::workload::{Workload, operations};
 use crate::query::{Denied, item};
-use crate::table::acl::Target;
-use crate::table::change::{Arrivals, Change, ChangeKind, Changes};
-use crate::table::item::{ItemId, Parent};
-use crate::{restore, table};
 
 fn all_pages(tree: &Tree, user: UserId, subject: Target, limit: usize) -> Option<Vec<Event>> {
     let (viewer, mut events, mut cursor) = (tree.viewer(user), Vec::new(), None::<String>);
@@ -126,7 +126,7 @@ fn a_page_scans_a_bounded_stretch_and_its_cursor_expires_with_a_restore() {
     let first = page(&tables, &viewer, file, None, 10).unwrap();
     assert!(first.events.is_empty() && tables.reads.get() < 100, "{:?}", tables.reads);
     assert_eq!(all_pages(&tree, bob, file, 10).unwrap()[0].kind, ChangeKind::Created);
-    restore::renew_feeds(&mut tables, tree.fixture.now).unwrap();
+    backup::renew_feeds(&mut tables, tree.fixture.now).unwrap();
     let second = page(&tables, &viewer, file, first.next_cursor.as_deref(), 10);
     assert!(matches!(second, Err(Denied::Refused(Refusal::Expired(_)))));
 }

@@ -11,17 +11,17 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use node_base::{FolderId, Name, Permission};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{Arrivals, Change, ChangeKind, Turned, Turns};
+use raft_schema::table::item::{Item, ItemId, ItemState, Items, Parent};
+use raft_schema::table::link::Sender;
+use raft_schema::tables::{Reader, TableError};
 
 use super::{Event, FolderPath};
 use crate::access::{FolderFilter, Verdict, Viewer};
-use crate::chain::Chain;
 use crate::query::{feed, link};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::{Arrivals, Change, ChangeKind, Turned, Turns};
-use crate::table::item::{Item, ItemId, ItemState, Items, Parent};
-use crate::table::link::Sender;
-use crate::tables::{Reader, TableError};
 
 /// A folder of the share, or its root, as it is now.
 struct Folder<'a> {

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use node_base::{
     ConflictId, DeviceId, FileId, Generation, Profile, Sha256, ShareId, UploadId, UserId,
 };
+use raft_schema::table::acl::{Target, Trustee};
+use raft_schema::table::item::{ItemId, Parent};
+use raft_schema::table::listing::{Position, Section, Sort};
+use raft_schema::table::people::Principal;
+use raft_schema::table::quota::{QuotaTarget, Usage};
 
 use super::checksums::Checksums;
-use crate::table::acl::{Target, Trustee};
-use crate::table::item::{ItemId, Parent};
-use crate::table::listing::{Position, Section, Sort};
-use crate::table::people::Principal;
-use crate::table::quota::{QuotaTarget, Usage};
 
 /// What a number is kept of. Where the number is 0 or 1 it says whether there is such a row.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,20 +4,20 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::{Profile, Sha256, TenantId, UploadId};
+use raft_schema::table;
+use raft_schema::table::chunk::{Chunks, Coded, Condemned, Lost, ShareChunks, Spent};
+use raft_schema::table::derived::DerivedResults;
+use raft_schema::table::item::{Manifest, ManifestPage, ManifestPages, Manifests};
+use raft_schema::table::people::Tenants;
+use raft_schema::table::quota::{QuotaTarget, Usages};
+use raft_schema::table::range::RowCursor;
+use raft_schema::table::upload::{
+    Cutting, Dropped, Upload, UploadState, Uploads, Wants, Writer, Writers,
+};
+use raft_schema::tables::{Reader, TableError};
 
 use super::books::{Books, Counter, Subject};
 use crate::query::quota::tenants_of;
-use crate::table::chunk::{Chunks, Coded, Condemned, Lost, ShareChunks, Spent};
-use crate::table::derived::DerivedResults;
-use crate::table::item::{Manifest, ManifestPage, ManifestPages, Manifests};
-use crate::table::people::Tenants;
-use crate::table::quota::{QuotaTarget, Usages};
-use crate::table::range::RowCursor;
-use crate::table::upload::{
-    Cutting, Dropped, Upload, UploadState, Uploads, Wants, Writer, Writers,
-};
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
 
 /// What pages name, and what manifests and sessions say of their pages.
 pub(super) fn manifests(

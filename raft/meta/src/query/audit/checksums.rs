@@ -4,8 +4,9 @@
 //! subtracts the weight times the recount, so the sum is zero if all counts agree. Otherwise it is
 //! zero with a probability of at most 2^-64, even for rows that were made to deceive.
 
+use raft_schema::table::Key;
+
 use super::books::Subject;
-use crate::table::Key;
 
 pub(super) struct Checksums {
     secret: [u8; 32],

@@ -1,12 +1,12 @@
 //! The counts of comments and replies, and the texts that belong to comments.
 
 use node_base::TenantId;
+use raft_schema::table;
+use raft_schema::table::comment::{CommentTexts, CommentedFiles, Comments};
+use raft_schema::table::range::RowCursor;
+use raft_schema::tables::{Reader, TableError};
 
 use super::books::{Books, Subject};
-use crate::table;
-use crate::table::comment::{CommentTexts, CommentedFiles, Comments};
-use crate::table::range::RowCursor;
-use crate::tables::{Reader, TableError};
 
 pub(super) fn rows(
     tables: &dyn Reader,

@@ -3,11 +3,11 @@
 use std::ops::ControlFlow;
 
 use node_base::TenantId;
+use raft_schema::table;
+use raft_schema::table::cors::{CorsPolicies, TenantsByOrigin};
+use raft_schema::tables::{Reader, TableError};
 
 use super::books::{Books, Subject};
-use crate::table;
-use crate::table::cors::{CorsPolicies, TenantsByOrigin};
-use crate::tables::{Reader, TableError};
 
 pub(super) fn index(
     tables: &dyn Reader,

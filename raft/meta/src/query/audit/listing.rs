@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::TenantId;
-
-use super::books::{Books, Subject};
-use crate::table;
-use crate::table::item::Items;
-use crate::table::listing::{
+use raft_schema::table;
+use raft_schema::table::item::Items;
+use raft_schema::table::listing::{
     ChildGroups, IndexEntry, ItemGroups, ListingBackfill, OwnAcl, OwnedChildren, SortedChildren,
 };
-use crate::table::range::RowCursor;
-use crate::tables::{Reader, TableError};
+use raft_schema::table::range::RowCursor;
+use raft_schema::tables::{Reader, TableError};
+
+use super::books::{Books, Subject};
 
 pub(super) fn index(
     tables: &dyn Reader,

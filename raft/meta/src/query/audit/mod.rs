@@ -13,29 +13,31 @@ mod cors;
 mod listing;
 mod names;
 mod people;
+#[cfg(test)]
+mod tests;
 mod trees;
 
 use node_base::TenantId;
 
 use books::Books;
 pub use books::{Counter, Drift, Subject};
-use checksums::Checksums;
+use raft_schema::tables::{Reader, TableError};
 
 use super::audit_log::{self, Verified};
-use crate::tables::{Reader, TableError};
+use checksums::Checksums;
 
 /// What a full recount of a tenant finds to be other than it is kept.
 pub fn recount(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<Drift>, TableError> {
-    if crate::hidden::is_hidden(tables, tenant)? {
+    if raft_schema::hidden::is_hidden(tables, tenant)? {
         return Ok(Vec::new());
     }
-    crate::staging::read(tables, |tables| compare(tables, tenant, Books::default()))
+    raft_schema::staging::read(tables, |tables| compare(tables, tenant, Books::default()))
         .map(Books::close)
 }
 
 /// Like [`recount`], in memory that does not grow with the number of files. It returns all
 /// differences in usage, and at least one of the others if there are any. `secret` must be random.
-pub(crate) fn recount_bounded(
+pub fn recount_bounded(
     tables: &dyn Reader,
     tenant: TenantId,
     secret: [u8; 32],
@@ -62,7 +64,7 @@ fn compare(tables: &dyn Reader, tenant: TenantId, mut books: Books) -> Result<Bo
     bytes::chunks(tables, tenant, &mut books)?;
     trees::usages(tables, tenant, &mut books)?;
     audit_chain(tables, tenant, &mut books)?;
-    for (table, key) in crate::table::orphans(tables, tenant)? {
+    for (table, key) in raft_schema::table::orphans(tables, tenant)? {
         let key = key.iter().map(|byte| format!("{byte:02x}")).collect();
         books.stored(Subject::Orphan { table, key }, 1);
     }

@@ -1,11 +1,11 @@
 //! The queue for pruning name histories.
 
 use node_base::TenantId;
+use raft_schema::table::range::RowCursor;
+use raft_schema::table::save::{NameHistories, NameHistoriesDue};
+use raft_schema::tables::{Reader, TableError};
 
 use super::books::{Books, Subject};
-use crate::table::range::RowCursor;
-use crate::table::save::{NameHistories, NameHistoriesDue};
-use crate::tables::{Reader, TableError};
 
 pub(super) fn rows(
     tables: &dyn Reader,

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::TenantId;
+use raft_schema::table;
+use raft_schema::table::acl::{Lists, Named, Target, Trustee};
+use raft_schema::table::device::{DeviceCursors, Devices, Preferences, ShareDevices};
+use raft_schema::table::people::{LeftUsers, UserStatus, Users};
+use raft_schema::table::share::Shares;
+use raft_schema::tables::{Reader, TableError};
 
 use super::books::{Books, Subject};
-use crate::table::acl::{Lists, Named, Target, Trustee};
-use crate::table::device::{DeviceCursors, Devices, Preferences, ShareDevices};
-use crate::table::people::{LeftUsers, UserStatus, Users};
-use crate::table::share::Shares;
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
 
 /// The rows by name, from the lists and from the shares that everybody may read.
 pub(super) fn named(

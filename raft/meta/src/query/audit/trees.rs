@@ -4,21 +4,21 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::{NamePolicy, ShareId, TenantId, UserId};
+use raft_schema::table;
+use raft_schema::table::conflict::{Conflicts, ItemConflicts, ShareConflicts};
+use raft_schema::table::item::{
+    Body, Children, Content, Item, ItemId, ItemState, Items, Trash, Version, Versions,
+};
+use raft_schema::table::job::{StagedReferences, SubtreeJobs};
+use raft_schema::table::partial_restore::PartialRestores;
+use raft_schema::table::people::Principal;
+use raft_schema::table::quota::{QuotaTarget, Usage, Usages};
+use raft_schema::table::range::RowCursor;
+use raft_schema::table::share::{Members, PrincipalShares, Shares};
+use raft_schema::tables::{Reader, TableError};
 
 use super::books::{Books, Subject};
 use crate::query::children;
-use crate::table::conflict::{Conflicts, ItemConflicts, ShareConflicts};
-use crate::table::item::{
-    Body, Children, Content, Item, ItemId, ItemState, Items, Trash, Version, Versions,
-};
-use crate::table::job::{StagedReferences, SubtreeJobs};
-use crate::table::partial_restore::PartialRestores;
-use crate::table::people::Principal;
-use crate::table::quota::{QuotaTarget, Usage, Usages};
-use crate::table::range::RowCursor;
-use crate::table::share::{Members, PrincipalShares, Shares};
-use crate::table::{self};
-use crate::tables::{Reader, TableError};
 
 /// What is counted for an item, a version or a conflict.
 struct Account {

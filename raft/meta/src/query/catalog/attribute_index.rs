@@ -11,15 +11,15 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
+use raft_schema::table;
+use raft_schema::table::attribute::{Attributes, ItemAttributes};
+use raft_schema::table::item::ItemId;
+use raft_schema::tables::{Reader, TableError};
 use roaring::RoaringBitmap;
 
 use super::condition::{Condition, Predicate, Scalar};
 use super::{Catalog, Key, PageCache, PagedMap, Update, name_digest};
 use crate::query::attribute;
-use crate::table;
-use crate::table::attribute::{Attributes, ItemAttributes};
-use crate::table::item::ItemId;
-use crate::tables::{Reader, TableError};
 
 /// The offsets of a term's fields.
 const TYPE: usize = 8;

@@ -2,15 +2,15 @@
 //! snapshot of its own, so that readers of other shares do not wait for it.
 
 use node_base::ShareId;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::{Body, Children, ItemId, Items};
+use raft_schema::tables::{Reader, TableError};
 use roaring::RoaringBitmap;
 
 use super::{Catalog, Entry, Key, ROWS_PER_READ, Update, live_chain};
 use crate::access::Viewer;
 use crate::query::topic;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::item::{Body, Children, ItemId, Items};
-use crate::tables::{Reader, TableError};
 
 #[derive(Debug, Default)]
 pub(super) struct Backlog {

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use crate::table::attribute::{AttributeValue, Attributes};
+use raft_schema::table::attribute::{AttributeValue, Attributes};
 
 /// One string, number or boolean: an attribute's value, or an element of a list.
 #[derive(Debug, Clone, PartialEq)]

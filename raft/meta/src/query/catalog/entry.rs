@@ -1,11 +1,11 @@
 //! What the catalog holds of a share or item.
 
 use node_base::{Timestamp, UserId, VersionId};
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::ItemId;
 
 use super::Key;
 use super::fixed::Fixed;
-use crate::table::acl::Target;
-use crate::table::item::ItemId;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Entry {

@@ -5,16 +5,16 @@ use std::collections::BinaryHeap;
 use std::sync::Arc;
 
 use node_base::{FolderId, ShareId, Timestamp};
+use raft_schema::outcome::Refusal;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::ItemId;
+use raft_schema::tables::Reader;
 use roaring::RoaringBitmap;
 
 use super::{Catalog, Condition, Entry, Key};
 use crate::access::Viewer;
-use crate::outcome::Refusal;
 use crate::query::path::{self, Resolved};
 use crate::query::{Denied, item, shared_item};
-use crate::table::acl::Target;
-use crate::table::item::ItemId;
-use crate::tables::Reader;
 
 /// The conditions of a search. The default matches everything.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

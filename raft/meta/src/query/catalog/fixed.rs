@@ -1,9 +1,8 @@
 //! Values of a fixed size in a page. Pages never outlive the process, so there are no versions.
 
 use node_base::{FileId, FolderId, ShareId};
-
-use crate::table::acl::Target;
-use crate::table::item::ItemId;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::ItemId;
 
 /// A value that always takes [`Self::BYTES`]. Both methods use the start of their slice.
 pub trait Fixed: Copy {

@@ -4,22 +4,21 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use node_base::{Permission, PermissionSet, ShareId, UserId};
+use raft_schema::actor::Actor;
+use raft_schema::caller::Scope;
+use raft_schema::outcome::Refusal;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::attribute::Attributes;
+use raft_schema::table::item::{Item, ItemId};
+use raft_schema::table::people::Principal;
+use raft_schema::table::share::{Members, PrincipalShares};
+use raft_schema::tables::{Reader, TableError};
 use roaring::RoaringBitmap;
 
 use super::{Catalog, Key, is_before, live_chain};
 use crate::access::{self, Memo, Viewer};
-use crate::actor::Actor;
-use crate::caller::Scope;
-use crate::outcome::Refusal;
-use crate::query::system_feed;
-use crate::query::{Denied, attribute, item, topic};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::attribute::Attributes;
-use crate::table::item::{Item, ItemId};
-use crate::table::people::Principal;
-use crate::table::share::{Members, PrincipalShares};
-use crate::tables::{Reader, TableError};
+use crate::query::{Denied, attribute, item, system_feed, topic};
 
 /// The memory for the cached permissions of one tenant's users.
 const GRANTS_BYTES_MAX: usize = 32 << 20;

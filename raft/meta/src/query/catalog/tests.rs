@@ -10,17 +10,17 @@ use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, proptest};
 use proptest::sample::select;
 use proptest::test_runner::RngSeed;
+use raft_schema::command::{Command, ItemCommand, ParentRef, ShareCommand};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{Feed, TenantFeeds};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::people::Principal;
 
 use super::paged_map::tests::small_cache;
 use super::{Catalog, Filter, Key, PageCache, ROWS_PER_READ, ROWS_PER_SLICE, live_chain, visible};
-use crate::command::{Command, ItemCommand, ParentRef, ShareCommand};
-use crate::query::feed::tests::Tree;
+use crate::fixture::follower::Tree;
 use crate::query::workload::{Operation, Workload, operations};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::{Feed, TenantFeeds};
-use crate::table::item::ItemId;
-use crate::table::people::Principal;
 
 struct Follower {
     catalog: Catalog,

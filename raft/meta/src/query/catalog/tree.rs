@@ -1,13 +1,13 @@
 //! Inserts, moves and removes entries, and keeps the catalog's key sets consistent with them.
 
 use node_base::{ShareId, Timestamp};
+use raft_schema::table::acl::Target;
+use raft_schema::table::attribute::Attributes;
+use raft_schema::table::item::{Body, Item, ItemId};
+use raft_schema::tables::TableError;
 use roaring::RoaringBitmap;
 
 use super::{Catalog, Entry, FileEntry, Key, Update, name_digest};
-use crate::table::acl::Target;
-use crate::table::attribute::Attributes;
-use crate::table::item::{Body, Item, ItemId};
-use crate::tables::TableError;
 
 impl Catalog {
     /// Returns the keys of everything below a share or folder.

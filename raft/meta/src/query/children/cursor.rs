@@ -4,15 +4,16 @@
 //! version (1) │ listing digest (8) │ incarnation (8) │ position
 //! ```
 
+use raft_schema::outcome::{Expired, Invalid, Refusal};
+use raft_schema::table::change::TenantFeeds;
+use raft_schema::table::listing::Position;
+use raft_schema::table::{self, Key};
+use raft_schema::tables::{Reader, TableError};
+
 use super::Listing;
 use crate::access::Viewer;
-use crate::outcome::{Expired, Invalid, Refusal};
 use crate::query::Denied;
 use crate::query::cipher::Cipher;
-use crate::table::change::TenantFeeds;
-use crate::table::listing::Position;
-use crate::table::{self, Key};
-use crate::tables::{Reader, TableError};
 
 const VERSION: u8 = 1;
 

@@ -8,17 +8,17 @@ use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use node_base::TenantId;
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{Changes, ShareFeeds};
+use raft_schema::table::item::{Child, ItemId, ItemState, Items};
+use raft_schema::table::listing::{Position, Section, Sort, SortedChildren};
+use raft_schema::tables::TableError;
 
 use super::source::Source;
 use super::{Listing, collation, is_indexed};
-use crate::chain::Chain;
 use crate::query::cache::Cache;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::{Changes, ShareFeeds};
-use crate::table::item::{Child, ItemId, ItemState, Items};
-use crate::table::listing::{Position, Section, Sort, SortedChildren};
-use crate::tables::TableError;
 
 /// A folder with fewer readable children is not cached. Tests reach both limits with few items.
 const CACHED_CHILDREN_MIN: u64 = if cfg!(test) { 2 } else { 500 };

@@ -1,14 +1,16 @@
 //! Reads the positions of a folder's readable children: from the listing index or, until the
 //! backfill has covered the tenant, by sorting the whole folder. Both give the same order.
 
-use crate::access::{FolderFilter, Viewer};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::item::{Child, Children, Item, ItemId, Items, TrashedChildren};
-use crate::table::listing::{ChildGroups, OwnedChildren, Position, Section, Sort, SortedChildren};
-use crate::tables::{Reader, TableError};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::{Child, Children, Item, ItemId, Items, TrashedChildren};
+use raft_schema::table::listing::{
+    ChildGroups, OwnedChildren, Position, Section, Sort, SortedChildren,
+};
+use raft_schema::tables::{Reader, TableError};
 
 use super::Listing;
+use crate::access::{FolderFilter, Viewer};
 
 /// Index rows read at a time: at least enough to get past unreadable children quickly.
 const BATCH_MIN: usize = 16;

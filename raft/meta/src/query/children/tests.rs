@@ -8,38 +8,38 @@ use node_base::{NamePolicy, Permission, PermissionSet, UserId};
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, proptest};
 use proptest::test_runner::RngSeed;
+use raft_schema::backup;
+use raft_schema::chain::Chain;
+use raft_schema::command::{Command, ItemCommand, ParentRef, PermissionCommand};
+use raft_schema::outcome::{Expired, Refusal};
+use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
+use raft_schema::table::item::{Body, Item, ItemId, ItemState};
+use raft_schema::table::listing::{
+    ChildGroups, ItemGroups, ListingBackfill, OwnedChildren, SortedChildren,
+};
+use raft_schema::table::{self, Table};
+use raft_schema::tables::{MemoryTables, Reader, TableError, Visitor, Writer};
 
 use super::{
     ChildrenPage, Listing, OrderCache, Sort, collation, is_index_complete, natural_page, page,
     page_after,
 };
-use crate::chain::Chain;
-use crate::command::{Command, ItemCommand, ParentRef, PermissionCommand};
-use crate::outcome::{Expired, Refusal};
-use crate::query::feed::tests::Tree;
+use crate::fixture::follower::Tree;
 use crate::query::workload::{Workload, operations};
 use crate::query::{Denied, audit};
-use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
-use crate::table::item::{Body, Item, ItemId, ItemState};
-use crate::table::listing::{
-    ChildGroups, ItemGroups, ListingBackfill, OwnedChildren, SortedChildren,
-};
-use crate::table::{self, Table};
-use crate::tables::{MemoryTables, Reader, TableError, Visitor, Writer};
-use crate::{apply, restore};
 
 fn backfill(tree: &mut Tree, limit: u32) -> u32 {
     let fixture = &mut tree.fixture;
-    apply::item::index::backfill(&mut fixture.tables, limit).expect("memory")
+    raft_apply::backfill_listings(&mut fixture.tables, limit).expect("memory")
 }
 
 /// Leaves the tables as the first release wrote them.
 fn drop_index(tables: &mut MemoryTables) {
-    restore::clear::<ListingBackfill>(tables).expect("memory");
-    restore::clear::<SortedChildren>(tables).expect("memory");
-    restore::clear::<ChildGroups>(tables).expect("memory");
-    restore::clear::<OwnedChildren>(tables).expect("memory");
-    restore::clear::<ItemGroups>(tables).expect("memory");
+    table::clear::<ListingBackfill>(tables).expect("memory");
+    table::clear::<SortedChildren>(tables).expect("memory");
+    table::clear::<ChildGroups>(tables).expect("memory");
+    table::clear::<OwnedChildren>(tables).expect("memory");
+    table::clear::<ItemGroups>(tables).expect("memory");
 }
 
 fn listing(ParentRef { share, parent }: ParentRef, sort: Sort, limit: u32) -> Listing {
@@ -313,7 +313,7 @@ fn a_forged_foreign_or_stale_cursor_is_refused() {
     }
     assert!(reason(ann, &Listing { offset: 1, ..first }, &cursor).contains("offset"));
 
-    restore::renew_feeds(&mut tree.fixture.tables, tree.fixture.now).expect("memory");
+    backup::renew_feeds(&mut tree.fixture.tables, tree.fixture.now).expect("memory");
     let expired = Refusal::Expired(Expired::Cursor { history_replaced: true });
     assert_eq!(read(&tree, ann, &first, Some(&cursor)), Err(expired));
 }

@@ -3,18 +3,18 @@
 use std::collections::BTreeSet;
 
 use node_base::{FileId, Permission, TenantId, Timestamp, UserId};
+use raft_schema::caller::{Scopes, UserCaller};
+use raft_schema::chain::Chain;
+use raft_schema::field::folded;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::comment::Comments;
+use raft_schema::table::people::{Principal, User, Users};
+use raft_schema::table::range::RowCursor;
+use raft_schema::tables::{Reader, TableError};
 
 use crate::access::Viewer;
-use crate::apply::people::field::folded;
-use crate::caller::{Scopes, UserCaller};
-use crate::chain::Chain;
 use crate::query::{Denied, grant, people, share};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::comment::Comments;
-use crate::table::people::{Principal, User, Users};
-use crate::table::range::RowCursor;
-use crate::tables::{Reader, TableError};
 
 /// The most suggestions in one response.
 const SUGGESTIONS_MAX: usize = 10;
@@ -30,7 +30,7 @@ pub struct Suggestion {
 }
 
 /// Returns whether a user can sign in and read the file. An administrator's role does not count.
-pub(crate) fn is_reader(
+pub fn is_reader(
     tables: &dyn Reader,
     now: Timestamp,
     (tenant, user): (TenantId, UserId),
@@ -44,7 +44,7 @@ pub(crate) fn is_reader(
 }
 
 /// The readers of a file, as far as one author may know them.
-pub(crate) struct Audience<'a> {
+pub struct Audience<'a> {
     author: &'a Viewer,
     file: &'a Chain,
     /// The users whom the author sees on the file and in its comments.
@@ -53,7 +53,7 @@ pub(crate) struct Audience<'a> {
 }
 
 impl<'a> Audience<'a> {
-    pub(crate) fn of(
+    pub fn of(
         tables: &dyn Reader,
         author: &'a Viewer,
         (id, file): (FileId, &'a Chain),
@@ -76,7 +76,7 @@ impl<'a> Audience<'a> {
     }
 
     /// Returns whether the author may mention a user.
-    pub(crate) fn includes(&self, tables: &dyn Reader, user: UserId) -> Result<bool, TableError> {
+    pub fn includes(&self, tables: &dyn Reader, user: UserId) -> Result<bool, TableError> {
         let (now, tenant) = (self.author.now(), self.author.tenant());
         Ok((self.may_search_users || self.known.contains(&user))
             && is_reader(tables, now, (tenant, user), self.file)?)

@@ -5,45 +5,24 @@ pub mod records;
 
 use std::collections::BTreeMap;
 
-use node_base::{CommentId, FileId, Permission, TenantId, Timestamp, UserId};
+use node_base::{CommentId, FileId, Permission, TenantId, UserId};
+pub use raft_schema::command::comment::{CommentView, NamedUser};
+use raft_schema::actor::Actor;
+use raft_schema::caller::Scope;
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::comment::{Comment, CommentTexts, CommentedFiles, Comments};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::people::Users;
+use raft_schema::tables::{Reader, TableError};
 use serde::{Deserialize, Serialize};
 
 use super::denied::{self, Denied};
 use crate::access::Viewer;
-use crate::actor::Actor;
-use crate::caller::Scope;
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
-use crate::table;
-use crate::table::comment::{Comment, CommentTexts, CommentedFiles, Comments};
-use crate::table::item::ItemId;
-use crate::table::people::Users;
-use crate::tables::{Reader, TableError};
 
 /// The most characters in an excerpt.
 const EXCERPT_CHARS_MAX: usize = 200;
-
-/// A user with their display name. A deleted user keeps it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NamedUser {
-    pub id: UserId,
-    pub name: String,
-}
-
-/// A comment without its text. It is part of stored outcomes.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CommentView {
-    pub id: CommentId,
-    pub thread: Option<CommentId>,
-    /// `None` for a deleted comment that has replies.
-    pub author: Option<NamedUser>,
-    pub created_at: Timestamp,
-    pub edited_at: Option<Timestamp>,
-    pub mentions: Vec<NamedUser>,
-    pub resolved: Option<(Timestamp, NamedUser)>,
-    pub may_edit: bool,
-    pub may_delete: bool,
-}
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CommentPage {
@@ -72,7 +51,7 @@ fn may_write(viewer: &Viewer) -> bool {
 }
 
 /// Returns whether the viewer may delete the comments of others.
-pub(crate) fn may_moderate(
+pub fn may_moderate(
     tables: &dyn Reader,
     viewer: &Viewer,
     file: &Chain,
@@ -80,7 +59,7 @@ pub(crate) fn may_moderate(
     Ok(viewer.mask(tables, file)?.contains(Permission::ManagePermissions))
 }
 
-pub(crate) fn view(
+pub fn view(
     tables: &dyn Reader,
     viewer: &Viewer,
     (id, row): (CommentId, &Comment),

@@ -3,18 +3,18 @@
 use std::ops::ControlFlow;
 
 use node_base::{CommentId, FileId, TenantId, Timestamp, UserId};
-
-use crate::access::Viewer;
-use crate::caller::Scope;
-use crate::command::comment::{ERASED_MAX, SavedComment};
-use crate::outcome::{Noun, Refusal};
-use crate::query::Denied;
-use crate::table;
-use crate::table::comment::{
+use raft_schema::caller::Scope;
+use raft_schema::command::comment::{ERASED_MAX, SavedComment};
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::comment::{
     Comment, CommentTexts, CommentedFiles, Comments, KeptTexts, TextRemoval,
 };
-use crate::table::people::{AdminRole, Users};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::people::{AdminRole, Users};
+use raft_schema::tables::{Reader, TableError};
+
+use crate::access::Viewer;
+use crate::query::Denied;
 
 /// The most texts in one page of an export.
 const EXPORT_PAGE: usize = if cfg!(test) { 2 } else { 1_000 };
@@ -122,7 +122,7 @@ pub(crate) fn is_commented(
 }
 
 /// Returns a page of a file's comments in a backup, and whether another follows.
-pub(crate) fn saved(
+pub fn saved(
     backup: &dyn Reader,
     (tenant, file): (TenantId, FileId),
     page: u32,

@@ -4,33 +4,33 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use node_base::{Duration, FileId, RetentionPolicyId, ShareId, TenantId, Timestamp};
-
-use super::pattern;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::compliance::{
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::compliance::{
     Binding, Bindings, ComplianceRefusal, HoldItem, HoldItems, RetentionPolicies, RetentionTerms,
     RetentionTrigger, RetiredRules, RuleId, RuleRevisions, Subject,
 };
-use crate::table::item::{Item, ItemId, ItemState, Items, Parent};
-use crate::table::offboarding::FormerOwners;
-use crate::table::people::{Principal, UserGroups};
-use crate::table::share::Shares;
-use crate::tables::{Reader, TableError};
+use raft_schema::table::item::{Item, ItemId, ItemState, Items, Parent};
+use raft_schema::table::offboarding::FormerOwners;
+use raft_schema::table::people::{Principal, UserGroups};
+use raft_schema::table::share::Shares;
+use raft_schema::tables::{Reader, TableError};
 
-pub(crate) type Rules = BTreeMap<RuleId, Binding>;
+use super::pattern;
+
+pub type Rules = BTreeMap<RuleId, Binding>;
 
 /// What holds for everything in a folder or in a share's root.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Location {
+pub struct Location {
     /// Before name patterns are applied.
-    pub(crate) rules: Rules,
-    pub(crate) is_trashed: bool,
-    pub(crate) is_purged: bool,
+    pub rules: Rules,
+    pub is_trashed: bool,
+    pub is_purged: bool,
 }
 
 #[derive(Debug)]
-pub(crate) enum Rule {
+pub enum Rule {
     Hold(HoldItem),
     Policy(RetentionTerms),
 }
@@ -38,8 +38,8 @@ pub(crate) enum Rule {
 /// Evaluates the rules of one tenant. It caches what it reads, so it must not outlive a change to
 /// a rule, a folder, an owner or a group.
 #[derive(Debug)]
-pub(crate) struct Coverage {
-    pub(crate) tenant: TenantId,
+pub struct Coverage {
+    pub tenant: TenantId,
     /// A policy that is previewed. It replaces the stored one with its id.
     draft: Option<(RuleId, Vec<Subject>)>,
     rules: BTreeMap<RuleId, Option<Rc<Rule>>>,
@@ -48,7 +48,7 @@ pub(crate) struct Coverage {
 }
 
 /// Returns the log index of the last change to the tenant's rules, or `None` if it has none.
-pub(crate) fn revision(tables: &dyn Reader, tenant: TenantId) -> Result<Option<u64>, TableError> {
+pub fn revision(tables: &dyn Reader, tenant: TenantId) -> Result<Option<u64>, TableError> {
     table::get::<RuleRevisions>(tables, &(tenant,))
 }
 
@@ -74,13 +74,13 @@ fn merge(rules: &mut Rules, more: &Rules) {
 }
 
 impl Coverage {
-    pub(crate) fn new(tenant: TenantId) -> Self {
+    pub fn new(tenant: TenantId) -> Self {
         let (rules, owners, locations) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         Self { tenant, draft: None, rules, owners, locations }
     }
 
     /// Returns `None` if the tenant has no rules.
-    pub(crate) fn of(tables: &dyn Reader, tenant: TenantId) -> Result<Option<Self>, TableError> {
+    pub fn of(tables: &dyn Reader, tenant: TenantId) -> Result<Option<Self>, TableError> {
         Ok(revision(tables, tenant)?.map(|_| Self::new(tenant)))
     }
 
@@ -92,7 +92,7 @@ impl Coverage {
     }
 
     /// Returns a rule, unless it has ended.
-    pub(crate) fn rule(
+    pub fn rule(
         &mut self,
         tables: &dyn Reader,
         id: RuleId,
@@ -114,7 +114,7 @@ impl Coverage {
     }
 
     /// Returns the rules that are bound to exactly this subject.
-    pub(crate) fn bound(&self, tables: &dyn Reader, subject: Subject) -> Result<Rules, TableError> {
+    pub fn bound(&self, tables: &dyn Reader, subject: Subject) -> Result<Rules, TableError> {
         let rows = table::all::<Bindings>(tables, &(self.tenant, subject))?;
         let mut rules: Rules = rows.into_iter().map(|(key, binding)| (key.2, binding)).collect();
         if let Some((draft, scope)) = &self.draft {
@@ -125,7 +125,7 @@ impl Coverage {
     }
 
     /// Returns the rules for what a user or group owns.
-    pub(crate) fn of_owner(
+    pub fn of_owner(
         &mut self,
         tables: &dyn Reader,
         owner: Principal,
@@ -159,7 +159,7 @@ impl Coverage {
         Ok(rules)
     }
 
-    pub(crate) fn location(
+    pub fn location(
         &mut self,
         tables: &dyn Reader,
         share: ShareId,
@@ -190,7 +190,7 @@ impl Coverage {
     }
 
     /// Returns the rules in force for a file.
-    pub(crate) fn of_file(
+    pub fn of_file(
         &mut self,
         tables: &dyn Reader,
         id: FileId,
@@ -216,7 +216,7 @@ impl Coverage {
 
     /// Returns what forbids destroying a file's version from `modified_at`. With the time of its
     /// newest content, the result holds for all its versions.
-    pub(crate) fn protection(
+    pub fn protection(
         &mut self,
         tables: &dyn Reader,
         (id, item): (FileId, &Item),

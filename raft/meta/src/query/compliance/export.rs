@@ -1,21 +1,21 @@
 //! The files and versions of an eDiscovery export.
 
 use node_base::{ConflictId, ExportId, FileId, LegalHoldId, Timestamp, UserId};
+use raft_schema::caller::Scope;
+use raft_schema::chain::Chain;
+use raft_schema::field;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::compliance::{Export, Exports, LegalHold, RuleId, Subject};
+use raft_schema::table::conflict::{Conflicts, ItemConflicts};
+use raft_schema::table::item::{ItemId, Version, Versions};
+use raft_schema::table::{self, Rows};
+use raft_schema::tables::Reader;
 
 use super::coverage::Coverage;
 use super::{administered_tenant, files_after, path, subject_name};
 use crate::access::Viewer;
-use crate::apply::people::field;
-use crate::caller::Scope;
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
 use crate::query::Denied;
 use crate::query::comment::records;
-use crate::table::compliance::{Export, Exports, LegalHold, RuleId, Subject};
-use crate::table::conflict::{Conflicts, ItemConflicts};
-use crate::table::item::{ItemId, Version, Versions};
-use crate::table::{self, Rows};
-use crate::tables::Reader;
 
 /// Files that one query examines.
 const PAGE_FILES: usize = 250;
@@ -72,7 +72,7 @@ pub fn get(tables: &dyn Reader, viewer: &Viewer, id: ExportId) -> Result<Export,
 }
 
 /// A released hold guarantees nothing, so an export of it could be silently incomplete.
-pub(crate) fn require_active(hold: &LegalHold) -> Result<(), Refusal> {
+pub fn require_active(hold: &LegalHold) -> Result<(), Refusal> {
     match hold.released {
         Some(_) => {
             Err(field::rule("hold_id", "the legal hold has been released; create a new one"))

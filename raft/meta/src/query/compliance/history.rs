@@ -4,17 +4,17 @@
 //! starts over on the tenant's feed, which includes what happened in the other shares.
 
 use node_base::{ShareId, TenantId, Timestamp};
-
-use crate::apply::people::field;
-use crate::query::{Denied, level};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::{
+use raft_schema::field;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{
     Arrivals, Change, ChangeKind, Changes, ShareFeeds, TenantChanges, TenantFeeds,
 };
-use crate::table::compliance::{PastState, RestorePhase};
-use crate::table::item::{ItemId, Items};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::compliance::{PastState, RestorePhase};
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::table::{self, level};
+use raft_schema::tables::{Reader, TableError};
+
+use crate::query::Denied;
 
 /// Looks up what the changes that were read so far say about an item.
 pub(crate) type History<'a> = &'a dyn Fn(ItemId) -> Result<Option<PastState>, TableError>;
@@ -24,17 +24,17 @@ type Rewound = (RestorePhase, Option<(ItemId, PastState)>);
 
 const END: Rewound = (RestorePhase::Plan(None), None);
 
-pub(crate) struct FeedReader<'a> {
-    pub(crate) tables: &'a dyn Reader,
-    pub(crate) tenant: TenantId,
-    pub(crate) share: ShareId,
-    pub(crate) at: Timestamp,
-    pub(crate) history: History<'a>,
+pub struct FeedReader<'a> {
+    pub tables: &'a dyn Reader,
+    pub tenant: TenantId,
+    pub share: ShareId,
+    pub at: Timestamp,
+    pub history: History<'a>,
 }
 
 impl FeedReader<'_> {
     /// Takes back one change. The phase after the last one is `Plan`.
-    pub(crate) fn step(&self, phase: RestorePhase) -> Result<Rewound, Denied> {
+    pub fn step(&self, phase: RestorePhase) -> Result<Rewound, Denied> {
         match phase {
             RestorePhase::Read(number) => self.step_in_share(number),
             RestorePhase::ReadTenant { entry, share_entry, has_gap } => {

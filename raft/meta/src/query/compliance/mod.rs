@@ -1,26 +1,26 @@
 //! Queries about legal holds, retention policies, eDiscovery exports and restores.
 
-pub(crate) mod coverage;
+pub mod coverage;
 pub mod export;
-pub(crate) mod history;
-pub(crate) mod pattern;
+pub mod history;
+pub mod pattern;
 pub mod restore;
 pub mod retention;
 
 use node_base::{FileId, LegalHoldId, RetentionPolicyId, TenantId};
+use raft_schema::caller::Scope;
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::compliance::{
+    HoldItem, HoldItems, LegalHold, LegalHolds, RetentionPolicies, RetentionPolicy, Subject,
+};
+use raft_schema::table::item::{Item, ItemId, Items};
+use raft_schema::table::people::{AdminRole, Groups, Users};
+use raft_schema::tables::{Reader, TableError};
 
 use super::Denied;
 use crate::access::Viewer;
-use crate::caller::Scope;
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
-use crate::table;
-use crate::table::compliance::{
-    HoldItem, HoldItems, LegalHold, LegalHolds, RetentionPolicies, RetentionPolicy, Subject,
-};
-use crate::table::item::{Item, ItemId, Items};
-use crate::table::people::{AdminRole, Groups, Users};
-use crate::tables::{Reader, TableError};
 
 /// A legal hold with its [mark](table::mark) and the number of its items.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -118,7 +118,7 @@ pub fn policy(
 
 /// Returns the name of a subject, or `None` if the tenant does not have it. A deleted user still
 /// counts, because the user's files remain.
-pub(crate) fn subject_name(
+pub fn subject_name(
     tables: &dyn Reader,
     tenant: TenantId,
     subject: Subject,
@@ -146,13 +146,13 @@ fn full_path(chain: &Chain) -> String {
 /// Some of a tenant's files in the order of their ids.
 #[derive(Debug)]
 pub(crate) struct FilePage {
-    pub(crate) files: Vec<(FileId, Item)>,
+    pub files: Vec<(FileId, Item)>,
     /// The position from which to continue, or `None` at the end.
-    pub(crate) next: Option<FileId>,
+    pub next: Option<FileId>,
 }
 
 /// Returns up to `limit` files that follow `after`, including trashed and purged ones.
-pub(crate) fn files_after(
+pub fn files_after(
     tables: &dyn Reader,
     tenant: TenantId,
     after: Option<FileId>,

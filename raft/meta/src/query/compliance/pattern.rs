@@ -2,13 +2,13 @@
 //!
 //! Apply depends on the result, so the matcher is ours: it must not change with a library.
 
-use crate::outcome::{Invalid, Refusal};
+use raft_schema::outcome::{Invalid, Refusal};
 
 /// Bytes of a list of patterns. Matching takes at most this times the length of the name.
 const PATTERNS_BYTES_MAX: usize = 512;
 
 /// Rejects syntax of other pattern languages, which would silently match nothing.
-pub(crate) fn check(field: &str, patterns: &str) -> Result<(), Refusal> {
+pub fn check(field: &str, patterns: &str) -> Result<(), Refusal> {
     if patterns.len() > PATTERNS_BYTES_MAX {
         return Err(Refusal::invalid(field, Invalid::TooLong { max: PATTERNS_BYTES_MAX as u64 }));
     }

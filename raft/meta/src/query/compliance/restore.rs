@@ -7,24 +7,23 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::{Duration, FileId, JobId, Name, Permission, ShareId, TenantId, Timestamp, limits};
+use raft_schema::chain::{Chain, parent_of};
+use raft_schema::field;
+use raft_schema::outcome::{ItemView, Noun, Refusal};
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{Arrivals, Changes, ShareFeeds};
+use raft_schema::table::compliance::{
+    ItemTarget, PastState, Restore, RestoreCounts, RestorePhase, RestoreRoot, Restores,
+};
+use raft_schema::table::item::{Body, Item, ItemId, ItemState, Items, Parent, Version, Versions};
+use raft_schema::table::job::Job;
+use raft_schema::table::people::Tenants;
+use raft_schema::table::{self, level};
+use raft_schema::tables::{Reader, TableError};
 
 use super::history::{FeedReader, History};
 use crate::access::{self, ExposureCheck, Memo, Viewer};
-use crate::apply::item::place::parent_of;
-use crate::apply::people::field;
-use crate::chain::Chain;
-use crate::outcome::{ItemView, Noun, Refusal};
 use crate::query::{self, Denied};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::{Arrivals, Changes, ShareFeeds};
-use crate::table::compliance::{
-    ItemTarget, PastState, Restore, RestoreCounts, RestorePhase, RestoreRoot, Restores,
-};
-use crate::table::item::{Body, Item, ItemId, ItemState, Items, Parent, Version, Versions};
-use crate::table::job::Job;
-use crate::table::people::Tenants;
-use crate::tables::{Reader, TableError};
 
 /// Changes that a preview reads, and items that it lists. The job has no limit.
 const PREVIEW_CHANGES_MAX: usize = 250_000;
@@ -51,11 +50,7 @@ pub struct PlannedChange {
 
 /// Returns the chain of a folder or share that the viewer may restore. That takes the right to
 /// manage the entire share, because items move back to wherever they were.
-pub(crate) fn authorize(
-    tables: &dyn Reader,
-    viewer: &Viewer,
-    target: Target,
-) -> Result<Chain, Denied> {
+pub fn authorize(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Result<Chain, Denied> {
     let missing = || Refusal::NotFound(access::noun(target));
     let chain = Chain::of_target(tables, viewer.tenant(), target)?.ok_or_else(missing)?;
     let verdict = viewer.verdict(tables, &chain)?;
@@ -73,7 +68,7 @@ pub(crate) fn authorize(
     Ok(chain)
 }
 
-pub(crate) fn root_of(chain: &Chain) -> RestoreRoot {
+pub fn root_of(chain: &Chain) -> RestoreRoot {
     RestoreRoot { share: chain.share_id, folder: parent_of(chain) }
 }
 
@@ -102,7 +97,7 @@ fn earliest(tables: &dyn Reader, viewer: &Viewer, chain: &Chain) -> Result<Times
 }
 
 /// Rejects a time outside the kept history, and returns where that history starts.
-pub(crate) fn check_time(
+pub fn check_time(
     tables: &dyn Reader,
     viewer: &Viewer,
     chain: &Chain,
@@ -132,11 +127,11 @@ struct Placement {
 /// What a restore does to one item.
 #[derive(Debug, Default)]
 pub(crate) struct Decision {
-    pub(crate) target: Option<ItemTarget>,
-    pub(crate) counts: RestoreCounts,
+    pub target: Option<ItemTarget>,
+    pub counts: RestoreCounts,
 }
 
-pub(crate) struct Planner<'a> {
+pub struct Planner<'a> {
     tables: &'a dyn Reader,
     tenant: TenantId,
     root: RestoreRoot,
@@ -146,7 +141,7 @@ pub(crate) struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    pub(crate) fn new(
+    pub fn new(
         tables: &'a dyn Reader,
         (tenant, root): (TenantId, RestoreRoot),
         at: Timestamp,
@@ -173,7 +168,7 @@ impl<'a> Planner<'a> {
             let is_foreign = |row: &Item| row.parent.is_none() && row.share != self.root.share;
             if past.location.is_none()
                 && row.as_ref().is_some_and(is_foreign)
-                && query::level::agreed(self.tables)? >= 3
+                && level::agreed(self.tables)? >= 3
             {
                 break unknown;
             }
@@ -191,7 +186,7 @@ impl<'a> Planner<'a> {
         Ok(placement)
     }
 
-    pub(crate) fn decide(&mut self, id: ItemId, past: &PastState) -> Result<Decision, TableError> {
+    pub fn decide(&mut self, id: ItemId, past: &PastState) -> Result<Decision, TableError> {
         let mut decision = Decision::default();
         let root = self.root.folder.map(ItemId::Folder);
         let Some(location) = past.location.clone().filter(|_| Some(id) != root) else {
@@ -231,7 +226,7 @@ impl<'a> Planner<'a> {
             }
         }
         if matches!(id, ItemId::Folder(_)) && past.is_updated && then.is_inside {
-            decision.counts.unavailable = u64::from(query::level::agreed(self.tables)? >= 3);
+            decision.counts.unavailable = u64::from(level::agreed(self.tables)? >= 3);
         }
         let is_moved = (item.parent, &item.name) != (location.0, &location.1);
         decision.counts.undeleted = u64::from(!is_live);
@@ -272,17 +267,6 @@ fn is_current(
     Ok(current.is_some_and(|current| current.content == version.content))
 }
 
-impl RestoreCounts {
-    pub(crate) fn include(&mut self, more: Self) {
-        self.reverted += more.reverted;
-        self.moved += more.moved;
-        self.undeleted += more.undeleted;
-        self.trashed += more.trashed;
-        self.unavailable += more.unavailable;
-        self.skipped += more.skipped;
-    }
-}
-
 /// Returns what a restore of `target` to `at` would do.
 ///
 /// # Errors
@@ -304,7 +288,7 @@ pub fn preview(
     for (id, past) in &pasts {
         decisions.insert(*id, planner.decide(*id, past)?);
     }
-    if query::level::agreed(tables)? >= 3 {
+    if level::agreed(tables)? >= 3 {
         skip_exposing_moves(tables, viewer, &mut decisions)?;
     }
     let mut memo = Memo::new(viewer);

@@ -1,19 +1,18 @@
 //! What a retention policy does to a file, for its job and for a preview.
 
 use node_base::{FileId, Permission, PermissionSet, RetentionPolicyId, TenantId, Timestamp};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Invalid, Refusal};
+use raft_schema::table::acl::{Effect, Lists, Target, Trustee};
+use raft_schema::table::compliance::{Binding, RetentionAction, RetentionTerms, RuleId, Subject};
+use raft_schema::table::item::{Body, Item, ItemId, ItemState};
+use raft_schema::tables::{Reader, TableError};
+use raft_schema::{field, table};
 
 use super::coverage::{Coverage, Rule, Rules, deadline};
 use super::{administered_tenant, files_after, full_path, subject_name};
 use crate::access::Viewer;
-use crate::apply::people::field;
-use crate::chain::Chain;
-use crate::outcome::{Invalid, Refusal};
 use crate::query::Denied;
-use crate::table;
-use crate::table::acl::{Effect, Lists, Target, Trustee};
-use crate::table::compliance::{Binding, RetentionAction, RetentionTerms, RuleId, Subject};
-use crate::table::item::{Body, Item, ItemId, ItemState};
-use crate::tables::{Reader, TableError};
 
 /// Subjects in the scope of one policy.
 const SCOPE_MAX: usize = 100;
@@ -25,7 +24,7 @@ const SAMPLE_MAX: usize = 100;
 
 /// What a policy means for a file in its scope.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Disposition {
+pub enum Disposition {
     /// Its time is not up, or the action has been taken.
     Unaffected,
     Held,
@@ -48,7 +47,7 @@ pub struct PolicyPreview {
 }
 
 /// Returns the permissions that an action denies to everyone, or `None` for a deletion.
-pub(crate) fn denied_by(action: RetentionAction) -> Option<PermissionSet> {
+pub fn denied_by(action: RetentionAction) -> Option<PermissionSet> {
     match action {
         RetentionAction::Archive => {
             Some(PermissionSet::from(Permission::Write) | Permission::Delete.into())
@@ -59,7 +58,7 @@ pub(crate) fn denied_by(action: RetentionAction) -> Option<PermissionSet> {
 }
 
 /// Validates a policy's terms. Subjects in `known` may have been deleted since they were added.
-pub(crate) fn check(
+pub fn check(
     tables: &dyn Reader,
     tenant: TenantId,
     terms: &RetentionTerms,
@@ -92,7 +91,7 @@ fn check_periods(terms: &RetentionTerms) -> Result<(), Refusal> {
 }
 
 /// Returns the rules for a file, or none if it is in the trash or purged.
-pub(crate) fn rules_of_live(
+pub fn rules_of_live(
     coverage: &mut Coverage,
     tables: &dyn Reader,
     (id, item): (FileId, &Item),
@@ -105,7 +104,7 @@ pub(crate) fn rules_of_live(
 }
 
 /// Decides what one of a file's `rules` does to it.
-pub(crate) fn assess(
+pub fn assess(
     coverage: &mut Coverage,
     tables: &dyn Reader,
     (id, item): (FileId, &Item),

@@ -1,15 +1,15 @@
 //! Which connectors carry a deletion in a share to their source.
 
 use node_base::{Name, TenantId};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::connector::{Connector, ConnectorKind, Connectors, Direction};
+use raft_schema::table::item::ItemId;
+use raft_schema::tables::{Reader, TableError};
 
 use crate::access::Viewer;
-use crate::chain::Chain;
 use crate::query::{Denied, children, denied};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::connector::{Connector, ConnectorKind, Connectors, Direction};
-use crate::table::item::ItemId;
-use crate::tables::{Reader, TableError};
 
 /// What a user is about to do with some items.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,18 +1,18 @@
 //! The rules for narrowed tokens: what one may be limited to, and for whom a key may act.
 
 use node_base::{Permission, PermissionSet, ShareId, TenantId, Timestamp, UserId};
+use raft_schema::caller::{Delegation, Scope, Scopes, TokenLimit, UserCaller};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::Refusal;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::credential::{Credentials, ServiceAccounts};
+use raft_schema::table::people::{UserGroups, Users};
+use raft_schema::tables::{Reader, TableError};
 
 use crate::access::{self, Viewer};
-use crate::caller::{Delegation, Scope, Scopes, TokenLimit, UserCaller};
-use crate::chain::Chain;
-use crate::outcome::Refusal;
 use crate::query::page::Reply;
 use crate::query::people::admit_user;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::credential::{Credentials, ServiceAccounts};
-use crate::table::people::{UserGroups, Users};
-use crate::tables::{Reader, TableError};
 
 /// Why a service account may not act for a user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

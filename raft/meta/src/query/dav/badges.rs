@@ -3,17 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{ShareId, limits};
+use raft_schema::chain::Chain;
+use raft_schema::command::lock::LockView;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::table::link::{LinkCounts, Links, LinksByTarget};
+use raft_schema::table::lock::FileLock;
+use raft_schema::table::people::Favorites;
+use raft_schema::tables::{Reader, TableError};
 
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::query::lock::{self, LockView, ShareLocks};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::item::{ItemId, Items};
-use crate::table::link::{LinkCounts, Links, LinksByTarget};
-use crate::table::lock::FileLock;
-use crate::table::people::Favorites;
-use crate::tables::{Reader, TableError};
+use crate::query::lock::{self, ShareLocks};
 
 #[derive(Debug, Clone, Default)]
 pub struct Badges {

@@ -7,21 +7,21 @@
 use std::ops::ControlFlow;
 
 use node_base::{Permission, PermissionSet, Sha256Hasher, ShareId, TenantId, Timestamp, UserId};
+use raft_schema::chain::Chain;
+use raft_schema::command::ParentRef;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{Changes, ShareFeeds, Turns};
+use raft_schema::table::dav::{FolderStamps, ItemProperties, Properties, SharedFolder};
+use raft_schema::table::item::{Body, Children, File, Item, ItemId, ItemState, Items};
+use raft_schema::table::{self, level};
+use raft_schema::tables::{Reader, TableError};
 
 use super::mount::{Layout, Mount, Top, fold};
 use super::shared_folder::{SHARED_FOLDER_NAME, SharedItems, stored_folder};
 use crate::access::{FolderFilter, Viewer};
-use crate::chain::Chain;
-use crate::command::ParentRef;
-use crate::outcome::{Noun, Refusal};
 use crate::query::path::{self, Resolved};
-use crate::query::{Denied, denied, level, shared_item};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::{Changes, ShareFeeds, Turns};
-use crate::table::dav::{FolderStamps, ItemProperties, Properties, SharedFolder};
-use crate::table::item::{Body, Children, File, Item, ItemId, ItemState, Items};
-use crate::tables::{Reader, TableError};
+use crate::query::{Denied, denied, shared_item};
 
 /// What an entry has to do with the folder "Shared with me".
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

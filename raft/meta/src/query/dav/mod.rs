@@ -5,39 +5,42 @@ mod entry;
 mod mount;
 mod number;
 mod removal;
-pub(crate) mod shared_folder;
+pub mod shared_folder;
 mod token_tree;
 mod tree;
 
 use std::ops::ControlFlow;
 
 use node_base::{Duration, FileId, Permission, ShareId, Timestamp, save_names};
+use raft_schema::table::level;
+
+use crate::query;
 
 pub use badges::{Badges, badges};
 pub use entry::{
     Entry, EntryCursor, EntryKind, EntryPage, Location, SharedMount, children, locate,
 };
-pub(crate) use mount::mount_names;
+pub use mount::mount_names;
 pub use mount::{Layout, fold as fold_mount_name};
 pub use number::{id_bits, item_number, link_number, numbered_targets, own_link_ids};
 pub use removal::{REMOVAL_PAUSE_MAX, emptied_items, since_refused_deletion};
 pub use shared_folder::{SHARED_FOLDER_NAME, SharedItemView, shared_page};
 pub use tree::{SearchScope, TreeEntry, entries, has_portable_names, walk};
 
+use raft_schema::chain::Chain;
+use raft_schema::command::ParentRef;
+use raft_schema::outcome::{Filled, Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::Changes;
+use raft_schema::table::dav::{MultipartUpload, MultipartUploads, UploadParts};
+use raft_schema::table::item::{ChunkRef, ItemId};
+use raft_schema::table::people::{Tenants, Users};
+use raft_schema::table::quota::{QuotaTarget, Quotas};
+use raft_schema::tables::{Reader, TableError};
+
 use crate::access::Viewer;
-use crate::apply::quota;
-use crate::chain::Chain;
-use crate::command::ParentRef;
-use crate::outcome::{Filled, Noun, Refusal};
 use crate::query::Denied;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::Changes;
-use crate::table::dav::{MultipartUpload, MultipartUploads, UploadParts};
-use crate::table::item::{ChunkRef, ItemId};
-use crate::table::people::{Tenants, Users};
-use crate::table::quota::{QuotaTarget, Quotas};
-use crate::tables::{Reader, TableError};
 
 /// How long after renaming a document to a backup name a program may save its new content.
 const SAVE_WINDOW: Duration = Duration::from_secs(600);
@@ -104,12 +107,12 @@ pub fn space(
     let own = QuotaTarget::Share(tenant, share);
     for target in [own, QuotaTarget::User(tenant, viewer.user())] {
         if let Some(quota) = table::get::<Quotas>(tables, &(target,))?.filter(|it| !it.exempt) {
-            let used = quota::usage_of(tables, target)?.used_bytes;
+            let used = query::usage::usage_of(tables, target)?.used_bytes;
             let free = quota.ceiling(viewer.now()).saturating_sub(used);
             free_bytes = Some(free_bytes.map_or(free, |other| other.min(free)));
         }
     }
-    Ok(Some(Space { used_bytes: quota::usage_of(tables, own)?.used_bytes, free_bytes }))
+    Ok(Some(Space { used_bytes: query::usage::usage_of(tables, own)?.used_bytes, free_bytes }))
 }
 
 /// Checks that `bytes` more would fit, so that a client need not send them in vain. Without a
@@ -134,17 +137,17 @@ pub fn check_space(
         Some(chain) => {
             let file = chain.items.first().filter(|(id, _)| matches!(id, ItemId::File(_)));
             let owner = file.map_or(user, |(_, item)| item.owner);
-            quota::targets(tables, tenant, chain.share_id, owner)?
+            query::usage::targets(tables, tenant, chain.share_id, owner)?
         }
         None => vec![QuotaTarget::User(tenant, user), QuotaTarget::Tenant(tenant)],
     };
     for level in levels {
         let quota = table::get::<Quotas>(tables, &(level,))?.filter(|quota| !quota.exempt);
         let Some(quota) = quota else { continue };
-        let used_bytes = quota::usage_of(tables, level)?.used_bytes;
+        let used_bytes = query::usage::usage_of(tables, level)?.used_bytes;
         if bytes > 0 && used_bytes.saturating_add(bytes) > quota.ceiling(viewer.now()) {
             let filled = Filled { used_bytes, limit_bytes: quota.limit_bytes };
-            return Err(quota::exceeded(tables, viewer, level, filled)?.into());
+            return Err(query::usage::exceeded(tables, viewer, level, filled)?.into());
         }
     }
     Ok(())
@@ -207,7 +210,7 @@ pub fn check_part(
     let key = (viewer.tenant(), upload.id, part.replace('\0', "\u{1}"));
     let replaced = table::get::<UploadParts>(tables, &key)?.map_or(0, |part| part.size());
     let mut staged = upload.bytes;
-    if super::level::agreed(tables)? < 3 {
+    if level::agreed(tables)? < 3 {
         // Apply does not yet discard other uploads to make room.
         let all = table::all::<MultipartUploads>(tables, &(viewer.tenant(), viewer.user()))?;
         staged = all.iter().map(|(_, upload)| upload.bytes).sum();

@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::plant::{self, Bug};
 use node_base::{Name, NamePolicy, Permission, ShareId, Timestamp};
+use raft_schema::chain::Chain;
+use raft_schema::table::dav::{MountName, MountNames, MountNamesSince};
+use raft_schema::table::people::Users;
+use raft_schema::table::share::Members;
+use raft_schema::table::{self, level};
+use raft_schema::tables::{Reader, TableError};
 
 use super::shared_folder::{SHARED_FOLDER_LEVEL, SHARED_FOLDER_NAME, stored_folder};
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::query::{children, level, share};
-use crate::table;
-use crate::table::dav::{MountName, MountNames, MountNamesSince};
-use crate::table::people::Users;
-use crate::table::share::Members;
-use crate::tables::{Reader, TableError};
+use crate::query::{children, share};
 
 /// Leaves room for the suffix within the length of a name.
 const NAME_BYTES_MAX: usize = 240;
@@ -50,7 +50,7 @@ pub(super) struct Top {
 }
 
 /// Returns the stored folder names of the viewer's shares, with names for those that have none.
-pub(crate) fn mount_names(
+pub fn mount_names(
     tables: &dyn Reader,
     viewer: &Viewer,
 ) -> Result<BTreeMap<ShareId, MountName>, TableError> {

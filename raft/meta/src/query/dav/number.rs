@@ -1,14 +1,14 @@
 //! Short numbers for items and links, for clients whose ids are integers. No index stores them.
 
 use node_base::{LinkId, TenantId};
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::table::link::LinksByCreator;
+use raft_schema::table::share::Shares;
+use raft_schema::table::{self, range};
+use raft_schema::tables::{Reader, TableError};
 
 use crate::access::Viewer;
-use crate::table::acl::Target;
-use crate::table::item::{ItemId, Items};
-use crate::table::link::LinksByCreator;
-use crate::table::share::Shares;
-use crate::table::{self, range};
-use crate::tables::{Reader, TableError};
 
 /// The bits of an id below its creation time.
 const RANDOM_BITS: u32 = 80;

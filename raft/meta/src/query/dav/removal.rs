@@ -7,16 +7,16 @@ use std::cmp::Reverse;
 use std::ops::ControlFlow;
 
 use node_base::{Duration, FolderId, Timestamp};
+use raft_schema::chain::Chain;
+use raft_schema::command::ParentRef;
+use raft_schema::table;
+use raft_schema::table::item::{ItemId, ItemState, TrashByAge};
+use raft_schema::tables::{Reader, TableError};
 
 use super::entry;
 use super::shared_folder::stored_folder;
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::command::ParentRef;
 use crate::query::{Denied, shared_item};
-use crate::table;
-use crate::table::item::{ItemId, ItemState, TrashByAge};
-use crate::tables::{Reader, TableError};
 
 /// The longest pause between two requests of one removal.
 pub const REMOVAL_PAUSE_MAX: Duration = Duration::from_secs(600);

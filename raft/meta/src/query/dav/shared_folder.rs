@@ -6,23 +6,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{Name, NamePolicy};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::ItemView;
+use raft_schema::table::acl::Grant;
+use raft_schema::table::dav::{SHARED_NAMES_MAX, SharedFolder, SharedFolders};
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::table::people::Users;
+use raft_schema::table::{self, level};
+use raft_schema::tables::{Reader, TableError};
 
 use super::mount::{SUFFIX_LENGTH, fold, mount_names, portable};
 use crate::access::{Viewer, id_text};
-use crate::chain::Chain;
-use crate::outcome::ItemView;
 use crate::query::page::{Page, Pager};
-use crate::query::{children, item, level, shared_item};
-use crate::table;
-use crate::table::acl::Grant;
-use crate::table::dav::{SHARED_NAMES_MAX, SharedFolder, SharedFolders};
-use crate::table::item::{ItemId, Items};
-use crate::table::people::Users;
-use crate::tables::{Reader, TableError};
+use crate::query::{children, item, shared_item};
 
 pub const SHARED_FOLDER_NAME: &str = "Shared with me";
 /// The feature level from which names are stored, and the tree has the folder.
-pub(crate) const SHARED_FOLDER_LEVEL: u32 = 4;
+pub const SHARED_FOLDER_LEVEL: u32 = 4;
 /// Numbered names that are tried for the folder when its own is taken.
 const FOLDER_NAMES_TRIED: u32 = 100;
 
@@ -76,7 +76,7 @@ impl SharedItems {
     }
 }
 
-pub(crate) fn stored_folder(
+pub fn stored_folder(
     tables: &dyn Reader,
     viewer: &Viewer,
 ) -> Result<Option<SharedFolder>, TableError> {
@@ -84,7 +84,7 @@ pub(crate) fn stored_folder(
 }
 
 /// Returns an empty folder under the first name that no share or personal item has.
-pub(crate) fn new_folder(tables: &dyn Reader, viewer: &Viewer) -> Result<SharedFolder, TableError> {
+pub fn new_folder(tables: &dyn Reader, viewer: &Viewer) -> Result<SharedFolder, TableError> {
     let (tenant, user) = (viewer.tenant(), viewer.user());
     let shares = mount_names(tables, viewer)?.into_values();
     let taken: BTreeSet<String> =
@@ -120,7 +120,7 @@ pub(crate) fn new_folder(tables: &dyn Reader, viewer: &Viewer) -> Result<SharedF
 
 /// Names the items that have no name, as far as the row has room, and returns them. The first item
 /// of a name gets no suffix. The names of permanently deleted items become free.
-pub(crate) fn add_names(
+pub fn add_names(
     tables: &dyn Reader,
     viewer: &Viewer,
     folder: &mut SharedFolder,

@@ -2,18 +2,18 @@
 //! folder, or a read-only folder that holds only the file.
 
 use node_base::{Name, NamePolicy, Permission};
+use raft_schema::chain::Chain;
+use raft_schema::command::ParentRef;
+use raft_schema::outcome::Refusal;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::ItemId;
+use raft_schema::tables::{Reader, TableError};
 
 use super::entry::{self, Entry, EntryKind, Location};
 use super::tree::TreeEntry;
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::command::ParentRef;
-use crate::outcome::Refusal;
 use crate::query::path::{self, Resolved};
 use crate::query::{Denied, denied, item};
-use crate::table::acl::Target;
-use crate::table::item::ItemId;
-use crate::tables::{Reader, TableError};
 
 /// Returns what is at a path below `root`.
 pub(super) fn locate(

@@ -2,17 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::ItemId;
+use raft_schema::tables::{Reader, TableError};
+
 use super::entry::{self, Entry};
 use super::mount::{Layout, Top, fold};
 use super::shared_folder::SharedItems;
 use super::token_tree;
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::outcome::{Noun, Refusal};
 use crate::query::{Denied, item, shared_item};
-use crate::table::acl::Target;
-use crate::table::item::ItemId;
-use crate::tables::{Reader, TableError};
 
 /// Children that a walk holds in memory at a time.
 const PAGE_ENTRIES: usize = 1_000;

@@ -9,13 +9,13 @@
 //! cursor that somebody made up, or that is of another share, is told from one that was given out.
 
 use node_base::{ShareId, TenantId};
+use raft_schema::outcome::{Expired, Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::cluster::Clusters;
+use raft_schema::table::transfer::{ExportCounts, ShareFeedOrigins, TenantFeedOrigins};
+use raft_schema::tables::{Reader, TableError};
 
 use super::Stream;
-use crate::outcome::{Expired, Invalid, Refusal};
-use crate::table;
-use crate::table::cluster::Clusters;
-use crate::table::transfer::{ExportCounts, ShareFeedOrigins, TenantFeedOrigins};
-use crate::tables::{Reader, TableError};
 
 const VERSION: u8 = 1;
 const FIELDS: usize = 50;

@@ -6,18 +6,18 @@
 //! move of a folder is reported with its subtree.
 
 use node_base::ShareId;
+use raft_schema::chain::Chain;
+use raft_schema::outcome::Refusal;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{Arrivals, ChangeKind, Turns};
+use raft_schema::table::item::{ItemId, Parent};
+use raft_schema::tables::{Reader, TableError};
 
 use super::sight::Eyes;
 use super::tell::{self, How, Row};
 use crate::access::{self, Viewer};
-use crate::chain::Chain;
-use crate::outcome::Refusal;
 use crate::query::denied::Denied;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::{Arrivals, ChangeKind, Turns};
-use crate::table::item::{ItemId, Parent};
-use crate::tables::{Reader, TableError};
 
 /// Returns how a change is reported to a viewer with or without a limit, if at all.
 pub(super) fn report(eyes: &mut Eyes<'_>, row: Row<'_>) -> Result<Option<How>, TableError> {

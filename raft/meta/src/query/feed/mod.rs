@@ -10,26 +10,27 @@ mod reach;
 mod sight;
 mod tell;
 #[cfg(test)]
-pub(crate) mod tests;
+pub mod tests;
 
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
 
 use node_base::ShareId;
 use node_base::plant::{self, Bug};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Expired, Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{
+    ChangeKind, Changes, Feed, ShareFeeds, TenantChanges, TenantFeeds,
+};
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::tables::{Reader, TableError};
 
 use super::attribute::PageAttributes;
 use super::denied::Denied;
 use super::topic;
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::outcome::{Expired, Noun, Refusal};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::{ChangeKind, Changes, Feed, ShareFeeds, TenantChanges, TenantFeeds};
-use crate::table::item::{ItemId, Items};
-use crate::tables::{Reader, TableError};
-
 use cursor::Position;
 pub(crate) use limit::was_inside;
 pub use reach::{CursorReach, cursor_reach};

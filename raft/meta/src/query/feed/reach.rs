@@ -1,13 +1,13 @@
 //! Translates a cursor of any stream into the tenant's order, which the system feed follows.
 
 use node_base::ShareId;
+use raft_schema::table::change::TenantChanges;
+use raft_schema::table::range;
+use raft_schema::tables::Reader;
 
 use super::{ROWS_MAX, Stream, cursor, newest, read_cursor, require_visible};
 use crate::access::Viewer;
 use crate::query::Denied;
-use crate::table::change::TenantChanges;
-use crate::table::range;
-use crate::tables::Reader;
 
 /// Rows of the tenant's order that are read at once.
 const PAGE_ROWS: usize = 256;

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use node_base::{FileId, Name, NamePolicy, Permission, ShareId, UserId};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{Listed, Target};
+use raft_schema::table::change::ListBefore;
+use raft_schema::table::item::{Body, Item, ItemId, ItemState, Items, Parent};
+use raft_schema::tables::{Reader, TableError};
 
 use crate::access::{Memo, Viewer};
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::{Listed, Target};
-use crate::table::change::ListBefore;
-use crate::table::item::{Body, Item, ItemId, ItemState, Items, Parent};
-use crate::tables::{Reader, TableError};
 
 /// How much of something a reader sees.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -25,9 +25,9 @@ pub(crate) enum Sight {
 /// What something is to a reader: how much is seen of it, and whether what lies in it and has no
 /// list of its own is, for things of others and for the reader's own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct View {
+pub struct View {
     pub(crate) sight: Sight,
-    pub(crate) hands: [bool; 2],
+    pub hands: [bool; 2],
 }
 
 impl View {
@@ -53,8 +53,8 @@ struct Above {
 
 /// A reader's sight of one moment of the tables, each folder walked once.
 pub(crate) struct Eyes<'a> {
-    pub(crate) tables: &'a dyn Reader,
-    pub(crate) viewer: &'a Viewer,
+    pub tables: &'a dyn Reader,
+    pub viewer: &'a Viewer,
     memo: Memo<'a>,
     /// Of each share, what lies above things that have lists of their own; found when first asked.
     above: BTreeMap<ShareId, Above>,
@@ -64,7 +64,7 @@ pub(crate) struct Eyes<'a> {
 }
 
 impl<'a> Eyes<'a> {
-    pub(crate) fn new(tables: &'a dyn Reader, viewer: &'a Viewer) -> Self {
+    pub fn new(tables: &'a dyn Reader, viewer: &'a Viewer) -> Self {
         let memo = Memo::new(viewer);
         let (above, paths, passed) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
         Self { tables, viewer, memo, above, paths, passed }
@@ -81,7 +81,7 @@ impl<'a> Eyes<'a> {
     }
 
     /// What an item is to the reader where it lies now.
-    pub(crate) fn item(&mut self, id: ItemId, item: &Item) -> Result<View, TableError> {
+    pub fn item(&mut self, id: ItemId, item: &Item) -> Result<View, TableError> {
         self.item_in(id, item, item.parent)
     }
 
@@ -108,7 +108,7 @@ impl<'a> Eyes<'a> {
     }
 
     /// What a share's root is to the reader.
-    pub(crate) fn root(&mut self, chain: &Chain) -> Result<View, TableError> {
+    pub fn root(&mut self, chain: &Chain) -> Result<View, TableError> {
         let itself = self.viewer.mask(self.tables, chain)?.contains(Permission::Read);
         let hands = self.hands(chain.share_id, None)?;
         let has_below = !itself && self.has_below(chain.share_id, None)?;
@@ -116,7 +116,7 @@ impl<'a> Eyes<'a> {
     }
 
     /// What the bottom of a chain was to the reader before its rights changed.
-    pub(crate) fn before(
+    pub fn before(
         &mut self,
         chain: &Chain,
         target: Target,
@@ -204,7 +204,7 @@ impl<'a> Eyes<'a> {
     }
 
     /// The names down to a folder as the reader may see them; nothing when it is gone.
-    pub(crate) fn path(
+    pub fn path(
         &mut self,
         share: ShareId,
         parent: Parent,
@@ -261,7 +261,7 @@ fn with_plain(chain: &Chain, owner: UserId) -> Chain {
 }
 
 /// A thing that has no list of its own, where it would lie.
-pub(crate) fn plain(share: ShareId, parent: Parent, owner: UserId) -> Item {
+pub fn plain(share: ShareId, parent: Parent, owner: UserId) -> Item {
     let at = node_base::Timestamp::from_millis(0);
     Item {
         share,

@@ -22,15 +22,15 @@
 //! is told to everybody, without its name: who saw it is known no more.
 
 use node_base::{ChangeId, DeviceId, Name, ShareId, Timestamp, UserId, VersionId};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::attribute::Attributes;
+use raft_schema::table::change::{Arrivals, Aspect, Change, ChangeKind, ListBefore, Turns};
+use raft_schema::table::item::{Body, Checksum, Item, ItemId, ItemState, Items, Parent, Versions};
+use raft_schema::tables::TableError;
 
 use super::sight::{Eyes, Sight, View, plain};
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::attribute::Attributes;
-use crate::table::change::{Arrivals, Aspect, Change, ChangeKind, ListBefore, Turns};
-use crate::table::item::{Body, Checksum, Item, ItemId, ItemState, Items, Parent, Versions};
-use crate::tables::TableError;
 
 /// A change as one reader is told of it.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,19 +4,19 @@ use node_base::{PermissionSet, limits};
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, proptest};
 use proptest::test_runner::RngSeed;
+use raft_schema::command::ParentRef;
+use raft_schema::counted::Counted;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::{Body, ItemId};
+use raft_schema::table::listing::ListingBackfill;
+use raft_schema::tables::Reader;
 
 use super::{FolderSize, SizeCache, of_folders};
 use crate::access::Viewer;
-use crate::command::ParentRef;
-use crate::counted::Counted;
+use crate::fixture::follower::Tree;
 use crate::query::children::{self, Listing, Sort};
-use crate::query::feed::tests::Tree;
 use crate::query::workload::{Workload, operations};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::item::{Body, ItemId};
-use crate::table::listing::ListingBackfill;
-use crate::tables::Reader;
 
 fn walk(tables: &dyn Reader, viewer: &Viewer, place: ParentRef) -> Option<FolderSize> {
     let ParentRef { share, parent } = place;

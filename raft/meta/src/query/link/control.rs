@@ -6,27 +6,27 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{Permission, ShareId};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{Listed, Target};
+use raft_schema::table::item::ItemId;
+use raft_schema::tables::{Reader, TableError};
 
 use super::LinkState;
 use crate::access::{FolderFilter, Viewer};
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::{Listed, Target};
-use crate::table::item::ItemId;
-use crate::tables::{Reader, TableError};
 
 /// The ACLs of one share that are examined. With more, every folder counts as partly hidden.
 const ACLS_MAX: usize = 10_000;
 
 /// Checks links for one viewer, and examines each share's ACLs at most once.
-pub(crate) struct LinkControl<'a> {
+pub struct LinkControl<'a> {
     tables: &'a dyn Reader,
     viewer: &'a Viewer,
     partly_hidden: BTreeMap<ShareId, Option<BTreeSet<Target>>>,
 }
 
 impl<'a> LinkControl<'a> {
-    pub(crate) fn new(tables: &'a dyn Reader, viewer: &'a Viewer) -> Self {
+    pub fn new(tables: &'a dyn Reader, viewer: &'a Viewer) -> Self {
         Self { tables, viewer, partly_hidden: BTreeMap::new() }
     }
 
@@ -42,7 +42,7 @@ impl<'a> LinkControl<'a> {
     }
 
     /// Returns whether the link gives the viewer no access beyond its own.
-    pub(crate) fn is_full(&mut self, state: &LinkState) -> Result<bool, TableError> {
+    pub fn is_full(&mut self, state: &LinkState) -> Result<bool, TableError> {
         let (tables, viewer, permission) = (self.tables, self.viewer, state.link.kind.permission());
         if state.link.creator == viewer.user() {
             return Ok(true);

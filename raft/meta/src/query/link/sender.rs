@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 
 use node_base::{TenantId, Timestamp};
-
-use crate::table;
-use crate::table::item::{ItemId, Items};
-use crate::table::link::{DroppedItems, Sender};
-use crate::tables::{Reader, TableError};
+use raft_schema::table;
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::table::link::{DroppedItems, Sender};
+use raft_schema::tables::{Reader, TableError};
 
 /// Returns the visitor who sent an item, unless a user created it.
 pub fn sender(

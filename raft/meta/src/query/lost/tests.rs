@@ -1,13 +1,13 @@
 use node_base::{ConflictId, Sha256, TenantId};
+use raft_schema::command::{Command, FileDestination, ItemCommand, Upkeep};
+use raft_schema::outcome::Answer;
+use raft_schema::table;
+use raft_schema::table::conflict::{Conflict, ConflictKind, Conflicts, Stated};
+use raft_schema::table::item::{ItemId, Items, Versions};
 
 use super::{ChunkSet, Damage, files, pending_check, summary};
-use crate::command::{Command, FileDestination, ItemCommand, Upkeep};
 use crate::fixture::Fixture;
-use crate::outcome::Answer;
-use crate::query::feed::tests::Tree;
-use crate::table;
-use crate::table::conflict::{Conflict, ConflictKind, Conflicts, Stated};
-use crate::table::item::{ItemId, Items, Versions};
+use crate::fixture::follower::Tree;
 
 #[test]
 fn old_versions_trash_and_conflicts_are_listed_in_pages() {

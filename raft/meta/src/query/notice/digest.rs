@@ -1,17 +1,17 @@
 //! Prepares the digests that are due. This runs outside apply, so no commit waits for it.
 
 use node_base::{TenantId, Timestamp, UserId};
+use raft_schema::command::notice::{Digest, FollowProgress};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::Arrivals;
+use raft_schema::table::notice::{DigestsDue, FOLLOWS_MAX, FeedPosition, Follows};
+use raft_schema::tables::{Reader, TableError};
 
 use super::{feed_end, readable_chain};
 use crate::access::Viewer;
-use crate::command::notice::{Digest, FollowProgress};
 use crate::query::activity::followed;
 use crate::query::people;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::Arrivals;
-use crate::table::notice::{DigestsDue, FOLLOWS_MAX, FeedPosition, Follows};
-use crate::tables::{Reader, TableError};
 
 /// The rows of the feed that are read for one user at a time, and after which a batch ends.
 const ROWS_MAX: usize = if cfg!(test) { 2_000 } else { 50_000 };

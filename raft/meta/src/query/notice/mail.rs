@@ -1,18 +1,18 @@
 //! What a message about notices says at the time of an attempt, and its unsubscribe link.
 
 use node_base::{TenantId, Timestamp, UserId};
+use raft_schema::table::notice::{
+    DIGEST_ITEMS_MAX, Mailings, NoticeCategory, NoticeMail, Notices, SECTION_MAX,
+};
+use raft_schema::table::people::{User, UserStatus, Users};
+use raft_schema::table::{self, KeyedRow};
+use raft_schema::tables::{Reader, TableError};
 
 use super::{NoticeView, inbox, view};
 use crate::access::Viewer;
-use crate::apply::mail::has_room;
 use crate::query::cipher::Cipher;
+use crate::query::mail::has_room;
 use crate::query::people;
-use crate::table::notice::{
-    DIGEST_ITEMS_MAX, Mailings, NoticeCategory, NoticeMail, Notices, SECTION_MAX,
-};
-use crate::table::people::{User, UserStatus, Users};
-use crate::table::{self, KeyedRow};
-use crate::tables::{Reader, TableError};
 
 /// Followed items that one message lists.
 const NOTICES_MAX: usize = 20;
@@ -45,7 +45,7 @@ pub struct Subscription {
 }
 
 /// Returns the user if they are an active person who has not turned this mail off.
-pub(crate) fn mailed_user(
+pub fn mailed_user(
     tables: &dyn Reader,
     user: (TenantId, UserId),
     category: NoticeCategory,

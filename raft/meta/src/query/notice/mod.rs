@@ -9,16 +9,16 @@ mod view;
 use std::cmp::Reverse;
 
 use node_base::{Permission, ShareId, TenantId, Timestamp, UserId};
-
-use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::table::acl::Target;
-use crate::table::change::ShareFeeds;
-use crate::table::notice::{
+use raft_schema::chain::Chain;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::ShareFeeds;
+use raft_schema::table::notice::{
     DIGEST_ITEMS_MAX, FeedPosition, Follows, Inbox, Inboxes, Notice, Notices, SECTION_MAX,
 };
-use crate::table::{self, Table};
-use crate::tables::{Reader, TableError};
+use raft_schema::table::{self, Table};
+use raft_schema::tables::{Reader, TableError};
+
+use crate::access::Viewer;
 
 pub use view::{ChangeView, NoticeView, web_path};
 
@@ -73,7 +73,7 @@ pub fn inbox(tables: &dyn Reader, user: (TenantId, UserId)) -> Result<Inbox, Tab
 }
 
 /// Returns the keys of the notices to the viewer and the viewer's groups, newest first.
-pub(crate) fn newest_keys(
+pub fn newest_keys(
     tables: &dyn Reader,
     viewer: &Viewer,
 ) -> Result<Vec<<Notices as Table>::Key>, TableError> {
@@ -164,7 +164,7 @@ pub fn follows(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<FollowView>, 
 }
 
 /// Returns the chain of a target that exists and that the viewer may READ.
-pub(crate) fn readable_chain(
+pub fn readable_chain(
     tables: &dyn Reader,
     viewer: &Viewer,
     target: Target,
@@ -174,7 +174,7 @@ pub(crate) fn readable_chain(
 }
 
 /// Returns the position of a share's newest change.
-pub(crate) fn feed_end(
+pub fn feed_end(
     tables: &dyn Reader,
     tenant: TenantId,
     share: ShareId,

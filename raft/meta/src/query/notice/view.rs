@@ -1,20 +1,20 @@
 //! Decides whether a user may see a notice now, and looks up its names.
 
 use node_base::{Permission, Timestamp};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::ChangeKind;
+use raft_schema::table::item::ItemId;
+use raft_schema::table::link::Sender;
+use raft_schema::table::notice::{NOTICE_LIFETIME, Notice, NoticeKind};
+use raft_schema::table::people::{UserStatus, Users};
+use raft_schema::tables::{Reader, TableError};
 
 use super::name_of;
 use crate::access::{Viewer, id_text};
-use crate::chain::Chain;
 use crate::query::activity::followed;
 use crate::query::{comment, grant, guest};
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::ChangeKind;
-use crate::table::item::ItemId;
-use crate::table::link::Sender;
-use crate::table::notice::{NOTICE_LIFETIME, Notice, NoticeKind};
-use crate::table::people::{UserStatus, Users};
-use crate::tables::{Reader, TableError};
 
 /// A notice without anything that its reader may not see.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -3,20 +3,20 @@
 use std::ops::ControlFlow;
 
 use node_base::{Name, NamePolicy, ShareId, TenantId, Timestamp};
+use raft_schema::chain::{Chain, parent_of};
+use raft_schema::outcome::{Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::item::{Body, Children, Item, ItemId, ItemState, Items, TrashedChildren};
+use raft_schema::table::partial_restore::Selection;
+use raft_schema::table::people::Tenants;
+use raft_schema::table::share::{Share, Shares};
+use raft_schema::tables::{Reader, TableError};
 
 use super::path_of;
 use super::plan::{chain_of, principal_name};
-use crate::apply::item::place::{holder, parent_of};
-use crate::chain::Chain;
-use crate::outcome::{Invalid, Refusal};
 use crate::query::Denied;
 use crate::query::page::{Page, Pager};
-use crate::table;
-use crate::table::item::{Body, Children, Item, ItemId, ItemState, Items, TrashedChildren};
-use crate::table::partial_restore::Selection;
-use crate::table::people::Tenants;
-use crate::table::share::{Share, Shares};
-use crate::tables::{Reader, TableError};
+use crate::query::tree::holder;
 
 /// A place in a backup. Tenants and shares are given by name or id.
 #[derive(Debug, Clone, Default)]

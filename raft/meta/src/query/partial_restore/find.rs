@@ -3,16 +3,16 @@
 use std::ops::ControlFlow;
 
 use node_base::{ShareId, TenantId};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::{Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::item::{Body, ItemId, ItemState, Items};
+use raft_schema::table::people::Tenants;
+use raft_schema::tables::{Reader, TableError};
 use unicode_normalization::UnicodeNormalization;
 
 use super::browse::BackupEntry;
 use super::path_of;
-use crate::chain::Chain;
-use crate::outcome::{Invalid, Refusal};
-use crate::table;
-use crate::table::item::{Body, ItemId, ItemState, Items};
-use crate::table::people::Tenants;
-use crate::tables::{Reader, TableError};
 
 const PATTERN_BYTES_MAX: usize = 4_096;
 /// The items that one call of [`scan`] compares.

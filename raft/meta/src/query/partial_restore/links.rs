@@ -3,21 +3,21 @@
 use std::collections::BTreeMap;
 
 use node_base::{Permission, Sha256, TenantId, Timestamp, UserId, sha256};
+use raft_schema::actor::Actor;
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::link::LinksByTarget;
+use raft_schema::tables::{Reader, TableError};
 
 use crate::access::Viewer;
-use crate::actor::Actor;
-use crate::chain::Chain;
 use crate::query::link::LinkState;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::link::LinksByTarget;
-use crate::tables::{Reader, TableError};
 
 /// Returns the creator of each working link above the item through which visitors can read it.
 ///
 /// The key is a digest of the link and of whom it admits. A link that has lost its password thus
 /// counts as another link.
-pub(crate) fn showing(
+pub fn showing(
     tables: &dyn Reader,
     now: Timestamp,
     tenant: TenantId,

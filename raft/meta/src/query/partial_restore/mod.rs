@@ -4,7 +4,7 @@
 
 pub mod browse;
 pub mod find;
-pub(crate) mod links;
+pub mod links;
 pub mod plan;
 pub mod purged;
 
@@ -12,21 +12,20 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{JobId, TenantId, limits};
+use raft_schema::chain::Chain;
+use raft_schema::command::ParentRef;
+use raft_schema::outcome::Refusal;
+use raft_schema::table;
+use raft_schema::table::acl::{Entry, Trustee};
+use raft_schema::table::item::{ItemId, folder_of};
+use raft_schema::table::job::Job;
+use raft_schema::table::partial_restore::{PartialRestore, PartialRestores};
+use raft_schema::table::people::{Groups, Principal, UserStatus, Users};
+use raft_schema::table::share::Shares;
+use raft_schema::tables::{Reader, TableError};
 
 use super::children;
 use super::page::Page;
-use crate::apply::item::place::folder_of;
-use crate::chain::Chain;
-use crate::command::ParentRef;
-use crate::outcome::Refusal;
-use crate::table;
-use crate::table::acl::{Entry, Trustee};
-use crate::table::item::ItemId;
-use crate::table::job::Job;
-use crate::table::partial_restore::{PartialRestore, PartialRestores};
-use crate::table::people::{Groups, Principal, UserStatus, Users};
-use crate::table::share::Shares;
-use crate::tables::{Reader, TableError};
 
 /// Restored copies of one name in one place.
 const COPIES_MAX: u32 = 1_000;
@@ -48,7 +47,7 @@ pub enum Destination {
     Folder { folder: ParentRef, live_ancestors: u32 },
 }
 
-pub(crate) fn find(tables: &dyn Reader, id: JobId) -> Result<Option<PartialRestore>, TableError> {
+pub fn find(tables: &dyn Reader, id: JobId) -> Result<Option<PartialRestore>, TableError> {
     let keys = table::some::<PartialRestores>(tables, &(), usize::MAX)?;
     let key = keys.iter().find(|key| key.1 == id);
     key.map_or(Ok(None), |key| table::get::<PartialRestores>(tables, key))
@@ -149,7 +148,7 @@ fn new_name(
 }
 
 /// Returns what to add to a name, in the order to try.
-pub(crate) fn name_marks() -> impl Iterator<Item = String> {
+pub fn name_marks() -> impl Iterator<Item = String> {
     let numbered = (2..=COPIES_MAX).map(|number| format!(" (restored {number})"));
     [String::new(), " (restored)".to_owned()].into_iter().chain(numbered)
 }
@@ -167,7 +166,7 @@ pub fn missing(
     Ok(missing)
 }
 
-pub(crate) fn exists(
+pub fn exists(
     tables: &dyn Reader,
     tenant: TenantId,
     principal: Principal,
@@ -181,7 +180,7 @@ pub(crate) fn exists(
     }
 }
 
-pub(crate) fn principal_of(entry: &Entry) -> Option<Principal> {
+pub fn principal_of(entry: &Entry) -> Option<Principal> {
     match entry.trustee {
         Trustee::User(user) => Some(Principal::User(user)),
         Trustee::Group(group) => Some(Principal::Group(group)),
@@ -189,7 +188,7 @@ pub(crate) fn principal_of(entry: &Entry) -> Option<Principal> {
     }
 }
 
-pub(crate) fn path_of(chain: &Chain) -> String {
+pub fn path_of(chain: &Chain) -> String {
     let names: Vec<&str> = chain.items.iter().rev().map(|(_, item)| item.name.as_str()).collect();
     format!("/{}", names.join("/"))
 }

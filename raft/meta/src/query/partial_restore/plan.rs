@@ -7,28 +7,29 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{FileId, NamePolicy, PermissionSet, ShareId, TenantId, Timestamp, limits};
-
-use super::{Destination, links, path_of, principal_of};
-use crate::access::is_live;
-use crate::apply::permission::{given, restored};
-use crate::chain::Chain;
-use crate::command::NewChunk;
-use crate::command::partial_restore::{Action, Batch, Origin, SavedItem, SavedShare, SavedVersion};
-use crate::query::children;
-use crate::query::comment::records;
-use crate::table;
-use crate::table::acl::{Effect, Entry, Lists, Target, Trustee};
-use crate::table::attribute::ItemAttributes;
-use crate::table::cluster::Clusters;
-use crate::table::dav::ItemProperties;
-use crate::table::item::{
+use raft_schema::chain::Chain;
+use raft_schema::command::NewChunk;
+use raft_schema::command::partial_restore::{
+    Action, Batch, Origin, SavedItem, SavedShare, SavedVersion,
+};
+use raft_schema::table;
+use raft_schema::table::acl::{Effect, Entry, Lists, Target, Trustee};
+use raft_schema::table::attribute::ItemAttributes;
+use raft_schema::table::cluster::Clusters;
+use raft_schema::table::dav::ItemProperties;
+use raft_schema::table::item::{
     Body, Children, ChunkRef, Content, Item, ItemId, ManifestPages, Parent, Versions,
 };
-use crate::table::partial_restore::{Cursor, Selection};
-use crate::table::people::{GroupMembers, Groups, Principal, UserStatus, Users};
-use crate::table::quota::{QuotaTarget, Quotas};
-use crate::table::share::Members;
-use crate::tables::{Reader, TableError};
+use raft_schema::table::partial_restore::{Cursor, Selection};
+use raft_schema::table::people::{GroupMembers, Groups, Principal, UserStatus, Users};
+use raft_schema::table::quota::{QuotaTarget, Quotas};
+use raft_schema::table::share::{Members, given};
+use raft_schema::tables::{Reader, TableError};
+
+use super::{Destination, links, path_of, principal_of};
+use crate::access::{copy, is_live};
+use crate::query::children;
+use crate::query::comment::records;
 
 const MISSING_ROW: TableError = TableError::Invariant("a row is missing from the backup");
 /// The links that may continue to show one restored item. Further ones are kept out.
@@ -245,7 +246,7 @@ fn saved_item(
     let depth = (chain.items.len() as u32).saturating_sub(cursor.live_ancestors.unwrap_or(0) + 1);
     let mut entries = table::get::<Lists>(backup, &key)?.unwrap_or_default();
     let mut inherited = (depth == 0 && row.inherits && cursor.live_ancestors.is_some())
-        .then(|| restored::inherited(backup, then, tenant, chain))
+        .then(|| copy::inherited(backup, then, tenant, chain))
         .transpose()?;
     for entry in entries.iter_mut().chain(inherited.iter_mut().flatten()) {
         entry.permissions = permissions_of(backup, (tenant, then), chain, entry)?;
@@ -289,7 +290,7 @@ pub fn principals(batch: &Batch) -> BTreeSet<Principal> {
 }
 
 /// Returns a user's e-mail address or a group's name, unless it was deleted before the backup.
-pub(crate) fn principal_name(
+pub fn principal_name(
     backup: &dyn Reader,
     tenant: TenantId,
     principal: Principal,

@@ -5,17 +5,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{PermissionSet, Role, TenantId};
+use raft_schema::chain::Chain;
+use raft_schema::command::partial_restore::{Action, Batch, Origin, SavedItem, SavedShare};
+use raft_schema::table;
+use raft_schema::table::acl::{AppliesTo, Effect, Entry, Grant, Target, Trustee};
+use raft_schema::table::audit::{Event, Events};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::partial_restore::{Issue, IssueKind, Selection};
+use raft_schema::table::people::Principal;
+use raft_schema::tables::{Reader, TableError};
 
 use crate::access::id_text;
-use crate::chain::Chain;
-use crate::command::partial_restore::{Action, Batch, Origin, SavedItem, SavedShare};
-use crate::table;
-use crate::table::acl::{AppliesTo, Effect, Entry, Grant, Target, Trustee};
-use crate::table::audit::{Event, Events};
-use crate::table::item::ItemId;
-use crate::table::partial_restore::{Issue, IssueKind, Selection};
-use crate::table::people::Principal;
-use crate::tables::{Reader, TableError};
 
 const PAGE_EVENTS: usize = 2_000;
 

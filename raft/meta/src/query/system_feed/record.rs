@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 
 use node_base::{ShareId, TenantId};
-
-use crate::chain::Chain;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::item::{Item, ItemId, ItemState, Items, Parent};
-use crate::table::share::Share;
-use crate::tables::{Reader, TableError};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::item::{Item, ItemId, ItemState, Items, Parent};
+use raft_schema::table::share::Share;
+use raft_schema::tables::{Reader, TableError};
 
 /// A share or item that exists and is not in the trash.
 #[derive(Debug, Clone, PartialEq)]

@@ -5,18 +5,17 @@ use std::collections::BTreeMap;
 use node_base::{ShareId, TenantId, VersionId};
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, proptest};
+use raft_schema::chain::Chain;
+use raft_schema::table::acl::Target;
+use raft_schema::table::change::{Change, ChangeKind, Feed, TenantFeeds};
+use raft_schema::table::item::{Body, ItemId, Items};
+use raft_schema::table::share::Shares;
+use raft_schema::tables::MemoryTables;
+use raft_schema::{backup, table};
 
 use super::{FeedEntry, FeedPosition, HistoryLost, Record, changes, latest};
-use crate::chain::Chain;
-use crate::query::feed::tests::Tree;
+use crate::fixture::follower::Tree;
 use crate::query::workload::{Workload, operations};
-use crate::restore;
-use crate::table;
-use crate::table::acl::Target;
-use crate::table::change::{Change, ChangeKind, Feed, TenantFeeds};
-use crate::table::item::{Body, ItemId, Items};
-use crate::table::share::Shares;
-use crate::tables::MemoryTables;
 
 /// Makes a tenant's feed forget all its changes.
 fn trim(tables: &mut MemoryTables, tenant: TenantId) {
@@ -171,7 +170,7 @@ proptest! {
             match fault {
                 0 => trim(&mut fixture.tables, tenants[0]),
                 1 => {
-                    restore::renew_feeds(&mut fixture.tables, fixture.now).expect("memory");
+                    backup::renew_feeds(&mut fixture.tables, fixture.now).expect("memory");
                 }
                 _ => {}
             }
@@ -214,7 +213,7 @@ fn lost_history_is_reported_with_its_cause() {
     assert_eq!(lost, Err(HistoryLost::Trimmed));
 
     let position = latest(&fixture.tables, tenant).expect("memory");
-    restore::renew_feeds(&mut fixture.tables, fixture.now).expect("memory");
+    backup::renew_feeds(&mut fixture.tables, fixture.now).expect("memory");
     let lost = changes(&fixture.tables, tenant, position, 1).expect("memory");
     assert_eq!(lost, Err(HistoryLost::Replaced));
 }

@@ -6,25 +6,26 @@ mod world;
 use std::collections::BTreeMap;
 
 use node_base::{Permission, PermissionSet, UserId};
+use raft_apply::STATE_MACHINE;
+use raft_schema::chain::Chain;
+use raft_schema::command::{TypedCommand, item, permission};
+use raft_schema::counted::Counted;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::people::Users;
 
 use self::oracle::{Checked, Who};
 use self::world::World;
-use super::preview::preview_within;
+use super::preview::{self, preview_within};
 use super::{
     Change, Delta, Disclosure, ItemRow, PAGE_READS, PageRequest, ReportPage, Subject, UserRow,
-    of_item, of_user, preview,
+    of_item, of_user,
 };
 use crate::access::Viewer;
-use crate::chain::Chain;
-use crate::command::{TypedCommand, item, permission};
-use crate::counted::Counted;
-use crate::outcome::{Noun, Refusal};
+use crate::fixture::follower::Tree;
 use crate::query::Denied;
-use crate::query::feed::tests::Tree;
-use crate::table;
-use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
-use crate::table::item::ItemId;
-use crate::table::people::Users;
 
 const TREES: u64 = 200;
 
@@ -159,8 +160,9 @@ fn check_change(world: &mut World, coverage: &mut Coverage) -> Checked {
         let to = folder.map_or(Target::Share(share), |id| Target::Item(ItemId::Folder(id)));
         may_see &= manages(world, user, to);
     }
-    let previewed = refusal(preview(world.tables(), &reader, &changes));
-    let unwalked = refusal(preview_within(world.tables(), &reader, &changes, (u64::MAX, 0)));
+    let previewed = refusal(preview(&STATE_MACHINE, world.tables(), &reader, &changes));
+    let unwalked =
+        refusal(preview_within(&STATE_MACHINE, world.tables(), &reader, &changes, (u64::MAX, 0)));
     let before = oracle::snapshot(world, top);
     let previewed = match (previewed, world.tree.fixture.run(user, command)) {
         (Ok(previewed), Ok(_)) => previewed,
@@ -263,7 +265,8 @@ fn the_comparison_detects_wrong_reports_and_previews() {
     let tree = Tree::new();
     let (ann, share) = (tree.fixture.ann, Target::Share(tree.fixture.share));
     let changes = [allow(share, Trustee::Everyone)];
-    let mut found = preview(&tree.fixture.tables, &tree.viewer(ann), &changes).unwrap();
+    let mut found =
+        preview(&STATE_MACHINE, &tree.fixture.tables, &tree.viewer(ann), &changes).unwrap();
     let read = PermissionSet::READ;
     let gain = Delta { gained: read, gained_below: read, ..Delta::default() };
     let expected = BTreeMap::from([(Who::User(tree.fixture.cleo), gain)]);
@@ -292,10 +295,10 @@ fn a_tenant_of_50_000_users_is_reported_in_bounded_pages() {
     assert_eq!(rows.unwrap().len(), 3, "Ann, Bob and the administrator");
 
     let changes = [allow(folder, Trustee::Everyone)];
-    let whole = preview(&tables, &ann, &changes).unwrap();
+    let whole = preview(&STATE_MACHINE, &tables, &ann, &changes).unwrap();
     assert_eq!((whole.others.len(), whole.is_complete), (50_001, true));
     assert!(tables.reads.take() < 10 * 50_000);
-    let cut = preview_within(&tables, &ann, &changes, (5_000, 0)).unwrap();
+    let cut = preview_within(&STATE_MACHINE, &tables, &ann, &changes, (5_000, 0)).unwrap();
     assert!(!cut.is_complete && !cut.others.is_empty() && tables.reads.take() < 6_000);
 }
 
@@ -311,7 +314,7 @@ fn a_refused_move_is_left_out_of_several_and_is_an_error_alone() {
     let moves =
         files.map(|item| Change::Move { item, share: None, folder: Some(open), name: None });
     let ask = |tree: &Tree, user, moves: &[Change]| {
-        refusal(preview(&tree.fixture.tables, &tree.viewer(user), moves))
+        refusal(preview(&STATE_MACHINE, &tree.fixture.tables, &tree.viewer(user), moves))
     };
     let found = ask(&tree, ann, &moves).unwrap();
     let gain = Delta { gained: PermissionSet::READ, ..Delta::default() };

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 
 use node_base::{LinkId, Permission, PermissionSet, Timestamp, UserId};
+use raft_schema::actor::Actor;
+use raft_schema::chain::Chain;
+use raft_schema::table::acl::Target;
+use raft_schema::table::link::LinkKind;
 
 use super::super::sources::with_child;
 use super::super::{Access, Delta, ItemRow, Place, Preview, Subject, UserRow, is_file, targets};
 use super::world::World;
 use crate::access::Viewer;
-use crate::actor::Actor;
-use crate::chain::Chain;
 use crate::query::link::LinkState;
-use crate::table::acl::Target;
-use crate::table::link::LinkKind;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Who {

@@ -1,21 +1,21 @@
 //! Random tenants, built with real commands.
 
 use node_base::{Duration, GroupId, LinkId, PermissionSet, Role, ShareId, Timestamp, UserId};
-
-use super::super::Change;
-use crate::chain::Chain;
-use crate::command::{
+use raft_schema::chain::Chain;
+use raft_schema::command::{
     Command, EntryFilter, FileDestination, ItemCommand, ParentRef, TypedCommand, item, link,
     people, permission, share, sharing,
 };
-use crate::outcome::{Answer, Outcome};
-use crate::query::feed::tests::Tree;
-use crate::table;
-use crate::table::acl::{AppliesTo, Effect, Lists, Target, Trustee};
-use crate::table::item::{ItemId, Parent};
-use crate::table::link::{LinkChange, LinkKind, LinkSecrets};
-use crate::table::people::Principal;
-use crate::tables::MemoryTables;
+use raft_schema::outcome::{Answer, Outcome};
+use raft_schema::table;
+use raft_schema::table::acl::{AppliesTo, Effect, Lists, Target, Trustee};
+use raft_schema::table::item::{ItemId, Parent};
+use raft_schema::table::link::{LinkChange, LinkKind, LinkSecrets};
+use raft_schema::table::people::Principal;
+use raft_schema::tables::MemoryTables;
+
+use super::super::Change;
+use crate::fixture::follower::Tree;
 
 const DAY: Duration = Duration::from_secs(86_400);
 const ROLES: [Role; 3] = [Role::Reader, Role::Contributor, Role::Admin];

@@ -7,18 +7,18 @@ use proptest::collection::{btree_map, vec};
 use proptest::prelude::{ProptestConfig, Strategy, any, prop_oneof, proptest};
 use proptest::sample::{Index, select};
 use proptest::test_runner::RngSeed;
+use raft_schema::command::attribute::AttributeCommand;
+use raft_schema::command::{Command, ItemCommand, ParentRef};
+use raft_schema::table::acl::Target;
+use raft_schema::table::attribute::{AttributePatch, AttributeValue};
+use raft_schema::table::item::ItemId;
 
 use super::{Follower, disturb, expected};
-use crate::command::attribute::AttributeCommand;
-use crate::command::{Command, ItemCommand, ParentRef};
+use crate::fixture::follower::Tree;
 use crate::query::attribute;
 use crate::query::catalog::{Condition, Filter, Predicate, Scalar};
-use crate::query::feed::tests::Tree;
 use crate::query::feed::{self, Since, Stream};
 use crate::query::workload::{Operation, Workload, operations};
-use crate::table::acl::Target;
-use crate::table::attribute::{AttributePatch, AttributeValue};
-use crate::table::item::ItemId;
 
 const KEYS: [&str; 2] = ["a", "b"];
 

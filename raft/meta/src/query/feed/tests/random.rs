@@ -5,20 +5,20 @@ use std::collections::BTreeMap;
 use node_base::{Duration, PermissionSet, Role, UserId};
 use proptest::collection::vec;
 use proptest::prelude::{Just, ProptestConfig, Strategy, any, prop_oneof, proptest};
-
-use super::follower::{Follower, Tree};
-use crate::command::{
+use raft_schema::command::{
     Command, EntryFilter, FileDestination, ItemCommand, ParentRef, PermissionCommand, ShareCommand,
     Upkeep,
 };
+use raft_schema::table;
+use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
+use raft_schema::table::change::{Changes, TenantChanges};
+use raft_schema::table::item::{ItemId, Parent};
+use raft_schema::table::people::Principal;
+use raft_schema::table::share::Shares;
+
+use crate::fixture::follower::{self, Follower, Tree};
 use crate::query::dav;
 use crate::query::feed::{Eyes, Since, Stream, changes, tell};
-use crate::table;
-use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
-use crate::table::change::{Changes, TenantChanges};
-use crate::table::item::{ItemId, Parent};
-use crate::table::people::Principal;
-use crate::table::share::Shares;
 
 /// A change; numbers choose among what there is, and `place` among the folders of any share.
 #[derive(Debug, Clone)]
@@ -240,7 +240,7 @@ fn check(acts: &[Act]) {
     for follower in &mut followers {
         follower.catch_up(&tree);
         assert_eq!(follower.known, tree.seen(follower.user, share), "followed {}", follower.user);
-        let walked = super::follower::snapshot(&tree, follower.user, share, None);
+        let walked = follower::snapshot(&tree, follower.user, share, None);
         assert_eq!(walked, follower.known, "walked {}", follower.user);
         check_all_shares(&tree, follower.user);
     }

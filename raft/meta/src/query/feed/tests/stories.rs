@@ -2,17 +2,19 @@
 
 use expect_test::{Expect, expect};
 use node_base::{Duration, PermissionSet, limits};
+use raft_schema::command::{
+    Command, ItemCommand, ParentRef, PermissionCommand, ShareCommand, Upkeep,
+};
+use raft_schema::counted::Counted;
+use raft_schema::outcome::{Answer, Expired, ItemView, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
+use raft_schema::table::change::{ChangeKind, Changes, Feed, ShareFeeds, TenantFeeds};
+use raft_schema::table::item::{ItemId, Parent};
 
-use super::follower::{Follower, Tree};
-use crate::command::{Command, ItemCommand, ParentRef, PermissionCommand, ShareCommand, Upkeep};
-use crate::counted::Counted;
-use crate::outcome::{Answer, Expired, ItemView, Refusal};
+use crate::fixture::follower::{Follower, Tree};
 use crate::query::Denied;
 use crate::query::feed::{Since, Stream, changes, cursor_at, newest};
-use crate::table;
-use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
-use crate::table::change::{ChangeKind, Changes, Feed, ShareFeeds, TenantFeeds};
-use crate::table::item::{ItemId, Parent};
 
 fn told(tree: &Tree, user: node_base::UserId, expected: &Expect) {
     let stream = Stream::Share(tree.fixture.share);

@@ -4,11 +4,11 @@
 use node_base::PermissionSet;
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, Strategy, any, prop_oneof, proptest};
+use raft_schema::command::{Command, FileDestination, ItemCommand, ParentRef, PermissionCommand};
+use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
+use raft_schema::table::item::ItemId;
 
-use super::follower::{Follower, Tree};
-use crate::command::{Command, FileDestination, ItemCommand, ParentRef, PermissionCommand};
-use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
-use crate::table::item::ItemId;
+use crate::fixture::follower::{Follower, Tree};
 
 /// The things, by their numbers: three folders that lie in each other at first, one beside them,
 /// and a file in the second and in the third.

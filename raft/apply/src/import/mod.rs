@@ -1,0 +1,107 @@
+//! Validates the rows of a tenant archive, and rebuilds those that can be derived.
+
+mod adapt;
+mod content;
+mod continuity;
+#[cfg(test)]
+pub(crate) mod tests;
+mod tree;
+
+use std::ops::ControlFlow;
+
+use node_base::TenantId;
+use raft_meta::query::audit::{self, Counter, Subject};
+use raft_schema::archive::{
+    ArchiveError, Destination, PreparedTenant, TenantRows, check_importable, check_rows,
+};
+use raft_schema::table::chunk::Chunks;
+use raft_schema::table::cluster::AgreedLevels;
+use raft_schema::table::cors::CorsPolicies;
+use raft_schema::table::listing::ListingBackfill;
+use raft_schema::table::people::{Standing, Tenants};
+use raft_schema::table::quota::Usages;
+use raft_schema::table::sign_in::{SignInPolicies, TenantSignIns};
+use raft_schema::table::transfer::CONTINUITY_LEVEL;
+use raft_schema::table::{self, Table};
+use raft_schema::tables::{MemoryTables, Writer};
+
+fn ensure(condition: bool, problem: &str) -> Result<(), ArchiveError> {
+    if condition { Ok(()) } else { Err(ArchiveError::Invalid(problem.to_owned())) }
+}
+
+/// Writes the usage that a recount finds, and refuses every other difference.
+fn recount(
+    tables: &mut dyn Writer,
+    tenant: TenantId,
+    secret: [u8; 32],
+) -> Result<(), ArchiveError> {
+    for drift in audit::recount_bounded(tables, tenant, secret)? {
+        match drift.subject {
+            // Counted as the chunks are stored.
+            Subject::Coded(_) | Subject::Usage(_, Counter::PhysicalBytes) => {}
+            // Their parent is the tenant's own row, which is imported separately.
+            Subject::Orphan { table, .. }
+                if [TenantSignIns::NAME, SignInPolicies::NAME, CorsPolicies::NAME]
+                    .contains(&table) => {}
+            Subject::Usage(target, counter) => {
+                let mut usage = table::get::<Usages>(tables, &(target,))?.unwrap_or_default();
+                *match counter {
+                    Counter::UsedBytes => &mut usage.used_bytes,
+                    Counter::Files => &mut usage.file_count,
+                    Counter::Folders => &mut usage.folder_count,
+                    Counter::VersionBytes => &mut usage.version_bytes,
+                    Counter::PhysicalBytes => &mut usage.physical_bytes,
+                } = drift.counted;
+                table::put::<Usages>(tables, &(target,), &usage)?;
+            }
+            Subject::IntactAuditEvent(number) => {
+                return ensure(false, &format!("audit event {number} was altered or removed"));
+            }
+            subject => {
+                let advice = "run `scaidrived check` on the source";
+                return ensure(false, &format!("its rows disagree on {subject:?}; {advice}"));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Leaves the rows to import in `tables`. They depend only on the arguments, so a job can
+/// resume.
+pub(crate) fn prepare(
+    loaded: TenantRows,
+    tables: &mut dyn Writer,
+    destination: Destination,
+) -> Result<PreparedTenant, ArchiveError> {
+    let tenant = loaded.tenant;
+    let level = raft_schema::table::level::agreed(tables)?;
+    if level > destination.level {
+        return Err(ArchiveError::Newer(level));
+    }
+    let row = table::get::<Tenants>(tables, &(tenant,))?;
+    let row = row.ok_or_else(|| ArchiveError::Invalid("the tenant is missing".to_owned()))?;
+    adapt::check_values(tables, &row, loaded.count)?;
+    continuity::drop_ended_sign_ins(tables)?;
+    if row.standing == Standing::Suspended && destination.level >= CONTINUITY_LEVEL {
+        continuity::record_origins(tables, tenant)?;
+    }
+    let notes = adapt::to_destination(tables, destination)?;
+    table::delete::<Tenants>(tables, &(tenant,))?;
+    tree::rebuild(tables)?;
+    content::rebuild(tables, tenant)?;
+    recount(tables, tenant, destination.secret)?;
+    table::delete::<AgreedLevels>(tables, &())?;
+    table::delete::<ListingBackfill>(tables, &())?;
+    let (empty, mut rows) = (MemoryTables::default(), 0);
+    check_rows(tables, &mut |key, value| {
+        rows += 1;
+        check_importable(&empty, tenant, key, value)
+    })??;
+    let mut prepared = PreparedTenant { tenant, row, rows, chunks: 0, bytes: 0, notes };
+    table::scan::<Chunks>(tables, &(), &mut |_, chunk| {
+        prepared.chunks += 1;
+        prepared.bytes += u64::from(chunk.size);
+        ControlFlow::Continue(())
+    })?;
+    Ok(prepared)
+}

@@ -1,0 +1,82 @@
+//! Checks the folder tree of an archive, and rebuilds its indexes.
+
+use node_base::{Name, NamePolicy, TenantId, limits};
+use raft_schema::archive::ArchiveError;
+use raft_schema::table;
+use raft_schema::table::item::{
+    Body, Item, ItemId, ItemState, Items, Purges, Trash, TrashByAge, TrashedChildren, Versions,
+    VersionsByAge,
+};
+use raft_schema::table::range::RowCursor;
+use raft_schema::table::share::{PurgedShares, Shares};
+use raft_schema::tables::{Reader, Writer};
+
+use super::ensure;
+use crate::rules::item::index;
+
+/// Leaves room to count further versions.
+const VERSION_NUMBER_MAX: u32 = 1 << 31;
+
+pub(super) fn is_name(name: &Name) -> bool {
+    Name::new(name.as_str(), NamePolicy::Any).is_ok()
+}
+
+pub(super) fn rebuild(tables: &mut dyn Writer) -> Result<(), ArchiveError> {
+    for (key, _) in table::all::<Shares>(tables, &())?.into_iter().filter(|(_, row)| row.purging) {
+        table::put::<PurgedShares>(tables, &key, &())?;
+    }
+    let mut items = RowCursor::<Items>::new(&());
+    while let Some(((tenant, id), item)) = items.next(tables)? {
+        let share = item.share;
+        ensure(is_name(&item.name), "an item has an invalid name")?;
+        ensure(table::has::<Shares>(tables, &(tenant, share))?, "an item's share is missing")?;
+        let is_purged = is_being_purged(tables, tenant, item.clone())?;
+        match (id, &item.body) {
+            (ItemId::Folder(folder), Body::Folder) if folder != 0.into() => {}
+            (ItemId::File(id), Body::File(file)) if file.version < VERSION_NUMBER_MAX => {
+                let versions = table::all::<Versions>(tables, &(tenant, id))?;
+                let has_current = versions.last().map_or(is_purged, |((.., number), row)| {
+                    (*number, row.size, row.superseded_at) == (file.version, file.size, None)
+                });
+                ensure(has_current, "a file's current version is missing")?;
+                for ((.., number), version) in versions {
+                    if let Some(at) = version.superseded_at {
+                        table::put::<VersionsByAge>(tables, &(tenant, share, at, id, number), &())?;
+                    }
+                }
+            }
+            _ => return ensure(false, "an item is neither a valid file nor a folder"),
+        }
+        match item.state {
+            ItemState::Live => {}
+            ItemState::Trashed(trashed) => {
+                table::put::<Trash>(tables, &(tenant, share, id), &trashed)?;
+                table::put::<TrashByAge>(tables, &(tenant, share, trashed.at, id), &())?;
+                table::put::<TrashedChildren>(tables, &(tenant, share, item.parent, id), &())?;
+            }
+            ItemState::Purging => table::put::<Purges>(tables, &(tenant, id), &())?,
+        }
+    }
+    while index::backfill(tables, 1_000)? > 0 {}
+    Ok(())
+}
+
+/// Follows an item's folders up to its share's root, or to one that is being purged.
+fn is_being_purged(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    mut item: Item,
+) -> Result<bool, ArchiveError> {
+    let mut is_purged = false;
+    for _ in 0..limits::PATH_MAX {
+        is_purged |= item.state == ItemState::Purging;
+        let Some(parent) = item.parent else { return Ok(is_purged) };
+        let parent = table::get::<Items>(tables, &(tenant, ItemId::Folder(parent)))?;
+        // The folder of a purged item may have been purged or moved first.
+        let is_in_share = parent.as_ref().is_some_and(|parent| parent.share == item.share);
+        ensure(is_in_share || item.state == ItemState::Purging, "an item's folder is missing")?;
+        let Some(parent) = parent else { return Ok(true) };
+        item = parent;
+    }
+    Err(ArchiveError::Invalid("a folder contains itself".to_owned()))
+}

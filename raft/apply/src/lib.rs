@@ -1,0 +1,44 @@
+//! Changes the replicated metadata: the rules of all commands, and import, restore and recovery.
+//!
+//! [`apply`] validates a committed proposal against the tables at its log index, changes them, and
+//! returns the outcome. Only the node's assembly links this package. Others reach it through
+//! [`STATE_MACHINE`].
+//!
+//! Never here: tokio, openraft, `World` or HTTP. Time and randomness come with each proposal.
+
+#[cfg(test)]
+extern crate self as raft_apply;
+
+#[cfg(test)]
+#[path = "../../meta/src/fixture/mod.rs"]
+#[allow(dead_code, reason = "the tests of `raft-meta` use the rest")]
+mod fixture;
+mod import;
+mod recover;
+pub mod restore;
+mod rules;
+
+use raft_schema::{Proposal, StateMachine, TableError, Writer};
+
+pub use rules::apply;
+pub use rules::item::index::backfill as backfill_listings;
+
+pub static STATE_MACHINE: StateMachine = StateMachine {
+    apply,
+    apply_encoded,
+    try_move: rules::trial_move::try_move,
+    prepare_import: import::prepare,
+    take_over: recover::take_over,
+};
+
+fn apply_encoded(
+    tables: &mut dyn Writer,
+    index: u64,
+    proposal: &[u8],
+) -> Result<Vec<u8>, TableError> {
+    // The leader has decoded it. A replica that skipped it would diverge from the others.
+    let proposal = Proposal::decode(proposal)
+        .map_err(|_| TableError::Invariant("cannot decode a proposal in the Raft log"))?;
+    let outcome = apply(tables, index, &proposal)?;
+    Ok(postcard::to_stdvec(&outcome).expect("an outcome is plain data"))
+}

@@ -1,0 +1,279 @@
+//! Making the tables of a backup those of a new cluster.
+//!
+//! People, files, rights and keys stay as they are. What was true of the old cluster's nodes alone
+//! goes: its map, its nodes, their leases, its authority. Every share gets another incarnation, so
+//! that a client with a cursor of before merges and takes no absence for a deletion. Whatever acts
+//! on other systems is paused, because the old cluster may still be running. So is expiry,
+//! because the backup may be older than any retention period.
+
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+
+use node_base::crypto::KeyFingerprint;
+use node_base::{Duration, Profile, Timestamp};
+use raft_schema::backup::{Needed, renew_feeds};
+use raft_schema::command::connector::CONNECTOR_JOB;
+use raft_schema::table::chunk::{Chunk, Chunks, Coded, Condemned, Holds, Lost, Reaped};
+use raft_schema::table::cluster::{Authorities, Clusters, JoinTokens, Maps, Nodes, Releases};
+use raft_schema::table::connector::ConnectorStates;
+use raft_schema::table::conversion::{Conversion, Conversions, Stage};
+use raft_schema::table::job::JobState;
+use raft_schema::table::keys::{Encryption, Encryptions, RootKey, RootKeys, TenantKeys};
+use raft_schema::table::people::Tenants;
+use raft_schema::table::quota::{QuotaTarget, Usages};
+use raft_schema::table::restore::{
+    Integration, LastBackup, MergingConnectors, PausedIntegrations, Restores,
+};
+use raft_schema::table::upload::{Writer as WriteId, Writers};
+use raft_schema::table::{self, Table, clear};
+use raft_schema::tables::{Reader, TableError, Writer};
+
+/// What is new about a restored cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Founding {
+    pub cluster: u128,
+    /// By the clock of whoever restores.
+    pub at: Timestamp,
+    /// When the backup was made.
+    pub backup_at: Timestamp,
+}
+
+/// Notes how a chunk is stored in the new cluster.
+///
+/// # Errors
+/// When the tables fail, or do not know it.
+pub fn stored(
+    tables: &mut dyn Writer,
+    needed: &Needed,
+    profile: Profile,
+    stored_size: u32,
+) -> Result<(), TableError> {
+    let key = (needed.tenant, needed.hash);
+    let chunk = table::get::<Chunks>(tables, &key)?;
+    let chunk = chunk.ok_or(TableError::Invariant("a restored chunk has no record"))?;
+    table::put::<Chunks>(tables, &key, &Chunk { stored_size, profile, ..chunk })
+}
+
+/// Makes the key that opened a backup the root key, if a rotation has made them differ. The other
+/// keys are then dropped: a restore encrypts every chunk again. A cluster without encryption is
+/// left without a root key, so that no new backup needs a key that the operator has discarded.
+///
+/// # Errors
+/// If the tables fail.
+pub fn adopt_root(tables: &mut dyn Writer, fingerprint: KeyFingerprint) -> Result<(), TableError> {
+    let other =
+        raft_meta::query::keys::root(tables)?.filter(|(_, row)| row.fingerprint != fingerprint);
+    let Some((version, row)) = other else { return Ok(()) };
+    clear::<RootKeys>(tables)?;
+    clear::<TenantKeys>(tables)?;
+    if !row.wrapped.is_external() {
+        return Ok(());
+    }
+    table::put::<RootKeys>(tables, &(version,), &RootKey { fingerprint, ..row })
+}
+
+/// Turns encryption on in the tables of a backup that predates it. The restore encrypts every
+/// chunk, so encryption counts from log index 0 and nothing is left to convert.
+///
+/// # Errors
+/// If the tables fail.
+pub fn enable_encryption(tables: &mut dyn Writer, root: &RootKey) -> Result<(), TableError> {
+    clear::<RootKeys>(tables)?;
+    table::put::<RootKeys>(tables, &(1,), root)?;
+    let encryption = Encryption { enabled_at: root.created_at, enabled_index: 0, rotated_index: 0 };
+    table::put::<Encryptions>(tables, &(), &encryption)?;
+    let finished = Conversion { started: 0, stage: Stage::Finished, reported: [].into(), lost: 0 };
+    table::put::<Conversions>(tables, &(), &finished)
+}
+
+/// Makes these tables a new cluster's.
+///
+/// # Errors
+/// When the tables fail, or are not those of a cluster.
+pub fn refound(tables: &mut dyn Writer, founding: Founding) -> Result<(), TableError> {
+    let cluster = table::get::<Clusters>(tables, &())?;
+    let mut cluster = cluster.ok_or(TableError::Invariant("the cluster record is missing"))?;
+    cluster.id = founding.cluster;
+    // Every event in the backup is older than the restore, whatever the clocks say.
+    cluster.log_time = cluster.log_time.after(Duration::from_millis(1)).max(founding.at);
+    table::put::<Clusters>(tables, &(), &cluster)?;
+    let restore_id = (founding.cluster ^ (founding.cluster >> 64)) as u64;
+    table::put::<Restores>(tables, &(cluster.log_time,), &restore_id)?;
+    table::put::<LastBackup>(tables, &(), &founding.backup_at)?;
+    let paused = Integration::paused_by_restore(raft_meta::query::certificate::is_used(tables)?);
+    table::put::<PausedIntegrations>(tables, &(), &paused)?;
+    crate::rules::deletion::restart_grace(tables, cluster.log_time)?;
+    let hidden = raft_schema::staging::hidden_tenants(tables)?;
+    raft_schema::hidden::write(tables, &hidden, |tables| {
+        reset_connectors(tables, cluster.log_time)
+    })?;
+    crate::rules::backup::reset(tables, cluster.log_time)?;
+    clear::<Maps>(tables)?;
+    clear::<Nodes>(tables)?;
+    clear::<Releases>(tables)?;
+    clear::<raft_schema::table::mail::MailSenders>(tables)?;
+    clear::<raft_schema::table::keys::KeyReports>(tables)?;
+    clear::<raft_schema::table::keys::KeyProbes>(tables)?;
+    clear::<JoinTokens>(tables)?;
+    clear::<Authorities>(tables)?;
+    clear::<Holds>(tables)?;
+    clear::<Reaped>(tables)?;
+    // What the restore does not find is not restored, and looked for anew.
+    clear::<Lost>(tables)?;
+    close_leases(tables)?;
+    renew_feeds(tables, founding.at)?;
+    raft_schema::hidden::write(tables, &hidden, crate::rules::notice::discard_pending)?;
+    raft_schema::hidden::write(tables, &hidden, drop_condemned)?;
+    count_chunks(tables)
+}
+
+/// Cancels the runs that were in progress, and makes the next run of each connector a merge.
+fn reset_connectors(tables: &mut dyn Writer, at: Timestamp) -> Result<(), TableError> {
+    for (id, mut job) in raft_meta::query::job::active(tables)? {
+        if job.kind == CONNECTOR_JOB {
+            (job.state, job.updated_at, job.finished_at) = (JobState::Cancelled, at, Some(at));
+            crate::rules::job::store(tables, id, &mut job)?;
+        }
+    }
+    for (key, mut state) in table::all::<ConnectorStates>(tables, &())? {
+        state.held_deletions = 0;
+        table::put::<ConnectorStates>(tables, &key, &state)?;
+        table::put::<MergingConnectors>(tables, &key, &())?;
+    }
+    Ok(())
+}
+
+/// Ends the leases of all nodes: nobody writes under them any more.
+pub(crate) fn close_leases(tables: &mut dyn Writer) -> Result<(), TableError> {
+    for (key, writer) in table::all::<Writers>(tables, &())? {
+        if matches!(writer, WriteId::Lease { .. }) {
+            table::delete::<Writers>(tables, &key)?;
+        }
+    }
+    Ok(())
+}
+
+/// Forgets chunks without references: no backup has their bytes.
+fn drop_condemned(tables: &mut dyn Writer) -> Result<(), TableError> {
+    for ((at, tenant, hash), ()) in table::all::<Condemned>(tables, &())? {
+        table::delete::<Condemned>(tables, &(at, tenant, hash))?;
+        let chunk = table::get::<Chunks>(tables, &(tenant, hash))?;
+        if chunk.is_some_and(|chunk| chunk.references == 0) {
+            table::delete::<Chunks>(tables, &(tenant, hash))?;
+            crate::rules::derived::remove_with_chunk(tables, at, tenant, hash)?;
+        }
+    }
+    Ok(())
+}
+
+/// Counts anew what chunks take, and how they are coded.
+fn count_chunks(tables: &mut dyn Writer) -> Result<(), TableError> {
+    let (mut coded, mut bytes) = (BTreeMap::new(), BTreeMap::new());
+    table::scan::<Chunks>(tables, &(), &mut |(tenant, _), chunk| {
+        let profile = chunk.profile;
+        *coded.entry((tenant, profile.data, profile.parity)).or_insert(0_u64) += 1;
+        *bytes.entry(QuotaTarget::Tenant(tenant)).or_insert(0_u64) += u64::from(chunk.stored_size);
+        ControlFlow::Continue(())
+    })?;
+    clear::<Coded>(tables)?;
+    coded.iter().try_for_each(|(key, count)| table::put::<Coded>(tables, key, count))?;
+    for ((tenant,), row) in table::all::<Tenants>(tables, &())? {
+        let of_tenant = bytes.get(&QuotaTarget::Tenant(tenant)).copied().unwrap_or(0);
+        *bytes.entry(QuotaTarget::Partner(row.partner)).or_insert(0) += of_tenant;
+    }
+    let known = table::all::<Usages>(tables, &())?;
+    for ((target,), usage) in known {
+        if matches!(target, QuotaTarget::Partner(_) | QuotaTarget::Tenant(_)) {
+            let physical_bytes = bytes.get(&target).copied().unwrap_or(0);
+            let usage = raft_schema::table::quota::Usage { physical_bytes, ..usage };
+            table::put::<Usages>(tables, &(target,), &usage)?;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use node_base::{Duration, Generation, NodeId, Profile, sha256};
+    use raft_meta::query::audit;
+    use raft_meta::query::feed::{self, Since, Stream};
+    use raft_schema::backup::{Needed, needed};
+    use raft_schema::caller::Caller;
+    use raft_schema::command::{
+        Command, FileDestination, ItemCommand, NewChunk, NewContent, NewFile, ParentRef, Upkeep,
+        Written,
+    };
+    use raft_schema::outcome::Answer;
+    use raft_schema::table;
+    use raft_schema::table::cluster::Nodes;
+    use raft_schema::table::upload::Writers;
+
+    use super::{Founding, refound, stored};
+    use crate::fixture::Fixture;
+
+    fn commit(fixture: &mut Fixture, lease: u64, name: &str) {
+        let generation = Generation::new(lease, 1).expect("few are written");
+        let profile = Profile { data: 2, parity: 1 };
+        let written = Some(Written { generation, stored_size: 15, profile });
+        let chunk = NewChunk { hash: sha256(name.as_bytes()), size: 10, written };
+        let place = ParentRef { share: fixture.share, parent: None };
+        let destination = FileDestination::New { place, name: name.to_owned() };
+        let content = NewContent {
+            size: 10,
+            checksum: None,
+            mime_type: None,
+            client_modified_at: None,
+            executable: false,
+            chunks: vec![chunk],
+        };
+        let command = ItemCommand::CommitFile { file: NewFile { destination, content } };
+        fixture.run(fixture.ann, Command::Item(command)).expect("ann may");
+    }
+
+    #[test]
+    fn restored_tables_add_up_and_cursors_of_before_are_old() {
+        let mut fixture = Fixture::new();
+        let start =
+            Upkeep::StartNode { node: NodeId(1), address: "a:1".to_owned(), zone: "z".to_owned() };
+        let Ok(Answer::Lease(lease)) =
+            fixture.run_as(Caller::Node(NodeId(1)), Command::Upkeep(start))
+        else {
+            panic!("a lease")
+        };
+        commit(&mut fixture, lease, "kept");
+        let viewer = fixture.viewer(fixture.ann);
+        let read = |fixture: &Fixture, cursor: &str, stream: Stream| {
+            feed::changes(&fixture.tables, &viewer, stream, Since::Cursor(cursor), 10).is_ok()
+        };
+        let streams = [Stream::Share(fixture.share), Stream::All];
+        let cursors = streams.map(|stream| {
+            let page = feed::changes(&fixture.tables, &viewer, stream, Since::Now, 1);
+            page.expect("ann may").cursor
+        });
+        assert!(streams.iter().zip(&cursors).all(|(of, at)| read(&fixture, at, *of)));
+
+        let rows: Vec<Needed> = fixture
+            .tables
+            .rows()
+            .filter_map(|(key, value)| needed(key, value).expect("rows can be decoded"))
+            .collect();
+        assert_eq!(rows.iter().map(|row| row.size).collect::<Vec<_>>(), [10]);
+        let whole = Profile { data: 1, parity: 0 };
+        stored(&mut fixture.tables, &rows[0], whole, 7).expect("it is known");
+        let at = fixture.now.after(Duration::from_secs(60));
+        let founding = Founding { cluster: 99, at, backup_at: fixture.now };
+        refound(&mut fixture.tables, founding).expect("they are a cluster's");
+        let tenant = fixture.tenant;
+        assert_eq!(audit::recount(&fixture.tables, tenant).expect("memory"), []);
+        assert!(table::all::<Nodes>(&fixture.tables, &()).expect("memory").is_empty());
+        assert!(table::all::<Writers>(&fixture.tables, &()).expect("memory").is_empty());
+        assert!(streams.iter().zip(&cursors).all(|(of, at)| !read(&fixture, at, *of)));
+        let cursors = streams.map(|stream| {
+            let page = feed::changes(&fixture.tables, &viewer, stream, Since::Now, 1);
+            page.expect("ann may").cursor
+        });
+        // The clock of who restores it next may be behind.
+        refound(&mut fixture.tables, founding).expect("they are a cluster's");
+        assert!(streams.iter().zip(&cursors).all(|(of, at)| !read(&fixture, at, *of)));
+    }
+}

@@ -1,0 +1,411 @@
+//! One-time codes and links: the cluster counts how often they are sent and guessed, and accepts
+//! each once.
+
+mod import;
+#[cfg(test)]
+mod tests;
+
+use node_base::{Duration, Sha256, UserId, sha256};
+use raft_meta::query;
+use raft_meta::query::account_code::{self as codes, GuestAccess, LinkKey};
+use raft_schema::caller::{Caller, Scope};
+use raft_schema::command::Command;
+use raft_schema::command::account::{ACCOUNTS_MAX, AccountCommand, CodeOutcome, NewLink};
+use raft_schema::command::audit::{ClientInfo, Origin};
+use raft_schema::field;
+use raft_schema::outcome::{Answer, Expired, Refusal};
+use raft_schema::table::account_code::{
+    ACCOUNT_CODES_LEVEL, AccountCodeState, AccountCodes, AccountKey, AccountMail, CodeKind,
+    LINK_LIFETIME, OneTimeCode,
+};
+use raft_schema::table::audit::Category;
+use raft_schema::table::belonging::{Belonging, Sponsors};
+use raft_schema::table::identity::Passwords;
+use raft_schema::table::mail::{Mail, MailContent};
+use raft_schema::table::people::{Tenants, User, Users};
+use raft_schema::table::{self, guest};
+use raft_schema::tables::TableError;
+
+use super::audit::{self, Draft};
+use super::credential::{self, delegation};
+use super::people::user;
+use super::{Step, Stop, identity, mail};
+
+/// The wrong guesses that end a code.
+const GUESSES_MAX: u8 = 5;
+/// Messages to one account. With eight digits, a day of guessing succeeds once in a million.
+const HOURLY_MAX: usize = 5;
+const DAILY_MAX: usize = 20;
+const HOUR: Duration = Duration::from_secs(3_600);
+const DAY: Duration = Duration::from_secs(24 * 3_600);
+/// The links of one account that are valid at a time. A new one ends the oldest.
+const LINKS_MAX: usize = 5;
+
+pub(crate) fn run(step: &mut Step<'_>, command: &AccountCommand) -> Result<Answer, Stop> {
+    match command {
+        AccountCommand::SendCode { accounts, seed, language, client } => {
+            for key in accounts.iter().take(ACCOUNTS_MAX) {
+                send_code(step, *key, *seed, language.as_deref(), client)?;
+            }
+        }
+        AccountCommand::RedeemCode { accounts, digest, next, wants_password, client } => {
+            let outcome = match take_code(step, accounts, *digest, client)? {
+                Some(key) => accept_code(step, key, (*next, *wants_password), client)?,
+                None => CodeOutcome::Wrong,
+            };
+            return Ok(Answer::AccountCode(outcome));
+        }
+        AccountCommand::RedeemLink { account, digest, phc, factor, client } => {
+            redeem_link(step, (*account, *digest), phc, *factor, client)?;
+        }
+        AccountCommand::CreateLink { user, link } => create_link(step, *user, *link)?,
+        AccountCommand::CreateGuestLink { guest, digest } => guest_link(step, *guest, *digest)?,
+        AccountCommand::ImportUsers { tenant, rows } => {
+            return import::run(step, *tenant, rows).map(Answer::ImportedUsers);
+        }
+    }
+    Ok(Answer::Done)
+}
+
+/// Changes an account's row and drops what has expired. An empty row is not stored.
+fn update(
+    step: &mut Step<'_>,
+    key: AccountKey,
+    change: impl FnOnce(&mut AccountCodeState),
+) -> Result<(), TableError> {
+    let old = codes::state(step.reader(), key)?;
+    let mut new = old.clone();
+    new.codes.retain(|code| step.now < code.expires_at);
+    new.mailed_at.retain(|at| step.now.since(*at) < DAY);
+    change(&mut new);
+    if new == old {
+        Ok(())
+    } else if new == AccountCodeState::default() {
+        table::delete::<AccountCodes>(step.tables, &key)
+    } else {
+        table::put::<AccountCodes>(step.tables, &key, &new)
+    }
+}
+
+/// Ends all codes and links of an account.
+pub(crate) fn revoke(step: &mut Step<'_>, key: AccountKey) -> Result<(), TableError> {
+    update(step, key, |state| state.codes.clear())
+}
+
+/// Ends the codes of an account whose address changes. Codes go to the new address only if the
+/// caller may sign in as the user: a provisioning key must not get in by "forgot password".
+pub(crate) fn note_new_address(step: &mut Step<'_>, key: AccountKey) -> Result<(), Stop> {
+    if step.level()? < ACCOUNT_CODES_LEVEL {
+        return Ok(());
+    }
+    let gets_codes = table::has::<Passwords>(step.reader(), &key)?
+        || table::has::<AccountCodes>(step.reader(), &key)?
+        || guest::is_guest(step.reader(), key.0, key.1)?;
+    let is_untrusted = gets_codes && !may_sign_in_as(step, key.1)?;
+    Ok(update(step, key, |state| {
+        state.codes.clear();
+        state.is_address_untrusted = is_untrusted;
+    })?)
+}
+
+/// Refuses a grant to a guest for whom only another user vouches. That user may have used the
+/// link that they were to pass on.
+pub(crate) fn check_grant(step: &Step<'_>, guest: AccountKey) -> Result<(), Stop> {
+    let Caller::User(caller) = step.caller else { return Ok(()) };
+    let voucher = codes::state(step.reader(), guest)?.vouched_by;
+    if voucher.is_none_or(|voucher| caller.user == voucher || caller.user == guest.1)
+        // Removing the password has ended all that it gave.
+        || !table::has::<Passwords>(step.reader(), &guest)?
+    {
+        return Ok(());
+    }
+    let rule = "belongs to a guest who signed in with a link from another user, so the address is \
+                not verified; the guest must first use a welcome link from an administrator";
+    Err(field::rule("email", rule).into())
+}
+
+/// Returns whether the caller is an administrator whose credential could reset the password.
+fn may_sign_in_as(step: &Step<'_>, user: UserId) -> Result<bool, Stop> {
+    if step.user().is_err() || !step.viewer()?.administers() {
+        return Ok(false);
+    }
+    let link = NewLink::Mail { secret: 0 };
+    match delegation::check(step, &Command::Account(AccountCommand::CreateLink { user, link })) {
+        Ok(()) => Ok(true),
+        Err(Stop::Refused(_)) => Ok(false),
+        Err(failure) => Err(failure),
+    }
+}
+
+fn add_code(
+    step: &mut Step<'_>,
+    (key, row): (AccountKey, &User),
+    digest: Sha256,
+    kind: CodeKind,
+) -> Result<(), TableError> {
+    let account = codes::fingerprint(step.reader(), key, row)?;
+    let expires_at = step.now.after(kind.lifetime());
+    update(step, key, |state| {
+        let is_link = |code: &OneTimeCode| code.kind.lifetime() == LINK_LIFETIME;
+        state.codes.push(OneTimeCode { digest, kind, account, expires_at, failures: 0 });
+        if state.codes.iter().filter(|code| is_link(code)).count() > LINKS_MAX
+            && let Some(oldest) = state.codes.iter().position(is_link)
+        {
+            state.codes.remove(oldest);
+        }
+    })
+}
+
+/// Queues a message. Returns false if the account or its tenant has had too many.
+fn send(
+    step: &mut Step<'_>,
+    (key, row): (AccountKey, &User),
+    content: MailContent,
+) -> Result<bool, TableError> {
+    let (sent, now) = (codes::state(step.reader(), key)?.mailed_at, step.now);
+    let within = |span| sent.iter().filter(|at| now.since(**at) < span).count();
+    let sender = step.user().ok().map(|caller| caller.user);
+    let is_queued = within(HOUR) < HOURLY_MAX
+        && within(DAY) < DAILY_MAX
+        && mail::enqueue(step, key.0, sender, Mail { to: row.email.clone(), content })?;
+    if is_queued {
+        update(step, key, |state| state.mailed_at.push(now))?;
+    }
+    Ok(is_queued)
+}
+
+fn organization(step: &Step<'_>, key: AccountKey) -> Result<String, TableError> {
+    let tenant = table::get::<Tenants>(step.reader(), &(key.0,))?;
+    Ok(tenant.map(|tenant| tenant.display_name).unwrap_or_default())
+}
+
+/// Records an event of a request that is not authenticated yet.
+fn record(
+    step: &mut Step<'_>,
+    key: AccountKey,
+    (client, is_proved): (&ClientInfo, bool),
+    draft: Draft,
+) -> Result<(), Stop> {
+    audit::record_for(
+        step,
+        key.0,
+        draft,
+        Some(Origin::of_sign_in(key.1, is_proved, client.clone())),
+    )
+}
+
+fn send_code(
+    step: &mut Step<'_>,
+    key: AccountKey,
+    seed: u128,
+    language: Option<&str>,
+    client: &ClientInfo,
+) -> Result<(), Stop> {
+    let Some(row) = codes::code_recipient(step.reader(), key)? else { return Ok(()) };
+    let random = sha256(format!("{seed} {}", key.1).as_bytes()).0;
+    let number =
+        random.iter().fold(0, |number, byte| (number * 256 + u64::from(*byte)) % 100_000_000);
+    let code = format!("{number:08}");
+    let digest = codes::code_digest(&code);
+    let (organization, is_guest) = (organization(step, key)?, row.is_guest());
+    let mut content = MailContent::Account(AccountMail::Code { code, organization, is_guest });
+    let own = query::people::language(step.reader(), key.0, key.1)?;
+    if let Some(language) = language.filter(|_| own.chosen.is_none() && own.browser.is_none()) {
+        content =
+            MailContent::Translated { language: language.to_owned(), content: Box::new(content) };
+    }
+    if !send(step, (key, &row), content)? {
+        return Ok(());
+    }
+    add_code(step, (key, &row), digest, CodeKind::Digits)?;
+    let draft = Draft::info(Category::Authentication, "user.code_sent", key.1, Vec::new());
+    record(step, key, (client, false), draft)
+}
+
+/// Returns the account of a code, whose typed codes all end. A wrong guess counts against every
+/// code that it could have matched, so several valid codes give a guesser no advantage.
+fn take_code(
+    step: &mut Step<'_>,
+    accounts: &[AccountKey],
+    digest: Sha256,
+    client: &ClientInfo,
+) -> Result<Option<AccountKey>, Stop> {
+    let is_typed = |code: &OneTimeCode| code.kind == CodeKind::Digits;
+    let mut missed = Vec::new();
+    for &key in accounts.iter().take(ACCOUNTS_MAX) {
+        let Some(row) = codes::code_recipient(step.reader(), key)? else { continue };
+        let mut live = codes::live_codes(step.reader(), step.now, key, &row)?;
+        live.retain(is_typed);
+        if live.iter().any(|code| code.digest == digest) {
+            update(step, key, |state| state.codes.retain(|code| !is_typed(code)))?;
+            return Ok(Some(key));
+        }
+        missed.extend((!live.is_empty()).then_some(key));
+    }
+    for key in missed {
+        update(step, key, |state| {
+            for code in state.codes.iter_mut().filter(|code| is_typed(code)) {
+                code.failures = code.failures.saturating_add(1);
+            }
+            state.codes.retain(|code| code.failures < GUESSES_MAX);
+        })?;
+        let payload = vec![("method", "mailed_code".to_owned())];
+        let draft = Draft::warning(Category::Authentication, "user.sign_in_failed", key.1, payload);
+        record(step, key, (client, false), draft)?;
+    }
+    Ok(None)
+}
+
+fn accept_code(
+    step: &mut Step<'_>,
+    key: AccountKey,
+    (next, wants_password): (Sha256, bool),
+    client: &ClientInfo,
+) -> Result<CodeOutcome, Stop> {
+    let row = table::get::<Users>(step.reader(), &key)?;
+    let row = row.ok_or(TableError::Invariant("the user of a valid code is missing"))?;
+    let mut is_vouched = row.is_guest() && codes::state(step.reader(), key)?.vouched_by.is_some();
+    let mut status = query::second_factor::status(step.reader(), key)?;
+    if is_vouched && status.factor.is_none() {
+        // The holder of the address takes the account from anyone who used the inviter's link.
+        identity::remove_password(step, key)?;
+        identity::end_grants(step, key.0, key.1)?;
+        update(step, key, |state| state.vouched_by = None)?;
+        let draft = Draft::warning(Category::Security, "user.password_removed", key.1, Vec::new());
+        record(step, key, (client, true), draft)?;
+        (is_vouched, status.has_password) = (false, false);
+    }
+    // Managing a second factor takes a password, so a guest who needs one chooses a password too.
+    let chooses = if status.has_password { wants_password } else { status.needs_code() };
+    if !row.is_guest() || is_vouched || chooses {
+        add_code(step, (key, &row), next, CodeKind::Verified)?;
+        return Ok(CodeOutcome::MayChoosePassword(key));
+    }
+    if status.needs_code() {
+        return Ok(CodeOutcome::NeedsSecondFactor(key));
+    }
+    sign_in(step, key, "mailed_code", client)?;
+    Ok(CodeOutcome::SignedIn(key))
+}
+
+fn sign_in(
+    step: &mut Step<'_>,
+    key: AccountKey,
+    method: &str,
+    client: &ClientInfo,
+) -> Result<(), Stop> {
+    user::note_sign_in(step, key.0, key.1)?;
+    let payload = vec![("method", method.to_owned())];
+    let draft = Draft::info(Category::Authentication, "user.signed_in", key.1, payload);
+    record(step, key, (client, true), draft)
+}
+
+fn redeem_link(
+    step: &mut Step<'_>,
+    (key, digest): (AccountKey, Sha256),
+    phc: &str,
+    factor: Option<u64>,
+    client: &ClientInfo,
+) -> Result<(), Stop> {
+    let link = codes::open_link(step.reader(), step.now, key, digest)?;
+    let link = link.filter(|link| link.factor.factor.as_ref().map(|row| row.revision) == factor);
+    let link = link.ok_or(Refusal::Expired(Expired::Grant))?;
+    let (method, sponsor, voucher) = match link.kind {
+        CodeKind::Digits | CodeKind::Verified => ("mailed_code", None, None),
+        CodeKind::Welcome => ("mailed_link", None, None),
+        CodeKind::FromAdministrator(user) => ("passed_on_link", user, None),
+        CodeKind::FromInviter(user) => ("passed_on_link", Some(user), Some(user)),
+    };
+    // An administrator's link is a reset, and a mailed code is the user's own change.
+    if link.kind != CodeKind::Verified || codes::state(step.reader(), key)?.vouched_by.is_some() {
+        credential::revoke_app_passwords(step, key.0, key.1)?;
+    }
+    identity::set_password(step, key.0, key.1, phc)?;
+    update(step, key, |state| (state.is_welcomed, state.vouched_by) = (false, voucher))?;
+    if let Some(sponsor) = sponsor {
+        // The sponsor may have used the link, so the password ends with their off-boarding.
+        table::put::<Sponsors>(step.tables, &(key.0, Belonging::Password(key.1)), &vec![sponsor])?;
+    }
+    let payload = vec![("method", method.to_owned())];
+    let draft = Draft::info(Category::Security, "user.password_chosen", key.1, payload);
+    record(step, key, (client, true), draft)?;
+    if link.factor.is_required && factor.is_none() {
+        return Ok(());
+    }
+    sign_in(step, key, method, client)
+}
+
+fn create_link(step: &mut Step<'_>, id: UserId, link: NewLink) -> Result<(), Stop> {
+    let (tenant, _) = user::load_for_admin(step, id)?;
+    if step.user().is_ok_and(|caller| caller.user == id) {
+        let rule = "you cannot do this to your own account; ask another administrator";
+        return Err(field::rule("user_id", rule).into());
+    }
+    revoke(step, (tenant, id))?;
+    if issue_link(step, (tenant, id), link)? {
+        return Ok(());
+    }
+    let rule = if query::mail::is_configured(step.reader())? {
+        "cannot be mail: this user or the tenant has had too many messages; try again in an hour, \
+         or create a link to pass on"
+    } else {
+        "cannot be mail: this server sends none; create a link to pass on"
+    };
+    Err(field::rule("delivery", rule).into())
+}
+
+/// Gives an account an administrator's link. Returns false if its message cannot be queued.
+fn issue_link(step: &mut Step<'_>, key: AccountKey, link: NewLink) -> Result<bool, Stop> {
+    let row = codes::built_in_account(step.reader(), key)??;
+    let has_password = table::has::<Passwords>(step.reader(), &key)?;
+    let (digest, kind, draft) = match link {
+        NewLink::Mail { secret } => {
+            let content = AccountMail::Welcome {
+                key: LinkKey { account: key, secret }.text(),
+                organization: organization(step, key)?,
+                has_password,
+                expires_at: step.now.after(LINK_LIFETIME),
+            };
+            if !send(step, (key, &row), MailContent::Account(content))? {
+                return Ok(false);
+            }
+            let draft = Draft::info(Category::Admin, "user.welcome_sent", key.1, Vec::new());
+            (codes::link_digest(secret), CodeKind::Welcome, draft)
+        }
+        NewLink::PassOn { digest } => {
+            let administrator = step.user().ok().map(|caller| caller.user);
+            (digest, CodeKind::FromAdministrator(administrator), link_event(key))
+        }
+    };
+    add_code(step, (key, &row), digest, kind)?;
+    if kind == CodeKind::Welcome {
+        update(step, key, |state| {
+            (state.is_welcomed, state.is_address_untrusted) = (!has_password, false);
+        })?;
+    }
+    audit::record(step, key.0, draft)?;
+    Ok(true)
+}
+
+fn link_event(key: AccountKey) -> Draft {
+    Draft::warning(Category::Security, "user.sign_in_link_created", key.1, Vec::new())
+}
+
+fn guest_link(step: &mut Step<'_>, guest: UserId, digest: Sha256) -> Result<(), Stop> {
+    if !step.user()?.scopes.contains(Scope::FilesWrite) {
+        return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
+    }
+    let (tenant, inviter) = step.who()?;
+    let access = codes::guest_access(step.reader(), &step.viewer()?, guest);
+    if access.map_err(super::job::restore::stop)?.0 != GuestAccess::Link {
+        return Err(Refusal::PermissionDenied.into());
+    }
+    let kind = match may_sign_in_as(step, guest)? {
+        true => CodeKind::FromAdministrator(Some(inviter)),
+        false => CodeKind::FromInviter(inviter),
+    };
+    let key = (tenant, guest);
+    let row = codes::built_in_account(step.reader(), key)??;
+    add_code(step, (key, &row), digest, kind)?;
+    audit::record(step, tenant, link_event(key))
+}

@@ -1,0 +1,265 @@
+//! The checks on every path that destroys content.
+//!
+//! A tenant without rules pays one lookup per check. Rules exist only from feature level 2, so the
+//! behaviour below that level is unchanged.
+
+use std::ops::ControlFlow;
+
+use node_base::plant::{self, Bug};
+use node_base::{Duration, FileId, ShareId, TenantId, Timestamp};
+use raft_meta::query::clock::confirmed_time;
+use raft_meta::query::compliance::coverage::{self, Coverage};
+use raft_meta::query::tree::contents;
+use raft_schema::chain::Chain;
+use raft_schema::field;
+use raft_schema::outcome::Refusal;
+use raft_schema::table::compliance::{ComplianceRefusal, ExpiryCursor, ExpiryCursors, RuleId};
+use raft_schema::table::conflict::{Conflicts, ItemConflicts};
+use raft_schema::table::item::{
+    Item, ItemId, Items, Parent, TrashByAge, Version, Versions, VersionsByAge,
+};
+use raft_schema::table::{self, Part};
+use raft_schema::tables::{Reader, TableError};
+
+use crate::rules::item::subtree::Descendants;
+use crate::rules::{Step, Stop};
+
+/// Items that one command examines below a folder or share. A larger one counts as protected,
+/// unless a job checks it in steps.
+const WALK_MAX: usize = 100_000;
+/// How long expiry leaves skipped entries alone while the rules do not change.
+const RECHECK_AFTER: Duration = Duration::from_secs(24 * 3_600);
+
+/// Rejects the permanent deletion of the chain's bottom if it is or contains a protected file.
+pub(crate) fn require_purgeable(
+    step: &Step<'_>,
+    chain: &Chain,
+    descendants: Descendants,
+) -> Result<(), Stop> {
+    let Some(mut coverage) = Coverage::of(step.reader(), step.who()?.0)? else { return Ok(()) };
+    let (refusal, _) = match chain.items.first() {
+        None => search(step, &mut coverage, chain.share_id, None)?,
+        Some((ItemId::Folder(_), _)) if descendants == Descendants::Skip => return Ok(()),
+        Some((id, item)) => examine(step, &mut coverage, *id, item)?,
+    };
+    refusal.map_or(Ok(()), |refusal| Err(refusal.into()))
+}
+
+/// Returns why an item must not be purged, and the number of items examined.
+fn examine(
+    step: &Step<'_>,
+    coverage: &mut Coverage,
+    id: ItemId,
+    item: &Item,
+) -> Result<(Option<Refusal>, usize), TableError> {
+    match id {
+        ItemId::Folder(folder) => search(step, coverage, item.share, Some(folder)),
+        ItemId::File(_) => Ok((file_protection(step, coverage, id, item)?, 1)),
+    }
+}
+
+/// Returns why a file must not be purged. A folder itself is never protected.
+pub(crate) fn file_protection(
+    step: &Step<'_>,
+    coverage: &mut Coverage,
+    id: ItemId,
+    item: &Item,
+) -> Result<Option<Refusal>, TableError> {
+    let ItemId::File(file) = id else { return Ok(None) };
+    let written_at = match step.level()? {
+        ..3 => item.modified_at,
+        _ => last_written(step.reader(), (coverage.tenant, file), item)?,
+    };
+    let now = confirmed_time(step.reader(), step.now)?;
+    let found = coverage.protection(step.reader(), (file, item), written_at, now)?;
+    Ok(found.map(Refusal::Compliance))
+}
+
+/// Returns the time of a file's newest content. The losing or undecided side of a conflict can be
+/// newer than the file's modification time.
+fn last_written(
+    tables: &dyn Reader,
+    (tenant, file): (TenantId, FileId),
+    item: &Item,
+) -> Result<Timestamp, TableError> {
+    let mut newest = item.modified_at;
+    table::scan_back::<Versions>(tables, &(tenant, file), &mut |_, version| {
+        // Versions are numbered in the order in which they were superseded.
+        if version.superseded_at.is_some_and(|at| at <= newest) {
+            return ControlFlow::Break(());
+        }
+        newest = newest.max(version.created_at);
+        ControlFlow::Continue(())
+    })?;
+    for ((_, _, id), ()) in table::all::<ItemConflicts>(tables, &(tenant, ItemId::File(file)))? {
+        let content = table::get::<Conflicts>(tables, &(tenant, id))?.and_then(|row| row.content);
+        newest = content.map_or(newest, |version| newest.max(version.created_at));
+    }
+    Ok(newest)
+}
+
+fn search(
+    step: &Step<'_>,
+    coverage: &mut Coverage,
+    share: ShareId,
+    top: Parent,
+) -> Result<(Option<Refusal>, usize), TableError> {
+    let (tenant, mut open, mut seen) = (coverage.tenant, vec![top], 1);
+    while let Some(folder) = open.pop() {
+        for id in contents(step.reader(), tenant, share, folder, WALK_MAX - seen)? {
+            seen += 1;
+            if seen > WALK_MAX {
+                let rule = format!(
+                    "has over {WALK_MAX} items, too many to check for legal holds in one step; \
+                     permanently delete its folders first"
+                );
+                return Ok((Some(field::rule("id", &rule)), seen));
+            }
+            if let ItemId::Folder(folder) = id {
+                open.push(Some(folder));
+            } else if let Some(refusal) =
+                file_protection(step, coverage, id, &load(step.reader(), tenant, id)?)?
+            {
+                return Ok((Some(refusal), seen));
+            }
+        }
+    }
+    Ok((None, seen))
+}
+
+fn load(tables: &dyn Reader, tenant: TenantId, id: ItemId) -> Result<Item, TableError> {
+    let item = table::get::<Items>(tables, &(tenant, id))?;
+    item.ok_or(TableError::Invariant("a listed item is missing"))
+}
+
+/// Returns the facts outside a locked subtree that can protect its files. A purge job starts over
+/// when they change.
+pub(crate) fn purge_basis(step: &Step<'_>, chain: &Chain) -> Result<Vec<u8>, Stop> {
+    let (tables, (tenant, _)) = (step.reader(), step.who()?);
+    let Some(revision) = coverage::revision(tables, tenant)? else { return Ok(Vec::new()) };
+    let parent = chain.item().and_then(|item| item.parent);
+    let location = Coverage::new(tenant).location(tables, chain.share_id, parent)?;
+    let mut bytes = revision.to_be_bytes().to_vec();
+    location.rules.keys().for_each(|rule| RuleId::write(rule, &mut bytes));
+    Ok(bytes)
+}
+
+/// Returns why an old version must not be deleted.
+pub(crate) fn version_protection(
+    step: &Step<'_>,
+    tenant: TenantId,
+    file: (FileId, &Item),
+    version: &Version,
+) -> Result<Option<ComplianceRefusal>, TableError> {
+    let coverage = Coverage::of(step.reader(), tenant)?;
+    match coverage.filter(|_| !plant::on(Bug::PruneHeldVersion)) {
+        Some(mut rules) => {
+            let now = confirmed_time(step.reader(), step.now)?;
+            rules.protection(step.reader(), file, version.created_at, now)
+        }
+        None => Ok(None),
+    }
+}
+
+/// An entry of an index by age: its time, item and version number.
+type Entry = (Timestamp, ItemId, u32);
+
+/// The indexes that expiry works through. The numbers are in [`ExpiryCursors`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Expiring {
+    Trash = 0,
+    Versions = 1,
+}
+
+/// Returns the share's unprotected items or versions that are older than `kept`, and the number of
+/// rows examined, which exceeds `limit` only for a folder.
+///
+/// A cursor keeps protected entries from being examined again in every round.
+pub(crate) fn expired(
+    step: &mut Step<'_>,
+    (tenant, share): (TenantId, ShareId),
+    (kind, kept): (Expiring, Duration),
+    limit: u32,
+) -> Result<(Vec<(ItemId, u32)>, u32), TableError> {
+    let (key, now) = ((tenant, share, kind as u8), step.now);
+    let revision = coverage::revision(step.reader(), tenant)?;
+    let cursor = match revision {
+        Some(revision) => table::get::<ExpiryCursors>(step.reader(), &key)?
+            .filter(|old| old.revision == revision && now.since(old.started_at) < RECHECK_AFTER),
+        None => None,
+    };
+    let after = cursor.map(|cursor| cursor.after);
+    let entries = old_entries(step, (tenant, share), (kind, kept), after, limit as usize)?;
+    let (mut due, mut examined, mut skipped) = (Vec::new(), 0, None);
+    let mut coverage = Coverage::new(tenant);
+    for entry in entries {
+        if examined >= limit as usize {
+            break;
+        }
+        let (is_protected, rows) = match revision {
+            Some(_) => check_entry(step, &mut coverage, kind, entry)?,
+            None => (false, 1),
+        };
+        examined += rows;
+        if is_protected {
+            skipped = Some(entry);
+        } else {
+            due.push((entry.1, entry.2));
+        }
+    }
+    if let (Some(after), Some(revision)) = (skipped, revision) {
+        let started_at = cursor.map_or(now, |cursor| cursor.started_at);
+        let cursor = ExpiryCursor { after, revision, started_at };
+        table::put::<ExpiryCursors>(step.tables, &key, &cursor)?;
+    }
+    Ok((due, u32::try_from(examined).unwrap_or(u32::MAX)))
+}
+
+fn old_entries(
+    step: &Step<'_>,
+    (tenant, share): (TenantId, ShareId),
+    (kind, kept): (Expiring, Duration),
+    after: Option<Entry>,
+    limit: usize,
+) -> Result<Vec<Entry>, TableError> {
+    let (tables, prefix, mut entries) = (step.reader(), (tenant, share), Vec::new());
+    let from = (tenant, share, after.map_or(Timestamp::from_millis(i64::MIN), |after| after.0));
+    let mut offer = |entry: Entry| {
+        if step.now.since(entry.0) <= kept || entries.len() >= limit {
+            return ControlFlow::Break(());
+        }
+        entries.extend((Some(entry) > after).then_some(entry));
+        ControlFlow::Continue(())
+    };
+    match kind {
+        Expiring::Trash => {
+            table::scan_from::<TrashByAge>(tables, &prefix, &from, &mut |key, ()| {
+                offer((key.2, key.3, 0))
+            })?
+        }
+        Expiring::Versions => {
+            table::scan_from::<VersionsByAge>(tables, &prefix, &from, &mut |key, ()| {
+                offer((key.2, ItemId::File(key.3), key.4))
+            })?;
+        }
+    }
+    Ok(entries)
+}
+
+/// Returns whether an entry is protected, and the number of rows examined.
+fn check_entry(
+    step: &Step<'_>,
+    coverage: &mut Coverage,
+    kind: Expiring,
+    (_, id, number): Entry,
+) -> Result<(bool, usize), TableError> {
+    let (tables, tenant) = (step.reader(), coverage.tenant);
+    let item = load(tables, tenant, id)?;
+    if let (Expiring::Versions, ItemId::File(file)) = (kind, id) {
+        let version = table::get::<Versions>(tables, &(tenant, file, number))?;
+        let version = version.ok_or(TableError::Invariant("an old version is missing"))?;
+        return Ok((version_protection(step, tenant, (file, &item), &version)?.is_some(), 1));
+    }
+    let (refusal, rows) = examine(step, coverage, id, &item)?;
+    Ok((refusal.is_some(), rows))
+}

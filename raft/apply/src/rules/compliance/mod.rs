@@ -1,0 +1,85 @@
+//! Legal holds, retention policies and eDiscovery exports.
+//!
+//! A hold's item or a policy is a *rule*. [`binding`] ties rules to the files that they cover, and
+//! [`guard`] enforces them. The retention and restore jobs are in [`super::job`].
+
+pub(crate) mod binding;
+pub(crate) mod guard;
+mod hold;
+mod policy;
+#[cfg(test)]
+mod tests;
+
+use node_base::TenantId;
+use raft_schema::command::compliance::ComplianceCommand as Command;
+use raft_schema::outcome::Answer;
+use raft_schema::table::audit::Category;
+
+use super::audit::{self, Draft};
+use super::job::{restore, retention};
+use super::{Step, Stop};
+use crate::rules::authorize;
+
+pub(crate) fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop> {
+    if !matches!(command, Command::StartRestore { .. } | Command::UndoRestore { .. }) {
+        authorize::require_admin(step)?;
+    }
+    let (tenant, _) = step.who()?;
+    let done = |()| Answer::Done;
+    match command {
+        Command::CreateHold { name, description } => {
+            hold::create(step, name, description).map(Answer::LegalHold)
+        }
+        Command::UpdateHold { id, name, description } => {
+            hold::update(step, (tenant, *id), name.as_deref(), description.as_deref()).map(done)
+        }
+        Command::ReleaseHold { id } => hold::release(step, (tenant, *id)).map(done),
+        Command::DeleteHold { id } => hold::delete(step, (tenant, *id)).map(done),
+        Command::AddHoldItem { hold, subject, include, exclude } => {
+            let patterns = (include.as_deref(), exclude.as_deref());
+            hold::add_item(step, (tenant, *hold), *subject, patterns).map(Answer::HoldItem)
+        }
+        Command::RemoveHoldItem { hold, item } => {
+            hold::remove_item(step, (tenant, *hold), *item).map(done)
+        }
+        Command::PutPolicy { replaces, name, description, terms } => {
+            policy::put(step, *replaces, (name, description), terms).map(Answer::RetentionPolicy)
+        }
+        Command::DeletePolicy { id } => policy::delete(step, (tenant, *id)).map(done),
+        Command::RunRetention {} => policy::run_now(step, tenant).map(Answer::Job),
+        Command::CreateExport { hold, contents } => {
+            hold::create_export(step, (tenant, *hold), contents).map(Answer::Export)
+        }
+        Command::RecordExportDownload { id, part } => {
+            hold::record_download(step, (tenant, *id), *part).map(done)
+        }
+        Command::DeleteExport { id } => hold::delete_export(step, (tenant, *id)).map(done),
+        Command::StartRestore { target, at } => restore::start(step, *target, *at).map(Answer::Job),
+        Command::UndoRestore { job } => restore::undo(step, *job).map(Answer::Job),
+    }
+}
+
+/// Starts the retention jobs that are due, and deletes up to `limit` rows each of retired rules, of
+/// expired restores and of comment texts that are no longer protected. Returns the number of rows.
+pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
+    retention::start_due(step)?;
+    let rows = binding::clean(step, limit as usize)?
+        + restore::expire(step, limit as usize)?
+        + super::comment::expire(step, limit as usize)?;
+    Ok(u32::try_from(rows).unwrap_or(u32::MAX))
+}
+
+/// Writes an audit event. Ending or weakening a rule is a warning.
+fn record(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    (action, is_warning): (&'static str, bool),
+    resource: impl ToString,
+    payload: Vec<(&'static str, String)>,
+) -> Result<(), Stop> {
+    let draft = match is_warning {
+        true => Draft::warning(Category::Compliance, action, resource, payload),
+        false => Draft::info(Category::Compliance, action, resource, payload),
+    };
+    audit::record(step, tenant, draft)
+}

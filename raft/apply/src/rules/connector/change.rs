@@ -1,0 +1,238 @@
+//! Applies what a run has found at the source. An item, its permissions and its record change in
+//! one step under the run's lease, so a node that has lost the lease changes nothing, and no
+//! imported item is ever visible without its ACL.
+
+use node_base::{ConflictId, Generation, Sha256, TenantId};
+use raft_meta::query::connector::actor;
+use raft_schema::caller::Caller;
+use raft_schema::chain::Chain;
+use raft_schema::command::connector::{
+    AppliedChange, CHANGES_MAX, ChangeAction, ChangeResults, ConnectorChange, RunLease,
+};
+use raft_schema::command::{Command, Computed, ItemCommand, SyncCommand, UploadCommand};
+use raft_schema::outcome::{Answer, Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::connector::{
+    AUTHORS_LEVEL, AuthoredItem, AuthoredItems, ConnectorRuns, ConnectorStates, DeletedFiles,
+    RunCounts, SyncRecord, SyncRecords,
+};
+use raft_schema::table::item::{Body, Children, ItemId, Items};
+use raft_schema::table::save::{Departures, SaveSign};
+use raft_schema::table::share::ConflictStrategy;
+use raft_schema::tables::TableError;
+
+use super::{deletions, runs};
+use crate::rules::save::departure;
+use crate::rules::{self, Step, Stop, permission};
+
+/// What all changes of one command share.
+struct Scope {
+    lease: RunLease,
+    generation: u32,
+    strategy: ConflictStrategy,
+}
+
+impl Scope {
+    fn key(&self, item: ItemId) -> (TenantId, node_base::ConnectorId, u32, ItemId) {
+        (self.lease.tenant, self.lease.connector, self.generation, item)
+    }
+}
+
+type Redundant = Vec<(Sha256, Generation)>;
+
+pub(super) fn apply_all(
+    step: &mut Step<'_>,
+    lease: RunLease,
+    changes: &[ConnectorChange],
+) -> Result<ChangeResults, Stop> {
+    if changes.len() > CHANGES_MAX {
+        return Err(
+            Refusal::invalid("changes", Invalid::TooMany { max: CHANGES_MAX as u64 }).into()
+        );
+    }
+    let (row, mut state, mut run) = runs::held(step, lease)?;
+    let mut strategy = row.rules.conflicts;
+    // After a restore, neither side's content may replace the other's.
+    if strategy != ConflictStrategy::Manual
+        && raft_meta::query::restore::is_merging(step.reader(), (lease.tenant, lease.connector))?
+    {
+        strategy = ConflictStrategy::KeepBoth;
+    }
+    let scope = Scope { lease, generation: state.generation, strategy };
+    let account = actor(lease.tenant, lease.connector, &state);
+    raft_meta::query::people::admit_actor(step.reader(), step.now, &account)??;
+    let (account, before) = (Caller::from(account), run.counts);
+    let mut output = ChangeResults { results: Vec::new(), redundant: Vec::new() };
+    let mut deleted = DeletedFiles::default();
+    let mut inner = Step {
+        tables: &mut *step.tables,
+        index: step.index,
+        now: step.now,
+        caller: &account,
+        if_revision: None,
+        device: None,
+        is_tool_call: false,
+        seed: step.seed,
+        ids_given: step.ids_given,
+    };
+    for change in changes {
+        let result = inner.attempt(|step| apply_one(step, &scope, change))?;
+        output.results.push(result.map(|(applied, redundant)| {
+            output.redundant.extend(redundant);
+            deleted.include(deletions::of_change(change));
+            run.counts.include(change.counts);
+            run.counts.include(RunCounts {
+                conflicts: u64::from(applied.conflict.is_some()),
+                ..RunCounts::default()
+            });
+            applied
+        }));
+    }
+    step.ids_given = inner.ids_given;
+    deletions::add(step, (lease.tenant, lease.connector), deleted)?;
+    let files = run.counts.pulled + run.counts.pushed - before.pulled - before.pushed;
+    state.files_synced = state.files_synced.saturating_add(files);
+    state.bytes_synced = state.bytes_synced.saturating_add(run.counts.bytes - before.bytes);
+    table::put::<ConnectorRuns>(
+        step.tables,
+        &(lease.tenant, lease.connector, state.last_run),
+        &run,
+    )?;
+    table::put::<ConnectorStates>(step.tables, &(lease.tenant, lease.connector), &state)?;
+    Ok(output)
+}
+
+fn apply_one(
+    step: &mut Step<'_>,
+    scope: &Scope,
+    change: &ConnectorChange,
+) -> Result<(AppliedChange, Redundant), Stop> {
+    let (item, conflict, redundant) = act(step, scope, &change.action)?;
+    if let Some(acl) = &change.acl {
+        permission::import(step, item, acl)?;
+    }
+    if let Some(conflict) = conflict.filter(|_| scope.strategy != ConflictStrategy::Manual) {
+        let resolve = SyncCommand::ResolveConflict { conflict, strategy: scope.strategy };
+        apply::run(step, &Command::Sync(resolve))?;
+    }
+    let mut version = None;
+    if let Some(record) = &change.record {
+        let mut record = SyncRecord { revision: step.index, ..record.clone() };
+        if let ChangeAction::CommitFile(_) | ChangeAction::CompleteUpload { .. } = change.action {
+            let row = table::get::<Items>(step.reader(), &(scope.lease.tenant, item))?;
+            record.conflict = conflict;
+            record.version = match row.map(|row| row.body) {
+                Some(Body::File(file)) if conflict.is_none() => Some(file.version_id),
+                _ => None,
+            };
+        }
+        version = record.version;
+        table::put::<SyncRecords>(step.tables, &scope.key(item), &record)?;
+    }
+    Ok((AppliedChange { item, version, conflict }, redundant))
+}
+
+/// Runs the ordinary command for an action, so that quotas, locks and holds apply as for any user.
+fn act(
+    step: &mut Step<'_>,
+    scope: &Scope,
+    action: &ChangeAction,
+) -> Result<(ItemId, Option<ConflictId>, Redundant), Stop> {
+    let command = match action.clone() {
+        ChangeAction::CreateFolder { parent, name } => {
+            Command::Item(ItemCommand::CreateFolder { place: parent, name })
+        }
+        ChangeAction::CommitFile(file) => Command::Item(ItemCommand::CommitFile { file: *file }),
+        ChangeAction::CompleteUpload { upload, sha256 } => {
+            let computed = Some(Computed { sha256, replaced: 0 });
+            Command::Upload(UploadCommand::Complete { upload, computed, declared: None })
+        }
+        ChangeAction::Move { item, to, name } => {
+            let before = Chain::of(step.reader(), scope.lease.tenant, item)?;
+            apply::run(step, &Command::Item(ItemCommand::Move { item, to, name: Some(name) }))?;
+            if let Some(before) = before {
+                departure::note_moved(step, scope.key(item), &before)?;
+            }
+            return Ok((item, None, Vec::new()));
+        }
+        ChangeAction::Delete(item) => return delete(step, scope, item, None),
+        ChangeAction::DeleteDuringSave(item, sign) => return delete(step, scope, item, Some(sign)),
+        ChangeAction::Return { item, to, name } => {
+            departure::bring_back(step, scope.key(item), to, &name)?;
+            return Ok((item, None, Vec::new()));
+        }
+        ChangeAction::ForgetDeparture(item) => {
+            table::delete::<Departures>(step.tables, &scope.key(item))?;
+            return Ok((item, None, Vec::new()));
+        }
+        ChangeAction::Keep(item) => return Ok((item, None, Vec::new())),
+        ChangeAction::KeepAuthored { item, source_owner } => {
+            note_authored(step, scope, item, source_owner)?;
+            return Ok((item, None, Vec::new()));
+        }
+        ChangeAction::Forget(item) => {
+            table::delete::<SyncRecords>(step.tables, &scope.key(item))?;
+            return Ok((item, None, Vec::new()));
+        }
+    };
+    match apply::run(step, &command)? {
+        Answer::Item(view) => Ok((view.id, None, Vec::new())),
+        Answer::Committed { view, superfluous } => Ok((view.id, None, superfluous)),
+        Answer::Conflicted { conflict, row, superfluous } => {
+            Ok((row.item, Some(conflict), superfluous))
+        }
+        _ => Err(TableError::Invariant("a connector's change returned no item").into()),
+    }
+}
+
+/// An item that was purged during the run gets no row.
+fn note_authored(
+    step: &mut Step<'_>,
+    scope: &Scope,
+    item: ItemId,
+    source_owner: u64,
+) -> Result<(), TableError> {
+    let key = (scope.lease.tenant, item);
+    if step.level()? < AUTHORS_LEVEL || !table::has::<Items>(step.reader(), &key)? {
+        return Ok(());
+    }
+    let (connector, generation) = (scope.lease.connector, scope.generation);
+    let row = AuthoredItem { connector, generation, source_owner };
+    table::put::<AuthoredItems>(step.tables, &key, &row)
+}
+
+/// Moves an item to the trash, and turns its and its descendants' records into departures. Fails if
+/// a user has edited, added or moved any of them since the run read the share.
+fn delete(
+    step: &mut Step<'_>,
+    scope: &Scope,
+    top: ItemId,
+    sign: Option<SaveSign>,
+) -> Result<(ItemId, Option<ConflictId>, Redundant), Stop> {
+    let tenant = scope.lease.tenant;
+    let (mut open, mut seen) = (vec![top], 0);
+    while let Some(id) = open.pop() {
+        let item = table::get::<Items>(step.reader(), &(tenant, id))?;
+        let record = table::get::<SyncRecords>(step.reader(), &scope.key(id))?;
+        let (item, record) = item.zip(record).ok_or(Refusal::PreconditionFailed)?;
+        let version = match &item.body {
+            Body::File(file) => Some(file.version_id),
+            Body::Folder => None,
+        };
+        if let ItemId::Folder(folder) = id {
+            let prefix = (tenant, item.share, Some(folder));
+            let rows =
+                table::range::read::<Children>(step.reader(), &prefix, None, false, CHANGES_MAX)?;
+            open.extend(rows.into_iter().map(|(_, child)| child.item));
+        }
+        seen += 1;
+        let is_in_place = record.parent == item.parent && record.name == item.name.as_str();
+        if !is_in_place || record.version != version || seen + open.len() > CHANGES_MAX {
+            return Err(Refusal::PreconditionFailed.into());
+        }
+        table::delete::<SyncRecords>(step.tables, &scope.key(id))?;
+        departure::note_deleted(step, scope.key(id), record, sign.clone())?;
+    }
+    apply::run(step, &Command::Item(ItemCommand::Delete { item: top }))?;
+    Ok((top, None, Vec::new()))
+}

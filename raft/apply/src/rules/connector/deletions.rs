@@ -1,0 +1,51 @@
+//! Counts the files that a connector deletes, so that its guard sees more than one run.
+
+use raft_schema::command::connector::{ChangeAction, ConnectorChange};
+use raft_schema::table;
+use raft_schema::table::connector::{
+    DELETION_COUNTS_LEVEL, DeletedFiles, DeletionCount, RecentDeletions,
+};
+use raft_schema::tables::TableError;
+
+use super::Key;
+use crate::rules::Step;
+
+const MINUTE_MS: i64 = 60_000;
+
+/// Returns what a change deletes. A file that a program is saving is expected back.
+pub(super) fn of_change(change: &ConnectorChange) -> DeletedFiles {
+    let (files, none) = (change.counts.deleted, DeletedFiles::default());
+    match change.action {
+        ChangeAction::Forget(_) => DeletedFiles { at_source: files, ..none },
+        ChangeAction::Delete(_) => DeletedFiles { in_share: files, ..none },
+        _ => none,
+    }
+}
+
+/// Keeps one count for each minute of the period.
+pub(super) fn add(
+    step: &mut Step<'_>,
+    key: Key,
+    mut files: DeletedFiles,
+) -> Result<(), TableError> {
+    if files == DeletedFiles::default() || step.level()? < DELETION_COUNTS_LEVEL {
+        return Ok(());
+    }
+    let at = step.now;
+    let mut counts = table::get::<RecentDeletions>(step.reader(), &key)?.unwrap_or_default();
+    counts.retain(|count| count.is_recent(at));
+    if let Some(last) =
+        counts.pop_if(|last| last.at.millis() / MINUTE_MS == at.millis() / MINUTE_MS)
+    {
+        files.include(last.files);
+    }
+    counts.push(DeletionCount { at, files });
+    table::put::<RecentDeletions>(step.tables, &key, &counts)
+}
+
+pub(super) fn reset(step: &mut Step<'_>, key: Key) -> Result<(), TableError> {
+    if step.level()? < DELETION_COUNTS_LEVEL {
+        return Ok(());
+    }
+    table::delete::<RecentDeletions>(step.tables, &key)
+}

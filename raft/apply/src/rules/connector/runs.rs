@@ -1,0 +1,247 @@
+//! Starts, cancels and ends runs. Each run is one job, and a connector has one run at a time.
+
+use node_base::{Duration, JobId, Timestamp};
+use raft_meta::query::connector::{INTERRUPTED, is_running};
+use raft_schema::caller::Caller;
+use raft_schema::command::connector::{CONNECTOR_JOB, PRINCIPALS_MAX, RunEnd, RunLease};
+use raft_schema::command::{JobCommand, JobReport};
+use raft_schema::outcome::{Invalid, Noun, Refusal};
+use raft_schema::table::connector::{
+    Connector, ConnectorRuns, ConnectorState, ConnectorStates, PathError, PathList, Run, RunCounts,
+    RunMode, RunPaths, RunReport, RunStatus, SourcePrincipals,
+};
+use raft_schema::table::restore::{Integration, MergingConnectors};
+use raft_schema::tables::TableError;
+use raft_schema::{field, table};
+
+use super::{Key, deletions, load, record};
+use crate::rules::{Step, Stop, authorize, job};
+
+/// The runs that a connector's history keeps.
+const RUNS_KEPT: u64 = 100;
+
+pub(super) fn next_time(step: &Step<'_>, row: &Connector) -> Option<Timestamp> {
+    let interval = Duration::from_secs(u64::from(row.interval_minutes) * 60);
+    (row.interval_minutes > 0).then(|| step.now.after(interval))
+}
+
+pub(super) fn start(step: &mut Step<'_>, key: Key, mode: RunMode) -> Result<JobId, Stop> {
+    let is_node = matches!(step.caller, Caller::Node(_));
+    if !is_node {
+        authorize::require_admin(step)?;
+        if step.who()?.0 != key.0 {
+            return Err(Refusal::NotFound(Noun::Connector).into());
+        }
+    }
+    let (row, mut state) = load(step, key)?;
+    if raft_meta::query::restore::is_paused(step.reader(), Integration::Connectors)? {
+        return Err(field::rule("id", &Integration::Connectors.paused_message()).into());
+    }
+    if is_running(step.reader(), &state)? {
+        return Err(Refusal::AlreadyExists.into());
+    }
+    let is_due = state.next_sync_at.is_some_and(|at| at <= step.now);
+    if is_node && (state.is_paused || mode == RunMode::Scheduled && !is_due) {
+        return Err(Refusal::PreconditionFailed.into());
+    }
+    let decision = match mode {
+        RunMode::ConfirmDeletions(files) => Some(("connector.deletions_confirmed", files)),
+        RunMode::RejectDeletions => Some(("connector.deletions_rejected", state.held_deletions)),
+        _ => None,
+    };
+    if let Some((action, files)) = decision {
+        if state.held_deletions == 0 {
+            return Err(field::rule("id", "no deletions are waiting for a decision").into());
+        }
+        record(step, key, action, vec![("files", files.to_string())])?;
+    }
+    // During the run, the count says how much of the confirmation is used up.
+    if matches!(mode, RunMode::ConfirmDeletions(_)) {
+        deletions::reset(step, key)?;
+    }
+    close_interrupted(step, key, &mut state, INTERRUPTED)?;
+    let job = job::create(step, CONNECTOR_JOB, Some(key.0), None, key.1.to_bytes().to_vec())?;
+    (state.job, state.last_run) = (Some(job), state.last_run + 1);
+    if mode == RunMode::Scheduled {
+        state.next_sync_at = next_time(step, &row);
+    }
+    let run = Run {
+        job,
+        mode,
+        status: RunStatus::Running,
+        started_at: step.now,
+        finished_at: None,
+        counts: RunCounts::default(),
+        report: RunReport::default(),
+    };
+    table::put::<ConnectorRuns>(step.tables, &(key.0, key.1, state.last_run), &run)?;
+    if let Some(oldest) = state.last_run.checked_sub(RUNS_KEPT) {
+        delete_run(step, key, oldest)?;
+    }
+    table::put::<ConnectorStates>(step.tables, &key, &state)?;
+    Ok(job)
+}
+
+/// Cancels the run in progress, as the calling administrator. The caller saves the state.
+pub(super) fn cancel(
+    step: &mut Step<'_>,
+    key: Key,
+    state: &mut ConnectorState,
+    reason: &str,
+) -> Result<(), Stop> {
+    match state.job {
+        Some(id) if is_running(step.reader(), state)? => {
+            job::run(step, &JobCommand::Cancel { job: id })?;
+            Ok(close_interrupted(step, key, state, reason)?)
+        }
+        _ => Ok(close_interrupted(step, key, state, INTERRUPTED)?),
+    }
+}
+
+/// Ends a run whose job has ended without a final report.
+fn close_interrupted(
+    step: &mut Step<'_>,
+    (tenant, id): Key,
+    state: &mut ConnectorState,
+    reason: &str,
+) -> Result<(), TableError> {
+    let key = (tenant, id, state.last_run);
+    if state.job.take().is_some()
+        && let Some(mut run) = table::get::<ConnectorRuns>(step.reader(), &key)?
+    {
+        run.fail(step.now, reason);
+        table::put::<ConnectorRuns>(step.tables, &key, &run)?;
+    }
+    Ok(())
+}
+
+/// Checks and renews the lease, and returns the connector with its run in progress.
+pub(super) fn held(
+    step: &mut Step<'_>,
+    lease: RunLease,
+) -> Result<(Connector, ConnectorState, Run), Stop> {
+    job::run(step, &JobCommand::Report { lease: lease.lease, report: JobReport::Alive })?;
+    let (row, state) = load(step, (lease.tenant, lease.connector))?;
+    let key = (lease.tenant, lease.connector, state.last_run);
+    let run = table::get::<ConnectorRuns>(step.reader(), &key)?;
+    let run = run.filter(|run| run.job == lease.lease.job).ok_or(Refusal::LeaseLost)?;
+    Ok((row, state, run))
+}
+
+pub(super) fn report(
+    step: &mut Step<'_>,
+    lease: RunLease,
+    report: &RunReport,
+    end: Option<&RunEnd>,
+) -> Result<(), Stop> {
+    let (row, mut state, mut run) = held(step, lease)?;
+    let principals = end.and_then(|end| end.principals.as_ref());
+    if report.errors.len().max(report.planned.len()) > RunReport::LISTED_MAX
+        || principals.is_some_and(|principals| principals.len() > PRINCIPALS_MAX)
+    {
+        let too_many = Invalid::TooMany { max: RunReport::LISTED_MAX as u64 };
+        return Err(Refusal::invalid("report", too_many).into());
+    }
+    let key = (lease.tenant, lease.connector);
+    let run_key = (key.0, key.1, state.last_run);
+    run.report = report.clone();
+    let Some(end) = end else {
+        return Ok(table::put::<ConnectorRuns>(step.tables, &run_key, &run)?);
+    };
+    if let Some(principals) = principals {
+        table::put::<SourcePrincipals>(step.tables, &key, principals)?;
+    }
+    run.counts = end.planned.unwrap_or(run.counts);
+    run.finished_at = Some(step.now);
+    run.status = if report.error_count == 0 { RunStatus::Succeeded } else { RunStatus::Partial };
+    let mut job_report = JobReport::Succeeded;
+    if let Some(message) = &end.failure {
+        run.fail(step.now, message);
+        job_report = JobReport::Failed { message: message.clone(), is_retryable: false };
+    }
+    job::run(step, &JobCommand::Report { lease: lease.lease, report: job_report })?;
+    state.job = None;
+    if matches!(run.mode, RunMode::ConfirmDeletions(_)) {
+        deletions::reset(step, key)?;
+    }
+    if run.mode != RunMode::DryRun {
+        note_result(step, &row, &mut state, &run, end);
+        if end.failure.is_none() {
+            table::delete::<MergingConnectors>(step.tables, &key)?;
+        }
+    }
+    if is_uneventful(step, run_key, &run)? {
+        delete_run(step, key, state.last_run)?;
+        state.last_run -= 1;
+    } else {
+        table::put::<ConnectorRuns>(step.tables, &run_key, &run)?;
+    }
+    Ok(table::put::<ConnectorStates>(step.tables, &key, &state)?)
+}
+
+pub(super) fn report_paths(
+    step: &mut Step<'_>,
+    lease: RunLease,
+    lists: &[PathList],
+) -> Result<(), Stop> {
+    let (_, state, _) = held(step, lease)?;
+    if !lists.is_sorted_by(|a, b| a.kind < b.kind) || !lists.iter().all(PathList::is_within_limits)
+    {
+        let too_many = Invalid::TooMany { max: PathList::PATHS_MAX as u64 };
+        return Err(Refusal::invalid("lists", too_many).into());
+    }
+    let key = (lease.tenant, lease.connector, state.last_run);
+    Ok(table::put::<RunPaths>(step.tables, &key, &lists.to_vec())?)
+}
+
+fn delete_run(step: &mut Step<'_>, (tenant, id): Key, number: u64) -> Result<(), TableError> {
+    table::delete::<ConnectorRuns>(step.tables, &(tenant, id, number))?;
+    if step.level()? >= 3 {
+        table::delete::<RunPaths>(step.tables, &(tenant, id, number))?;
+    }
+    Ok(())
+}
+
+fn note_result(
+    step: &Step<'_>,
+    row: &Connector,
+    state: &mut ConnectorState,
+    run: &Run,
+    end: &RunEnd,
+) {
+    state.failure.clone_from(&end.failure);
+    state.error_count = match run.status {
+        RunStatus::Succeeded => 0,
+        _ => state.error_count.saturating_add(1),
+    };
+    if end.failure.is_none() {
+        (state.last_sync_at, state.held_deletions) = (Some(step.now), run.report.held_deletions);
+    }
+    // Runs that follow changes do not read all permissions, so they never postpone the schedule.
+    if run.mode != RunMode::Change && !state.is_paused {
+        state.next_sync_at = next_time(step, row);
+    }
+}
+
+/// A connector's own writes cause change hints. The runs that follow find nothing new, and would
+/// push the others out of the history.
+fn is_uneventful(
+    step: &Step<'_>,
+    (tenant, id, number): (node_base::TenantId, node_base::ConnectorId, u64),
+    run: &Run,
+) -> Result<bool, TableError> {
+    if run.mode != RunMode::Change || run.counts != RunCounts::default() {
+        return Ok(false);
+    }
+    let previous = table::get::<ConnectorRuns>(step.reader(), &(tenant, id, number - 1))?;
+    // The administrator decides on the held deletions that the newest run lists.
+    let held = previous.as_ref().map_or(0, |run| run.report.held_deletions);
+    let holds_others = run.report.held_deletions > 0 && run.report.held_deletions != held;
+    let has_recovered = run.status != RunStatus::Failed
+        && previous.as_ref().is_some_and(|run| run.status == RunStatus::Failed);
+    if (holds_others || has_recovered) && step.level()? >= 3 {
+        return Ok(false);
+    }
+    let known: Vec<PathError> = previous.map(|run| run.report.errors).unwrap_or_default();
+    Ok(run.report.errors.iter().all(|error| known.contains(error)))
+}

@@ -1,0 +1,201 @@
+//! What takes access away in a share with imported permissions.
+
+use node_base::{Duration, GroupId, Permission, PermissionSet, Role};
+use raft_meta::access::explain;
+use raft_meta::query::feed::{self, Since, Stream};
+use raft_schema::chain::Chain;
+use raft_schema::command::connector::{ImportedAcl, ImportedEntry};
+use raft_schema::command::item::CreateFolder;
+use raft_schema::command::{
+    Command, CommandOutput, ParentRef, People, PermissionCommand, ShareCommand, TypedCommand,
+    Upkeep,
+};
+use raft_schema::outcome::{ItemView, Refusal};
+use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
+use raft_schema::table::connector::RunMode;
+use raft_schema::table::item::{ItemId, Parent};
+use raft_schema::table::people::Principal;
+
+use super::{apply, at_level, connect, new_folder, settings, start_run};
+use crate::fixture::Fixture;
+
+const MINUTE: Duration = Duration::from_secs(60);
+
+fn editing() -> PermissionSet {
+    Role::Contributor.permissions()
+}
+
+/// Imports a folder that everyone may edit.
+fn import(fixture: &mut Fixture) -> ItemId {
+    let row = settings(fixture);
+    let id = connect(fixture, row).unwrap();
+    let run = start_run(fixture, id, RunMode::Manual);
+    let entry = ImportedEntry {
+        layer: 0,
+        effect: Effect::Allow,
+        trustee: Trustee::Everyone,
+        applies_to: AppliesTo::ThisAndChildren,
+        permissions: editing(),
+    };
+    let acl = ImportedAcl { inherits: false, entries: vec![entry] };
+    let change = new_folder(fixture, "imported", Some(acl));
+    apply(fixture, run, change).unwrap()
+}
+
+fn share(fixture: &mut Fixture, command: ShareCommand) {
+    fixture.run(fixture.ann, Command::Share(command)).unwrap();
+}
+
+fn people(fixture: &mut Fixture, command: People) {
+    fixture.run(fixture.root, Command::People(command)).unwrap();
+}
+
+fn remove(fixture: &mut Fixture, principal: Principal) {
+    let id = fixture.share;
+    share(fixture, ShareCommand::RemoveMember { share: id, principal });
+}
+
+fn remove_bob(fixture: &mut Fixture) {
+    let principal = Principal::User(fixture.bob);
+    remove(fixture, principal);
+}
+
+fn update_bob(fixture: &mut Fixture, role: Role, lasts: Option<Duration>) {
+    let (id, principal) = (fixture.share, Principal::User(fixture.bob));
+    let (role, expires_at) = (Some(role), Some(lasts.map(|span| fixture.now.after(span))));
+    share(fixture, ShareCommand::UpdateMember { share: id, principal, role, expires_at });
+}
+
+fn set_public(fixture: &mut Fixture, is_public: bool) {
+    let (id, is_public) = (fixture.share, Some(is_public));
+    let (name, description, settings, quota_bytes) = (None, None, None, None);
+    let update =
+        ShareCommand::Update { share: id, name, description, is_public, settings, quota_bytes };
+    share(fixture, update);
+}
+
+/// Makes Cleo a contributor through a group.
+fn add_group(fixture: &mut Fixture) -> GroupId {
+    let create = People::CreateGroup { name: "staff".to_owned(), description: String::new() };
+    let answer = fixture.run(fixture.root, Command::People(create)).unwrap();
+    let (group, id, user) = (GroupId::from_answer(answer).unwrap(), fixture.share, fixture.cleo);
+    people(fixture, People::AddToGroup { group, user });
+    let (principal, role) = (Principal::Group(group), Role::Contributor);
+    share(fixture, ShareCommand::AddMember { share: id, principal, role, expires_at: None });
+    group
+}
+
+/// Checks what Bob, a contributor, and Cleo may do with the imported folder after a change.
+#[track_caller]
+fn check(change: impl Fn(&mut Fixture), expected: [PermissionSet; 2]) {
+    for (level, expected) in [(3, [editing(); 2]), (4, expected)] {
+        let mut fixture = at_level(level);
+        let folder = import(&mut fixture);
+        change(&mut fixture);
+        let chain = Chain::of(&fixture.tables, fixture.tenant, folder).unwrap().unwrap();
+        for (user, expected) in [fixture.bob, fixture.cleo].into_iter().zip(expected) {
+            assert_eq!(fixture.mask(user, Some(folder)), expected, "level {level}");
+            let reasons = explain(&fixture.tables, &fixture.viewer(user), &chain).unwrap();
+            assert!(reasons.iter().all(|it| it.allowed == expected.contains(it.permission)));
+        }
+    }
+}
+
+#[test]
+fn every_loss_of_a_membership_limits_imported_permissions() {
+    let (none, read, edit) = (PermissionSet::NONE, PermissionSet::READ, editing());
+    check(remove_bob, [none, edit]);
+    check(|it| update_bob(it, Role::Reader, None), [read, edit]);
+    let expire = |it: &mut Fixture| {
+        update_bob(it, Role::Contributor, Some(MINUTE));
+        it.pass(MINUTE);
+        it.run_node(Command::Upkeep(Upkeep::Expire { limit: 100 })).unwrap();
+    };
+    check(expire, [none, edit]);
+    let rejoin = |it: &mut Fixture| {
+        remove_bob(it);
+        it.join(it.share, it.bob, Role::Contributor);
+    };
+    check(rejoin, [edit, edit]);
+    let remove_group = |it: &mut Fixture| {
+        let group = add_group(it);
+        remove(it, Principal::Group(group));
+    };
+    check(remove_group, [edit, none]);
+    let leave_group = |it: &mut Fixture| {
+        let (group, user) = (add_group(it), it.cleo);
+        people(it, People::RemoveFromGroup { group, user });
+    };
+    check(leave_group, [edit, none]);
+    let delete_group = |it: &mut Fixture| {
+        it.join(it.share, it.cleo, Role::Reader);
+        let group = add_group(it);
+        people(it, People::DeleteGroup { group });
+    };
+    check(delete_group, [edit, read]);
+    check(|it| [true, false].into_iter().for_each(|to| set_public(it, to)), [edit, none]);
+}
+
+fn add_entry(
+    fixture: &mut Fixture,
+    target: Target,
+    effect: Effect,
+    applies_to: AppliesTo,
+) -> Result<(), Refusal> {
+    let (trustee, permissions) = (Trustee::User(fixture.bob), Permission::Read.into());
+    let add = PermissionCommand::AddEntry { target, trustee, effect, permissions, applies_to };
+    fixture.run(fixture.ann, Command::Permission(add)).map(drop)
+}
+
+#[test]
+fn a_removed_member_learns_of_it_and_cannot_be_granted_access_in_vain() {
+    let mut fixture = Fixture::new();
+    import(&mut fixture);
+    let (viewer, root) = (fixture.viewer(fixture.bob), Target::Share(fixture.share));
+    let cursor =
+        feed::changes(&fixture.tables, &viewer, Stream::All, Since::Now, 1).unwrap().cursor;
+    remove_bob(&mut fixture);
+    let page = feed::changes(&fixture.tables, &viewer, Stream::All, Since::Cursor(&cursor), 100);
+    assert!(!page.unwrap().changes.is_empty());
+    let refused = add_entry(&mut fixture, root, Effect::Allow, AppliesTo::ThisAndChildren);
+    assert!(refused.unwrap_err().to_string().contains("make them a member"));
+    fixture.join(fixture.share, fixture.bob, Role::Reader);
+    assert_eq!(add_entry(&mut fixture, root, Effect::Allow, AppliesTo::ThisAndChildren), Ok(()));
+}
+
+fn create_folder(fixture: &mut Fixture, parent: Parent, name: &str) -> Target {
+    let (place, name) = (ParentRef { share: fixture.share, parent }, name.to_owned());
+    let answer = fixture.run(fixture.ann, CreateFolder { place, name }.into_command()).unwrap();
+    Target::Item(ItemView::from_answer(answer).unwrap().id)
+}
+
+#[test]
+fn a_restriction_that_would_not_reach_the_target_folder_is_refused() {
+    for level in [3, 4] {
+        let mut fixture = at_level(level);
+        let root = Target::Share(fixture.share);
+        let [above, beside] = ["a", "b"].map(|name| create_folder(&mut fixture, None, name));
+        let mut row = settings(&fixture);
+        row.target_path = "a/in".to_owned();
+        connect(&mut fixture, row.clone()).unwrap();
+        let refused = if level == 4 { Err(Refusal::RestrictionAboveMirror) } else { Ok(()) };
+        for (target, applies_to, expected) in [
+            (root, AppliesTo::ThisAndChildren, &refused),
+            (above, AppliesTo::ChildrenOnly, &refused),
+            (above, AppliesTo::ThisOnly, &Ok(())),
+            (beside, AppliesTo::ThisAndChildren, &Ok(())),
+        ] {
+            assert_eq!(&add_entry(&mut fixture, target, Effect::Deny, applies_to), expected);
+        }
+        let (inherit, copy_inherited, keep_caller) = (false, false, true);
+        let private = PermissionCommand::SetInheritance {
+            target: above,
+            inherit,
+            copy_inherited,
+            keep_caller,
+        };
+        assert_eq!(fixture.run(fixture.ann, Command::Permission(private)).map(drop), refused);
+        (row.name, row.target_path) = ("Below a deny".to_owned(), "b/in".to_owned());
+        assert_eq!(connect(&mut fixture, row).is_err(), level == 4);
+    }
+}

@@ -1,0 +1,209 @@
+//! Service accounts: users without a password or a personal share.
+
+use node_base::{GroupId, TenantId, UserId};
+use raft_schema::caller::{Scope, Scopes};
+use raft_schema::command::credential::NewCredential;
+use raft_schema::outcome::{Answer, Invalid, Noun, Refusal};
+use raft_schema::table::audit::Category;
+use raft_schema::table::credential::{
+    CredentialKind, Credentials, CredentialsByDigest, ExternalIdentity, ServiceAccount,
+    ServiceAccounts,
+};
+use raft_schema::table::people::{
+    AdminRole, Groups, ProvisioningSource, User, UserStatus, Users, UsersByEmail,
+};
+use raft_schema::tables::TableError;
+use raft_schema::{field, table};
+
+use super::{insert, remove, scope_list};
+use crate::rules::audit::{self, Draft};
+use crate::rules::people::user;
+use crate::rules::{Step, Stop, authorize};
+
+/// The service accounts of one tenant.
+const ACCOUNTS_MAX: usize = 1_000;
+/// The characters of a name that appear in the account's address.
+const SLUG_MAX: usize = 40;
+
+pub(super) fn create(
+    step: &mut Step<'_>,
+    name: &str,
+    scopes: Scopes,
+    external: Option<&ExternalIdentity>,
+    acts_for: Option<GroupId>,
+) -> Result<Answer, Stop> {
+    authorize::require_admin(step)?;
+    let (tenant, _) = step.who()?;
+    let accounts = table::some::<ServiceAccounts>(step.reader(), &(tenant,), ACCOUNTS_MAX)?;
+    if accounts.len() >= ACCOUNTS_MAX {
+        return Err(Refusal::invalid("name", Invalid::TooMany { max: ACCOUNTS_MAX as u64 }).into());
+    }
+    check_name(step, tenant, None, name)?;
+    check_group(step, tenant, acts_for)?;
+    let row = User {
+        email: free_address(step, tenant, name)?,
+        name: name.to_owned(),
+        display_name: name.to_owned(),
+        avatar_url: None,
+        status: UserStatus::Active,
+        admin_role: role_for(step, scopes)?,
+        // A token with the same address could claim a user whose source is `Admin`.
+        source: ProvisioningSource::BuiltIn,
+        is_service_account: true,
+        created_at: step.now,
+        last_login_at: None,
+        personal_share: None,
+        revision: step.index,
+    };
+    let id = user::add(step, tenant, row, None)?;
+    table::put::<ServiceAccounts>(
+        step.tables,
+        &(tenant, id),
+        &ServiceAccount { scopes, acts_for },
+    )?;
+    link(step, (tenant, id), external)?;
+    let mut payload = vec![("name", name.to_owned()), ("scopes", scope_list(scopes))];
+    payload.extend(acts_for.map(|group| ("acts_for_group_id", group.to_string())));
+    let draft = Draft::info(Category::Admin, "service_account.created", id, payload);
+    audit::record(step, tenant, draft)?;
+    Ok(Answer::User { user: id, created: true })
+}
+
+/// Returns a service account that the caller administers.
+pub(super) fn load(step: &Step<'_>, id: UserId) -> Result<(TenantId, User, ServiceAccount), Stop> {
+    authorize::require_admin(step)?;
+    let (tenant, _) = step.who()?;
+    let account = table::get::<ServiceAccounts>(step.reader(), &(tenant, id))?;
+    let account = account.ok_or(Refusal::NotFound(Noun::ServiceAccount))?;
+    let (_, row) = user::load_for_admin(step, id)?;
+    Ok((tenant, row, account))
+}
+
+#[expect(clippy::option_option, reason = "a field is left alone, cleared or set")]
+pub(super) fn update(
+    step: &mut Step<'_>,
+    id: UserId,
+    name: Option<&str>,
+    scopes: Option<Scopes>,
+    external: Option<Option<&ExternalIdentity>>,
+    acts_for: Option<Option<GroupId>>,
+) -> Result<Answer, Stop> {
+    let (tenant, mut row, account) = load(step, id)?;
+    authorize::require_revision(step, row.revision)?;
+    let (old, mut payload) = (row.clone(), Vec::new());
+    if let Some(name) = name {
+        // The address stays, because clients send it as their user name.
+        check_name(step, tenant, Some(id), name)?;
+        (row.name, row.display_name) = (name.to_owned(), name.to_owned());
+        payload.push(("name", name.to_owned()));
+    }
+    if let Some(scopes) = scopes {
+        row.admin_role = role_for(step, scopes)?;
+        payload.push(("scopes", scope_list(scopes)));
+    }
+    if let Some(group) = acts_for {
+        check_group(step, tenant, group)?;
+        let text = |group: Option<GroupId>| group.map(|id| id.to_string()).unwrap_or_default();
+        payload.push(("acts_for_group_id", text(group)));
+        payload.push(("old_acts_for_group_id", text(account.acts_for)));
+    }
+    if scopes.is_some() || acts_for.is_some() {
+        let changed = ServiceAccount {
+            scopes: scopes.unwrap_or(account.scopes),
+            acts_for: acts_for.unwrap_or(account.acts_for),
+        };
+        table::put::<ServiceAccounts>(step.tables, &(tenant, id), &changed)?;
+    }
+    if let Some(external) = external {
+        link(step, (tenant, id), external)?;
+    }
+    row.revision = step.index;
+    table::put::<Users>(step.tables, &(tenant, id), &row)?;
+    let payload = audit::with_changes(step, payload, Some(&old), Some(&row))?;
+    let old_scopes = scopes.map(|_| ("old_scopes", scope_list(account.scopes)));
+    let payload = audit::with_details(step, payload, old_scopes)?;
+    let draft = Draft::info(Category::Admin, "service_account.updated", id, payload);
+    audit::record(step, tenant, draft)?;
+    Ok(Answer::User { user: id, created: false })
+}
+
+/// Administrative calls need the stored role as well as the scope.
+fn role_for(step: &Step<'_>, scopes: Scopes) -> Result<Option<AdminRole>, Stop> {
+    if scopes.contains(Scope::PartnerAdmin) {
+        let rule = match step.level()? {
+            ..3 => "can only be files:read, files:write and tenant:admin",
+            3 => "can only be files:read, files:write, tenant:admin and tenant:provision",
+            _ => {
+                "can only be files:read, files:write, tenant:admin, tenant:provision and users:act"
+            }
+        };
+        return Err(field::rule("scopes", rule).into());
+    }
+    Ok(scopes.contains(Scope::TenantAdmin).then_some(AdminRole::TenantAdmin))
+}
+
+fn check_group(step: &Step<'_>, tenant: TenantId, group: Option<GroupId>) -> Result<(), Stop> {
+    if let Some(group) = group
+        && !table::has::<Groups>(step.reader(), &(tenant, group))?
+    {
+        return Err(field::rule("acts_for_group_id", "is not a group of this tenant").into());
+    }
+    Ok(())
+}
+
+fn check_name(
+    step: &Step<'_>,
+    tenant: TenantId,
+    own: Option<UserId>,
+    name: &str,
+) -> Result<(), Stop> {
+    field::display_name("name", name)?;
+    let folded = field::folded(name);
+    for (key, _) in table::all::<ServiceAccounts>(step.reader(), &(tenant,))? {
+        let other = table::get::<Users>(step.reader(), &key)?.filter(|_| Some(key.1) != own);
+        if other.is_some_and(|other| field::folded(&other.display_name) == folded) {
+            return Err(Refusal::AlreadyExists.into());
+        }
+    }
+    Ok(())
+}
+
+/// Returns an unused address in a domain that cannot receive mail (RFC 2606).
+fn free_address(step: &Step<'_>, tenant: TenantId, name: &str) -> Result<String, TableError> {
+    let words = name.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let mut slug = words.collect::<Vec<_>>().join("-").to_ascii_lowercase();
+    slug.truncate(SLUG_MAX);
+    let slug = if slug.is_empty() { "service" } else { slug.as_str() };
+    let mut address = format!("{slug}@service.invalid");
+    let mut number = 1_u64;
+    while table::has::<UsersByEmail>(step.reader(), &(tenant, address.clone()))? {
+        number += 1;
+        address = format!("{slug}-{number}@service.invalid");
+    }
+    Ok(address)
+}
+
+/// Replaces the external identity whose tokens act as the account.
+fn link(
+    step: &mut Step<'_>,
+    (tenant, id): (TenantId, UserId),
+    external: Option<&ExternalIdentity>,
+) -> Result<(), Stop> {
+    for (key, row) in table::all::<Credentials>(step.reader(), &(tenant, id))? {
+        match &row.kind {
+            CredentialKind::External(old) if Some(old) == external => return Ok(()),
+            CredentialKind::External(_) => remove(step, key, row)?,
+            CredentialKind::AppPassword | CredentialKind::ApiKey => {}
+        }
+    }
+    let Some(external) = external else { return Ok(()) };
+    user::check_subject((&external.issuer, &external.subject))?;
+    let digest = external.digest(tenant);
+    if table::has::<CredentialsByDigest>(step.reader(), &(digest,))? {
+        let reason = "already belongs to another service account";
+        return Err(field::rule("external_identity", reason).into());
+    }
+    let name = "identity provider".to_owned();
+    let new = NewCredential { name, digest, scopes: None, expires_at: None };
+    insert(step, (tenant, id), CredentialKind::External(external.clone()), &new, None).map(drop)
+}

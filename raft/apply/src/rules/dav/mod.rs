@@ -1,0 +1,163 @@
+//! Rules for path-based protocols: folder stamps, properties, overwriting and multipart uploads.
+
+pub(crate) mod multipart;
+pub(crate) mod overwrite;
+pub(crate) mod shared_items;
+#[cfg(test)]
+mod shared_tests;
+#[cfg(test)]
+mod tests;
+
+use node_base::{Permission, TenantId};
+use raft_meta::access;
+use raft_schema::chain::Chain;
+use raft_schema::command::dav::{DavCommand, PropertyPatch};
+use raft_schema::command::partial_restore::SavedItem;
+use raft_schema::outcome::{Answer, Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::Target;
+use raft_schema::table::audit::Category;
+use raft_schema::table::change::Change;
+use raft_schema::table::dav::{
+    FolderStamp, FolderStamps, ItemProperties, MountNames, PROPERTIES_MAX, PROPERTY_BYTES_MAX,
+    Properties,
+};
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::tables::TableError;
+
+use super::audit::{self, Draft};
+use super::item::{self, Update};
+use super::{Step, Stop};
+use crate::rules;
+
+pub(super) fn run(step: &mut Step<'_>, command: &DavCommand) -> Result<Answer, Stop> {
+    match command {
+        DavCommand::SetProperties { target, patch } => set_properties(step, *target, patch)?,
+        DavCommand::Overwrite { source, target, keep_source, move_back } => {
+            let files = (*source, *target);
+            return overwrite::run(step, files, *keep_source, move_back.as_ref()).map(Answer::Item);
+        }
+        DavCommand::StoreMountNames {} => store_mount_names(step)?,
+        DavCommand::StoreSharedNames { items } => shared_items::store_names(step, items)?,
+        DavCommand::NoteRefusedDeletion {} => shared_items::note_refused_deletion(step)?,
+        DavCommand::UndoDeletions { items } => shared_items::undo_deletions(step, items)?,
+        DavCommand::StartMultipart { upload } => multipart::start(step, upload)?,
+        DavCommand::PutPart { upload, part, chunks } => {
+            return multipart::put_part(step, upload, part, chunks);
+        }
+        DavCommand::DiscardMultipart { upload, part } => {
+            multipart::discard(step, upload, part.as_deref())?;
+        }
+    }
+    Ok(Answer::Done)
+}
+
+fn store_mount_names(step: &mut Step<'_>) -> Result<(), Stop> {
+    let key = step.who()?;
+    let before = table::get::<MountNames>(step.reader(), &key)?.unwrap_or_default();
+    let names = raft_meta::query::dav::mount_names(step.reader(), &step.viewer()?)?;
+    for (share, name) in &names {
+        if name.home_folder != name.plain && before.get(share) != Some(name) {
+            let payload = vec![("folder", name.home_folder.clone())];
+            let (action, share) = ("share.path_assigned", share.to_string());
+            audit::record(step, key.0, Draft::info(Category::Sharing, action, share, payload))?;
+        }
+    }
+    Ok(table::put::<MountNames>(step.tables, &key, &names)?)
+}
+
+/// Stamps every folder above a change, at its old and its new location.
+pub(crate) fn stamp_ancestors(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    change: &Change,
+) -> Result<(), TableError> {
+    let old_parent = change.old.as_ref().and_then(|(parent, _)| *parent);
+    if (change.parent.is_none() && old_parent.is_none()) || step.level()? < 2 {
+        return Ok(());
+    }
+    let stamp = FolderStamp { index: step.index, at: step.now };
+    for mut next in [change.parent, old_parent] {
+        while let Some(folder) = next {
+            // An earlier change of the same command has stamped the rest of the way.
+            if table::get::<FolderStamps>(step.reader(), &(tenant, folder))? == Some(stamp) {
+                break;
+            }
+            let key = (tenant, ItemId::Folder(folder));
+            let parent = table::get_part::<Items, _>(step.reader(), &key, |row| row.parent)?;
+            let Some(parent) = parent else { break };
+            table::put::<FolderStamps>(step.tables, &(tenant, folder), &stamp)?;
+            next = parent;
+        }
+    }
+    Ok(())
+}
+
+/// Gives `to` the properties of `from`, if that has any.
+pub(crate) fn copy_properties(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    from: ItemId,
+    to: ItemId,
+) -> Result<(), TableError> {
+    match table::get::<ItemProperties>(step.reader(), &(tenant, Target::Item(from)))? {
+        Some(row) => table::put::<ItemProperties>(step.tables, &(tenant, Target::Item(to)), &row),
+        None => Ok(()),
+    }
+}
+
+/// Gives a restored item the properties that it has in the backup.
+pub(crate) fn restore_properties(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    saved: &SavedItem,
+    id: ItemId,
+) -> Result<(), TableError> {
+    let Some(properties) = &saved.properties else { return Ok(()) };
+    table::put::<ItemProperties>(step.tables, &(tenant, Target::Item(id)), properties)
+}
+
+fn set_properties(step: &mut Step<'_>, target: Target, patch: &PropertyPatch) -> Result<(), Stop> {
+    let (tenant, _) = step.who()?;
+    let chain = Chain::of_target(step.reader(), tenant, target)?;
+    let chain = chain.ok_or(Refusal::NotFound(access::noun(target)))?;
+    apply::authorize(step, &chain, Permission::Write)?;
+    if chain.is_trashed() {
+        return Err(Refusal::Trashed.into());
+    }
+    if let (Target::Item(file @ ItemId::File(_)), Some(at)) = (target, patch.modified_at) {
+        let update = Update { client_modified_at: Some(Some(at)), ..Update::default() };
+        item::change::update(step, file, update)?;
+    }
+    let key = (tenant, target);
+    let mut row = table::get::<ItemProperties>(step.reader(), &key)?.unwrap_or_default();
+    for (name, value) in &patch.dead {
+        match (row.dead.binary_search_by(|(other, _)| other.cmp(name)), value) {
+            (Ok(at), Some(value)) => row.dead[at].1.clone_from(value),
+            (Ok(at), None) => drop(row.dead.remove(at)),
+            (Err(at), Some(value)) => row.dead.insert(at, (name.clone(), value.clone())),
+            (Err(_), None) => {}
+        }
+    }
+    row.checksum = patch.checksum.clone().or(row.checksum);
+    check_size(&row)?;
+    if row == Properties::default() {
+        return Ok(table::delete::<ItemProperties>(step.tables, &key)?);
+    }
+    Ok(table::put::<ItemProperties>(step.tables, &key, &row)?)
+}
+
+fn check_size(row: &Properties) -> Result<(), Refusal> {
+    if row.dead.len() > PROPERTIES_MAX {
+        let max = PROPERTIES_MAX as u64;
+        return Err(Refusal::invalid("properties", Invalid::TooMany { max }));
+    }
+    let sizes =
+        row.dead.iter().map(|(name, value)| name.namespace.len() + name.local.len() + value.len());
+    let checksum = row.checksum.as_ref().map_or(0, |checksum| checksum.text.len());
+    if sizes.sum::<usize>() + checksum > PROPERTY_BYTES_MAX {
+        let max = PROPERTY_BYTES_MAX as u64;
+        return Err(Refusal::invalid("properties", Invalid::TooLong { max }));
+    }
+    Ok(())
+}

@@ -1,0 +1,105 @@
+//! Rules for items that were shared with a user: their names, and undoing deletions in them.
+
+use node_base::Permission;
+use raft_meta::query::dav::shared_folder::{
+    SHARED_FOLDER_LEVEL, add_names, new_folder, stored_folder,
+};
+use raft_meta::query::shared_item;
+use raft_meta::query::tree::holder;
+use raft_schema::chain::Chain;
+use raft_schema::command::dav::SHARED_BATCH_MAX;
+use raft_schema::outcome::{Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::dav::SharedFolders;
+use raft_schema::table::item::{ItemId, ItemState};
+
+use crate::rules::item::trash;
+use crate::rules::{self, Step, Stop, lock};
+
+pub(super) fn store_names(step: &mut Step<'_>, items: &[ItemId]) -> Result<(), Stop> {
+    check_count(items)?;
+    let (key, viewer, tables) = (step.who()?, step.viewer()?, step.reader());
+    let mut chains = Vec::new();
+    for id in items {
+        if let Some(chain) = Chain::of(tables, key.0, *id)?
+            && shared_item::is_topmost(tables, &viewer, &chain)?
+        {
+            chains.push(chain);
+        }
+    }
+    if chains.is_empty() {
+        return Ok(());
+    }
+    let mut folder = match stored_folder(tables, &viewer)? {
+        Some(folder) => folder,
+        None => new_folder(tables, &viewer)?,
+    };
+    add_names(tables, &viewer, &mut folder, &chains.iter().collect::<Vec<_>>())?;
+    Ok(table::put::<SharedFolders>(step.tables, &key, &folder)?)
+}
+
+pub(super) fn note_refused_deletion(step: &mut Step<'_>) -> Result<(), Stop> {
+    let key = step.who()?;
+    let Some(mut folder) = table::get::<SharedFolders>(step.reader(), &key)? else { return Ok(()) };
+    folder.refused_at = Some(step.now);
+    Ok(table::put::<SharedFolders>(step.tables, &key, &folder)?)
+}
+
+pub(super) fn undo_deletions(step: &mut Step<'_>, items: &[ItemId]) -> Result<(), Stop> {
+    check_count(items)?;
+    let (tenant, _) = step.who()?;
+    for &id in items {
+        let Some(chain) = Chain::of(step.reader(), tenant, id)? else { continue };
+        let (folder, name) = (chain.parent(), &chain.items[0].1.name);
+        // An earlier file of the same name was replaced, and would only return as a duplicate.
+        if !folder.is_trashed() && holder(step.reader(), tenant, &folder, name, None)?.is_none() {
+            // An item that may not be restored stays in the trash, and does not hold up the rest.
+            let _ = step.attempt(|step| trash::restore(step, id))?;
+        }
+    }
+    Ok(())
+}
+
+fn check_count(items: &[ItemId]) -> Result<(), Refusal> {
+    if items.len() > SHARED_BATCH_MAX {
+        return Err(Refusal::invalid("items", Invalid::TooMany { max: SHARED_BATCH_MAX as u64 }));
+    }
+    Ok(())
+}
+
+/// Returns where a trashed item is restored for a caller who cannot see its folder or its share's
+/// root, or `None` if the usual rule applies.
+///
+/// A caller who deleted a shared item itself may put it back. An item whose folder is in the trash
+/// returns to the nearest folder above it, because the root is outside what was shared.
+pub(crate) fn restore_folder(step: &mut Step<'_>, chain: &Chain) -> Result<Option<Chain>, Stop> {
+    if step.level()? < SHARED_FOLDER_LEVEL || chain.share.trashed.is_some() {
+        return Ok(None);
+    }
+    let (viewer, mut folder) = (step.viewer()?, chain.parent());
+    if !folder.is_trashed() {
+        let state = chain.item().map(|item| item.state);
+        let is_own = matches!(state, Some(ItemState::Trashed(it)) if it.by == viewer.user());
+        if !is_own
+            || viewer.mask(step.reader(), &folder)?.contains(Permission::Read)
+            || !viewer.mask(step.reader(), chain)?.contains(Permission::Delete)
+        {
+            return Ok(None);
+        }
+        lock::require_unlocked(step, &folder, Permission::Create)?;
+        return Ok(Some(folder));
+    }
+    let root = Chain { share_id: chain.share_id, share: chain.share.clone(), items: Vec::new() };
+    if viewer.mask(step.reader(), &root)?.contains(Permission::Read) {
+        return Ok(None);
+    }
+    while folder.is_trashed() {
+        folder = folder.parent();
+    }
+    if !viewer.mask(step.reader(), &folder)?.contains(Permission::Read) {
+        // The shared folder itself is in the trash, and has to be restored first.
+        return Err(Refusal::Trashed.into());
+    }
+    apply::authorize(step, &folder, Permission::Create)?;
+    Ok(Some(folder))
+}

@@ -1,0 +1,93 @@
+//! What a guest cannot do or be given, beyond what the evaluator withholds.
+
+use node_base::{PermissionSet, Role};
+use raft_meta::access::GUEST_PERMISSIONS;
+use raft_meta::query;
+use raft_schema::caller::Caller;
+use raft_schema::command::{Command, LinkCommand, PermissionCommand, ShareCommand};
+use raft_schema::field;
+use raft_schema::outcome::Refusal;
+use raft_schema::table::acl::{Effect, Trustee};
+use raft_schema::table::guest::{self, GuestRefusal};
+use raft_schema::table::people::Principal;
+
+use crate::rules::{Step, Stop};
+
+/// Refuses a guest's command that would share or create a share, and another user's command that
+/// would make a guest an owner or a manager.
+pub(crate) fn check_command(step: &Step<'_>, command: &Command) -> Result<(), Stop> {
+    let Caller::User(caller) = step.caller else { return Ok(()) };
+    let is_guest = |principal| match principal {
+        Principal::User(user) => guest::is_guest(step.reader(), caller.tenant, user),
+        Principal::Group(_) => Ok(false),
+    };
+    if is_closed(command, Principal::User(caller.user)) && is_guest(Principal::User(caller.user))? {
+        return Err(Refusal::Guest(GuestRefusal::NotAllowed).into());
+    }
+    let owner = "cannot be a guest; ask an administrator to convert the guest to a user";
+    match *command {
+        Command::Share(ShareCommand::Create { owner: principal, .. }) if is_guest(principal)? => {
+            Err(field::rule("owner_id", owner).into())
+        }
+        Command::Permission(PermissionCommand::TransferOwnership { new_owner, .. })
+            if is_guest(new_owner)? =>
+        {
+            Err(field::rule("new_owner_id", owner).into())
+        }
+        Command::Share(
+            ShareCommand::AddMember { principal, role, .. }
+            | ShareCommand::UpdateMember { principal, role: Some(role), .. },
+        ) => check_permissions(step, principal, role.permissions()),
+        Command::Permission(PermissionCommand::AddEntry {
+            trustee: Trustee::User(user),
+            effect: Effect::Allow,
+            permissions,
+            ..
+        }) if exceeds(permissions) && is_guest(Principal::User(user))? => {
+            let rule = "cannot include SHARE or MANAGE_PERMISSIONS for a guest";
+            Err(field::rule("permissions", rule).into())
+        }
+        Command::Share(ShareCommand::Invite { ref email, role: Role::Admin, .. })
+            if field::email("email", email).is_ok() =>
+        {
+            match query::people::user_by_email(step.reader(), caller.tenant, email)? {
+                Some((user, _)) => {
+                    check_permissions(step, Principal::User(user), PermissionSet::ALL)
+                }
+                None => Ok(()),
+            }
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Administrative commands need a role, and those on an item a permission, that no guest has. These
+/// need neither, or would give advice that a guest cannot follow.
+fn is_closed(command: &Command, caller: Principal) -> bool {
+    match command {
+        Command::Share(ShareCommand::AnswerInvitation { .. }) => false,
+        Command::Share(ShareCommand::RemoveMember { principal, .. }) => *principal != caller,
+        Command::Share(_)
+        | Command::Permission(_)
+        | Command::Link(LinkCommand::Create { .. } | LinkCommand::UpdateWithKind { .. }) => true,
+        _ => false,
+    }
+}
+
+fn exceeds(permissions: PermissionSet) -> bool {
+    !(permissions & !GUEST_PERMISSIONS).is_empty()
+}
+
+/// Refuses a role that the evaluator would not honour because the principal is a guest.
+pub(crate) fn check_permissions(
+    step: &Step<'_>,
+    principal: Principal,
+    permissions: PermissionSet,
+) -> Result<(), Stop> {
+    if let (Principal::User(user), true) = (principal, exceeds(permissions))
+        && guest::is_guest(step.reader(), step.who()?.0, user)?
+    {
+        return Err(field::rule("role", "must be reader or contributor for a guest").into());
+    }
+    Ok(())
+}

@@ -1,0 +1,164 @@
+//! Writes the items and versions that a restore has read from a backup. All get new ids.
+
+use node_base::{FileId, Name, ShareId, TenantId, UploadId, limits};
+use raft_meta::query::partial_restore::name_marks;
+use raft_meta::query::tree::holder;
+use raft_schema::chain::{Chain, parent_of, policy};
+use raft_schema::command::NewChunk;
+use raft_schema::command::partial_restore::{SavedItem, SavedVersion};
+use raft_schema::outcome::{Invalid, Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::change::ChangeKind;
+use raft_schema::table::item::{
+    Body, ChunkRef, Content, Item, ItemId, ItemState, Items, Manifest, ManifestPage, ManifestPages,
+    Manifests, Version, Versions,
+};
+use raft_schema::table::partial_restore::IssueKind;
+
+use super::commit::{bytes, current};
+use super::place::{change, list_new, record, require_room};
+use super::{depth, hooks, index, version};
+use crate::rules::permission::restored;
+use crate::rules::quota::{self, Delta};
+use crate::rules::{Step, Stop, content, feed};
+
+/// Creates an item together with its ACL. Returns its chain, and how its ACL differs.
+pub(crate) fn create(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    mut chain: Chain,
+    saved: &SavedItem,
+    manifest: Option<UploadId>,
+) -> Result<(Chain, Option<IssueKind>), Stop> {
+    let (share, name) = (chain.share_id, free_name(step, tenant, &chain, &saved.row.name)?);
+    require_room(step, &chain, &name, None)?;
+    let (id, body, delta, action) = if let Some(saved) = &saved.version {
+        let file = step.new_id();
+        let version = put_version(step, (tenant, share, file), saved, manifest)?;
+        let delta = Delta { bytes: bytes(version.size), files: 1, ..Delta::default() };
+        (ItemId::File(file), Body::File(current(&version, saved.number)), delta, "file.created")
+    } else {
+        depth::check_new_folder(step, &chain)?;
+        let delta = Delta { folders: 1, ..Delta::default() };
+        (ItemId::Folder(step.new_id()), Body::Folder, delta, "folder.created")
+    };
+    let item = Item {
+        share,
+        parent: parent_of(&chain),
+        name,
+        revision: step.index,
+        state: ItemState::Live,
+        has_own_entries: false,
+        body,
+        ..saved.row
+    };
+    index::insert(step, tenant, id, &item)?;
+    list_new(step, tenant, id, &item, policy(&chain))?;
+    quota::charge(step, tenant, share, item.owner, delta)?;
+    hooks::on_restore(step, tenant, saved, id)?;
+    let created = change(id, &item, ChangeKind::Created);
+    chain.items.insert(0, (id, item));
+    let issue = restored::store(step, tenant, &chain, &saved.entries, saved.inherited.as_deref())?;
+    feed::append(step, tenant, share, created)?;
+    record(step, tenant, action, id, vec![("source", "backup".to_owned())])?;
+    Ok((chain, issue))
+}
+
+fn free_name(
+    step: &Step<'_>,
+    tenant: TenantId,
+    folder: &Chain,
+    saved: &Name,
+) -> Result<Name, Stop> {
+    // As with live items, a name stays valid when the share's name policy becomes stricter.
+    for name in name_marks().map(|mark| saved.marked(&mark)) {
+        if holder(step.reader(), tenant, folder, &name, None)?.is_none() {
+            return Ok(name);
+        }
+    }
+    Err(Refusal::NameConflict { item: None }.into())
+}
+
+/// Adds an older version to a restored file in `folder`. Its retention period starts again, or it
+/// could expire at once.
+pub(crate) fn add_version(
+    step: &mut Step<'_>,
+    (tenant, file): (TenantId, FileId),
+    folder: &Chain,
+    saved: &SavedVersion,
+    manifest: Option<UploadId>,
+) -> Result<(), Stop> {
+    let (id, share) = (ItemId::File(file), folder.share_id);
+    let place = (share, parent_of(folder), ItemState::Live);
+    let item = table::get::<Items>(step.reader(), &(tenant, id))?
+        .filter(|item| (item.share, item.parent, item.state) == place)
+        .ok_or(Refusal::NotFound(Noun::File))?;
+    let (owner, mut chain) = (item.owner, folder.clone());
+    chain.items.insert(0, (id, item));
+    if raft_meta::query::job::is_locked(step.reader(), tenant, &chain)? {
+        return Err(Refusal::Locked.into());
+    }
+    if table::has::<Versions>(step.reader(), &(tenant, file, saved.number))? {
+        return Err(Refusal::AlreadyExists.into());
+    }
+    let size = bytes(put_version(step, (tenant, share, file), saved, manifest)?.size);
+    version::retire(step, tenant, share, file, saved.number)?;
+    let delta = Delta { bytes: size, version_bytes: size, ..Delta::default() };
+    quota::charge(step, tenant, share, owner, delta)
+}
+
+/// Refused with `ChunksMissing` unless the content is complete.
+fn put_version(
+    step: &mut Step<'_>,
+    (tenant, share, file): (TenantId, ShareId, FileId),
+    saved: &SavedVersion,
+    manifest: Option<UploadId>,
+) -> Result<Version, Stop> {
+    let (content, size) = if let Some(id) = manifest {
+        content::hold(step, tenant, share, &Content::Paged(id))?;
+        let row = table::get::<Manifests>(step.reader(), &(tenant, id))?;
+        (Content::Paged(id), row.map_or(0, |row| row.size))
+    } else {
+        let (chunks, size) = adopt(step, (tenant, share), &saved.chunks)?;
+        (Content::Inline(chunks), size)
+    };
+    if size != saved.row.size {
+        return Err(Refusal::ChunksMissing { indexes: Vec::new() }.into());
+    }
+    let version = Version { id: step.new_id(), superseded_at: None, content, ..saved.row.clone() };
+    version::put(step, (tenant, file, saved.number), &version)?;
+    Ok(version)
+}
+
+/// Appends a page to a manifest, which is created with one holder.
+pub(crate) fn append_page(
+    step: &mut Step<'_>,
+    (tenant, share): (TenantId, ShareId),
+    id: UploadId,
+    chunks: &[NewChunk],
+) -> Result<(), Stop> {
+    let empty = Manifest { holders: 1, share, chunks: 0, size: 0, pages: 0 };
+    let mut row = table::get::<Manifests>(step.reader(), &(tenant, id))?.unwrap_or(empty);
+    let (chunks, size) = adopt(step, (tenant, share), chunks)?;
+    let page = ManifestPage { offset: row.size, chunks: chunks.into_iter().map(Some).collect() };
+    table::put::<ManifestPages>(step.tables, &(tenant, id, row.pages), &page)?;
+    row.chunks += page.chunks.len() as u64;
+    row.size += size;
+    row.pages += 1;
+    Ok(table::put::<Manifests>(step.tables, &(tenant, id), &row)?)
+}
+
+/// Takes a reference to each chunk. Returns the references and their total size.
+fn adopt(
+    step: &mut Step<'_>,
+    (tenant, share): (TenantId, ShareId),
+    chunks: &[NewChunk],
+) -> Result<(Vec<ChunkRef>, u64), Stop> {
+    if chunks.len() > limits::MANIFEST_PAGE {
+        let max = limits::MANIFEST_PAGE as u64;
+        return Err(Refusal::invalid("chunks", Invalid::TooMany { max }).into());
+    }
+    content::adopt(step, tenant, share, chunks)?;
+    let references = chunks.iter().map(|chunk| ChunkRef { hash: chunk.hash, size: chunk.size });
+    Ok((references.collect(), chunks.iter().map(|chunk| u64::from(chunk.size)).sum()))
+}

@@ -1,0 +1,292 @@
+//! Questions about all that lies below a folder, answered without looking at most of it.
+
+use std::collections::BTreeMap;
+
+use node_base::{FolderId, Permission, ShareId, TenantId};
+use raft_meta::access::{FolderFilter, Viewer};
+use raft_meta::query::tree::{contents, is_below};
+use raft_schema::chain::{Chain, parent_of};
+use raft_schema::outcome::{Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::Listed;
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::tables::{Reader, TableError};
+
+use super::place::{ITEMS_MAX, bottom};
+use crate::rules::{Step, Stop};
+
+/// Whether an operation checks the caller's permission on an item's descendants.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Descendants {
+    Check,
+    /// A job checks them in steps of its own.
+    Skip,
+}
+
+impl Descendants {
+    /// Refuses unless the caller has the permission on every descendant of the chain's bottom. The
+    /// refusal names no item.
+    pub(super) fn require(
+        self,
+        step: &Step<'_>,
+        chain: &Chain,
+        permission: Permission,
+    ) -> Result<(), Stop> {
+        let shortcut = match self {
+            Self::Check => shortcut(step, chain, permission)?,
+            Self::Skip => Some(true),
+        };
+        match shortcut {
+            Some(true) => Ok(()),
+            Some(false) => Err(Refusal::PermissionDenied.into()),
+            None => {
+                // Only a device's batch of changes, which cannot become a job, gets this far with a
+                // large subtree.
+                let most = if step.level()? >= 2 { usize::MAX } else { ITEMS_MAX };
+                walk(step.reader(), &step.viewer()?, chain, permission, most)
+            }
+        }
+    }
+}
+
+/// Whether checking the permission means visiting every descendant.
+pub(crate) fn needs_walk(
+    step: &Step<'_>,
+    chain: &Chain,
+    permission: Permission,
+) -> Result<bool, Stop> {
+    Ok(shortcut(step, chain, permission)?.is_none())
+}
+
+/// Decides whether the caller has the permission on every descendant, without visiting each.
+///
+/// An item without its own ACL has what its folder passes on, so it is enough to look at that and
+/// at the descendants with ACLs. Returns `None` when the result depends on the items' owners, or
+/// when there are too many ACLs.
+fn shortcut(step: &Step<'_>, chain: &Chain, permission: Permission) -> Result<Option<bool>, Stop> {
+    let (id, _) = bottom(chain)?;
+    let viewer = step.viewer()?;
+    let tables = step.reader();
+    let is_empty = match id {
+        ItemId::File(_) => true,
+        ItemId::Folder(_) => {
+            contents(tables, viewer.tenant(), chain.share_id, parent_of(chain), 0)?.is_empty()
+        }
+    };
+    if is_empty || viewer.passes_all() {
+        return Ok(Some(true));
+    }
+    let hands = |chain: &Chain| -> Result<bool, TableError> {
+        let filter = FolderFilter::of(tables, &viewer, chain)?;
+        Ok(filter.hands().iter().all(|mask| mask.contains(permission)))
+    };
+    if !hands(chain)? {
+        return Ok(None);
+    }
+    let Some(below) = listed_below(tables, viewer.tenant(), chain.share_id, id)? else {
+        return Ok(None);
+    };
+    for id in below {
+        let Some(listed) = Chain::of(tables, viewer.tenant(), id)? else { continue };
+        if !viewer.mask(tables, &listed)?.contains(permission) {
+            return Ok(Some(false));
+        }
+        if matches!(id, ItemId::Folder(_)) && !hands(&listed)? {
+            return Ok(None);
+        }
+    }
+    Ok(Some(true))
+}
+
+/// The items below this one that have lists of their own, or do not inherit; nothing where there is
+/// too much to look through.
+///
+/// Everybody waits while a command is applied, and one may ask this of a thousand folders. So what
+/// lies below is looked through, which for all of them together is no more than the share holds;
+/// only what is too much for that is told by where each list of the share lies.
+pub(super) fn listed_below(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    share: ShareId,
+    top: ItemId,
+) -> Result<Option<Vec<ItemId>>, TableError> {
+    let ItemId::Folder(top) = top else { return Ok(Some(Vec::new())) };
+    if table::some::<Listed>(tables, &(tenant, share), 1)?.is_empty() {
+        return Ok(Some(Vec::new()));
+    }
+    match listed_from_above(tables, (tenant, share), top)? {
+        None => listed_from_below(tables, (tenant, share), top),
+        found => Ok(found),
+    }
+}
+
+fn listed_from_above(
+    tables: &dyn Reader,
+    (tenant, share): (TenantId, ShareId),
+    top: FolderId,
+) -> Result<Option<Vec<ItemId>>, TableError> {
+    let (mut open, mut seen, mut found) = (vec![top], 0, Vec::new());
+    while let Some(folder) = open.pop() {
+        for id in contents(tables, tenant, share, Some(folder), ITEMS_MAX - seen)? {
+            seen += 1;
+            if seen > ITEMS_MAX {
+                return Ok(None);
+            }
+            if table::has::<Listed>(tables, &(tenant, share, id))? {
+                found.push(id);
+            }
+            if let ItemId::Folder(folder) = id {
+                open.push(folder);
+            }
+        }
+    }
+    Ok(Some(found))
+}
+
+fn listed_from_below(
+    tables: &dyn Reader,
+    (tenant, share): (TenantId, ShareId),
+    top: FolderId,
+) -> Result<Option<Vec<ItemId>>, TableError> {
+    let ids = table::some::<Listed>(tables, &(tenant, share), ITEMS_MAX + 1)?;
+    if ids.len() > ITEMS_MAX {
+        return Ok(None);
+    }
+    let mut known = BTreeMap::from([(top, true)]);
+    let mut found = Vec::new();
+    for (_, _, id) in ids {
+        if id != ItemId::Folder(top) && is_below(tables, tenant, &mut known, id)? {
+            found.push(id);
+        }
+    }
+    Ok(Some(found))
+}
+
+fn walk(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    chain: &Chain,
+    permission: Permission,
+    most: usize,
+) -> Result<(), Stop> {
+    let (tenant, share) = (viewer.tenant(), chain.share_id);
+    let mut open = vec![(parent_of(chain), FolderFilter::of(tables, viewer, chain)?)];
+    let mut seen = 0;
+    while let Some((folder, filter)) = open.pop() {
+        for id in contents(tables, tenant, share, folder, most)? {
+            seen += 1;
+            if seen > most {
+                return Err(too_many("check").into());
+            }
+            let item = table::get::<Items>(tables, &(tenant, id))?;
+            let item = item.ok_or(TableError::Invariant("a listed item is not there"))?;
+            if !filter.mask(tables, id, &item)?.contains(permission) {
+                return Err(Refusal::PermissionDenied.into());
+            }
+            if let ItemId::Folder(folder) = id {
+                open.push((Some(folder), filter.descend(tables, folder, &item)?));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The refusal of what would have to touch more items than one command may.
+pub(super) fn too_many(what: &str) -> Refusal {
+    let rule = format!(
+        "is too large to {what} in one step (over {ITEMS_MAX} items, or too many versions or \
+         chunks); work on smaller parts"
+    );
+    Refusal::invalid("id", Invalid::Rule(rule))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use node_base::Permission;
+    use raft_schema::command::{Command, ItemCommand, PermissionCommand};
+    use raft_schema::outcome::Answer;
+    use raft_schema::table;
+    use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
+    use raft_schema::table::cluster::AgreedLevels;
+
+    use super::{ItemId, listed_from_above, listed_from_below};
+    use crate::fixture::follower::Tree;
+
+    #[test]
+    fn a_check_of_every_descendant_has_a_size_limit_only_at_level_1() {
+        let mut tree = Tree::new();
+        let (ann, share) = (tree.fixture.ann, tree.fixture.share);
+        let top = tree.folder(None, "top");
+        for n in 0..=super::ITEMS_MAX {
+            tree.folder(Some(top), &n.to_string());
+        }
+        // Ann may delete only what she owns, which is everything.
+        for (trustee, effect, target) in [
+            (Trustee::CreatorOwner, Effect::Allow, Target::Item(ItemId::Folder(top))),
+            (Trustee::User(ann), Effect::Deny, Target::Share(share)),
+        ] {
+            let (permissions, applies_to) = (Permission::Delete.into(), AppliesTo::ChildrenOnly);
+            let add =
+                PermissionCommand::AddEntry { target, trustee, effect, permissions, applies_to };
+            tree.fixture.run(ann, Command::Permission(add)).expect("ann may");
+        }
+        let own = PermissionCommand::AddEntry {
+            target: Target::Item(ItemId::Folder(top)),
+            trustee: Trustee::User(ann),
+            effect: Effect::Allow,
+            permissions: Permission::Delete.into(),
+            applies_to: AppliesTo::ThisOnly,
+        };
+        tree.fixture.run(ann, Command::Permission(own)).expect("ann may");
+        let too_many = super::too_many("check");
+        for (level, expected) in [(1, Err(too_many)), (2, Ok(Answer::Done))] {
+            table::put::<AgreedLevels>(&mut tree.fixture.tables, &(), &level).expect("memory");
+            assert_eq!(tree.run(ann, ItemCommand::Delete { item: ItemId::Folder(top) }), expected);
+        }
+    }
+
+    #[test]
+    fn lists_below_a_folder_are_the_same_from_above_and_from_below() {
+        let mut tree = Tree::new();
+        let top = tree.folder(None, "top");
+        let inner = tree.folder(Some(top), "inner");
+        let deep = tree.folder(Some(inner), "deep");
+        let beside = tree.folder(None, "beside");
+        let mut files = Vec::new();
+        for folder in [top, inner, deep, beside] {
+            files.push(ItemId::File(tree.file(Some(folder), "listed", 1)));
+            tree.file(Some(folder), "plain", 1);
+        }
+        let (ann, bob) = (tree.fixture.ann, tree.fixture.bob);
+        for item in files.iter().copied().chain([top, inner].map(ItemId::Folder)) {
+            let command = PermissionCommand::AddEntry {
+                target: Target::Item(item),
+                trustee: Trustee::User(bob),
+                effect: Effect::Deny,
+                permissions: Permission::Delete.into(),
+                applies_to: AppliesTo::ThisOnly,
+            };
+            tree.fixture.run(ann, Command::Permission(command)).expect("ann may");
+        }
+        tree.run(ann, ItemCommand::Delete { item: files[1] }).expect("ann may");
+        let (tables, share) = (&tree.fixture.tables, (tree.fixture.tenant, tree.fixture.share));
+        let set = |found: Option<Vec<ItemId>>| -> BTreeSet<ItemId> {
+            found.expect("few").into_iter().collect()
+        };
+        let inner_too = ItemId::Folder(inner);
+        for (folder, expected) in [
+            (top, vec![files[0], files[1], files[2], inner_too]),
+            (inner, vec![files[1], files[2]]),
+            (deep, vec![files[2]]),
+            (beside, vec![files[3]]),
+        ] {
+            let expected = BTreeSet::from_iter(expected);
+            let from_above = listed_from_above(tables, share, folder).expect("memory");
+            assert_eq!(set(from_above), expected);
+            let from_below = listed_from_below(tables, share, folder).expect("memory");
+            assert_eq!(set(from_below), expected);
+        }
+    }
+}

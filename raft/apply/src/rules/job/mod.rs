@@ -1,0 +1,344 @@
+//! Replicated jobs: leases, checkpoints, retries, cancellation and expiry.
+//!
+//! A node claims a job and receives a fence. Every later command of that holder carries the fence,
+//! and is refused once another claim has replaced it. Safety rests on the fence alone; time only
+//! decides when a takeover is allowed.
+
+mod nested;
+mod offboarding;
+pub(crate) mod restore;
+pub(crate) mod retention;
+mod revert;
+mod stage;
+mod subtree;
+#[cfg(test)]
+mod tests;
+mod walk;
+
+use std::ops::ControlFlow;
+
+use node_base::plant::{self, Bug};
+use node_base::{Duration, JobId, NodeId, TenantId, UserId, backoff, limits};
+use raft_meta::query::{self, Denied};
+use raft_schema::caller::{Caller, Scope};
+use raft_schema::command::backup::{BACKUP_JOB, PARTIAL_RESTORE_JOB};
+use raft_schema::command::compliance::{RESTORE_JOB, RETENTION_JOB};
+use raft_schema::command::job::{LISTING_INDEX, OFFBOARDING_JOB};
+use raft_schema::command::{JobCommand, JobLease, JobReport, LeaseStatus};
+use raft_schema::outcome::{Answer, Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::audit::Category;
+use raft_schema::table::job::{
+    ActiveJobs, Job, JobFailure, JobState, Jobs, JobsByExpiry, Progress, SubtreeJobs, TenantJobs,
+};
+use raft_schema::tables::{TableError, Writer};
+
+use super::audit::{self, Draft};
+use super::item::index;
+use super::{Step, Stop};
+
+/// How long a finished job stays visible.
+const KEPT: Duration = Duration::from_secs(7 * 24 * 3_600);
+/// Consecutive failures after which a job is given up.
+const ATTEMPTS_MAX: u32 = 10;
+/// The backoff starts at one second and doubles up to this.
+const BACKOFF_MAX: Duration = Duration::from_secs(300);
+/// Bytes of a job's kind, checkpoint and error message.
+const KIND_MAX: usize = 64;
+const CHECKPOINT_MAX: usize = 64 << 10;
+const MESSAGE_MAX: usize = 1_024;
+
+const _: () = assert!(
+    KEPT.as_secs() > limits::OUTCOME_KEPT.as_secs(),
+    "a repeated request finds the job that its idempotency key names"
+);
+
+pub(crate) fn run(step: &mut Step<'_>, command: &JobCommand) -> Result<Answer, Stop> {
+    match command {
+        JobCommand::Subtree { operation, rows, remember } => {
+            subtree::start(step, operation, *rows, remember.as_ref())
+        }
+        JobCommand::Start { kind, tenant, checkpoint } => {
+            start(step, kind, *tenant, checkpoint).map(Answer::Job)
+        }
+        JobCommand::Claim { job, stalled_at } => claim(step, *job, *stalled_at).map(Answer::Lease),
+        JobCommand::Step { lease, rows } => {
+            with_lease(step, *lease, |step, job| advance(step, lease.job, job, (*rows).max(1)))
+        }
+        JobCommand::Report { lease, report } => {
+            with_lease(step, *lease, |step, job| note(step, lease.job, job, report))
+        }
+        JobCommand::Cancel { job } => cancel(step, *job).map(|()| Answer::Done),
+        JobCommand::Offboard { user, successor, revokes_links } => {
+            super::offboarding::start(step, (*user, *successor), *revokes_links).map(Answer::Job)
+        }
+    }
+}
+
+/// Runs one bounded step of a job whose work is in the metadata itself.
+fn advance(step: &mut Step<'_>, id: JobId, job: &mut Job, rows: u32) -> Result<(), Stop> {
+    if table::has::<SubtreeJobs>(step.reader(), &(id,))? {
+        return subtree::advance(step, id, job, rows);
+    }
+    match job.kind.as_str() {
+        RESTORE_JOB => return restore::advance(step, id, job, rows),
+        RETENTION_JOB => return retention::advance(step, id, job, rows),
+        OFFBOARDING_JOB => return offboarding::advance(step, id, job, rows),
+        _ => {}
+    }
+    if job.kind != LISTING_INDEX {
+        let rule = Invalid::Rule(format!("a job of kind {} has no replicated step", job.kind));
+        return Err(Refusal::invalid("job", rule).into());
+    }
+    let indexed = index::backfill(step.tables, rows)?;
+    job.progress.done += u64::from(indexed);
+    note_success(job);
+    if indexed < rows {
+        finish(step, id, job, JobState::Succeeded)?;
+    }
+    Ok(())
+}
+
+/// Starts a system job, or returns the unfinished one of the same kind and tenant.
+fn start(
+    step: &mut Step<'_>,
+    kind: &str,
+    tenant: Option<TenantId>,
+    checkpoint: &[u8],
+) -> Result<JobId, Stop> {
+    check_length("kind", kind.len(), KIND_MAX)?;
+    check_length("checkpoint", checkpoint.len(), CHECKPOINT_MAX)?;
+    let active = query::job::active(step.reader())?;
+    let is_same = |job: &Job| job.kind == kind && job.tenant == tenant && job.owner.is_none();
+    match active.iter().find(|(_, job)| is_same(job)) {
+        Some((id, _)) => Ok(*id),
+        None if kind == BACKUP_JOB => super::backup::start_due(step),
+        None => Ok(create(step, kind, tenant, None, checkpoint.to_vec())?),
+    }
+}
+
+fn check_length(field: &str, length: usize, max: usize) -> Result<(), Refusal> {
+    if length > max {
+        return Err(Refusal::invalid(field, Invalid::TooLong { max: max as u64 }));
+    }
+    Ok(())
+}
+
+/// Queues a job. A command of any family can call this to commit the job with its own changes.
+pub(crate) fn create(
+    step: &mut Step<'_>,
+    kind: &str,
+    tenant: Option<TenantId>,
+    owner: Option<UserId>,
+    checkpoint: Vec<u8>,
+) -> Result<JobId, TableError> {
+    let id = step.new_id();
+    let job = Job {
+        kind: kind.to_owned(),
+        tenant,
+        owner,
+        state: JobState::Queued,
+        fence: 0,
+        holder: None,
+        claimable_at: step.now,
+        checkpoint,
+        progress: Progress::default(),
+        failed_attempts: 0,
+        failure: None,
+        result: None,
+        created_at: step.now,
+        updated_at: step.now,
+        finished_at: None,
+        revision: step.index,
+    };
+    table::put::<Jobs>(step.tables, &(id,), &job)?;
+    table::put::<ActiveJobs>(step.tables, &(id,), &())?;
+    if let Some(tenant) = tenant {
+        table::put::<TenantJobs>(step.tables, &(tenant, id), &owner)?;
+    }
+    Ok(id)
+}
+
+fn calling_node(step: &Step<'_>) -> Result<NodeId, Refusal> {
+    match step.caller {
+        Caller::Node(node) => Ok(*node),
+        Caller::User(_) | Caller::Link(_) | Caller::System(_) => Err(Refusal::WrongCaller),
+    }
+}
+
+fn load_active(step: &Step<'_>, id: JobId) -> Result<Job, Stop> {
+    let is_active = table::has::<ActiveJobs>(step.reader(), &(id,))?;
+    Ok(query::job::row(step.reader(), id)?.filter(|_| is_active).ok_or(Refusal::LeaseLost)?)
+}
+
+/// Gives the lease to the calling node and returns the new fence. A node may replace its own lease
+/// at once, since it has restarted or missed the response to its claim.
+fn claim(step: &mut Step<'_>, id: JobId, stalled_at: Option<u64>) -> Result<u64, Stop> {
+    let node = calling_node(step)?;
+    let mut job = load_active(step, id)?;
+    if step.now < job.claimable_at && job.holder != Some(node) && stalled_at != Some(job.revision) {
+        return Err(Refusal::LeaseLost.into());
+    }
+    job.fence += 1;
+    job.holder = Some(node);
+    job.claimable_at = step.now.after(JobLease::DURATION);
+    if job.state == JobState::Queued {
+        job.state = JobState::Running;
+    }
+    save(step, id, &mut job)?;
+    Ok(job.fence)
+}
+
+/// Runs a holder's command if its lease is the current one, and renews the lease.
+pub(crate) fn with_lease(
+    step: &mut Step<'_>,
+    lease: JobLease,
+    work: impl FnOnce(&mut Step<'_>, &mut Job) -> Result<(), Stop>,
+) -> Result<Answer, Stop> {
+    let node = calling_node(step)?;
+    let mut job = load_active(step, lease.job)?;
+    let is_current = job.fence == lease.fence && job.holder == Some(node);
+    if !is_current && !plant::on(Bug::StaleJobHolder) {
+        return Err(Refusal::LeaseLost.into());
+    }
+    job.claimable_at = step.now.after(JobLease::DURATION);
+    work(step, &mut job)?;
+    save(step, lease.job, &mut job)?;
+    Ok(Answer::JobLease(if job.holder.is_some() {
+        LeaseStatus::Held
+    } else {
+        LeaseStatus::Released
+    }))
+}
+
+fn note(step: &mut Step<'_>, id: JobId, job: &mut Job, report: &JobReport) -> Result<(), Stop> {
+    match report {
+        JobReport::Alive => {}
+        JobReport::Checkpoint { checkpoint, progress } => {
+            check_length("checkpoint", checkpoint.len(), CHECKPOINT_MAX)?;
+            (job.checkpoint, job.progress) = (checkpoint.clone(), *progress);
+            note_success(job);
+        }
+        JobReport::Succeeded => finish(step, id, job, JobState::Succeeded)?,
+        JobReport::Failed { message, is_retryable } => {
+            let message = message[..message.floor_char_boundary(MESSAGE_MAX)].to_owned();
+            fail(step, id, job, JobFailure::Error(message), *is_retryable)?;
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn note_success(job: &mut Job) {
+    if !job.state.is_final() {
+        (job.failed_attempts, job.failure) = (0, None);
+    }
+}
+
+/// Queues the job again after a backoff, or ends it. The cleanup of a finished job is never given
+/// up.
+fn fail(
+    step: &mut Step<'_>,
+    id: JobId,
+    job: &mut Job,
+    failure: JobFailure,
+    is_retryable: bool,
+) -> Result<(), TableError> {
+    job.failed_attempts = job.failed_attempts.saturating_add(1);
+    if !job.state.is_final() {
+        job.failure = Some(failure);
+        if !is_retryable || job.failed_attempts >= ATTEMPTS_MAX {
+            return finish(step, id, job, JobState::Failed);
+        }
+        job.state = JobState::Queued;
+    }
+    let delay = backoff::delay(Duration::from_secs(1), job.failed_attempts - 1, BACKOFF_MAX);
+    (job.holder, job.claimable_at) = (None, step.now.after(delay));
+    Ok(())
+}
+
+/// Gives the job its final state, unless it has one.
+pub(crate) fn finish(
+    step: &mut Step<'_>,
+    id: JobId,
+    job: &mut Job,
+    state: JobState,
+) -> Result<(), TableError> {
+    if job.state.is_final() {
+        return Ok(());
+    }
+    if state == JobState::Succeeded {
+        note_success(job);
+        job.progress.done = job.progress.total.unwrap_or(job.progress.done);
+        job.progress.total = Some(job.progress.done);
+    }
+    (job.state, job.finished_at) = (state, Some(step.now));
+    if job.kind == BACKUP_JOB {
+        super::backup::end(step, id, job)?;
+    }
+    if job.kind == PARTIAL_RESTORE_JOB {
+        super::partial_restore::end(step, id)?;
+    }
+    super::transfer::end(step, id, job)?;
+    subtree::end(step, id, state)
+}
+
+/// Writes the row. A finished job with nothing left to clean up stops being active.
+pub(crate) fn save(step: &mut Step<'_>, id: JobId, job: &mut Job) -> Result<(), TableError> {
+    (job.updated_at, job.revision) = (step.now, step.index);
+    store(step.tables, id, job)
+}
+
+/// As [`save`], outside a command.
+pub(crate) fn store(tables: &mut dyn Writer, id: JobId, job: &mut Job) -> Result<(), TableError> {
+    if job.state.is_final() && !table::has::<SubtreeJobs>(tables, &(id,))? {
+        (job.holder, job.checkpoint) = (None, Vec::new());
+        table::delete::<ActiveJobs>(tables, &(id,))?;
+        table::put::<JobsByExpiry>(tables, &(job.updated_at.after(KEPT), id), &job.state)?;
+    }
+    table::put::<Jobs>(tables, &(id,), job)
+}
+
+/// Cancels a job that the caller started or administers. A finished job stays as it is.
+fn cancel(step: &mut Step<'_>, id: JobId) -> Result<(), Stop> {
+    let viewer = step.viewer()?;
+    let mut job = query::job::get(step.reader(), &viewer, id).map_err(|denied| match denied {
+        Denied::Refused(refusal) => Stop::Refused(refusal),
+        Denied::Failed(error) => Stop::Failed(error),
+    })?;
+    if !query::job::administers(&viewer, &job) && !step.user()?.scopes.contains(Scope::FilesWrite) {
+        return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
+    }
+    if job.state.is_final() {
+        return Ok(());
+    }
+    finish(step, id, &mut job, JobState::Cancelled)?;
+    save(step, id, &mut job)?;
+    let draft = Draft::info(Category::Admin, "job.cancelled", id, vec![("kind", job.kind)]);
+    audit::record(step, job.tenant.unwrap_or(viewer.tenant()), draft)
+}
+
+/// Deletes at most `limit` jobs that finished long enough ago, and returns how many.
+pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError> {
+    let (now, mut due) = (step.now, Vec::new());
+    table::scan::<JobsByExpiry>(step.reader(), &(), &mut |key, _| {
+        if key.0 > now || due.len() >= limit as usize {
+            return ControlFlow::Break(());
+        }
+        due.push(key);
+        ControlFlow::Continue(())
+    })?;
+    for (at, id) in &due {
+        let job = query::job::row(step.reader(), *id)?;
+        if job.as_ref().is_some_and(|job| job.kind == PARTIAL_RESTORE_JOB) {
+            super::partial_restore::forget(step, *id)?;
+        }
+        if let Some(tenant) = job.and_then(|job| job.tenant) {
+            table::delete::<TenantJobs>(step.tables, &(tenant, *id))?;
+        }
+        table::delete::<table::transfer::Transfers>(step.tables, &(*id,))?;
+        table::delete::<table::job::JobLimits>(step.tables, &(*id,))?;
+        table::delete::<Jobs>(step.tables, &(*id,))?;
+        table::delete::<JobsByExpiry>(step.tables, &(*at, *id))?;
+    }
+    Ok(u32::try_from(due.len()).unwrap_or(limit))
+}

@@ -1,0 +1,288 @@
+//! The job that restores a folder or share to a point in time, or undoes such a restore.
+//!
+//! The job first writes one task per item, and then carries the tasks out as ordinary changes of
+//! its user. Items keep their ids and ACLs, contents become new versions of the stored chunks, and
+//! clients follow through the change feed. Each task records the state that it replaced, and those
+//! states are the tasks of an undo.
+
+use node_base::{JobId, Permission, Timestamp};
+use raft_meta::access::{self, ExposureCheck};
+use raft_meta::query::compliance::history::FeedReader;
+use raft_meta::query::compliance::restore::{self as plan, Planner};
+use raft_meta::query::{self, Denied};
+use raft_schema::caller::Caller;
+use raft_schema::chain::Chain;
+use raft_schema::command::compliance::RESTORE_JOB;
+use raft_schema::field;
+use raft_schema::outcome::Refusal;
+use raft_schema::table::acl::Target;
+use raft_schema::table::audit::Category;
+use raft_schema::table::change::ShareFeeds;
+use raft_schema::table::compliance::{
+    ComplianceRefusal, ItemTarget, Restore, RestoreCounts, RestoreHistories, RestorePhase,
+    RestoreRoot, RestoreSource, RestoreTask, RestoreTasks, Restores,
+};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::job::{Job, JobFailure, JobState, Jobs, Progress};
+use raft_schema::table::{self, Table};
+use raft_schema::tables::{Reader, TableError};
+
+use super::{create, fail, finish, nested, note_success, revert};
+use crate::rules::audit::{self, Draft};
+use crate::rules::{self, Step, Stop};
+
+/// Restores that run in one tenant at the same time.
+const TENANT_JOBS_MAX: usize = 8;
+/// Reading and planning touch one row per item, so those steps take this many times more items.
+const PLANNING_FACTOR: usize = 5;
+
+pub(crate) fn stop(denied: Denied) -> Stop {
+    match denied {
+        Denied::Refused(refusal) => Stop::Refused(refusal),
+        Denied::Failed(error) => Stop::Failed(error),
+    }
+}
+
+fn target_of(root: RestoreRoot) -> Target {
+    root.folder.map_or(Target::Share(root.share), |folder| Target::Item(ItemId::Folder(folder)))
+}
+
+pub(crate) fn start(step: &mut Step<'_>, target: Target, at: Timestamp) -> Result<JobId, Stop> {
+    let viewer = step.viewer()?;
+    let chain = plan::authorize(step.reader(), &viewer, target).map_err(stop)?;
+    plan::check_time(step.reader(), &viewer, &chain, at).map_err(stop)?;
+    let feed = table::get::<ShareFeeds>(step.reader(), &(viewer.tenant(), chain.share_id))?;
+    let phase = RestorePhase::Read(feed.unwrap_or_default().last);
+    begin(step, &chain, RestoreSource::PointInTime(at), phase)
+}
+
+pub(crate) fn undo(step: &mut Step<'_>, id: JobId) -> Result<JobId, Stop> {
+    let viewer = step.viewer()?;
+    let (original, _) = plan::get(step.reader(), &viewer, id).map_err(stop)?;
+    if original.caller.tenant != viewer.tenant() {
+        return Err(Refusal::PermissionDenied.into());
+    }
+    let chain = plan::authorize(step.reader(), &viewer, target_of(original.root)).map_err(stop)?;
+    if let Some(earlier) = original.undone_by
+        && query::job::row(step.reader(), earlier)?
+            .is_some_and(|job| job.state == JobState::Succeeded)
+    {
+        let rule = format!("the restore has already been undone by {earlier}");
+        return Err(field::rule("id", &rule).into());
+    }
+    let job = begin(step, &chain, RestoreSource::Undo(id), RestorePhase::Plan(None))?;
+    table::put::<Restores>(step.tables, &(id,), &Restore { undone_by: Some(job), ..original })?;
+    Ok(job)
+}
+
+fn begin(
+    step: &mut Step<'_>,
+    chain: &Chain,
+    source: RestoreSource,
+    phase: RestorePhase,
+) -> Result<JobId, Stop> {
+    apply::authorize(step, chain, Permission::Write)?;
+    let caller = step.user()?.clone();
+    let (tenant, root, mut running) = (caller.tenant, plan::root_of(chain), 0);
+    for (id, _) in query::job::active(step.reader())? {
+        let Some(other) = table::get::<Restores>(step.reader(), &(id,))? else { continue };
+        if other.root.share == root.share {
+            return Err(Refusal::Compliance(ComplianceRefusal::RestoreRunning).into());
+        }
+        running += usize::from(other.caller.tenant == tenant);
+    }
+    if running >= TENANT_JOBS_MAX {
+        return Err(Refusal::TooManyJobs.into());
+    }
+    let id = create(step, RESTORE_JOB, Some(tenant), Some(caller.user), Vec::new())?;
+    let counts = RestoreCounts::default();
+    let row = Restore { caller, root, source, phase, counts, undone_by: None };
+    table::put::<Restores>(step.tables, &(id,), &row)?;
+    let (action, detail) = match source {
+        RestoreSource::PointInTime(at) => ("restore.started", ("at", at.to_string())),
+        RestoreSource::Undo(job) => ("restore.undo_started", ("undoes", job.to_string())),
+    };
+    let (resource, payload) =
+        (access::id_text(chain.target()), vec![("job_id", id.to_string()), detail]);
+    audit::record(step, tenant, Draft::warning(Category::Compliance, action, resource, payload))?;
+    Ok(id)
+}
+
+/// Runs one step. A refusal undoes the step and fails the job, not the command.
+pub(super) fn advance(
+    step: &mut Step<'_>,
+    id: JobId,
+    job: &mut Job,
+    rows: u32,
+) -> Result<(), Stop> {
+    let state = table::get::<Restores>(step.reader(), &(id,))?;
+    let Some(mut state) = state else { return Ok(finish(step, id, job, JobState::Failed)?) };
+    let (caller, mut progress) = (Caller::User(state.caller.clone()), job.progress);
+    let outcome = step.attempt(|step| {
+        let (tables, mut context) = nested::split(step);
+        context.caller = &caller;
+        context.run(tables, |step| work(step, id, &mut state, &mut progress, rows as usize))
+    })?;
+    match outcome {
+        Ok(is_finished) => {
+            job.progress = progress;
+            note_success(job);
+            table::put::<Restores>(step.tables, &(id,), &state)?;
+            if is_finished {
+                finish(step, id, job, JobState::Succeeded)?;
+            }
+        }
+        Err(refusal) => {
+            // Another job's lock is temporary.
+            let is_retryable = refusal == Refusal::Locked;
+            fail(step, id, job, JobFailure::Refused(refusal), is_retryable)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether the restore has finished.
+fn work(
+    step: &mut Step<'_>,
+    id: JobId,
+    state: &mut Restore,
+    progress: &mut Progress,
+    rows: usize,
+) -> Result<bool, Stop> {
+    query::people::admit(step.reader(), &state.caller)??;
+    let chain = plan::authorize(step.reader(), &step.viewer()?, target_of(state.root));
+    if chain.map_err(stop)?.share_id != state.root.share {
+        return Err(field::rule("id", "the folder was moved to another share").into());
+    }
+    let (after, is_trash_phase) = match state.phase {
+        RestorePhase::Read(_) | RestorePhase::ReadTenant { .. } => {
+            state.phase = read_feed(step, id, state, rows * PLANNING_FACTOR)?;
+            return Ok(false);
+        }
+        RestorePhase::Plan(after) => {
+            let (tasks, last) = plan_some(step, id, state, after, rows * PLANNING_FACTOR)?;
+            progress.total = Some(progress.total.unwrap_or(0) + tasks);
+            state.phase = last.map_or(RestorePhase::Revert(None), |_| RestorePhase::Plan(last));
+            return Ok(false);
+        }
+        RestorePhase::Revert(after) => (after, false),
+        RestorePhase::Trash(after) => (after, true),
+    };
+    let tasks = page::<RestoreTasks>(step.reader(), id, after, rows)?;
+    let mut check = ExposureCheck::new(state.caller.tenant, step.now);
+    for (item, task) in &tasks {
+        if task.target.location.is_none() == is_trash_phase {
+            revert::carry_out(step, (id, state.root.share), *item, &mut check, &mut state.counts)?;
+            progress.done += 1;
+        }
+    }
+    let last = tasks.last().map(|(item, _)| *item);
+    state.phase = match last {
+        Some(_) if !is_trash_phase => RestorePhase::Revert(last),
+        _ => RestorePhase::Trash(last),
+    };
+    Ok(is_trash_phase && last.is_none())
+}
+
+/// Returns up to `limit` of a job's rows that follow `after`.
+fn page<T: Table<Key = (JobId, ItemId)>>(
+    tables: &dyn Reader,
+    job: JobId,
+    after: Option<ItemId>,
+    limit: usize,
+) -> Result<Vec<(ItemId, T::Row)>, TableError> {
+    let start = after.map(|after| (job, after));
+    let rows = table::range::read::<T>(tables, &(job,), start.as_ref(), false, limit + 1)?;
+    let rows = rows.into_iter().filter(|(key, _)| Some(key.1) != after);
+    Ok(rows.take(limit).map(|(key, row)| (key.1, row)).collect())
+}
+
+/// Takes back up to `rows` changes, and returns the next phase.
+fn read_feed(
+    step: &mut Step<'_>,
+    id: JobId,
+    state: &Restore,
+    rows: usize,
+) -> Result<RestorePhase, Stop> {
+    let (tenant, share) = (state.caller.tenant, state.root.share);
+    let RestoreSource::PointInTime(at) = state.source else { return Ok(RestorePhase::Plan(None)) };
+    let mut phase = state.phase;
+    for _ in 0..rows {
+        let tables = step.reader();
+        let history = &|item: ItemId| table::get::<RestoreHistories>(tables, &(id, item));
+        let reader = FeedReader { tables, tenant, share, at, history };
+        let (next, rewound) = reader.step(phase).map_err(stop)?;
+        if let Some((item, past)) = rewound {
+            table::put::<RestoreHistories>(step.tables, &(id, item), &past)?;
+        }
+        phase = next;
+        if phase == RestorePhase::Plan(None) {
+            break;
+        }
+    }
+    Ok(phase)
+}
+
+/// Writes the tasks for the next `rows` items. Returns their number and the last item examined.
+fn plan_some(
+    step: &mut Step<'_>,
+    id: JobId,
+    state: &mut Restore,
+    after: Option<ItemId>,
+    rows: usize,
+) -> Result<(u64, Option<ItemId>), Stop> {
+    let tables = step.reader();
+    let mut targets: Vec<(ItemId, Option<ItemTarget>)> = Vec::new();
+    match state.source {
+        RestoreSource::PointInTime(at) => {
+            let history = |item: ItemId| table::get::<RestoreHistories>(tables, &(id, item));
+            let mut planner = Planner::new(tables, (state.caller.tenant, state.root), at, &history);
+            for (item, past) in page::<RestoreHistories>(tables, id, after, rows)? {
+                let decision = planner.decide(item, &past)?;
+                state.counts.unavailable += decision.counts.unavailable;
+                targets.push((item, decision.target));
+            }
+        }
+        RestoreSource::Undo(original) => {
+            if !table::has::<Jobs>(tables, &(original,))? {
+                return Err(field::rule("id", "the restore is too old to be undone").into());
+            }
+            let tasks = page::<RestoreTasks>(tables, original, after, rows)?;
+            targets.extend(tasks.into_iter().map(|(item, task)| (item, task.replaced)));
+        }
+    }
+    let (last, mut count) = (targets.last().map(|(item, _)| *item), 0);
+    for (item, target) in targets {
+        if let Some(target) = target {
+            let task = RestoreTask { target, replaced: None, is_done: false };
+            table::put::<RestoreTasks>(step.tables, &(id, item), &task)?;
+            count += 1;
+        }
+    }
+    Ok((count, last))
+}
+
+/// Deletes up to `limit` rows of restores whose jobs have expired, and returns how many.
+pub(crate) fn expire(step: &mut Step<'_>, limit: usize) -> Result<usize, TableError> {
+    let mut worked = 0;
+    for job in table::some::<Restores>(step.reader(), &(), limit)? {
+        if table::has::<Jobs>(step.reader(), &job)? {
+            break;
+        }
+        worked += clear::<RestoreHistories>(step, job, limit - worked)?;
+        worked += clear::<RestoreTasks>(step, job, limit - worked)?;
+        if worked == limit {
+            break;
+        }
+        table::delete::<Restores>(step.tables, &job)?;
+    }
+    Ok(worked)
+}
+
+fn clear<T: Table>(step: &mut Step<'_>, job: (JobId,), limit: usize) -> Result<usize, TableError> {
+    let keys = table::some::<T>(step.reader(), &job, limit)?;
+    for key in &keys {
+        table::delete::<T>(step.tables, key)?;
+    }
+    Ok(keys.len())
+}

@@ -1,0 +1,407 @@
+//! Copy, move, delete and purge of a subtree that is too large for one command.
+//!
+//! The job locks the subtree against writes and checks the caller's permission on every descendant.
+//! A copy or a move to another share then writes its result into a [staging layer](raft_schema::staging).
+//! A last step repeats the checks of the single command, charges quotas, appends to the change feed
+//! and commits the layer. Until that step, abandoning the job only has to discard the layer.
+
+use node_base::{JobId, Permission, PermissionSet, Sha256, sha256};
+use raft_meta::access::{self, FolderFilter, Memo};
+use raft_meta::query;
+use raft_meta::query::compliance::coverage::Coverage;
+use raft_schema::caller::{Caller, Remember};
+use raft_schema::chain::Chain;
+use raft_schema::command::SubtreeOperation;
+use raft_schema::outcome::{Answer, ItemView, Refusal};
+use raft_schema::overlay::Overlay;
+use raft_schema::table::acl::{Listed, Target};
+use raft_schema::table::change::Turns;
+use raft_schema::table::item::ItemId;
+use raft_schema::table::job::{
+    Frame, Job, JobFailure, JobLimit, JobLimits, JobState, LayerState, Phase, Progress, RawKey,
+    StagedReferences, StagingLayers, SubtreeJob, SubtreeJobs, SubtreeLocks, TenantJobs,
+};
+use raft_schema::tables::TableError;
+use raft_schema::{staging, table};
+
+use super::{create, fail, finish, nested, note_success, stage, walk};
+use crate::rules::compliance::guard;
+use crate::rules::item::subtree::{Descendants, needs_walk};
+use crate::rules::item::{self, Transfer, copy, purge, relocate, trash};
+use crate::rules::{Step, Stop, content, outcomes};
+
+/// Unfinished subtree jobs of one user, and of one tenant. Every write scans its tenant's locks.
+const USER_JOBS_MAX: usize = 8;
+const TENANT_JOBS_MAX: usize = 256;
+/// How often a job starts over before it fails.
+const RESTARTS_MAX: u32 = 10;
+/// A single file needs a job only above this weight, however small the steps are.
+const FILE_INLINE_MIN: usize = 1_000;
+
+/// What the checks of an operation found, leaving out those of the descendants.
+enum Plan {
+    /// Rewrites every descendant.
+    Copy(Transfer),
+    MoveAcross(Transfer),
+    /// Changes the top item only, and needs this permission on every descendant.
+    InPlace(Chain, Permission),
+    /// The same with DELETE, and no descendant may be under a legal hold or retention.
+    Purge(Chain),
+}
+
+impl Plan {
+    fn of(step: &mut Step<'_>, operation: &SubtreeOperation) -> Result<Self, Stop> {
+        let skip = Descendants::Skip;
+        Ok(match operation {
+            SubtreeOperation::Copy { item, to, name } => {
+                Self::Copy(copy::plan(step, *item, *to, name.as_deref(), skip)?)
+            }
+            SubtreeOperation::Move { item, to, name } => {
+                let transfer = relocate::plan(step, *item, *to, name.as_deref(), skip)?;
+                if transfer.source.share_id == to.share {
+                    Self::InPlace(transfer.source, Permission::Read)
+                } else {
+                    Self::MoveAcross(transfer)
+                }
+            }
+            SubtreeOperation::Delete { item } => {
+                Self::InPlace(trash::plan(step, *item)?, Permission::Delete)
+            }
+            SubtreeOperation::Purge { item } => Self::Purge(purge::plan(step, *item)?),
+        })
+    }
+
+    fn source(&self) -> &Chain {
+        match self {
+            Self::Copy(transfer) | Self::MoveAcross(transfer) => &transfer.source,
+            Self::InPlace(source, _) | Self::Purge(source) => source,
+        }
+    }
+
+    fn required(&self) -> Vec<Permission> {
+        match self {
+            Self::Copy(_) => vec![Permission::Read],
+            Self::MoveAcross(_) => vec![Permission::Read, Permission::Delete],
+            Self::InPlace(_, permission) => vec![*permission],
+            Self::Purge(_) => vec![Permission::Delete],
+        }
+    }
+
+    /// Digests what the lock cannot hold still: the inputs of the permission checks from outside
+    /// the subtree, the target's name rules, and the memberships that a move writes into ACLs.
+    fn basis(&self, step: &Step<'_>) -> Result<Sha256, Stop> {
+        let (tables, source) = (step.reader(), self.source());
+        let viewer = step.viewer()?;
+        let (tenant, share) = (viewer.tenant(), source.share_id);
+        let inherited = FolderFilter::of(tables, &viewer, source)?.hands().map(PermissionSet::bits);
+        let principals: Vec<_> = viewer.principals().collect();
+        let roles = access::roles(tables, &viewer, share)?;
+        let names = match self {
+            Self::Copy(to) | Self::MoveAcross(to) => {
+                Some((to.target.share.settings.name_policy, to.target.share.told_case))
+            }
+            Self::InPlace(..) | Self::Purge(_) => None,
+        };
+        let mut members = None;
+        if matches!(self, Self::MoveAcross(_))
+            && !table::some::<Listed>(tables, &(tenant, share), 1)?.is_empty()
+        {
+            let turns = table::get::<Turns>(tables, &(tenant, share, Target::Share(share)))?;
+            members = Some(turns.unwrap_or_default().members);
+        }
+        let access = (inherited, principals, roles, viewer.passes_all(), source.share.is_public);
+        let rules = match self {
+            Self::Purge(source) => guard::purge_basis(step, source)?,
+            _ => Vec::new(),
+        };
+        let bytes = postcard::to_extend(&(share, access, names, members), rules);
+        Ok(sha256(&bytes.expect("plain data in memory can be encoded")))
+    }
+}
+
+/// Runs the operation at once if it touches at most `rows` rows, and otherwise starts a job.
+pub(super) fn start(
+    step: &mut Step<'_>,
+    operation: &SubtreeOperation,
+    rows: u32,
+    remember: Option<&Remember>,
+) -> Result<Answer, Stop> {
+    if !is_large(step, operation, rows as usize)? {
+        let view = execute(step, operation, Descendants::Check)?;
+        return Ok(view.map_or(Answer::Done, Answer::Item));
+    }
+    let plan = Plan::of(step, operation)?;
+    let (tenant, user) = step.who()?;
+    let locks = table::some::<SubtreeLocks>(step.reader(), &(tenant,), TENANT_JOBS_MAX)?;
+    let mut own = 0;
+    for (_, _, job) in &locks {
+        let owner = table::get::<TenantJobs>(step.reader(), &(tenant, *job))?.flatten();
+        own += usize::from(owner == Some(user));
+    }
+    if own >= USER_JOBS_MAX || locks.len() >= TENANT_JOBS_MAX {
+        return Err(Refusal::TooManyJobs.into());
+    }
+    let id = create(step, operation.kind(), Some(tenant), Some(user), Vec::new())?;
+    let state = SubtreeJob {
+        caller: step.user()?.clone(),
+        operation: operation.clone(),
+        remember: remember.cloned(),
+        basis: plan.basis(step)?,
+        phase: first_phase(operation.item()),
+        restarts: 0,
+        references_share: None,
+    };
+    table::put::<SubtreeJobs>(step.tables, &(id,), &state)?;
+    if state.caller.is_narrowed() {
+        let row = JobLimit { limit: state.caller.limit, delegation: state.caller.delegation };
+        table::put::<JobLimits>(step.tables, &(id,), &row)?;
+    }
+    let share = plan.source().share_id;
+    table::put::<SubtreeLocks>(step.tables, &(tenant, operation.item(), id), &share)?;
+    Ok(Answer::Job(id))
+}
+
+fn is_large(step: &Step<'_>, operation: &SubtreeOperation, rows: usize) -> Result<bool, Stop> {
+    let (tenant, _) = step.who()?;
+    let top = operation.item();
+    let Some(source) = Chain::of(step.reader(), tenant, top)? else { return Ok(false) };
+    let is_folder = matches!(top, ItemId::Folder(_));
+    let permission = match operation {
+        SubtreeOperation::Copy { .. } => {
+            return Ok(is_folder && stage::outweighs(step.reader(), tenant, &source, rows)?);
+        }
+        SubtreeOperation::Move { to, .. } if to.share != source.share_id => {
+            let rows = if is_folder { rows } else { rows.max(FILE_INLINE_MIN) };
+            return Ok(stage::outweighs(step.reader(), tenant, &source, rows)?);
+        }
+        SubtreeOperation::Purge { .. } if Coverage::of(step.reader(), tenant)?.is_some() => {
+            return Ok(is_folder && stage::outweighs(step.reader(), tenant, &source, rows)?);
+        }
+        SubtreeOperation::Move { .. } => Permission::Read,
+        SubtreeOperation::Delete { .. } | SubtreeOperation::Purge { .. } => Permission::Delete,
+    };
+    Ok(is_folder
+        && needs_walk(step, &source, permission)?
+        && stage::outweighs(step.reader(), tenant, &source, rows)?)
+}
+
+/// Runs the operation as one command.
+fn execute(
+    step: &mut Step<'_>,
+    operation: &SubtreeOperation,
+    descendants: Descendants,
+) -> Result<Option<ItemView>, Stop> {
+    match operation {
+        SubtreeOperation::Copy { item, to, name } => {
+            copy::item(step, *item, *to, name.as_deref()).map(Some)
+        }
+        SubtreeOperation::Move { item, to, name } => {
+            let transfer = relocate::plan(step, *item, *to, name.as_deref(), descendants)?;
+            relocate::execute(step, &transfer).map(Some)
+        }
+        SubtreeOperation::Delete { item } => {
+            trash::delete_with(step, *item, descendants).map(|()| None)
+        }
+        SubtreeOperation::Purge { item } => purge::item(step, *item, descendants).map(|()| None),
+    }
+}
+
+fn first_phase(top: ItemId) -> Phase {
+    let mut walk = Vec::new();
+    walk::descend(&mut walk, top, None);
+    Phase::Check { walk, items: 1 }
+}
+
+fn load(step: &Step<'_>, id: JobId) -> Result<Option<SubtreeJob>, TableError> {
+    let Some(mut state) = table::get::<SubtreeJobs>(step.reader(), &(id,))? else {
+        return Ok(None);
+    };
+    if let Some(row) = table::get::<JobLimits>(step.reader(), &(id,))? {
+        (state.caller.limit, state.caller.delegation) = (row.limit, row.delegation);
+    }
+    Ok(Some(state))
+}
+
+/// What a step leaves the job with.
+enum Outcome {
+    Continue,
+    Restart,
+    Committed(Option<Box<ItemView>>),
+}
+
+/// Runs one step. A refusal undoes the step and fails the job, not the command.
+pub(super) fn advance(
+    step: &mut Step<'_>,
+    id: JobId,
+    job: &mut Job,
+    rows: u32,
+) -> Result<(), Stop> {
+    let mut state = load(step, id)?.ok_or(TableError::Invariant("a subtree job is missing"))?;
+    if let Phase::Clean { from } = state.phase.clone() {
+        return clean(step, (id, job), state, &from, rows as usize);
+    }
+    let caller = Caller::User(state.caller.clone());
+    let mut progress = job.progress;
+    let outcome = step.attempt(|step| {
+        let (tables, mut context) = nested::split(step);
+        context.caller = &caller;
+        context.run(tables, |step| work(step, id, &mut state, &mut progress, rows as usize))
+    })?;
+    match outcome {
+        Ok(Outcome::Continue) => {
+            job.progress = progress;
+            note_success(job);
+            table::put::<SubtreeJobs>(step.tables, &(id,), &state)?;
+        }
+        Ok(Outcome::Restart) if state.restarts >= RESTARTS_MAX => {
+            let message = "the folder or its permissions kept changing; try again later";
+            fail(step, id, job, JobFailure::Error(message.to_owned()), false)?;
+        }
+        Ok(Outcome::Restart) => {
+            (state.restarts, job.progress) = (state.restarts + 1, Progress::default());
+            state.phase = Phase::Clean { from: RawKey::default() };
+            table::put::<SubtreeJobs>(step.tables, &(id,), &state)?;
+        }
+        Ok(Outcome::Committed(view)) => {
+            (job.progress, job.result) = (progress, view.map(|view| *view));
+            table::put::<SubtreeJobs>(step.tables, &(id,), &state)?;
+            finish(step, id, job, JobState::Succeeded)?;
+        }
+        Err(refusal) => {
+            // Another job's lock is temporary.
+            let is_retryable = refusal == Refusal::Locked;
+            fail(step, id, job, JobFailure::Refused(refusal), is_retryable)?;
+        }
+    }
+    Ok(())
+}
+
+fn work(
+    step: &mut Step<'_>,
+    id: JobId,
+    state: &mut SubtreeJob,
+    progress: &mut Progress,
+    rows: usize,
+) -> Result<Outcome, Stop> {
+    query::people::admit(step.reader(), &state.caller)??;
+    if state.caller.is_narrowed() {
+        // The job ends with the credential or the delegation that its token came from.
+        query::people::admit_actor(step.reader(), step.now, &state.caller.clone().into())??;
+    }
+    let lock = (state.caller.tenant, state.operation.item(), id);
+    // The job's own lock must not refuse it, and the overlay drops the checks' audit events.
+    let (tables, context) = nested::split(step);
+    let plan = context.run(&mut Overlay::new(tables), |step| {
+        table::delete::<SubtreeLocks>(step.tables, &lock)?;
+        Plan::of(step, &state.operation)
+    })?;
+    let basis = plan.basis(step)?;
+    let layer = table::get::<StagingLayers>(step.reader(), &(id,))?;
+    if basis != state.basis || layer == Some(LayerState::Stale) {
+        state.basis = basis;
+        table::put::<SubtreeLocks>(step.tables, &lock, &plan.source().share_id)?;
+        return Ok(Outcome::Restart);
+    }
+    match (&mut state.phase, &plan) {
+        (Phase::Check { walk, items }, _) if !walk.is_empty() => {
+            *items += check(step, &plan, walk, rows)?;
+        }
+        (Phase::Check { items, .. }, Plan::InPlace(..) | Plan::Purge(_)) => {
+            progress.total = Some(*items);
+            table::delete::<SubtreeLocks>(step.tables, &lock)?;
+            let view = execute(step, &state.operation, Descendants::Skip)?;
+            return Ok(Outcome::Committed(view.map(Box::new)));
+        }
+        (Phase::Check { items, .. }, Plan::Copy(transfer) | Plan::MoveAcross(transfer)) => {
+            // Which index rows an item has depends on the backfill, so that has to end first.
+            if !query::children::is_index_complete(step.reader())? {
+                item::index::backfill(step.tables, u32::try_from(rows).unwrap_or(u32::MAX))?;
+                return Ok(Outcome::Continue);
+            }
+            *progress = Progress { done: 0, total: Some(*items) };
+            let is_copy = matches!(plan, Plan::Copy(_));
+            state.references_share = Some(transfer.target.share_id);
+            state.phase = Phase::Stage(stage::begin(step, id, transfer, is_copy)?);
+        }
+        (Phase::Stage(staging), Plan::Copy(transfer) | Plan::MoveAcross(transfer)) => {
+            if !staging.walk.is_empty() || staging.versions.is_some() {
+                progress.done += stage::advance(step, id, transfer, staging, rows)?;
+                return Ok(Outcome::Continue);
+            }
+            table::delete::<SubtreeLocks>(step.tables, &lock)?;
+            // Once more, for its audit events.
+            Plan::of(step, &state.operation)?;
+            let top = stage::commit(step, id, transfer, staging)?;
+            // The items now own the references in the target share; a move still owes the source's.
+            state.references_share = staging.copy.is_none().then_some(transfer.source.share_id);
+            return Ok(Outcome::Committed(Some(Box::new(item::view(step, top)?))));
+        }
+        (Phase::Stage(_) | Phase::Clean { .. }, _) => return Ok(Outcome::Restart),
+    }
+    Ok(Outcome::Continue)
+}
+
+/// Checks the caller's permissions on the next `rows` descendants, and returns how many there were.
+fn check(step: &Step<'_>, plan: &Plan, walk: &mut Vec<Frame>, rows: usize) -> Result<u64, Stop> {
+    let tables = step.reader();
+    let viewer = step.viewer()?;
+    let share = plan.source().share_id;
+    let (mut memo, required, mut count) = (Memo::new(&viewer), plan.required(), 0);
+    let mut coverage = Coverage::of(tables, viewer.tenant())?;
+    for _ in 0..rows {
+        let Some((id, item)) = walk::next(tables, (viewer.tenant(), share), walk)? else { break };
+        // A trashed folder may have expired since the walk entered it.
+        let Some(folder) = memo.folder(tables, share, item.parent)? else { continue };
+        let mask = folder.mask(tables, id, &item)?;
+        if !required.iter().all(|permission| mask.contains(*permission)) {
+            return Err(Refusal::PermissionDenied.into());
+        }
+        if let (Plan::Purge(_), Some(coverage)) = (plan, &mut coverage)
+            && let Some(refusal) = guard::file_protection(step, coverage, id, &item)?
+        {
+            return Err(refusal.into());
+        }
+        walk::descend(walk, id, None);
+        count += 1;
+    }
+    Ok(count)
+}
+
+/// Unlocks the subtree of a job that has just finished, and schedules its cleanup.
+pub(super) fn end(step: &mut Step<'_>, id: JobId, end: JobState) -> Result<(), TableError> {
+    let Some(mut state) = load(step, id)? else { return Ok(()) };
+    let lock = (state.caller.tenant, state.operation.item(), id);
+    table::delete::<SubtreeLocks>(step.tables, &lock)?;
+    if let Some(remember) = state.remember.as_ref().filter(|_| end != JobState::Succeeded) {
+        outcomes::withdraw(step, &state.caller, remember, Answer::Job(id))?;
+    }
+    state.phase = Phase::Clean { from: RawKey::default() };
+    table::put::<SubtreeJobs>(step.tables, &(id,), &state)
+}
+
+/// Empties the layer and releases the job's references, a bounded part per step.
+fn clean(
+    step: &mut Step<'_>,
+    (id, job): (JobId, &Job),
+    mut state: SubtreeJob,
+    from: &RawKey,
+    rows: usize,
+) -> Result<(), Stop> {
+    if let Some(key) = table::some::<StagedReferences>(step.reader(), &(id,), 1)?.pop() {
+        let contents = table::get::<StagedReferences>(step.reader(), &key)?.unwrap_or_default();
+        if let Some(share) = state.references_share {
+            for held in &contents {
+                content::release(step, state.caller.tenant, share, held)?;
+            }
+        }
+        return Ok(table::delete::<StagedReferences>(step.tables, &key)?);
+    }
+    state.phase = match staging::drain(step.tables, id, from, rows)? {
+        Some(from) => Phase::Clean { from },
+        None if job.state.is_final() => {
+            return Ok(table::delete::<SubtreeJobs>(step.tables, &(id,))?);
+        }
+        None => first_phase(state.operation.item()),
+    };
+    Ok(table::put::<SubtreeJobs>(step.tables, &(id,), &state)?)
+}

@@ -1,0 +1,244 @@
+//! The queue of outgoing e-mail: admission, backoff and expiry, and the recipients of warnings.
+//!
+//! Queueing never refuses the command that asks for it. Without a registered sender, which needs
+//! feature level 2, nothing is written.
+
+#[cfg(test)]
+mod tests;
+
+use std::ops::ControlFlow;
+
+use node_base::{Duration, TenantId, Timestamp, UserId, backoff};
+use raft_meta::query;
+use raft_meta::query::mail::{current_allowance, is_open};
+use raft_schema::caller::Caller;
+use raft_schema::command::mail::{DeliveryResult, MailCommand};
+use raft_schema::outcome::{Answer, Refusal};
+use raft_schema::table;
+use raft_schema::table::mail::{
+    Mail, MailAllowances, MailContent, MailCounters, MailKey, MailQueue, MailSenders, QueuedMail,
+    UsageWarning,
+};
+use raft_schema::table::notice::DIRECT_MAIL;
+use raft_schema::table::people::{AdminRole, Principal, User, UserStatus, Users};
+use raft_schema::table::quota::QuotaTarget;
+use raft_schema::table::range::RowCursor;
+use raft_schema::table::share::{Invitation, Shares};
+use raft_schema::tables::{Reader, TableError, Writer};
+
+use super::{Step, Stop};
+
+/// The backoff starts at one second and doubles up to this. A visitor is waiting for a code.
+const BACKOFF_MAX: Duration = Duration::from_secs(600);
+const CODE_BACKOFF_MAX: Duration = Duration::from_secs(15);
+/// Administrators who receive one warning.
+const RECIPIENTS_MAX: usize = 20;
+
+pub(crate) fn run(step: &mut Step<'_>, command: &MailCommand) -> Result<Answer, Stop> {
+    let Caller::Node(node) = *step.caller else { return Err(Refusal::WrongCaller.into()) };
+    match command {
+        MailCommand::SetSender { is_configured: true } => {
+            table::put::<MailSenders>(step.tables, &(node.0,), &())?;
+        }
+        MailCommand::SetSender { is_configured: false } => {
+            table::delete::<MailSenders>(step.tables, &(node.0,))?;
+        }
+        MailCommand::Enqueue { tenant, mail } => {
+            return Ok(Answer::Worked(u32::from(enqueue(step, *tenant, None, mail.clone())?)));
+        }
+        MailCommand::Settle { key, result } => {
+            super::notice::report_undelivered(step, *key, *result)?;
+            settle(step, *key, *result)?;
+        }
+    }
+    Ok(Answer::Done)
+}
+
+/// Queues a message. Returns false if mail is not configured or the tenant is over its allowance.
+pub(crate) fn enqueue(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    sender: Option<UserId>,
+    mut mail: Mail,
+) -> Result<bool, TableError> {
+    if !query::mail::is_configured(step.reader())? {
+        return Ok(false);
+    }
+    let class = (tenant, mail.content.class());
+    let mut allowance = current_allowance(step.reader(), step.now, class)?;
+    let mut totals = query::mail::totals(step.reader())?;
+    let is_accepted = is_open(allowance);
+    if is_accepted {
+        if let Some(language) = language(step.reader(), tenant, sender, &mail.to)? {
+            mail.content = MailContent::Translated { language, content: Box::new(mail.content) };
+        }
+        let (message_id, created_at) = (step.new_id(), step.now);
+        // A visitor is waiting for a code, so it goes before any backlog. A notice to one user may
+        // be a guest's invitation, and comes next.
+        let due = match class.1 {
+            _ if mail.content.is_code() => Timestamp::default(),
+            DIRECT_MAIL => Timestamp::default().after(Duration::from_millis(1)),
+            _ => step.now,
+        };
+        let row = QueuedMail { tenant, mail, message_id, created_at, failed_attempts: 0 };
+        table::put::<MailQueue>(step.tables, &(due, totals.accepted), &row)?;
+        totals.accepted += 1;
+        allowance.queued += 1;
+        allowance.accepted += 1;
+        table::put::<MailAllowances>(step.tables, &class, &allowance)?;
+    } else {
+        totals.dropped += 1;
+    }
+    table::put::<MailCounters>(step.tables, &(), &totals)?;
+    Ok(is_accepted)
+}
+
+/// Returns the recipient's language, or else the sender's.
+fn language(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    sender: Option<UserId>,
+    to: &str,
+) -> Result<Option<String>, TableError> {
+    let recipient = query::people::user_by_email(tables, tenant, to)?.map(|(id, _)| id);
+    for user in recipient.into_iter().chain(sender) {
+        let row = query::people::language(tables, tenant, user)?;
+        if let Some(tag) = row.chosen.or(row.browser) {
+            return Ok(Some(tag));
+        }
+    }
+    Ok(None)
+}
+
+fn settle(step: &mut Step<'_>, key: MailKey, result: DeliveryResult) -> Result<(), TableError> {
+    let Some(mut row) = table::get::<MailQueue>(step.reader(), &key)? else { return Ok(()) };
+    table::delete::<MailQueue>(step.tables, &key)?;
+    let mut totals = query::mail::totals(step.reader())?;
+    match result {
+        DeliveryResult::Sent => totals.sent += 1,
+        DeliveryResult::Rejected => totals.rejected += 1,
+        DeliveryResult::Expired => totals.expired += 1,
+        DeliveryResult::Deferred => {
+            let max = if row.mail.content.is_code() { CODE_BACKOFF_MAX } else { BACKOFF_MAX };
+            let backoff = backoff::delay(Duration::from_secs(1), row.failed_attempts, max);
+            row.failed_attempts = row.failed_attempts.saturating_add(1);
+            totals.failed_attempts += 1;
+            table::put::<MailQueue>(step.tables, &(step.now.after(backoff), key.1), &row)?;
+        }
+    }
+    if result != DeliveryResult::Deferred {
+        release(step.tables, &row)?;
+    }
+    table::put::<MailCounters>(step.tables, &(), &totals)
+}
+
+/// Frees the place of a message that has left the queue.
+fn release(tables: &mut dyn Writer, row: &QueuedMail) -> Result<(), TableError> {
+    let class = (row.tenant, row.mail.content.class());
+    let mut left = table::get::<MailAllowances>(tables, &class)?.unwrap_or_default();
+    left.queued = left.queued.saturating_sub(1);
+    table::put::<MailAllowances>(tables, &class, &left)
+}
+
+/// Removes all messages about notices from the queue, and counts them as expired.
+pub(super) fn discard_notices(tables: &mut dyn Writer) -> Result<(), TableError> {
+    let mut queue = RowCursor::<MailQueue>::new(&());
+    while let Some((key, row)) = queue.next(tables)? {
+        if row.mail.content.as_notice().is_some() {
+            table::delete::<MailQueue>(tables, &key)?;
+            release(tables, &row)?;
+            let mut totals = query::mail::totals(tables)?;
+            totals.expired += 1;
+            table::put::<MailCounters>(tables, &(), &totals)?;
+        }
+    }
+    Ok(())
+}
+
+/// Queues the message for an invitation that was created or renewed.
+pub(crate) fn invite(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    share_name: &str,
+    row: &Invitation,
+) -> Result<(), TableError> {
+    let inviter = table::get::<Users>(step.reader(), &(tenant, row.invited_by))?;
+    let content = MailContent::Invitation {
+        inviter: inviter.map(|user| user.display_name).unwrap_or_default(),
+        share_name: share_name.to_owned(),
+        role: row.role,
+        message: row.message.clone(),
+        expires_at: row.expires_at,
+    };
+    enqueue(step, tenant, Some(row.invited_by), Mail { to: row.email.clone(), content }).map(drop)
+}
+
+/// Queues a warning for the people who are responsible for a quota or budget.
+pub(crate) fn warn(
+    step: &mut Step<'_>,
+    target: QuotaTarget,
+    (percent, used, limit): (u8, u64, u64),
+    content: impl FnOnce(UsageWarning) -> MailContent,
+) -> Result<(), TableError> {
+    if !query::mail::is_configured(step.reader())? {
+        return Ok(());
+    }
+    let name = query::budget::target_name(step.reader(), target)?;
+    let content =
+        content(UsageWarning { level: query::usage::level(target), name, percent, used, limit });
+    for (tenant, to) in recipients(step.reader(), target)? {
+        enqueue(step, tenant, None, Mail { to, content: content.clone() })?;
+    }
+    Ok(())
+}
+
+/// A user's own limit and a share's go to that user or owner; all others go to administrators.
+fn recipients(
+    tables: &dyn Reader,
+    target: QuotaTarget,
+) -> Result<Vec<(TenantId, String)>, TableError> {
+    let person = |tenant: TenantId, user: UserId| -> Result<_, TableError> {
+        let row = table::get::<Users>(tables, &(tenant, user))?.filter(is_reachable);
+        Ok(Vec::from_iter(row.map(|row| (tenant, row.email))))
+    };
+    match target {
+        QuotaTarget::User(tenant, user) => person(tenant, user),
+        QuotaTarget::Share(tenant, share) => {
+            match table::get::<Shares>(tables, &(tenant, share))?.map(|share| share.owner) {
+                Some(Principal::User(owner)) => person(tenant, owner),
+                _ => administrators(tables, &[tenant], AdminRole::TenantAdmin),
+            }
+        }
+        QuotaTarget::Group(tenant, _) | QuotaTarget::Tenant(tenant) => {
+            administrators(tables, &[tenant], AdminRole::TenantAdmin)
+        }
+        QuotaTarget::Partner(partner) => {
+            let tenants = query::quota::tenants_of(tables, partner)?;
+            administrators(tables, &tenants, AdminRole::PartnerAdmin)
+        }
+    }
+}
+
+fn is_reachable(user: &User) -> bool {
+    matches!(user.status, UserStatus::Active | UserStatus::Pending)
+}
+
+fn administrators(
+    tables: &dyn Reader,
+    tenants: &[TenantId],
+    least: AdminRole,
+) -> Result<Vec<(TenantId, String)>, TableError> {
+    let mut found = Vec::new();
+    for tenant in tenants {
+        table::scan::<Users>(tables, &(*tenant,), &mut |_, user| {
+            if found.len() >= RECIPIENTS_MAX {
+                return ControlFlow::Break(());
+            }
+            if user.admin_role >= Some(least) && is_reachable(&user) {
+                found.push((*tenant, user.email));
+            }
+            ControlFlow::Continue(())
+        })?;
+    }
+    Ok(found)
+}

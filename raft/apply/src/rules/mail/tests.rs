@@ -1,0 +1,92 @@
+use node_base::Duration;
+use raft_meta::query::mail::{self, HOUR, HOURLY_MAX, QUEUED_MAX};
+use raft_schema::command::TypedCommand;
+use raft_schema::command::mail::{DeliveryResult, Enqueue, SetSender, Settle};
+use raft_schema::outcome::Answer;
+use raft_schema::table::mail::{LinkActivity, Mail, MailContent, MailKey};
+
+use crate::fixture::Fixture;
+
+fn configured() -> Fixture {
+    let mut fixture = Fixture::new();
+    fixture.run_node(SetSender { is_configured: true }.into_command()).unwrap();
+    fixture
+}
+
+fn code() -> MailContent {
+    MailContent::LinkCode { code: "123456".to_owned(), link_name: None, valid_minutes: 10 }
+}
+
+fn activity() -> MailContent {
+    let (activity, link_name) = (LinkActivity::Opened, "Plans".to_owned());
+    MailContent::LinkActivity {
+        activity,
+        link_name,
+        file_name: None,
+        visitor_email: None,
+        ip: None,
+    }
+}
+
+fn enqueue(fixture: &mut Fixture, content: MailContent) -> bool {
+    let mail = Mail { to: "ann@example.org".to_owned(), content };
+    let command = Enqueue { tenant: fixture.tenant, mail }.into_command();
+    fixture.run_node(command) == Ok(Answer::Worked(1))
+}
+
+fn first(fixture: &Fixture) -> MailKey {
+    mail::next(&fixture.tables, 1).unwrap()[0].0
+}
+
+fn settle(fixture: &mut Fixture, key: MailKey, result: DeliveryResult) {
+    fixture.run_node(Settle { key, result }.into_command()).unwrap();
+}
+
+#[test]
+fn nothing_is_queued_without_a_sender() {
+    let mut fixture = configured();
+    assert!(enqueue(&mut fixture, code()));
+    fixture.run_node(SetSender { is_configured: false }.into_command()).unwrap();
+    assert!(!enqueue(&mut fixture, code()));
+    assert_eq!(mail::totals(&fixture.tables).unwrap().queued(), 1);
+}
+
+#[test]
+fn the_backoff_doubles_up_to_a_cap_and_a_repeated_result_counts_once() {
+    for (content, last) in [(code(), 15), (activity(), 600)] {
+        let mut fixture = configured();
+        assert!(enqueue(&mut fixture, content));
+        let mut waits = Vec::new();
+        for _ in 0..70 {
+            let key = first(&fixture);
+            settle(&mut fixture, key, DeliveryResult::Deferred);
+            settle(&mut fixture, key, DeliveryResult::Deferred);
+            let wait = first(&fixture).0.since(fixture.now);
+            fixture.pass(wait);
+            waits.push(wait.as_secs());
+        }
+        assert_eq!((&waits[..4], waits[69]), (&[1, 2, 4, 8][..], last));
+        let key = first(&fixture);
+        settle(&mut fixture, key, DeliveryResult::Sent);
+        let totals = mail::totals(&fixture.tables).unwrap();
+        assert_eq!((totals.failed_attempts, totals.sent, totals.queued()), (70, 1, 0));
+        assert_eq!(mail::queued(&fixture.tables, fixture.tenant).unwrap(), 0);
+    }
+}
+
+#[test]
+fn a_flood_of_notifications_is_bounded_and_leaves_room_for_codes() {
+    let mut fixture = configured();
+    for _ in 0..HOURLY_MAX / QUEUED_MAX {
+        assert!((0..QUEUED_MAX).all(|_| enqueue(&mut fixture, activity())));
+        assert!(!enqueue(&mut fixture, activity()));
+        assert!(enqueue(&mut fixture, code()));
+        for (key, _) in mail::next(&fixture.tables, usize::MAX).unwrap() {
+            settle(&mut fixture, key, DeliveryResult::Sent);
+        }
+    }
+    assert!(!enqueue(&mut fixture, activity()), "the queue is empty, but the hour is used up");
+    fixture.pass(HOUR + Duration::from_secs(1));
+    assert!(enqueue(&mut fixture, activity()));
+    assert_eq!(mail::totals(&fixture.tables).unwrap().dropped, 3);
+}

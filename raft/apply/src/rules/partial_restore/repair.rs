@@ -1,0 +1,49 @@
+//! Replaces lost chunks with copies from a backup. Files refer to chunks by hash, so none changes.
+
+use node_base::{JobId, TenantId};
+use raft_meta::query::{self, chunk};
+use raft_schema::command::NewChunk;
+use raft_schema::command::partial_restore::{REPAIR_CHUNKS_MAX, REPAIR_JOB};
+use raft_schema::outcome::{Answer, Invalid, Refusal};
+use raft_schema::table::audit::Category;
+
+use crate::rules::audit::{self, Draft};
+use crate::rules::content::Adoption;
+use crate::rules::{Step, Stop, backup, job};
+
+pub(super) fn start(step: &mut Step<'_>) -> Result<JobId, Stop> {
+    backup::require_operator(step)?;
+    let active = query::job::active(step.reader())?;
+    if let Some((id, _)) = active.iter().find(|(_, job)| job.kind == REPAIR_JOB) {
+        return Ok(*id);
+    }
+    let owner = step.user().ok().map(|caller| caller.user);
+    let id = job::create(step, REPAIR_JOB, None, owner, Vec::new())?;
+    let event = Draft::info(Category::Admin, "backup.repair_started", id, Vec::new());
+    backup::record_event(step, event)?;
+    Ok(id)
+}
+
+pub(super) fn replace(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    chunks: &[NewChunk],
+) -> Result<Answer, Stop> {
+    if chunks.len() > REPAIR_CHUNKS_MAX {
+        let max = REPAIR_CHUNKS_MAX as u64;
+        return Err(Refusal::invalid("chunks", Invalid::TooMany { max }).into());
+    }
+    let (mut adoption, mut repaired) = (Adoption::unshared(tenant), 0_u64);
+    for new in chunks {
+        // The search for orphans deletes the copy of a chunk that was collected meanwhile.
+        let Some(before) = chunk::present(step.reader(), tenant, new.hash)? else { continue };
+        adoption.pass_over(step, new)?;
+        repaired += u64::from(chunk::present(step.reader(), tenant, new.hash)? != Some(before));
+    }
+    if repaired > 0 {
+        let payload = vec![("chunks", repaired.to_string())];
+        let event = Draft::info(Category::Admin, "backup.content_repaired", tenant, payload);
+        audit::record(step, tenant, event)?;
+    }
+    Ok(Answer::Received { superfluous: adoption.finish(step)? })
+}

@@ -1,0 +1,175 @@
+//! Applies the restrictions made since the backup to a restored item or share.
+
+use std::collections::BTreeSet;
+
+use node_base::{Role, TenantId};
+use raft_meta::access::is_live;
+use raft_meta::query::partial_restore::plan::principal_name;
+use raft_meta::query::partial_restore::{exists, links};
+use raft_meta::query::tree::holder;
+use raft_schema::chain::Chain;
+use raft_schema::command::partial_restore::{Origin, SavedItem, SavedShare};
+use raft_schema::table;
+use raft_schema::table::acl::Trustee;
+use raft_schema::table::item::{Body, Item};
+use raft_schema::table::partial_restore::{IssueKind, Report};
+use raft_schema::table::people::Principal;
+use raft_schema::table::share::{Member, Members};
+use raft_schema::tables::TableError;
+
+use crate::rules::Step;
+use crate::rules::permission::restored::limit::{self, Restriction};
+
+/// The users and groups that one issue names.
+const NAMES_MAX: usize = 10;
+
+/// A restored item or share, and the report that lists its restrictions.
+pub(super) struct RestoredCopy<'a> {
+    pub(super) tenant: TenantId,
+    pub(super) chain: Chain,
+    /// Its path in the backup.
+    pub(super) path: &'a str,
+    pub(super) report: &'a mut Report,
+}
+
+impl RestoredCopy<'_> {
+    /// Limits an item by its live original, and by the item that has taken its name.
+    pub(super) fn restrict_item(
+        &mut self,
+        step: &mut Step<'_>,
+        (saved, origin): (&SavedItem, &Origin),
+        original: Option<&Chain>,
+    ) -> Result<(), TableError> {
+        self.reload(step)?;
+        let Some((id, item)) = self.chain.items.first().cloned() else { return Ok(()) };
+        if item.owner != saved.row.owner {
+            // A new owner must not gain what entries for the creator gave to the previous one.
+            let mut model = self.chain.clone();
+            model.items[0].1.owner = saved.row.owner;
+            self.limit(step, &model)?;
+        }
+        // Most items only inherit, from a restored parent that is already limited.
+        let only_inherits = |live: &Item| {
+            saved.inherited.is_none()
+                && !item.has_own_acl()
+                && !live.has_own_acl()
+                && (live.share, live.parent) == (saved.row.share, saved.row.parent)
+        };
+        if let Some(original) = original.filter(|it| !it.item().is_some_and(only_inherits)) {
+            self.limit(step, original)?;
+        }
+        if item.name != saved.row.name
+            && let Some(other) =
+                holder(step.reader(), self.tenant, &self.chain.parent(), &saved.row.name, Some(id))?
+            && other != origin.item
+            && let Some(other) = Chain::of(step.reader(), self.tenant, other)?
+            && other.item().map(|it| it.body == Body::Folder) == Some(item.body == Body::Folder)
+        {
+            self.limit(step, &other)?;
+        }
+        self.block_links(step, origin, original)
+    }
+
+    /// Keeps out the links that did not show the item in the backup, or do not show it now.
+    fn block_links(
+        &mut self,
+        step: &mut Step<'_>,
+        origin: &Origin,
+        original: Option<&Chain>,
+    ) -> Result<(), TableError> {
+        let showing = |chain: &Chain| links::showing(step.reader(), step.now, self.tenant, chain);
+        let mut found = showing(&self.chain)?;
+        let current = original.filter(|_| !found.is_empty()).map(showing).transpose()?;
+        found.retain(|link, _| {
+            !origin.links.contains(link)
+                || current.as_ref().is_some_and(|it| !it.contains_key(link))
+        });
+        if found.is_empty() {
+            return Ok(());
+        }
+        let creators = found.into_values().map(Trustee::User).collect();
+        let restriction = limit::deny_sharing(step, self.tenant, &self.chain, creators)?;
+        self.note(step, IssueKind::LinksBlocked, &restriction)
+    }
+
+    pub(super) fn limit(&mut self, step: &mut Step<'_>, model: &Chain) -> Result<(), TableError> {
+        match limit::to_model(step, self.tenant, &self.chain, model)? {
+            Some(restriction) => self.note(step, IssueKind::AccessReduced, &restriction),
+            None => Ok(()),
+        }
+    }
+
+    fn note(
+        &mut self,
+        step: &Step<'_>,
+        kind: IssueKind,
+        restriction: &Restriction,
+    ) -> Result<(), TableError> {
+        if restriction.is_closed {
+            self.report.note(IssueKind::Closed, self.path, None);
+        } else {
+            self.report.note(kind, self.path, names(step, self.tenant, &restriction.trustees)?);
+        }
+        self.reload(step)
+    }
+
+    /// Reads the chain again, because storing an ACL changes the item's row.
+    fn reload(&mut self, step: &Step<'_>) -> Result<(), TableError> {
+        let chain = Chain::of_target(step.reader(), self.tenant, self.chain.target())?;
+        self.chain = chain.ok_or(TableError::Invariant("a restored item is missing"))?;
+        Ok(())
+    }
+}
+
+/// Returns a saved share with the owner of its live original, and with the memberships of both.
+pub(super) fn share(
+    step: &Step<'_>,
+    tenant: TenantId,
+    (saved, original): (&SavedShare, &Chain),
+    report: &mut Report,
+) -> Result<SavedShare, TableError> {
+    let (mut share, mut reduced) = (saved.clone(), BTreeSet::new());
+    let owner = original.share.owner;
+    let member = |principal: Principal| {
+        table::get::<Members>(step.reader(), &(tenant, original.share_id, principal))
+    };
+    share.row.owner = owner;
+    share.row.is_public &= original.share.is_public;
+    reduced.extend((share.row.is_public != saved.row.is_public).then_some(Trustee::Everyone));
+    share.members = member(owner)?.map(|row| (owner, row)).into_iter().collect();
+    for (principal, then) in &saved.members {
+        let is_current = is_live(then, step.now) && exists(step.reader(), tenant, *principal)?;
+        if *principal == owner || !is_current {
+            continue;
+        }
+        let both = member(*principal)?.filter(|now| is_live(now, step.now)).map(|now| Member {
+            role: then.role.min(now.role).min(Role::Admin),
+            expires_at: then.expires_at.into_iter().chain(now.expires_at).min(),
+            ..then.clone()
+        });
+        reduced.extend((both.as_ref() != Some(then)).then_some(Trustee::from(*principal)));
+        share.members.extend(both.map(|row| (*principal, row)));
+    }
+    if !reduced.is_empty() {
+        report.note(IssueKind::AccessReduced, "/", names(step, tenant, &reduced)?);
+    }
+    Ok(share)
+}
+
+fn names(
+    step: &Step<'_>,
+    tenant: TenantId,
+    trustees: &BTreeSet<Trustee>,
+) -> Result<Option<String>, TableError> {
+    let mut names = Vec::new();
+    for trustee in trustees.iter().take(NAMES_MAX) {
+        names.extend(match *trustee {
+            Trustee::User(id) => principal_name(step.reader(), tenant, Principal::User(id))?,
+            Trustee::Group(id) => principal_name(step.reader(), tenant, Principal::Group(id))?,
+            Trustee::Everyone => Some("everyone".to_owned()),
+            Trustee::CreatorOwner => Some("creator_owner".to_owned()),
+        });
+    }
+    names.extend((trustees.len() > NAMES_MAX).then(|| format!("+{}", trustees.len() - NAMES_MAX)));
+    Ok((!names.is_empty()).then(|| names.join(", ")))
+}

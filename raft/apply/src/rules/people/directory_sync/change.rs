@@ -1,0 +1,190 @@
+//! Applies one change from a directory, with the rules of SCIM provisioning.
+
+use node_base::plant::{self, Bug};
+use node_base::{GroupId, TenantId, UserId, limits};
+use raft_schema::command::directory_sync::Change;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::audit::Category;
+use raft_schema::table::directory_sync::{
+    DirectoryGroups, DirectorySettings, DirectoryUsers, EntryIds, Problem, SIDS_MAX, SyncMode,
+    SyncReport, UserLink,
+};
+use raft_schema::table::people::{AdminRole, GroupsByName, User, UserStatus, Users};
+use raft_schema::table::provisioning::GroupProfiles;
+use raft_schema::tables::TableError;
+use raft_schema::{field, table};
+
+use crate::rules::audit::{self, Draft};
+use crate::rules::people::{account_link, provisioning, user};
+use crate::rules::{Step, Stop};
+
+pub(super) fn apply(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    settings: &DirectorySettings,
+    change: &Change,
+    report: &mut SyncReport,
+) -> Result<(), TableError> {
+    let problem = match change {
+        Change::Skip { problem, .. } => *problem,
+        _ if report.mode == SyncMode::DryRun => return Ok(()),
+        _ => match step.attempt(|step| make(step, tenant, settings, change))? {
+            Ok(()) => {
+                report.changes = report.changes.saturating_add(1);
+                return Ok(());
+            }
+            // An administrator has deleted it since the sync read it.
+            Err(Refusal::NotFound(_)) => return Ok(()),
+            Err(Refusal::RoleMissing) => Problem::ProtectedAccount,
+            Err(Refusal::AlreadyExists) => Problem::EmailTaken,
+            Err(Refusal::NameConflict { .. }) => Problem::NameTaken,
+            Err(_) if matches!(change, Change::SetMember { .. }) => Problem::TooManyGroups,
+            Err(_) => Problem::InvalidValue,
+        },
+    };
+    match change {
+        Change::AddUser { email: name, .. }
+        | Change::UpdateUser { email: name, .. }
+        | Change::SaveGroup { name, .. }
+        | Change::Skip { name, .. } => report.add_problem(name, problem),
+        Change::SetActive { user, .. } | Change::SetMember { user, .. } => {
+            let row = table::get::<Users>(step.reader(), &(tenant, *user))?;
+            report.add_problem(&row.map(|row| row.email).unwrap_or_default(), problem);
+        }
+    }
+    Ok(())
+}
+
+fn make(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    settings: &DirectorySettings,
+    change: &Change,
+) -> Result<(), Stop> {
+    match change {
+        Change::AddUser { ids, email, name, is_active } => {
+            let user = link_user(step, tenant, ids, (email, name))?;
+            update_user(step, (tenant, user), ids, (email, name))?;
+            set_active(step, tenant, user, *is_active)
+        }
+        Change::UpdateUser { user, ids, email, name } => {
+            update_user(step, (tenant, *user), ids, (email, name))
+        }
+        Change::SetActive { user, is_active } => set_active(step, tenant, *user, *is_active),
+        Change::SaveGroup { existing, ids, name } => {
+            check_ids(ids)?;
+            let existing = match existing {
+                Some(group) => Some(require_linked(step, tenant, *group)?),
+                None if settings.link_existing_groups => link_group(step, tenant, name)?,
+                None => None,
+            };
+            let group = provisioning::save_group(step, tenant, existing, Some(name), None)?;
+            Ok(table::put::<DirectoryGroups>(step.tables, &(tenant, group), ids)?)
+        }
+        Change::SetMember { group, user, is_member } => {
+            managed_user(step, tenant, *user)?;
+            require_linked(step, tenant, *group)?;
+            provisioning::set_membership(step, tenant, *group, *user, *is_member)
+        }
+        Change::Skip { .. } => Ok(()),
+    }
+}
+
+fn check_ids(ids: &EntryIds) -> Result<(), Refusal> {
+    field::within("guid", ids.guid.len() as u64, 1, limits::SUBJECT_MAX as u64)?;
+    field::within("sids", ids.sids.len() as u64, 0, SIDS_MAX as u64)?;
+    ids.sids.iter().try_for_each(|sid| field::line("sids", sid, limits::SUBJECT_MAX))
+}
+
+/// A tenant's administrator chooses the directory, so it has no more power than that role.
+fn managed_user(step: &Step<'_>, tenant: TenantId, user: UserId) -> Result<(User, UserLink), Stop> {
+    let row = user::load(step, tenant, user)?;
+    if row.is_service_account || row.admin_role > Some(AdminRole::TenantAdmin) {
+        return Err(Refusal::RoleMissing.into());
+    }
+    let link = table::get::<DirectoryUsers>(step.reader(), &(tenant, user))?;
+    Ok((row, link.ok_or(Refusal::NotFound(Noun::User))?))
+}
+
+fn link_user(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    ids: &EntryIds,
+    (email, name): (&str, &str),
+) -> Result<UserId, Stop> {
+    field::email("email", email)?;
+    // A guest is not linked but converted, by creating the user.
+    let find = |email: &str| -> Result<Option<UserId>, TableError> {
+        let user = raft_meta::query::people::user_by_email(step.reader(), tenant, email)?;
+        Ok(user.filter(|(_, row)| !row.is_guest()).map(|(user, _)| user))
+    };
+    let user = match find(email)?.or(ids.sign_in_name.as_deref().map_or(Ok(None), find)?) {
+        // A newcomer with a leaver's address must not get the leaver's files.
+        Some(user) if table::has::<DirectoryUsers>(step.reader(), &(tenant, user))? => {
+            return Err(Refusal::AlreadyExists.into());
+        }
+        Some(user) => {
+            let draft = Draft::info(Category::Admin, "directory.user_linked", user, Vec::new());
+            audit::record(step, tenant, draft)?;
+            user
+        }
+        None => provisioning::create_user(step, tenant, email, name)?,
+    };
+    let link = UserLink { ids: ids.clone(), is_suspended_by_sync: false };
+    table::put::<DirectoryUsers>(step.tables, &(tenant, user), &link)?;
+    Ok(user)
+}
+
+fn update_user(
+    step: &mut Step<'_>,
+    (tenant, user): (TenantId, UserId),
+    ids: &EntryIds,
+    (email, name): (&str, &str),
+) -> Result<(), Stop> {
+    check_ids(ids)?;
+    let (row, link) = managed_user(step, tenant, user)?;
+    if row.email != email || row.display_name != name {
+        user::update(step, user, Some(name), Some(email), None)?;
+    }
+    account_link::set_sign_in_name(step, tenant, user, ids.sign_in_name.as_deref())?;
+    let link = UserLink { ids: ids.clone(), ..link };
+    Ok(table::put::<DirectoryUsers>(step.tables, &(tenant, user), &link)?)
+}
+
+fn set_active(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    user: UserId,
+    is_active: bool,
+) -> Result<(), Stop> {
+    let (row, mut link) = managed_user(step, tenant, user)?;
+    if plant::on(Bug::IgnoreDirectoryStatus) {
+        return Ok(());
+    }
+    if row.status == UserStatus::Active || link.is_suspended_by_sync {
+        provisioning::set_active(step, tenant, user, Some(is_active))?;
+        link.is_suspended_by_sync = !is_active;
+        table::put::<DirectoryUsers>(step.tables, &(tenant, user), &link)?;
+    }
+    Ok(())
+}
+
+fn require_linked(step: &Step<'_>, tenant: TenantId, group: GroupId) -> Result<GroupId, Stop> {
+    let is_linked = table::has::<DirectoryGroups>(step.reader(), &(tenant, group))?;
+    Ok(is_linked.then_some(group).ok_or(Refusal::NotFound(Noun::Group))?)
+}
+
+/// Takes over the group with this name, unless the directory or a SCIM client manages it.
+fn link_group(step: &mut Step<'_>, tenant: TenantId, name: &str) -> Result<Option<GroupId>, Stop> {
+    field::display_name("name", name)?;
+    let group = table::get::<GroupsByName>(step.reader(), &(tenant, field::folded(name)))?;
+    let Some(group) = group else { return Ok(None) };
+    if table::has::<DirectoryGroups>(step.reader(), &(tenant, group))?
+        || table::has::<GroupProfiles>(step.reader(), &(tenant, group))?
+    {
+        return Ok(None);
+    }
+    let draft = Draft::info(Category::Admin, "directory.group_linked", group, Vec::new());
+    audit::record(step, tenant, draft)?;
+    Ok(Some(group))
+}

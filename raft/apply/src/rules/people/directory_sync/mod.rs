@@ -1,0 +1,211 @@
+//! The settings of a directory sync, and the course of its runs.
+
+mod change;
+#[cfg(test)]
+mod tests;
+
+use node_base::{Duration, TenantId};
+use raft_meta::query;
+use raft_schema::command::directory_sync::{CHANGES_MAX, DirectorySyncCommand, SyncFailure};
+use raft_schema::outcome::{Answer, Refusal};
+use raft_schema::secret::SealedSecret;
+use raft_schema::table::audit::Category;
+use raft_schema::table::directory_sync::{
+    Directories, Directory, DirectoryGroups, DirectorySettings, DirectoryStates, DirectoryUsers,
+    ReadSummary, SyncMode, SyncReport, SyncState,
+};
+use raft_schema::table::restore::Integration;
+use raft_schema::{field, table};
+
+use crate::rules::audit::{self, Draft};
+use crate::rules::{Step, Stop, authorize};
+
+const SETTING_BYTES_MAX: usize = 2_048;
+const CERTIFICATE_BYTES_MAX: usize = 32 << 10;
+const INTERVAL_MINUTES_MAX: u64 = 7 * 24 * 60;
+const ERROR_BYTES_MAX: usize = 600;
+
+pub(crate) fn run(step: &mut Step<'_>, command: &DirectorySyncCommand) -> Result<Answer, Stop> {
+    match command {
+        DirectorySyncCommand::Configure { settings, password } => {
+            configure(step, settings, password.as_ref())?;
+        }
+        DirectorySyncCommand::Remove {} => remove(step)?,
+        DirectorySyncCommand::Request { mode } => request(step, *mode)?,
+        DirectorySyncCommand::Begin { tenant } => return begin(step, *tenant).map(Answer::Lease),
+        DirectorySyncCommand::Apply { tenant, run, changes } => {
+            field::within("changes", changes.len() as u64, 0, CHANGES_MAX as u64)?;
+            let (settings, mut state, mut report) = take_run(step, *tenant, *run)?;
+            for change in changes {
+                change::apply(step, *tenant, &settings, change, &mut report)?;
+            }
+            state.running = Some(report);
+            table::put::<DirectoryStates>(step.tables, &(*tenant,), &state)?;
+        }
+        DirectorySyncCommand::Finish { tenant, run, result } => {
+            finish(step, *tenant, *run, result)?;
+        }
+    }
+    Ok(Answer::Done)
+}
+
+fn load_for_admin(step: &Step<'_>) -> Result<(TenantId, Option<Directory>, SyncState), Stop> {
+    authorize::require_admin(step)?;
+    let (tenant, _) = step.who()?;
+    let view = query::directory_sync::find(step.reader(), tenant)?;
+    authorize::require_revision(step, view.mark)?;
+    Ok((tenant, view.row, view.state))
+}
+
+fn configure(
+    step: &mut Step<'_>,
+    settings: &DirectorySettings,
+    password: Option<&SealedSecret>,
+) -> Result<(), Stop> {
+    let (tenant, old, mut state) = load_for_admin(step)?;
+    check(settings)?;
+    state.is_password_rejected &= password.is_none();
+    // Another server would learn a password that cannot be read back.
+    let unchanged = old.as_ref().filter(|Directory { settings: old, .. }| {
+        (&old.url, &old.ca_certificate, &old.bind_dn)
+            == (&settings.url, &settings.ca_certificate, &settings.bind_dn)
+    });
+    let Some(password) = password.or(unchanged.map(|old| &old.password)) else {
+        let rule = "is required for a new server, certificate or account";
+        return Err(field::rule("password", rule).into());
+    };
+    let row = Directory { settings: settings.clone(), password: password.clone() };
+    (state.requested, state.running) = (None, None);
+    state.next_at = (settings.interval_minutes > 0).then_some(step.now);
+    table::put::<Directories>(step.tables, &(tenant,), &row)?;
+    table::put::<DirectoryStates>(step.tables, &(tenant,), &state)?;
+    let payload = audit::with_changes(step, Vec::new(), old.as_ref(), Some(&row))?;
+    let draft = Draft::info(Category::Admin, "directory.configured", tenant, payload);
+    audit::record(step, tenant, draft)
+}
+
+fn check(settings: &DirectorySettings) -> Result<(), Refusal> {
+    for (name, text) in [
+        ("url", Some(&settings.url)),
+        ("bind_dn", Some(&settings.bind_dn)),
+        ("base_dn", Some(&settings.base_dn)),
+        ("user_base_dn", settings.user_base_dn.as_ref()),
+        ("user_filter", settings.user_filter.as_ref()),
+        ("group_base_dn", settings.group_base_dn.as_ref()),
+        ("group_filter", settings.group_filter.as_ref()),
+        ("email_attribute", settings.email_attribute.as_ref()),
+    ] {
+        text.map_or(Ok(()), |text| field::line(name, text, SETTING_BYTES_MAX))?;
+    }
+    if settings.ca_certificate.as_ref().is_some_and(|pem| pem.len() > CERTIFICATE_BYTES_MAX) {
+        let rule = format!("must be at most {CERTIFICATE_BYTES_MAX} bytes long");
+        return Err(field::rule("ca_certificate", &rule));
+    }
+    let minutes = settings.interval_minutes.into();
+    field::within("sync_interval_minutes", minutes, 0, INTERVAL_MINUTES_MAX)
+}
+
+fn remove(step: &mut Step<'_>) -> Result<(), Stop> {
+    let (tenant, Some(old), _) = load_for_admin(step)? else { return Ok(()) };
+    for key in table::some::<DirectoryUsers>(step.reader(), &(tenant,), usize::MAX)? {
+        table::delete::<DirectoryUsers>(step.tables, &key)?;
+    }
+    for key in table::some::<DirectoryGroups>(step.reader(), &(tenant,), usize::MAX)? {
+        table::delete::<DirectoryGroups>(step.tables, &key)?;
+    }
+    table::delete::<DirectoryStates>(step.tables, &(tenant,))?;
+    table::delete::<Directories>(step.tables, &(tenant,))?;
+    let payload = audit::with_changes(step, Vec::new(), Some(&old), None)?;
+    let draft = Draft::warning(Category::Admin, "directory.removed", tenant, payload);
+    audit::record(step, tenant, draft)
+}
+
+fn request(step: &mut Step<'_>, mode: SyncMode) -> Result<(), Stop> {
+    let (tenant, Some(_), mut state) = load_for_admin(step)? else {
+        return Err(field::rule("directory", "is not configured; connect one first").into());
+    };
+    if query::restore::is_paused(step.reader(), Integration::Directory)? {
+        return Err(field::rule("directory", &Integration::Directory.paused_message()).into());
+    }
+    if state.is_password_rejected {
+        return Err(field::rule("password", "was rejected by the directory; enter it again").into());
+    }
+    if state.requested.is_some_and(|waiting| waiting != mode) {
+        return Err(field::rule("mode", "differs from that of a sync that waits to start").into());
+    }
+    state.requested = Some(mode);
+    table::put::<DirectoryStates>(step.tables, &(tenant,), &state)?;
+    let payload = vec![
+        ("dry_run", (mode == SyncMode::DryRun).to_string()),
+        ("confirm_removals", (mode == SyncMode::ConfirmRemovals).to_string()),
+    ];
+    let draft = Draft::info(Category::Admin, "directory.sync_requested", tenant, payload);
+    audit::record(step, tenant, draft)
+}
+
+fn begin(step: &mut Step<'_>, tenant: TenantId) -> Result<u64, Stop> {
+    let mut view = query::directory_sync::find(step.reader(), tenant)?;
+    let state = &mut view.state;
+    if view.is_paused || !state.is_due(step.now) {
+        return Err(Refusal::LeaseLost.into());
+    }
+    let interrupted = state.running.as_ref().map(|report| report.mode);
+    let mode = interrupted.or_else(|| state.requested.take()).unwrap_or_default();
+    let (run, started_at) = (step.index, step.now);
+    state.running = Some(SyncReport { run, mode, started_at, ..SyncReport::default() });
+    table::put::<DirectoryStates>(step.tables, &(tenant,), state)?;
+    Ok(run)
+}
+
+/// Takes the report out of the state. Rejects a run that was replaced or cancelled.
+fn take_run(
+    step: &Step<'_>,
+    tenant: TenantId,
+    run: u64,
+) -> Result<(DirectorySettings, SyncState, SyncReport), Stop> {
+    let mut view = query::directory_sync::find(step.reader(), tenant)?;
+    let report = view.state.running.take().filter(|report| report.run == run);
+    let (row, report) = view.row.zip(report).ok_or(Refusal::LeaseLost)?;
+    Ok((row.settings, view.state, report))
+}
+
+fn finish(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    run: u64,
+    result: &Result<ReadSummary, SyncFailure>,
+) -> Result<(), Stop> {
+    let (settings, mut state, mut report) = take_run(step, tenant, run)?;
+    match result {
+        Ok(found) => report.found = *found,
+        Err(SyncFailure { message, is_password_rejected }) => {
+            report.error = Some(message[..message.floor_char_boundary(ERROR_BYTES_MAX)].to_owned());
+            state.is_password_rejected = *is_password_rejected;
+        }
+    }
+    if report.mode != SyncMode::DryRun {
+        let interval = Duration::from_secs(u64::from(settings.interval_minutes) * 60);
+        state.next_at = state.next_at.map(|_| step.now.after(interval));
+        state.succeeded_at = result.is_ok().then_some(step.now).or(state.succeeded_at);
+        record_result(step, tenant, &report)?;
+    }
+    state.last = Some(report);
+    Ok(table::put::<DirectoryStates>(step.tables, &(tenant,), &state)?)
+}
+
+fn record_result(step: &mut Step<'_>, tenant: TenantId, report: &SyncReport) -> Result<(), Stop> {
+    let held = report.found.held_removals;
+    let counts = vec![("changes", report.changes.to_string()), ("held_removals", held.to_string())];
+    let draft = match &report.error {
+        Some(error) => {
+            let payload = vec![("error", error.clone())];
+            Draft::warning(Category::Admin, "directory.sync_failed", tenant, payload)
+        }
+        None if held > 0 => {
+            Draft::warning(Category::Admin, "directory.removals_held", tenant, counts)
+        }
+        None if report.changes == 0 => return Ok(()),
+        None => Draft::info(Category::Admin, "directory.synced", tenant, counts),
+    };
+    audit::record(step, tenant, draft)
+}

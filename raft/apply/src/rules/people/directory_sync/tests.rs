@@ -1,0 +1,121 @@
+use node_base::Duration;
+use proptest::prelude::{ProptestConfig, any, prop, proptest};
+use proptest::test_runner::RngSeed;
+use raft_meta::query::{self, directory_sync};
+use raft_schema::command::directory_sync::{
+    Apply, Begin, Change, Configure, Finish, Remove, SyncFailure,
+};
+use raft_schema::command::{Command, People, TypedCommand};
+use raft_schema::outcome::{Outcome, Refusal};
+use raft_schema::secret::{KeySource, SealedSecret};
+use raft_schema::table::directory_sync::{DirectorySettings, EntryIds, ReadSummary};
+use raft_schema::table::people::AdminRole;
+
+use crate::fixture::Fixture;
+
+fn configure(fixture: &mut Fixture, has_password: bool) {
+    let [url, bind_dn, base_dn] = ["ldaps://dc.test", "cn=sync", "dc=test"].map(String::from);
+    let settings =
+        DirectorySettings { url, bind_dn, base_dn, interval_minutes: 60, ..Default::default() };
+    let sealed =
+        SealedSecret { key_source: KeySource::Cluster, nonce: [0; 12], ciphertext: vec![] };
+    let command =
+        Configure { settings: Box::new(settings), password: has_password.then_some(sealed) };
+    fixture.run(fixture.root, command.into_command()).unwrap();
+}
+
+fn begin(fixture: &mut Fixture) -> u64 {
+    fixture.run_node(Begin { tenant: fixture.tenant }.into_command()).unwrap();
+    fixture.index
+}
+
+fn apply(fixture: &mut Fixture, run: u64, changes: Vec<Change>) -> Outcome {
+    fixture.run_node(Apply { tenant: fixture.tenant, run, changes }.into_command())
+}
+
+#[test]
+fn a_replaced_or_cancelled_run_is_fenced() {
+    let mut fixture = Fixture::new();
+    configure(&mut fixture, true);
+    let (first, second) = (begin(&mut fixture), begin(&mut fixture));
+    assert_eq!(apply(&mut fixture, first, Vec::new()), Err(Refusal::LeaseLost));
+    apply(&mut fixture, second, Vec::new()).unwrap();
+    configure(&mut fixture, false);
+    assert_eq!(apply(&mut fixture, second, Vec::new()), Err(Refusal::LeaseLost));
+}
+
+#[test]
+fn the_schedule_continues_after_any_result_but_a_rejected_password() {
+    let mut fixture = Fixture::new();
+    let is_due = |at: &Fixture| directory_sync::due(&at.tables, at.now).unwrap() == [at.tenant];
+    let failure =
+        |is_password_rejected| Err(SyncFailure { message: String::new(), is_password_rejected });
+    configure(&mut fixture, true);
+    for (result, continues) in
+        [(Ok(ReadSummary::default()), true), (failure(false), true), (failure(true), false)]
+    {
+        let run = begin(&mut fixture);
+        fixture.run_node(Finish { tenant: fixture.tenant, run, result }.into_command()).unwrap();
+        fixture.pass(Duration::from_secs(59 * 60));
+        assert!(!is_due(&fixture));
+        fixture.pass(Duration::from_secs(60));
+        assert_eq!(is_due(&fixture), continues);
+    }
+    for has_password in [false, true] {
+        configure(&mut fixture, has_password);
+        assert_eq!(is_due(&fixture), has_password);
+    }
+}
+
+fn check_changes(steps: Vec<(u8, usize, bool)>) {
+    let mut fixture = Fixture::new();
+    let (tenant, users) = (fixture.tenant, [fixture.ann, fixture.bob, fixture.cleo]);
+    let row = |at: &Fixture, user| query::people::user(&at.tables, tenant, user).unwrap().unwrap();
+    let ids = |number: usize| EntryIds { guid: vec![number as u8], ..EntryIds::default() };
+    let add = |ids, email| Change::AddUser { ids, email, name: "New".into(), is_active: true };
+    configure(&mut fixture, true);
+    let run = begin(&mut fixture);
+    let linking = (0..3).map(|at| add(ids(at), row(&fixture, users[at]).email)).collect();
+    apply(&mut fixture, run, linking).unwrap();
+    let (user, admin_role) = (users[0], Some(Some(AdminRole::PartnerAdmin)));
+    let promote = People::UpdateUser { user, display_name: None, email: None, admin_role };
+    fixture.run_node(Command::People(promote)).unwrap();
+    let protected = row(&fixture, users[0]);
+    for (number, (kind, at, flag)) in steps.into_iter().enumerate() {
+        let linked = directory_sync::linked(&fixture.tables, tenant).unwrap();
+        assert!(linked.groups.values().all(|group| !group.members.contains(&users[0])));
+        let (user, group) = (users[at], linked.groups.values().next().map(|group| group.id));
+        let (email, name) = (format!("{flag}@example.org"), flag.to_string());
+        let change = match (kind, group) {
+            (0, _) => add(ids(number + 3), email),
+            (1, _) => Change::UpdateUser { user, ids: ids(at), email, name },
+            (2, _) => Change::SetActive { user, is_active: flag },
+            (3 | 4, Some(group)) => Change::SetMember { group, user, is_member: flag },
+            (5, Some(group)) if at > 0 => {
+                let delete =
+                    if flag { People::DeleteUser { user } } else { People::DeleteGroup { group } };
+                let _ = fixture.run(fixture.root, Command::People(delete));
+                continue;
+            }
+            _ => Change::SaveGroup { existing: None, ids: ids(number), name },
+        };
+        apply(&mut fixture, run, vec![change]).unwrap();
+        assert_eq!(row(&fixture, users[0]), protected);
+    }
+    assert_eq!(query::audit::recount(&fixture.tables, tenant).unwrap(), []);
+    fixture.run(fixture.root, Remove {}.into_command()).unwrap();
+    assert_eq!(query::audit::recount(&fixture.tables, tenant).unwrap(), []);
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig {
+        cases: 24, rng_seed: RngSeed::Fixed(1), ..Default::default()
+    })]
+
+    #[test]
+    fn changes_spare_higher_roles_and_leave_no_orphans(
+        steps in prop::collection::vec((0..7_u8, 0..3_usize, any::<bool>()), 30),
+    ) {
+        check_changes(steps);
+    }
+}

@@ -1,0 +1,72 @@
+//! A user's language.
+
+use node_base::plant::{self, Bug};
+use raft_meta::query::second_factor::require_holder;
+use raft_schema::outcome::{Answer, Invalid, Refusal};
+use raft_schema::table;
+use raft_schema::table::audit::Category;
+use raft_schema::table::people::{UserLanguage, UserLanguages};
+
+use crate::rules::audit::{self, Draft};
+use crate::rules::{Step, Stop};
+
+/// Bytes of a tag. The API knows which languages exist, so a new one needs no feature level.
+const TAG_MAX: usize = 35;
+
+pub(super) fn set(
+    step: &mut Step<'_>,
+    [chosen, browser]: [&Option<String>; 2],
+) -> Result<Answer, Stop> {
+    let viewer = step.viewer()?;
+    require_holder(&viewer)?;
+    if chosen.iter().chain(browser).any(|tag| tag.len() > TAG_MAX) {
+        return Err(Refusal::invalid("language", Invalid::TooLong { max: TAG_MAX as u64 }).into());
+    }
+    let (tenant, user) = step.who()?;
+    let old = table::get::<UserLanguages>(step.reader(), &(tenant, user))?.unwrap_or_default();
+    if old.chosen.is_some() && plant::on(Bug::KeepFirstLanguage) {
+        return Ok(Answer::Done);
+    }
+    let new = UserLanguage { chosen: chosen.clone(), browser: browser.clone() };
+    table::put::<UserLanguages>(step.tables, &(tenant, user), &new)?;
+    if new.chosen != old.chosen {
+        let tags = [("language", new.chosen), ("old_language", old.chosen)];
+        let payload = tags.map(|(key, tag)| (key, tag.unwrap_or_default())).to_vec();
+        let event = Draft::info(Category::Admin, "user.language_set", user, payload);
+        audit::record(step, tenant, event)?;
+    }
+    Ok(Answer::Done)
+}
+
+#[cfg(test)]
+mod tests {
+    use raft_schema::command::TypedCommand;
+    use raft_schema::command::people::{DeleteUser, SetLanguage};
+    use raft_schema::outcome::{Outcome, Refusal};
+    use raft_schema::table;
+    use raft_schema::table::people::UserLanguages;
+
+    use crate::fixture::Fixture;
+
+    fn choose(fixture: &mut Fixture, tag: &str) -> Outcome {
+        let command = SetLanguage { chosen: Some(tag.to_owned()), browser: None };
+        fixture.run(fixture.cleo, command.into_command())
+    }
+
+    #[test]
+    fn a_language_is_deleted_with_its_user() {
+        let mut fixture = Fixture::new();
+        choose(&mut fixture, "de").unwrap();
+        assert_eq!(table::all::<UserLanguages>(&fixture.tables, &()).unwrap().len(), 1);
+        fixture.run(fixture.root, DeleteUser { user: fixture.cleo }.into_command()).unwrap();
+        assert_eq!(table::all::<UserLanguages>(&fixture.tables, &()).unwrap(), []);
+    }
+
+    #[test]
+    fn a_language_needs_a_short_tag_and_an_upgraded_cluster() {
+        let long = choose(&mut Fixture::new(), &"x".repeat(36));
+        assert!(matches!(long, Err(Refusal::Invalid { .. })));
+        let early = choose(&mut Fixture::at_first_level(), "de");
+        assert!(matches!(early, Err(Refusal::LevelTooLow { .. })));
+    }
+}

@@ -1,0 +1,211 @@
+//! The ACL entries behind a grant, and the entries that must end when a user's access does.
+
+use std::collections::BTreeSet;
+
+use node_base::{Permission, PermissionSet, Timestamp, UserId};
+use raft_meta::access::Viewer;
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{AppliesTo, Effect, Entry, Grant, Lists, Target, Trustee};
+use raft_schema::table::people::Principal;
+use raft_schema::table::share::Members;
+use raft_schema::table::sharing::GRANTS_LEVEL;
+
+use super::intersect::entry_for;
+use super::list::rights;
+use super::{Wanted, change, mirrored, own_end, record, role_limit};
+use crate::rules::{Step, Stop, guest};
+
+/// What becomes of the allow entries that a principal has in an item's own ACL.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Edit {
+    /// One entry replaces them.
+    Replace(PermissionSet, Option<Timestamp>),
+    /// They keep their permissions, and get this end.
+    SetEnd(Option<Timestamp>),
+    Remove,
+}
+
+/// Edits an item's ACL in one change. The caller has checked who may do so.
+pub(crate) fn edit(
+    step: &mut Step<'_>,
+    chain: &Chain,
+    edits: &[(Principal, Edit)],
+) -> Result<(), Stop> {
+    mirrored::check_edit(step, chain)?;
+    let (tenant, granted_by) = step.who()?;
+    let granted_at = step.now;
+    let grant = |expires_at| Some(Grant { granted_by, granted_at, expires_at });
+    let (mut acl, mut events) = (rights(step.reader(), tenant, chain)?, Vec::new());
+    for &(principal, edit) in edits {
+        let (trustee, effect) = (Trustee::from(principal), Effect::Allow);
+        let is_own = |entry: &Entry| (entry.trustee, entry.effect) == (trustee, effect);
+        if let Edit::SetEnd(end) = edit {
+            for entry in acl.entries.iter_mut().filter(|entry| is_own(entry)) {
+                // A copied membership states no permissions, and gives those of a role.
+                let given = entry.membership.map_or(entry.permissions, |_| PermissionSet::ALL);
+                own_end::check(step, chain, Some((given, entry.expires_at())), (given, end))?;
+                entry.grant = grant(end);
+                events.push(("permission.entry_added", Wanted::of(entry).payload()));
+            }
+            continue;
+        }
+        let mut old: Vec<Entry> = acl.entries.extract_if(.., |entry| is_own(entry)).collect();
+        let mut added = None;
+        if let Edit::Replace(permissions, end) = edit {
+            if let Principal::User(user) = principal {
+                role_limit::check_grant(step, chain, user, permissions)?;
+            }
+            let applies_to = AppliesTo::ThisAndChildren;
+            let wanted = Wanted { trustee, effect, permissions, applies_to, grant: grant(end) };
+            let is_same = |it: &Entry| it.layer == 0 && it.applies_to == applies_to;
+            let same = old.iter().position(is_same).map(|at| old.remove(at));
+            let before = same.as_ref().map(|it| (it.permissions, it.expires_at()));
+            own_end::check(step, chain, before, (permissions, end))?;
+            let mut payload = wanted.payload();
+            payload.extend(
+                same.as_ref().map(|it| ("old_permissions", it.permissions.bits().to_string())),
+            );
+            wanted.put(&mut acl.entries, || same.map_or_else(|| step.new_id(), |it| it.id));
+            added = Some(("permission.entry_added", payload));
+        }
+        events.extend(old.iter().map(|it| ("permission.entry_removed", Wanted::of(it).payload())));
+        events.extend(added);
+    }
+    change(step, chain, acl)?;
+    for (action, payload) in events {
+        record(step, tenant, action, chain.target(), payload)?;
+    }
+    Ok(())
+}
+
+/// Records the caller in an allow entry for a user or group, and returns whom to notify. The entry
+/// takes the end of the principal's present grant, because `AddEntry` cannot state one. What it
+/// adds ends no later than the caller's own access.
+pub(super) fn prepare_entry(
+    step: &mut Step<'_>,
+    chain: &Chain,
+    entries: &[Entry],
+    wanted: &mut Wanted,
+) -> Result<Option<Principal>, Stop> {
+    let principal = match (wanted.effect, wanted.trustee) {
+        _ if step.level()? < GRANTS_LEVEL => return Ok(None),
+        (Effect::Allow, Trustee::User(user)) => Principal::User(user),
+        (Effect::Allow, Trustee::Group(group)) => Principal::Group(group),
+        (Effect::Allow, Trustee::Everyone | Trustee::CreatorOwner) => {
+            end_with_caller(step, chain, entries, wanted)?;
+            return Ok(None);
+        }
+        (Effect::Deny, _) => return Ok(None),
+    };
+    guest::check_grant(step, chain, principal)?;
+    let own =
+        entries.iter().filter(|it| (it.trustee, it.effect) == (wanted.trustee, Effect::Allow));
+    let model = own.min_by_key(|it| (it.layer, it.applies_to != wanted.applies_to));
+    let expires_at = model.and_then(Entry::expires_at);
+    wanted.grant = Some(Grant { granted_by: step.who()?.1, granted_at: step.now, expires_at });
+    end_with_caller(step, chain, entries, wanted)?;
+    Ok(wanted.permissions.contains(Permission::Read).then_some(principal))
+}
+
+/// Ends an allow entry with the caller's own access, unless it only reduces a present entry.
+fn end_with_caller(
+    step: &Step<'_>,
+    chain: &Chain,
+    entries: &[Entry],
+    wanted: &mut Wanted,
+) -> Result<(), Stop> {
+    let new = (wanted.permissions, wanted.grant.and_then(|grant| grant.expires_at));
+    let same = entries.iter().find(|entry| wanted.is_same_as(entry));
+    if same.is_some_and(|old| own_end::covers((old.permissions, old.expires_at()), new)) {
+        return Ok(());
+    }
+    let expires_at = own_end::shorten(step, chain, new)?;
+    if expires_at != new.1 {
+        wanted.grant = Some(Grant { granted_by: step.who()?.1, granted_at: step.now, expires_at });
+    }
+    Ok(())
+}
+
+/// Returns whether an entry is for the viewer or one of the viewer's groups.
+pub(crate) fn names(entry: &Entry, viewer: &Viewer) -> bool {
+    match entry.trustee {
+        Trustee::User(user) => viewer.is(Principal::User(user)),
+        Trustee::Group(group) => viewer.is(Principal::Group(group)),
+        Trustee::Everyone | Trustee::CreatorOwner => false,
+    }
+}
+
+/// Returns the future ends of the viewer's memberships and entries along the chains.
+pub(super) fn ends(
+    step: &Step<'_>,
+    chains: &[&Chain],
+    viewer: &Viewer,
+) -> Result<BTreeSet<Timestamp>, Stop> {
+    let (tables, tenant, mut ends) = (step.reader(), viewer.tenant(), BTreeSet::new());
+    for chain in chains {
+        let with_entries = chain.items.iter().filter(|(_, item)| item.has_own_entries);
+        let items = with_entries.map(|(id, _)| Target::Item(*id));
+        for target in items.chain([Target::Share(chain.share_id)]) {
+            let entries = table::get::<Lists>(tables, &(tenant, target))?.unwrap_or_default();
+            let own = entries.iter().filter(|entry| {
+                names(entry, viewer)
+                    || matches!(entry.trustee, Trustee::Everyone | Trustee::CreatorOwner)
+            });
+            ends.extend(own.filter_map(Entry::expires_at));
+        }
+        for principal in viewer.principals() {
+            let member = table::get::<Members>(tables, &(tenant, chain.share_id, principal))?;
+            ends.extend(member.and_then(|member| member.expires_at));
+        }
+    }
+    ends.retain(|end| step.now < *end);
+    Ok(ends)
+}
+
+/// Returns entries without ids that allow a user `permissions` for as long as the user's access to
+/// the chains lasts, the earliest end first. When the user loses something on a chain, all that
+/// they do not keep there ends.
+pub(crate) fn while_held(
+    step: &Step<'_>,
+    chains: &[&Chain],
+    user: UserId,
+    permissions: PermissionSet,
+) -> Result<Vec<Entry>, Stop> {
+    let (tenant, granted_by) = step.who()?;
+    let (tables, mut left, mut entries) = (step.reader(), permissions, Vec::new());
+    if !permissions.is_empty() && step.level()? >= GRANTS_LEVEL {
+        let present = Viewer::of_user(tables, step.now, tenant, user)?;
+        for end in ends(step, chains, &present)? {
+            let (later, before) = (Viewer::of_user(tables, end, tenant, user)?, left);
+            for chain in chains {
+                let kept = later.mask(tables, chain)?;
+                if !(present.mask(tables, chain)? & !kept).is_empty() {
+                    left = left & kept;
+                }
+            }
+            if left != before {
+                let grant = Some(Grant { granted_by, granted_at: step.now, expires_at: Some(end) });
+                entries.push(Entry { grant, ..entry_for(user, Effect::Allow, before & !left) });
+            }
+        }
+    }
+    if entries.is_empty() || !left.is_empty() {
+        entries.push(entry_for(user, Effect::Allow, left));
+    }
+    Ok(entries)
+}
+
+/// Adds the entries from [`while_held`] to an ACL.
+pub(super) fn keep_access(
+    step: &mut Step<'_>,
+    chains: &[&Chain],
+    user: UserId,
+    permissions: PermissionSet,
+    acl: &mut Vec<Entry>,
+) -> Result<(), Stop> {
+    for entry in while_held(step, chains, user, permissions)? {
+        Wanted::of(&entry).put(acl, || step.new_id());
+    }
+    Ok(())
+}

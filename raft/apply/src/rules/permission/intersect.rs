@@ -1,0 +1,305 @@
+//! Computes an ACL that allows only what the permissions of two items both allow.
+//!
+//! An ACL cannot say "members of both groups". The result therefore takes the deny entries of both
+//! sides and the allow entries of one, and then denies the individual users who would gain by that.
+//! Groups and memberships stay references, so a user who leaves one loses access to the result too.
+
+use std::collections::BTreeSet;
+
+use node_base::{AceId, Permission, PermissionSet, TenantId, Timestamp, UserId, limits};
+use raft_meta::access::{Viewer, allowed_by, copy};
+use raft_meta::query::guest;
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{AppliesTo, Effect, Entry, Trustee};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::people::{GroupMembers, Users};
+
+use super::list::{Rights, gives, rights};
+use super::{expiry, grant};
+use crate::rules::item::place::bottom;
+use crate::rules::{Step, Stop};
+
+/// The most users who are compared one by one. With more, only the writer keeps access.
+const USERS_MAX: usize = 1_000;
+
+/// The most end dates at which one user is compared. With more, only the writer keeps access.
+const ENDS_MAX: usize = 64;
+
+/// The id of an entry that is not stored yet.
+pub(super) fn no_id() -> AceId {
+    AceId::from(0)
+}
+
+/// Returns how many items of each chain are below the nearest folder that contains both.
+pub(super) fn own_depths(a: &Chain, b: &Chain) -> (usize, usize) {
+    let folders = a.items.iter().skip(1).rev().zip(b.items.iter().skip(1).rev());
+    let common = folders.take_while(|(a, b)| a.0 == b.0).count();
+    (a.items.len() - common, b.items.len() - common)
+}
+
+/// All entries that apply to one item, in the order of evaluation.
+struct EffectiveAcl {
+    /// Copied memberships have the permissions that they give now.
+    entries: Vec<Entry>,
+    /// How many are the item's own.
+    own: usize,
+    /// How many do not come from a folder or share that also contains the other item.
+    distinct: usize,
+    /// Whether inheritance ends below that folder.
+    is_cut: bool,
+}
+
+impl EffectiveAcl {
+    fn of(step: &Step<'_>, chain: &Chain, other: &Chain) -> Result<Self, Stop> {
+        let (tenant, depth) = (step.who()?.0, own_depths(chain, other).0);
+        let Rights { mut entries, inherits } = rights(step.reader(), tenant, chain)?;
+        let (own, mut distinct) = (entries.len(), entries.len());
+        if inherits {
+            for inherited in copy::reaching(step.reader(), step.now, chain, tenant)? {
+                let is_common =
+                    chain.share_id == other.share_id && inherited.distance as usize >= depth;
+                distinct += usize::from(!is_common);
+                entries.push(Entry { id: no_id(), ..inherited.entry });
+            }
+        }
+        for entry in &mut entries {
+            if let Some(membership) = entry.membership {
+                entry.permissions = gives(step, tenant, chain.share_id, membership)?;
+            }
+        }
+        let is_cut = chain.items[..depth].iter().any(|(_, item)| !item.inherits);
+        Ok(Self { entries, own, distinct, is_cut })
+    }
+
+    /// Turns the entries into ones that `item` can have.
+    fn adapt(&mut self, item: &Chain, (from_folder, to_folder): (bool, bool)) {
+        for entry in &mut self.entries {
+            entry.id = no_id();
+            entry.membership.take_if(|membership| membership.share != item.share_id);
+            if from_folder == to_folder {
+                continue;
+            }
+            let is_partial_allow =
+                entry.effect == Effect::Allow && entry.applies_to != AppliesTo::ThisAndChildren;
+            if from_folder && (is_partial_allow || entry.trustee == Trustee::CreatorOwner) {
+                entry.permissions = PermissionSet::NONE;
+            }
+            entry.applies_to = AppliesTo::ThisAndChildren;
+        }
+    }
+
+    fn distinct(&self, effect: Effect) -> impl Iterator<Item = &Entry> {
+        self.entries[..self.distinct].iter().filter(move |entry| entry.effect == effect)
+    }
+
+    /// Returns the trustees to whom this side may allow more than the other.
+    fn doubtful(&self, step: &Step<'_>, other: &Self) -> Result<Vec<Trustee>, Stop> {
+        // What the other side allows to everyone, it does not allow to a guest.
+        let guests = guest::among(step.reader(), step.who()?.0, &self.entries[..self.distinct])?;
+        let allows = self.distinct(Effect::Allow);
+        let doubtful = allows.filter(|it| guests.contains(&it.trustee) || !other.allows(it));
+        Ok(doubtful.map(|it| it.trustee).collect())
+    }
+
+    /// Returns whether this side is certain to deny all that `entry` denies.
+    fn denies(&self, entry: &Entry) -> bool {
+        let first = self.entries[..self.distinct].iter();
+        first.take_while(|it| it.effect == Effect::Deny).any(|it| includes(it, entry))
+    }
+
+    /// Returns whether this side allows all that `entry` allows, its distinct deny entries aside.
+    fn allows(&self, entry: &Entry) -> bool {
+        let common =
+            self.entries[self.distinct..].iter().take_while(|it| it.effect == Effect::Allow);
+        self.distinct(Effect::Allow).chain(common).any(|it| includes(it, entry))
+    }
+}
+
+fn includes(wider: &Entry, entry: &Entry) -> bool {
+    [entry.trustee, Trustee::Everyone].contains(&wider.trustee)
+        && [entry.applies_to, AppliesTo::ThisAndChildren].contains(&wider.applies_to)
+        && (entry.permissions & !wider.permissions).is_empty()
+        && wider.outlasts(entry)
+}
+
+/// Returns the new ACL of `item`, or `None` if it is no more open than `source` already.
+pub(super) fn acl(step: &Step<'_>, source: &Chain, item: &Chain) -> Result<Option<Rights>, Stop> {
+    let (tenant, writer) = step.who()?;
+    let ((source_id, source_row), (id, row)) = (bottom(source)?, bottom(item)?);
+    let is_folder = matches!(id, ItemId::Folder(_));
+    let mut theirs = EffectiveAcl::of(step, source, item)?;
+    if source.share_id != item.share_id {
+        for entry in &mut theirs.entries {
+            expiry::end_with_membership(step, tenant, entry)?;
+        }
+    }
+    theirs.adapt(item, (matches!(source_id, ItemId::Folder(_)), is_folder));
+    let ours = EffectiveAcl::of(step, item, source)?;
+    // The side that stops inheritance supplies the allow entries: future members get nothing.
+    let takes_theirs = (theirs.is_cut || source.share_id != item.share_id) && !ours.is_cut;
+    let (base, other) = if takes_theirs { (&theirs, &ours) } else { (&ours, &theirs) };
+    let (own, inherited) =
+        base.entries.split_at(if takes_theirs { base.entries.len() } else { base.own });
+    let denials = other.distinct(Effect::Deny).filter(|entry| !base.denies(entry));
+    let mut entries: Vec<Entry> = denials.chain(own).cloned().collect();
+    let doubtful = base.doubtful(step, other)?;
+    for entry in entries.iter_mut().filter(|entry| entry.effect == Effect::Allow) {
+        // The future owners of a folder's children cannot be compared.
+        if entry.trustee == Trustee::CreatorOwner && doubtful.contains(&entry.trustee) {
+            entry.permissions = PermissionSet::NONE;
+        }
+    }
+    let viewer_of = |user| Viewer::of_user(step.reader(), step.now, tenant, user);
+    let writers = allowed_at(&ours.entries, &viewer_of(writer)?, step.now)[0];
+    let for_writer = |permissions| grant::while_held(step, &[source, item], writer, permissions);
+    let private = || Ok(Some(to_rights(for_writer(writers)?, false)));
+    let Some(mut users) = users_of(step, tenant, &doubtful)? else { return private() };
+    users.extend([writer, row.owner, source_row.owner]);
+    let combined = [entries.as_slice(), inherited].concat();
+    let mut writer_lacks = PermissionSet::NONE;
+    for user in users {
+        let viewer = viewer_of(user)?;
+        let acls = [theirs.entries.as_slice(), &ours.entries, &combined];
+        let keeps = (user == writer && !viewer.passes_all()).then_some(row.owner == writer);
+        let Some((excess, lacks)) = compare(acls, &viewer, is_folder, keeps) else {
+            return private();
+        };
+        writer_lacks = writer_lacks | lacks;
+        if !excess.is_empty() {
+            entries.insert(0, entry_for(user, Effect::Deny, excess));
+        }
+    }
+    if !takes_theirs && entries == own {
+        return Ok(None);
+    }
+    let entries = [for_writer(writer_lacks)?, entries].concat();
+    if entries.len() > limits::ACL_ENTRIES_MAX {
+        return private();
+    }
+    let result = to_rights(entries, row.inherits && !takes_theirs);
+    Ok((takes_theirs || !is_same(&result, &to_rights(own.to_vec(), row.inherits)))
+        .then_some(result))
+}
+
+fn allowed_at(entries: &[Entry], viewer: &Viewer, at: Timestamp) -> [PermissionSet; 2] {
+    if entries.iter().all(|entry| entry.is_live(at)) {
+        return allowed_by(entries, viewer);
+    }
+    let live: Vec<Entry> = entries.iter().filter(|entry| entry.is_live(at)).cloned().collect();
+    allowed_by(&live, viewer)
+}
+
+/// Returns what the third ACL allows a user beyond the first two, now or after one of the user's
+/// grants has ended, and what the writer then lacks. `writer_owns` is `None` for other users.
+fn compare(
+    acls: [&[Entry]; 3],
+    viewer: &Viewer,
+    is_folder: bool,
+    writer_owns: Option<bool>,
+) -> Option<(PermissionSet, PermissionSet)> {
+    let entries = acls.into_iter().flatten().filter(|entry| grant::names(entry, viewer));
+    let mut times: BTreeSet<Timestamp> = entries.filter_map(Entry::expires_at).collect();
+    times.retain(|end| viewer.now() < *end);
+    if times.len() > ENDS_MAX {
+        return None;
+    }
+    times.insert(viewer.now());
+    let (mut excess, mut first) = (PermissionSet::NONE, None);
+    for at in times {
+        let [a, b, got] = acls.map(|it| allowed_at(it, viewer, at));
+        let below = if is_folder { got[1] & !(a[1] & b[1]) } else { PermissionSet::NONE };
+        let kept = match writer_owns {
+            // A program must be able to finish and remove its own temporary files.
+            Some(true) => b[0] & (a[0] | editing()),
+            Some(false) => a[0] & b[0],
+            None => PermissionSet::NONE,
+        };
+        excess = excess | (((got[0] & !(a[0] & b[0])) | below) & !kept);
+        first.get_or_insert((kept, got[0]));
+    }
+    first.map(|(kept, got)| (excess, kept & (!got | excess)))
+}
+
+fn editing() -> PermissionSet {
+    [Permission::Read, Permission::Write, Permission::Create, Permission::Delete]
+        .into_iter()
+        .collect()
+}
+
+fn is_same(a: &Rights, b: &Rights) -> bool {
+    let terms = |rights: &Rights| -> BTreeSet<_> {
+        rights.entries.iter().map(|entry| (copy::key(entry), entry.permissions.bits())).collect()
+    };
+    terms(a) == terms(b)
+}
+
+/// Returns the users that the trustees stand for, or `None` if they are too many.
+fn users_of(
+    step: &Step<'_>,
+    tenant: TenantId,
+    trustees: &[Trustee],
+) -> Result<Option<BTreeSet<UserId>>, Stop> {
+    let (tables, limit) = (step.reader(), USERS_MAX + 1);
+    let mut users = BTreeSet::new();
+    for trustee in trustees {
+        match *trustee {
+            Trustee::User(user) => users.extend([user]),
+            Trustee::Group(group) => {
+                let members = table::some::<GroupMembers>(tables, &(tenant, group), limit)?;
+                users.extend(members.into_iter().map(|key| key.2));
+            }
+            Trustee::Everyone => {
+                let all = table::some::<Users>(tables, &(tenant,), limit)?;
+                users.extend(all.into_iter().map(|key| key.1));
+            }
+            Trustee::CreatorOwner => {}
+        }
+        if users.len() > USERS_MAX {
+            return Ok(None);
+        }
+    }
+    Ok(Some(users))
+}
+
+pub(super) fn entry_for(user: UserId, effect: Effect, permissions: PermissionSet) -> Entry {
+    let (trustee, applies_to) = (Trustee::User(user), AppliesTo::ThisAndChildren);
+    Entry {
+        id: no_id(),
+        trustee,
+        effect,
+        permissions,
+        applies_to,
+        layer: 0,
+        membership: None,
+        grant: None,
+    }
+}
+
+/// Expresses the order of the entries in layers, and drops what can never decide anything.
+pub(super) fn to_rights(ordered: Vec<Entry>, inherits: bool) -> Rights {
+    let mut entries: Vec<Entry> = Vec::new();
+    for mut entry in ordered {
+        if entry.membership.is_some() {
+            entry.permissions = PermissionSet::NONE;
+        } else {
+            let same = |it: &&Entry| {
+                (it.trustee, it.applies_to) == (entry.trustee, entry.applies_to)
+                    && it.outlasts(&entry)
+            };
+            let earlier = entries.iter().filter(same).map(|it| it.permissions);
+            entry.permissions = earlier.fold(entry.permissions, |left, decided| left & !decided);
+            if entry.permissions.is_empty() {
+                continue;
+            }
+        }
+        entry.layer = entries.last().map_or(0, |it| it.layer + u16::from(it.effect > entry.effect));
+        // Clients edit an entry of layer 0 by adding it again, which never replaces a membership.
+        entry.layer = entry.layer.max(u16::from(entry.membership.is_some()));
+        match entries.iter_mut().find(|known| copy::key(known) == copy::key(&entry)) {
+            Some(known) => known.permissions = known.permissions | entry.permissions,
+            None => entries.push(entry),
+        }
+    }
+    Rights { entries, inherits }
+}

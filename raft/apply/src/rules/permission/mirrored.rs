@@ -1,0 +1,222 @@
+//! Refuses the changes that a connector which imports permissions would undo or get around.
+
+use std::collections::BTreeSet;
+
+use node_base::{Name, Permission, PermissionSet, TenantId};
+use raft_meta::query::children;
+use raft_meta::query::connector::{self, ConnectorView};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::Refusal;
+use raft_schema::table::acl::{AppliesTo, Effect, Entry, Lists, Target, Trustee};
+use raft_schema::table::connector::{
+    AUTHORS_LEVEL, Connector, ConnectorKind, Connectors, Direction, ROLE_LIMITS_LEVEL, SyncRecord,
+    SyncRecords,
+};
+use raft_schema::table::item::{Item, ItemId};
+use raft_schema::tables::{Reader, TableError};
+use raft_schema::{field, table};
+
+use crate::rules::{Step, Stop};
+
+/// Entries in the order of evaluation.
+type Rules = Vec<(Effect, Trustee, PermissionSet)>;
+
+/// A connector that imports the permissions of a chain's bottom.
+struct Mirror {
+    view: ConnectorView,
+    /// How many items of the chain are below the connector's target folder.
+    depth: usize,
+}
+
+impl Mirror {
+    /// Returns `None` to the connector itself.
+    fn find(step: &Step<'_>, chain: &Chain) -> Result<Option<Self>, Stop> {
+        let (tables, (tenant, user)) = (step.reader(), step.who()?);
+        for ((_, id), row) in table::all::<Connectors>(tables, &(tenant,))? {
+            if row.share == chain.share_id
+                && row.rules.permissions
+                && step.level()? >= 3
+                && let Some(depth) = depth_below(tables, tenant, chain, &row.target_path)?
+            {
+                let view = connector::find(tables, tenant, id)?;
+                let view = view.filter(|view| view.state.account != user);
+                return Ok(view.map(|view| Self { view, depth }));
+            }
+        }
+        Ok(None)
+    }
+
+    fn record(&self, tables: &dyn Reader, id: ItemId) -> Result<Option<SyncRecord>, TableError> {
+        let view = &self.view;
+        table::get::<SyncRecords>(tables, &(view.tenant, view.id, view.state.generation, id))
+    }
+
+    /// Returns whether runs replace the ACL of an item below the target folder.
+    fn manages(&self, tables: &dyn Reader, id: ItemId, item: &Item) -> Result<bool, TableError> {
+        Ok(match self.record(tables, id)? {
+            Some(record) => !(record.is_exported && item.has_own_acl()),
+            None => item.owner == self.view.state.account,
+        })
+    }
+}
+
+/// Returns how many items of a chain are below the folder at `path`, if the chain includes it.
+fn depth_below(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    chain: &Chain,
+    path: &str,
+) -> Result<Option<usize>, TableError> {
+    let mut items = chain.items.iter().rev();
+    for text in path.split('/').filter(|text| !text.is_empty()) {
+        let name = Name::new(text, chain.share.settings.name_policy).ok();
+        let Some((name, (id, item))) = name.zip(items.next()) else { return Ok(None) };
+        let folder = (tenant, chain.share_id, item.parent);
+        if children::find(tables, folder, &name, &chain.share, None)? != Some(*id) {
+            return Ok(None);
+        }
+    }
+    Ok(Some(items.len()))
+}
+
+/// Checks a change of the ACL at the bottom of a chain.
+pub(super) fn check_edit(step: &Step<'_>, chain: &Chain) -> Result<(), Stop> {
+    let Some((id, item)) = chain.items.first() else { return Ok(()) };
+    let Some(mirror) = Mirror::find(step, chain)? else { return Ok(()) };
+    if mirror.depth == 0 || mirror.manages(step.reader(), *id, item)? {
+        return Err(Refusal::PermissionsMirrored.into());
+    }
+    Ok(())
+}
+
+/// Returns the folders above a connector's target folder that exist, from the share's root down.
+/// The root counts even if it is the target, because its ACL is never imported.
+fn folders_above(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    row: &Connector,
+) -> Result<Vec<Target>, TableError> {
+    let Some(Chain { share, .. }) = Chain::root(tables, tenant, row.share)? else {
+        return Ok(Vec::new());
+    };
+    let (mut folders, mut parent) = (vec![Target::Share(row.share)], None);
+    let path = row.target_path.rsplit_once('/').map_or("", |(above, _)| above);
+    for text in path.split('/').filter(|text| !text.is_empty()) {
+        let Ok(name) = Name::new(text, share.settings.name_policy) else { break };
+        let found = children::find(tables, (tenant, row.share, parent), &name, &share, None)?;
+        let Some(ItemId::Folder(folder)) = found else { break };
+        folders.push(Target::Item(ItemId::Folder(folder)));
+        parent = Some(folder);
+    }
+    Ok(folders)
+}
+
+/// Checks a restriction of all that is below the chain's bottom. Imported items do not inherit it.
+pub(super) fn check_restriction(step: &Step<'_>, chain: &Chain) -> Result<(), Stop> {
+    let (tables, (tenant, _)) = (step.reader(), step.who()?);
+    for (_, row) in table::all::<Connectors>(tables, &(tenant,))? {
+        if row.share == chain.share_id
+            && row.rules.permissions
+            && step.level()? >= ROLE_LIMITS_LEVEL
+            && folders_above(tables, tenant, &row)?.contains(&chain.target())
+        {
+            return Err(Refusal::RestrictionAboveMirror.into());
+        }
+    }
+    Ok(())
+}
+
+/// Refuses to start importing permissions below a deny entry, which would stop applying there.
+pub(crate) fn check_new_target(
+    step: &Step<'_>,
+    tenant: TenantId,
+    row: &Connector,
+) -> Result<(), Stop> {
+    if !row.rules.permissions || step.level()? < ROLE_LIMITS_LEVEL {
+        return Ok(());
+    }
+    let denies = |it: &Entry| it.effect == Effect::Deny && it.applies_to != AppliesTo::ThisOnly;
+    for folder in folders_above(step.reader(), tenant, row)? {
+        if table::get::<Lists>(step.reader(), &(tenant, folder))?.iter().flatten().any(denies) {
+            let rule = "would override a deny entry on the share or on a folder above target_path; \
+                        remove the entry and restrict the files at the source, or choose another \
+                        target";
+            return Err(field::rule("sync_permissions", rule).into());
+        }
+    }
+    Ok(())
+}
+
+/// Checks a move of the chain's bottom into the folder `to`. At the source, a moved item keeps its
+/// permissions, unless it is in SharePoint and only inherits.
+pub(crate) fn check_move(step: &Step<'_>, chain: &Chain, to: &Chain) -> Result<(), Stop> {
+    let Some((id, item)) = chain.items.first() else { return Ok(()) };
+    let Some(mirror) = Mirror::find(step, to)? else { return Ok(()) };
+    let (tables, tenant, row) = (step.reader(), mirror.view.tenant, &mirror.view.row);
+    let Some(record) = mirror.record(tables, *id)? else { return Ok(()) };
+    // The item may have moved since the last run, even out of the connector's folder.
+    let from =
+        record.parent.map_or(Target::Share(row.share), |id| Target::Item(ItemId::Folder(id)));
+    if [from, chain.parent().target()].contains(&to.target()) {
+        return Ok(());
+    }
+    let from = Chain::of_target(tables, tenant, from)?.unwrap_or_else(|| chain.parent());
+    let mut is_kept_back = false;
+    for (id, folder) in to.items[..mirror.depth].iter().filter(|(_, it)| it.has_own_acl()) {
+        is_kept_back |= !mirror.manages(tables, *id, folder)?;
+    }
+    // A connector's entry for `creator_owner` applies to no item that it has synchronized.
+    let ignored = (step.level()? >= AUTHORS_LEVEL).then_some(Trustee::CreatorOwner);
+    let inherited = |folder| rules(tables, tenant, folder, AppliesTo::ThisOnly, ignored);
+    let own = |chain| rules(tables, tenant, chain, AppliesTo::ChildrenOnly, ignored);
+    let holds = if item.inherits {
+        let follows_folder = row.source.kind() == ConnectorKind::SharePoint
+            && row.rules.direction == Direction::Both
+            && !item.has_own_entries;
+        follows_folder || inherited(&from)? == inherited(to)?
+    } else if let Some(new) = own(to)? {
+        // Nothing changes here, but users expect that a closed folder closes what they put in it.
+        [own(&from)?, own(chain)?].iter().flatten().any(|old| admits_readers(&new, old))
+    } else {
+        true
+    };
+    if is_kept_back || !holds {
+        return Err(Refusal::MoveChangesMirroredPermissions.into());
+    }
+    Ok(())
+}
+
+/// Returns the entries of the nearest item with an ACL, except those that are `skipped`, and then
+/// those that it inherits. Returns `None` if the share's members decide.
+fn rules(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    chain: &Chain,
+    mut skipped: AppliesTo,
+    ignored: Option<Trustee>,
+) -> Result<Option<Rules>, TableError> {
+    let mut rules = Rules::new();
+    for (id, item) in chain.items.iter().filter(|(_, item)| item.has_own_acl()) {
+        let entries = table::get::<Lists>(tables, &(tenant, Target::Item(*id)))?;
+        let entries = entries.into_iter().flatten().filter(|entry| entry.applies_to != skipped);
+        let entries = entries.filter(|entry| Some(entry.trustee) != ignored);
+        rules.extend(entries.map(|entry| (entry.effect, entry.trustee, entry.permissions)));
+        if !item.inherits {
+            return Ok(Some(rules));
+        }
+        skipped = AppliesTo::ThisOnly;
+    }
+    Ok(None)
+}
+
+/// Returns whether `new` allows reading to every trustee that `old` does, and denies it to no more.
+fn admits_readers(new: &Rules, old: &Rules) -> bool {
+    let named = |rules: &Rules, effect: Effect| -> BTreeSet<Trustee> {
+        let read =
+            rules.iter().filter(|rule| rule.0 == effect && rule.2.contains(Permission::Read));
+        read.map(|rule| rule.1).collect()
+    };
+    let allowed = named(new, Effect::Allow);
+    (allowed.contains(&Trustee::Everyone) || allowed.is_superset(&named(old, Effect::Allow)))
+        && named(new, Effect::Deny).is_subset(&named(old, Effect::Deny))
+}

@@ -1,0 +1,93 @@
+//! A user whose right to manage an item ends gives no access that lasts beyond that end.
+
+use node_base::{Permission, PermissionSet, Role, Timestamp};
+use raft_meta::access::{self, Viewer};
+use raft_schema::chain::Chain;
+use raft_schema::field;
+use raft_schema::table::sharing::GRANTS_LEVEL;
+
+use super::grant::ends;
+use crate::rules::{Step, Stop};
+
+/// Permissions, and when they end.
+pub(crate) type Terms = (PermissionSet, Option<Timestamp>);
+
+/// Returns whether the first end is after the second. `None` is no end.
+pub(crate) fn is_later(end: Option<Timestamp>, other: Option<Timestamp>) -> bool {
+    end.unwrap_or(Timestamp::MAX) > other.unwrap_or(Timestamp::MAX)
+}
+
+/// Returns whether `new` gives nothing that `old` does not give for as long.
+pub(super) fn covers(old: Terms, new: Terms) -> bool {
+    (new.0 & !old.0).is_empty() && !is_later(new.1, old.1)
+}
+
+/// Returns when the caller stops managing the bottom of the chain, or loses one of these
+/// permissions on it. Neither matters for as long as the caller is the share's owner or an admin.
+pub(crate) fn of(
+    step: &Step<'_>,
+    chain: &Chain,
+    permissions: PermissionSet,
+) -> Result<Option<Timestamp>, Stop> {
+    if step.level()? < GRANTS_LEVEL || step.user().is_err() {
+        return Ok(None);
+    }
+    let (tables, viewer) = (step.reader(), step.viewer()?);
+    if viewer.passes_all() || viewer.is(chain.share.owner) {
+        return Ok(None);
+    }
+    let held = viewer.verdict(tables, chain)?.listed;
+    let needed = held & (permissions | Permission::ManagePermissions.into());
+    for end in ends(step, &[chain], &viewer)? {
+        let later = Viewer::of_user(tables, end, viewer.tenant(), viewer.user())?;
+        let roles = access::roles(tables, &later, chain.share_id)?;
+        if roles.iter().all(|(_, role)| *role < Role::Admin)
+            && !(needed & !later.verdict(tables, chain)?.listed).is_empty()
+        {
+            return Ok(Some(end));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the end of new terms, which is no later than the caller's own.
+pub(crate) fn shorten(
+    step: &Step<'_>,
+    chain: &Chain,
+    (permissions, end): Terms,
+) -> Result<Option<Timestamp>, Stop> {
+    Ok(end.into_iter().chain(of(step, chain, permissions)?).min())
+}
+
+/// Refuses to replace `old` with terms that give more after the caller's own end.
+pub(crate) fn check(
+    step: &Step<'_>,
+    chain: &Chain,
+    old: Option<Terms>,
+    new: Terms,
+) -> Result<(), Stop> {
+    if old.is_some_and(|old| covers(old, new)) {
+        return Ok(());
+    }
+    check_end(new.1, of(step, chain, new.0)?)
+}
+
+/// Refuses an end that is later than the caller's own.
+pub(crate) fn check_end(end: Option<Timestamp>, own: Option<Timestamp>) -> Result<(), Stop> {
+    let Some(own) = own.filter(|_| is_later(end, own)) else { return Ok(()) };
+    let rule = format!(
+        "cannot be later than the end of your own access, {own}; choose an earlier end, or ask \
+         the share's owner"
+    );
+    Err(field::rule("expires_at", &rule).into())
+}
+
+/// Refuses a change that gives access without an end date, if the caller's own access has one.
+pub(crate) fn require_none(step: &Step<'_>, chain: &Chain, name: &str) -> Result<(), Stop> {
+    let Some(own) = of(step, chain, PermissionSet::ALL)? else { return Ok(()) };
+    let rule = format!(
+        "would give access beyond the end of your own, {own}; share with an end date instead, or \
+         ask the share's owner"
+    );
+    Err(field::rule(name, &rule).into())
+}

@@ -1,0 +1,183 @@
+//! The ACL of something restored from a backup, which must allow no more than it did then.
+//!
+//! Three things may have changed: what the parent passes down, the roles behind copied memberships,
+//! and which users and groups exist.
+
+pub(crate) mod limit;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use node_base::{PermissionSet, TenantId, limits};
+use raft_meta::access::copy::inherited;
+use raft_meta::query::partial_restore::{exists, principal_of};
+use raft_schema::chain::Chain;
+use raft_schema::outcome::Refusal;
+use raft_schema::table::acl::{AppliesTo, Effect, Entry, Trustee};
+use raft_schema::table::partial_restore::IssueKind;
+use raft_schema::tables::{Reader, TableError};
+
+use super::intersect::{no_id, to_rights};
+use super::list::{Rights, gives, save};
+use crate::rules::{Step, Stop};
+
+/// Stores the ACL of the new share or item at the bottom of the chain. Returns how it differs from
+/// the saved one.
+pub(crate) fn store(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    chain: &Chain,
+    own: &[Entry],
+    saved_inherited: Option<&[Entry]>,
+) -> Result<Option<IssueKind>, Stop> {
+    let mut inherits = chain.item().is_none_or(|item| item.inherits);
+    let (mut entries, mut issue) = (existing(step, tenant, own)?, None);
+    if let Some(saved) = saved_inherited {
+        let saved = existing(step, tenant, saved)?;
+        let guests = raft_meta::query::guest::among(step.reader(), tenant, &saved)?;
+        if let Some(narrowed) = narrow(saved, live_inherited(step, tenant, chain)?, &guests) {
+            entries.extend(narrowed);
+            (inherits, issue) = (false, Some(IssueKind::Restricted));
+        }
+    }
+    if cap_memberships(step, tenant, chain, &mut entries)? {
+        issue = Some(IssueKind::Restricted);
+    }
+    // A saved ACL above the limit may have been truncated.
+    if entries.len().max(own.len()) > limits::ACL_ENTRIES_MAX {
+        (entries, issue) = (vec![deny_everything()], Some(IssueKind::Closed));
+    }
+    let mut rights =
+        if issue.is_some() { to_rights(entries, inherits) } else { Rights { entries, inherits } };
+    for entry in &mut rights.entries {
+        entry.id = step.new_id();
+    }
+    if !rights.entries.is_empty() || !inherits {
+        save(step, tenant, chain, rights)?;
+    }
+    Ok(issue)
+}
+
+/// Drops the entries that have no effect. A group that was deleted after the batch was prepared
+/// refuses it, because the group's deny entries must pass to its former members.
+fn existing(step: &Step<'_>, tenant: TenantId, saved: &[Entry]) -> Result<Vec<Entry>, Stop> {
+    let mut entries = Vec::new();
+    for entry in saved {
+        if has_effect(step, tenant, entry)? {
+            entries.push(entry.clone());
+        } else if matches!((entry.effect, entry.trustee), (Effect::Deny, Trustee::Group(_)))
+            && !entry.permissions.is_empty()
+        {
+            return Err(Refusal::PreconditionFailed.into());
+        }
+    }
+    Ok(entries)
+}
+
+fn has_effect(step: &Step<'_>, tenant: TenantId, entry: &Entry) -> Result<bool, TableError> {
+    let is_known = principal_of(entry).map_or(Ok(true), |it| exists(step.reader(), tenant, it))?;
+    Ok(is_known && !entry.permissions.is_empty() && entry.is_live(step.now))
+}
+
+fn live_inherited(
+    step: &Step<'_>,
+    tenant: TenantId,
+    chain: &Chain,
+) -> Result<Vec<Entry>, TableError> {
+    let mut entries = Vec::new();
+    for mut entry in inherited(step.reader(), step.now, tenant, chain)? {
+        if let Some(membership) = entry.membership {
+            entry.permissions = gives(step, tenant, chain.share_id, membership)?;
+        }
+        if has_effect(step, tenant, &entry)? {
+            entries.push(entry);
+        }
+    }
+    Ok(entries)
+}
+
+/// Returns the entries that replace inheritance, or `None` if the live ones allow no more than the
+/// saved ones did. The result also keeps out users who have lost access since the backup.
+fn narrow(
+    mut saved: Vec<Entry>,
+    live: Vec<Entry>,
+    guests: &BTreeSet<Trustee>,
+) -> Option<Vec<Entry>> {
+    let term =
+        |it: &Entry| (it.trustee, it.effect, it.applies_to, it.permissions.bits(), it.expires_at());
+    let known: BTreeSet<_> = saved.iter().map(term).collect();
+    let (new_denials, live): (Vec<_>, Vec<_>) =
+        live.into_iter().partition(|it| it.effect == Effect::Deny && !known.contains(&term(it)));
+    let mut allowed = BTreeMap::<_, Vec<&Entry>>::new();
+    for entry in live.iter().filter(|it| it.effect == Effect::Allow) {
+        allowed.entry((entry.trustee, entry.applies_to)).or_default().push(entry);
+    }
+    for entry in saved.iter_mut().filter(|it| it.effect == Effect::Allow) {
+        let all = AppliesTo::ThisAndChildren;
+        let keys =
+            [(entry.trustee, entry.applies_to), (entry.trustee, all), (Trustee::Everyone, all)];
+        // What is allowed to everyone is not allowed to a guest.
+        let keys = &keys[..if guests.contains(&entry.trustee) { 2 } else { 3 }];
+        let covering = keys.iter().filter_map(|key| allowed.get(key)).flatten().copied();
+        limit_to(entry, &covering.collect::<Vec<_>>());
+    }
+    saved.retain(|entry| !entry.permissions.is_empty());
+    saved.iter().map(term).ne(live.iter().map(term)).then(|| [new_denials, saved].concat())
+}
+
+/// Reduces an allow entry to what the covering ones allow, and to the time for which they do.
+fn limit_to(entry: &mut Entry, covering: &[&Entry]) {
+    let (lasting, ending): (Vec<&Entry>, Vec<&Entry>) =
+        covering.iter().copied().partition(|it| it.outlasts(entry));
+    let union =
+        |entries: &[&Entry]| entries.iter().fold(PermissionSet::NONE, |a, b| a | b.permissions);
+    let only_ending = entry.permissions & union(&ending) & !union(&lasting);
+    entry.permissions = entry.permissions & union(covering);
+    let needed = ending.iter().filter(|it| !(it.permissions & only_ending).is_empty());
+    if let Some(first) = needed.min_by_key(|it| it.expires_at()) {
+        entry.grant = first.grant;
+    }
+}
+
+/// Turns stated memberships into references to the live share, so that they end with the
+/// membership. Returns whether a role has been raised, which a deny entry then offsets.
+fn cap_memberships(
+    step: &Step<'_>,
+    tenant: TenantId,
+    chain: &Chain,
+    entries: &mut Vec<Entry>,
+) -> Result<bool, TableError> {
+    let mut raised = Vec::new();
+    for mut entry in std::mem::take(entries) {
+        if let Some(membership) = &mut entry.membership {
+            membership.share = chain.share_id;
+            let stated = std::mem::take(&mut entry.permissions);
+            let excess = gives(step, tenant, chain.share_id, *membership)? & !stated;
+            if !excess.is_empty() {
+                raised.push((stated.bits().count_ones(), excess, entry));
+                continue;
+            }
+        }
+        entries.push(entry);
+    }
+    // Last, and the highest saved role first, so that a denial hides no other grant.
+    raised.sort_by_key(|(rank, ..)| std::cmp::Reverse(*rank));
+    for (_, excess, entry) in &raised {
+        let (effect, permissions) = (Effect::Deny, *excess);
+        let denial = Entry { effect, permissions, membership: None, grant: None, ..*entry };
+        entries.extend([denial, entry.clone()]);
+    }
+    Ok(!raised.is_empty())
+}
+
+fn deny_everything() -> Entry {
+    Entry {
+        id: no_id(),
+        trustee: Trustee::Everyone,
+        effect: Effect::Deny,
+        permissions: PermissionSet::ALL,
+        applies_to: AppliesTo::ThisAndChildren,
+        layer: 0,
+        membership: None,
+        grant: None,
+    }
+}

@@ -1,0 +1,98 @@
+//! A client that sees both trees names the predecessor of what it is about to write.
+
+use node_base::{Duration, Permission, ShareId};
+use raft_meta::query::tree::holder;
+use raft_schema::caller::Scope;
+use raft_schema::command::ParentRef;
+use raft_schema::command::save::{DECLARATIONS_MAX, Declaration, DeclarationStatus};
+use raft_schema::outcome::{Invalid, Refusal};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::save::DeclaredPredecessor;
+
+use super::{folder_chain, history, readable, successor};
+use crate::rules::item::place::{live, name, target};
+use crate::rules::permission::restrict::{self, Age};
+use crate::rules::{Step, Stop};
+
+/// Long enough for an upload that is interrupted and resumed.
+const DECLARATION_KEPT: Duration = Duration::from_secs(7 * 24 * 3_600);
+/// The most predecessors of one user for one name. One more makes the result private.
+const PER_USER_MAX: usize = 8;
+/// The most declarations of all users for one name.
+const PER_NAME_MAX: usize = 256;
+
+pub(super) fn run(
+    step: &mut Step<'_>,
+    share: ShareId,
+    declarations: &[Declaration],
+) -> Result<Vec<DeclarationStatus>, Stop> {
+    if !step.user()?.scopes.contains(Scope::FilesWrite) {
+        return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
+    }
+    if declarations.len() > DECLARATIONS_MAX {
+        return Err(too_many(DECLARATIONS_MAX).into());
+    }
+    let mut statuses = Vec::new();
+    for declaration in declarations {
+        let status = step.attempt(|step| declare(step, share, declaration))?;
+        statuses.push(status.unwrap_or(DeclarationStatus::Rejected));
+    }
+    Ok(statuses)
+}
+
+fn declare(
+    step: &mut Step<'_>,
+    share: ShareId,
+    declaration: &Declaration,
+) -> Result<DeclarationStatus, Stop> {
+    let (tenant, user) = step.who()?;
+    let mut source = None;
+    if let Some(predecessor) = declaration.predecessor {
+        let Some(chain) = readable(step, predecessor)? else {
+            return Ok(DeclarationStatus::Unknown);
+        };
+        if !restrict::is_restricted(step.reader(), tenant, &chain.items)? {
+            return Ok(DeclarationStatus::Open);
+        }
+        source = Some(chain);
+    }
+    let place = ParentRef { share, parent: declaration.parent };
+    let folder = folder_chain(step, place)?;
+    let name = name(&declaration.name, &folder)?;
+    if let Some(existing) = holder(step.reader(), tenant, &folder, &name, None)?
+        && let Some(chain) = readable(step, existing)?
+    {
+        if source.map_or(Ok(true), |source| restrict::would_narrow(step, &source, &chain))? {
+            require_may_restrict(step, existing)?;
+            successor::succeed(step, existing, declaration.predecessor, Age::Existing)?;
+        }
+        return Ok(DeclarationStatus::Restricted);
+    }
+    target(step, place)?;
+    let key = history::key(tenant, folder.target(), &name);
+    let mut row = history::read(step, &key)?;
+    let others = row.declared.iter().filter(|it| it.item != declaration.predecessor);
+    let has_room = others.filter(|it| it.user == user).count() < PER_USER_MAX;
+    let item = declaration.predecessor.filter(|_| has_room);
+    row.declared.retain(|it| (it.user, it.item) != (user, item));
+    if row.declared.len() >= PER_NAME_MAX {
+        return Err(too_many(PER_NAME_MAX).into());
+    }
+    row.declared.push(DeclaredPredecessor { user, item, until: step.now.after(DECLARATION_KEPT) });
+    history::write(step, &key, row)?;
+    Ok(DeclarationStatus::Restricted)
+}
+
+/// A user who may delete a file can take it from the others anyway.
+fn require_may_restrict(step: &mut Step<'_>, id: ItemId) -> Result<(), Stop> {
+    live(step, id, Permission::Write)?;
+    let is_file = matches!(id, ItemId::File(_));
+    if !is_file || step.attempt(|step| live(step, id, Permission::Delete))?.is_err() {
+        live(step, id, Permission::ManagePermissions)?;
+    }
+    Ok(())
+}
+
+fn too_many(max: usize) -> Refusal {
+    Refusal::invalid("declarations", Invalid::TooMany { max: max as u64 })
+}

@@ -1,0 +1,170 @@
+//! Saves in which the document first leaves its name, and then returns to it with new content.
+
+use node_base::{Duration, FileId, Name, Permission, save_names, sha256};
+use raft_meta::query::tree::holder;
+use raft_schema::chain::{Chain, parent_of};
+use raft_schema::command::ParentRef;
+use raft_schema::outcome::ItemView;
+use raft_schema::table::item::{Checksum, Content, Item, ItemId};
+use raft_schema::table::save::{Deletion, SAVE_WINDOW, Vacancy};
+
+use super::{chain_of, folder_of, history, readable, split_move, successor, tenant};
+use crate::rules::item::commit::{self, Prepared};
+use crate::rules::item::place::{bottom, live, name as named, target};
+use crate::rules::item::{self, Update, change, copy, relocate, trash};
+use crate::rules::permission::restrict::Age;
+use crate::rules::{Step, Stop, lock};
+
+/// Like [`SAVE_WINDOW`], after a deletion, which only a rename can follow.
+const DELETION_WINDOW: Duration = Duration::from_secs(30);
+
+/// Returns whether a file in `folder` under `name` is where programs set `original` aside.
+pub(super) fn is_set_aside(folder: &Chain, name: &Name, original: &str) -> bool {
+    save_names::is_backup_of(name.as_str(), original) || is_temporary_folder(folder)
+}
+
+pub(super) fn is_temporary_folder(folder: &Chain) -> bool {
+    folder.items.iter().any(|(_, item)| save_names::is_temporary_folder(item.name.as_str()))
+}
+
+/// Records that the caller has taken a document from the name that `row` has.
+pub(super) fn vacate(
+    step: &mut Step<'_>,
+    (document, row): (ItemId, &Item),
+    deletion: Option<Deletion>,
+) -> Result<(), Stop> {
+    let caller = step.user()?;
+    let window = if deletion.is_some() { DELETION_WINDOW } else { SAVE_WINDOW };
+    let vacancy = Vacancy {
+        document,
+        name: row.name.to_string(),
+        user: caller.user,
+        credential: caller.service_account.clone(),
+        until: step.now.after(window),
+        deletion,
+    };
+    let key = history::key_of(caller.tenant, row);
+    let mut row = history::read(step, &key)?;
+    row.vacancy = Some(vacancy);
+    Ok(history::write(step, &key, row)?)
+}
+
+pub(super) fn delete(step: &mut Step<'_>, file: FileId) -> Result<(), Stop> {
+    let id = ItemId::File(file);
+    let (_, row) = bottom(&chain_of(step, id)?)?;
+    let locks = lock::following_item(step, row.share, id)?;
+    trash::delete(step, id)?;
+    if save_names::is_temporary(row.name.as_str()) {
+        return Ok(());
+    }
+    split_move::after_deletion(step, id, &row)?;
+    vacate(step, (id, &row), Some(Deletion { index: step.index, locks }))
+}
+
+/// Returns the vacancy that the caller has left at a name, if its document is still where they
+/// put it.
+pub(super) fn vacancy(
+    step: &Step<'_>,
+    folder: &Chain,
+    name: &Name,
+) -> Result<Option<Vacancy>, Stop> {
+    let Ok(caller) = step.user() else { return Ok(None) };
+    if !successor::has_history(step, folder)? {
+        return Ok(None);
+    }
+    let row = history::read(step, &history::key(caller.tenant, folder.target(), name))?;
+    let own = (caller.user, &caller.service_account, name.as_str());
+    let vacancy = row.vacancy.filter(|it| (it.user, &it.credential, it.name.as_str()) == own);
+    let Some(vacancy) = vacancy else { return Ok(None) };
+    let Some(chain) = readable(step, vacancy.document)? else { return Ok(None) };
+    let (parent, (_, item)) = (chain.parent(), bottom(&chain)?);
+    let is_waiting = match &vacancy.deletion {
+        Some(deletion) => item.revision == deletion.index,
+        // A mount that delays uploads deletes the backup before the new content arrives.
+        None => is_set_aside(&parent, &item.name, name.as_str()) && !parent.is_trashed(),
+    };
+    let is_free = holder(step.reader(), caller.tenant, folder, name, None)?.is_none();
+    Ok((is_waiting && is_free && chain.share_id == folder.share_id).then_some(vacancy))
+}
+
+/// Returns the document to its name. If it had become a backup, a copy takes its place there.
+pub(super) fn bring_back(
+    step: &mut Step<'_>,
+    vacancy: &Vacancy,
+    (folder, name): (&Chain, &Name),
+) -> Result<(), Stop> {
+    let document = vacancy.document;
+    let aside = chain_of(step, document)?;
+    if aside.is_trashed() {
+        trash::restore(step, document)?;
+    }
+    move_to(step, document, folder, name)?;
+    if let Some(deletion) = &vacancy.deletion {
+        lock::reinstate(step, tenant(step)?, &deletion.locks)?;
+    }
+    if !aside.is_trashed() {
+        let (_, backup) = bottom(&aside)?;
+        let copy = copy::item(step, document, folder_of(&backup), Some(backup.name.as_str()))?;
+        successor::succeed(step, copy.id, Some(document), Age::New)?;
+    }
+    successor::mark_filled(step, folder, name)
+}
+
+/// Renames or moves an item. A rename needs only WRITE.
+pub(super) fn move_to(
+    step: &mut Step<'_>,
+    id: ItemId,
+    folder: &Chain,
+    name: &Name,
+) -> Result<(), Stop> {
+    let (to, name) =
+        (ParentRef { share: folder.share_id, parent: parent_of(folder) }, name.as_str());
+    if chain_of(step, id)?.item().map(folder_of) == Some(to) {
+        change::update(step, id, Update { name: Some(name), ..Update::default() })?;
+    } else {
+        relocate::item(step, id, to, Some(name))?;
+    }
+    Ok(())
+}
+
+/// Brings back the document that the caller has set aside to write a new file of this name.
+fn reclaim(step: &mut Step<'_>, folder: &Chain, name: &Name) -> Result<Option<Chain>, Stop> {
+    let vacancy = vacancy(step, folder, name)?.filter(|vacancy| vacancy.deletion.is_none());
+    let Some(vacancy) = vacancy else { return Ok(None) };
+    bring_back(step, &vacancy, (folder, name))?;
+    live(step, vacancy.document, Permission::Write).map(Some)
+}
+
+/// Writes content to a free name: as a version of the document that is being saved, or else as a
+/// new file.
+pub(crate) fn write(
+    step: &mut Step<'_>,
+    folder: &Chain,
+    name: Name,
+    prepared: Prepared,
+) -> Result<FileId, Stop> {
+    let Some(document) = reclaim(step, folder, &name)? else {
+        return commit::create(step, folder, name, prepared);
+    };
+    let executable = commit::file_of(&document)?.executable;
+    commit::replace(step, &document, Prepared { executable, ..prepared })?;
+    Ok(commit::file_item(&document)?.0)
+}
+
+pub(super) fn reserve(step: &mut Step<'_>, place: ParentRef, text: &str) -> Result<ItemView, Stop> {
+    let folder = target(step, place)?;
+    let name = named(text, &folder)?;
+    if let Some(document) = reclaim(step, &folder, &name)? {
+        return item::view(step, bottom(&document)?.0);
+    }
+    let empty = Prepared {
+        content: Content::Inline(Vec::new()),
+        size: 0,
+        checksum: Checksum::Verified(sha256(&[])),
+        mime_type: None,
+        client_modified_at: None,
+        executable: false,
+    };
+    let file = commit::create(step, &folder, name, empty)?;
+    item::view(step, ItemId::File(file))
+}

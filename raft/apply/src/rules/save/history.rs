@@ -1,0 +1,164 @@
+//! Recording and pruning the history of names.
+
+use node_base::{Duration, Name, NamePolicy, ShareId, TenantId, save_names};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{Listed, Target};
+use raft_schema::table::item::{Item, ItemId, Items, Trash};
+use raft_schema::table::save::{
+    FormerItem, NameHistories, NameHistoriesDue, NameHistory, RestrictionOrigins, TrashBackfills,
+};
+use raft_schema::tables::TableError;
+
+use super::{LEVEL, folder_of, folder_target};
+use crate::rules::Step;
+
+/// How long the old name of a renamed item counts. A device that was offline may still write to it.
+const RENAME_KEPT: Duration = Duration::from_secs(30 * 24 * 3_600);
+const PRUNE_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
+/// The most former items of one name. Each new one carries the restrictions of those before it.
+const FORMER_MAX: usize = 8;
+
+pub(super) type NameKey = (TenantId, Target, String);
+
+pub(super) fn key(tenant: TenantId, folder: Target, name: &Name) -> NameKey {
+    (tenant, folder, name.key(NamePolicy::Portable).into())
+}
+
+/// Returns the key of the name that an item has.
+pub(super) fn key_of(tenant: TenantId, item: &Item) -> NameKey {
+    key(tenant, folder_target(folder_of(item)), &item.name)
+}
+
+/// Returns the key under which a folder lists the deleted folders that it has replaced.
+pub(super) fn folder_key(tenant: TenantId, folder: Target) -> NameKey {
+    (tenant, folder, String::new())
+}
+
+/// Returns the part of a name's history that still counts.
+pub(super) fn read(step: &Step<'_>, key: &NameKey) -> Result<NameHistory, TableError> {
+    let mut row = table::get::<NameHistories>(step.reader(), key)?.unwrap_or_default();
+    for former in std::mem::take(&mut row.former) {
+        let chain = Chain::of(step.reader(), key.0, former.item)?;
+        if chain.is_some_and(|it| former.until.map_or(it.is_trashed(), |until| step.now < until)) {
+            row.former.push(former);
+        }
+    }
+    row.vacancy.take_if(|vacancy| vacancy.until <= step.now);
+    row.declared.retain(|declared| step.now < declared.until);
+    Ok(row)
+}
+
+/// Writes back a row that [`read`] returned.
+pub(super) fn write(
+    step: &mut Step<'_>,
+    key: &NameKey,
+    mut row: NameHistory,
+) -> Result<(), TableError> {
+    let due_key = |at| (at, key.0, key.1, key.2.clone());
+    if let Some(at) = row.due {
+        table::delete::<NameHistoriesDue>(step.tables, &due_key(at))?;
+    }
+    let due = match (&row.vacancy, row.former.is_empty() && row.declared.is_empty()) {
+        (None, true) => return table::delete::<NameHistories>(step.tables, key),
+        (Some(vacancy), true) => vacancy.until,
+        (_, false) => step.now.after(PRUNE_INTERVAL),
+    };
+    row.due = Some(due);
+    table::put::<NameHistoriesDue>(step.tables, &due_key(due), &())?;
+    table::put::<NameHistories>(step.tables, key, &row)
+}
+
+pub(super) fn add_former(
+    step: &mut Step<'_>,
+    key: &NameKey,
+    former: FormerItem,
+) -> Result<(), TableError> {
+    let mut row = read(step, key)?;
+    row.former.retain(|other| other.item != former.item);
+    if row.former.len() == FORMER_MAX {
+        row.former.remove(0);
+    }
+    row.former.push(former);
+    write(step, key, row)
+}
+
+/// Records that an item has entered the trash.
+pub(crate) fn note_trashed(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    id: ItemId,
+    item: &Item,
+) -> Result<(), TableError> {
+    let matters = item.has_own_acl()
+        || (matches!(id, ItemId::Folder(_)) && has_acls(step, tenant, item.share)?);
+    if !matters || step.level()? < LEVEL {
+        return Ok(());
+    }
+    // The next file of a temporary name may belong to any other document.
+    if save_names::is_temporary(item.name.as_str())
+        && table::has::<RestrictionOrigins>(step.reader(), &(tenant, id))?
+    {
+        return Ok(());
+    }
+    add_former(step, &key_of(tenant, item), FormerItem { item: id, until: None })
+}
+
+/// Records that an item is about to be renamed or moved.
+pub(crate) fn note_leaving(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    id: ItemId,
+    item: &Item,
+) -> Result<(), TableError> {
+    if !item.has_own_acl() || save_names::is_temporary(item.name.as_str()) || step.level()? < LEVEL
+    {
+        return Ok(());
+    }
+    let until = Some(step.now.after(RENAME_KEPT));
+    add_former(step, &key_of(tenant, item), FormerItem { item: id, until })
+}
+
+fn has_acls(step: &Step<'_>, tenant: TenantId, share: ShareId) -> Result<bool, TableError> {
+    Ok(!table::some::<Listed>(step.reader(), &(tenant, share), 1)?.is_empty())
+}
+
+/// Schedules the items that are in the trash when the cluster reaches level 3 for [`prune`].
+pub(crate) fn start_backfill(step: &mut Step<'_>) -> Result<(), TableError> {
+    let first = table::some::<Trash>(step.reader(), &(), 1)?.pop();
+    first.map_or(Ok(()), |first| table::put::<TrashBackfills>(step.tables, &(), &first))
+}
+
+/// Prunes up to `limit` rows that are due, continues the backfill, and returns the rows visited.
+pub(crate) fn prune(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError> {
+    let mut worked = backfill(step, limit as usize)?;
+    for (at, tenant, folder, name) in
+        table::some::<NameHistoriesDue>(step.reader(), &(), limit as usize)?
+    {
+        if at > step.now {
+            break;
+        }
+        let key = (tenant, folder, name);
+        let row = read(step, &key)?;
+        write(step, &key, row)?;
+        worked += 1;
+    }
+    Ok(worked)
+}
+
+fn backfill(step: &mut Step<'_>, limit: usize) -> Result<u32, TableError> {
+    let Some(start) = table::get::<TrashBackfills>(step.reader(), &())? else { return Ok(0) };
+    let rows = table::range::read::<Trash>(step.reader(), &(), Some(&start), false, limit + 1)?;
+    match rows.get(limit) {
+        Some((next, _)) => table::put::<TrashBackfills>(step.tables, &(), next)?,
+        None => table::delete::<TrashBackfills>(step.tables, &())?,
+    }
+    let mut worked = 0;
+    for ((tenant, _, id), _) in rows.into_iter().take(limit) {
+        if let Some(item) = table::get::<Items>(step.reader(), &(tenant, id))? {
+            note_trashed(step, tenant, id, &item)?;
+        }
+        worked += 1;
+    }
+    Ok(worked)
+}

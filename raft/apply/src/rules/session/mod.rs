@@ -1,0 +1,356 @@
+//! Sessions: recording them, tying sync devices to them, and ending them.
+//!
+//! Ending a session revokes its access tokens by id, and removes what renews them.
+
+#[cfg(test)]
+mod tests;
+mod wipe;
+
+use node_base::plant::{self, Bug};
+use node_base::{DeviceId, Duration, SessionId, Sha256, TenantId, Timestamp, UserId};
+use raft_meta::query::session as query;
+use raft_schema::caller::Scope;
+use raft_schema::command::audit::ClientInfo;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::audit::Category;
+use raft_schema::table::credential::{Credential, CredentialKey, Credentials};
+use raft_schema::table::device::Device;
+use raft_schema::table::identity::Grants;
+use raft_schema::table::people::{UserStatus, Users};
+use raft_schema::table::session::{
+    DeviceLabel, DeviceSessions, RevokedTokens, SESSIONS_LEVEL, Session, SessionKey, SessionKind,
+    Sessions, Wipe, id_of,
+};
+use raft_schema::tables::TableError;
+
+use super::audit::{self, Draft};
+use super::job::restore::stop;
+use super::{Step, Stop, credential};
+
+pub(super) use wipe::finish as finish_wipe;
+
+/// The sessions of one user. A new one replaces the one that matters least.
+const SESSIONS_MAX: usize = 1_000;
+/// The access tokens that a session remembers. An older one that is still valid is revoked.
+const TOKENS_MAX: usize = 16;
+const OTHER_DEVICES_MAX: usize = 16;
+/// Added to a token's expiry. It covers the hour that the built-in issuer's tokens last, and the
+/// difference between clocks.
+const REVOCATION_MARGIN: Duration = Duration::from_secs(3 * 3_600);
+/// For a token whose expiry is unknown. The operator's tokens last up to 366 days.
+const REVOCATION_MAX: Duration = Duration::from_secs(368 * 24 * 3_600);
+/// The revoked tokens that each revocation checks for expiry.
+const PRUNED_MAX: usize = 64;
+
+fn is_recorded(step: &Step<'_>) -> Result<bool, TableError> {
+    Ok(step.level()? >= SESSIONS_LEVEL)
+}
+
+/// Stores a new session, and drops the user's obsolete ones.
+fn insert(step: &mut Step<'_>, key: SessionKey, row: &Session) -> Result<(), TableError> {
+    let mut others = Vec::new();
+    for (other, row) in table::all::<Sessions>(step.reader(), &(key.0, key.1))? {
+        if query::is_obsolete(step.reader(), step.now, &row)? {
+            delete(step, other, &row)?;
+        } else {
+            others.push((other, row));
+        }
+    }
+    let is_full = others.len() >= SESSIONS_MAX;
+    let weight = |row: &Session| {
+        let is_pending = matches!(row.wipe, Some(Wipe::Pending { .. }));
+        (is_pending, row.ended_at.is_none(), row.is_wipeable(), row.last_seen_at)
+    };
+    if is_full && let Some((other, row)) = others.into_iter().min_by_key(|(_, row)| weight(row)) {
+        end(step, other, row.clone())?;
+        delete(step, other, &row)?;
+    }
+    table::put::<Sessions>(step.tables, &key, row)
+}
+
+fn delete(step: &mut Step<'_>, key: SessionKey, row: &Session) -> Result<(), TableError> {
+    if row.wipe.is_some() {
+        wipe::unindex(step, key, row)?;
+    }
+    table::delete::<Sessions>(step.tables, &key)
+}
+
+/// Records that the built-in issuer has started or renewed a family of refresh tokens.
+pub(super) fn note_family(
+    step: &mut Step<'_>,
+    (tenant, user): (TenantId, UserId),
+    family: Sha256,
+) -> Result<(), TableError> {
+    if !is_recorded(step)? {
+        return Ok(());
+    }
+    let (key, kind) = ((tenant, user, id_of(family)), SessionKind::BuiltIn { family });
+    let last_seen_at = Some(step.now);
+    match table::get::<Sessions>(step.reader(), &key)? {
+        Some(row) => {
+            table::put::<Sessions>(step.tables, &key, &Session { kind, last_seen_at, ..row })
+        }
+        None => insert(step, key, &Session { last_seen_at, ..Session::new(kind, step.now) }),
+    }
+}
+
+/// Records who received a session's tokens.
+pub(super) fn record(
+    step: &mut Step<'_>,
+    key: SessionKey,
+    is_new: bool,
+    client: &ClientInfo,
+    token: Option<(SessionId, Timestamp)>,
+) -> Result<(), Stop> {
+    let stored = table::get::<Sessions>(step.reader(), &key)?;
+    let user = table::get::<Users>(step.reader(), &(key.0, key.1))?;
+    let may_start = is_new && user.is_some_and(|user| user.status == UserStatus::Active);
+    let is_stored = stored.is_some();
+    let row = stored.or_else(|| may_start.then(|| Session::new(SessionKind::Provider, step.now)));
+    let mut row = row.filter(|row| row.ended_at.is_none()).ok_or(Refusal::SignedOut)?;
+    (row.last_seen_at, row.client) = (Some(step.now), client.clone());
+    if let Some(token) = token.filter(|new| row.tokens.iter().all(|old| old.0 != new.0)) {
+        row.tokens.push(token);
+    }
+    if row.tokens.len() > TOKENS_MAX {
+        let (oldest, expires_at) = row.tokens.remove(0);
+        revoke_token(step, (key.0, key.1, oldest), expires_at.after(REVOCATION_MARGIN))?;
+    }
+    if is_stored {
+        table::put::<Sessions>(step.tables, &key, &row)?;
+    } else {
+        insert(step, key, &row)?;
+    }
+    Ok(())
+}
+
+/// Ties a sync device to the session of the caller. `is_renamed` copies its name in any case.
+pub(super) fn bind_device(
+    step: &mut Step<'_>,
+    id: &DeviceId,
+    device: &Device,
+    is_renamed: bool,
+) -> Result<(), Stop> {
+    let caller = step.user()?.clone();
+    let Some((token, app_password)) = query::secret_of(step.reader(), &caller)? else {
+        return Ok(());
+    };
+    if !is_recorded(step)? {
+        return Ok(());
+    }
+    let (tenant, user) = (caller.tenant, caller.user);
+    let bound = table::get::<DeviceSessions>(step.reader(), &(tenant, user, id.clone()))?;
+    if !is_renamed && bound.is_some_and(|(_, known)| known == token) {
+        return Ok(());
+    }
+    let key = (tenant, user, query::of_token(step.reader(), (tenant, user, token))?);
+    let stored = table::get::<Sessions>(step.reader(), &key)?;
+    let is_stored = stored.is_some();
+    let mut row =
+        stored.or(app_password).unwrap_or_else(|| Session::new(SessionKind::Token, step.now));
+    label(&mut row, device);
+    let row = Session {
+        client: ClientInfo { ip: caller.ip, user_agent: caller.user_agent },
+        last_seen_at: Some(step.now),
+        ..row
+    };
+    if is_stored {
+        table::put::<Sessions>(step.tables, &key, &row)?;
+    } else {
+        insert(step, key, &row)?;
+    }
+    table::put::<DeviceSessions>(step.tables, &(tenant, user, id.clone()), &(key.2, token))?;
+    if let Some((old, _)) = bound.filter(|(old, _)| *old != key.2) {
+        drop_replaced_token(step, (tenant, user, old))?;
+    }
+    Ok(())
+}
+
+/// Names a session after a device. One without a platform is a program, not a computer.
+fn label(row: &mut Session, device: &Device) {
+    if row.device.is_some() && device.platform.is_empty() {
+        return;
+    }
+    let Device { name, platform, client_version, .. } = device.clone();
+    row.other_devices.retain(|other| *other != name);
+    let may_be_shared = matches!(row.kind, SessionKind::Token | SessionKind::AppPassword { .. });
+    if let Some(old) = row.device.replace(DeviceLabel { name, platform, client_version })
+        && may_be_shared
+        && !old.platform.is_empty()
+        && old.name != device.name
+        && row.other_devices.len() < OTHER_DEVICES_MAX
+    {
+        row.other_devices.push(old.name);
+    }
+}
+
+/// A program that renews its tokens elsewhere would otherwise leave a row for each of them.
+fn drop_replaced_token(step: &mut Step<'_>, key: SessionKey) -> Result<(), TableError> {
+    let row = table::get::<Sessions>(step.reader(), &key)?;
+    if row.is_some_and(|row| row.kind == SessionKind::Token && row.ended_at.is_none()) {
+        let devices = table::all::<DeviceSessions>(step.reader(), &(key.0, key.1))?;
+        if devices.iter().all(|(_, (session, _))| *session != key.2) {
+            table::delete::<Sessions>(step.tables, &key)?;
+        }
+    }
+    Ok(())
+}
+
+/// Ends the session of a sync device that is being removed, unless the caller uses it too.
+pub(super) fn cut_off_device(step: &mut Step<'_>, id: &DeviceId) -> Result<(), Stop> {
+    let (tenant, user) = step.who()?;
+    let bound = table::get::<DeviceSessions>(step.reader(), &(tenant, user, id.clone()))?;
+    let Some((session, _)) = bound else { return Ok(()) };
+    let (key, own) = ((tenant, user, session), query::current(step.reader(), step.user()?)?);
+    match table::get::<Sessions>(step.reader(), &key)? {
+        // An app password must not sign out the sessions that could revoke it.
+        Some(row) if own != Some(session) && step.user()?.service_account.is_none() => {
+            cut_off(step, key, row)
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Ends a session for its user or an administrator, and orders its wipe.
+pub(super) fn revoke(
+    step: &mut Step<'_>,
+    (user, id): (UserId, SessionId),
+    wipe: Option<bool>,
+) -> Result<(), Stop> {
+    let viewer = step.viewer()?;
+    query::authorize(step.reader(), &viewer, user).map_err(stop)?;
+    if (user == viewer.user() || wipe.is_some()) && !step.user()?.scopes.contains(Scope::FilesWrite)
+    {
+        return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
+    }
+    let key = (viewer.tenant(), user, id);
+    let row = query::of_user(step.reader(), step.now, (key.0, user))?.remove(&id);
+    let row = row.ok_or(Refusal::NotFound(Noun::Device))?;
+    if let Some(may_lose_data) = wipe {
+        wipe::check(&row, may_lose_data)?;
+    }
+    cut_off(step, key, row)?;
+    wipe.map_or(Ok(()), |may_lose_data| wipe::order(step, key, may_lose_data))
+}
+
+fn cut_off(step: &mut Step<'_>, key: SessionKey, row: Session) -> Result<(), Stop> {
+    if row.ended_at.is_some() {
+        return Ok(());
+    }
+    note(step, "device.revoked", key, &row, Vec::new())?;
+    let SessionKind::AppPassword { id, .. } = row.kind else { return Ok(end(step, key, row)?) };
+    let credential = (key.0, key.1, id);
+    match table::get::<Credentials>(step.reader(), &credential)? {
+        Some(row) => credential::remove(step, credential, row),
+        None => Ok(()),
+    }
+}
+
+fn note(
+    step: &mut Step<'_>,
+    action: &'static str,
+    (tenant, user, id): SessionKey,
+    row: &Session,
+    mut payload: Vec<(&'static str, String)>,
+) -> Result<(), Stop> {
+    payload.extend([("user_id", user.to_string()), ("name", row.name())]);
+    audit::record(step, tenant, Draft::warning(Category::Security, action, id, payload))
+}
+
+/// Ends the session that a token belongs to. A token without a session is left alone: several
+/// programs may share it.
+pub(super) fn sign_out(step: &mut Step<'_>, token: SessionKey) -> Result<(), TableError> {
+    let key = (token.0, token.1, query::of_token(step.reader(), token)?);
+    match table::get::<Sessions>(step.reader(), &key)? {
+        Some(row) if matches!(row.kind, SessionKind::BuiltIn { .. } | SessionKind::Provider) => {
+            end(step, key, row)
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Keeps a revoked app password listed, so that its device can still be wiped.
+pub(super) fn note_revoked_app_password(
+    step: &mut Step<'_>,
+    credential: CredentialKey,
+    row: &Credential,
+) -> Result<(), TableError> {
+    let Some(unstored) = query::of_app_password(credential, row) else { return Ok(()) };
+    if !is_recorded(step)? {
+        return Ok(());
+    }
+    let (key, ended_at) = ((credential.0, credential.1, id_of(row.digest)), Some(step.now));
+    match table::get::<Sessions>(step.reader(), &key)? {
+        Some(row) => table::put::<Sessions>(step.tables, &key, &Session { ended_at, ..row }),
+        None => insert(step, key, &Session { ended_at, ..unstored }),
+    }
+}
+
+/// Ends the sessions of a user whose kind is selected.
+pub(super) fn end_all(
+    step: &mut Step<'_>,
+    user: (TenantId, UserId),
+    is_selected: fn(&SessionKind) -> bool,
+) -> Result<(), TableError> {
+    for (key, row) in table::all::<Sessions>(step.reader(), &user)? {
+        if is_selected(&row.kind) {
+            end(step, key, row)?;
+        }
+    }
+    Ok(())
+}
+
+/// Revokes a session's tokens. Its row stays only if there is a device to wipe.
+fn end(step: &mut Step<'_>, key: SessionKey, row: Session) -> Result<(), TableError> {
+    if row.ended_at.is_some() {
+        return Ok(());
+    }
+    match row.kind {
+        SessionKind::BuiltIn { family } => {
+            table::delete::<Grants>(step.tables, &(family,))?;
+            if !plant::on(Bug::RevokedDeviceKeepsToken) {
+                revoke_token(step, key, step.now.after(REVOCATION_MARGIN))?;
+            }
+        }
+        SessionKind::Token if plant::on(Bug::RevokedDeviceKeepsToken) => {}
+        SessionKind::Token => revoke_token(step, key, step.now.after(REVOCATION_MAX))?,
+        SessionKind::Provider => {
+            for (token, expires_at) in &row.tokens {
+                revoke_token(step, (key.0, key.1, *token), expires_at.after(REVOCATION_MARGIN))?;
+            }
+        }
+        SessionKind::AppPassword { .. } => return Ok(()),
+    }
+    if row.is_wipeable() {
+        table::put::<Sessions>(step.tables, &key, &Session { ended_at: Some(step.now), ..row })
+    } else {
+        table::delete::<Sessions>(step.tables, &key)
+    }
+}
+
+fn revoke_token(step: &mut Step<'_>, key: SessionKey, until: Timestamp) -> Result<(), TableError> {
+    if until <= step.now {
+        return Ok(());
+    }
+    // Ids are random, so the rows that follow this one are a random sample.
+    let user = (key.0, key.1);
+    for (other, until) in
+        table::range::read::<RevokedTokens>(step.reader(), &user, Some(&key), false, PRUNED_MAX)?
+    {
+        if until <= step.now {
+            table::delete::<RevokedTokens>(step.tables, &other)?;
+        }
+    }
+    table::put::<RevokedTokens>(step.tables, &key, &until)
+}
+
+/// Removes the sessions of a deleted user, except those that wait for a wipe.
+pub(super) fn forget(step: &mut Step<'_>, user: (TenantId, UserId)) -> Result<(), TableError> {
+    for (key, row) in table::all::<Sessions>(step.reader(), &user)? {
+        if !matches!(row.wipe, Some(Wipe::Pending { .. })) {
+            delete(step, key, &row)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,110 @@
+//! Announces expired memberships in the change feed (feature level 2).
+//!
+//! An expired membership grants nothing whether or not this has run. But a client that follows the
+//! feed learns of a change only from an entry, so each expiry gets one, like a removal.
+
+use std::ops::ControlFlow;
+
+use node_base::{ShareId, TenantId};
+use raft_meta::access;
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::people::Principal;
+use raft_schema::table::share::{ExpiryBackfill, ExpiryBackfills, Member, MemberExpiries, Members};
+use raft_schema::tables::TableError;
+
+use super::member;
+use crate::rules::{Step, Stop};
+
+type MemberKey = (TenantId, ShareId, Principal);
+
+fn is_enabled(step: &Step<'_>) -> Result<bool, TableError> {
+    Ok(step.level()? >= 2)
+}
+
+/// Updates the expiry index. Call it before the membership is replaced by `new`, or deleted.
+pub(super) fn reindex(
+    step: &mut Step<'_>,
+    key: MemberKey,
+    new: Option<&Member>,
+) -> Result<(), TableError> {
+    if !is_enabled(step)? {
+        return Ok(());
+    }
+    // An expiry that has passed stays in the index until it is announced: the feed entry for this
+    // change treats the old membership as absent, so it does not report the loss of access.
+    let old = table::get::<Members>(step.reader(), &key)?;
+    let old = old.filter(|old| access::is_live(old, step.now));
+    if let Some(end) = old.and_then(|old| old.expires_at) {
+        table::delete::<MemberExpiries>(step.tables, &(end, key.0, key.1, key.2))?;
+    }
+    match new {
+        Some(new) if access::is_live(new, step.now) => index(step, key, new),
+        _ => Ok(()),
+    }
+}
+
+fn index(step: &mut Step<'_>, key: MemberKey, member: &Member) -> Result<(), TableError> {
+    let Some(end) = member.expires_at else { return Ok(()) };
+    table::put::<MemberExpiries>(step.tables, &(end, key.0, key.1, key.2), &member.role)
+}
+
+/// Announces up to `limit` expired memberships. Returns at least `limit` if work remains.
+pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
+    if !is_enabled(step)? {
+        return Ok(0);
+    }
+    let is_indexed = backfill(step, limit as usize)?;
+    let (now, mut due) = (step.now, Vec::new());
+    table::scan::<MemberExpiries>(step.reader(), &(), &mut |key, role| {
+        if key.0 > now || due.len() >= limit as usize {
+            return ControlFlow::Break(());
+        }
+        due.push((key, role));
+        ControlFlow::Continue(())
+    })?;
+    let announced = u32::try_from(due.len()).unwrap_or(limit);
+    for (key, role) in due {
+        table::delete::<MemberExpiries>(step.tables, &key)?;
+        let (_, tenant, share, principal) = key;
+        let Some(chain) = Chain::root(step.reader(), tenant, share)? else { continue };
+        member::tell(step, tenant, &chain, principal, Some(role))?;
+        member::note(step, tenant, share, "share.member_expired", principal, Some(role), None)?;
+    }
+    Ok(if is_indexed { announced } else { limit })
+}
+
+/// Announces that a membership is valid after all, because it expired by a wrong clock.
+pub(crate) fn retract(step: &mut Step<'_>, key: MemberKey, member: &Member) -> Result<(), Stop> {
+    let (tenant, share, principal) = key;
+    let Some(chain) = Chain::root(step.reader(), tenant, share)? else { return Ok(()) };
+    index(step, key, member)?;
+    member::tell(step, tenant, &chain, principal, None)?;
+    Ok(())
+}
+
+/// Indexes up to `limit` memberships that were written at level 1. Returns whether all are indexed.
+fn backfill(step: &mut Step<'_>, limit: usize) -> Result<bool, TableError> {
+    let mut rows = Vec::new();
+    let mut visit = |key, member| {
+        rows.push((key, member));
+        if rows.len() > limit { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    };
+    match table::get::<ExpiryBackfills>(step.reader(), &())? {
+        Some(ExpiryBackfill::Done) => return Ok(true),
+        Some(ExpiryBackfill::Next(key)) => {
+            table::scan_from::<Members>(step.reader(), &(), &key, &mut visit)?;
+        }
+        None => table::scan::<Members>(step.reader(), &(), &mut visit)?,
+    }
+    let next = rows.get(limit).map(|(key, _)| *key);
+    for (key, member) in rows.iter().take(limit) {
+        index(step, *key, member)?;
+    }
+    let progress = next.map_or(ExpiryBackfill::Done, ExpiryBackfill::Next);
+    table::put::<ExpiryBackfills>(step.tables, &(), &progress)?;
+    Ok(next.is_none())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,391 @@
+//! Sharing with people: a grant on an item is an ACL entry, and one on a share is a membership.
+//!
+//! Users who manage permissions may give any access, until their own ends. An item's owner, and
+//! contributors where a share's setting allows it, may give access within the limits in
+//! `delegated`. Everyone may remove their own grant.
+
+mod delegated;
+pub(crate) mod request;
+#[cfg(test)]
+mod tests;
+
+use std::ops::ControlFlow;
+
+use node_base::{Permission, PermissionSet, Role, Timestamp};
+use raft_meta::query::grant::DirectGrant;
+use raft_meta::{access, query};
+use raft_schema::caller::Scope;
+use raft_schema::chain::Chain;
+use raft_schema::command::sharing::{Granted, RECIPIENTS_MAX, Recipient, SharingCommand};
+use raft_schema::outcome::{Answer, Invalid, Noun, Refusal};
+use raft_schema::table::acl::{Lists, Target, ends};
+use raft_schema::table::notice::NoticeKind;
+use raft_schema::table::people::{Principal, UserStatus, Users};
+use raft_schema::table::range::RowCursor;
+use raft_schema::table::sharing::{
+    AccessRequests, AccessRequestsByAge, GrantExpiries, REQUEST_KEPT,
+};
+use raft_schema::tables::{TableError, Writer};
+use raft_schema::{field, table};
+
+use super::permission::grant::{self, Edit};
+use super::permission::{self, expiry, own_end};
+use super::{Step, Stop, guest, notice, share};
+use crate::rules;
+
+pub(crate) fn run(step: &mut Step<'_>, command: &SharingCommand) -> Result<Answer, Stop> {
+    match *command {
+        SharingCommand::ShareWith { target, ref recipients, role, ref message, expires_at } => {
+            let granter = Granter::of(step, target)?;
+            let granted =
+                granter.share(step, recipients, (role, expires_at), message.as_deref())?;
+            return Ok(Answer::Granted(granted));
+        }
+        SharingCommand::ChangeGrant { target, principal, role, expires_at } => {
+            Granter::of(step, target)?.change(step, principal, role, expires_at)?;
+        }
+        SharingCommand::RemoveGrant { target, principal } => {
+            if principal == Principal::User(step.who()?.1) {
+                leave(step, target)?;
+            } else {
+                Granter::of(step, target)?.remove(step, principal)?;
+            }
+        }
+        SharingCommand::SetContributorSharing { share, enabled, own_file_links } => {
+            return share::set_contributor_sharing(step, share, enabled, own_file_links);
+        }
+        SharingCommand::RequestAccess { target, role, ref message } => {
+            request::create(step, target, role, message.as_deref())?;
+        }
+        SharingCommand::ApproveRequest { target, user, role, expires_at } => {
+            request::approve(step, (target, user), role, expires_at)?;
+        }
+        SharingCommand::DeclineRequest { target, user } => request::decline(step, (target, user))?,
+    }
+    Ok(Answer::Done)
+}
+
+/// Removes the caller's own grant, which needs no particular permission.
+fn leave(step: &mut Step<'_>, target: Target) -> Result<(), Stop> {
+    let (viewer, gone) = (step.viewer()?, Refusal::NotFound(access::noun(target)));
+    let chain = Chain::of_target(step.reader(), viewer.tenant(), target)?;
+    let chain = chain.ok_or_else(|| gone.clone())?;
+    if viewer.mask(step.reader(), &chain)?.is_empty() {
+        return Err(gone.into());
+    }
+    if !step.user()?.scopes.contains(Scope::FilesWrite) {
+        return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
+    }
+    let granter = Granter { chain: editable(step, chain)?, manages: true, is_limited: false };
+    let principal = Principal::User(viewer.user());
+    if granter.present(step, principal)?.is_none() {
+        let rule = "has no grant of its own here: your access comes from a group, from access for \
+                    everyone, or from a folder or share above; ask the owner to change that";
+        return Err(field::rule("principal_id", rule).into());
+    }
+    granter.remove(step, principal)
+}
+
+/// Checks that the grants at the bottom of the chain can change, and removes those that have ended.
+fn editable(step: &mut Step<'_>, chain: Chain) -> Result<Chain, Stop> {
+    let (tenant, _) = step.who()?;
+    if chain.is_trashed() {
+        return Err(Refusal::Trashed.into());
+    }
+    if query::job::is_locked(step.reader(), tenant, &chain)? {
+        return Err(Refusal::Locked.into());
+    }
+    expiry::remove_ended(step, tenant, chain, step.now)
+}
+
+/// A caller who may give access to the bottom of a chain.
+struct Granter {
+    chain: Chain,
+    /// False for a contributor.
+    manages: bool,
+    /// True for a contributor, and for a caller who manages the item only as its owner.
+    is_limited: bool,
+}
+
+impl Granter {
+    fn of(step: &mut Step<'_>, target: Target) -> Result<Self, Stop> {
+        let viewer = step.viewer()?;
+        let tenant = viewer.tenant();
+        let chain = Chain::of_target(step.reader(), tenant, target)?;
+        let chain = chain.ok_or(Refusal::NotFound(access::noun(target)))?;
+        let held = viewer.verdict(step.reader(), &chain)?.uncapped();
+        let manages =
+            held.contains(Permission::ManagePermissions) || !chain.share.contributors_can_share;
+        let needed = if manages { Permission::ManagePermissions } else { Permission::Share };
+        apply::authorize(step, &chain, needed)?;
+        let is_limited = query::grant::is_limited(step.reader(), &viewer, &chain)?;
+        Ok(Self { chain: editable(step, chain)?, manages, is_limited })
+    }
+
+    fn share(
+        &self,
+        step: &mut Step<'_>,
+        recipients: &[Recipient],
+        (role, expires_at): (Role, Option<Timestamp>),
+        message: Option<&str>,
+    ) -> Result<Vec<Granted>, Stop> {
+        if recipients.is_empty() {
+            return Err(Refusal::invalid("recipients", Invalid::Empty).into());
+        }
+        if recipients.len() > RECIPIENTS_MAX {
+            let most = Invalid::TooMany { max: RECIPIENTS_MAX as u64 };
+            return Err(Refusal::invalid("recipients", most).into());
+        }
+        let message = check_message(message)?;
+        check_terms(step, Some(role), expires_at)?;
+        let permissions = role.permissions();
+        let own = self.own_end(step, permissions)?;
+        let is_shortened = own_end::is_later(expires_at, own);
+        let expires_at = if is_shortened { own } else { expires_at };
+        let mut granted: Vec<Granted> = Vec::new();
+        for (index, recipient) in recipients.iter().enumerate() {
+            let new =
+                self.admit(step, recipient, permissions).map_err(|stop| about(index, stop))?;
+            let old = self.present(step, new.principal)?;
+            if is_shortened && old.is_some_and(|old| own_end::is_later(old.expires_at, own)) {
+                let rule = "has access that lasts longer than yours, which this would shorten; ask \
+                            the share's owner";
+                return Err(about(index, field::rule("principal_id", rule).into()));
+            }
+            if granted.iter().all(|known| known.principal != new.principal) {
+                granted.push(Granted { expires_at, ..new });
+            }
+        }
+        let principals: Vec<Principal> = granted.iter().map(|it| it.principal).collect();
+        self.store(step, &principals, role, expires_at)?;
+        let (tenant, target) = (step.who()?.0, self.chain.target());
+        for principal in principals {
+            if let Principal::User(user) = principal {
+                request::remove(step, (tenant, target, user))?;
+            }
+            notify(step, principal, target, (permissions, expires_at), message.clone())?;
+        }
+        Ok(granted)
+    }
+
+    /// Checks that the caller may pass on these permissions, and returns until when.
+    fn own_end(
+        &self,
+        step: &Step<'_>,
+        permissions: PermissionSet,
+    ) -> Result<Option<Timestamp>, Stop> {
+        if self.is_limited {
+            return delegated::check_granter(step, &self.chain, permissions);
+        }
+        own_end::of(step, &self.chain, permissions)
+    }
+
+    /// Finds or creates a recipient, and checks that the caller may give them these permissions.
+    fn admit(
+        &self,
+        step: &mut Step<'_>,
+        recipient: &Recipient,
+        permissions: PermissionSet,
+    ) -> Result<Granted, Stop> {
+        let (tenant, _) = step.who()?;
+        let (principal, is_new) = match recipient {
+            Recipient::Principal(principal) => (*principal, false),
+            Recipient::Address(email) => {
+                let found = guest::user_for_address(step, email.trim())?;
+                (Principal::User(found.user), found.is_new)
+            }
+        };
+        permission::require_known(step.reader(), tenant, principal)?;
+        self.present(step, principal)?;
+        if self.is_limited {
+            delegated::check_recipient(step, &self.chain, principal, permissions)?;
+        }
+        guest::check_permissions(step, principal, permissions)?;
+        guest::check_grant(step, &self.chain, principal)?;
+        let is_guest = match principal {
+            Principal::User(user) => table::guest::is_guest(step.reader(), tenant, user)?,
+            Principal::Group(_) => false,
+        };
+        require_active(step, principal)?;
+        Ok(Granted { principal, is_guest, is_new, expires_at: None })
+    }
+
+    /// Returns the principal's grant on the target. Refuses if the caller may not change it.
+    fn present(&self, step: &Step<'_>, principal: Principal) -> Result<Option<DirectGrant>, Stop> {
+        let (tenant, user) = step.who()?;
+        if self.chain.items.is_empty() && principal == self.chain.share.owner {
+            return Err(field::rule("principal_id", "owns the share and keeps full access").into());
+        }
+        let found =
+            query::grant::direct(step.reader(), (tenant, step.now), &self.chain, principal)?;
+        if !self.manages && found.is_some_and(|grant| grant.granted_by != Some(user)) {
+            let rule = "was given access by someone else; ask an admin of the share to change it";
+            return Err(field::rule("principal_id", rule).into());
+        }
+        Ok(found)
+    }
+
+    fn existing(&self, step: &Step<'_>, principal: Principal) -> Result<DirectGrant, Stop> {
+        let noun = if self.chain.items.is_empty() { Noun::Member } else { Noun::Entry };
+        Ok(self.present(step, principal)?.ok_or(Refusal::NotFound(noun))?)
+    }
+
+    fn store(
+        &self,
+        step: &mut Step<'_>,
+        principals: &[Principal],
+        role: Role,
+        expires_at: Option<Timestamp>,
+    ) -> Result<(), Stop> {
+        if self.chain.items.is_empty() {
+            let mut each = principals.iter();
+            return each
+                .try_for_each(|it| share::set_member(step, &self.chain, *it, role, expires_at));
+        }
+        let edit = Edit::Replace(role.permissions(), expires_at);
+        let edits: Vec<_> = principals.iter().map(|principal| (*principal, edit)).collect();
+        grant::edit(step, &self.chain, &edits)
+    }
+
+    fn change(
+        &self,
+        step: &mut Step<'_>,
+        principal: Principal,
+        role: Option<Role>,
+        expires_at: Option<Option<Timestamp>>,
+    ) -> Result<(), Stop> {
+        let old = self.existing(step, principal)?;
+        let end = expires_at.unwrap_or(old.expires_at);
+        check_terms(step, role, end)?;
+        let permissions = role.map_or(old.permissions, Role::permissions);
+        let is_wider =
+            !(permissions & !old.permissions).is_empty() || own_end::is_later(end, old.expires_at);
+        // Reducing access is always possible, also for a guest whom the policy now keeps out.
+        // But a new role replaces copied entries with one that comes before copied denials.
+        if is_wider || (role.is_some() && self.is_limited) {
+            let own = self.own_end(step, permissions)?;
+            if is_wider {
+                own_end::check_end(end, own)?;
+            }
+            self.admit(step, &Recipient::Principal(principal), permissions)?;
+        }
+        match role.or(old.member_role) {
+            Some(role) => self.store(step, &[principal], role, end),
+            None => grant::edit(step, &self.chain, &[(principal, Edit::SetEnd(end))]),
+        }
+    }
+
+    fn remove(&self, step: &mut Step<'_>, principal: Principal) -> Result<(), Stop> {
+        self.existing(step, principal)?;
+        if !self.chain.items.is_empty() {
+            return grant::edit(step, &self.chain, &[(principal, Edit::Remove)]);
+        }
+        let (tenant, _) = step.who()?;
+        if let Principal::User(user) = principal {
+            share::invitation::withdraw(step, tenant, self.chain.share_id, user)?;
+        }
+        share::expel(step, tenant, &self.chain, principal)
+    }
+}
+
+/// Refuses a user who cannot sign in. A guest whose account has expired is renewed by a grant.
+fn require_active(step: &Step<'_>, principal: Principal) -> Result<(), Stop> {
+    let Principal::User(user) = principal else { return Ok(()) };
+    let row = table::get::<Users>(step.reader(), &(step.who()?.0, user))?;
+    let is_active = row.is_some_and(|row| match row.status {
+        UserStatus::Active | UserStatus::Pending => true,
+        UserStatus::Inactive => row.is_guest(),
+        UserStatus::Suspended | UserStatus::Deleted => false,
+    });
+    if is_active {
+        return Ok(());
+    }
+    let rule = "is suspended or has left, and cannot sign in; ask an administrator";
+    Err(field::rule("principal_id", rule).into())
+}
+
+fn check_terms(step: &Step<'_>, role: Option<Role>, end: Option<Timestamp>) -> Result<(), Refusal> {
+    if role == Some(Role::Owner) {
+        return Err(field::rule("role", "must be reader, contributor or admin"));
+    }
+    if end.is_some_and(|end| end <= step.now) {
+        return Err(field::rule("expires_at", "must be in the future"));
+    }
+    Ok(())
+}
+
+/// Returns a message without the space around it, unless it is empty.
+fn check_message(message: Option<&str>) -> Result<Option<String>, Refusal> {
+    let text = message.unwrap_or_default().trim();
+    field::description("message", text)?;
+    Ok((!text.is_empty()).then(|| text.to_owned()))
+}
+
+/// Points an invalid value at the recipient with this index.
+fn about(index: usize, stop: Stop) -> Stop {
+    match stop {
+        Stop::Refused(Refusal::Invalid { field, reason }) if field != ["role"] => {
+            let field = vec!["recipients".to_owned(), index.to_string()];
+            Refusal::Invalid { field, reason }.into()
+        }
+        other => other,
+    }
+}
+
+/// Notifies a user or group that the caller has given them access.
+pub(crate) fn notify(
+    step: &mut Step<'_>,
+    recipient: Principal,
+    target: Target,
+    (permissions, expires_at): (PermissionSet, Option<Timestamp>),
+    message: Option<String>,
+) -> Result<(), Stop> {
+    notice::send(step, recipient, target, NoticeKind::Shared { permissions, message, expires_at })
+}
+
+/// Removes up to `limit` ended grants and as many old requests, and returns their number. Removal
+/// cannot be undone, so it waits while a jump of the clock is unconfirmed.
+pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
+    let now = query::clock::confirmed_time(step.reader(), step.now)?;
+    let (mut acls, mut requests) = (Vec::new(), Vec::new());
+    table::scan::<GrantExpiries>(step.reader(), &(), &mut |key, ()| {
+        if key.0 > now || acls.len() >= limit as usize {
+            return ControlFlow::Break(());
+        }
+        acls.push(key);
+        ControlFlow::Continue(())
+    })?;
+    table::scan::<AccessRequestsByAge>(step.reader(), &(), &mut |key, ()| {
+        if now.since(key.0) < REQUEST_KEPT || requests.len() >= limit as usize {
+            return ControlFlow::Break(());
+        }
+        requests.push(key);
+        ControlFlow::Continue(())
+    })?;
+    for key in &acls {
+        table::delete::<GrantExpiries>(step.tables, key)?;
+        if let Some(chain) = Chain::of_target(step.reader(), key.1, key.2)? {
+            expiry::remove_ended(step, key.1, chain, now)?;
+        }
+    }
+    for key in &requests {
+        table::delete::<AccessRequestsByAge>(step.tables, key)?;
+        table::delete::<AccessRequests>(step.tables, &(key.1, key.2, key.3))?;
+    }
+    Ok(u32::try_from(acls.len() + requests.len()).unwrap_or(u32::MAX))
+}
+
+/// Adds the rows of an imported tenant to the queues that [`expire`] reads.
+pub(crate) fn rebuild_queues(tables: &mut dyn Writer) -> Result<(), TableError> {
+    let mut acls = RowCursor::<Lists>::new(&());
+    while let Some(((tenant, target), entries)) = acls.next(tables)? {
+        for end in ends(&entries) {
+            table::put::<GrantExpiries>(tables, &(end, tenant, target), &())?;
+        }
+    }
+    let mut requests = RowCursor::<AccessRequests>::new(&());
+    while let Some(((tenant, target, user), row)) = requests.next(tables)? {
+        table::put::<AccessRequestsByAge>(tables, &(row.requested_at, tenant, target, user), &())?;
+    }
+    Ok(())
+}

@@ -1,0 +1,180 @@
+//! Requests for access. The requester learns nothing about the target until somebody answers.
+
+use node_base::{Duration, Permission, Role, TenantId, Timestamp, UserId};
+use raft_meta::access::{self, Viewer, id_text};
+use raft_meta::query::grant;
+use raft_schema::caller::Scope;
+use raft_schema::chain::Chain;
+use raft_schema::command::sharing::Recipient;
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::acl::{Effect, Lists, Target, Trustee};
+use raft_schema::table::audit::Category;
+use raft_schema::table::notice::NoticeKind;
+use raft_schema::table::people::Principal;
+use raft_schema::table::share::Members;
+use raft_schema::table::sharing::{
+    AccessRequest, AccessRequestTimes, AccessRequests, AccessRequestsByAge, REQUEST_KEPT,
+};
+use raft_schema::tables::TableError;
+use raft_schema::{field, table};
+
+use super::{Granter, check_message};
+use crate::rules::audit::{self, Draft};
+use crate::rules::{Step, Stop, notice};
+
+/// Requests of one user within [`WINDOW`].
+pub(super) const USER_REQUESTS_MAX: usize = 20;
+const WINDOW: Duration = Duration::from_secs(3_600);
+/// Unanswered requests for one target. Further ones are dropped.
+const TARGET_REQUESTS_MAX: usize = 1_000;
+/// The users and groups that are notified of one request.
+const APPROVERS_MAX: usize = 20;
+
+type RequestKey = (TenantId, Target, UserId);
+
+pub(super) fn create(
+    step: &mut Step<'_>,
+    target: Target,
+    role: Role,
+    message: Option<&str>,
+) -> Result<(), Stop> {
+    if !step.user()?.scopes.contains(Scope::FilesWrite) {
+        return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
+    }
+    if role > Role::Contributor {
+        return Err(field::rule("role", "must be reader or contributor").into());
+    }
+    let message = check_message(message)?;
+    count(step)?;
+    // Nothing below may refuse: that would reveal the target.
+    let (viewer, permissions) = (step.viewer()?, role.permissions());
+    let key = (viewer.tenant(), target, viewer.user());
+    let chain = Chain::of_target(step.reader(), key.0, target)?;
+    let Some(chain) = chain.filter(|chain| !chain.is_trashed()) else { return Ok(()) };
+    let held = viewer.verdict(step.reader(), &chain)?.listed;
+    let waiting =
+        table::some::<AccessRequests>(step.reader(), &(key.0, target), TARGET_REQUESTS_MAX)?;
+    if (permissions & !held).is_empty()
+        || (viewer.is_guest() && !held.contains(Permission::Read))
+        || waiting.len() >= TARGET_REQUESTS_MAX
+        || pending(step, key)?.is_some_and(|earlier| earlier.role >= role)
+    {
+        return Ok(());
+    }
+    put(step, key, &AccessRequest { role, message: message.clone(), requested_at: step.now })?;
+    record(step, "access.requested", key, role)?;
+    for approver in approvers(step, key.0, &chain)? {
+        let kind = NoticeKind::AccessRequested { permissions, message: message.clone() };
+        notice::send(step, approver, target, kind)?;
+    }
+    Ok(())
+}
+
+fn count(step: &mut Step<'_>) -> Result<(), Stop> {
+    let key = step.who()?;
+    let mut times = table::get::<AccessRequestTimes>(step.reader(), &key)?.unwrap_or_default();
+    times.retain(|at| step.now.since(*at) < WINDOW);
+    if times.len() >= USER_REQUESTS_MAX {
+        return Err(Refusal::Throttled { until: times[0].after(WINDOW) }.into());
+    }
+    times.push(step.now);
+    Ok(table::put::<AccessRequestTimes>(step.tables, &key, &times)?)
+}
+
+/// Returns the owners and admins who can give access, the closest to the item first.
+fn approvers(step: &Step<'_>, tenant: TenantId, chain: &Chain) -> Result<Vec<Principal>, Stop> {
+    let tables = step.reader();
+    let mut candidates = Vec::from_iter(chain.item().map(|item| Principal::User(item.owner)));
+    candidates.push(chain.share.owner);
+    for (id, item) in &chain.items {
+        let entries = table::get::<Lists>(tables, &(tenant, Target::Item(*id)))?;
+        let managing = entries.into_iter().flatten().filter(|entry| {
+            entry.effect == Effect::Allow
+                && entry.permissions.contains(Permission::ManagePermissions)
+                && entry.is_live(step.now)
+        });
+        candidates.extend(managing.filter_map(|entry| match entry.trustee {
+            Trustee::User(user) => Some(Principal::User(user)),
+            Trustee::Group(group) => Some(Principal::Group(group)),
+            Trustee::Everyone | Trustee::CreatorOwner => None,
+        }));
+        if !item.inherits {
+            break;
+        }
+    }
+    for (key, member) in table::all::<Members>(tables, &(tenant, chain.share_id))? {
+        if member.role == Role::Admin && access::is_live(&member, step.now) {
+            candidates.push(key.2);
+        }
+    }
+    let mut approvers = Vec::new();
+    for candidate in candidates {
+        let may_grant = match candidate {
+            _ if approvers.len() >= APPROVERS_MAX => break,
+            _ if approvers.contains(&candidate) => false,
+            Principal::User(user) => {
+                grant::may_grant(tables, &Viewer::of_user(tables, step.now, tenant, user)?, chain)?
+            }
+            Principal::Group(_) => true,
+        };
+        approvers.extend(may_grant.then_some(candidate));
+    }
+    Ok(approvers)
+}
+
+pub(super) fn approve(
+    step: &mut Step<'_>,
+    (target, user): (Target, UserId),
+    role: Option<Role>,
+    expires_at: Option<Timestamp>,
+) -> Result<(), Stop> {
+    let granter = Granter::of(step, target)?;
+    let (key, principal) = ((step.who()?.0, target, user), Principal::User(user));
+    let request = pending(step, key)?.ok_or(Refusal::NotFound(Noun::AccessRequest))?;
+    let role = role.unwrap_or(request.role);
+    let present = granter.present(step, principal)?.and_then(|grant| grant.expires_at);
+    let expires_at = expires_at.or(present.filter(|end| step.now < *end));
+    granter.share(step, &[Recipient::Principal(principal)], (role, expires_at), None)?;
+    record(step, "access.approved", key, role)
+}
+
+pub(super) fn decline(step: &mut Step<'_>, (target, user): (Target, UserId)) -> Result<(), Stop> {
+    Granter::of(step, target)?;
+    let key = (step.who()?.0, target, user);
+    let request = pending(step, key)?.ok_or(Refusal::NotFound(Noun::AccessRequest))?;
+    remove(step, key)?;
+    notice::send(step, Principal::User(user), target, NoticeKind::AccessDeclined)?;
+    record(step, "access.declined", key, request.role)
+}
+
+fn pending(step: &Step<'_>, key: RequestKey) -> Result<Option<AccessRequest>, TableError> {
+    let row = table::get::<AccessRequests>(step.reader(), &key)?;
+    Ok(row.filter(|row| step.now.since(row.requested_at) < REQUEST_KEPT))
+}
+
+pub(in crate::rules) fn put(
+    step: &mut Step<'_>,
+    key: RequestKey,
+    request: &AccessRequest,
+) -> Result<(), TableError> {
+    remove(step, key)?;
+    let by_age = (request.requested_at, key.0, key.1, key.2);
+    table::put::<AccessRequestsByAge>(step.tables, &by_age, &())?;
+    table::put::<AccessRequests>(step.tables, &key, request)
+}
+
+pub(super) fn remove(step: &mut Step<'_>, key: RequestKey) -> Result<(), TableError> {
+    let Some(row) = table::get::<AccessRequests>(step.reader(), &key)? else { return Ok(()) };
+    table::delete::<AccessRequestsByAge>(step.tables, &(row.requested_at, key.0, key.1, key.2))?;
+    table::delete::<AccessRequests>(step.tables, &key)
+}
+
+fn record(
+    step: &mut Step<'_>,
+    action: &'static str,
+    (tenant, target, user): RequestKey,
+    role: Role,
+) -> Result<(), Stop> {
+    let payload = vec![("principal_id", user.to_string()), ("role", role.name().to_owned())];
+    audit::record(step, tenant, Draft::info(Category::Sharing, action, id_text(target), payload))
+}

@@ -1,0 +1,116 @@
+//! What the recipient of an item can do with it, and what its owner sees of that.
+
+use node_base::{Role, UserId};
+use raft_meta::query::grant;
+use raft_schema::command::ParentRef;
+use raft_schema::command::item::{Delete, Move};
+use raft_schema::command::people::SetSuspended;
+use raft_schema::command::save::{NameTransfer, TransferByName};
+use raft_schema::command::share::RemoveMember;
+use raft_schema::command::sharing::{Recipient, RemoveGrant, ShareWith};
+use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table;
+use raft_schema::table::acl::{Effect, Target, Trustee};
+use raft_schema::table::cluster::AgreedLevels;
+use raft_schema::table::item::ItemId;
+use raft_schema::table::people::Principal;
+
+use super::{EDIT, NONE, READ, Scene, entry, folder, with};
+
+#[test]
+fn a_recipient_moves_an_item_within_its_share_but_not_out_of_it() {
+    let mut scene = Scene::new();
+    let Scene { ann, cleo, plans, drafts, file, .. } = scene;
+    scene.run(ann, with(folder(plans), cleo, Role::Contributor, None)).unwrap();
+    let team = scene.tree.fixture.share;
+    let to = ParentRef { share: scene.tree.fixture.project(ann, "Other"), parent: None };
+    scene.tree.fixture.join(to.share, cleo, Role::Contributor);
+    scene.tree.fixture.share = to.share;
+    let other = ItemId::File(scene.tree.file(None, "b.txt", 2));
+    scene.tree.fixture.share = team;
+    for item in [file, ItemId::Folder(drafts), ItemId::Folder(plans)] {
+        assert_eq!(scene.run(cleo, Move { item, to, name: None }), Err(Refusal::MoveOutOfShare));
+    }
+    for (name, replaces) in [("a.txt", None), ("b.txt", Some(other))] {
+        let transfer = NameTransfer { item: file, to, name: name.into(), replaces, is_move: true };
+        assert_eq!(scene.run(cleo, TransferByName { transfer }), Err(Refusal::MoveOutOfShare));
+    }
+    scene.run(cleo, Move { item: file, to: scene.tree.place(Some(plans)), name: None }).unwrap();
+    table::put::<AgreedLevels>(&mut scene.tree.fixture.tables, &(), &3).unwrap();
+    scene.run(cleo, Move { item: file, to, name: None }).unwrap();
+}
+
+#[test]
+fn a_user_or_guest_removes_their_own_grant_and_no_other() {
+    let mut scene = Scene::new();
+    let Scene { ann, cleo, plans, file, .. } = scene;
+    scene.tree.fixture.allow_password(ann);
+    let eve = scene.tree.fixture.guest(ann, "eve");
+    let remove = |target, user| RemoveGrant { target, principal: Principal::User(user) };
+    for target in [folder(plans), Target::Item(file), Target::Share(scene.tree.fixture.share)] {
+        for user in [cleo, eve] {
+            scene.run(ann, with(target, user, Role::Reader, None)).unwrap();
+        }
+        assert_eq!(scene.run(cleo, remove(target, eve)), Err(Refusal::PermissionDenied));
+        for user in [cleo, eve] {
+            scene.run(user, remove(target, user)).unwrap();
+            assert_eq!(scene.mask(user, file), NONE);
+        }
+    }
+    let target = folder(plans);
+    assert_eq!(scene.run(cleo, remove(target, cleo)), Err(Refusal::NotFound(Noun::Folder)));
+    let recipients = vec![Recipient::Principal(scene.group_of(cleo))];
+    scene.run(ann, ShareWith { recipients, ..with(target, cleo, Role::Reader, None) }).unwrap();
+    assert!(scene.refused(cleo, remove(target, cleo)).contains("comes from a group"));
+    let root = Target::Share(scene.tree.fixture.share);
+    assert!(scene.refused(ann, remove(root, ann)).contains("owns the share"));
+    scene.tree.check();
+}
+
+#[test]
+fn a_suspended_user_is_no_recipient_but_their_grant_can_be_removed() {
+    let mut scene = Scene::new();
+    let Scene { ann, cleo, plans, drafts, .. } = scene;
+    scene.run(ann, with(folder(plans), cleo, Role::Reader, None)).unwrap();
+    scene.run(scene.tree.fixture.root, SetSuspended { user: cleo, suspended: true }).unwrap();
+    let refusal = scene.refused(ann, with(folder(drafts), cleo, Role::Reader, None));
+    assert!(refusal.contains("recipients.0: is suspended"), "{refusal}");
+    let principal = Principal::User(cleo);
+    scene.run(ann, RemoveGrant { target: folder(plans), principal }).unwrap();
+}
+
+/// Returns the sorted targets of the grants inside `top`, or `None` if the user is refused.
+fn inner(scene: &Scene, user: UserId, top: Target, only: Option<UserId>) -> Option<Vec<Target>> {
+    let (tables, viewer) = (&scene.tree.fixture.tables, scene.tree.viewer(user));
+    let found = grant::inner(tables, &viewer, (top, only.map(Principal::User)), (0, 100));
+    let (page, is_complete) = found.ok()?;
+    assert!(is_complete);
+    Some(sorted(page.items.iter().map(|it| it.target).collect()))
+}
+
+fn sorted(mut targets: Vec<Target>) -> Vec<Target> {
+    targets.sort_unstable();
+    targets
+}
+
+#[test]
+fn the_owner_lists_the_grants_inside_also_of_a_removed_member() {
+    let mut scene = Scene::new();
+    let Scene { ann, bob, cleo, plans, drafts, file, .. } = scene;
+    let share = scene.tree.fixture.share;
+    let (root, item) = (Target::Share(share), Target::Item(file));
+    let elsewhere = Target::Share(scene.tree.fixture.project(ann, "Other"));
+    scene.run(ann, with(folder(plans), bob, Role::Reader, None)).unwrap();
+    scene.run(ann, with(item, cleo, Role::Reader, None)).unwrap();
+    scene.run(ann, entry(folder(drafts), Trustee::User(cleo), Effect::Deny, EDIT)).unwrap();
+    for target in [root, elsewhere] {
+        scene.run(ann, entry(target, Trustee::User(bob), Effect::Allow, READ)).unwrap();
+    }
+    scene.run(ann, RemoveMember { share, principal: Principal::User(bob) }).unwrap();
+    assert_eq!(inner(&scene, ann, root, None), Some(sorted(vec![folder(plans), item])));
+    assert_eq!(inner(&scene, ann, root, Some(bob)), Some(sorted(vec![root, folder(plans)])));
+    assert_eq!(inner(&scene, ann, folder(plans), None), Some(vec![item]));
+    assert_eq!([bob, cleo].map(|user| inner(&scene, user, root, None)), [None, None]);
+    scene.run(ann, Delete { item: file }).unwrap();
+    assert_eq!(inner(&scene, ann, folder(plans), None), Some(Vec::new()));
+}

@@ -1,0 +1,209 @@
+//! Calls of MCP tools: their audit events, and the changes that they make.
+
+use node_base::{FileId, Permission, VersionId};
+use raft_schema::caller::Caller;
+use raft_schema::command::access::{AccessCommand, TOOL_CALL_TEXT_MAX, ToolChange};
+use raft_schema::command::{NewContent, ParentRef};
+use raft_schema::outcome::{Answer, Refusal};
+use raft_schema::table::audit::{Category, Severity};
+use raft_schema::table::credential::Credentials;
+use raft_schema::table::item::ItemId;
+use raft_schema::tables::TableError;
+use raft_schema::{field, table};
+
+use super::audit::{self, Draft};
+use super::item::{Update, change, commit, create, place, relocate, version, view};
+use super::{Step, Stop};
+
+/// From this feature level, events and changes name the assistant.
+const ASSISTANT_NAMES_LEVEL: u32 = 4;
+/// The name of an assistant whose token comes from no app password, consent or API key.
+const UNNAMED_ASSISTANT: &str = "MCP client";
+
+pub(crate) fn run(step: &mut Step<'_>, command: &AccessCommand) -> Result<Answer, Stop> {
+    step.is_tool_call = true;
+    match command {
+        AccessCommand::RecordToolCall { tool, resource, arguments, result } => {
+            let (tenant, _) = step.who()?;
+            let limit =
+                |text: &String| text[..text.floor_char_boundary(TOOL_CALL_TEXT_MAX)].to_owned();
+            let draft = Draft {
+                category: Category::FileAccess,
+                severity: Severity::Info,
+                action: "mcp.tool_called",
+                resource: resource.as_ref().map(limit),
+                payload: vec![
+                    ("tool", limit(tool)),
+                    ("arguments", limit(arguments)),
+                    ("result", limit(result)),
+                ],
+            };
+            audit::record(step, tenant, draft)?;
+            Ok(Answer::Done)
+        }
+        AccessCommand::ChangeByTool { change } => apply_change(step, change),
+    }
+}
+
+/// Returns the name of the assistant that makes the command, if one does: that of its credential.
+pub(super) fn assistant_name(step: &Step<'_>) -> Result<Option<String>, TableError> {
+    let Caller::User(caller) = step.caller else { return Ok(None) };
+    if !step.is_tool_call || step.level()? < ASSISTANT_NAMES_LEVEL {
+        return Ok(None);
+    }
+    let key = match caller.delegation {
+        Some(delegation) => Some((caller.tenant, delegation.account, delegation.credential)),
+        None => caller.credential().map(|id| (caller.tenant, caller.user, id)),
+    };
+    let row = key.map(|key| table::get::<Credentials>(step.reader(), &key)).transpose()?.flatten();
+    Ok(Some(row.map_or_else(|| UNNAMED_ASSISTANT.to_owned(), |row| row.name)))
+}
+
+fn apply_change(step: &mut Step<'_>, wanted: &ToolChange) -> Result<Answer, Stop> {
+    if step.user()?.limit.and_then(|limit| limit.root).is_none() {
+        return Err(Refusal::PermissionDenied.into());
+    }
+    match wanted {
+        ToolChange::CreateFolder { place, name } => {
+            create::folder(step, *place, name).map(Answer::Item)
+        }
+        ToolChange::CreateFile { place, name, content } => create_file(step, *place, name, content),
+        ToolChange::UpdateFile { file, base, content } => update_file(step, *file, *base, content),
+        ToolChange::Rename { item, name } => {
+            let update = Update { name: Some(name.as_str()), ..Update::default() };
+            change::update(step, *item, update).map(Answer::Item)
+        }
+        ToolChange::Move { item, to, name } => {
+            relocate::item(step, *item, *to, name.as_deref()).map(Answer::Item)
+        }
+    }
+}
+
+/// Unlike an upload, this never becomes a version of a document that had the name a moment ago.
+fn create_file(
+    step: &mut Step<'_>,
+    parent: ParentRef,
+    name: &str,
+    content: &NewContent,
+) -> Result<Answer, Stop> {
+    let (tenant, _) = step.who()?;
+    let folder = place::target(step, parent)?;
+    let name = place::name(name, &folder)?;
+    let (prepared, superfluous) = commit::prepare(step, tenant, folder.share_id, content)?;
+    let file = commit::create(step, &folder, name, prepared)?;
+    Ok(Answer::Committed { view: view(step, ItemId::File(file))?, superfluous })
+}
+
+/// An outdated base makes no conflict: the assistant can read the file again and redo its edit.
+fn update_file(
+    step: &mut Step<'_>,
+    file: FileId,
+    base: VersionId,
+    content: &NewContent,
+) -> Result<Answer, Stop> {
+    let (tenant, _) = step.who()?;
+    let chain = place::live(step, ItemId::File(file), Permission::Write)?;
+    if !commit::is_current(&chain, base) {
+        return Err(Refusal::PreconditionFailed.into());
+    }
+    if version::settings(step.reader(), tenant, chain.share_id)?.0 == 0 {
+        let rule = "is in a share that keeps no earlier versions (version_retention_days is 0), so \
+                    the change could not be undone; create a new file instead";
+        return Err(field::rule("file_id", rule).into());
+    }
+    let (prepared, superfluous) = commit::prepare(step, tenant, chain.share_id, content)?;
+    commit::replace(step, &chain, prepared)?;
+    Ok(Answer::Committed { view: view(step, ItemId::File(file))?, superfluous })
+}
+
+#[cfg(test)]
+mod tests {
+    use node_base::{Duration, FileId, FolderId, PermissionSet, limits};
+    use raft_meta::query::activity;
+    use raft_schema::caller::{Caller, Scopes, TokenLimit, UserCaller};
+    use raft_schema::command::access::{ChangeByTool, ToolChange};
+    use raft_schema::command::{Command, FileDestination, TypedCommand, Upkeep};
+    use raft_schema::outcome::{Outcome, Refusal};
+    use raft_schema::table;
+    use raft_schema::table::acl::Target;
+    use raft_schema::table::change::{ChangeAssistants, ShareFeeds};
+    use raft_schema::table::item::{ItemId, Versions};
+    use raft_schema::table::share::Shares;
+
+    use crate::fixture::follower::Tree;
+
+    /// Returns a tree with a file in a folder, in a share with these limits on versions.
+    fn tree(max_versions: u32, days: u32) -> (Tree, FolderId, FileId) {
+        let mut tree = Tree::new();
+        let key = (tree.fixture.tenant, tree.fixture.share);
+        let mut share = table::get::<Shares>(&tree.fixture.tables, &key).unwrap().unwrap();
+        share.settings.max_versions = Some(max_versions);
+        share.settings.version_retention_days = Some(days);
+        table::put::<Shares>(&mut tree.fixture.tables, &key, &share).unwrap();
+        let folder = tree.folder(None, "drafts");
+        let file = tree.file(Some(folder), "a.txt", 1);
+        (tree, folder, file)
+    }
+
+    fn numbers(tree: &Tree, file: FileId) -> Vec<u32> {
+        let rows = table::all::<Versions>(&tree.fixture.tables, &(tree.fixture.tenant, file));
+        rows.unwrap().into_iter().map(|(key, _)| key.2).collect()
+    }
+
+    fn update(tree: &mut Tree, root: Option<FolderId>, file: FileId, base: u32, n: u8) -> Outcome {
+        let (tenant, ann) = (tree.fixture.tenant, tree.fixture.ann);
+        let row = table::get::<Versions>(&tree.fixture.tables, &(tenant, file, base));
+        let base = row.unwrap().unwrap().id;
+        let change = Box::new(ToolChange::UpdateFile { file, base, content: tree.content(n) });
+        let root = root.map(|folder| Target::Item(ItemId::Folder(folder)));
+        let limit = Some(TokenLimit { root, mask: PermissionSet::ALL });
+        let caller = UserCaller { limit, ..UserCaller::new(tenant, ann, Scopes::DEFAULT) };
+        tree.fixture.run_as(Caller::User(caller), ChangeByTool { change }.into_command())
+    }
+
+    #[test]
+    fn an_assistant_removes_no_version_and_is_named() {
+        let (mut tree, folder, file) = tree(1, 30);
+        update(&mut tree, Some(folder), file, 1, 2).unwrap();
+        update(&mut tree, Some(folder), file, 2, 3).unwrap();
+        assert_eq!(numbers(&tree, file), [1, 2, 3]);
+        assert_eq!(update(&mut tree, Some(folder), file, 2, 4), Err(Refusal::PreconditionFailed));
+        assert_eq!(update(&mut tree, None, file, 3, 4), Err(Refusal::PermissionDenied));
+
+        let ann = tree.fixture.ann;
+        tree.commit(ann, FileDestination::Replace { file, base: None }, 5).unwrap();
+        assert_eq!(numbers(&tree, file), [4]);
+        let subject = Target::Item(ItemId::File(file));
+        let page = activity::page(&tree.fixture.tables, &tree.viewer(ann), subject, None, 9);
+        let events = page.unwrap().events;
+        let names: Vec<_> = events.iter().map(|event| event.assistant.as_deref()).collect();
+        assert_eq!(names, [None, Some("MCP client"), Some("MCP client"), None]);
+        tree.check();
+    }
+
+    #[test]
+    fn an_assistants_name_is_trimmed_with_its_change() {
+        let (mut tree, folder, file) = tree(5, 365);
+        let key = (tree.fixture.tenant, tree.fixture.share);
+        update(&mut tree, Some(folder), file, 1, 2).unwrap();
+        tree.fixture.pass(limits::CHANGES_KEPT + Duration::from_secs(3600));
+        update(&mut tree, Some(folder), file, 2, 3).unwrap();
+        let named = |tree: &Tree| table::all::<ChangeAssistants>(&tree.fixture.tables, &key);
+        let before = named(&tree).unwrap();
+        assert_eq!(before.len(), 2);
+        let mut feed = table::get::<ShareFeeds>(&tree.fixture.tables, &key).unwrap().unwrap();
+        feed.last += limits::CHANGES_KEPT_MIN;
+        table::put::<ShareFeeds>(&mut tree.fixture.tables, &key, &feed).unwrap();
+        tree.fixture.run_node(Command::Upkeep(Upkeep::Expire { limit: 1_000 })).unwrap();
+        assert_eq!(named(&tree).unwrap(), before[1..]);
+        tree.check();
+    }
+
+    #[test]
+    fn an_update_that_could_not_be_undone_is_refused() {
+        let (mut tree, folder, file) = tree(5, 0);
+        let outcome = update(&mut tree, Some(folder), file, 1, 2);
+        assert!(matches!(outcome, Err(Refusal::Invalid { .. })), "{outcome:?}");
+        assert_eq!(numbers(&tree, file), [1]);
+    }
+}

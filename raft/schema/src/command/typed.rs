@@ -1,0 +1,138 @@
+//! Declares commands together with their output type, feature level, callers and rules.
+
+use super::{BelongingRule, Command, CommandOutput, DelegationRule, TenantRule};
+use crate::outcome::Answer;
+
+/// A command whose output type is known at compile time.
+pub trait TypedCommand {
+    type Output: CommandOutput;
+
+    /// Returns the form that the log stores.
+    fn into_command(self) -> Command;
+}
+
+/// For code that handles commands of any kind, such as tests.
+impl TypedCommand for Command {
+    type Output = Answer;
+
+    fn into_command(self) -> Command {
+        self
+    }
+}
+
+/// A variant of [`Caller`](crate::Caller), without its data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CallerKind {
+    Node,
+    User,
+    Link,
+    System,
+}
+
+/// What every command declares besides its fields.
+#[derive(Debug, Clone, Copy)]
+pub struct CommandSpec<'a> {
+    /// The feature level that all nodes must support before the command enters the log.
+    pub level: u32,
+    /// The kinds of caller that may propose it. Apply checks their permissions as well.
+    pub callers: &'static [CallerKind],
+    /// Returns whether an answer converts to the declared output type.
+    pub is_output: fn(Answer) -> bool,
+    pub delegation: DelegationRule<'a>,
+    pub belonging: BelongingRule,
+    pub tenant: TenantRule,
+}
+
+/// Declares a family of commands:
+///
+/// ```text
+/// Name { fields } -> Output, level N, by User | Node, delegates Nothing, tenant Loaded;
+/// ```
+///
+/// `delegates` names a [`DelegationRule`], optionally followed by `if CONDITION`, and `tenant` a
+/// [`TenantRule`]. Their expressions see the fields by reference. No clause has a default.
+///
+/// A command that delegates anything must also say what it `leaves` behind, before `tenant`: a
+/// [`BelongingRule`], optionally followed by `if CONDITION`. Other commands may.
+///
+/// Generates the enum that the log stores and apply matches on, and a [`TypedCommand`] struct per
+/// variant for callers to propose.
+macro_rules! commands {
+    (@caller Node Caller) => {
+        compile_error!("a node has no tenant: choose another `tenant` rule than `Caller`")
+    };
+    (@caller $caller:ident $tenant:ident) => { $crate::command::CallerKind::$caller };
+    (@delegation $rule:expr) => { $rule };
+    (@delegation $rule:expr, $condition:expr) => {
+        if $condition { $rule } else { $crate::command::DelegationRule::Nothing }
+    };
+    (@belonging Nothing) => { $crate::command::BelongingRule::Nothing };
+    (@belonging $delegation:ident) => {
+        compile_error!("a command that delegates access needs a `leaves` clause for off-boarding")
+    };
+    (@belonging $delegation:ident, $rule:expr) => { $rule };
+    (@belonging $delegation:ident, $rule:expr, $condition:expr) => {
+        if $condition { $rule } else { $crate::command::BelongingRule::Nothing }
+    };
+    (
+        $(#[$family_doc:meta])*
+        pub enum $family:ident in Command::$wrapper:ident {$(
+            $(#[$doc:meta])*
+            $name:ident { $($(#[$field_doc:meta])* $field:ident: $kind:ty),* $(,)? }
+                -> $output:ty, level $level:literal, by $($caller:ident)|+,
+                delegates $delegation:ident $(($($granted:expr),+))? $(if $condition:expr)?,
+                $(leaves $belonging:ident $(($($left:expr),+))? $(if $is_left:expr)?,)?
+                tenant $tenant:ident $(($tenant_id:expr))?;
+        )*}
+    ) => {
+        $(#[$family_doc])*
+        #[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
+        pub enum $family {$(
+            $(#[$doc])*
+            $name { $($(#[$field_doc])* $field: $kind),* },
+        )*}
+
+        impl $family {
+            #[allow(unused_variables, reason = "most rules use no field")]
+            pub fn spec(&self) -> $crate::command::CommandSpec<'_> {
+                match self {$(
+                    Self::$name { $($field),* } => $crate::command::CommandSpec {
+                        level: $level,
+                        callers: &[$($crate::command::commands!(@caller $caller $tenant)),+],
+                        delegation: $crate::command::commands!(
+                            @delegation
+                            $crate::command::DelegationRule::$delegation $(($($granted),+))?
+                            $(, $condition)?
+                        ),
+                        belonging: $crate::command::commands!(
+                            @belonging $delegation
+                            $(, $crate::command::BelongingRule::$belonging $(($($left),+))?
+                            $(, $is_left)?)?
+                        ),
+                        tenant: $crate::command::TenantRule::$tenant $(($tenant_id))?,
+                        is_output: |answer| {
+                            <$output as $crate::command::CommandOutput>::from_answer(answer)
+                                .is_some()
+                        },
+                    },
+                )*}
+            }
+        }
+
+        $(
+            $(#[$doc])*
+            #[derive(Debug, Clone, PartialEq)]
+            pub struct $name { $($(#[$field_doc])* pub $field: $kind),* }
+
+            impl $crate::command::TypedCommand for $name {
+                type Output = $output;
+
+                fn into_command(self) -> $crate::command::Command {
+                    let Self { $($field),* } = self;
+                    $crate::command::Command::$wrapper($family::$name { $($field),* })
+                }
+            }
+        )*
+    };
+}
+pub(crate) use commands;

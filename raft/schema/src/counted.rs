@@ -1,0 +1,59 @@
+//! Tables that count their use, for tests.
+
+use std::cell::Cell;
+
+use crate::tables::{Reader, TableError, Visitor, Writer};
+
+pub struct Counted<T> {
+    pub tables: T,
+    /// Lookups, and rows that scans visited.
+    pub reads: Cell<usize>,
+    pub scans: Cell<usize>,
+}
+
+impl<T> Counted<T> {
+    pub fn new(tables: T) -> Self {
+        Self { tables, reads: Cell::new(0), scans: Cell::new(0) }
+    }
+
+    fn count_scan<R>(&self, visit: Visitor<'_>, scan: impl FnOnce(Visitor<'_>) -> R) -> R {
+        self.scans.update(|count| count + 1);
+        scan(&mut |key, value| {
+            self.reads.update(|count| count + 1);
+            visit(key, value)
+        })
+    }
+}
+
+impl<T: Reader> Reader for Counted<T> {
+    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, TableError> {
+        self.reads.update(|count| count + 1);
+        self.tables.get(key)
+    }
+
+    fn scan(&self, from: &[u8], to: &[u8], visit: Visitor<'_>) -> Result<(), TableError> {
+        self.count_scan(visit, |visit| self.tables.scan(from, to, visit))
+    }
+
+    fn scan_back(&self, from: &[u8], to: &[u8], visit: Visitor<'_>) -> Result<(), TableError> {
+        self.count_scan(visit, |visit| self.tables.scan_back(from, to, visit))
+    }
+}
+
+impl<T: Writer> Writer for Counted<T> {
+    fn put(&mut self, key: &[u8], value: &[u8]) -> Result<(), TableError> {
+        self.tables.put(key, value)
+    }
+
+    fn delete(&mut self, key: &[u8]) -> Result<(), TableError> {
+        self.tables.delete(key)
+    }
+
+    fn begin_savepoint(&mut self) -> bool {
+        self.tables.begin_savepoint()
+    }
+
+    fn end_savepoint(&mut self, keep: bool) {
+        self.tables.end_savepoint(keep);
+    }
+}

@@ -1,0 +1,420 @@
+//! What comes of a command: an answer, or a refusal that changed nothing.
+
+use node_base::{
+    AceId, ConflictId, DeviceId, Generation, GroupId, InvitationId, JobId, Misfit, NameError,
+    NodeId, PartnerId, ProviderId, Sha256, ShareId, TenantId, Timestamp, UploadId, UserId,
+    VectorPolicyId,
+};
+use serde::{Deserialize, Serialize};
+
+use crate::caller::Scope;
+use crate::command::LeaseStatus;
+use crate::table::attribute::Attributes;
+use crate::table::audit::KeptAnswer;
+use crate::table::budget::BudgetKind;
+use crate::table::conflict::Conflict;
+use crate::table::identity::Grant;
+use crate::table::item::{Item, ItemId};
+
+pub type Outcome = Result<Answer, Refusal>;
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum Answer {
+    /// There is nothing to say but that it is done.
+    Done,
+    Partner(PartnerId),
+    Tenant(TenantId),
+    User {
+        user: UserId,
+        created: bool,
+    },
+    Group(GroupId),
+    Share(ShareId),
+    Invitation {
+        share: ShareId,
+        invitation: InvitationId,
+    },
+    Entry(AceId),
+    Item(ItemView),
+    /// In the order of the files of the command.
+    Batch(Vec<BatchResult>),
+    Upload(UploadAnswer),
+    /// Chunks that arrived, and those of them whose written copy is not needed: the generation may
+    /// be deleted.
+    Received {
+        superfluous: Vec<(Sha256, Generation)>,
+    },
+    /// What a commit of whole files gave, with the copies that are not needed.
+    Committed {
+        view: ItemView,
+        superfluous: Vec<(Sha256, Generation)>,
+    },
+    CommittedBatch {
+        results: Vec<BatchResult>,
+        superfluous: Vec<(Sha256, Generation)>,
+    },
+    /// A commit whose base version is not current: the content is kept in a conflict.
+    Conflicted {
+        conflict: ConflictId,
+        row: Conflict,
+        superfluous: Vec<(Sha256, Generation)>,
+    },
+    /// In the order of the changes of the command.
+    Sync {
+        results: Vec<SyncResult>,
+        incarnation: u64,
+        position: u64,
+    },
+    Device(DeviceId),
+    Conflict(ConflictId),
+    Grant(Grant),
+    /// The secret had been used before: all that came of it has ended, for one of its two users
+    /// has no right to it. No refusal, because this is kept.
+    GrantRevoked,
+    Lease(u64),
+    /// How many rows were touched; fewer than allowed means nothing is left.
+    Worked(u32),
+    /// The number of the node that joined, or why it does not.
+    Joined(Result<NodeId, JoinRefusal>),
+    /// What the caller was told first: that stays.
+    Kept(KeptAnswer),
+    Job(JobId),
+    JobLease(LeaseStatus),
+    Credential(node_base::CredentialId),
+    Link(node_base::LinkId),
+    LinkVisit(crate::command::link::VisitOutcome),
+    Provider(ProviderId),
+    VectorPolicy(VectorPolicyId),
+    Lock(Box<crate::command::lock::LockView>),
+    Webhook(node_base::WebhookId),
+    ContentRule(node_base::ContentRuleId),
+    Connector(node_base::ConnectorId),
+    ConnectorChanges(crate::command::connector::ChangeResults),
+    LegalHold(node_base::LegalHoldId),
+    HoldItem(node_base::HoldItemId),
+    RetentionPolicy(node_base::RetentionPolicyId),
+    Export(node_base::ExportId),
+    Declarations(Vec<crate::command::save::DeclarationStatus>),
+    Code(crate::command::second_factor::CodeVerdict),
+    Comment(Box<crate::command::comment::WrittenComment>),
+    AccountCode(crate::command::account::CodeOutcome),
+    ImportedUsers(Vec<crate::command::account::RowOutcome>),
+    Granted(Vec<crate::command::sharing::Granted>),
+}
+
+/// Why a node may not join.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum JoinRefusal {
+    #[error("the join token is not one of this cluster, or was used up; create a new one")]
+    UnknownToken,
+    #[error("the join token has expired; create a new one on a node of the cluster")]
+    ExpiredToken,
+    #[error("the number {0} is not a valid node id, or was used before")]
+    NumberTaken(NodeId),
+    #[error("the node was removed from the cluster")]
+    Removed,
+    #[error("the cluster has reached its maximum number of nodes")]
+    Full,
+    #[error("the node's address or zone is too long")]
+    Malformed,
+    #[error(transparent)]
+    Misfit(Misfit),
+}
+
+impl JoinRefusal {
+    /// Whether another token would do.
+    pub const fn is_of_token(self) -> bool {
+        matches!(self, Self::UnknownToken | Self::ExpiredToken)
+    }
+}
+
+/// An item as a caller may see it.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct ItemView {
+    pub id: ItemId,
+    /// Nothing when the caller may not READ it: a drop folder answers with the id alone.
+    pub item: Option<Item>,
+    /// Names from the share's root down; nothing in the place of one the caller may not READ.
+    pub path: Vec<Option<String>>,
+    /// It, or a folder above it, is in the trash.
+    pub is_deleted: bool,
+    /// Filled by queries. The outcome of a command does not have them.
+    #[serde(skip)]
+    pub attributes: Attributes,
+}
+
+impl ItemView {
+    /// Returns the view of a caller who may not read the item.
+    pub fn id_only(id: ItemId, is_deleted: bool) -> Self {
+        Self { id, item: None, path: Vec::new(), is_deleted, attributes: Attributes::default() }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct BatchResult {
+    pub client_ref: String,
+    pub status: BatchStatus,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum BatchStatus {
+    Created(ItemView),
+    Replaced(ItemView),
+    Conflict(ConflictId, Conflict),
+    Rejected(Refusal),
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct SyncResult {
+    pub client_ref: String,
+    pub status: SyncStatus,
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum SyncStatus {
+    Applied(ItemView),
+    /// How it stands after the strategy has acted.
+    Conflict {
+        conflict: ConflictId,
+        row: Box<Conflict>,
+        view: Option<ItemView>,
+    },
+    Rejected(Refusal),
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct UploadAnswer {
+    pub upload: UploadId,
+    /// The agreed number for generations written under the session.
+    pub writer: u64,
+    pub chunks: u64,
+    /// Of the chunks declared by this command, those that are wanted: the first index of each.
+    pub missing: Vec<u64>,
+    pub expires_at: Timestamp,
+}
+
+/// Whose limit stands in the way.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum QuotaLevel {
+    Share,
+    User,
+    Group,
+    Tenant,
+    Partner,
+    /// The user quota of the calling guest's sponsor. Needs feature level 4.
+    Sponsor,
+}
+
+/// What is not there. For the sentence only: it says no more than the caller asked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Noun {
+    Partner,
+    Tenant,
+    User,
+    Group,
+    Share,
+    Member,
+    Invitation,
+    Folder,
+    File,
+    Version,
+    Upload,
+    Device,
+    Conflict,
+    Entry,
+    Quota,
+    Grant,
+    Node,
+    /// A file or folder that was looked up by path.
+    Path,
+    /// Unused. It keeps the numbers of the later variants.
+    FeedConsumer,
+    Job,
+    Budget,
+    Link,
+    Provider,
+    VectorPolicy,
+    ServiceAccount,
+    Credential,
+    Lock,
+    Webhook,
+    ContentRule,
+    Connector,
+    LegalHold,
+    HoldItem,
+    RetentionPolicy,
+    Export,
+    JoinToken,
+    Guest,
+    Comment,
+    AccessRequest,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Expired {
+    Upload,
+    Invitation,
+    Grant,
+    /// It is older than the history that is kept, or of another life of the share.
+    Cursor {
+        history_replaced: bool,
+    },
+}
+
+/// Why a command was refused. It changed nothing.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, thiserror::Error)]
+pub enum Refusal {
+    #[error("not found")]
+    NotFound(Noun),
+    #[error("permission denied")]
+    PermissionDenied,
+    #[error("the token lacks the scope {}", .0.name())]
+    ScopeMissing(Scope),
+    #[error("the user is suspended")]
+    Suspended,
+    #[error("too many failed attempts")]
+    Throttled { until: Timestamp },
+    #[error("only the owner can do this")]
+    OwnerOnly,
+    #[error("a higher administrative role is required")]
+    RoleMissing,
+    #[error("the name is already in use")]
+    NameConflict { item: Option<ItemId> },
+    #[error("the base version is not current")]
+    VersionConflict { conflict: ConflictId, row: Box<Conflict> },
+    #[error("it already exists")]
+    AlreadyExists,
+    #[error("a folder cannot be moved or copied into itself")]
+    Cycle,
+    #[error("it is in the trash")]
+    Trashed,
+    #[error("it has expired")]
+    Expired(Expired),
+    #[error("the revision does not match")]
+    PreconditionFailed,
+    #[error("the file is larger than {limit} bytes")]
+    FileTooLarge { limit: u64 },
+    #[error("{}: {reason}", field.join("."))]
+    Invalid { field: Vec<String>, reason: Invalid },
+    #[error("the checksum does not match")]
+    ChecksumMismatch,
+    #[error("a quota would be exceeded")]
+    QuotaExceeded { level: QuotaLevel, filled: Option<Filled> },
+    #[error("chunks are missing")]
+    ChunksMissing { indexes: Vec<u64> },
+    /// Chunks that were taken to be here and are not: to be written and named again.
+    #[error("chunks are no longer stored")]
+    ChunksGone { hashes: Vec<Sha256> },
+    #[error("the writer has been closed")]
+    WriterClosed,
+    #[error("the idempotency key was used for another request")]
+    KeyReused,
+    /// Asked before another try under the same key was refused, at this log index.
+    #[error("a later attempt with the same idempotency key was rejected")]
+    Withdrawn { at: u64 },
+    /// The node may not do this, or a user may not do what only nodes do.
+    #[error("this caller may not use this command")]
+    WrongCaller,
+    /// The node's version cannot be of this cluster.
+    #[error(transparent)]
+    Misfit(Misfit),
+    /// Some node could not read or judge the command yet.
+    #[error(
+        "this requires feature level {needed}, but the cluster is at level {agreed}; upgrade all \
+         nodes first"
+    )]
+    LevelTooLow { needed: u32, agreed: u32 },
+    #[error("the item is read-only while a job works on it or on a folder above it")]
+    Locked,
+    #[error("another node holds the job, or the job has ended")]
+    LeaseLost,
+    #[error("the user or tenant has too many unfinished jobs")]
+    TooManyJobs,
+    #[error("the budget for {} is used up until {resets_at}", kind.label())]
+    BudgetExceeded { level: QuotaLevel, kind: BudgetKind, resets_at: Timestamp },
+    #[error("the API key or app password is unknown, revoked or expired")]
+    CredentialEnded,
+    #[error("this requires a user who is signed in, not an API key or app password")]
+    SignInRequired,
+    #[error(transparent)]
+    Link(crate::table::link::LinkRefusal),
+    /// `holder` is `None` if the caller may not know who holds the lock.
+    #[error("the item is locked until {until}")]
+    FileLocked { holder: Option<String>, until: Timestamp },
+    /// `current` is the id of the office editor's lock on the file, if it has one.
+    #[error("the file is not locked with this lock id")]
+    EditorLockMismatch { current: Option<String> },
+    #[error(transparent)]
+    Compliance(crate::table::compliance::ComplianceRefusal),
+    #[error("the user's password has changed since the token was issued")]
+    PasswordChanged,
+    #[error("a credential that expires cannot grant access that does not")]
+    CredentialExpires,
+    #[error("a connector imports its permissions and would undo the change")]
+    PermissionsMirrored,
+    #[error("a connector would restore the permissions that it had before the move")]
+    MoveChangesMirroredPermissions,
+    #[error(transparent)]
+    Deletion(crate::table::deletion::DeletionRefusal),
+    #[error("the device or session was signed out")]
+    SignedOut,
+    #[error("the identity's former account was off-boarded")]
+    IdentityOffboarded,
+    #[error("the token is from before the deletion of an account with its address")]
+    TokenPredatesDeletion,
+    #[error("a connector imports permissions below it, which the restriction would not reach")]
+    RestrictionAboveMirror,
+    #[error(transparent)]
+    Guest(crate::table::guest::GuestRefusal),
+    #[error("a user who cannot read a share's root cannot move an item out of the share")]
+    MoveOutOfShare,
+    #[error("the token is limited and does not allow this")]
+    TokenLimited,
+    #[error("a token cannot move, rename or delete the item that it is limited to")]
+    TokenRoot,
+}
+
+/// How full a quota is, for who may know: what others use is not told.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Filled {
+    pub used_bytes: u64,
+    pub limit_bytes: u64,
+}
+
+/// What is wrong with a value.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum Invalid {
+    #[error("{0}")]
+    Name(String),
+    #[error("the path would exceed 4096 bytes; use shorter names or fewer folders")]
+    PathTooLong,
+    #[error("folders can be nested at most 128 deep")]
+    TooDeep,
+    #[error("exceeds the limit of {max} entries")]
+    TooMany { max: u64 },
+    #[error("must be between {min} and {max}")]
+    OutOfRange { min: u64, max: u64 },
+    #[error("cannot be empty")]
+    Empty,
+    #[error("must be at most {max} bytes long")]
+    TooLong { max: u64 },
+    #[error("is not a valid e-mail address")]
+    Email,
+    #[error("is not a user or group of this tenant")]
+    UnknownPrincipal,
+    #[error("{0}")]
+    Rule(String),
+}
+
+impl From<NameError> for Invalid {
+    fn from(error: NameError) -> Self {
+        Self::Name(error.to_string())
+    }
+}
+
+impl Refusal {
+    /// A value at this place of the request is not valid.
+    pub fn invalid(field: &str, reason: impl Into<Invalid>) -> Self {
+        Self::Invalid { field: vec![field.to_owned()], reason: reason.into() }
+    }
+}

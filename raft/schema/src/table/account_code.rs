@@ -1,0 +1,104 @@
+//! The one-time codes and links with which guests sign in and users choose a password.
+
+use node_base::{Duration, Sha256, TenantId, Timestamp, UserId};
+use serde::{Deserialize, Serialize};
+
+use super::people::Users;
+use super::tables;
+
+/// The feature level from which accounts have codes.
+pub const ACCOUNT_CODES_LEVEL: u32 = 4;
+/// How long a mailed code is valid, and how long a user then has to choose a password.
+pub const CODE_LIFETIME: Duration = Duration::from_secs(15 * 60);
+/// How long a link is valid.
+pub const LINK_LIFETIME: Duration = Duration::from_secs(7 * 24 * 3_600);
+
+tables! {
+    /// A row is bounded, and drops its expired codes when it is next written.
+    AccountCodes(720, "account_codes"): (TenantId, UserId) => AccountCodeState,
+        owner Tenant, archive Carried, where deleted_with Users[0, 1];
+}
+
+/// A user with their tenant.
+pub type AccountKey = (TenantId, UserId);
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccountCodeState {
+    /// The oldest first.
+    pub codes: Vec<OneTimeCode>,
+    /// When codes and links were mailed in the last day.
+    pub mailed_at: Vec<Timestamp>,
+    /// An administrator has asked the user to choose a first password, and the user has not yet.
+    pub is_welcomed: bool,
+    /// The address was set by a caller who may not sign in as the user, so it gets no codes.
+    pub is_address_untrusted: bool,
+    /// The inviter whose link set this guest's password. Nothing has proved the address since.
+    pub vouched_by: Option<UserId>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OneTimeCode {
+    pub digest: Sha256,
+    pub kind: CodeKind,
+    /// The digest of the account's address, role and password epoch. The code ends if they change.
+    pub account: Sha256,
+    pub expires_at: Timestamp,
+    /// Wrong guesses since it was mailed.
+    pub failures: u8,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum CodeKind {
+    /// Digits that the user types. The other kinds are the secrets of links, too long to guess.
+    Digits,
+    /// Carries the proof of the right digits to the form that sets a password.
+    Verified,
+    Welcome,
+    /// For an administrator to pass on. `None` stands for the operator.
+    FromAdministrator(Option<UserId>),
+    /// For the user who invited a guest to pass on.
+    FromInviter(UserId),
+}
+
+impl CodeKind {
+    pub const fn lifetime(self) -> Duration {
+        match self {
+            Self::Digits | Self::Verified => CODE_LIFETIME,
+            Self::Welcome | Self::FromAdministrator(_) | Self::FromInviter(_) => LINK_LIFETIME,
+        }
+    }
+}
+
+/// The facts of a message about an account.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AccountMail {
+    Code {
+        code: String,
+        organization: String,
+        is_guest: bool,
+    },
+    Welcome {
+        /// Names the account and holds the secret.
+        key: String,
+        organization: String,
+        has_password: bool,
+        expires_at: Timestamp,
+    },
+}
+
+impl AccountMail {
+    /// Codes share the class that is sent first.
+    pub const fn class(&self) -> u8 {
+        match self {
+            Self::Code { .. } => 0,
+            Self::Welcome { .. } => 4,
+        }
+    }
+
+    pub fn expires_at(&self, now: Timestamp) -> Timestamp {
+        match self {
+            Self::Code { .. } => now.after(CODE_LIFETIME),
+            Self::Welcome { expires_at, .. } => *expires_at,
+        }
+    }
+}

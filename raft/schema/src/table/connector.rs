@@ -1,0 +1,438 @@
+//! Connectors, their runs, and what each has synchronized.
+
+use node_base::{
+    ConflictId, ConnectorId, Duration, JobId, Sha256, ShareId, TenantId, Timestamp, UserId,
+    VersionId,
+};
+use serde::{Deserialize, Serialize};
+
+use super::acl::Trustee;
+use super::item::{ItemId, Items, Parent};
+use super::people::Principal;
+use super::share::{ConflictStrategy, Shares};
+use super::tables;
+use crate::secret::SealedSecret;
+
+tables! {
+    Connectors(183, "connectors"): (TenantId, ConnectorId) => Connector,
+        owner Tenant, archive Carried;
+    ConnectorStates(184, "connector_states"): (TenantId, ConnectorId) => ConnectorState,
+        owner Tenant, archive Carried, where deleted_with Connectors[0, 1];
+    /// By number, oldest first.
+    ConnectorRuns(185, "connector_runs"): (TenantId, ConnectorId, u64) => Run,
+        owner Tenant, archive Carried, where deleted_with Connectors[0, 1];
+    /// By [`ConnectorState::generation`] and item.
+    SyncRecords(186, "connector_records"): (TenantId, ConnectorId, u32, ItemId) => SyncRecord,
+        owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing;
+    /// Generations of records that wait to be deleted.
+    StaleRecords(187, "stale_connector_records"): (TenantId, ConnectorId, u32) => (),
+        owner Tenant, archive Carried;
+    IdentityMappings(188, "identity_mappings"): (TenantId, ConnectorId) => Vec<IdentityMapping>,
+        owner Tenant, archive Carried, where deleted_with Connectors[0, 1];
+    /// The principals that the last complete run found in the source's permissions.
+    SourcePrincipals(189, "source_principals"): (TenantId, ConnectorId) => Vec<SourcePrincipal>,
+        owner Tenant, archive Carried, where deleted_with Connectors[0, 1];
+    /// By the number of the run. A run with nothing to list has no row.
+    RunPaths(315, "connector_run_paths"): (TenantId, ConnectorId, u64) => Vec<PathList>,
+        owner Tenant, archive Carried,
+        where deleted_with Connectors[0, 1], child_of ConnectorRuns[0, 1, 2];
+    /// What the deletion guard remembers, oldest first.
+    RecentDeletions(660, "connector_deletions"): (TenantId, ConnectorId) => Vec<DeletionCount>,
+        owner Tenant, archive Carried, where deleted_with Connectors[0, 1];
+    /// The users whose membership ended or was reduced while a connector imported permissions into
+    /// the share. Its ACLs give them no more than their roles do. `Everyone` stands for all who are
+    /// not members, once the share has stopped being public.
+    RoleLimits(661, "role_limits"): (TenantId, ShareId, Trustee) => (),
+        owner Tenant, archive Carried, where deleted_with Shares[0, 1];
+    /// The items that a user created in the share, and a connector then created at its source.
+    AuthoredItems(662, "connector_authored_items"): (TenantId, ItemId) => AuthoredItem,
+        owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing,
+        where deleted_with Items[0, 1];
+}
+
+/// The feature level of [`RecentDeletions`].
+pub const DELETION_COUNTS_LEVEL: u32 = 4;
+/// The feature level of [`RoleLimits`], and of refusing restrictions above a target folder.
+pub const ROLE_LIMITS_LEVEL: u32 = 4;
+/// The feature level of [`AuthoredItems`].
+pub const AUTHORS_LEVEL: u32 = 4;
+/// How long the deletion guard counts a deletion.
+pub const DELETION_PERIOD: Duration = Duration::from_secs(3_600);
+
+/// The files that a connector deleted in about one minute.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletionCount {
+    /// The time of the last of them.
+    pub at: Timestamp,
+    pub files: DeletedFiles,
+}
+
+impl DeletionCount {
+    /// A count from the future, left by a wrong clock, is not recent.
+    pub fn is_recent(&self, now: Timestamp) -> bool {
+        self.at <= now && now.since(self.at) < DELETION_PERIOD
+    }
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletedFiles {
+    pub at_source: u64,
+    pub in_share: u64,
+}
+
+impl DeletedFiles {
+    pub fn include(&mut self, more: Self) {
+        self.at_source = self.at_source.saturating_add(more.at_source);
+        self.in_share = self.in_share.saturating_add(more.in_share);
+    }
+}
+
+/// At the source, the connector's account owns the item in place of the user who owns it here.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AuthoredItem {
+    pub connector: ConnectorId,
+    pub generation: u32,
+    /// A hash of the id of the owner that the source gave it.
+    pub source_owner: u64,
+}
+
+/// What an administrator configures.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Connector {
+    pub name: String,
+    pub description: String,
+    pub source: SourceSettings,
+    /// The folder at the source. Empty for all of it.
+    pub base_path: String,
+    /// The password or client secret.
+    pub secret: SealedSecret,
+    pub share: ShareId,
+    /// The folder in the share, as names joined by `/`. Empty for its root.
+    pub target_path: String,
+    pub rules: SyncRules,
+    /// 0 turns the schedule off.
+    pub interval_minutes: u32,
+    /// Whether a change on either side starts a run.
+    pub watches_changes: bool,
+    pub created_at: Timestamp,
+    pub updated_at: Timestamp,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ConnectorKind {
+    Smb,
+    SharePoint,
+}
+
+impl ConnectorKind {
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Smb => "smb",
+            Self::SharePoint => "sharepoint",
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SourceSettings {
+    Smb(SmbSettings),
+    SharePoint(SharePointSettings),
+}
+
+impl SourceSettings {
+    pub const fn kind(&self) -> ConnectorKind {
+        match self {
+            Self::Smb(_) => ConnectorKind::Smb,
+            Self::SharePoint(_) => ConnectorKind::SharePoint,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SmbSettings {
+    pub host: String,
+    pub port: u16,
+    pub share: String,
+    pub domain: Option<String>,
+    pub username: String,
+    pub requires_encryption: bool,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SharePointSettings {
+    pub site_url: Option<String>,
+    pub site_id: Option<String>,
+    pub drive_id: Option<String>,
+    pub library_name: Option<String>,
+    pub tenant_id: String,
+    pub client_id: String,
+    /// `None` for Microsoft's global cloud.
+    pub login_url: Option<String>,
+    pub graph_url: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SyncRules {
+    pub direction: Direction,
+    /// The source takes the role of the client.
+    pub conflicts: ConflictStrategy,
+    /// Without a dot. If there are any, only files with one of them are synchronized.
+    pub extensions: Vec<String>,
+    /// Glob patterns.
+    pub excluded: Vec<String>,
+    pub hidden_files: bool,
+    pub system_files: bool,
+    pub permissions: bool,
+    pub versions: bool,
+    pub identity_matching: IdentityMatching,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Direction {
+    Both,
+    /// The source is never changed.
+    Import,
+    /// The share is never changed.
+    Export,
+}
+
+/// How a principal without a row in the mapping table is matched.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum IdentityMatching {
+    Email,
+    DisplayName,
+    TableOnly,
+}
+
+/// What changes as a connector runs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConnectorState {
+    /// The service account that owns imported items and appears in the audit log.
+    pub account: UserId,
+    /// Rises when the source or the target changes, which invalidates all records.
+    pub generation: u32,
+    pub is_paused: bool,
+    /// The number of the newest run, or 0.
+    pub last_run: u64,
+    /// The job of the newest run, until that run reports its end.
+    pub job: Option<JobId>,
+    /// Consecutive runs that failed or had errors.
+    pub error_count: u32,
+    /// Why the last run failed as a whole.
+    pub failure: Option<String>,
+    /// Deletions of files that wait for an administrator.
+    pub held_deletions: u64,
+    pub last_sync_at: Option<Timestamp>,
+    pub next_sync_at: Option<Timestamp>,
+    pub files_synced: u64,
+    pub bytes_synced: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Run {
+    pub job: JobId,
+    pub mode: RunMode,
+    pub status: RunStatus,
+    pub started_at: Timestamp,
+    pub finished_at: Option<Timestamp>,
+    pub counts: RunCounts,
+    pub report: RunReport,
+}
+
+impl Run {
+    pub fn fail(&mut self, at: Timestamp, message: &str) {
+        (self.status, self.finished_at) = (RunStatus::Failed, Some(at));
+        self.report.error_count += 1;
+        self.report
+            .errors
+            .insert(0, PathError { path: String::new(), message: message.to_owned() });
+    }
+}
+
+/// Why a run started, and what it may do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RunMode {
+    Manual,
+    Scheduled,
+    /// Started by a change. It reads the permissions of changed items only.
+    Change,
+    DryRun,
+    /// May delete this many files despite the deletion guard.
+    ConfirmDeletions(u64),
+    /// Copies what is missing on one side back from the other.
+    RejectDeletions,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RunStatus {
+    Running,
+    Succeeded,
+    /// Some paths had errors.
+    Partial,
+    Failed,
+}
+
+/// Committed together with the changes that they count.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunCounts {
+    pub pulled: u64,
+    pub pushed: u64,
+    pub moved: u64,
+    pub deleted: u64,
+    pub conflicts: u64,
+    pub bytes: u64,
+}
+
+impl RunCounts {
+    pub fn include(&mut self, more: Self) {
+        self.pulled = self.pulled.saturating_add(more.pulled);
+        self.pushed = self.pushed.saturating_add(more.pushed);
+        self.moved = self.moved.saturating_add(more.moved);
+        self.deleted = self.deleted.saturating_add(more.deleted);
+        self.conflicts = self.conflicts.saturating_add(more.conflicts);
+        self.bytes = self.bytes.saturating_add(more.bytes);
+    }
+}
+
+/// What the node that executes a run has observed.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunReport {
+    /// Files at the source that the rules select.
+    pub found: u64,
+    /// Files to pull and push in all, including those already done.
+    pub transfers: u64,
+    pub held_deletions: u64,
+    /// Includes errors beyond [`Self::LISTED_MAX`].
+    pub error_count: u64,
+    pub errors: Vec<PathError>,
+    /// The first actions of a dry run.
+    pub planned: Vec<PlannedAction>,
+}
+
+impl RunReport {
+    /// The most errors, and the most planned actions, that a run keeps.
+    pub const LISTED_MAX: usize = 200;
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PathError {
+    /// Relative to the connector's folder. Empty for an error of the whole run.
+    pub path: String,
+    pub message: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlannedAction {
+    pub path: String,
+    pub kind: ActionKind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum ActionKind {
+    Pull,
+    Push,
+    /// Both sides changed the file. It is a conflict unless the contents are equal.
+    Compare,
+    MoveInShare,
+    MoveAtSource,
+    DeleteInShare,
+    DeleteAtSource,
+}
+
+/// The paths that a run treats in one way.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PathList {
+    pub kind: PathListKind,
+    /// Includes the paths beyond the limits.
+    pub total: u64,
+    pub paths: Vec<String>,
+}
+
+impl PathList {
+    pub const PATHS_MAX: usize = 1_000;
+    /// Of all paths in one list.
+    pub const BYTES_MAX: usize = 64 << 10;
+
+    pub fn is_within_limits(&self) -> bool {
+        self.paths.len() <= Self::PATHS_MAX
+            && self.paths.iter().map(String::len).sum::<usize>() <= Self::BYTES_MAX
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum PathListKind {
+    /// Deletions that wait for an administrator.
+    Held(ActionKind),
+    /// Only in a dry run.
+    Planned(ActionKind),
+    Skipped(SkipReason),
+    /// Has the names of principals instead of paths.
+    Unmapped,
+}
+
+/// The rule that leaves a path out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum SkipReason {
+    /// The hidden attribute, or a name that starts with a dot.
+    Hidden,
+    System,
+    FileType,
+    Pattern,
+}
+
+/// An item as it was when both sides last agreed on it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SyncRecord {
+    /// The nearest folder above it that has a record, or the target folder. Renaming a folder
+    /// therefore changes one record.
+    pub parent: Parent,
+    /// The path below `parent`: usually one name.
+    pub name: String,
+    pub source: SourceStamp,
+    /// The version that corresponds to the source's content. `None` for a folder, and after a
+    /// conflict.
+    pub version: Option<VersionId>,
+    /// Of the source's content, if known.
+    pub sha256: Option<Sha256>,
+    /// The conflict that holds the source's content. The file is skipped while it is open.
+    pub conflict: Option<ConflictId>,
+    /// It was created in the share, and its permissions were never imported.
+    pub is_exported: bool,
+    /// The log index of the last write. Of two records with one path, the newer counts.
+    pub revision: u64,
+}
+
+/// Recognizes an item at the source, and changes of its content.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SourceStamp {
+    /// Hashes of the source's id and content tag.
+    pub id: u64,
+    pub tag: u64,
+    pub size: u64,
+    pub modified_ms: i64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IdentityMapping {
+    /// The id, account name, e-mail address or display name at the source.
+    pub source: String,
+    pub target: MappingTarget,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum MappingTarget {
+    Principal(Principal),
+    Everyone,
+    /// It stands for no user here, so its deny entries can be dropped safely.
+    Nobody,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SourcePrincipal {
+    pub id: String,
+    pub name: Option<String>,
+    /// `None` if it is unmapped.
+    pub target: Option<MappingTarget>,
+    /// The first path at which it has a deny entry.
+    pub denied_at: Option<String>,
+}

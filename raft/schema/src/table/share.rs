@@ -1,0 +1,149 @@
+//! Shares, their members, and invitations to them.
+
+use node_base::{
+    InvitationId, NamePolicy, PermissionSet, Role, ShareId, TenantId, Timestamp, UserId,
+};
+use serde::{Deserialize, Serialize};
+
+use super::item::Trashed;
+use super::people::Principal;
+use super::sharing::ShareV1;
+use super::tables;
+use crate::format::{Initial, Upgrade, Upgraded};
+
+tables! {
+    Shares(20, "shares"): (TenantId, ShareId) => Share, in Upgraded<Share>,
+        owner Tenant, archive Carried;
+    Members(21, "members"): (TenantId, ShareId, Principal) => Member,
+        owner Tenant, archive Carried, where child_of Shares[0, 1];
+    /// The same the other way round.
+    PrincipalShares(22, "principal_shares"): (TenantId, Principal, ShareId) => (),
+        owner Tenant, archive Carried, where child_of Members[0, 2, 1];
+    Invitations(23, "invitations"): (TenantId, ShareId, InvitationId) => Invitation,
+        owner Tenant, archive Carried, where child_of Shares[0, 1];
+    /// By the invited address, folded to lower case.
+    InvitationsByEmail(24, "invitations_by_email"): (TenantId, String, InvitationId) => ShareId,
+        owner Tenant, archive Carried;
+    /// Shares that are being removed for good, a bounded number of rows a command. Who sets
+    /// [`Share::purging`] writes a row here; upkeep does the rest.
+    PurgedShares(25, "purged_shares"): (TenantId, ShareId) => (),
+        owner Tenant, archive Rebuilt, where child_of Shares[0, 1];
+    /// Memberships by expiry time, until the expiry is in the change feed (feature level 2).
+    MemberExpiries(26, "member_expiries"): (Timestamp, TenantId, ShareId, Principal) => Role,
+        owner Row(|key, _| key.1), archive Rebuilt;
+    ExpiryBackfills(27, "expiry_backfills"): () => ExpiryBackfill, owner Cluster, archive Stays;
+}
+
+/// Progress of adding the memberships written at feature level 1 to [`MemberExpiries`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ExpiryBackfill {
+    /// The key of the next membership to index.
+    Next((TenantId, ShareId, Principal)),
+    Done,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ShareKind {
+    Central,
+    Personal,
+    Project,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ConflictStrategy {
+    ServerWins,
+    ClientWins,
+    LastWriterWins,
+    KeepBoth,
+    Manual,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShareSettings {
+    pub name_policy: NamePolicy,
+    pub conflict_resolution: ConflictStrategy,
+    /// This and what follows: tighter than the tenant's, never wider.
+    pub trash_retention_days: Option<u32>,
+    pub version_retention_days: Option<u32>,
+    pub max_versions: Option<u32>,
+}
+
+impl Default for ShareSettings {
+    fn default() -> Self {
+        Self {
+            name_policy: NamePolicy::Portable,
+            conflict_resolution: ConflictStrategy::KeepBoth,
+            trash_retention_days: None,
+            version_retention_days: None,
+            max_versions: None,
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Share {
+    pub name: String,
+    pub description: String,
+    pub kind: ShareKind,
+    pub owner: Principal,
+    pub is_public: bool,
+    pub trashed: Option<Trashed>,
+    /// It is being removed for good, and to every caller is gone already.
+    pub purging: bool,
+    pub settings: ShareSettings,
+    /// Names that differ only in case may lie in it: it told them apart once, or does.
+    pub told_case: bool,
+    pub created_by: UserId,
+    pub created_at: Timestamp,
+    pub modified_at: Timestamp,
+    pub revision: u64,
+    /// Part of every cursor: after a restore from backup there is a new one, and clients merge.
+    pub incarnation: u64,
+    /// Users who can read and write an item also have SHARE on it, and may give others access.
+    pub contributors_can_share: bool,
+}
+
+impl Upgrade for Share {
+    type Previous = Initial<ShareV1>;
+    const LEVEL: u32 = super::sharing::GRANTS_LEVEL;
+
+    fn upgrade(previous: ShareV1) -> Self {
+        previous.into()
+    }
+
+    fn downgrade(&self) -> Option<ShareV1> {
+        (!self.contributors_can_share).then(|| self.clone().into())
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Member {
+    pub role: Role,
+    pub expires_at: Option<Timestamp>,
+    pub added_by: UserId,
+    pub added_at: Timestamp,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum InvitationState {
+    Pending,
+    Accepted { at: Timestamp, by: UserId },
+    Declined { at: Timestamp, by: UserId },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Invitation {
+    pub email: String,
+    pub role: Role,
+    pub message: Option<String>,
+    pub invited_by: UserId,
+    pub created_at: Timestamp,
+    pub sent_at: Timestamp,
+    pub expires_at: Timestamp,
+    pub state: InvitationState,
+}
+
+/// What a role gave before; nothing where there was none.
+pub fn given(role: Option<Role>) -> PermissionSet {
+    role.map_or(PermissionSet::NONE, Role::permissions)
+}

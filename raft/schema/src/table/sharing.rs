@@ -1,0 +1,109 @@
+//! The ends of grants, and requests for access. A grant itself is an ACL entry or a membership.
+
+use node_base::{Duration, Role, TenantId, Timestamp, UserId};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::acl::Target;
+use super::item::Trashed;
+use super::people::{Principal, Users};
+use super::share::{Share, ShareKind, ShareSettings};
+use super::tables;
+
+/// The feature level from which entries record their grant, and can end.
+pub const GRANTS_LEVEL: u32 = 4;
+/// How long a request for access waits for an answer.
+pub const REQUEST_KEPT: Duration = Duration::from_secs(30 * 86_400);
+
+tables! {
+    /// The ACLs that have an entry which ends at this time.
+    GrantExpiries(700, "grant_expiries"): (Timestamp, TenantId, Target) => (),
+        owner Row(|key, ()| key.1), archive Rebuilt, on copy Nothing, move BuiltIn, restore BuiltIn;
+    /// Unanswered requests. They expire by age, so they may outlive their item and their user.
+    AccessRequests(701, "access_requests"): (TenantId, Target, UserId) => AccessRequest,
+        owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing;
+    AccessRequestsByAge(702, "access_requests_by_age"): (Timestamp, TenantId, Target, UserId) => (),
+        owner Row(|key, ()| key.1), archive Rebuilt, on copy Nothing, move Nothing, restore Nothing;
+    /// When a user last asked for access, also to items that do not exist. Oldest first.
+    AccessRequestTimes(703, "access_request_times"): (TenantId, UserId) => Vec<Timestamp>,
+        owner Tenant, archive Carried, where deleted_with Users[0, 1];
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccessRequest {
+    pub role: Role,
+    pub message: Option<String>,
+    pub requested_at: Timestamp,
+}
+
+/// A [`Share`] as feature levels 1 to 3 store it. Never change it.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct ShareV1 {
+    name: String,
+    description: String,
+    kind: ShareKind,
+    owner: Principal,
+    is_public: bool,
+    trashed: Option<Trashed>,
+    purging: bool,
+    settings: ShareSettings,
+    told_case: bool,
+    created_by: UserId,
+    created_at: Timestamp,
+    modified_at: Timestamp,
+    revision: u64,
+    incarnation: u64,
+}
+
+impl ShareV1 {
+    /// Encodes a share that is part of a released command.
+    pub fn write<S: Serializer>(share: &Share, to: S) -> Result<S::Ok, S::Error> {
+        Self::from(share.clone()).serialize(to)
+    }
+
+    pub fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Share, D::Error> {
+        Self::deserialize(from).map(Share::from)
+    }
+}
+
+impl From<Share> for ShareV1 {
+    fn from(row: Share) -> Self {
+        Self {
+            name: row.name,
+            description: row.description,
+            kind: row.kind,
+            owner: row.owner,
+            is_public: row.is_public,
+            trashed: row.trashed,
+            purging: row.purging,
+            settings: row.settings,
+            told_case: row.told_case,
+            created_by: row.created_by,
+            created_at: row.created_at,
+            modified_at: row.modified_at,
+            revision: row.revision,
+            incarnation: row.incarnation,
+        }
+    }
+}
+
+impl From<ShareV1> for Share {
+    fn from(row: ShareV1) -> Self {
+        Self {
+            name: row.name,
+            description: row.description,
+            kind: row.kind,
+            owner: row.owner,
+            is_public: row.is_public,
+            trashed: row.trashed,
+            purging: row.purging,
+            settings: row.settings,
+            told_case: row.told_case,
+            created_by: row.created_by,
+            created_at: row.created_at,
+            modified_at: row.modified_at,
+            revision: row.revision,
+            incarnation: row.incarnation,
+            contributors_can_share: false,
+        }
+    }
+}
