@@ -8,11 +8,11 @@ use node_world::{BoxFuture, Instant, Peer, World};
 use raft_meta::TableError;
 use tokio::sync::{Semaphore, mpsc, watch};
 
-use crate::machine::{Rules, Machine};
 use crate::address::AddressBook;
 use crate::folder::{Folder, FolderError, Identity};
 use crate::forward::Forwarded;
 use crate::log::LogStore;
+use crate::machine::{Machine, Rules};
 use crate::overload::Delays;
 use crate::pacing::FollowerReads;
 use crate::propose::Waiting;

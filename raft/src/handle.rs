@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 
-use raft_meta::{StateMachine, Outcome, Proposal, Reader, TableError};
 use node_base::plant::{self, Bug};
 use node_base::{Duration, Levels, Misfit, NodeId, Sha256, sha256};
 use node_world::{Class, Peer, Task, World};
 use openraft::ServerState;
 use openraft::error::{InitializeError, RaftError};
 use raft_meta::query::topic::Topic;
+use raft_meta::{Outcome, Proposal, Reader, StateMachine, TableError};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
 use crate::folder::{Folder, FolderError};
@@ -149,7 +149,8 @@ impl Raft {
         node: NodeId,
         folder: PathBuf,
         settings: &'a Settings,
-state_machine: &'static StateMachine,levels: Levels,
+        state_machine: &'static StateMachine,
+        levels: Levels,
     ) -> Pin<Box<dyn Future<Output = Result<Self, OpenError>> + Send + 'a>> {
         let rules = Rules { levels, ..Rules::new(state_machine) };
         // Boxed, so that openraft is compiled in this package and with its optimisation level.

@@ -5,13 +5,15 @@ mod prepare;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 
-use raft_meta::state_machine::{ApplyEncoded, StateMachine};
 use bytes::Bytes;
 use node_base::{LEVELS, Levels, Misfit};
 use node_world::World;
 use openraft::storage::RaftStateMachine;
-use openraft::{AnyError, EntryPayload, OptionalSend, RaftSnapshotBuilder, StorageIOError, StoredMembership};
+use openraft::{
+    AnyError, EntryPayload, OptionalSend, RaftSnapshotBuilder, StorageIOError, StoredMembership,
+};
 use raft_meta::query::level;
+use raft_meta::state_machine::{ApplyEncoded, StateMachine};
 use raft_meta::{Proposal, Reader, TableError, Writer};
 use tokio::sync::{oneshot, watch};
 
@@ -24,7 +26,6 @@ use crate::types::{Entry, LogId, SnapshotMeta, StorageError, StoredMembers, Type
 use crate::watch::Watches;
 
 type Moment = openraft::Snapshot<Types>;
-
 
 /// What is agreed on: the product's commands, or those of a test.
 #[derive(Clone, Copy)]
@@ -47,8 +48,6 @@ impl Rules {
         }
     }
 }
-
-
 
 /// How far the tables of this node are.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -263,7 +263,12 @@ impl Remains {
 
     /// Makes the tables those of the recovered cluster, with this node, which is reached at
     /// `address`, as its one member; answers the last entry of the old one.
-    async fn take_over(&self, rules: Rules, recovery: Recovery, address: String) -> Result<LogId, RecoverError> {
+    async fn take_over(
+        &self,
+        rules: Rules,
+        recovery: Recovery,
+        address: String,
+    ) -> Result<LogId, RecoverError> {
         let before = self.note().await?;
         let end = before.applied.ok_or(RecoverError::Empty)?;
         let node = self.identity.node.0;
@@ -309,7 +314,9 @@ fn open_there(world: &World, path: PathBuf) -> Result<(Folder, Identity, u128), 
 pub async fn survey(
     world: &World,
     path: PathBuf,
-    settings: &Settings,state_machine: &'static StateMachine,) -> Result<Survey, RecoverError> {
+    settings: &Settings,
+    state_machine: &'static StateMachine,
+) -> Result<Survey, RecoverError> {
     survey_with(world, path, settings, Rules::new(state_machine)).await
 }
 
@@ -327,7 +334,12 @@ pub(crate) async fn survey_with(
 }
 
 /// Where the log of a node ends that does not run.
-async fn end_of(world: &World, path: PathBuf, settings: &Settings, rules: Rules) -> Result<Place, RecoverError> {
+async fn end_of(
+    world: &World,
+    path: PathBuf,
+    settings: &Settings,
+    rules: Rules,
+) -> Result<Place, RecoverError> {
     let (folder, remains) = Remains::open(world, path, settings, rules, false).await?;
     let tail = remains.tail().await;
     remains.close().await;
@@ -342,7 +354,9 @@ async fn end_of(world: &World, path: PathBuf, settings: &Settings, rules: Rules)
 pub async fn recover(
     world: &World,
     path: PathBuf,
-    settings: &Settings,state_machine: &'static StateMachine,) -> Result<Recovered, RecoverError> {
+    settings: &Settings,
+    state_machine: &'static StateMachine,
+) -> Result<Recovered, RecoverError> {
     recover_with(world, path, settings, Rules::new(state_machine)).await
 }
 
@@ -414,7 +428,8 @@ pub async fn follow(
     world: &World,
     path: PathBuf,
     settings: &Settings,
-state_machine: &'static StateMachine,request: &JoinRequest,
+    state_machine: &'static StateMachine,
+    request: &JoinRequest,
     accept_loss: bool,
 ) -> Result<Identity, FollowError> {
     let (end, token) = split_token(&request.token);

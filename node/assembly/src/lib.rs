@@ -20,7 +20,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use raft_apply::STATE_MACHINE;
 use api::{ApiState, Parts};
 use api_backup::Backups;
 use api_connectors::Connectors;
@@ -37,6 +36,7 @@ use chunkstore::Store;
 use node_base::{Duration, NodeId, Release};
 use node_world::{Disk, Entry, Task, World};
 use raft::{Dead, ProposeError, Raft};
+use raft_apply::STATE_MACHINE;
 use raft_meta::command::{ClusterCommand, Upkeep};
 use raft_meta::{Answer, Command, Proposal, TableError};
 
@@ -209,7 +209,9 @@ impl Node {
         }
         let identity = first::identity(&world, settings, &addresses, &release).await?;
         let (folder, levels) = (home.join("raft"), release.levels);
-        let raft = Raft::open(&world, identity.node, folder, &settings.raft, &STATE_MACHINE, levels).await?;
+        let raft =
+            Raft::open(&world, identity.node, folder, &settings.raft, &STATE_MACHINE, levels)
+                .await?;
         let raft = Arc::new(raft);
         let dead = raft.dead();
         let duplicate = Box::pin(raft.advertise(addresses.cluster.clone())).await?;

@@ -4,11 +4,11 @@
 
 use std::collections::BTreeSet;
 
-use raft_apply::STATE_MACHINE;
 use node_base::{DriveId, NodeId, Release};
 use node_world::World;
 use raft::{FolderError, Half};
 pub use raft::{FollowError, Place, RecoverError as AgreementError, Recovered};
+use raft_apply::STATE_MACHINE;
 
 use crate::{JoinSettings, Settings};
 

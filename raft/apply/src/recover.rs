@@ -20,7 +20,7 @@ use crate::restore::close_leases;
 ///
 /// # Errors
 /// When the tables fail, or do not know the survivor.
-pub fn take_over(tables: &mut dyn Writer, recovery: &Recovery) -> Result<(), TableError> {
+pub(crate) fn take_over(tables: &mut dyn Writer, recovery: &Recovery) -> Result<(), TableError> {
     let survivor = recovery.survivor;
     let own = table::get::<Nodes>(tables, &(survivor.0,))?;
     let own = own.ok_or(TableError::Invariant("the surviving node has no record"))?;

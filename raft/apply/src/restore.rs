@@ -25,8 +25,8 @@ use raft_schema::table::restore::{
     Integration, LastBackup, MergingConnectors, PausedIntegrations, Restores,
 };
 use raft_schema::table::upload::{Writer as WriteId, Writers};
-use raft_schema::table::{self, Table, clear};
-use raft_schema::tables::{Reader, TableError, Writer};
+use raft_schema::table::{self, clear};
+use raft_schema::tables::{TableError, Writer};
 
 /// What is new about a restored cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -82,7 +82,9 @@ pub use upkeep::{Recoded, Upkeep};
 pub use upload::{Computed, Declared, Received, UploadCommand};
 pub use vectorization::VectorizationCommand;
 
-pub use rules::{BelongingRule, DelegationRule, TenantRule};
+pub use rules::{
+    BelongingRule, DelegationRule, GuestRule, RestrictedCallers, TenantRule, TokenRule,
+};
 pub(crate) use typed::commands;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -210,6 +212,10 @@ impl Command {
                 delegation: DelegationRule::Nothing,
                 belonging: BelongingRule::Nothing,
                 tenant: TenantRule::Caller,
+                restricted: RestrictedCallers {
+                    guests: GuestRule::Checked,
+                    tokens: TokenRule::Checked,
+                },
             },
         }
     }

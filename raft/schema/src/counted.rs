@@ -1,7 +1,9 @@
 //! Tables that count their use, for tests.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeSet;
 
+use crate::table::{Kind, kind_of};
 use crate::tables::{Reader, TableError, Visitor, Writer};
 
 pub struct Counted<T> {
@@ -9,11 +11,13 @@ pub struct Counted<T> {
     /// Lookups, and rows that scans visited.
     pub reads: Cell<usize>,
     pub scans: Cell<usize>,
+    /// The tables that were scanned in ascending order.
+    pub scanned: RefCell<BTreeSet<Kind>>,
 }
 
 impl<T> Counted<T> {
     pub fn new(tables: T) -> Self {
-        Self { tables, reads: Cell::new(0), scans: Cell::new(0) }
+        Self { tables, reads: Cell::new(0), scans: Cell::new(0), scanned: RefCell::default() }
     }
 
     fn count_scan<R>(&self, visit: Visitor<'_>, scan: impl FnOnce(Visitor<'_>) -> R) -> R {
@@ -32,6 +36,7 @@ impl<T: Reader> Reader for Counted<T> {
     }
 
     fn scan(&self, from: &[u8], to: &[u8], visit: Visitor<'_>) -> Result<(), TableError> {
+        self.scanned.borrow_mut().extend(kind_of(from));
         self.count_scan(visit, |visit| self.tables.scan(from, to, visit))
     }
 

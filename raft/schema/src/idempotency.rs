@@ -6,8 +6,8 @@ use crate::actor::LinkVisitor;
 use crate::caller::{Remember, UserCaller};
 use crate::format::{Format, Initial};
 use crate::outcome::{Outcome, Refusal};
-use crate::table;
 use crate::table::audit::{Answers, KeptAnswer, Outcomes};
+use crate::table::{self, Table};
 use crate::tables::{Reader, TableError};
 
 /// The versions of a stored outcome.

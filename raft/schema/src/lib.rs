@@ -9,7 +9,7 @@ pub mod actor;
 pub mod archive;
 pub mod backup;
 pub mod backup_target;
-mod buffer;
+pub mod buffer;
 pub mod caller;
 pub mod chain;
 pub mod command;

@@ -176,8 +176,11 @@ mod tests {
                 (3, &long[..], 1, false),
             ] {
                 let tables = Arc::new(Buffered::over(Arc::new(Memory::default())).unwrap());
-                let rules =
-                    Rules { check: |_| true, apply: |_, _, _| Ok(Vec::new()), ..crate::tests::PRODUCT };
+                let rules = Rules {
+                    check: |_| true,
+                    apply: |_, _, _| Ok(Vec::new()),
+                    ..crate::tests::PRODUCT
+                };
                 let (machine, _closed) = Machine::new(&world, tables, rules).unwrap();
                 let nodes: BTreeMap<u64, String> =
                     (1..=voters).map(|id| (id, String::new())).collect();

@@ -61,7 +61,10 @@ async fn turn(
 ) -> Result<Identity, FollowError> {
     let inner = world.clone();
     let folder = PathBuf::from(FOLDER);
-    on(world, async move { follow(&inner, folder, &settings(), RULES.state_machine, &request, accept_loss).await }).await
+    on(world, async move {
+        follow(&inner, folder, &settings(), RULES.state_machine, &request, accept_loss).await
+    })
+    .await
 }
 
 /// Puts what a node has on its drives into another machine: a pretend one has one number for good.
@@ -209,7 +212,17 @@ fn a_node_that_loses_power_while_it_follows_gets_one_number() {
                 sim.crash_instead_of_change(node, sim.draw(1..40));
                 let (inner, asks) = (world.clone(), asks.clone());
                 drop(world.spawn(async move {
-                    drop(follow(&inner, FOLDER.into(), &settings(), RULES.state_machine, &asks, true).await);
+                    drop(
+                        follow(
+                            &inner,
+                            FOLDER.into(),
+                            &settings(),
+                            RULES.state_machine,
+                            &asks,
+                            true,
+                        )
+                        .await,
+                    );
                 }));
                 tokio::select! {
                     () = sim.down(node) => {}

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use raft_apply::STATE_MACHINE;
 use node_base::limits::COMMAND_MAX;
 use node_base::{Duration, LEVELS, NodeId};
 use node_world::World;
+use raft_apply::STATE_MACHINE;
 use raft_meta::command::{Command, Upkeep};
 use raft_meta::{Caller, MemoryTables, Proposal, TableError, Writer};
 use simulator_world::{DiskFaults, Options, Sim, Simulation, run};
 
-use super::{PRODUCT, KEY, key, open, rows, settings};
+use super::{KEY, PRODUCT, key, open, rows, settings};
 use crate::folder::FolderError;
 use crate::handle::{FoundError, OpenError, Raft};
 use crate::machine::{Durable, Rules};
@@ -230,7 +230,9 @@ fn a_node_whose_drive_fails_leaves_the_agreement_and_says_so() {
 fn a_command_of_the_product_is_agreed_and_one_that_cannot_be_read_is_not_proposed() {
     run(11, async |world| {
         let folder = std::path::PathBuf::from("/raft");
-        let raft = Raft::open(&world, NODE, folder, &settings(), &STATE_MACHINE, LEVELS).await.expect("it opens");
+        let raft = Raft::open(&world, NODE, folder, &settings(), &STATE_MACHINE, LEVELS)
+            .await
+            .expect("it opens");
         raft.found("node-1").await.expect("it is new");
         let proposal = Proposal {
             at: world.wall(),

@@ -9,7 +9,7 @@ use crate::tree::{self, TextFile};
 
 const BORN: &str = "package (folder)";
 /// What the tests of every package may use besides what the package may.
-const FOR_ALL_TESTS: &str = "simulator-world";
+const FOR_ALL_TESTS: [&str; 2] = ["simulator-world", "raft-apply"];
 /// Packages whose names are not their folders.
 const NAMED_OTHERWISE: [(&str, &str); 1] = [("tests/xtask", "xtask")];
 
@@ -64,7 +64,7 @@ fn judge(member: &Member, arrow: &Arrow, members: &[Member], findings: &mut Vec<
     let manifest = format!("{}/Cargo.toml", member.folder);
     for (name, kind) in &member.depends {
         let ours = members.iter().any(|other| other.name == *name);
-        let allowed = arrow.may.contains(name) || (*kind == Kind::Tests && name == FOR_ALL_TESTS);
+        let allowed = arrow.may.contains(name) || (*kind == Kind::Tests && FOR_ALL_TESTS.contains(&name.as_str()));
         if ours && !allowed {
             findings.push(Finding::new(
                 &manifest,

@@ -19,6 +19,13 @@ const PACKAGES: [&str; 10] = [
     "api/search/engine",
 ];
 
+/// The layers of the state machine. Their tests set up tables with whole commands and restores, so
+/// only product code counts.
+const LAYERS: [&str; 3] = ["raft/apply", "raft/meta", "raft/schema"];
+/// The stored types count as one module, `table`, because they contain each other: a command
+/// carries rows, and a job's row stores its command, its caller and its outcome.
+const STORED_TYPES: [&str; 5] = ["actor", "caller", "command", "field", "outcome"];
+
 fn first_word(text: &str) -> String {
     text.trim_start().chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect()
 }
@@ -40,13 +47,27 @@ fn first_segments(path: &str) -> Vec<String> {
     segments
 }
 
+fn checked_text<'a>(package: &str, file: &'a TextFile) -> Option<&'a str> {
+    if !LAYERS.contains(&package) {
+        return Some(&file.text);
+    }
+    let is_test = file.path.contains("tests") || file.path.ends_with("/released.rs");
+    file.text.split("#[cfg(test)]\nmod tests {").next().filter(|_| !is_test)
+}
+
 fn check(package: &str, files: &[TextFile]) -> Vec<Finding> {
     let folder = format!("{package}/src/");
+    let merged = |name: String| {
+        let is_stored = package == "raft/schema" && STORED_TYPES.contains(&name.as_str());
+        if is_stored { "table".to_owned() } else { name }
+    };
     let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for file in files.iter().filter(|file| file.is_rust()) {
         let Some(module) = file.path.strip_prefix(&folder).map(first_word) else { continue };
-        let code: String = source::lines(&file.text).into_iter().map(|line| line.code).collect();
-        let named = code.split("crate::").skip(1).flat_map(first_segments);
+        let Some(text) = checked_text(package, file) else { continue };
+        let code: String = source::lines(text).into_iter().map(|line| line.code).collect();
+        let module = merged(module);
+        let named = code.split("crate::").skip(1).flat_map(first_segments).map(merged);
         imports.entry(module.clone()).or_default().extend(named.filter(|name| *name != module));
     }
     assert!(!imports.is_empty(), "{package} has moved");
@@ -64,7 +85,9 @@ fn check(package: &str, files: &[TextFile]) -> Vec<Finding> {
 
 #[test]
 fn modules_form_no_cycle() {
-    demand_none(PACKAGES.iter().flat_map(|package| check(package, tree::files())).collect());
+    demand_none(
+        PACKAGES.iter().chain(&LAYERS).flat_map(|package| check(package, tree::files())).collect(),
+    );
 }
 
 #[test]

@@ -108,7 +108,7 @@ fn check(source: &str, catalogues: &[&TextFile], composed: &[&str]) -> Vec<Findi
 #[test]
 fn the_catalogues_match_the_sources() {
     let below = |folder| tree::files().iter().filter(move |file| file.path.starts_with(folder));
-    let sources = below("api/").chain(below("raft/meta/src/table/")).chain(below("node/base/"));
+    let sources = below("api/").chain(below("raft/schema/src/table/")).chain(below("node/base/"));
     let sources = sources.filter(|file| file.is_rust() && !file.path.contains("tests"));
     let source: String = sources.map(|file| file.text.as_str()).collect();
     let catalogues: Vec<_> = below("api/language/catalogues/").collect();

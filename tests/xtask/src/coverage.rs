@@ -13,7 +13,14 @@ use crate::failure::Failure;
 use crate::project::{Project, cargo, describe, output, run};
 
 /// The folders whose lines count, and how many of a hundred must be reached.
-const COUNTED: [&str; 4] = ["raft/src", "raft/meta/src", "chunkstore/src", "chunkstore/core/src"];
+const COUNTED: [&str; 6] = [
+    "raft/src",
+    "raft/apply/src",
+    "raft/meta/src",
+    "raft/schema/src",
+    "chunkstore/src",
+    "chunkstore/core/src",
+];
 const WANTED_PERCENT: f64 = 80.0;
 const SEEDS: u32 = 300;
 

@@ -137,7 +137,9 @@ async fn preview_access(
     let machine = state.ops.state_machine();
     let preview = state
         .ops
-        .query(&call, move |tables, viewer| access_report::preview(machine, tables, viewer, &changes))
+        .query(&call, move |tables, viewer| {
+            access_report::preview(machine, tables, viewer, &changes)
+        })
         .await?;
     Ok(Json(present::access::preview(preview, (request.offset.unwrap_or(0).into(), limit))))
 }

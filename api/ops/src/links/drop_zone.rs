@@ -3,9 +3,9 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use node_base::{Name, Sha256};
-use raft_meta::query::link_input::{check_folders, check_upload, normalize_sender};
 use raft_meta::command::link::DropFolder;
 use raft_meta::command::{FileDestination, ParentRef};
+use raft_meta::query::link_input::{check_folders, check_upload, normalize_sender};
 use raft_meta::table::acl::Target;
 use raft_meta::table::item::ItemId;
 use raft_meta::table::link::{LinkKind, SENDERS_LEVEL};

@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use node_base::{Duration, LinkId, Sha256, TenantId, Timestamp};
 use node_world::Instant;
 use raft_meta::Refusal;
-use raft_meta::query::link_input::normalize_email;
 use raft_meta::command::link::{IssueCode, RecordAttempt, RedeemCode, SessionId, VisitOutcome};
 use raft_meta::query::link;
+use raft_meta::query::link_input::normalize_email;
 use raft_meta::table::link::{Access, Action, LinkRefusal};
 
 use super::session::{SESSION_LIFETIME, Session, code_digest};

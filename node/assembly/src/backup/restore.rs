@@ -11,13 +11,13 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use raft_meta::backup::{Needed, cluster_of};
 use api_ops::keys::KeyError;
 use chunkstore::{ChunkKey, NewChunk, PutError, Store};
 use node_base::{Levels, NodeId, Sha256, Timestamp};
 use node_world::{OpenMode, World};
 use raft::Restoring;
 use raft_apply::restore::{Founding, adopt_root, enable_encryption, refound, stored};
+use raft_meta::backup::{Needed, cluster_of};
 use raft_meta::table::chunk::ContentChecks;
 use raft_meta::table::keys::RootKey;
 use raft_meta::table::restore::Integration;

@@ -9,8 +9,8 @@ use node_base::Levels;
 use node_base::crypto::{KeyFingerprint, SecretKey};
 use node_world::{OpenMode, World};
 use raft::CopyReader;
-use raft_meta::query::lost::ChunkSet;
 use raft_meta::backup::{Needed, check_level, needed};
+use raft_meta::query::lost::ChunkSet;
 use raft_meta::table::keys::Encryptions;
 use raft_meta::{TableError, table};
 

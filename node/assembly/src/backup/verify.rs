@@ -7,8 +7,8 @@ use api_backup::RepositoryError;
 use api_backup::partial::BackupTables;
 use node_base::Levels;
 use node_world::World;
-use raft_meta::query::lost::{self, Damage, FileSummary, LostFile};
 use raft_meta::backup::Needed;
+use raft_meta::query::lost::{self, Damage, FileSummary, LostFile};
 use raft_meta::staging;
 
 use super::BackupError;

@@ -10,12 +10,12 @@ use raft_schema::table::change::{Changes, Feed, ShareFeeds, TenantFeeds};
 use raft_schema::table::connector::{ConnectorStates, SyncRecords};
 use raft_schema::table::credential::{Credentials, CredentialsByDigest};
 use raft_schema::table::link::{LinkKeys, Links};
-use raft_schema::table::lock::{Locks, LocksDue};
+use raft_schema::table::lock::Locks;
 use raft_schema::table::offboarding::{Offboardings, Phase};
 use raft_schema::table::people::{AdminRole, Groups, Tenant, Users};
 use raft_schema::table::range::RowCursor;
-use raft_schema::table::save::{Departures, NameHistories, NameHistoriesDue};
-use raft_schema::table::share::{Invitations, MemberExpiries, Members, Shares};
+use raft_schema::table::save::{Departures, NameHistories};
+use raft_schema::table::share::{Invitations, Shares};
 use raft_schema::table::sign_in::TenantSignIns;
 use raft_schema::table::{self, Table, account_link, compliance, directory_sync, provisioning};
 use raft_schema::tables::{Reader, TableError, Writer};
@@ -231,22 +231,6 @@ fn rebuild_global_rows(tables: &mut dyn Writer, to: Destination) -> Result<(), T
     for (key, row) in table::all::<Credentials>(tables, &())? {
         table::put::<CredentialsByDigest>(tables, &(row.digest,), &key)?;
     }
-    let mut locks = RowCursor::<Locks>::new(&());
-    while let Some(((tenant, share, target, id), lock)) = locks.next(tables)? {
-        table::put::<LocksDue>(tables, &(lock.expires_at, tenant, share, target, id), &())?;
-    }
-    for ((tenant, share, principal), row) in table::all::<Members>(tables, &())? {
-        if let Some(end) = row.expires_at.filter(|end| *end > to.at) {
-            table::put::<MemberExpiries>(tables, &(end, tenant, share, principal), &row.role)?;
-        }
-    }
     crate::rules::cors::rebuild_index(tables)?;
-    crate::rules::sharing::rebuild_queues(tables)?;
-    let mut histories = RowCursor::<NameHistories>::new(&());
-    while let Some(((tenant, folder, name), row)) = histories.next(tables)? {
-        if let Some(due) = row.due {
-            table::put::<NameHistoriesDue>(tables, &(due, tenant, folder, name), &())?;
-        }
-    }
-    Ok(())
+    table::expiry::rebuild_queues(tables, to.at)
 }

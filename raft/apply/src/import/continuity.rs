@@ -5,12 +5,12 @@
 //! makes them merge.
 
 use node_base::TenantId;
+use raft_schema::table;
 use raft_schema::table::change::{ShareFeeds, TenantFeeds};
 use raft_schema::table::identity::{GrantKind, Grants};
 use raft_schema::table::range::RowCursor;
 use raft_schema::table::share::Shares;
 use raft_schema::table::transfer::{ExportCounts, FeedOrigin, ShareFeedOrigins, TenantFeedOrigins};
-use raft_schema::table::{self, Table};
 use raft_schema::tables::{TableError, Writer};
 
 /// Drops the tokens whose family the archive lacks. They were revoked, or name another tenant's.

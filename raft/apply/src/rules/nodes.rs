@@ -23,6 +23,7 @@ use raft_schema::tables::{Reader, TableError};
 
 use super::audit::{self, Draft};
 use super::{Step, Stop, cluster, levels};
+use crate::rules::audit::PayloadText;
 use crate::rules::authorize;
 
 /// Drives of one node, and bytes of a node's address or zone.

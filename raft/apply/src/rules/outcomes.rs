@@ -16,7 +16,7 @@ use raft_schema::outcome::{Answer, Invalid, Outcome, Refusal};
 use raft_schema::table::audit::{Answers, KeptAnswer, Outcomes, OutcomesByAge, Remembered};
 use raft_schema::table::link::SENDERS_LEVEL;
 use raft_schema::table::{self, Table};
-use raft_schema::tables::{Reader, TableError};
+use raft_schema::tables::TableError;
 
 use super::Step;
 

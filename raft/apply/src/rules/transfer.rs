@@ -5,7 +5,7 @@
 
 use node_base::{JobId, PartnerId, Sha256, TenantId};
 use raft_meta::query;
-use raft_schema::archive::{self, rows};
+use raft_schema::archive;
 use raft_schema::command::transfer::{EXPORT_JOB, IMPORT_JOB, TransferCommand};
 use raft_schema::command::{JobLease, NewChunk};
 use raft_schema::outcome::{Answer, Noun, Refusal};
@@ -202,7 +202,7 @@ fn add_chunks(step: &mut Step<'_>, tenant: TenantId, chunks: &[NewChunk]) -> Res
 
 fn add_row(step: &mut Step<'_>, tenant: TenantId, (key, value): &RawRow) -> Result<(), Stop> {
     archive::check_importable(step.reader(), tenant, key, value)??;
-    if rows::needs_continuity(key) && step.level()? < CONTINUITY_LEVEL {
+    if archive::needs_continuity(key) && step.level()? < CONTINUITY_LEVEL {
         return Err(field::rule("archive", "a row does not belong to the tenant").into());
     }
     if let Some(((digest,), grant)) = table::decode::<Grants>(key, value)? {

@@ -17,7 +17,7 @@ use crate::access::is_live;
 
 /// An entry that reaches an item: from how many levels up, and what it becomes there.
 #[derive(Debug, Clone)]
-pub(crate) struct Reaching {
+pub struct Reaching {
     pub distance: u32,
     /// With the layer it has in its list.
     pub entry: Entry,

@@ -231,7 +231,7 @@ impl Viewer {
     }
 
     /// What the token or the link leaves of any mask.
-    fn cap(&self) -> PermissionSet {
+    pub fn cap(&self) -> PermissionSet {
         if let Some(visitor) = self.link() {
             return visitor.mask;
         }

@@ -13,7 +13,6 @@ use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::tables::{Reader, TableError};
-use serde::{Deserialize, Serialize};
 
 use super::{Verdict, Viewer};
 

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use node_base::{Duration, Permission, TenantId, Timestamp, UserId};
-pub use raft_schema::table::guest::is_guest;
 use raft_schema::chain::Chain;
 use raft_schema::field::folded;
 use raft_schema::outcome::{Noun, Refusal};
 use raft_schema::table;
 use raft_schema::table::acl::{Effect, Entry, Lists, Named, Target, Trustee};
+pub use raft_schema::table::guest::is_guest;
 use raft_schema::table::guest::{Guest, GuestPolicies, GuestPolicy, GuestRefusal, Guests, row};
 use raft_schema::table::people::{Principal, User, UserStatus, Users};
 use raft_schema::table::quota::QuotaTarget;

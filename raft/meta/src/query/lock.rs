@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use node_base::{Permission, ShareId, TenantId, Timestamp};
-pub use raft_schema::command::lock::LockView;
 use raft_schema::chain::Chain;
+pub use raft_schema::command::lock::LockView;
 use raft_schema::outcome::Refusal;
 use raft_schema::table;
 use raft_schema::table::acl::Target;
@@ -12,7 +12,6 @@ use raft_schema::table::item::{ItemId, Items};
 use raft_schema::table::lock::{FileLock, LockScope, Locks};
 use raft_schema::table::people::Users;
 use raft_schema::tables::{Reader, TableError};
-use serde::{Deserialize, Serialize};
 
 use super::denied::{self, Denied};
 use super::item;

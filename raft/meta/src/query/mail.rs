@@ -89,6 +89,6 @@ pub fn current_allowance(
     Ok(allowance)
 }
 
-const fn is_open(allowance: MailAllowance) -> bool {
+pub const fn is_open(allowance: MailAllowance) -> bool {
     allowance.queued < QUEUED_MAX && allowance.accepted < HOURLY_MAX
 }

@@ -20,18 +20,18 @@ pub(crate) struct Pager<T> {
 }
 
 impl<T> Pager<T> {
-    pub fn new(offset: u64, limit: u32) -> Self {
+    pub(crate) fn new(offset: u64, limit: u32) -> Self {
         Self { page: Page { items: Vec::new(), total: 0 }, offset, limit: limit as usize }
     }
 
-    pub fn push(&mut self, item: T) {
+    pub(crate) fn push(&mut self, item: T) {
         if self.page.total >= self.offset && self.page.items.len() < self.limit {
             self.page.items.push(item);
         }
         self.page.total += 1;
     }
 
-    pub fn page(self) -> Page<T> {
+    pub(crate) fn page(self) -> Page<T> {
         self.page
     }
 }

@@ -1,7 +1,5 @@
 //! The key ranges that an archive carries, and the rules for single rows.
 
-use std::ops::ControlFlow;
-
 use node_base::TenantId;
 
 use crate::field;

@@ -19,11 +19,11 @@ commands! {
             resource: Option<String>,
             arguments: String,
             result: String,
-        } -> (), level 2, by User, delegates Nothing, tenant Caller;
+        } -> (), level 2, by User, delegates Nothing, tenant Caller, guests Checked, tokens Checked;
         /// Makes a change that the user can undo, in the name of an assistant. The caller's token
         /// must be limited to a folder.
         ChangeByTool { change: Box<ToolChange> } -> CommitOutput, level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
     }
 }
 

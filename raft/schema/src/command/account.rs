@@ -46,17 +46,18 @@ commands! {
         } -> (), level 4, by Node, delegates Nothing, tenant Loaded;
         /// An administrator gives a user a link that sets a password. Earlier links end.
         CreateLink { user: UserId, link: NewLink } -> (), level 4, by User | Node,
-            delegates SignInAs(*user), leaves Nothing, tenant Loaded;
+            delegates SignInAs(*user), leaves Nothing, tenant Loaded,
+            guests Checked, tokens Refused;
         /// An inviter gets a link for a guest who holds nothing but what the inviter shared.
         CreateGuestLink { guest: UserId, digest: Sha256 } -> (), level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Creates and updates users and groups. A row that is refused changes nothing.
         ImportUsers {
             tenant: TenantId,
             rows: Vec<ImportRow>,
         } -> Vec<RowOutcome>, level 4, by User | Node,
             delegates Administrator if rows.iter().any(ImportRow::delegates),
-            leaves Nothing, tenant Required(Some(*tenant));
+            leaves Nothing, tenant Required(Some(*tenant)), guests Checked, tokens Refused;
     }
 }
 

@@ -14,20 +14,23 @@ commands! {
     pub enum AttributeCommand in Command::Attribute {
         /// Requires WRITE. A precondition applies to the item's revision.
         SetAttributes { item: ItemId, patch: AttributePatch } -> ItemView, level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
         CreateFolder { place: ParentRef, name: String, patch: AttributePatch }
-            -> ItemView, level 4, by User, delegates Nothing, tenant Caller;
+            -> ItemView, level 4, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         CommitFile { file: NewFile, patch: AttributePatch } -> CommitOutput, level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
         /// The patches are in the order of the files.
         CommitFiles { place: ParentRef, files: Vec<BatchFile>, patches: Vec<AttributePatch> }
-            -> BatchOutput, level 4, by User, delegates Nothing, tenant Caller;
+            -> BatchOutput, level 4, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         /// A session that is already complete ignores the patch.
         Complete {
             upload: UploadId,
             computed: Option<Computed>,
             declared: Option<Sha256>,
             patch: AttributePatch,
-        } -> CommitOutput, level 4, by User, delegates Nothing, tenant Caller;
+        } -> CommitOutput, level 4, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
     }
 }

@@ -23,7 +23,7 @@ commands! {
         Configure {
             retention_days: Option<Option<u32>>,
             records_reads: Option<bool>,
-        } -> (), level 2, by User, delegates Nothing, tenant Caller;
+        } -> (), level 2, by User, delegates Nothing, tenant Caller, guests Checked, tokens Refused;
     }
 }
 

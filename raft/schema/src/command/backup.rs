@@ -31,26 +31,30 @@ commands! {
         /// A new location replaces the current run with a backup to that location.
         SetSchedule { target: StoredTarget, policy: BackupPolicy } -> (), level 3, by User | Node,
             delegates Cluster,
-            leaves Changed(Belonging::BackupSchedule), tenant Unaffected;
+            leaves Changed(Belonging::BackupSchedule), tenant Unaffected,
+            guests Checked, tokens Refused;
         SetPaused { is_paused: bool } -> (), level 3, by User | Node,
-            delegates Nothing, tenant Unaffected;
+            delegates Nothing, tenant Unaffected, guests Checked, tokens Refused;
         /// Also cancels the current run.
-        RemoveSchedule {} -> (), level 3, by User | Node, delegates Nothing, tenant Unaffected;
+        RemoveSchedule {} -> (), level 3, by User | Node, delegates Nothing, tenant Unaffected,
+            guests Checked, tokens Refused;
         /// Refused with `AlreadyExists` while another run is unfinished.
         StartRun { kind: RunKind } -> JobId, level 3, by User | Node,
-            delegates Nothing, tenant Unaffected;
-        CancelRun {} -> (), level 3, by User | Node, delegates Nothing, tenant Unaffected;
+            delegates Nothing, tenant Unaffected, guests Checked, tokens Refused;
+        CancelRun {} -> (), level 3, by User | Node, delegates Nothing, tenant Unaffected,
+            guests Checked, tokens Refused;
         /// Also holds garbage collection for a backup, until its snapshot is stored.
         ReportProgress { lease: JobLease, progress: Box<RunProgress> }
             -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Unaffected;
         /// As `SetSchedule`, with the days in which rolling verification reads everything.
         SetScheduleWithPeriod { target: StoredTarget, policy: BackupPolicy, days: Option<u32> }
             -> (), level 4, by User | Node, delegates Cluster,
-            leaves Changed(Belonging::BackupSchedule), tenant Unaffected;
+            leaves Changed(Belonging::BackupSchedule), tenant Unaffected,
+            guests Checked, tokens Refused;
         /// Starts a run that deletes this backup, or else applies the retention.
         StartPruning { backup: Option<u32> } -> JobId, level 4, by User | Node,
             delegates Cluster,
-            leaves Nothing, tenant Unaffected;
+            leaves Nothing, tenant Unaffected, guests Checked, tokens Refused;
         /// Ignored unless `sequence` exceeds that of the lease's previous finding.
         RecordFinding { lease: JobLease, sequence: u64, finding: Box<Finding> }
             -> LeaseStatus, level 4, by Node, delegates Nothing, tenant Unaffected;

@@ -11,16 +11,18 @@ commands! {
     pub enum BudgetCommand in Command::Budget {
         /// Creates or changes a budget. A threshold that is `None` keeps its value.
         Set { key: BudgetKey, limit: u64, warning_thresholds: [Option<u8>; 3] }
-            -> (), level 2, by User, delegates Nothing, tenant Loaded;
+            -> (), level 2, by User, delegates Nothing, tenant Loaded,
+            guests Checked, tokens Refused;
         /// Removes the target's budgets that match, with their history.
         Remove { target: QuotaTarget, kind: Option<BudgetKind>, period: Option<Period> }
-            -> (), level 2, by User, delegates Nothing, tenant Loaded;
+            -> (), level 2, by User, delegates Nothing, tenant Loaded,
+            guests Checked, tokens Refused;
         /// Adds what a node has already allowed, then charges `request` if it fits. Returns the
         /// number of requests granted.
         Charge { reports: Vec<UsageReport>, request: Option<BudgetRequest> }
             -> u32, level 2, by Node, delegates Nothing, tenant Loaded;
         SetRateLimits { limits: RateLimits } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
     }
 }
 

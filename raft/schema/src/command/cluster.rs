@@ -13,7 +13,8 @@ commands! {
         /// Lets so many nodes join for so long, where they know the secret that has this hash.
         AddJoinToken { secret: Sha256, seconds: u32, uses: u32 } -> (), level 1, by User | Node,
             delegates Cluster,
-            leaves Changed(Belonging::JoinToken(*secret)), tenant Unaffected;
+            leaves Changed(Belonging::JoinToken(*secret)), tenant Unaffected,
+            guests Checked, tokens Refused;
         /// What [`Enter`] was before nodes said what runs on them. It stands in old
         /// logs.
         Join {
@@ -25,7 +26,7 @@ commands! {
         } -> Result<NodeId, JoinRefusal>, level 1, by Node, delegates Nothing, tenant Unaffected;
         /// Promotes, demotes or removes a node.
         SetSeat { node: NodeId, seat: Seat } -> (), level 1, by User | Node,
-            delegates Nothing, tenant Unaffected;
+            delegates Nothing, tenant Unaffected, guests Checked, tokens Refused;
         /// A node has been down for too long to count on its drives, or is back.
         SetOut { node: NodeId, is_out: bool } -> (), level 1, by Node,
             delegates Nothing, tenant Unaffected;
@@ -40,10 +41,10 @@ commands! {
             delegates Nothing, tenant Unaffected;
         /// Removes a node, unless a map that is not yet retired leads to its drives.
         RemoveDrained { node: NodeId } -> (), level 1, by User | Node,
-            delegates Nothing, tenant Unaffected;
+            delegates Nothing, tenant Unaffected, guests Checked, tokens Refused;
         /// Lets repair be this fast on each node; as fast as it can, where nothing is said.
         SetRepairRate { bytes_per_second: Option<u64> } -> (), level 1, by User | Node,
-            delegates Nothing, tenant Unaffected;
+            delegates Nothing, tenant Unaffected, guests Checked, tokens Refused;
         /// A node asks to join, through one that is of the cluster. Repeated with the same nonce,
         /// the answer is the same. It gets the number it wishes for, where nobody ever had it; the
         /// next one without a wish.
@@ -64,12 +65,12 @@ commands! {
             delegates Nothing, tenant Unaffected;
         /// Ends the pause that a restore put on these integrations.
         Resume { integrations: Vec<Integration> } -> (), level 3, by User | Node,
-            delegates Nothing, tenant Unaffected;
+            delegates Nothing, tenant Unaffected, guests Checked, tokens Refused;
         /// A complete backup was made at this time.
         RecordBackup { at: Timestamp } -> (), level 3, by Node,
             delegates Nothing, tenant Unaffected;
         /// Revokes the join token whose digest starts with this id.
         RevokeJoinToken { id: String } -> (), level 4, by User | Node,
-            delegates Nothing, tenant Unaffected;
+            delegates Nothing, tenant Unaffected, guests Checked, tokens Refused;
     }
 }

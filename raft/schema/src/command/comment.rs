@@ -13,20 +13,22 @@ commands! {
     pub enum CommentCommand in Command::Comment {
         /// Starts a thread, or adds to the thread of `reply_to` and reopens it.
         AddComment { file: FileId, reply_to: Option<CommentId>, content: CommentContent }
-            -> WrittenComment, level 4, by User, delegates Nothing, tenant Caller;
+            -> WrittenComment, level 4, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens WithWrite;
         /// Replaces the content of the caller's own comment.
         EditComment { file: FileId, id: CommentId, content: CommentContent }
-            -> WrittenComment, level 4, by User, delegates Nothing, tenant Caller;
+            -> WrittenComment, level 4, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens WithWrite;
         /// Another user's comment requires MANAGE_PERMISSIONS.
         DeleteComment { file: FileId, id: CommentId } -> (), level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens WithWrite;
         /// Resolves or reopens the thread of a comment.
         ResolveThread { file: FileId, id: CommentId, is_resolved: bool } -> (), level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens WithWrite;
         /// An administrator deletes those of these comments that `author` wrote, also in the trash.
         /// Returns their number.
         EraseComments { author: UserId, comments: Vec<(FileId, CommentId)> } -> u32, level 4,
-            by User, delegates Nothing, tenant Caller;
+            by User, delegates Nothing, tenant Caller, guests Checked, tokens Refused;
     }
 }
 

@@ -15,21 +15,25 @@ commands! {
     /// A restore needs the right to manage the share. All others need a tenant administrator.
     pub enum ComplianceCommand in Command::Compliance {
         CreateHold { name: String, description: String } -> LegalHoldId, level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         UpdateHold { id: LegalHoldId, name: Option<String>, description: Option<String> }
-            -> (), level 2, by User, delegates Nothing, tenant Caller;
+            -> (), level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         /// Ends a hold. Its record stays.
-        ReleaseHold { id: LegalHoldId } -> (), level 2, by User, delegates Nothing, tenant Caller;
+        ReleaseHold { id: LegalHoldId } -> (), level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         /// Deletes the record of a hold that is released or has no items.
-        DeleteHold { id: LegalHoldId } -> (), level 2, by User, delegates Nothing, tenant Caller;
+        DeleteHold { id: LegalHoldId } -> (), level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         AddHoldItem {
             hold: LegalHoldId,
             subject: Subject,
             include: Option<String>,
             exclude: Option<String>,
-        } -> HoldItemId, level 2, by User, delegates Nothing, tenant Caller;
+        } -> HoldItemId, level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         RemoveHoldItem { hold: LegalHoldId, item: HoldItemId } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Creates a policy, or replaces the one with this id and [mark](crate::table::mark).
         PutPolicy {
             replaces: Option<(RetentionPolicyId, u64)>,
@@ -38,19 +42,22 @@ commands! {
             terms: RetentionTerms,
         } -> RetentionPolicyId, level 2, by User,
             delegates WriteContent if terms.retention_days.is_some(),
-            leaves Nothing, tenant Caller;
+            leaves Nothing, tenant Caller, guests Checked, tokens Refused;
         DeletePolicy { id: RetentionPolicyId } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Starts the retention job ahead of its schedule, or starts the running one over.
-        RunRetention {} -> JobId, level 2, by User, delegates Nothing, tenant Caller;
+        RunRetention {} -> JobId, level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         CreateExport { hold: LegalHoldId, contents: ExportContents } -> ExportId, level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Writes the audit event for a download.
         RecordExportDownload { id: ExportId, part: u32 } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
-        DeleteExport { id: ExportId } -> (), level 2, by User, delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
+        DeleteExport { id: ExportId } -> (), level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         StartRestore { target: Target, at: Timestamp } -> JobId, level 2, by User,
-            delegates Nothing, tenant Caller;
-        UndoRestore { job: JobId } -> JobId, level 2, by User, delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
+        UndoRestore { job: JobId } -> JobId, level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
     }
 }

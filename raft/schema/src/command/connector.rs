@@ -29,22 +29,27 @@ commands! {
     pub enum ConnectorCommand in Command::Connector {
         Create { row: Box<Connector> } -> ConnectorId, level 2, by User,
             delegates WriteContent,
-            leaves Created, tenant Caller;
+            leaves Created, tenant Caller, guests Checked, tokens Refused;
         /// `base` is the [mark](crate::table::mark) of the row that the caller read.
         Update { id: ConnectorId, base: u64, row: Box<Connector> } -> (), level 2, by User,
             delegates WriteContent,
-            leaves Changed(Belonging::Connector(*id)), tenant Caller;
+            leaves Changed(Belonging::Connector(*id)), tenant Caller,
+            guests Checked, tokens Refused;
         Delete { id: ConnectorId } -> (), level 2, by User, delegates Nothing,
-            leaves Changed(Belonging::Connector(*id)), tenant Caller;
+            leaves Changed(Belonging::Connector(*id)), tenant Caller,
+            guests Checked, tokens Refused;
         SetPaused { id: ConnectorId, is_paused: bool } -> (), level 2, by User,
             delegates Nothing,
-            leaves Changed(Belonging::Connector(*id)) if !*is_paused, tenant Caller;
+            leaves Changed(Belonging::Connector(*id)) if !*is_paused, tenant Caller,
+            guests Checked, tokens Refused;
         SetMappings { id: ConnectorId, mappings: Vec<IdentityMapping> } -> (), level 2, by User,
             delegates WriteContent,
-            leaves Changed(Belonging::Connector(*id)), tenant Caller;
+            leaves Changed(Belonging::Connector(*id)), tenant Caller,
+            guests Checked, tokens Refused;
         /// Fails with `AlreadyExists` while a run is in progress.
         StartRun { tenant: TenantId, id: ConnectorId, mode: RunMode }
-            -> JobId, level 2, by User | Node, delegates Nothing, tenant Loaded;
+            -> JobId, level 2, by User | Node, delegates Nothing, tenant Loaded,
+            guests Checked, tokens Refused;
         /// Applies each change on its own, as the connector's account.
         ApplyChanges { run: RunLease, changes: Vec<ConnectorChange> }
             -> ChangeResults, level 2, by Node, delegates Nothing, tenant Loaded;

@@ -9,11 +9,12 @@ commands! {
     pub enum ContentRuleCommand in Command::ContentRule {
         Create { row: ContentRule } -> ContentRuleId, level 2, by User,
             delegates ReadContent,
-            leaves Nothing, tenant Caller;
+            leaves Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Refused unless the stored row has the mark `base`.
         Update { id: ContentRuleId, base: u64, row: ContentRule } -> (), level 2, by User,
             delegates ReadContent,
-            leaves Nothing, tenant Caller;
-        Delete { id: ContentRuleId } -> (), level 2, by User, delegates Nothing, tenant Caller;
+            leaves Nothing, tenant Caller, guests Checked, tokens Refused;
+        Delete { id: ContentRuleId } -> (), level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
     }
 }

@@ -7,6 +7,6 @@ commands! {
         /// Replaces the origins of the caller's tenant. The proposer has normalized them. An origin
         /// gives no access, because its pages still need a token.
         SetCorsOrigins { origins: Vec<String> } -> (), level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
     }
 }

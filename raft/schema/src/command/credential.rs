@@ -15,7 +15,8 @@ commands! {
             external: Option<ExternalIdentity>,
         } -> UserId, level 2, by User,
             delegates NewAccount(*scopes, external.as_ref()),
-            leaves ServiceAccount(external.is_some()), tenant Caller;
+            leaves ServiceAccount(external.is_some()), tenant Caller,
+            guests Checked, tokens Refused;
         UpdateServiceAccount {
             account: UserId,
             name: Option<String>,
@@ -25,17 +26,18 @@ commands! {
             delegates AccountChange(
                 *account, *scopes, external.as_ref().and_then(Option::as_ref), None
             ),
-            leaves ServiceAccount(matches!(external, Some(Some(_)))), tenant Caller;
+            leaves ServiceAccount(matches!(external, Some(Some(_)))), tenant Caller,
+            guests Checked, tokens Refused;
         DeleteServiceAccount { account: UserId } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         CreateApiKey { account: UserId, new: NewCredential } -> CredentialId, level 2, by User,
             delegates ApiKey(*account, new),
-            leaves ApiKey(*account), tenant Caller;
+            leaves ApiKey(*account), tenant Caller, guests Checked, tokens Refused;
         CreateAppPassword { new: NewCredential } -> CredentialId, level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// For the owner, an administrator, or a call made with the credential itself.
         RevokeCredential { owner: UserId, id: CredentialId } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         RecordCredentialUse { key: CredentialKey } -> (), level 2, by Node,
             delegates Nothing, tenant Loaded;
         /// Makes a user's memberships follow the group names in a token.
@@ -48,7 +50,8 @@ commands! {
         CreateLimitedAppPassword {
             new: NewCredential,
             limit: TokenLimit,
-        } -> CredentialId, level 4, by User, delegates Nothing, tenant Caller;
+        } -> CredentialId, level 4, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         /// `CreateServiceAccount` with the group for whose users it acts.
         CreateServiceAccountWithGroup {
             name: String,
@@ -57,7 +60,8 @@ commands! {
             group: GroupId,
         } -> UserId, level 4, by User,
             delegates NewAccount(*scopes, external.as_ref()),
-            leaves ServiceAccount(external.is_some()), tenant Caller;
+            leaves ServiceAccount(external.is_some()), tenant Caller,
+            guests Checked, tokens Refused;
         /// `UpdateServiceAccount` that also sets or clears that group.
         UpdateServiceAccountWithGroup {
             account: UserId,
@@ -69,7 +73,8 @@ commands! {
             delegates AccountChange(
                 *account, *scopes, external.as_ref().and_then(Option::as_ref), *group
             ),
-            leaves ServiceAccount(matches!(external, Some(Some(_)))), tenant Caller;
+            leaves ServiceAccount(matches!(external, Some(Some(_)))), tenant Caller,
+            guests Checked, tokens Refused;
     }
 }
 

@@ -17,7 +17,7 @@ commands! {
     pub enum DavCommand in Command::Dav {
         /// Applies all changes or none. Requires WRITE.
         SetProperties { target: Target, patch: PropertyPatch } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
         /// Makes the content of `source` the next version of `target`, which keeps its id, history
         /// and permissions. A precondition applies to `source`.
         Overwrite {
@@ -27,29 +27,34 @@ commands! {
             /// Also moves the target to this folder and name, and leaves a copy of its previous
             /// content where it was.
             move_back: Option<(ParentRef, String)>,
-        } -> ItemView, level 2, by User, delegates Nothing, tenant Caller;
+        } -> ItemView, level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         /// Starts a multipart upload. One of the same name is discarded.
-        StartMultipart { upload: String } -> (), level 2, by User, delegates Nothing, tenant Caller;
+        StartMultipart { upload: String } -> (), level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens WithWriteOrCreate;
         /// Adds or replaces a part, whose chunks are already written.
         PutPart {
             upload: String,
             part: String,
             chunks: Vec<NewChunk>,
-        } -> RedundantCopies, level 2, by User, delegates Nothing, tenant Caller;
+        } -> RedundantCopies, level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens WithWriteOrCreate;
         /// Discards one part, or the upload with all its parts.
         DiscardMultipart { upload: String, part: Option<String> } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens WithWriteOrCreate;
         /// Stores the folder names that the caller's shares have now, so that they stay the same.
-        StoreMountNames {} -> (), level 3, by User, delegates Nothing, tenant Caller;
+        StoreMountNames {} -> (), level 3, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens WithAllShares;
         /// Stores names for those of the items that are shared with the caller and have none. Of
         /// two items with the same name, the first gets no suffix.
         StoreSharedNames { items: Vec<ItemId> } -> (), level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens WithAllShares;
         /// Records that the caller was refused a deletion in a shared item.
-        NoteRefusedDeletion {} -> (), level 4, by User, delegates Nothing, tenant Caller;
+        NoteRefusedDeletion {} -> (), level 4, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens WithAllShares;
         /// Restores, in this order, those of the items that can return to their folder and name.
         UndoDeletions { items: Vec<ItemId> } -> (), level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
     }
 }
 

@@ -16,10 +16,12 @@ commands! {
         /// Cancels a running sync. Without `password`, keeps the one for the same server.
         Configure { settings: Box<DirectorySettings>, password: Option<SealedSecret> }
             -> (), level 3, by User, delegates Administrator,
-            leaves Changed(Belonging::DirectorySync), tenant Caller;
+            leaves Changed(Belonging::DirectorySync), tenant Caller, guests Checked, tokens Refused;
         /// Users and groups stay, without their links to the directory.
-        Remove {} -> (), level 3, by User, delegates Nothing, tenant Caller;
-        Request { mode: SyncMode } -> (), level 3, by User, delegates Nothing, tenant Caller;
+        Remove {} -> (), level 3, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
+        Request { mode: SyncMode } -> (), level 3, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         /// Starts the sync that is due, replacing a running one. Returns its number.
         Begin { tenant: TenantId } -> u64, level 3, by Node, delegates Nothing, tenant Loaded;
         /// A change that breaks a rule is skipped and reported.

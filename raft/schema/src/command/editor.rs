@@ -9,10 +9,11 @@ commands! {
     pub enum EditorCommand in Command::Editor {
         /// Opens an upload session for an edit of a file that may be locked or deleted.
         StageEdit { file: FileId, size: u64 } -> UploadAnswer, level 3, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Turns the session's content into an open conflict, or returns the conflict that already
         /// has it. `name` is the file's name when the editor opened it.
         KeepEdit { file: FileId, name: Name, upload: UploadId, sha256: Sha256 }
-            -> ConflictId, level 3, by User, delegates Nothing, tenant Caller;
+            -> ConflictId, level 3, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
     }
 }

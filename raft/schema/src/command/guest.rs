@@ -8,13 +8,13 @@ use crate::table::guest::GuestPolicy;
 commands! {
     pub enum GuestCommand in Command::Guest {
         SetGuestPolicy { policy: GuestPolicy } -> (), level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Also moves the guest's usage, even if that exceeds the new sponsor's quota.
         SetSponsor { guest: UserId, sponsor: UserId } -> (), level 4, by User | Node,
-            delegates Nothing, tenant Loaded;
+            delegates Nothing, tenant Loaded, guests Checked, tokens Refused;
         /// Makes a guest a full user with the same id and grants.
         ConvertGuest { guest: UserId } -> (), level 4, by User | Node,
-            delegates Nothing, tenant Loaded;
+            delegates Nothing, tenant Loaded, guests Checked, tokens Refused;
         /// Restarts a guest's idle period.
         RecordGuestUse { tenant: TenantId, guest: UserId } -> (), level 4, by Node,
             delegates Nothing, tenant Loaded;

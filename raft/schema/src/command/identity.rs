@@ -38,7 +38,8 @@ commands! {
         } -> Option<Grant>, level 1, by Node, delegates Nothing, tenant Loaded;
         RevokeGrant { secret: Sha256 } -> (), level 1, by Node, delegates Nothing, tenant Loaded;
         /// Sets the caller's own password. The proposer has checked the current one.
-        ChangePassword { phc: String } -> (), level 3, by User, delegates Nothing, tenant Caller;
+        ChangePassword { phc: String } -> (), level 3, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         /// Approves a device for the user of a browser session, unless that session has ended.
         ApproveDevice { user_code: String, session: Sha256 } -> (), level 3, by Node,
             delegates Nothing, tenant Loaded;
@@ -58,7 +59,7 @@ commands! {
             session: SessionId,
             wipe: bool,
             may_lose_data: bool,
-        } -> (), level 4, by User, delegates Nothing, tenant Caller;
+        } -> (), level 4, by User, delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         FinishWipe { key: SessionKey, report: Option<WipeReport> } -> (), level 4, by Node,
             delegates Nothing, tenant Loaded;
     }

@@ -12,46 +12,52 @@ commands! {
     /// Folders and files. Names come as the caller wrote them and are judged by the share's policy.
     pub enum ItemCommand in Command::Item {
         CreateFolder { place: ParentRef, name: String } -> ItemView, level 1, by User | Link,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
         /// A file that came in one request: the chunks are written already.
         CommitFile { file: NewFile } -> CommitOutput, level 1, by User | Link,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
         /// Many of them, each judged on its own. Paths are relative to the place; folders that are
         /// missing on the way are made.
         CommitFiles {
             place: ParentRef,
             files: Vec<BatchFile>,
-        } -> BatchOutput, level 1, by User | Link, delegates Nothing, tenant Caller;
+        } -> BatchOutput, level 1, by User | Link, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         Update {
             item: ItemId,
             name: Option<String>,
             client_modified_at: Option<Option<Timestamp>>,
             executable: Option<bool>,
             restore: bool,
-        } -> ItemView, level 1, by User | Link, delegates Nothing, tenant Caller;
+        } -> ItemView, level 1, by User | Link, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         Move {
             item: ItemId,
             to: ParentRef,
             name: Option<String>,
-        } -> ItemView, level 1, by User | Link, delegates Nothing, tenant Caller;
+        } -> ItemView, level 1, by User | Link, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         /// At most a bounded number of items in one command; above that it is refused with a
         /// sentence.
         Copy {
             item: ItemId,
             to: ParentRef,
             name: Option<String>,
-        } -> ItemView, level 1, by User | Link, delegates Nothing, tenant Caller;
+        } -> ItemView, level 1, by User | Link, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         /// To the trash.
-        Delete { item: ItemId } -> (), level 1, by User | Link, delegates Nothing, tenant Caller;
+        Delete { item: ItemId } -> (), level 1, by User | Link, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         /// Out of the trash.
         Restore { item: ItemId } -> ItemView, level 1, by User | Link,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
         /// For good, from the trash or at once.
-        Purge { item: ItemId } -> (), level 1, by User | Link, delegates Nothing, tenant Caller;
+        Purge { item: ItemId } -> (), level 1, by User | Link, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         RestoreVersion { file: FileId, number: u32 } -> ItemView, level 1, by User | Link,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
         DeleteVersion { file: FileId, number: u32 } -> (), level 1, by User | Link,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
     }
 }
 

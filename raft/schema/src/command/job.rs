@@ -23,7 +23,8 @@ commands! {
             rows: u32,
             /// The idempotency key to release if the job does not succeed.
             remember: Option<Remember>,
-        } -> SubtreeOutput, level 2, by User, delegates Nothing, tenant Caller;
+        } -> SubtreeOutput, level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         /// Starts a system job, or returns the unfinished one of this kind and tenant.
         Start { kind: String, tenant: Option<TenantId>, checkpoint: Vec<u8> }
             -> JobId, level 2, by Node, delegates Nothing, tenant Required(*tenant);
@@ -41,10 +42,12 @@ commands! {
         /// Records what a holder did outside apply.
         Report { lease: JobLease, report: JobReport } -> LeaseStatus, level 2, by Node,
             delegates Nothing, tenant Loaded;
-        Cancel { job: JobId } -> (), level 2, by User, delegates Nothing, tenant Caller;
+        Cancel { job: JobId } -> (), level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         /// Ends a user's access, and starts the job that hands their data to the successor.
         Offboard { user: UserId, successor: UserId, revokes_links: bool }
-            -> JobId, level 3, by User, delegates Nothing, tenant Caller;
+            -> JobId, level 3, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
     }
 }
 

@@ -16,13 +16,13 @@ commands! {
             /// The current root key, wrapped by the new one.
             previous: Option<(KeyFingerprint, Vec<u8>)>,
         } -> (), level 3, by User | Node, delegates Cluster,
-            leaves Nothing, tenant Loaded;
+            leaves Nothing, tenant Loaded, guests Checked, tokens Refused;
         /// Replaces the wrapping of the current root key.
         Rewrap { fingerprint: KeyFingerprint, wrapped: WrappedRoot } -> (), level 3, by Node,
             delegates Nothing, tenant Unaffected;
         /// Retires the key of one tenant, or of all.
         RotateTenantKeys { tenant: Option<TenantId> } -> (), level 3, by User | Node,
-            delegates Nothing, tenant Loaded;
+            delegates Nothing, tenant Loaded, guests Checked, tokens Refused;
         /// Does nothing if the tenant has a current key, or if `version` or `root` is outdated.
         AddTenantKey { tenant: TenantId, version: u32, root: u32, sealed: Vec<u8> }
             -> (), level 3, by Node, delegates Nothing, tenant Loaded;

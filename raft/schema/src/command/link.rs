@@ -17,23 +17,27 @@ commands! {
             kind: LinkKind,
             secrets: LinkSecrets,
             settings: Box<LinkChange>,
-        } -> LinkId, level 2, by User, delegates Nothing, tenant Caller;
+        } -> LinkId, level 2, by User, delegates Nothing, tenant Caller,
+            guests Refused, tokens Refused;
         Update {
             link: LinkId,
             change: Box<LinkChange>,
             /// Replaces the link's key if the password changes.
             signing_key: [u8; 32],
-        } -> LinkId, level 2, by User, delegates Nothing, tenant Caller;
+        } -> LinkId, level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         Regenerate { link: LinkId, secrets: LinkSecrets } -> LinkId, level 2, by User,
-            delegates Nothing, tenant Caller;
-        Revoke { link: LinkId } -> (), level 2, by User, delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
+        Revoke { link: LinkId } -> (), level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         /// Updates the caller's tenant and its link policy together.
         UpdateTenantPolicy {
             display_name: Option<String>,
             settings: TenantSettingsChange,
             password_required: Option<bool>,
             max_lifetime_days: Option<Option<u32>>,
-        } -> TenantId, level 2, by User, delegates Nothing, tenant Caller;
+        } -> TenantId, level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         /// Records a checked credential. A throttled client is refused whether or not it failed.
         RecordAttempt {
             client: String,
@@ -71,7 +75,8 @@ commands! {
             kind: LinkKind,
             change: Box<LinkChange>,
             signing_key: [u8; 32],
-        } -> LinkId, level 4, by User, delegates Nothing, tenant Caller;
+        } -> LinkId, level 4, by User, delegates Nothing, tenant Caller,
+            guests Refused, tokens Refused;
     }
 }
 

@@ -11,20 +11,21 @@ commands! {
     pub enum LockCommand in Command::Lock {
         /// Requires WRITE. A second manual lock by the same user replaces the first.
         Acquire { target: Target, lock: NewLock } -> LockView, level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
         /// Restarts the timeout of the caller's lock.
         Refresh { share: ShareId, lock: LockId, timeout_seconds: u32 }
-            -> LockView, level 2, by User, delegates Nothing, tenant Caller;
+            -> LockView, level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         /// Removes the caller's lock.
         Release { share: ShareId, lock: LockId } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens WithWrite;
         /// Removes anybody's lock. Requires MANAGE_PERMISSIONS on the share.
         Break { share: ShareId, lock: LockId } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// A lock operation of an office editor. Any user with WRITE and the editor's lock id may
         /// perform it, and shares the lock from then on.
         EditorLock { file: FileId, id: String, action: EditorAction } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
     }
 }
 

@@ -13,12 +13,15 @@ commands! {
     pub enum NoticeCommand in Command::Notice {
         /// Marks these notices as read, and all up to `up_to`.
         MarkRead { numbers: Vec<u64>, up_to: Option<u64> } -> (), level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// `None` keeps a value.
         SetPreferences { muted: Option<BTreeSet<NoticeCategory>>, digest_minutes: Option<u32> }
-            -> (), level 4, by User, delegates Nothing, tenant Caller;
-        Follow { target: Target } -> (), level 4, by User, delegates Nothing, tenant Caller;
-        Unfollow { target: Target } -> (), level 4, by User, delegates Nothing, tenant Caller;
+            -> (), level 4, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
+        Follow { target: Target } -> (), level 4, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
+        Unfollow { target: Target } -> (), level 4, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         /// Turns mail off for a user whose unsubscribe link the node has verified.
         Unsubscribe { tenant: TenantId, user: UserId, categories: BTreeSet<NoticeCategory> }
             -> (), level 4, by Node, delegates Nothing, tenant Loaded;

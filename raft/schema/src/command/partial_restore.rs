@@ -29,7 +29,7 @@ commands! {
         /// Starts a restore, or returns the unfinished one of the same selection.
         StartRestore { snapshot: u32, backup_at: Timestamp, selection: Selection }
             -> JobId, level 3, by User | Node, delegates WriteContent,
-            leaves Nothing, tenant Loaded;
+            leaves Nothing, tenant Loaded, guests Checked, tokens Refused;
         ApplyBatch { lease: JobLease, tenant: TenantId, batch: Box<Batch> }
             -> LeaseStatus, level 3, by Node, delegates Nothing, tenant Loaded;
         /// Applies a batch together with the restrictions made since the backup. There is one
@@ -42,7 +42,8 @@ commands! {
             issues: Vec<Issue>,
         } -> LeaseStatus, level 4, by Node, delegates Nothing, tenant Loaded;
         /// Starts a repair, or returns the unfinished one.
-        StartRepair {} -> JobId, level 4, by User | Node, delegates Nothing, tenant Loaded;
+        StartRepair {} -> JobId, level 4, by User | Node, delegates Nothing, tenant Loaded,
+            guests Checked, tokens Refused;
         /// Replaces those of the chunks that are recorded as lost.
         RepairChunks { tenant: TenantId, chunks: Vec<NewChunk> }
             -> RedundantCopies, level 4, by Node, delegates Nothing, tenant Loaded;

@@ -16,27 +16,30 @@ commands! {
     /// Partners, tenants, users, groups.
     pub enum People in Command::People {
         CreatePartner { name: String, display_name: String } -> PartnerId, level 1, by User | Node,
-            delegates Nothing, tenant Unaffected;
+            delegates Nothing, tenant Unaffected, guests Checked, tokens Refused;
         UpdatePartner {
             partner: PartnerId,
             display_name: Option<String>,
             standing: Option<Standing>,
-        } -> PartnerId, level 1, by User | Node, delegates Nothing, tenant Unaffected;
+        } -> PartnerId, level 1, by User | Node, delegates Nothing, tenant Unaffected,
+            guests Checked, tokens Refused;
         CreateTenant {
             partner: PartnerId,
             name: String,
             display_name: String,
-        } -> TenantId, level 1, by User | Node, delegates Nothing, tenant Lifecycle;
+        } -> TenantId, level 1, by User | Node, delegates Nothing, tenant Lifecycle,
+            guests Checked, tokens Refused;
         UpdateTenant {
             tenant: TenantId,
             display_name: Option<String>,
             standing: Option<Standing>,
             settings: Option<TenantSettingsChange>,
-        } -> TenantId, level 1, by User | Node, delegates Nothing, tenant Loaded;
+        } -> TenantId, level 1, by User | Node, delegates Nothing, tenant Loaded,
+            guests Checked, tokens Refused;
         CreateUser { user: NewUser } -> UserId, level 1, by User | Node,
             delegates Administrator if user.admin_role.is_some(),
             leaves NewUser(user.tenant, user.password.is_some(), user.admin_role.is_some()),
-            tenant Loaded;
+            tenant Loaded, guests Checked, tokens Refused;
         /// First sight of a subject in a token: makes the user and the personal share, or answers
         /// the user that is there and notes the sign-in. The address must be verified: it is
         /// believed.
@@ -57,29 +60,32 @@ commands! {
             delegates UserChange(Some(*user), email.as_deref(), admin_role.flatten()),
             leaves Changed(Belonging::Account(*user))
                 if email.is_some() || admin_role.flatten().is_some(),
-            tenant Loaded;
+            tenant Loaded, guests Checked, tokens Refused;
         SetSuspended { user: UserId, suspended: bool } -> UserId, level 1, by User | Node,
-            delegates Nothing, tenant Loaded;
+            delegates Nothing, tenant Loaded, guests Checked, tokens Refused;
         DeleteUser { user: UserId } -> (), level 1, by User | Node,
-            delegates Nothing, tenant Loaded;
+            delegates Nothing, tenant Loaded, guests Checked, tokens Refused;
         CreateGroup { name: String, description: String } -> GroupId, level 1, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         UpdateGroup {
             group: GroupId,
             name: Option<String>,
             description: Option<String>,
-        } -> GroupId, level 1, by User, delegates Nothing, tenant Caller;
-        DeleteGroup { group: GroupId } -> (), level 1, by User, delegates Nothing, tenant Caller;
+        } -> GroupId, level 1, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
+        DeleteGroup { group: GroupId } -> (), level 1, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         AddToGroup { group: GroupId, user: UserId } -> (), level 1, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         RemoveFromGroup { group: GroupId, user: UserId } -> (), level 1, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         SetFavorite { target: Target, favorite: bool } -> (), level 1, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// An administrator sets another user's password, given as an argon2id hash in PHC format.
         ResetPassword { user: UserId, phc: String } -> (), level 2, by User,
             delegates SignInAs(*user),
-            leaves Changed(Belonging::Password(*user)), tenant Caller;
+            leaves Changed(Belonging::Password(*user)), tenant Caller,
+            guests Checked, tokens Refused;
         /// A partner administrator creates the administrator of a tenant that has none.
         CreateAdministrator {
             tenant: TenantId,
@@ -87,7 +93,8 @@ commands! {
             display_name: String,
             phc: Option<String>,
         } -> UserId, level 2, by User, delegates Administrator,
-            leaves NewUser(*tenant, phc.is_some(), true), tenant Loaded;
+            leaves NewUser(*tenant, phc.is_some(), true), tenant Loaded,
+            guests Checked, tokens Refused;
         /// Finds, claims or creates the account of a verified token, and updates its name and
         /// address. Replaces `Provision`.
         SignIn { tenant: TenantId, claims: IdentityClaims } -> UserId, level 3, by Node,
@@ -100,7 +107,8 @@ commands! {
             /// The highest role that the provider may sign in.
             role_max: AdminRole,
         } -> (), level 3, by User | Node, delegates SignInAs(*user),
-            leaves Changed(Belonging::Account(*user)), tenant Loaded;
+            leaves Changed(Belonging::Account(*user)), tenant Loaded,
+            guests Checked, tokens Refused;
         /// Links accounts by address, and returns how many. Skips those that cannot be linked, and
         /// roles above `TenantAdmin`.
         LinkAccounts {
@@ -109,18 +117,19 @@ commands! {
             /// Includes accounts that are linked to this issuer.
             relink: bool,
         } -> u32, level 3, by User | Node, delegates Administrator,
-            leaves Nothing, tenant Loaded;
+            leaves Nothing, tenant Loaded, guests Checked, tokens Refused;
         CancelPendingLink { user: UserId } -> (), level 3, by User | Node,
-            delegates Nothing, tenant Loaded;
+            delegates Nothing, tenant Loaded, guests Checked, tokens Refused;
         /// Replaces the caller's language tags.
         SetLanguage { chosen: Option<String>, browser: Option<String> } -> (), level 3, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Makes the successor the sponsor of some of a user's belongings, named by kind and id.
         TransferBelongings {
             user: UserId,
             successor: UserId,
             belongings: Vec<(String, String)>,
-        } -> (), level 4, by User, delegates Administrator, leaves Nothing, tenant Caller;
+        } -> (), level 4, by User, delegates Administrator, leaves Nothing, tenant Caller,
+            guests Checked, tokens Refused;
     }
 }
 

@@ -15,21 +15,23 @@ commands! {
             effect: Effect,
             permissions: PermissionSet,
             applies_to: AppliesTo,
-        } -> AceId, level 1, by User, delegates Nothing, tenant Caller;
+        } -> AceId, level 1, by User, delegates Nothing, tenant Caller,
+            guests Refused, tokens Refused;
         RemoveEntries { target: Target, which: EntryFilter } -> (), level 1, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Refused, tokens Refused;
         SetInheritance {
             target: Target,
             inherit: bool,
             copy_inherited: bool,
             keep_caller: bool,
-        } -> (), level 1, by User, delegates Nothing, tenant Caller;
+        } -> (), level 1, by User, delegates Nothing, tenant Caller, guests Refused, tokens Refused;
         /// Of an item to a user, or of a share to a user or group.
         TransferOwnership { target: Target, new_owner: Principal } -> (), level 1, by User,
             delegates WriteContent,
-            leaves Nothing, tenant Caller;
+            leaves Nothing, tenant Caller, guests Refused, tokens Refused;
         /// Things were read that only the caller's stored role lets pass: it is recorded.
-        NotePasses { passes: Vec<Pass> } -> (), level 1, by User, delegates Nothing, tenant Caller;
+        NotePasses { passes: Vec<Pass> } -> (), level 1, by User, delegates Nothing, tenant Caller,
+            guests Refused, tokens Refused;
     }
 }
 

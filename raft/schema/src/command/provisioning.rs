@@ -21,7 +21,7 @@ commands! {
             profile: UserProfile,
         } -> UserId, level 2, by User,
             delegates UserChange(existing.map(|(user, _)| user), Some(email), None),
-            leaves Nothing, tenant Caller;
+            leaves Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Creates or changes a group. Skips unknown users and changes that are already in effect.
         SaveGroup {
             existing: Option<GroupId>,
@@ -29,7 +29,8 @@ commands! {
             external_id: Option<Option<String>>,
             add: Vec<UserId>,
             remove: Vec<UserId>,
-        } -> GroupId, level 2, by User, delegates Nothing, tenant Caller;
+        } -> GroupId, level 2, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         /// Applies an event whose signature the node has verified. Returns 1, or 0 if the event is
         /// outdated or concerns an unknown resource.
         ApplyEvent {

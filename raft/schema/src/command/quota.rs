@@ -12,13 +12,14 @@ commands! {
             warning_thresholds: [u8; 3],
             grace_period_days: u32,
             grace_extra_percent: u32,
-        } -> (), level 1, by User | Node, delegates Nothing, tenant Loaded;
+        } -> (), level 1, by User | Node, delegates Nothing, tenant Loaded,
+            guests Checked, tokens Refused;
         Remove { target: QuotaTarget } -> (), level 1, by User | Node,
-            delegates Nothing, tenant Loaded;
+            delegates Nothing, tenant Loaded, guests Checked, tokens Refused;
         SetExempt {
             target: QuotaTarget,
             exempt: bool,
             reason: Option<String>,
-        } -> (), level 1, by User, delegates Nothing, tenant Loaded;
+        } -> (), level 1, by User, delegates Nothing, tenant Loaded, guests Checked, tokens Refused;
     }
 }

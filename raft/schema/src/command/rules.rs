@@ -6,7 +6,7 @@ use super::credential::NewCredential;
 use crate::caller::Scopes;
 use crate::table::belonging::Belonging;
 use crate::table::credential::ExternalIdentity;
-use crate::table::people::AdminRole;
+use crate::table::people::{AdminRole, Principal};
 
 /// The access that a user's command gives to someone without passing the permission evaluator.
 /// Apply refuses the command unless the caller's own credential has that access.
@@ -69,4 +69,43 @@ pub enum TenantRule {
     Lifecycle,
     /// It concerns the cluster or a partner.
     Unaffected,
+}
+
+/// What the users with fewer rights than others may do with a command.
+#[derive(Debug, Clone, Copy)]
+pub struct RestrictedCallers {
+    pub guests: GuestRule,
+    pub tokens: TokenRule,
+}
+
+impl RestrictedCallers {
+    pub(super) const REFUSED: Self =
+        Self { guests: GuestRule::Refused, tokens: TokenRule::Refused };
+}
+
+/// Whether a guest may send a command.
+#[derive(Debug, Clone, Copy)]
+pub enum GuestRule {
+    /// It shares, creates a share, or would give advice that a guest cannot follow.
+    Refused,
+    /// The command's own checks decide. They suffice if it needs an administrator's role or a
+    /// permission on an item, or concerns only the caller's account.
+    Checked,
+    /// As `Checked` if this principal is the guest, and otherwise refused.
+    OnlyFor(Principal),
+}
+
+/// Whether a token with a limit or a delegation may send a command.
+#[derive(Debug, Clone, Copy)]
+pub enum TokenRule {
+    Refused,
+    /// The evaluator checks every item that the command reads or changes, and the command creates
+    /// no access that outlives the token.
+    Checked,
+    /// It writes without asking the evaluator for WRITE, so the token's mask must have that.
+    WithWrite,
+    /// As `WithWrite`, but CREATE also suffices.
+    WithWriteOrCreate,
+    /// It rewrites the user's WebDAV names, so the token must be able to read all shares.
+    WithAllShares,
 }

@@ -15,17 +15,19 @@ commands! {
         /// Moves or copies an item to a name, and returns what has the name afterwards. A
         /// precondition applies to the item.
         TransferByName { transfer: NameTransfer } -> ItemView, level 3, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
         /// Moves a file to the trash, which may be the first step of a save.
-        DeleteByName { file: FileId } -> (), level 3, by User, delegates Nothing, tenant Caller;
+        DeleteByName { file: FileId } -> (), level 3, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         /// Reserves a free name before its content is written. A document that is being saved
         /// returns to it unchanged. Otherwise this creates an empty file.
         ReserveName { folder: ParentRef, name: String } -> ItemView, level 3, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Checked;
         DeclarePredecessors {
             share: ShareId,
             declarations: Vec<Declaration>,
-        } -> Vec<DeclarationStatus>, level 3, by User, delegates Nothing, tenant Caller;
+        } -> Vec<DeclarationStatus>, level 3, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
     }
 }
 

@@ -19,14 +19,16 @@ commands! {
             delegates Nothing, tenant Loaded;
         /// The proposer has checked the caller's password and a code.
         ReplaceRecoveryCodes { digests: Vec<Sha256> } -> (), level 3, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// The proposer has checked the caller's password and a code.
-        Disable {} -> (), level 3, by User, delegates Nothing, tenant Caller;
+        Disable {} -> (), level 3, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         /// An administrator or operator removes another user's second factor.
         Reset { user: UserId } -> (), level 3, by User | Node,
             delegates SignInAs(*user),
-            leaves Nothing, tenant Loaded;
-        SetPolicy { is_required: bool } -> (), level 3, by User, delegates Nothing, tenant Caller;
+            leaves Nothing, tenant Loaded, guests Checked, tokens Refused;
+        SetPolicy { is_required: bool } -> (), level 3, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
     }
 }
 

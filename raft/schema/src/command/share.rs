@@ -17,7 +17,8 @@ commands! {
             is_public: bool,
             quota_bytes: Option<u64>,
             settings: ShareSettingsChange,
-        } -> ShareId, level 1, by User, delegates Nothing, tenant Caller;
+        } -> ShareId, level 1, by User, delegates Nothing, tenant Caller,
+            guests Refused, tokens Refused;
         Update {
             share: ShareId,
             name: Option<String>,
@@ -26,41 +27,48 @@ commands! {
             settings: Option<ShareSettingsChange>,
             /// `Some(None)` takes the quota away. For administrators.
             quota_bytes: Option<Option<u64>>,
-        } -> ShareId, level 1, by User, delegates Nothing, tenant Caller;
-        Delete { share: ShareId } -> ShareId, level 1, by User, delegates Nothing, tenant Caller;
-        Restore { share: ShareId } -> ShareId, level 1, by User, delegates Nothing, tenant Caller;
+        } -> ShareId, level 1, by User, delegates Nothing, tenant Caller,
+            guests Refused, tokens Refused;
+        Delete { share: ShareId } -> ShareId, level 1, by User, delegates Nothing, tenant Caller,
+            guests Refused, tokens Refused;
+        Restore { share: ShareId } -> ShareId, level 1, by User, delegates Nothing, tenant Caller,
+            guests Refused, tokens Refused;
         /// Removes a deleted share for good.
-        Purge { share: ShareId } -> (), level 1, by User, delegates Nothing, tenant Caller;
+        Purge { share: ShareId } -> (), level 1, by User, delegates Nothing, tenant Caller,
+            guests Refused, tokens Refused;
         AddMember {
             share: ShareId,
             principal: Principal,
             role: Role,
             expires_at: Option<Timestamp>,
-        } -> (), level 1, by User, delegates Nothing, tenant Caller;
+        } -> (), level 1, by User, delegates Nothing, tenant Caller, guests Refused, tokens Refused;
         UpdateMember {
             share: ShareId,
             principal: Principal,
             role: Option<Role>,
             expires_at: Option<Option<Timestamp>>,
-        } -> (), level 1, by User, delegates Nothing, tenant Caller;
+        } -> (), level 1, by User, delegates Nothing, tenant Caller, guests Refused, tokens Refused;
         RemoveMember { share: ShareId, principal: Principal } -> (), level 1, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests OnlyFor(*principal), tokens Refused;
         Invite {
             share: ShareId,
             email: String,
             role: Role,
             message: Option<String>,
             days: u32,
-        } -> InvitationRef, level 1, by User, delegates Nothing, tenant Caller;
+        } -> InvitationRef, level 1, by User, delegates Nothing, tenant Caller,
+            guests Refused, tokens Refused;
         ResendInvitation {
             share: ShareId,
             invitation: InvitationId,
-        } -> InvitationRef, level 1, by User, delegates Nothing, tenant Caller;
+        } -> InvitationRef, level 1, by User, delegates Nothing, tenant Caller,
+            guests Refused, tokens Refused;
         RevokeInvitation { share: ShareId, invitation: InvitationId } -> (), level 1, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Refused, tokens Refused;
         AnswerInvitation {
             invitation: InvitationId,
             accept: bool,
-        } -> InvitationRef, level 1, by User, delegates Nothing, tenant Caller;
+        } -> InvitationRef, level 1, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
     }
 }

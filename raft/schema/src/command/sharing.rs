@@ -20,26 +20,27 @@ commands! {
             role: Role,
             message: Option<String>,
             expires_at: Option<Timestamp>,
-        } -> Vec<Granted>, level 4, by User, delegates Nothing, tenant Caller;
+        } -> Vec<Granted>, level 4, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         ChangeGrant {
             target: Target,
             principal: Principal,
             role: Option<Role>,
             /// `Some(None)` removes the end date.
             expires_at: Option<Option<Timestamp>>,
-        } -> (), level 4, by User, delegates Nothing, tenant Caller;
+        } -> (), level 4, by User, delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Every user may remove their own.
         RemoveGrant { target: Target, principal: Principal } -> (), level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         SetContributorSharing {
             share: ShareId,
             enabled: bool,
             /// Whether members can link to their own files. `None` keeps the setting.
             own_file_links: Option<bool>,
-        } -> (), level 4, by User, delegates Nothing, tenant Caller;
+        } -> (), level 4, by User, delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Its outcome does not depend on the target, which need not exist.
         RequestAccess { target: Target, role: Role, message: Option<String> } -> (), level 4,
-            by User, delegates Nothing, tenant Caller;
+            by User, delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         ApproveRequest {
             target: Target,
             user: UserId,
@@ -47,9 +48,9 @@ commands! {
             role: Option<Role>,
             /// By default, the end of the user's present grant on the target, if it has one.
             expires_at: Option<Timestamp>,
-        } -> (), level 4, by User, delegates Nothing, tenant Caller;
+        } -> (), level 4, by User, delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         DeclineRequest { target: Target, user: UserId } -> (), level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
     }
 }
 

@@ -12,12 +12,12 @@ commands! {
             tenant: TenantId,
             provider: Option<Box<TenantProvider>>,
         } -> (), level 3, by User, delegates Administrator if provider.is_some(),
-            leaves IdentityProvider(*tenant), tenant Loaded;
+            leaves IdentityProvider(*tenant), tenant Loaded, guests Checked, tokens Refused;
         /// Replaces the domains. Only a super administrator may.
         SetDomains { tenant: TenantId, domains: Vec<String> } -> (), level 3, by User,
-            delegates Nothing, tenant Loaded;
+            delegates Nothing, tenant Loaded, guests Checked, tokens Refused;
         /// The proposer has checked that the tenant has a provider, if the policy requires one.
         SetPolicy { tenant: TenantId, policy: SignInPolicy } -> (), level 4, by User,
-            delegates Nothing, tenant Loaded;
+            delegates Nothing, tenant Loaded, guests Checked, tokens Refused;
     }
 }

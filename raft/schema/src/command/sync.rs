@@ -17,30 +17,34 @@ commands! {
             name: String,
             platform: String,
             client_version: String,
-        } -> DeviceId, level 1, by User, delegates Nothing, tenant Caller;
-        RemoveDevice { device: DeviceId } -> (), level 1, by User, delegates Nothing, tenant Caller;
+        } -> DeviceId, level 1, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
+        RemoveDevice { device: DeviceId } -> (), level 1, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
         SetPreference {
             device: DeviceId,
             share: ShareId,
             preference: Preference,
-        } -> (), level 1, by User, delegates Nothing, tenant Caller;
+        } -> (), level 1, by User, delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// A device says how far it has come.
         Acknowledge {
             device: DeviceId,
             share: ShareId,
             incarnation: u64,
             position: u64,
-        } -> (), level 1, by User, delegates Nothing, tenant Caller;
+        } -> (), level 1, by User, delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         Apply {
             device: DeviceId,
             share: ShareId,
             strategy: Option<ConflictStrategy>,
             changes: Vec<SyncChange>,
-        } -> SyncOutput, level 1, by User, delegates Nothing, tenant Caller;
+        } -> SyncOutput, level 1, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         ResolveConflict {
             conflict: ConflictId,
             strategy: ConflictStrategy,
-        } -> ConflictId, level 1, by User, delegates Nothing, tenant Caller;
+        } -> ConflictId, level 1, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
     }
 }
 

@@ -15,7 +15,7 @@ commands! {
     pub enum TransferCommand in Command::Transfer {
         StartExport { tenant: TenantId, access: Box<ArchiveAccess> }
             -> JobId, level 3, by User | Node, delegates Administrator,
-            leaves Nothing, tenant Loaded;
+            leaves Nothing, tenant Loaded, guests Checked, tokens Refused;
         StartImport {
             tenant: TenantId,
             name: String,
@@ -24,7 +24,7 @@ commands! {
             options: ImportOptions,
             access: Box<ArchiveAccess>,
         } -> JobId, level 3, by User | Node, delegates Administrator,
-            leaves Nothing, tenant Lifecycle;
+            leaves Nothing, tenant Lifecycle, guests Checked, tokens Refused;
         /// For the admin socket. Users cancel the job.
         Cancel { job: JobId } -> (), level 3, by Node, delegates Nothing, tenant Lifecycle;
         /// Records written chunks, each with one reference until its row is imported.
@@ -41,7 +41,7 @@ commands! {
         /// Like `StartExport`, but leaves out the content that the cluster has lost.
         StartLossyExport { tenant: TenantId, access: Box<ArchiveAccess> }
             -> JobId, level 4, by User | Node, delegates Administrator,
-            leaves Nothing, tenant Loaded;
+            leaves Nothing, tenant Loaded, guests Checked, tokens Refused;
         /// Like `StartImport`, but records the content that the archive lacks as lost.
         StartLossyImport {
             tenant: TenantId,
@@ -50,6 +50,6 @@ commands! {
             options: ImportOptions,
             access: Box<ArchiveAccess>,
         } -> JobId, level 4, by User | Node, delegates Administrator,
-            leaves Nothing, tenant Lifecycle;
+            leaves Nothing, tenant Lifecycle, guests Checked, tokens Refused;
     }
 }

@@ -1,6 +1,6 @@
 //! Declares commands together with their output type, feature level, callers and rules.
 
-use super::{BelongingRule, Command, CommandOutput, DelegationRule, TenantRule};
+use super::{BelongingRule, Command, CommandOutput, DelegationRule, RestrictedCallers, TenantRule};
 use crate::outcome::Answer;
 
 /// A command whose output type is known at compile time.
@@ -41,12 +41,14 @@ pub struct CommandSpec<'a> {
     pub delegation: DelegationRule<'a>,
     pub belonging: BelongingRule,
     pub tenant: TenantRule,
+    pub restricted: RestrictedCallers,
 }
 
 /// Declares a family of commands:
 ///
 /// ```text
-/// Name { fields } -> Output, level N, by User | Node, delegates Nothing, tenant Loaded;
+/// Name { fields } -> Output, level N, by User | Node, delegates Nothing, tenant Loaded,
+///     guests Refused, tokens Refused;
 /// ```
 ///
 /// `delegates` names a [`DelegationRule`], optionally followed by `if CONDITION`, and `tenant` a
@@ -55,6 +57,9 @@ pub struct CommandSpec<'a> {
 /// A command that delegates anything must also say what it `leaves` behind, before `tenant`: a
 /// [`BelongingRule`], optionally followed by `if CONDITION`. Other commands may.
 ///
+/// A command `by User` must say whether `guests` and narrowed `tokens` may send it: a
+/// [`GuestRule`](super::GuestRule) and a [`TokenRule`](super::TokenRule).
+///
 /// Generates the enum that the log stores and apply matches on, and a [`TypedCommand`] struct per
 /// variant for callers to propose.
 macro_rules! commands {
@@ -62,6 +67,16 @@ macro_rules! commands {
         compile_error!("a node has no tenant: choose another `tenant` rule than `Caller`")
     };
     (@caller $caller:ident $tenant:ident) => { $crate::command::CallerKind::$caller };
+    (@restricted []) => { $crate::command::RestrictedCallers::REFUSED };
+    (@restricted [User $($rest:ident)*]) => {
+        compile_error!("a command `by User` needs the clauses `guests RULE, tokens RULE`")
+    };
+    (@restricted [$other:ident $($rest:ident)*]) => {
+        $crate::command::commands!(@restricted [$($rest)*])
+    };
+    (@restricted $callers:tt $guests:expr, $tokens:expr) => {
+        $crate::command::RestrictedCallers { guests: $guests, tokens: $tokens }
+    };
     (@delegation $rule:expr) => { $rule };
     (@delegation $rule:expr, $condition:expr) => {
         if $condition { $rule } else { $crate::command::DelegationRule::Nothing }
@@ -82,7 +97,8 @@ macro_rules! commands {
                 -> $output:ty, level $level:literal, by $($caller:ident)|+,
                 delegates $delegation:ident $(($($granted:expr),+))? $(if $condition:expr)?,
                 $(leaves $belonging:ident $(($($left:expr),+))? $(if $is_left:expr)?,)?
-                tenant $tenant:ident $(($tenant_id:expr))?;
+                tenant $tenant:ident $(($tenant_id:expr))?
+                $(, guests $guests:ident $(($guest:expr))?, tokens $tokens:ident)?;
         )*}
     ) => {
         $(#[$family_doc])*
@@ -110,6 +126,11 @@ macro_rules! commands {
                             $(, $is_left)?)?
                         ),
                         tenant: $crate::command::TenantRule::$tenant $(($tenant_id))?,
+                        restricted: $crate::command::commands!(
+                            @restricted [$($caller)+]
+                            $($crate::command::GuestRule::$guests $(($guest))?,
+                            $crate::command::TokenRule::$tokens)?
+                        ),
                         is_output: |answer| {
                             <$output as $crate::command::CommandOutput>::from_answer(answer)
                                 .is_some()

@@ -20,27 +20,32 @@ commands! {
             checksum: Option<Sha256>,
             client_modified_at: Option<Timestamp>,
             executable: bool,
-        } -> UploadAnswer, level 1, by User | Link, delegates Nothing, tenant Caller;
+        } -> UploadAnswer, level 1, by User | Link, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         /// More chunks, behind those declared so far. `first` is the index of the first of them: a
         /// repeated call declares nothing twice.
         Declare {
             upload: UploadId,
             first: Option<u64>,
             chunks: Vec<Declared>,
-        } -> UploadAnswer, level 1, by User | Link, delegates Nothing, tenant Caller;
+        } -> UploadAnswer, level 1, by User | Link, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         /// Chunks that arrived for a session, verified and durable.
         Receive {
             upload: UploadId,
             chunks: Vec<Received>,
-        } -> RedundantCopies, level 1, by User | Link, delegates Nothing, tenant Caller;
+        } -> RedundantCopies, level 1, by User | Link, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
         /// The checksum, where the node computed it from the bytes; and the one that the client
         /// gives, where it did not when the session was opened.
         Complete {
             upload: UploadId,
             computed: Option<Computed>,
             declared: Option<Sha256>,
-        } -> CommitOutput, level 1, by User | Link, delegates Nothing, tenant Caller;
-        Abort { upload: UploadId } -> (), level 1, by User | Link, delegates Nothing, tenant Caller;
+        } -> CommitOutput, level 1, by User | Link, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
+        Abort { upload: UploadId } -> (), level 1, by User | Link, delegates Nothing, tenant Caller,
+            guests Checked, tokens Checked;
     }
 }
 

@@ -13,21 +13,23 @@ commands! {
     pub enum VectorizationCommand in Command::Vectorization {
         CreateProvider { row: Box<Provider> } -> ProviderId, level 2, by User,
             delegates ReadContent,
-            leaves Created, tenant Caller;
+            leaves Created, tenant Caller, guests Checked, tokens Refused;
         UpdateProvider { id: ProviderId, base: u64, row: Box<Provider> } -> (), level 2, by User,
             delegates ReadContent,
-            leaves Changed(Belonging::EmbeddingProvider(*id)), tenant Caller;
+            leaves Changed(Belonging::EmbeddingProvider(*id)), tenant Caller,
+            guests Checked, tokens Refused;
         DeleteProvider { id: ProviderId } -> (), level 2, by User,
             delegates ReadContent,
-            leaves Changed(Belonging::EmbeddingProvider(*id)), tenant Caller;
+            leaves Changed(Belonging::EmbeddingProvider(*id)), tenant Caller,
+            guests Checked, tokens Refused;
         CreatePolicy { row: Box<Policy> } -> VectorPolicyId, level 2, by User,
             delegates ReadContent,
-            leaves Nothing, tenant Caller;
+            leaves Nothing, tenant Caller, guests Checked, tokens Refused;
         UpdatePolicy { id: VectorPolicyId, base: u64, row: Box<Policy> } -> (), level 2, by User,
             delegates ReadContent,
-            leaves Nothing, tenant Caller;
+            leaves Nothing, tenant Caller, guests Checked, tokens Refused;
         DeletePolicy { id: VectorPolicyId } -> (), level 2, by User,
             delegates ReadContent,
-            leaves Nothing, tenant Caller;
+            leaves Nothing, tenant Caller, guests Checked, tokens Refused;
     }
 }

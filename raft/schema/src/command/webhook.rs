@@ -11,19 +11,19 @@ commands! {
         /// The destination receives the events that follow its creation.
         Create { row: Box<Webhook> } -> WebhookId, level 2, by User,
             delegates Nothing,
-            leaves Created, tenant Caller;
+            leaves Created, tenant Caller, guests Checked, tokens Refused;
         /// Refused unless the stored row has the mark `base`.
         Update { id: WebhookId, base: u64, row: Box<Webhook> } -> (), level 2, by User,
             delegates Nothing,
-            leaves Changed(Belonging::Webhook(*id)), tenant Caller;
+            leaves Changed(Belonging::Webhook(*id)), tenant Caller, guests Checked, tokens Refused;
         Delete { id: WebhookId } -> (), level 2, by User, delegates Nothing,
-            leaves Changed(Belonging::Webhook(*id)), tenant Caller;
+            leaves Changed(Belonging::Webhook(*id)), tenant Caller, guests Checked, tokens Refused;
         /// Makes all retries due. With `from`, also sends the events from that number on again.
         Resume { id: WebhookId, from: Option<u64> } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Adds a test to the delivery log.
         LogTest { id: WebhookId, attempt: Attempt } -> (), level 2, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Records a round of attempts. Has no effect unless `round` is the cursor's.
         Settle {
             key: WebhookKey,
@@ -36,9 +36,9 @@ commands! {
         } -> (), level 2, by Node, delegates Nothing, tenant Loaded;
         /// Queues one more attempt for a set-aside event, or for all of them.
         Resend { id: WebhookId, number: Option<u64> } -> (), level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         /// Removes a set-aside event from the list, or all of them.
         Dismiss { id: WebhookId, number: Option<u64> } -> (), level 4, by User,
-            delegates Nothing, tenant Caller;
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
     }
 }

@@ -9,13 +9,13 @@ use crate::format::{Encoded, Format, FormatError, Initial, Upgrade, Upgraded};
 tables! {
     /// By the tenant's own count of events.
     Events(110, "events"): (TenantId, u64) => Event, in Upgraded<Event>,
-        owner Tenant, archive Carried;
+        owner Tenant, archive Carried, expires Swept(AuditEvents);
     Chains(111, "chains"): (TenantId,) => Chain, owner Tenant, archive Carried;
     Outcomes(112, "outcomes"): (TenantId, UserId, String) => Remembered,
         owner Tenant, archive Stays;
     /// When outcomes may be forgotten.
     OutcomesByAge(113, "outcomes_by_age"): (Timestamp, TenantId, UserId, String) => (),
-        owner Row(|key, ()| key.1), archive Stays;
+        owner Row(|key, ()| key.1), archive Stays, expires Swept(Outcomes) from Outcomes;
     /// What a caller was told of an outcome, where that says more than the outcome does. It goes
     /// when the outcome under the same key goes.
     Answers(114, "answers"): (TenantId, UserId, String) => KeptAnswer,

@@ -15,7 +15,7 @@ tables! {
         owner QuotaTarget, archive Carried;
     /// By the start of the period. A period without use has no row.
     BudgetUsages(151, "budget_usages"): (QuotaTarget, BudgetKind, Period, Timestamp) => BudgetUsage,
-        owner QuotaTarget, archive Carried;
+        owner QuotaTarget, archive Carried, expires OnWrite;
     /// A tenant without a row has the default limits.
     TenantRateLimits(152, "tenant_rate_limits"): (TenantId,) => RateLimits,
         owner Tenant, archive Carried;

@@ -12,7 +12,8 @@ use super::share::Shares;
 use super::tables;
 
 tables! {
-    Changes(50, "changes"): (TenantId, ShareId, u64) => Change, owner Tenant, archive Carried;
+    Changes(50, "changes"): (TenantId, ShareId, u64) => Change, owner Tenant, archive Carried,
+        expires Swept(Changes);
     /// The tenant's order over the changes of all its shares.
     TenantChanges(51, "tenant_changes"): (TenantId, u64) => (ShareId, u64),
         owner Tenant, archive Carried;

@@ -25,7 +25,8 @@ tables! {
     Coded(75, "coded"): (TenantId, u8, u8) => u64, owner Tenant, archive Stays;
     /// Backups under way, by the log index at which each began, and until when it holds by log
     /// time. No chunk is reaped that was condemned after one began.
-    Holds(76, "holds"): (u64,) => Timestamp, owner Cluster, archive Stays;
+    Holds(76, "holds"): (u64,) => Timestamp, owner Cluster, archive Stays,
+        expires Swept(BackupPins);
     /// Chunks whose bytes are lost, with the generation that is: they have to be sent again.
     Lost(77, "lost"): (TenantId, Sha256) => Generation,
         owner Tenant, archive Stays, where child_of Chunks[0, 1];

@@ -37,7 +37,8 @@ tables! {
     /// Edited and deleted texts that a legal hold or retention policy protects, by the number of
     /// edits before them.
     KeptTexts(743, "kept_comment_texts"): (TenantId, FileId, CommentId, u32) => KeptText,
-        owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing,
+        owner Tenant, archive Carried, expires Swept(Retention),
+        on copy Nothing, move Nothing, restore Nothing,
         where child_of CommentedFiles[0, 1];
     /// The next kept text that expiry examines. Without a row, it starts at the first.
     KeptTextSweeps(744, "kept_comment_text_sweeps"): () => (TenantId, FileId, CommentId, u32),

@@ -45,7 +45,8 @@ tables! {
         owner Tenant, archive Stays;
     /// When to check an upload next: to expire it, or to release the parts of one that has ended.
     MultipartDue(176, "multipart_due"): (Timestamp, TenantId, UploadId) => (UserId, String),
-        owner Row(|key, _| key.1), archive Stays;
+        owner Row(|key, _| key.1), archive Stays,
+        expires Swept(MultipartUploads) from MultipartUploads;
     /// The folders under which a user's clients know their shares (feature level 3).
     MountNames(177, "mount_names"): (TenantId, UserId) => BTreeMap<ShareId, MountName>,
         owner Tenant, archive Carried, where child_of Users[0, 1];

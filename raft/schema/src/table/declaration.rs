@@ -1,5 +1,6 @@
 //! The declaration of a table, which states every rule that applies to its rows.
 
+use super::expiry::{Expiry, Removal};
 use super::owner::Ownership;
 use super::parent::Relation;
 use super::{Key, Kind, Table, decode_key};
@@ -25,8 +26,9 @@ pub struct TableInfo {
     pub kind: Kind,
     pub name: &'static str,
     pub(super) owner: Ownership,
-    pub archive: ArchiveRule,
+    pub(crate) archive: ArchiveRule,
     pub item_hooks: Option<&'static ItemHooks>,
+    pub expiry: Option<Expiry>,
     pub(super) parents: &'static [Relation],
     pub(super) check_key: fn(&[u8]) -> Result<(), FormatError>,
     pub(super) check_row: fn(&[u8]) -> Result<(), FormatError>,
@@ -39,6 +41,7 @@ impl TableInfo {
         archive: ArchiveRule,
         item_hooks: Option<&'static ItemHooks>,
         parents: &'static [Relation],
+        expiry: Option<Expiry>,
     ) -> Self {
         assert!(
             T::Key::STARTS_WITH_TENANT || !matches!(owner, Ownership::Tenant),
@@ -52,9 +55,22 @@ impl TableInfo {
             item_hooks.is_some() || !T::Key::NAMES_ITEM,
             "a table whose key names an item needs `on copy HOOK, move HOOK, restore HOOK`"
         );
+        if T::Key::HAS_TIME {
+            let expiry = expiry.expect("a table whose key has a time needs an `expires` clause");
+            assert!(
+                expiry.source.is_some()
+                    || matches!(expiry.removal, Removal::OnWrite | Removal::Never),
+                "a queue needs `from TABLE`, the source of its times"
+            );
+            assert!(
+                expiry.rebuild.is_some()
+                    == (matches!(archive, ArchiveRule::Rebuilt) && !owner.is_prefix()),
+                "`as |key, row, now| ENTRIES` goes with `archive Rebuilt` in a queue of all tenants"
+            );
+        }
         let (check_key, check_row) = (check_key::<T::Key>, check_row::<T::Format>);
         let (kind, name) = (T::KIND, T::NAME);
-        Self { kind, name, owner, archive, item_hooks, parents, check_key, check_row }
+        Self { kind, name, owner, archive, item_hooks, expiry, parents, check_key, check_row }
     }
 }
 
@@ -70,7 +86,9 @@ fn check_row<F: Format>(value: &[u8]) -> Result<(), FormatError> {
 ///
 /// ```text
 /// Name(kind, "name"): Key => Row, in Upgraded<Row>,
-///     owner Tenant, archive Carried, on copy Run(Properties), move Nothing, restore Nothing,
+///     owner Tenant, archive Rebuilt,
+///     expires Swept(Locks) from Locks as |key, row, now| [(queue_key, queue_row)],
+///     on copy Run(Properties), move Nothing, restore Nothing,
 ///     where deleted_with Items[0, 1], child_of Users[0, 2];
 /// ```
 ///
@@ -81,11 +99,15 @@ fn check_row<F: Format>(value: &[u8]) -> Result<(), FormatError> {
 /// - `where` lists parents, each with the positions of the key parts that form the parent's key.
 ///   The recount reports a row whose parent is gone. With `deleted_with`,
 ///   [`delete_children`](super::delete_children) also deletes it.
+/// - `expires` names a [`Removal`], and is required if the key has a time. A queue says `from`
+///   which table its times are. `as` returns the entries for one row of that table, for an import.
 ///
 /// Also defines the module's `TABLES`, which is reported as dead code until `check.rs` lists it.
 macro_rules! tables {
     (@format $row:ty) => { $crate::format::Initial<$row> };
     (@format $row:ty, $format:ty) => { $format };
+    (@option) => { None };
+    (@option $value:expr) => { Some($value) };
     (@hooks) => { None };
     (@hooks $($field:ident $hook:ident $(($kind:ident $run:ident))?),+) => {
         Some(&$crate::table::hooks::ItemHooks {
@@ -97,6 +119,8 @@ macro_rules! tables {
         $table:ident($kind:literal, $name:literal): $key:ty => $row:ty, $(in $format:ty,)?
             owner $owner:ident $((|$owned_key:pat_param, $owned_row:pat_param| $tenant:expr))?,
             archive $archive:ident
+            $(, expires $removal:ident $(($sweep:ident))? $(from $source:ty
+                $(as |$from_key:pat_param, $from_row:pat_param, $now:pat_param| $entries:expr)?)?)?
             $(, on copy $copy:ident $(($on_copy:ident))?, move $move:ident $(($on_move:ident))?,
                 restore $restore:ident $(($on_restore:ident))?)?
             $(, where $($clause:ident $parent:ty [$($at:tt),+]),+)?;
@@ -129,6 +153,19 @@ macro_rules! tables {
                     on_restore $restore $((RestoreHook $on_restore))?
                 )?),
                 &[$($($crate::table::parent::relation!($table $clause $parent [$($at),+])),+)?],
+                $crate::table::tables!(@option $($crate::table::expiry::Expiry {
+                    removal: $crate::table::expiry::Removal::$removal
+                        $(($crate::table::expiry::Sweep::$sweep))?,
+                    source: $crate::table::tables!(
+                        @option $(<$source as $crate::table::Table>::KIND)?
+                    ),
+                    rebuild: $crate::table::tables!(@option $($(|tables, $now| {
+                        $crate::table::expiry::rebuild::<$table, $source, _>(
+                            tables,
+                            |$from_key, $from_row| $entries,
+                        )
+                    })?)?),
+                })?),
             )
         ),*];
     };

@@ -15,7 +15,8 @@ pub const GUESTS_LEVEL: u32 = 4;
 tables! {
     /// One row for each guest that is neither deleted nor converted.
     Guests(710, "guests"): (TenantId, UserId) => Guest,
-        owner Tenant, archive Carried, where deleted_with Users[0, 1];
+        owner Tenant, archive Carried, expires Swept(Guests),
+        where deleted_with Users[0, 1];
     GuestPolicies(711, "guest_policies"): (TenantId,) => GuestPolicy, owner Tenant, archive Carried;
     /// The guests that a user has recently invited.
     SponsorInvitations(712, "sponsor_invitations"): (TenantId, UserId) => InvitationCount,

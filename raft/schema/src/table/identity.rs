@@ -18,7 +18,8 @@ tables! {
     Grants(122, "grants"): (Sha256,) => Grant,
         owner Row(|_, row| row.user.map(|user| user.0)), archive Stays;
     /// Holds only digests, and tolerates a missing grant, so no tenant owns it.
-    GrantsByAge(123, "grants_by_age"): (Timestamp, Sha256) => (), owner Cluster, archive Stays;
+    GrantsByAge(123, "grants_by_age"): (Timestamp, Sha256) => (), owner Cluster, archive Stays,
+        expires Swept(SignIns) from Grants;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -44,11 +44,13 @@ tables! {
         where deleted_with Items[0, 1];
     /// What is in the trash, oldest first.
     TrashByAge(39, "trash_by_age"): (TenantId, ShareId, Timestamp, ItemId) => (),
-        owner Tenant, archive Rebuilt, on copy Nothing, move BuiltIn, restore Nothing,
+        owner Tenant, archive Rebuilt, expires Swept(Trash) from Items,
+        on copy Nothing, move BuiltIn, restore Nothing,
         where child_of Shares[0, 1], child_of Items[0, 3];
     /// Versions that are not current, by when they ceased to be.
     VersionsByAge(45, "versions_by_age"): (TenantId, ShareId, Timestamp, FileId, u32) => (),
-        owner Tenant, archive Rebuilt, on copy Nothing, move BuiltIn, restore BuiltIn,
+        owner Tenant, archive Rebuilt, expires Swept(Versions) from Versions,
+        on copy Nothing, move BuiltIn, restore BuiltIn,
         where child_of Shares[0, 1], child_of Versions[0, 3, 4];
     /// Versions whose checksum is still to be computed or compared. A row may outlive its version:
     /// whoever looks then drops it.

@@ -21,7 +21,8 @@ tables! {
     TenantJobs(202, "tenant_jobs"): (TenantId, JobId) => Option<UserId>,
         owner Tenant, archive Stays;
     /// Jobs that are no longer active, by the time at which their rows are deleted.
-    JobsByExpiry(203, "jobs_by_expiry"): (Timestamp, JobId) => JobState, owner Job, archive Stays;
+    JobsByExpiry(203, "jobs_by_expiry"): (Timestamp, JobId) => JobState, owner Job, archive Stays,
+        expires Swept(Jobs) from Jobs;
     SubtreeJobs(204, "subtree_jobs"): (JobId,) => SubtreeJob, owner Job, archive Stays;
     /// Items that are read-only, with all their descendants, while a job works on them.
     SubtreeLocks(205, "subtree_locks"): (TenantId, ItemId, JobId) => ShareId,

@@ -45,6 +45,7 @@ pub trait Part: Sized {
     const IS_TENANT: bool = false;
     /// Whether it can name a file or a folder.
     const NAMES_ITEM: bool = false;
+    const HAS_TIME: bool = false;
     fn write(&self, bytes: &mut Vec<u8>);
     fn read(reader: &mut KeyReader<'_>) -> Option<Self>;
 }
@@ -53,6 +54,7 @@ pub trait Part: Sized {
 pub trait Key: Sized {
     const STARTS_WITH_TENANT: bool = false;
     const NAMES_ITEM: bool = false;
+    const HAS_TIME: bool = false;
     fn write(&self, bytes: &mut Vec<u8>);
     fn read(reader: &mut KeyReader<'_>) -> Option<Self>;
 }
@@ -138,6 +140,7 @@ impl Part for Generation {
 }
 
 impl Part for Timestamp {
+    const HAS_TIME: bool = true;
     fn write(&self, bytes: &mut Vec<u8>) {
         // Flipping the sign bit makes byte order the order of signed numbers.
         bytes.extend((self.millis() ^ i64::MIN).to_be_bytes());
@@ -180,6 +183,7 @@ macro_rules! tuples_are_keys {
         impl<$($part: Part),*> Key for ($($part,)*) {
             const STARTS_WITH_TENANT: bool = A::IS_TENANT;
             const NAMES_ITEM: bool = $($part::NAMES_ITEM)||*;
+            const HAS_TIME: bool = $($part::HAS_TIME)||*;
             fn write(&self, bytes: &mut Vec<u8>) {
                 $(self.$at.write(bytes);)*
             }

@@ -29,7 +29,8 @@ tables! {
     /// What a session, by expiry and id, was already counted for: the bytes of a version that it
     /// may still read, or under [`view_grant`] that it counted as a view.
     LinkGrants(144, "link_grants"): (TenantId, LinkId, Timestamp, u64, VersionId) => u64,
-        owner Tenant, archive Carried, where child_of Links[0, 1];
+        owner Tenant, archive Carried, expires OnWrite,
+        where child_of Links[0, 1];
     LinkAttempts(145, "link_attempts"): (TenantId, LinkId) => Attempts,
         owner Tenant, archive Carried, where child_of Links[0, 1];
     LinkPolicies(146, "link_policies"): (TenantId,) => LinkPolicy, owner Tenant, archive Carried;

@@ -12,7 +12,10 @@ tables! {
         owner Tenant, archive Carried, on copy Nothing, move BuiltIn, restore Nothing;
     /// Locks by expiry time.
     LocksDue(196, "locks_due"): (Timestamp, TenantId, ShareId, Target, LockId) => (),
-        owner Row(|key, ()| key.1), archive Rebuilt, on copy Nothing, move BuiltIn, restore Nothing;
+        owner Row(|key, ()| key.1), archive Rebuilt,
+        expires Swept(Locks) from Locks as |(tenant, share, target, id), lock, _|
+            [((lock.expires_at, tenant, share, target, id), ())],
+        on copy Nothing, move BuiltIn, restore Nothing;
 }
 
 /// The longest time for which a lock is granted or refreshed.

@@ -16,7 +16,7 @@ tables! {
     MailSenders(160, "mail_senders"): (u64,) => (), owner Cluster, archive Stays;
     /// By the time of the next attempt, then by sequence number.
     MailQueue(161, "mail_queue"): (Timestamp, u64) => QueuedMail,
-        owner Row(|_, row| row.tenant), archive Stays;
+        owner Row(|_, row| row.tenant), archive Stays, expires ByWorker from MailQueue;
     /// By [`MailContent::class`], so that one kind of message cannot crowd out another.
     MailAllowances(162, "mail_allowances"): (TenantId, u8) => MailAllowance,
         owner Tenant, archive Stays;

@@ -37,6 +37,7 @@ pub mod deletion;
 pub mod derived;
 pub mod device;
 pub mod directory_sync;
+pub mod expiry;
 pub mod guest;
 pub mod hooks;
 pub mod identity;

@@ -20,7 +20,9 @@ tables! {
     /// that was deleted with its recipient.
     NoticesByAge(731, "notices_by_age"):
         (Timestamp, TenantId, u64) => (Principal, u8, Option<UserId>),
-        owner Row(|key, _| key.1), archive Rebuilt;
+        owner Row(|key, _| key.1), archive Rebuilt,
+        expires Swept(Notices) from Notices as |(tenant, recipient, section, number), notice, _|
+            [((notice.at, tenant, number), (recipient, section, notice.author))];
     NoticesByAuthor(732, "notices_by_author"): (TenantId, UserId, u64) => Principal,
         owner Tenant, archive Rebuilt, where child_of Users[0, 1];
     /// The number of the tenant's newest notice.
@@ -33,7 +35,9 @@ tables! {
         where deleted_with Users[0, 1];
     /// By [`Inbox::next_digest_at`].
     DigestsDue(736, "digests_due"): (Timestamp, TenantId, UserId) => (),
-        owner Row(|key, _| key.1), archive Rebuilt;
+        owner Row(|key, _| key.1), archive Rebuilt,
+        expires ByWorker from Inboxes as |(tenant, user), inbox, _|
+            inbox.next_digest_at.map(|due| ((due, tenant, user), ()));
     /// Mail that is not in the queue yet, by its class and the number of its first notice.
     Mailings(737, "mailings"): (TenantId, u8, u64) => Mailing, owner Tenant, archive Stays;
     /// [`Follows`] the other way round.

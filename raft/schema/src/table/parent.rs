@@ -25,7 +25,7 @@ pub(super) struct Relation {
 }
 
 /// A table that `deleted_with` may name, because apply calls [`delete_children`] for its rows.
-pub(crate) trait Cascade: Table {}
+pub trait Cascade: Table {}
 
 impl Cascade for super::compliance::LegalHolds {}
 impl Cascade for super::connector::Connectors {}

@@ -11,7 +11,7 @@ use super::tables;
 
 tables! {
     /// The id of each restore in this cluster's past, by the log time at which it began.
-    Restores(310, "restores"): (Timestamp,) => u64, owner Cluster, archive Stays;
+    Restores(310, "restores"): (Timestamp,) => u64, owner Cluster, archive Stays, expires Never;
     /// Absent if nothing is paused.
     PausedIntegrations(311, "paused_integrations"): () => Vec<Integration>,
         owner Cluster, archive Stays;

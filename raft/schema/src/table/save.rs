@@ -17,7 +17,10 @@ tables! {
         owner Tenant, archive Carried, on copy Nothing, move BuiltIn, restore Nothing;
     /// When to prune a name's history next.
     NameHistoriesDue(191, "name_histories_due"): (Timestamp, TenantId, Target, String) => (),
-        owner Row(|key, ()| key.1), archive Rebuilt, on copy Nothing, move BuiltIn, restore Nothing;
+        owner Row(|key, ()| key.1), archive Rebuilt,
+        expires Swept(NameHistories) from NameHistories as |(tenant, folder, name), history, _|
+            history.due.map(|due| ((due, tenant, folder, name), ())),
+        on copy Nothing, move BuiltIn, restore Nothing;
     /// Kept until the item is purged or a user changes its ACL.
     RestrictionOrigins(192, "restriction_origins"): (TenantId, ItemId) => RestrictionOrigin,
         owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing,

@@ -20,7 +20,8 @@ tables! {
     PrincipalShares(22, "principal_shares"): (TenantId, Principal, ShareId) => (),
         owner Tenant, archive Carried, where child_of Members[0, 2, 1];
     Invitations(23, "invitations"): (TenantId, ShareId, InvitationId) => Invitation,
-        owner Tenant, archive Carried, where child_of Shares[0, 1];
+        owner Tenant, archive Carried, expires Swept(Invitations),
+        where child_of Shares[0, 1];
     /// By the invited address, folded to lower case.
     InvitationsByEmail(24, "invitations_by_email"): (TenantId, String, InvitationId) => ShareId,
         owner Tenant, archive Carried;
@@ -30,7 +31,10 @@ tables! {
         owner Tenant, archive Rebuilt, where child_of Shares[0, 1];
     /// Memberships by expiry time, until the expiry is in the change feed (feature level 2).
     MemberExpiries(26, "member_expiries"): (Timestamp, TenantId, ShareId, Principal) => Role,
-        owner Row(|key, _| key.1), archive Rebuilt;
+        owner Row(|key, _| key.1), archive Rebuilt,
+        expires Swept(Memberships) from Members as |(tenant, share, principal), member, now|
+            member.expires_at.filter(|end| *end > now)
+                .map(|end| ((end, tenant, share, principal), member.role));
     ExpiryBackfills(27, "expiry_backfills"): () => ExpiryBackfill, owner Cluster, archive Stays;
 }
 

@@ -3,7 +3,7 @@
 use node_base::{Duration, Role, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::acl::Target;
+use super::acl::{Lists, Target, ends};
 use super::item::Trashed;
 use super::people::{Principal, Users};
 use super::share::{Share, ShareKind, ShareSettings};
@@ -17,12 +17,18 @@ pub const REQUEST_KEPT: Duration = Duration::from_secs(30 * 86_400);
 tables! {
     /// The ACLs that have an entry which ends at this time.
     GrantExpiries(700, "grant_expiries"): (Timestamp, TenantId, Target) => (),
-        owner Row(|key, ()| key.1), archive Rebuilt, on copy Nothing, move BuiltIn, restore BuiltIn;
+        owner Row(|key, ()| key.1), archive Rebuilt,
+        expires Swept(Grants) from Lists as |(tenant, target), entries, _|
+            ends(&entries).into_iter().map(move |end| ((end, tenant, target), ())),
+        on copy Nothing, move BuiltIn, restore BuiltIn;
     /// Unanswered requests. They expire by age, so they may outlive their item and their user.
     AccessRequests(701, "access_requests"): (TenantId, Target, UserId) => AccessRequest,
         owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing;
     AccessRequestsByAge(702, "access_requests_by_age"): (Timestamp, TenantId, Target, UserId) => (),
-        owner Row(|key, ()| key.1), archive Rebuilt, on copy Nothing, move Nothing, restore Nothing;
+        owner Row(|key, ()| key.1), archive Rebuilt,
+        expires Swept(Grants) from AccessRequests as |(tenant, target, user), request, _|
+            [((request.requested_at, tenant, target, user), ())],
+        on copy Nothing, move Nothing, restore Nothing;
     /// When a user last asked for access, also to items that do not exist. Oldest first.
     AccessRequestTimes(703, "access_request_times"): (TenantId, UserId) => Vec<Timestamp>,
         owner Tenant, archive Carried, where deleted_with Users[0, 1];

@@ -18,7 +18,7 @@ tables! {
     /// When a session is to be looked at next: to expire it, or to forget one that has ended. It
     /// may have been active meanwhile; then the row moves on.
     UploadsDue(63, "uploads_due"): (Timestamp, TenantId, UploadId) => (),
-        owner Row(|key, ()| key.1), archive Stays;
+        owner Row(|key, ()| key.1), archive Stays, expires Swept(Uploads) from Uploads;
     /// Manifests that nobody holds any more, with the wants of a session that gave up: to be
     /// released page by page.
     Dropped(64, "dropped"): (TenantId, UploadId) => (),

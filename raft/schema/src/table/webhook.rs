@@ -30,7 +30,8 @@ tables! {
         owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];
     /// By failed attempts, the time of the last one, and event number.
     WebhookRetries(211, "webhook_retries"): (TenantId, WebhookId, u8, Timestamp, u64) => (),
-        owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];
+        owner Tenant, archive Carried, expires ByWorker from WebhookRetries,
+        where deleted_with Webhooks[0, 1];
     /// By the destination's own count of attempts, from 0.
     WebhookDeliveries(212, "webhook_deliveries"): (TenantId, WebhookId, u64) => Delivery,
         owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];

@@ -26,6 +26,7 @@ use raft_schema::{field, table};
 
 use super::audit::{self, Draft};
 use super::{Step, Stop, job};
+use crate::rules::audit::PayloadText;
 use crate::rules::authorize;
 
 const RUNS_KEPT: usize = 100;

@@ -1,4 +1,4 @@
-use node_base::{Duration, Role, Timestamp, UserId, sha256};
+use node_base::{Duration, NodeId, Role, Timestamp, UserId, sha256};
 use raft_meta::query;
 use raft_meta::query::clock::{self, ClockProblem};
 use raft_schema::command::clock::{Confirm, CorrectRows, Reset};
@@ -6,8 +6,8 @@ use raft_schema::command::compliance::PutPolicy;
 use raft_schema::command::share::AddMember;
 use raft_schema::command::upkeep::{Expire, Hold};
 use raft_schema::command::{ItemCommand, TypedCommand, identity, job};
+use raft_schema::counted::Counted;
 use raft_schema::outcome::{Answer, Outcome, Refusal};
-use raft_schema::table;
 use raft_schema::table::clock::{ClockReset, ClockResets, STEP_MAX};
 use raft_schema::table::cluster::{AgreedLevels, Clusters};
 use raft_schema::table::compliance::{RetentionAction, RetentionTerms, RetentionTrigger, Subject};
@@ -15,6 +15,7 @@ use raft_schema::table::identity::{Grant, GrantKind};
 use raft_schema::table::item::{ItemId, ItemState};
 use raft_schema::table::people::Principal;
 use raft_schema::table::share::MemberExpiries;
+use raft_schema::{Caller, table};
 
 use crate::fixture::follower::Tree;
 
@@ -189,4 +190,23 @@ fn rows_are_corrected_in_steps() {
     while run(&mut tree, CorrectRows { limit: 1 }) == Ok(Answer::Worked(1)) {}
     assert!(!clock::is_correcting(&tree.fixture.tables).unwrap());
     assert!(tree.items().iter().all(|(_, item)| item.created_at == to));
+}
+
+#[test]
+fn a_reset_corrects_the_source_of_every_queue() {
+    let mut tree = Tree::new();
+    let before = jump(&mut tree, YEAR);
+    reset(&mut tree, before, true).unwrap();
+    let mut tables = Counted::new(tree.fixture.tables.clone());
+    // The reset itself has run the first passes.
+    let row = clock::last_reset(&tables).unwrap().unwrap();
+    let row = ClockReset { next: Some((0, Vec::new())), ..row };
+    table::put::<ClockResets>(&mut tables, &(), &row).unwrap();
+    let command = CorrectRows { limit: 1_000 }.into_command();
+    let proposal = tree.fixture.proposal(Caller::Node(NodeId(1)), command);
+    crate::apply(&mut tables, tree.fixture.index + 1, &proposal).unwrap().unwrap();
+    let scanned = tables.scanned.into_inner();
+    let queues = table::definitions().filter_map(|it| Some((it.name, it.expiry?.source?)));
+    let (corrected, missed): (Vec<_>, Vec<_>) = queues.partition(|it| scanned.contains(&it.1));
+    assert!(missed.is_empty() && !corrected.is_empty(), "no pass corrects {missed:?}");
 }

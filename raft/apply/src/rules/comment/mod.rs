@@ -9,7 +9,6 @@ use node_base::{CommentId, FileId, Permission, UserId};
 
 use self::store::CommentKey;
 pub(crate) use self::store::{expire, forget, restore};
-use crate::rules::{self, authorize};
 use raft_meta::query::comment::{may_moderate, view};
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
@@ -26,6 +25,7 @@ use raft_schema::{field, table};
 use super::audit::{self, Draft};
 use super::item::place::live;
 use super::{Step, Stop};
+use crate::rules::authorize;
 
 pub(super) fn run(step: &mut Step<'_>, command: &CommentCommand) -> Result<Answer, Stop> {
     let (tenant, _) = step.who()?;
@@ -211,7 +211,7 @@ fn delete(step: &mut Step<'_>, key: CommentKey) -> Result<(), Stop> {
             return Err(Refusal::OwnerOnly.into());
         }
         // Records an administrator's override.
-        apply::authorize(step, &chain, Permission::ManagePermissions)?;
+        authorize::require(step, &chain, Permission::ManagePermissions)?;
     }
     store::delete(step, key, &row)?;
     record(step, "comment.deleted", key, &row)

@@ -113,7 +113,7 @@ fn apply_one(
     }
     if let Some(conflict) = conflict.filter(|_| scope.strategy != ConflictStrategy::Manual) {
         let resolve = SyncCommand::ResolveConflict { conflict, strategy: scope.strategy };
-        apply::run(step, &Command::Sync(resolve))?;
+        rules::run(step, &Command::Sync(resolve))?;
     }
     let mut version = None;
     if let Some(record) = &change.record {
@@ -149,7 +149,7 @@ fn act(
         }
         ChangeAction::Move { item, to, name } => {
             let before = Chain::of(step.reader(), scope.lease.tenant, item)?;
-            apply::run(step, &Command::Item(ItemCommand::Move { item, to, name: Some(name) }))?;
+            rules::run(step, &Command::Item(ItemCommand::Move { item, to, name: Some(name) }))?;
             if let Some(before) = before {
                 departure::note_moved(step, scope.key(item), &before)?;
             }
@@ -175,7 +175,7 @@ fn act(
             return Ok((item, None, Vec::new()));
         }
     };
-    match apply::run(step, &command)? {
+    match rules::run(step, &command)? {
         Answer::Item(view) => Ok((view.id, None, Vec::new())),
         Answer::Committed { view, superfluous } => Ok((view.id, None, superfluous)),
         Answer::Conflicted { conflict, row, superfluous } => {
@@ -233,6 +233,6 @@ fn delete(
         table::delete::<SyncRecords>(step.tables, &scope.key(id))?;
         departure::note_deleted(step, scope.key(id), record, sign.clone())?;
     }
-    apply::run(step, &Command::Item(ItemCommand::Delete { item: top }))?;
+    rules::run(step, &Command::Item(ItemCommand::Delete { item: top }))?;
     Ok((top, None, Vec::new()))
 }

@@ -28,7 +28,7 @@ use raft_schema::tables::TableError;
 use super::audit::{self, Draft};
 use super::item::{self, Update};
 use super::{Step, Stop};
-use crate::rules;
+use crate::rules::authorize;
 
 pub(super) fn run(step: &mut Step<'_>, command: &DavCommand) -> Result<Answer, Stop> {
     match command {
@@ -121,7 +121,7 @@ fn set_properties(step: &mut Step<'_>, target: Target, patch: &PropertyPatch) ->
     let (tenant, _) = step.who()?;
     let chain = Chain::of_target(step.reader(), tenant, target)?;
     let chain = chain.ok_or(Refusal::NotFound(access::noun(target)))?;
-    apply::authorize(step, &chain, Permission::Write)?;
+    authorize::require(step, &chain, Permission::Write)?;
     if chain.is_trashed() {
         return Err(Refusal::Trashed.into());
     }

@@ -14,7 +14,7 @@ use raft_schema::table::dav::SharedFolders;
 use raft_schema::table::item::{ItemId, ItemState};
 
 use crate::rules::item::trash;
-use crate::rules::{self, Step, Stop, lock};
+use crate::rules::{Step, Stop, authorize, lock};
 
 pub(super) fn store_names(step: &mut Step<'_>, items: &[ItemId]) -> Result<(), Stop> {
     check_count(items)?;
@@ -100,6 +100,6 @@ pub(crate) fn restore_folder(step: &mut Step<'_>, chain: &Chain) -> Result<Optio
         // The shared folder itself is in the trash, and has to be restored first.
         return Err(Refusal::Trashed.into());
     }
-    apply::authorize(step, &folder, Permission::Create)?;
+    authorize::require(step, &folder, Permission::Create)?;
     Ok(Some(folder))
 }

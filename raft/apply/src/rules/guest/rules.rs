@@ -4,7 +4,7 @@ use node_base::{PermissionSet, Role};
 use raft_meta::access::GUEST_PERMISSIONS;
 use raft_meta::query;
 use raft_schema::caller::Caller;
-use raft_schema::command::{Command, LinkCommand, PermissionCommand, ShareCommand};
+use raft_schema::command::{Command, GuestRule, PermissionCommand, ShareCommand};
 use raft_schema::field;
 use raft_schema::outcome::Refusal;
 use raft_schema::table::acl::{Effect, Trustee};
@@ -21,7 +21,12 @@ pub(crate) fn check_command(step: &Step<'_>, command: &Command) -> Result<(), St
         Principal::User(user) => guest::is_guest(step.reader(), caller.tenant, user),
         Principal::Group(_) => Ok(false),
     };
-    if is_closed(command, Principal::User(caller.user)) && is_guest(Principal::User(caller.user))? {
+    let is_closed = match command.spec().restricted.guests {
+        GuestRule::Refused => true,
+        GuestRule::Checked => false,
+        GuestRule::OnlyFor(principal) => principal != Principal::User(caller.user),
+    };
+    if is_closed && is_guest(Principal::User(caller.user))? {
         return Err(Refusal::Guest(GuestRefusal::NotAllowed).into());
     }
     let owner = "cannot be a guest; ask an administrator to convert the guest to a user";
@@ -58,19 +63,6 @@ pub(crate) fn check_command(step: &Step<'_>, command: &Command) -> Result<(), St
             }
         }
         _ => Ok(()),
-    }
-}
-
-/// Administrative commands need a role, and those on an item a permission, that no guest has. These
-/// need neither, or would give advice that a guest cannot follow.
-fn is_closed(command: &Command, caller: Principal) -> bool {
-    match command {
-        Command::Share(ShareCommand::AnswerInvitation { .. }) => false,
-        Command::Share(ShareCommand::RemoveMember { principal, .. }) => *principal != caller,
-        Command::Share(_)
-        | Command::Permission(_)
-        | Command::Link(LinkCommand::Create { .. } | LinkCommand::UpdateWithKind { .. }) => true,
-        _ => false,
     }
 }
 

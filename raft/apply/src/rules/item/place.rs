@@ -7,8 +7,6 @@
 //! How deep a folder's content reaches is kept in `Extents`, so that moving a folder of a million
 //! files reads one row. It may err high; then a bounded walk finds out.
 
-use std::ops::ControlFlow;
-
 use node_base::{FolderId, Name, NamePolicy, Permission, TenantId, limits};
 use raft_meta::query::children;
 use raft_meta::query::tree::{contents, holder};
@@ -26,7 +24,7 @@ use raft_schema::tables::{Reader, TableError};
 
 use super::{depth, index};
 use crate::rules::audit::{self, Draft};
-use crate::rules::{self, Step, Stop};
+use crate::rules::{Step, Stop, authorize};
 
 /// Items that one command moves to another share, copies, or looks at one by one.
 pub(crate) const ITEMS_MAX: usize = 10_000;
@@ -54,7 +52,7 @@ pub(crate) fn permitted(
 ) -> Result<Chain, Stop> {
     let (tenant, _) = step.who()?;
     let chain = Chain::of(step.reader(), tenant, item)?.ok_or(Refusal::NotFound(noun(item)))?;
-    apply::authorize(step, &chain, permission)?;
+    authorize::require(step, &chain, permission)?;
     Ok(chain)
 }
 
@@ -78,7 +76,7 @@ pub(crate) fn target(step: &mut Step<'_>, place: ParentRef) -> Result<Chain, Sto
     };
     let missing = if place.parent.is_none() { Noun::Share } else { Noun::Folder };
     let chain = chain.ok_or(Refusal::NotFound(missing))?;
-    apply::authorize(step, &chain, Permission::Create)?;
+    authorize::require(step, &chain, Permission::Create)?;
     if chain.is_trashed() { Err(Refusal::Trashed.into()) } else { Ok(chain) }
 }
 

@@ -24,7 +24,7 @@ use super::place::{
 use super::subtree::{Descendants, too_many};
 use super::{hooks, trash, version};
 use crate::rules::quota::{self, Delta};
-use crate::rules::{self, Step, Stop, content, feed, lock, permission};
+use crate::rules::{Step, Stop, authorize, content, feed, lock, permission};
 
 /// Chunks whose counts one command moves to another share, and conflicts.
 const CHUNKS_MAX: usize = 100_000;
@@ -59,7 +59,7 @@ pub(crate) fn plan(
     descendants: Descendants,
 ) -> Result<Transfer, Stop> {
     let chain = live(step, id, Permission::Delete)?;
-    apply::authorize(step, &chain, Permission::Read)?;
+    authorize::require(step, &chain, Permission::Read)?;
     super::require_revision(step, &chain)?;
     let folder = target(step, to)?;
     if folder.items.iter().any(|(above, _)| *above == id) {
@@ -71,7 +71,7 @@ pub(crate) fn plan(
         None => kept(&item.name, &chain, &folder)?,
     };
     if name != item.name {
-        apply::authorize(step, &chain, Permission::Write)?;
+        authorize::require(step, &chain, Permission::Write)?;
     }
     descendants.require(step, &chain, Permission::Read)?;
     if folder.share_id != item.share {

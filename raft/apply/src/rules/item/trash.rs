@@ -17,7 +17,7 @@ use super::place::{
 use super::subtree::{Descendants, listed_below};
 use crate::rules::feed::{self, Draft};
 use crate::rules::permission::{self, Like};
-use crate::rules::{self, Step, Stop};
+use crate::rules::{Step, Stop, authorize};
 
 /// Names that are tried for something restored whose own is taken.
 const NAMES_TRIED: u32 = 1_000;
@@ -138,7 +138,7 @@ fn home(step: &mut Step<'_>, chain: &Chain) -> Result<Chain, Stop> {
     if folder.is_trashed() {
         return Err(Refusal::Trashed.into());
     }
-    apply::authorize(step, &folder, Permission::Create)?;
+    authorize::require(step, &folder, Permission::Create)?;
     Ok(folder)
 }
 

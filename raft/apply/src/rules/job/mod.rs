@@ -15,8 +15,6 @@ mod subtree;
 mod tests;
 mod walk;
 
-use std::ops::ControlFlow;
-
 use node_base::plant::{self, Bug};
 use node_base::{Duration, JobId, NodeId, TenantId, UserId, backoff, limits};
 use raft_meta::query::{self, Denied};
@@ -319,15 +317,8 @@ fn cancel(step: &mut Step<'_>, id: JobId) -> Result<(), Stop> {
 
 /// Deletes at most `limit` jobs that finished long enough ago, and returns how many.
 pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError> {
-    let (now, mut due) = (step.now, Vec::new());
-    table::scan::<JobsByExpiry>(step.reader(), &(), &mut |key, _| {
-        if key.0 > now || due.len() >= limit as usize {
-            return ControlFlow::Break(());
-        }
-        due.push(key);
-        ControlFlow::Continue(())
-    })?;
-    for (at, id) in &due {
+    let due = table::expiry::due::<JobsByExpiry>(step.reader(), limit, |key| key.0 <= step.now)?;
+    for ((at, id), _) in &due {
         let job = query::job::row(step.reader(), *id)?;
         if job.as_ref().is_some_and(|job| job.kind == PARTIAL_RESTORE_JOB) {
             super::partial_restore::forget(step, *id)?;

@@ -29,7 +29,7 @@ use raft_schema::tables::{Reader, TableError};
 
 use super::{create, fail, finish, nested, note_success, revert};
 use crate::rules::audit::{self, Draft};
-use crate::rules::{self, Step, Stop};
+use crate::rules::{Step, Stop, authorize};
 
 /// Restores that run in one tenant at the same time.
 const TENANT_JOBS_MAX: usize = 8;
@@ -81,7 +81,7 @@ fn begin(
     source: RestoreSource,
     phase: RestorePhase,
 ) -> Result<JobId, Stop> {
-    apply::authorize(step, chain, Permission::Write)?;
+    authorize::require(step, chain, Permission::Write)?;
     let caller = step.user()?.clone();
     let (tenant, root, mut running) = (caller.tenant, plan::root_of(chain), 0);
     for (id, _) in query::job::active(step.reader())? {

@@ -17,7 +17,7 @@ use crate::rules::item::place::{
     bottom, change, list, record_change, require_room, save, target, touch, undiscard, unlist,
 };
 use crate::rules::item::{relocate, trash, version};
-use crate::rules::{self, Step, Stop, feed};
+use crate::rules::{Step, Stop, authorize, feed};
 
 /// A restore's job and share.
 type Context = (JobId, ShareId);
@@ -225,8 +225,8 @@ fn undelete(
     folder: &Chain,
     (parent, name): (Parent, Name),
 ) -> Result<(), Stop> {
-    apply::authorize(step, chain, Permission::Read)?;
-    apply::authorize(step, chain, Permission::Write)?;
+    authorize::require(step, chain, Permission::Read)?;
+    authorize::require(step, chain, Permission::Write)?;
     let ((tenant, _), (id, mut item)) = (step.who()?, bottom(chain)?);
     require_room(step, folder, &name, Some(id))?;
     let kind = if let ItemState::Trashed(trashed) = item.state {

@@ -6,7 +6,7 @@ use raft_meta::query;
 use raft_meta::query::link::LinkState;
 use raft_meta::query::link_input::check_folders;
 use raft_schema::caller::Caller;
-use raft_schema::chain::{self, Chain};
+use raft_schema::chain::Chain;
 use raft_schema::outcome::{Answer, ItemView, Refusal};
 use raft_schema::table::acl::Target;
 use raft_schema::table::item::{ItemId, Items};
@@ -18,10 +18,10 @@ use raft_schema::{field, table};
 
 use super::visit::{NAME_NUMBERS_MAX, visitor, working_link};
 use crate::rules::item::create;
-use crate::rules::{self, Step, Stop};
+use crate::rules::{Step, Stop, authorize};
 
 /// Folders that a drop zone accepts, beside one for each file that it has received.
-pub const DROP_FOLDERS_MAX: u64 = 1_000;
+pub(super) const DROP_FOLDERS_MAX: u64 = 1_000;
 
 pub(super) fn drop_folder(
     step: &mut Step<'_>,
@@ -51,7 +51,7 @@ fn own_folder(
     batch: Sha256,
     wanted: &Name,
 ) -> Result<ItemId, Stop> {
-    apply::authorize(step, parent, Permission::Create)?;
+    authorize::require(step, parent, Permission::Create)?;
     let key = sha256(&[&batch.0[..], &state.id.to_bytes(), wanted.as_str().as_bytes()].concat());
     // The last number follows from the key, so that the batch finds its folder again.
     let last = u64::from(u32::from_be_bytes([key.0[0], key.0[1], key.0[2], key.0[3]]));

@@ -28,7 +28,6 @@ use super::audit::{self, Draft};
 use super::{Step, Stop, people};
 use crate::rules::authorize;
 
-pub use drop_zone::DROP_FOLDERS_MAX;
 pub(crate) use drop_zone::{audit_detail, note_sender};
 pub(crate) use visit::admit_upload;
 

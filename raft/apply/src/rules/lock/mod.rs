@@ -25,7 +25,7 @@ use raft_schema::tables::TableError;
 
 use super::audit::{self, Draft};
 use super::{Step, Stop};
-use crate::rules::{self, authorize};
+use crate::rules::authorize;
 
 pub(crate) use enforce::{
     following_item, reinstate, release_subtree, release_urls, require_unlocked,
@@ -67,7 +67,7 @@ pub(super) fn run(step: &mut Step<'_>, command: &LockCommand) -> Result<Answer, 
             let lock = find(step, *share, *lock)?;
             let root = Chain::root(step.reader(), tenant, *share)?;
             let root = root.ok_or(Refusal::NotFound(Noun::Lock))?;
-            apply::authorize(step, &root, Permission::ManagePermissions)?;
+            authorize::require(step, &root, Permission::ManagePermissions)?;
             end(step, &lock, "lock.broken").map(|()| Answer::Done)
         }
         LockCommand::EditorLock { file, id, action } => {

@@ -17,8 +17,8 @@ use raft_schema::outcome::{Answer, Invalid, Noun, Refusal};
 use raft_schema::table::acl::Target;
 use raft_schema::table::audit::Category;
 use raft_schema::table::notice::{
-    DIGEST_MINUTES_MAX, DIRECT, DigestsDue, Inboxes, Mailings, NOTICE_LIFETIME, NOTICES_LEVEL,
-    Notice, NoticeCategory, NoticeCounters, NoticeKind, NoticeRange, Notices, NoticesByAge,
+    DIGEST_MINUTES_MAX, DIRECT, Inboxes, Mailings, NOTICE_LIFETIME, NOTICES_LEVEL, Notice,
+    NoticeCategory, NoticeCounters, NoticeKind, NoticeRange, Notices, NoticesByAge,
     NoticesByAuthor, SECTION_MAX, mail_class,
 };
 use raft_schema::table::people::{Groups, Principal, UserStatus, Users};
@@ -249,16 +249,12 @@ pub(crate) fn discard_pending(tables: &mut dyn Writer) -> Result<(), TableError>
     follow::skip_to_present(tables)
 }
 
-/// Rebuilds the indexes of an imported tenant, whose digests start from the import.
+/// Indexes an imported tenant's notices by author, and starts its digests from the import.
 pub(crate) fn adopt_import(tables: &mut dyn Writer) -> Result<(), TableError> {
     let mut notices = RowCursor::<Notices>::new(&());
-    while let Some((key, notice)) = notices.next(tables)? {
-        index(tables, key, &notice)?;
-    }
-    let mut inboxes = RowCursor::<Inboxes>::new(&());
-    while let Some(((tenant, user), row)) = inboxes.next(tables)? {
-        if let Some(due) = row.next_digest_at {
-            table::put::<DigestsDue>(tables, &(due, tenant, user), &())?;
+    while let Some(((tenant, recipient, _, number), notice)) = notices.next(tables)? {
+        if let Some(author) = notice.author {
+            table::put::<NoticesByAuthor>(tables, &(tenant, author, number), &recipient)?;
         }
     }
     follow::skip_to_present(tables)

@@ -19,7 +19,7 @@ use raft_schema::table::share::PrincipalShares;
 use raft_schema::tables::TableError;
 use raft_schema::{field, table};
 
-use crate::rules::audit::{self, Draft};
+use crate::rules::audit::{self, Draft, PayloadText};
 use crate::rules::{Step, Stop, authorize, belonging, credential, guest, identity, session, share};
 
 /// An argon2id hash in PHC format is about a hundred bytes.

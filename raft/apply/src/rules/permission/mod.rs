@@ -35,9 +35,8 @@ use raft_schema::{field, table};
 
 use super::audit::{self, Draft};
 use super::{Step, Stop};
-use crate::rules::{self, authorize};
+use crate::rules::authorize;
 
-#[cfg(test)]
 pub(crate) use import::import;
 pub(crate) use list::{
     drop_trustee, forget, membership_before, name_public, spell_out, tell, tell_grouping,
@@ -78,7 +77,7 @@ fn note_passes(step: &mut Step<'_>, passes: &[Pass]) -> Result<Answer, Stop> {
     for pass in passes {
         let Some(chain) = Chain::of_target(step.reader(), tenant, pass.target)? else { continue };
         match pass.extent {
-            Extent::Itself => apply::authorize(step, &chain, pass.permission)?,
+            Extent::Itself => authorize::require(step, &chain, pass.permission)?,
             Extent::Below => authorize::require_below(step, &chain, pass.permission)?,
         }
     }
@@ -94,7 +93,7 @@ fn chain(tables: &dyn Reader, tenant: TenantId, target: Target) -> Result<Chain,
 fn manageable(step: &mut Step<'_>, target: Target) -> Result<Chain, Stop> {
     let (tenant, _) = step.who()?;
     let chain = chain(step.reader(), tenant, target)?;
-    apply::authorize(step, &chain, Permission::ManagePermissions)?;
+    authorize::require(step, &chain, Permission::ManagePermissions)?;
     if chain.is_trashed() {
         return Err(Refusal::Trashed.into());
     }
@@ -374,10 +373,8 @@ pub(crate) fn liken(
     } else if rights.inherits && between.clone().any(is_cut) {
         rights.inherits = false;
         let copies = access::copy::reaching(step.reader(), step.now, chain, tenant)?;
-        match access::copy::adopt(&mut rights.entries, copies, || step.new_id()) {
-            Ok(()) => {}
-            Err(Stop::Refused(_)) => rights = alone(step, &[&made, chain], PermissionSet::ALL)?,
-            Err(failed) => return Err(failed),
+        if access::copy::adopt(&mut rights.entries, copies, || step.new_id()).is_err() {
+            rights = alone(step, &[&made, chain], PermissionSet::ALL)?;
         }
     }
     if rights.entries.is_empty() && rights.inherits {

@@ -14,7 +14,7 @@ use raft_schema::chain::Chain;
 use raft_schema::outcome::Refusal;
 use raft_schema::table::acl::{AppliesTo, Effect, Entry, Trustee};
 use raft_schema::table::partial_restore::IssueKind;
-use raft_schema::tables::{Reader, TableError};
+use raft_schema::tables::TableError;
 
 use super::intersect::{no_id, to_rights};
 use super::list::{Rights, gives, save};

@@ -22,7 +22,7 @@ use raft_schema::table::people::{Groups, Partners, Principal, Tenants, Users};
 use raft_schema::table::quota::{Quota, QuotaTarget, Quotas, Usage, Usages};
 use raft_schema::table::share::Shares;
 use raft_schema::table::upload::Promised;
-use raft_schema::tables::{Reader, TableError};
+use raft_schema::tables::TableError;
 
 use super::audit::{self, Draft};
 use super::{Step, Stop, mail};

@@ -55,14 +55,7 @@ pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
         return Ok(0);
     }
     let is_indexed = backfill(step, limit as usize)?;
-    let (now, mut due) = (step.now, Vec::new());
-    table::scan::<MemberExpiries>(step.reader(), &(), &mut |key, role| {
-        if key.0 > now || due.len() >= limit as usize {
-            return ControlFlow::Break(());
-        }
-        due.push((key, role));
-        ControlFlow::Continue(())
-    })?;
+    let due = table::expiry::due::<MemberExpiries>(step.reader(), limit, |key| key.0 <= step.now)?;
     let announced = u32::try_from(due.len()).unwrap_or(limit);
     for (key, role) in due {
         table::delete::<MemberExpiries>(step.tables, &key)?;

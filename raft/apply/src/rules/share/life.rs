@@ -15,9 +15,10 @@ use raft_schema::tables::TableError;
 use raft_schema::{field, table};
 
 use super::{load, manageable, member, record, require_owner, tell};
+use crate::rules::audit::{self, PayloadText};
 use crate::rules::compliance::guard;
 use crate::rules::item::subtree::Descendants;
-use crate::rules::{Step, Stop, audit, authorize, permission, quota};
+use crate::rules::{Step, Stop, authorize, permission, quota};
 
 /// The largest quota: an exbibyte.
 const QUOTA_MAX: u64 = 1 << 60;

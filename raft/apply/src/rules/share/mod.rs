@@ -20,7 +20,7 @@ use raft_schema::table::people::Principal;
 
 use super::audit::{self, Draft};
 use super::{Step, Stop, feed};
-use crate::rules;
+use crate::rules::authorize;
 
 pub(crate) use expiry::{expire as expire_memberships, retract as retract_expiry};
 pub(crate) use invitation::expire as expire_invitations;
@@ -96,7 +96,7 @@ fn load(step: &Step<'_>, share: ShareId) -> Result<(TenantId, Chain), Stop> {
 /// A share that is not in the trash, in which the caller may manage permissions.
 fn manageable(step: &mut Step<'_>, share: ShareId) -> Result<(TenantId, Chain), Stop> {
     let (tenant, chain) = load(step, share)?;
-    apply::authorize(step, &chain, Permission::ManagePermissions)?;
+    authorize::require(step, &chain, Permission::ManagePermissions)?;
     if chain.is_trashed() {
         return Err(Refusal::Trashed.into());
     }

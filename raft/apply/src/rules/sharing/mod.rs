@@ -9,8 +9,6 @@ pub(crate) mod request;
 #[cfg(test)]
 mod tests;
 
-use std::ops::ControlFlow;
-
 use node_base::{Permission, PermissionSet, Role, Timestamp};
 use raft_meta::query::grant::DirectGrant;
 use raft_meta::{access, query};
@@ -18,20 +16,19 @@ use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
 use raft_schema::command::sharing::{Granted, RECIPIENTS_MAX, Recipient, SharingCommand};
 use raft_schema::outcome::{Answer, Invalid, Noun, Refusal};
-use raft_schema::table::acl::{Lists, Target, ends};
+use raft_schema::table::acl::Target;
+use raft_schema::table::expiry::due;
 use raft_schema::table::notice::NoticeKind;
 use raft_schema::table::people::{Principal, UserStatus, Users};
-use raft_schema::table::range::RowCursor;
 use raft_schema::table::sharing::{
     AccessRequests, AccessRequestsByAge, GrantExpiries, REQUEST_KEPT,
 };
-use raft_schema::tables::{TableError, Writer};
 use raft_schema::{field, table};
 
 use super::permission::grant::{self, Edit};
 use super::permission::{self, expiry, own_end};
 use super::{Step, Stop, guest, notice, share};
-use crate::rules;
+use crate::rules::authorize;
 
 pub(crate) fn run(step: &mut Step<'_>, command: &SharingCommand) -> Result<Answer, Stop> {
     match *command {
@@ -117,7 +114,7 @@ impl Granter {
         let manages =
             held.contains(Permission::ManagePermissions) || !chain.share.contributors_can_share;
         let needed = if manages { Permission::ManagePermissions } else { Permission::Share };
-        apply::authorize(step, &chain, needed)?;
+        authorize::require(step, &chain, needed)?;
         let is_limited = query::grant::is_limited(step.reader(), &viewer, &chain)?;
         Ok(Self { chain: editable(step, chain)?, manages, is_limited })
     }
@@ -347,45 +344,18 @@ pub(crate) fn notify(
 /// cannot be undone, so it waits while a jump of the clock is unconfirmed.
 pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
     let now = query::clock::confirmed_time(step.reader(), step.now)?;
-    let (mut acls, mut requests) = (Vec::new(), Vec::new());
-    table::scan::<GrantExpiries>(step.reader(), &(), &mut |key, ()| {
-        if key.0 > now || acls.len() >= limit as usize {
-            return ControlFlow::Break(());
-        }
-        acls.push(key);
-        ControlFlow::Continue(())
-    })?;
-    table::scan::<AccessRequestsByAge>(step.reader(), &(), &mut |key, ()| {
-        if now.since(key.0) < REQUEST_KEPT || requests.len() >= limit as usize {
-            return ControlFlow::Break(());
-        }
-        requests.push(key);
-        ControlFlow::Continue(())
-    })?;
-    for key in &acls {
+    let acls = due::<GrantExpiries>(step.reader(), limit, |key| key.0 <= now)?;
+    let requests =
+        due::<AccessRequestsByAge>(step.reader(), limit, |key| now.since(key.0) >= REQUEST_KEPT)?;
+    for (key, ()) in &acls {
         table::delete::<GrantExpiries>(step.tables, key)?;
         if let Some(chain) = Chain::of_target(step.reader(), key.1, key.2)? {
             expiry::remove_ended(step, key.1, chain, now)?;
         }
     }
-    for key in &requests {
+    for (key, ()) in &requests {
         table::delete::<AccessRequestsByAge>(step.tables, key)?;
         table::delete::<AccessRequests>(step.tables, &(key.1, key.2, key.3))?;
     }
     Ok(u32::try_from(acls.len() + requests.len()).unwrap_or(u32::MAX))
-}
-
-/// Adds the rows of an imported tenant to the queues that [`expire`] reads.
-pub(crate) fn rebuild_queues(tables: &mut dyn Writer) -> Result<(), TableError> {
-    let mut acls = RowCursor::<Lists>::new(&());
-    while let Some(((tenant, target), entries)) = acls.next(tables)? {
-        for end in ends(&entries) {
-            table::put::<GrantExpiries>(tables, &(end, tenant, target), &())?;
-        }
-    }
-    let mut requests = RowCursor::<AccessRequests>::new(&());
-    while let Some(((tenant, target, user), row)) = requests.next(tables)? {
-        table::put::<AccessRequestsByAge>(tables, &(row.requested_at, tenant, target, user), &())?;
-    }
-    Ok(())
 }

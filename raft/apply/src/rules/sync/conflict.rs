@@ -21,6 +21,7 @@ use raft_schema::table::share::ConflictStrategy;
 use raft_schema::tables::TableError;
 
 use super::apply::Batch;
+use crate::rules::audit::{self, PayloadText};
 use crate::rules::compliance::binding;
 use crate::rules::item::commit::{
     self, Prepared, bytes, create, file_item, file_of, insert_below, new_version, supersede,
@@ -32,7 +33,7 @@ use crate::rules::permission::restrict::Age;
 use crate::rules::permission::{self, Like};
 use crate::rules::quota::{self, Delta};
 use crate::rules::save::successor;
-use crate::rules::{self, Step, Stop, audit, authorize, content};
+use crate::rules::{Step, Stop, authorize, content};
 
 /// A client's timestamp that is further ahead than this counts as the time of its arrival.
 const AHEAD_MAX: Duration = Duration::from_secs(5 * 60);
@@ -208,7 +209,7 @@ pub(super) fn resolve(
         }
     };
     let chain = chain.ok_or(Refusal::NotFound(Noun::Conflict))?;
-    match apply::authorize(step, &chain, Permission::Write) {
+    match authorize::require(step, &chain, Permission::Write) {
         Err(Stop::Refused(Refusal::NotFound(_))) => {
             return Err(Refusal::NotFound(Noun::Conflict).into());
         }
@@ -328,7 +329,7 @@ fn decide_content(
         }
         return Ok(Some(view));
     }
-    apply::authorize(step, chain, Permission::Write)?;
+    authorize::require(step, chain, Permission::Write)?;
     let version = take_content(step, row, chain)?;
     if strategy == ConflictStrategy::ServerWins {
         insert_below(step, chain, version)?;

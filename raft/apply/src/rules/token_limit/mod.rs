@@ -1,18 +1,11 @@
-//! The commands that a token with a limit or a delegation may send. All others are refused.
-//!
-//! A command belongs here only if the evaluator checks every item that it reads or changes, and if
-//! it creates no access that outlives the token.
+//! Enforces each command's `tokens` clause for a token with a limit or a delegation.
 
 #[cfg(test)]
 mod tests;
 
 use node_base::Permission;
 use raft_schema::caller::{Caller, UserCaller};
-use raft_schema::command::comment::CommentCommand;
-use raft_schema::command::dav::DavCommand;
-use raft_schema::command::lock::LockCommand;
-use raft_schema::command::save::SaveCommand;
-use raft_schema::command::{Command, JobCommand, SyncCommand};
+use raft_schema::command::{Command, TokenRule};
 use raft_schema::outcome::Refusal;
 
 use super::Step;
@@ -27,49 +20,14 @@ pub(super) fn check_command(step: &Step<'_>, command: &Command) -> Result<(), Re
 }
 
 fn is_allowed(user: &UserCaller, command: &Command) -> bool {
-    match command {
-        Command::Withdraw
-        | Command::Item(_)
-        | Command::Upload(_)
-        | Command::Attribute(_)
-        | Command::Access(_)
-        | Command::Job(JobCommand::Subtree { .. } | JobCommand::Cancel { .. })
-        | Command::Sync(SyncCommand::Apply { .. } | SyncCommand::ResolveConflict { .. })
-        | Command::Lock(LockCommand::Acquire { .. } | LockCommand::Refresh { .. })
-        | Command::Dav(
-            DavCommand::SetProperties { .. }
-            | DavCommand::Overwrite { .. }
-            | DavCommand::UndoDeletions { .. },
-        )
-        | Command::Save(
-            SaveCommand::TransferByName { .. }
-            | SaveCommand::DeleteByName { .. }
-            | SaveCommand::ReserveName { .. }
-            | SaveCommand::DeclarePredecessors { .. },
-        ) => true,
-        // These write without asking the evaluator for WRITE.
-        Command::Lock(LockCommand::Release { .. })
-        | Command::Comment(
-            CommentCommand::AddComment { .. }
-            | CommentCommand::EditComment { .. }
-            | CommentCommand::DeleteComment { .. }
-            | CommentCommand::ResolveThread { .. },
-        ) => has(user, Permission::Write),
-        Command::Dav(
-            DavCommand::StartMultipart { .. }
-            | DavCommand::PutPart { .. }
-            | DavCommand::DiscardMultipart { .. },
-        ) => has(user, Permission::Write) || has(user, Permission::Create),
-        // These rewrite the user's WebDAV names, so the token must see all shares.
-        Command::Dav(
-            DavCommand::StoreMountNames { .. }
-            | DavCommand::StoreSharedNames { .. }
-            | DavCommand::NoteRefusedDeletion { .. },
-        ) => user.limit.is_none_or(|limit| limit.root.is_none()) && has(user, Permission::Read),
-        _ => false,
+    let has = |permission| user.limit.is_none_or(|limit| limit.mask.contains(permission));
+    match command.spec().restricted.tokens {
+        TokenRule::Refused => false,
+        TokenRule::Checked => true,
+        TokenRule::WithWrite => has(Permission::Write),
+        TokenRule::WithWriteOrCreate => has(Permission::Write) || has(Permission::Create),
+        TokenRule::WithAllShares => {
+            user.limit.is_none_or(|limit| limit.root.is_none()) && has(Permission::Read)
+        }
     }
-}
-
-fn has(user: &UserCaller, permission: Permission) -> bool {
-    user.limit.is_none_or(|limit| limit.mask.contains(permission))
 }

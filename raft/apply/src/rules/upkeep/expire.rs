@@ -1,71 +1,56 @@
-//! What ends because log time has passed it.
+//! Removes expired rows, with the sweeps that tables declare in their `expires` clauses.
 
-use std::ops::ControlFlow;
-
-use node_base::{TenantId, Timestamp, UploadId, limits};
+use node_base::{TenantId, UploadId, limits};
+use raft_meta::query;
+use raft_schema::table;
 use raft_schema::table::audit::{Answers, Outcomes, OutcomesByAge};
+use raft_schema::table::expiry::{Sweep, due, sweeps};
 use raft_schema::table::identity::{Grants, GrantsByAge};
 use raft_schema::table::upload::{UploadState, Uploads, UploadsDue};
-use raft_schema::table::{self, Table};
-use raft_schema::tables::{Reader, TableError};
+use raft_schema::tables::TableError;
 
 use super::{count, hold};
-use crate::rules::{Step, Stop, feed, item, job, share, upload};
+use crate::rules::{
+    Step, Stop, audit_trail, compliance, dav, feed, guest, item, job, lock, notice, save, share,
+    sharing, upload,
+};
 
-/// Expires at most `limit` of each kind. Answers how many were looked at, in all.
+/// Runs every sweep on at most `limit` rows, and returns the total number of rows examined.
 pub(super) fn run(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
-    let mut worked = sessions(step, limit)?;
-    worked += crate::rules::dav::multipart::expire(step, limit)?;
-    worked += crate::rules::save::history::prune(step, limit)?;
-    worked += outcomes(step, limit)?;
-    worked += grants(step, limit)?;
-    worked += hold::expire(step)?;
-    worked += crate::rules::lock::expire(step, limit)?;
-    if !raft_meta::query::restore::is_expiry_paused(step.reader())? {
-        worked += delete_by_age(step, limit)?;
+    let is_paused = query::restore::is_expiry_paused(step.reader())?;
+    let mut worked = 0;
+    for sweep in sweeps() {
+        worked += match sweep {
+            Sweep::Uploads => sessions(step, limit)?,
+            Sweep::MultipartUploads => dav::multipart::expire(step, limit)?,
+            Sweep::NameHistories => save::history::prune(step, limit)?,
+            Sweep::Outcomes => outcomes(step, limit)?,
+            Sweep::SignIns => grants(step, limit)?,
+            Sweep::BackupPins => hold::expire(step)?,
+            Sweep::Locks => lock::expire(step, limit)?,
+            Sweep::Invitations => share::expire_invitations(step, limit)?,
+            Sweep::Memberships => share::expire_memberships(step, limit)?,
+            Sweep::Grants => sharing::expire(step, limit)?,
+            // The sweeps below delete content or history, which waits while expiry is paused.
+            _ if is_paused => 0,
+            Sweep::Jobs => job::expire(step, limit)?,
+            Sweep::Retention => compliance::expire(step, limit)?,
+            Sweep::Guests => guest::expiry::sweep(step, limit)?,
+            Sweep::Trash => item::expire_trash(step, limit)?,
+            Sweep::Versions => item::version::prune_expired(step, limit)?,
+            Sweep::Changes => feed::trim(step, limit)?,
+            Sweep::AuditEvents => audit_trail::expire(step, limit)?,
+            Sweep::Notices => notice::expire(step, limit)?,
+        };
     }
-    worked += share::expire_invitations(step, limit)?;
-    worked += share::expire_memberships(step, limit)?;
-    worked += crate::rules::sharing::expire(step, limit)?;
     Ok(worked)
-}
-
-/// Deletes content and history that have outlived their retention.
-fn delete_by_age(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
-    let mut worked = job::expire(step, limit)?;
-    worked += crate::rules::compliance::expire(step, limit)?;
-    worked += crate::rules::guest::expiry::sweep(step, limit)?;
-    worked += item::expire_trash(step, limit)?;
-    worked += item::version::prune_expired(step, limit)?;
-    worked += feed::trim(step, limit)?;
-    worked += crate::rules::audit_trail::expire(step, limit)?;
-    worked += crate::rules::notice::expire(step, limit)?;
-    Ok(worked)
-}
-
-/// The keys of an index by age that are due by `now`, the oldest first, at most `limit`.
-fn due<T: Table<Row = ()>>(
-    tables: &dyn Reader,
-    now: Timestamp,
-    limit: u32,
-    time: impl Fn(&T::Key) -> Timestamp,
-) -> Result<Vec<T::Key>, TableError> {
-    let mut keys = Vec::new();
-    table::scan::<T>(tables, &(), &mut |key, ()| {
-        if time(&key) > now || count(keys.len()) >= limit {
-            return ControlFlow::Break(());
-        }
-        keys.push(key);
-        ControlFlow::Continue(())
-    })?;
-    Ok(keys)
 }
 
 /// Idle sessions give up; ended ones are forgotten after the same time again, in which a client may
 /// still ask what came of them.
 fn sessions(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError> {
-    let keys = due::<UploadsDue>(step.reader(), step.now, limit, |key| key.0)?;
-    for (at, tenant, id) in &keys {
+    let keys = due::<UploadsDue>(step.reader(), limit, |key| key.0 <= step.now)?;
+    for ((at, tenant, id), ()) in &keys {
         table::delete::<UploadsDue>(step.tables, &(*at, *tenant, *id))?;
         session(step, *tenant, *id)?;
     }
@@ -87,8 +72,8 @@ fn session(step: &mut Step<'_>, tenant: TenantId, id: UploadId) -> Result<(), Ta
 
 /// An outcome under a key that was used again is younger than its first row here.
 fn outcomes(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError> {
-    let keys = due::<OutcomesByAge>(step.reader(), step.now, limit, |key| key.0)?;
-    for key in &keys {
+    let keys = due::<OutcomesByAge>(step.reader(), limit, |key| key.0 <= step.now)?;
+    for (key, ()) in &keys {
         table::delete::<OutcomesByAge>(step.tables, key)?;
         let outcome = (key.1, key.2, key.3.clone());
         let row = table::get::<Outcomes>(step.reader(), &outcome)?;
@@ -101,8 +86,8 @@ fn outcomes(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError> {
 }
 
 fn grants(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError> {
-    let keys = due::<GrantsByAge>(step.reader(), step.now, limit, |key| key.0)?;
-    for key in &keys {
+    let keys = due::<GrantsByAge>(step.reader(), limit, |key| key.0 <= step.now)?;
+    for (key, ()) in &keys {
         table::delete::<GrantsByAge>(step.tables, key)?;
         let row = table::get::<Grants>(step.reader(), &(key.1,))?;
         if row.is_some_and(|row| row.expires_at <= step.now) {

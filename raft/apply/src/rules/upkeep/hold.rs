@@ -4,13 +4,11 @@
 //! it names. A chunk that this moment needs was not condemned before, so it is enough to leave
 //! alone what is condemned afterwards. A hold ends by log time when nobody goes on with it.
 
-use std::ops::ControlFlow;
-
 use node_base::Duration;
 use raft_schema::outcome::{Answer, Invalid, Refusal};
 use raft_schema::table;
 use raft_schema::table::chunk::Holds;
-use raft_schema::tables::{Reader, TableError};
+use raft_schema::tables::TableError;
 
 use super::count;
 use crate::rules::{Step, Stop};

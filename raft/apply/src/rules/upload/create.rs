@@ -15,7 +15,7 @@ use raft_schema::{media_type, table};
 
 use super::declare;
 use super::pages::PAGE;
-use crate::rules::{self, Step, Stop, content, quota};
+use crate::rules::{Step, Stop, authorize, content, quota};
 
 /// Sessions that one user may have open.
 const OPEN_MAX: usize = 1_000;
@@ -150,7 +150,7 @@ fn resolve(step: &mut Step<'_>, to: &FileDestination) -> Result<(Chain, Destinat
             let chain = chain.filter(|chain| chain.share_id == place.share);
             let missing = if place.parent.is_none() { Noun::Share } else { Noun::Folder };
             let chain = chain.ok_or(Refusal::NotFound(missing))?;
-            apply::authorize(step, &chain, Permission::Create)?;
+            authorize::require(step, &chain, Permission::Create)?;
             refuse_trashed(&chain)?;
             let policy = chain.share.settings.name_policy;
             let name = Name::new(name, policy).map_err(|error| Refusal::invalid("name", error))?;
@@ -159,7 +159,7 @@ fn resolve(step: &mut Step<'_>, to: &FileDestination) -> Result<(Chain, Destinat
         FileDestination::Replace { file, base } => {
             let chain = Chain::of(step.reader(), tenant, ItemId::File(*file))?;
             let chain = chain.ok_or(Refusal::NotFound(Noun::File))?;
-            apply::authorize(step, &chain, Permission::Write)?;
+            authorize::require(step, &chain, Permission::Write)?;
             refuse_trashed(&chain)?;
             if !chain.item().is_some_and(|item| matches!(item.body, Body::File(_))) {
                 return Err(TableError::Invariant("a file's row is not a file's").into());

@@ -1,14 +1,12 @@
 //! Applies a user's commands to a private layer over a snapshot, to see what they would do.
 
-use std::collections::BTreeSet;
-
 use node_base::{IdSeed, Timestamp};
 use raft_schema::actor::Actor;
 use raft_schema::caller::{Caller, Proposal, UserCaller};
 use raft_schema::command::Command;
 use raft_schema::outcome::Refusal;
 use raft_schema::state_machine::{StateMachine, TrialEntry, TrialMove};
-use raft_schema::tables::{Reader, Writer};
+use raft_schema::tables::Reader;
 use raft_schema::transaction::{RowCache, Transaction};
 
 use crate::access::Viewer;

@@ -6,17 +6,16 @@ pub mod records;
 use std::collections::BTreeMap;
 
 use node_base::{CommentId, FileId, Permission, TenantId, UserId};
-pub use raft_schema::command::comment::{CommentView, NamedUser};
 use raft_schema::actor::Actor;
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
+pub use raft_schema::command::comment::{CommentView, NamedUser};
 use raft_schema::outcome::{Noun, Refusal};
 use raft_schema::table;
 use raft_schema::table::comment::{Comment, CommentTexts, CommentedFiles, Comments};
 use raft_schema::table::item::ItemId;
 use raft_schema::table::people::Users;
 use raft_schema::tables::{Reader, TableError};
-use serde::{Deserialize, Serialize};
 
 use super::denied::{self, Denied};
 use crate::access::Viewer;

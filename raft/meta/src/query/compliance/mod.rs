@@ -145,7 +145,7 @@ fn full_path(chain: &Chain) -> String {
 
 /// Some of a tenant's files in the order of their ids.
 #[derive(Debug)]
-pub(crate) struct FilePage {
+pub struct FilePage {
     pub files: Vec<(FileId, Item)>,
     /// The position from which to continue, or `None` at the end.
     pub next: Option<FileId>,

@@ -126,7 +126,7 @@ struct Placement {
 
 /// What a restore does to one item.
 #[derive(Debug, Default)]
-pub(crate) struct Decision {
+pub struct Decision {
     pub target: Option<ItemTarget>,
     pub counts: RestoreCounts,
 }

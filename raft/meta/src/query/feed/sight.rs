@@ -25,7 +25,7 @@ pub(crate) enum Sight {
 /// What something is to a reader: how much is seen of it, and whether what lies in it and has no
 /// list of its own is, for things of others and for the reader's own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct View {
+pub(crate) struct View {
     pub(crate) sight: Sight,
     pub hands: [bool; 2],
 }
@@ -64,7 +64,7 @@ pub(crate) struct Eyes<'a> {
 }
 
 impl<'a> Eyes<'a> {
-    pub fn new(tables: &'a dyn Reader, viewer: &'a Viewer) -> Self {
+    pub(crate) fn new(tables: &'a dyn Reader, viewer: &'a Viewer) -> Self {
         let memo = Memo::new(viewer);
         let (above, paths, passed) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
         Self { tables, viewer, memo, above, paths, passed }
@@ -81,7 +81,7 @@ impl<'a> Eyes<'a> {
     }
 
     /// What an item is to the reader where it lies now.
-    pub fn item(&mut self, id: ItemId, item: &Item) -> Result<View, TableError> {
+    pub(crate) fn item(&mut self, id: ItemId, item: &Item) -> Result<View, TableError> {
         self.item_in(id, item, item.parent)
     }
 
@@ -108,7 +108,7 @@ impl<'a> Eyes<'a> {
     }
 
     /// What a share's root is to the reader.
-    pub fn root(&mut self, chain: &Chain) -> Result<View, TableError> {
+    pub(crate) fn root(&mut self, chain: &Chain) -> Result<View, TableError> {
         let itself = self.viewer.mask(self.tables, chain)?.contains(Permission::Read);
         let hands = self.hands(chain.share_id, None)?;
         let has_below = !itself && self.has_below(chain.share_id, None)?;
@@ -116,7 +116,7 @@ impl<'a> Eyes<'a> {
     }
 
     /// What the bottom of a chain was to the reader before its rights changed.
-    pub fn before(
+    pub(crate) fn before(
         &mut self,
         chain: &Chain,
         target: Target,
@@ -204,7 +204,7 @@ impl<'a> Eyes<'a> {
     }
 
     /// The names down to a folder as the reader may see them; nothing when it is gone.
-    pub fn path(
+    pub(crate) fn path(
         &mut self,
         share: ShareId,
         parent: Parent,
@@ -261,7 +261,7 @@ fn with_plain(chain: &Chain, owner: UserId) -> Chain {
 }
 
 /// A thing that has no list of its own, where it would lie.
-pub fn plain(share: ShareId, parent: Parent, owner: UserId) -> Item {
+pub(crate) fn plain(share: ShareId, parent: Parent, owner: UserId) -> Item {
     let at = node_base::Timestamp::from_millis(0);
     Item {
         share,

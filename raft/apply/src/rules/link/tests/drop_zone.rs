@@ -13,7 +13,7 @@ use raft_schema::table::link::{DroppedFolderCounts, LinkChange, LinkKind, Sender
 use raft_schema::{LinkVisitor, table};
 
 use super::Scene;
-use crate::rules::link::DROP_FOLDERS_MAX;
+use crate::rules::link::drop_zone::DROP_FOLDERS_MAX;
 
 fn command(batch: &str, path: &str) -> DropFolder {
     let path = path.split('/').map(str::to_owned).collect();

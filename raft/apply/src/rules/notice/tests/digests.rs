@@ -242,6 +242,7 @@ fn a_restored_cluster_and_an_imported_tenant_send_nothing_old() {
             clear::<NoticesByAge>(tables).unwrap();
             clear::<NoticesByAuthor>(tables).unwrap();
             clear::<DigestsDue>(tables).unwrap();
+            table::expiry::rebuild_queues(tables, now).unwrap();
             adopt_import(tables).unwrap();
             assert_eq!(table::all::<NoticesByAge>(tables, &()).unwrap(), before);
         } else {
