@@ -44,7 +44,11 @@ pub(crate) struct Import {
 pub(crate) fn prepare(tables: &MemoryTables, tenant: TenantId) -> Result<Import, ArchiveError> {
     let layers = TenantRows::layer_ranges(&rows_in(tables, range_of::<StagingLayers>(&())))?;
     let (mut rows, mut copy) = (TenantRows::new(tenant), MemoryTables::default());
-    for range in super::ranges(tenant).into_iter().chain([range_of::<Grants>(&())]).chain(layers) {
+    for range in raft_schema::archive::ranges(tenant)
+        .into_iter()
+        .chain([range_of::<Grants>(&())])
+        .chain(layers)
+    {
         rows_in(tables, range).into_iter().try_for_each(|row| rows.add(&mut copy, row))?;
     }
     let at = Timestamp::from_millis(1_800_000_000_000);
@@ -329,7 +333,7 @@ proptest! {
     fn an_altered_row_is_refused_or_harmless(row: usize, at: usize, byte: u8, how in 0..4) {
         let (tree, folder) = source();
         let Fixture { mut tables, tenant, ann, .. } = tree.fixture;
-        let ranges = super::ranges(tenant).into_iter();
+        let ranges = raft_schema::archive::ranges(tenant).into_iter();
         let mut rows: Vec<_> = ranges.flat_map(|range| rows_in(&tables, range)).collect();
         let (mut key, mut value) = rows.swap_remove(row % rows.len());
         tables.delete(&key).unwrap();

@@ -49,7 +49,7 @@ pub fn stored_view(
 }
 
 /// Returns a row without its parent if it is the root of the token's limit.
-pub(super) fn within_limit(viewer: &Viewer, id: ItemId, item: Item) -> Item {
+pub fn within_limit(viewer: &Viewer, id: ItemId, item: Item) -> Item {
     Item { parent: item.parent.filter(|_| viewer.root_item() != Some(id)), ..item }
 }
 

@@ -6,8 +6,8 @@ use raft_meta::query::account_code::{code_digest, link_digest};
 use raft_meta::query::user_import::{Importer, plan};
 use raft_schema::caller::{Caller, Scopes, UserCaller};
 use raft_schema::command::account::{
-    CodeOutcome, CreateGuestLink, CreateLink, ImportRow, ImportUsers, NewLink, RedeemCode,
-    RedeemLink, SendCode,
+    AccountChange, CodeOutcome, CreateGuestLink, CreateLink, ImportRow, ImportUsers, NewLink,
+    RedeemCode, RedeemLink, SendCode, WelcomeOutcome,
 };
 use raft_schema::command::audit::ClientInfo;
 use raft_schema::command::identity::SetPassword;

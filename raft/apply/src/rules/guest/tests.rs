@@ -1,8 +1,8 @@
 //! Ann invites Gus to a folder of her share.
 
 use node_base::{Duration, FolderId, Permission, PermissionSet, Role, Sha256, Timestamp, UserId};
+use raft_meta::query;
 use raft_meta::query::people::Found;
-use raft_meta::query::{self, guest};
 use raft_schema::command::credential::{CreateAppPassword, NewCredential};
 use raft_schema::command::directory_sync::{Apply, Begin, Change, Configure};
 use raft_schema::command::guest::{ConvertGuest, RecordGuestUse, SetGuestPolicy, SetSponsor};

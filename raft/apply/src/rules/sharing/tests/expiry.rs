@@ -230,6 +230,6 @@ fn an_import_queues_the_ends_again() {
     let mut tables = scene.tree.fixture.tables.clone();
     let queued = table::all::<GrantExpiries>(&tables, &()).unwrap();
     table::delete::<GrantExpiries>(&mut tables, &queued[0].0).unwrap();
-    crate::rules::sharing::rebuild_queues(&mut tables).unwrap();
+    table::expiry::rebuild_queues(&mut tables, scene.tree.fixture.now).unwrap();
     assert_eq!(table::all::<GrantExpiries>(&tables, &()).unwrap(), queued);
 }

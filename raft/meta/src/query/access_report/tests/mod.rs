@@ -18,7 +18,7 @@ use raft_schema::table::people::Users;
 
 use self::oracle::{Checked, Who};
 use self::world::World;
-use super::preview::{self, preview_within};
+use super::preview::{preview, preview_within};
 use super::{
     Change, Delta, Disclosure, ItemRow, PAGE_READS, PageRequest, ReportPage, Subject, UserRow,
     of_item, of_user,
