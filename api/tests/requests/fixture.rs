@@ -19,6 +19,7 @@ use bytes::Bytes;
 use http::{HeaderMap, Method, Request, StatusCode, header};
 use node_base::{Duration, LEVELS, NodeId, Release, TenantId, UserId};
 use node_world::World;
+use raft_apply::STATE_MACHINE;
 use serde_json::Value;
 use simulator_world::{Options, Sim, Simulation};
 use tower::ServiceExt;
@@ -250,7 +251,9 @@ fn release() -> Release {
 
 async fn operations(world: &World) -> Ops {
     let settings = RaftSettings { engine: EngineKind::Memory, ..RaftSettings::default() };
-    let raft = Raft::open(world, NODE, PathBuf::from("data/raft"), &settings, LEVELS).await;
+    let raft =
+        Raft::open(world, NODE, PathBuf::from("data/raft"), &settings, &STATE_MACHINE, LEVELS)
+            .await;
     let raft = raft.expect("an empty folder");
     raft.found("node1:1").await.expect("it is of no cluster");
     let folders = vec![PathBuf::from("data/chunks")];
