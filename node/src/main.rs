@@ -20,7 +20,6 @@ mod clock;
 mod cluster;
 mod directory;
 mod encryption;
-mod executable;
 mod guest;
 mod host;
 mod https;

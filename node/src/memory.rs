@@ -22,9 +22,6 @@ const START_DURATION: Duration = Duration::from_secs(3);
 /// Poll it on the main thread, which owns the pages of the start and is idle afterwards.
 pub(crate) async fn release_after_start(world: &World) -> Infallible {
     world.sleep(START_DURATION).await;
-    if let Err(error) = world.blocking(crate::executable::unmap).await {
-        tracing::debug!(%error, "cannot unmap the unused pages of the executable");
-    }
     collect();
     std::future::pending().await
 }

@@ -79,7 +79,7 @@ fn fill(connection: &mut Connection, share: &str, numbers: Range<u64>) -> Result
     Ok(())
 }
 
-/// Runs a command in `folder` on a node that has just started, and returns the resident memory of
+/// Runs a command in `folder` on a node that has just started, and returns the anonymous memory of
 /// both processes at its peak.
 fn peak(binaries: &Path, data: &Path, folder: &Path, line: &str) -> Result<Figure, Failure> {
     let (mut node, began) = (start(binaries, data)?, Instant::now());
@@ -97,5 +97,5 @@ fn peak(binaries: &Path, data: &Path, folder: &Path, line: &str) -> Result<Figur
     }
     println!("{line}: {:.1?}, {resident} resident, {anonymous} anonymous", began.elapsed());
     node.stop()?;
-    Ok(resident)
+    Ok(anonymous)
 }

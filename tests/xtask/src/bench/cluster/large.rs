@@ -7,7 +7,7 @@ use std::time::Instant;
 use crate::failure::Failure;
 
 use super::super::data;
-use super::super::process::{self, PROPORTIONAL, RESIDENT, observe};
+use super::super::process::{self, ANONYMOUS, PROPORTIONAL, observe};
 use super::super::processor::bound_by_sha;
 use super::super::row::{Figure, Row};
 use super::Place;
@@ -25,7 +25,7 @@ struct Figures {
 #[derive(Clone, Copy)]
 struct Download {
     took: Figure,
-    resident: Figure,
+    anonymous: Figure,
     proportional: Figure,
 }
 
@@ -38,7 +38,7 @@ pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
 fn compare(place: &Place<'_>, file: &Path) -> Result<Vec<Row>, Failure> {
     let (ours, on_disk) = measure_ours(place, file)?;
     let none = Figure::Unknown;
-    let down = Download { took: none, resident: none, proportional: none };
+    let down = Download { took: none, anonymous: none, proportional: none };
     let unknown = Figures { up: none, down, again: none };
     let (peer, against) = match Garage::start(place)? {
         Some(garage) => (measure_garage(place, &garage, file)?, "Garage, three nodes"),
@@ -56,8 +56,8 @@ fn compare(place: &Place<'_>, file: &Path) -> Result<Vec<Row>, Failure> {
             bound_by_sha(0.9, 1.0),
         ),
         Row::at_most("cluster-download-curl", ours.again, peer.again, in_ranges, 1.0),
-        Row::at_most("cluster-memory", down.resident, peer_down.resident, against, 2.0),
-        Row::reported("cluster-pss", down.proportional, "the same as PSS"),
+        Row::at_most("cluster-memory", down.anonymous, peer_down.anonymous, against, 2.0),
+        Row::reported("cluster-pss", down.proportional, "PSS, which includes mapped files"),
         Row::reported("cluster-pss-garage", peer_down.proportional, "Garage's PSS"),
         Row {
             name: "cluster-disk",
@@ -117,11 +117,11 @@ fn download(
     get: impl FnOnce() -> Result<(), Failure>,
 ) -> Result<Download, Failure> {
     observe(label, nodes, || {
-        let before = Figure::Bytes(process::memory(nodes, RESIDENT)?);
-        let sampled = || process::sample_memory(nodes, RESIDENT, || time(get));
+        let before = Figure::Bytes(process::memory(nodes, ANONYMOUS)?);
+        let sampled = || process::sample_memory(nodes, ANONYMOUS, || time(get));
         let ((took, peak), proportional) = process::sample_memory(nodes, PROPORTIONAL, sampled);
-        let after = Figure::Bytes(process::memory(nodes, RESIDENT)?);
-        println!("{label}: memory {before} before, {peak} at most, {after} afterwards");
-        Ok(Download { took: took?, resident: peak, proportional })
+        let after = Figure::Bytes(process::memory(nodes, ANONYMOUS)?);
+        println!("{label}: anonymous memory {before} before, {peak} at most, {after} afterwards");
+        Ok(Download { took: took?, anonymous: peak, proportional })
     })
 }
