@@ -5,5 +5,6 @@ id*) echo "$FAKE_UID" ;;
 "node --version") grep -qs target/node "$HOME/calls" && echo v22.23.3 || echo "$FAKE_NODE" ;;
 node* | rustc*) echo "$HOME" ;;
 sudo*) [ "$FAKE_UID" = 1000 ] && echo sudo >>"$HOME/calls" && exec "$@" ;;
+scaidrived*) echo "${0#"$HOME"/} $*" >>"$HOME/calls" ;;
 *) echo "${0##*/} $*" >>"$HOME/calls" ;;
 esac

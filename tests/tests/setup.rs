@@ -14,13 +14,16 @@ const SCRIPTS: [&str; 2] = ["deploy/start", "tests/run"];
 fn run(line: &str, uid: &str, programs: &[&str]) -> (Ran, String) {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let home = folder.path();
-    fs::create_dir(home.join("release")).expect("writable");
+    for profile in ["release", "debug"] {
+        fs::create_dir(home.join(profile)).expect("writable");
+    }
     let path = std::env::var_os("PATH").expect("a PATH");
     for name in ["bash", "sh", "env", "dirname", "grep"] {
         let real = std::env::split_paths(&path).map(|it| it.join(name)).find(|it| it.exists());
         symlink(real.expect("a standard program"), home.join(name)).expect("writable");
     }
-    let always = ["id", "cargo", "rustc", "node", "unshare", "release/scaidrived"];
+    let always =
+        ["id", "cargo", "rustc", "node", "unshare", "release/scaidrived", "debug/scaidrived"];
     for name in always.iter().chain(programs) {
         symlink(format!("{ROOT}/tests/tests/setup-fake.sh"), home.join(name)).expect("writable");
     }
@@ -70,10 +73,19 @@ fn otherwise_the_install_line_is_printed_and_nothing_is_compiled() {
 
 #[test]
 fn a_complete_machine_builds_and_passes_the_arguments_on() {
-    let (ran, calls) = run("deploy/start --data-dir here", "1000", &["cc", "npm"]);
-    assert_eq!(ran.code, Some(0), "{ran:?}");
-    assert!(calls.starts_with("cargo build --release\n"), "{calls}");
-    assert!(calls.ends_with("scaidrived --data-dir here\n"), "{calls}");
+    for (flag, profile, folder) in [("", "release", "release"), (" --quick", "dev", "debug")] {
+        let (ran, calls) =
+            run(&format!("deploy/start{flag} --data-dir here"), "1000", &["cc", "npm"]);
+        assert_eq!(ran.code, Some(0), "{ran:?}");
+        let build = format!("cargo build --profile {profile} --bin scaidrived --bin scaidrive");
+        assert!(
+            calls.ends_with(&format!("{build}\n{folder}/scaidrived --data-dir here\n")),
+            "{calls}"
+        );
+        assert!(ran.errors.contains(&format!("/{folder}:\"$PATH\"\n")), "{ran:?}");
+        assert!(ran.errors.contains("--bin scaidrive-desktop"), "{ran:?}");
+        assert_eq!(ran.errors.contains("for trials"), profile == "dev", "{ran:?}");
+    }
 }
 
 #[test]
