@@ -10,7 +10,7 @@ use super::baseline::{Daemon, direct_copy, openssl_sha256};
 use super::client::{Client, Node};
 use super::data::{self, Sizes};
 use super::http::Connection;
-use super::process::observe;
+use super::process::{ANONYMOUS, observe, sample_memory};
 use super::processor::bound_by_sha;
 use super::rounds;
 use super::row::{Figure, Row};
@@ -109,11 +109,14 @@ fn memory(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
     bench.first = bench.node.client(bench.path("first"));
     let idle = bench.node.peak_memory()?;
     let file = bench.path("memory.bin");
-    for number in 0..10 {
+    let upload = |number| {
         data::file(&file, bench.sizes.large, 100 + number)?;
         let remote = bench.remote(&format!("memory-{number}.bin"));
-        bench.first.transfer(&["put", text(&file), &remote])?;
-    }
+        bench.first.transfer(&["put", text(&file), &remote]).map(drop)
+    };
+    let (uploaded, peak) =
+        sample_memory(&[bench.node.pid()], ANONYMOUS, || (0..10).try_for_each(upload));
+    uploaded?;
     Ok(vec![
         Row {
             name: "memory-idle",
@@ -124,7 +127,7 @@ fn memory(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
         },
         Row {
             name: "memory-uploading",
-            ours: bench.node.peak_memory()?,
+            ours: peak,
             baseline: MEMORY_MAX,
             against: "a fixed budget",
             bound: 1.0,
