@@ -322,6 +322,21 @@ fn an_item_dragged_out_of_a_share_stays_at_the_top_and_in_the_trash_of_that_shar
     app.stop();
 }
 
+fn check_refused_destinations(team: &Team, app: &Desktop) {
+    team.setup.write("full/file", "");
+    for (path, status, cause) in [
+        ("~/ScaiDrive/Team/inner", 409, "is inside the synced folder"),
+        ("~/ScaiDrive", 409, "is already synced"),
+        ("~", 409, "contains the synced folder"),
+        ("~/full", 409, "already has files"),
+        ("relative", 400, "Enter a full path"),
+    ] {
+        let refused = app.try_call("POST /api/account-folder/move", json!({"path": path}));
+        let message = refused.body["message"].as_str().expect("a message");
+        assert!(refused.status == status && message.contains(cause), "{path}: {refused:?}");
+    }
+}
+
 #[test]
 fn a_move_survives_kills_and_is_never_seen_as_deletions() {
     let team = Team::new();
@@ -334,11 +349,7 @@ fn a_move_survives_kills_and_is_never_seen_as_deletions() {
     let on_server = || team.owner.try_run(&["ls", &format!("{share}:/many")]).output;
     wait("all are uploaded", || on_server().matches(".txt").count() == 60);
     wait_until_synced(&app, 2);
-    setup.write("full/file", "");
-    for path in ["~/ScaiDrive/Team/inner", "~/ScaiDrive", "~", "~/full", "relative"] {
-        let refused = app.try_call("POST /api/account-folder/move", json!({"path": path}));
-        assert!(matches!(refused.status, 400 | 409), "{path}: {refused:?}");
-    }
+    check_refused_destinations(&team, &app);
     app.call("POST /api/pause", Null);
     setup.write("ScaiDrive/Team/a.txt", "unsent");
 

@@ -36,8 +36,12 @@ fn check_drag(drag: impl FnOnce(&mut User<'_>)) {
         assert_eq!(ids(ann, "Other"), before);
         ann.assert_files("");
         assert!(ann.path("../other/wages/june").exists());
-        let read = |path| bob.device.client.try_run(&["cat", path]).output;
-        assert_eq!(["Other:/index", "Other:/wages/june"].map(read), ["1\n", ""]);
+        assert_eq!(bob.device.client.run(&["cat", "Other:/index"]).output, "1\n");
+        assert_eq!(ann.device.client.run(&["cat", "Other:/wages/june"]).output, "secret\n");
+        // The server hides an item from a user who may not read it.
+        let denied = bob.device.client.try_run(&["cat", "Other:/wages/june"]);
+        assert_eq!((denied.code, denied.output.as_str()), (Some(4), ""), "{denied:?}");
+        assert!(denied.errors.contains("Other:/wages/june: no such file or folder"), "{denied:?}");
     });
 }
 
