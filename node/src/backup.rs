@@ -238,13 +238,13 @@ impl Making<'_> {
             (self.cluster_id().await?, Vec::new())
         };
         let reread = if self.order.repair { Verification::Full } else { Verification::Rolling };
-        let begin = Box::pin(DirectoryBackup::begin_with(&self.world, path, cluster, keys, reread));
+        let begin = DirectoryBackup::begin_with(&self.world, path, cluster, keys, reread);
         let mut backup = begin.await.map_err(failed)?;
         if let Err(failure) = self.copy(&mut backup).await {
             backup.writer.abort().await;
             return Err(failure);
         }
-        let report = Box::pin(backup.finish(self.order.keep)).await.map_err(failed)?;
+        let report = backup.finish(self.order.keep).await.map_err(failed)?;
         if is_encrypted && let Err(failure) = self.store_keys().await {
             let reason = failure.message();
             warn(&format!("the backup needs the recovery key with which it began: {reason}"));
@@ -253,31 +253,31 @@ impl Making<'_> {
     }
 
     async fn copy(&mut self, backup: &mut DirectoryBackup) -> Result<(), Failure> {
-        let failed = |error| repository_failure(&error);
+        let failed = |error| backup_failure(&error);
         self.hold(HELD_SECONDS).await?;
         let (sender, mut receiver) = tokio::sync::mpsc::channel(1);
         let download = self.order.at.download(endpoints::BACKUP_TABLES, sender);
         let store = async {
             while let Some(bytes) = receiver.recv().await {
                 self.keep_holding().await?;
-                backup.writer.add_table_bytes(Some(&bytes)).await.map_err(failed)?;
+                backup.add_table_bytes(Some(&bytes)).await.map_err(failed)?;
             }
             Ok(())
         };
         futures_util::future::try_join(download, store).await?;
-        backup.writer.add_table_bytes(None).await.map_err(failed)?;
+        backup.add_table_bytes(None).await.map_err(failed)?;
         let mut progress =
             Progress::new(&self.world, "backed up", backup.writer.info().chunk_bytes);
         let started = self.world.now();
-        while let Some(wanted) = backup.writer.next_chunks().await.map_err(failed)? {
+        while let Some(wanted) = backup.next_chunks().await.map_err(failed)? {
             self.keep_holding().await?;
             let mut chunks = Vec::new();
             while chunks.len() < wanted.len() {
                 let response = self.fetch(&next_group(&wanted[chunks.len()..])).await?;
-                let received = parse_chunks(response).map_err(|error| backup_failure(&error))?;
+                let received = parse_chunks(response).map_err(failed)?;
                 chunks.extend(received);
             }
-            backup.add_chunks(&wanted, chunks).await.map_err(|error| backup_failure(&error))?;
+            backup.add_chunks(&wanted, chunks).await.map_err(failed)?;
             progress.show(backup.writer.info().done_bytes);
             self.slow_down(started, backup.writer.info().copied_bytes).await;
         }

@@ -41,7 +41,7 @@ pub(crate) fn run(settings: &Settings, how: &How, as_json: bool) -> Result<(), F
         let show = |done, all| {
             progress.get_or_insert_with(|| Progress::counting(&world, "shards", all)).show(done);
         };
-        let found = check::check(&world, &settings, LEVELS, how.deep, show).await;
+        let found = check::check(&world, &settings, LEVELS, how.deep, Box::new(show)).await;
         if let Some(mut progress) = progress {
             progress.end();
         }

@@ -3,7 +3,7 @@
 //! It reads settings, binds sockets and runs one node built by `node-assembly`. Commands for a
 //! running node reach it through the private socket in its data directory.
 //!
-//! Never here: rules of any kind.
+//! Never here: rules of any kind; code that must be fast, because this package is not optimised.
 
 mod account_link;
 mod accounts;
@@ -26,8 +26,6 @@ mod https;
 mod identity;
 mod input;
 mod key_file;
-mod listener;
-mod log_filter;
 mod lost_files;
 mod mail;
 mod manual;
@@ -53,10 +51,6 @@ mod web;
 use std::process::ExitCode;
 
 use clap::Parser;
-
-/// Each request allocates a few hundred times, on several threads.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     // Whatever this process writes is for its owner alone: passwords, keys, contents.

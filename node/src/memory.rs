@@ -5,6 +5,7 @@
 use std::convert::Infallible;
 
 use futures_util::future::join_all;
+use node_allocator::collect;
 use node_base::{Duration, buffer};
 use node_world::World;
 
@@ -53,10 +54,4 @@ async fn collect_on_idle_threads(world: &World) {
         std::thread::park_timeout(THREAD_HOLD);
     };
     join_all((0..threads).map(|_| world.blocking(job))).await;
-}
-
-#[expect(unsafe_code, reason = "the allocator has no safe wrapper for this call")]
-fn collect() {
-    // SAFETY: it takes no pointer, frees only unused pages, and may run on any thread.
-    unsafe { libmimalloc_sys::mi_collect(true) }
 }

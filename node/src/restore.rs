@@ -186,8 +186,8 @@ async fn verify(world: &World, source: &Source, as_json: bool) -> Result<(), Fai
     for number in numbers.iter().copied() {
         let source = Source { number, ..source.clone() };
         let mut progress = Progress::counting(world, "verified", 0);
-        let show = |done, all| progress.show_of(done, all);
-        let verified = Box::pin(verifier.verify(world, &source, LEVELS, show)).await;
+        let show = Box::new(|done, all| progress.show_of(done, all));
+        let verified = verifier.verify(world, &source, LEVELS, show).await;
         progress.end();
         let verified = verified.map_err(|error| {
             let failure = backup_failure(&error);
@@ -253,10 +253,9 @@ async fn restore(
 ) -> Result<(), Failure> {
     let (started, address) = (world.now(), advertised(settings)?);
     let mut progress = Progress::counting(world, "restored", 0);
-    let show = |done, all| progress.show_of(done, all);
+    let show = Box::new(|done, all| progress.show_of(done, all));
     let restored =
-        Box::pin(backup::restore(world, settings, source, (FIRST_NODE, &address), LEVELS, show))
-            .await;
+        backup::restore(world, settings, source, (FIRST_NODE, &address), LEVELS, show).await;
     progress.end();
     let RestoreReport { summary: restored, damage, encryption, paused } =
         restored.map_err(|error| restore_failure(&error))?;

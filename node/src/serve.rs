@@ -8,6 +8,7 @@ use std::sync::Arc;
 use node_assembly::{Addresses, FolderError, Node, ServeSettings, Settings, StartError};
 use node_base::{Duration, LEVELS, NodeId, Release};
 use node_os::{ListenError, RealWorld, listen};
+use node_serving::Listener;
 use node_world::{Task, World};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
@@ -15,7 +16,6 @@ use tokio::sync::watch;
 use crate::address::{advertised_by, advertised_to, check_known, check_not_sought, keep};
 use crate::cluster::{home, identity, not_joined};
 use crate::https::{Certificate, renew_when_told, server_config};
-use crate::listener::{Private, Tcp};
 use crate::outcome::{Exit, Failure};
 use crate::ready::{FirstSignIn, Ready, SignIn, say_ready};
 use crate::runtime::block_on;
@@ -50,18 +50,9 @@ pub(crate) fn run(settings: &Settings, json: bool) -> Result<(), Failure> {
 }
 
 pub(crate) fn start_log(filter: &str) -> Result<(), Failure> {
-    let filter = crate::log_filter::parse(filter).map_err(|error| {
+    node_serving::log::start(filter).map_err(|error| {
         Failure::new(Exit::Usage, format!("invalid setting: log = \"{filter}\": {error}"))
-    })?;
-    let colours = std::io::IsTerminal::is_terminal(&std::io::stderr());
-    tracing_subscriber::fmt()
-        .with_env_filter(filter)
-        .with_ansi(colours)
-        .with_writer(std::io::stderr)
-        // Or a log that nobody reads any more would end whoever writes to it.
-        .log_internal_errors(false)
-        .init();
-    Ok(())
+    })
 }
 
 async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
@@ -85,7 +76,7 @@ async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
     sockets.warn_of_eavesdroppers();
     heed_hangup(&real.world, &mut told, sockets.certificate.as_ref());
     let starting = Node::start(real.world.clone(), settings, addresses.clone(), release());
-    let Some(node) = unless_told(&mut told, Box::pin(starting)).await else { return Ok(()) };
+    let Some(node) = unless_told(&mut told, starting).await else { return Ok(()) };
     let node = node.map_err(|error| start_failure(&error))?;
     if let Some(certificate) = sockets.certificate.clone() {
         node.ops().problems().add_check(move || certificate.problem());
@@ -293,12 +284,8 @@ impl Serving {
     ) -> Result<Self, Failure> {
         let public = sockets.public.listen().map_err(|error| listen_failure("listen", &error))?;
         let (stop, stopping) = watch::channel(false);
-        let stopped = move || {
-            let mut stopping = stopping.clone();
-            async move {
-                // A dropped sender stops as well as a word.
-                let _ = stopping.wait_for(|stop| *stop).await;
-            }
+        let spawn = |listener: Listener, routes, settings: &ServeSettings| {
+            listener.spawn(world, routes, settings.clone(), stopping.clone())
         };
         // The machine's own programs, of which there are few.
         let own =
@@ -309,38 +296,15 @@ impl Serving {
         };
         let mut tasks = Vec::new();
         if let Some(((bound, url), acme)) = sockets.challenges.zip(node.acme()) {
-            let listener = Tcp(bound.listen().map_err(|error| challenge_failure(&error))?);
+            let socket = bound.listen().map_err(|error| challenge_failure(&error))?;
             let routes = crate::acme::challenge_router(acme.clone(), &url);
-            let (inner, own) = (world.clone(), own.clone());
-            let serving = node_assembly::serve(inner, listener, None, routes, own, stopped());
-            tasks.push(world.spawn(serving));
+            tasks.push(spawn(Listener::Tcp(socket, None), routes, &own));
             acme.enable_orders();
         }
         tasks.extend([
-            world.spawn(node_assembly::serve(
-                world.clone(),
-                Tcp(public),
-                tls,
-                node.router_with_app(app),
-                http.clone(),
-                stopped(),
-            )),
-            world.spawn(node_assembly::serve(
-                world.clone(),
-                Tcp(sockets.metrics),
-                None,
-                node.metrics_router(),
-                own.clone(),
-                stopped(),
-            )),
-            world.spawn(node_assembly::serve(
-                world.clone(),
-                Private(private),
-                None,
-                routes,
-                own,
-                stopped(),
-            )),
+            spawn(Listener::Tcp(public, tls), node.router_with_app(app), http),
+            spawn(Listener::Tcp(sockets.metrics, None), node.metrics_router(), &own),
+            spawn(Listener::Private(private), routes, &own),
         ]);
         Ok(Self { stop, tasks })
     }

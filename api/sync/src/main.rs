@@ -2,10 +2,8 @@
 
 use std::process::ExitCode;
 
-/// With glibc's allocator, allocation takes a tenth of the time of a sync of small files.
 #[cfg(target_os = "linux")]
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+use node_allocator as _;
 
 fn main() -> ExitCode {
     // One small object in use would keep a huge page resident.

@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 
 use chunkstore::{ChunkKey, Store};
 pub use chunkstore::{DriveCheck, StoreCheck};
+use futures_util::future::BoxFuture;
 use node_base::{Levels, NodeId, Sha256, TenantId};
 use node_world::World;
 use raft::{CheckError, Checked};
@@ -17,7 +18,7 @@ use raft_meta::table::cluster::Maps;
 use raft_meta::table::people::Tenants;
 use raft_meta::{Reader, TableError, hidden, table};
 
-use crate::{Settings, StartError, open_store};
+use crate::{ProgressCallback, Settings, StartError, open_store};
 
 /// Chunks that are looked up together, and those that are named.
 const TOGETHER: usize = 1_000;
@@ -84,12 +85,22 @@ impl Found {
 ///
 /// # Errors
 /// When they are no node's, or a node runs on them.
-pub async fn check(
+pub fn check<'a>(
+    world: &'a World,
+    settings: &'a Settings,
+    levels: Levels,
+    deep: bool,
+    progress: ProgressCallback<'a>,
+) -> BoxFuture<'a, Result<Found, CheckError>> {
+    Box::pin(check_directories(world, settings, levels, deep, progress))
+}
+
+async fn check_directories(
     world: &World,
     settings: &Settings,
     levels: Levels,
     deep: bool,
-    progress: impl FnMut(u64, u64),
+    progress: ProgressCallback<'_>,
 ) -> Result<Found, CheckError> {
     let home = settings.data_dirs.first().cloned().unwrap_or_default();
     let mut agreement = raft::check(world, home.join("raft"), &settings.raft, levels).await?;

@@ -4,6 +4,9 @@
 //! identity out of its tables, a lease to write under, the drives, the operations, the HTTP
 //! surface. Binding sockets and speaking to people is the binary's.
 //!
+//! Functions that start tasks or process data return boxed futures. An `async fn` would be compiled
+//! in the package that awaits it, and the binary's package is not optimised.
+//!
 //! Never here: the real outside, and rules about files.
 
 pub mod backup;
@@ -33,6 +36,7 @@ use api_ops::{Background, Lease, OpsParts};
 use api_search::{EmbedSettings, Providers, Search, SearchParts, SearchSlot};
 use api_webhooks::Webhooks;
 use chunkstore::Store;
+use futures_util::future::BoxFuture;
 use node_base::{Duration, NodeId, Release};
 use node_world::{Disk, Entry, Task, World};
 use raft::{Dead, ProposeError, Raft};
@@ -45,7 +49,7 @@ use crate::map::Map;
 pub use api::{WebApp, socket};
 pub use api_acme::Acme;
 pub use api_http::metrics::ProcessStats;
-pub use api_http::serve::{ServeSettings, serve};
+pub use api_http::serve::ServeSettings;
 pub use api_identity::auth::{
     ClientSecret, Finding, FindingStatus, TrialSignIn, check_assistants, check_provider,
 };
@@ -149,6 +153,9 @@ pub struct Addresses {
     pub cluster: String,
 }
 
+/// Receives the number of finished items, and their total.
+pub type ProgressCallback<'a> = Box<dyn FnMut(u64, u64) + Send + 'a>;
+
 /// The number of a node that founds a cluster and bears none yet.
 pub const FIRST_NODE: NodeId = NodeId(1);
 
@@ -196,7 +203,16 @@ impl Node {
     ///
     /// # Errors
     /// Why it cannot start. Nothing on its drives was harmed.
-    pub async fn start(
+    pub fn start(
+        world: World,
+        settings: &Settings,
+        addresses: Addresses,
+        release: Release,
+    ) -> BoxFuture<'_, Result<Self, StartError>> {
+        Box::pin(Self::open(world, settings, addresses, release))
+    }
+
+    async fn open(
         world: World,
         settings: &Settings,
         addresses: Addresses,
@@ -358,8 +374,8 @@ impl Node {
     }
 
     /// Ready when the node has failed for good: the process should end then.
-    pub fn dead(&self) -> impl Future<Output = Dead> + Send + use<> {
-        self.raft.dead()
+    pub fn dead(&self) -> BoxFuture<'static, Dead> {
+        Box::pin(self.raft.dead())
     }
 
     /// Gets ready to stop, while it still serves: it says that it is not ready, for as long as

@@ -1,4 +1,4 @@
-//! What the two command lines share: exit codes and column layout.
+//! What the two command lines share: exit codes, column layout and spelling suggestions.
 //!
 //! Never here: I/O, commands, messages.
 
@@ -55,4 +55,14 @@ pub fn align_columns(
         cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
     };
     all().map(line).collect()
+}
+
+/// Returns the candidate that `typed` most likely means, ignoring case.
+pub fn closest<'a>(typed: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    let typed = typed.trim().to_lowercase();
+    let distance_max = (typed.chars().count() / 3).min(2);
+    let distances = candidates
+        .into_iter()
+        .map(|name| (strsim::osa_distance(&typed, &name.to_lowercase()), name));
+    distances.filter(|(distance, _)| *distance <= distance_max).min().map(|(_, name)| name)
 }

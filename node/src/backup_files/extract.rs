@@ -60,7 +60,7 @@ pub(super) fn run(args: &ExtractArgs) -> Result<(), Failure> {
     block_on(&runtime, async {
         let world = RealWorld::offline(runtime.handle(), FIRST_NODE);
         let open = Extractor::open(&world, &source, &location, args.trash);
-        let mut backup = Box::pin(open).await.map_err(source_failure)?;
+        let mut backup = open.await.map_err(source_failure)?;
         let mut writer = FolderWriter::create(&args.to).map_err(unwritable)?;
         let mut progress = Progress::new(&world, "extracted", 0);
         loop {

@@ -91,7 +91,7 @@ async fn from_source(
     source: &Source,
     lost_chunks: u64,
 ) -> Result<u64, Failure> {
-    let backups = Box::pin(ChunkSource::open(world, source)).await.map_err(source_failure)?;
+    let backups = ChunkSource::open(world, source).await.map_err(source_failure)?;
     for entry in Box::pin(source.list(world)).await.map_err(source_failure)? {
         if let Err(error) = entry.summary {
             warn(&printable(&format!("cannot open backup {}: {error}", entry.number)));

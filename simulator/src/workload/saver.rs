@@ -133,9 +133,9 @@ pub(super) async fn restore(actor: &Actor, name: &str, from: &Source) -> Result<
         settings.encryption.key_file = Some(key_file::PATH.into());
     }
     let as_whom = (NodeId(1), "node-1");
-    let restored = backup::restore(&world, &settings, from, as_whom, NEXT, |_, _| ());
-    Box::pin(restored).await.map_err(|error| chain(&error))?;
-    let found = Box::pin(check::check(&world, &settings, NEXT, true, |_, _| ())).await;
+    let restored = backup::restore(&world, &settings, from, as_whom, NEXT, Box::new(|_, _| ()));
+    restored.await.map_err(|error| chain(&error))?;
+    let found = check::check(&world, &settings, NEXT, true, Box::new(|_, _| ())).await;
     let found = found.map_err(|error| chain(&error))?;
     if found.is_sound() {
         return Ok(());

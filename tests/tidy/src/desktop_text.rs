@@ -10,11 +10,12 @@ use crate::translations::{entries, file_messages, marked, shape, without_continu
 use crate::tree::{self, TextFile};
 
 const LIST: &str = "tests/tidy/desktop-text.txt";
-const SOURCES: [&str; 5] = [
+const SOURCES: [&str; 6] = [
     "api/desktop/src/",
     "api/sync/src/",
     "api/sync/core/src/",
     "api/sync/engine/src/",
+    "api/sync/native/src/",
     "api/client/src/error.rs",
 ];
 /// Text in these statements is for developers and terminals.

@@ -5,8 +5,8 @@ use api_types::v1::{Item, ItemType};
 use clap::Subcommand;
 
 use crate::cli::commands::Desk;
-use crate::cli::place::Place;
 use crate::failure::Failure;
+use crate::place::Place;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AttributeCommand {

@@ -6,9 +6,9 @@ use clap::{Args, Subcommand};
 
 use crate::cli::commands::Desk;
 use crate::cli::output::{Output, harmless};
-use crate::cli::place::Place;
 use crate::cli::principal::Principal;
 use crate::failure::Failure;
+use crate::place::Place;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum CommentCommand {

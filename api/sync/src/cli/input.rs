@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf, is_separator};
 use bytesize::ByteSize;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use directories::BaseDirs;
+use node_cli::closest;
 
 use crate::native::host;
 
@@ -67,19 +68,6 @@ fn expand_home(path: PathBuf, home: &Path) -> PathBuf {
 pub(crate) fn token(text: &str) -> String {
     let text = text.trim_start_matches('\u{FEFF}').trim();
     text.strip_prefix("Bearer ").unwrap_or(text).to_owned()
-}
-
-/// Returns the candidate that `typed` most likely means, ignoring case.
-pub(crate) fn closest<'a>(
-    typed: &str,
-    candidates: impl IntoIterator<Item = &'a str>,
-) -> Option<&'a str> {
-    let typed = typed.trim().to_lowercase();
-    let distance_max = (typed.chars().count() / 3).min(2);
-    let distances = candidates
-        .into_iter()
-        .map(|name| (strsim::osa_distance(&typed, &name.to_lowercase()), name));
-    distances.filter(|(distance, _)| *distance <= distance_max).min().map(|(_, name)| name)
 }
 
 /// Returns a warning if `name` looks like one of our environment variables but is not.

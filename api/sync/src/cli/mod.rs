@@ -15,7 +15,6 @@ pub(crate) mod input;
 pub(crate) mod link_args;
 pub(crate) mod offboard_args;
 pub(crate) mod output;
-pub(crate) mod place;
 pub(crate) mod principal;
 pub(crate) mod search_args;
 pub(crate) mod server_url;

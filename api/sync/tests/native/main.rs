@@ -14,6 +14,7 @@ mod inotify;
 #[expect(clippy::disallowed_methods, reason = "the tests act as the user, on real files")]
 mod late_events;
 mod locate;
+mod partial;
 mod peek;
 #[cfg(unix)]
 mod races;

@@ -206,7 +206,7 @@ async fn a_stop_ends_stalled_transfers_keeps_finished_ones_and_releases_the_stat
     folder.share.write("letter", b"x");
     folder.share.stall_download("film");
     let (engine, state) = (folder.ann.engine(), folder.ann.state());
-    let mut round = Box::pin(sync::once(&engine, &folder.pair, &state));
+    let mut round = sync::once(&engine, &folder.pair, &state);
     while engine.file_progress() != (1, 2) {
         assert!(engine.world.within(Duration::from_millis(10), &mut round).await.is_err());
     }

@@ -11,6 +11,7 @@ use api_backup::{
 };
 use api_ops::Copied;
 use bytes::{Buf, Bytes};
+use futures_util::future::BoxFuture;
 use node_base::crypto::SecretKey;
 use node_world::{OpenMode, World};
 use raft::CopyReader;
@@ -155,46 +156,67 @@ impl DirectoryBackup {
         cluster: u128,
         keys: Vec<RepositoryKey>,
     ) -> Result<Self, BackupError> {
-        Box::pin(Self::begin_with(world, path, cluster, keys, Verification::Rolling)).await
+        Self::begin_with(world, path, cluster, keys, Verification::Rolling).await
     }
 
     /// Like [`Self::begin`], with a choice of how much stored content is reread and repaired.
     ///
     /// # Errors
     /// As for [`Self::begin`].
-    pub async fn begin_with(
-        world: &World,
-        path: &Path,
+    pub fn begin_with<'a>(
+        world: &'a World,
+        path: &'a Path,
         cluster: u128,
         keys: Vec<RepositoryKey>,
         verification: Verification,
-    ) -> Result<Self, BackupError> {
-        let (target, owner) = (Target::directory(world, path), Owner { cluster, tenant: None });
-        let is_encrypted = !keys.is_empty();
-        let legacy = open_legacy(world, path, cluster)?;
-        if !Repository::is_claimed(&target, owner).await?
-            && legacy.as_ref().and_then(Folder::newest).is_none()
-            && Repository::stored_key(&target).await?.is_none()
-        {
-            check_unused(world, path)?;
-        }
-        if is_encrypted {
-            Repository::adopt(&target, owner).await?;
-        } else {
-            world.disk().create_folder(path).map_err(disk("make", path))?;
-            world
-                .disk()
-                .open(&path.join(LOCK), OpenMode::Create)
-                .map_err(disk("write to", path))?;
-        }
-        let held = lock(world, path)?;
-        if !is_encrypted {
-            prepare_stored_key(world, &target, owner).await?;
-            Repository::adopt(&target, owner).await?;
-        }
-        let repository = Repository::open_any(target.clone(), keys).await?;
-        let writer = repository.begin(owner, verification).await?;
-        Ok(Self { writer, repository, target, is_encrypted, legacy, _lock: held })
+    ) -> BoxFuture<'a, Result<Self, BackupError>> {
+        Box::pin(async move {
+            let (target, owner) = (Target::directory(world, path), Owner { cluster, tenant: None });
+            let is_encrypted = !keys.is_empty();
+            let legacy = open_legacy(world, path, cluster)?;
+            if !Repository::is_claimed(&target, owner).await?
+                && legacy.as_ref().and_then(Folder::newest).is_none()
+                && Repository::stored_key(&target).await?.is_none()
+            {
+                check_unused(world, path)?;
+            }
+            if is_encrypted {
+                Repository::adopt(&target, owner).await?;
+            } else {
+                world.disk().create_folder(path).map_err(disk("make", path))?;
+                world
+                    .disk()
+                    .open(&path.join(LOCK), OpenMode::Create)
+                    .map_err(disk("write to", path))?;
+            }
+            let held = lock(world, path)?;
+            if !is_encrypted {
+                prepare_stored_key(world, &target, owner).await?;
+                Repository::adopt(&target, owner).await?;
+            }
+            let repository = Repository::open_any(target.clone(), keys).await?;
+            let writer = repository.begin(owner, verification).await?;
+            Ok(Self { writer, repository, target, is_encrypted, legacy, _lock: held })
+        })
+    }
+
+    /// Adds the next bytes of the node's copy of the tables. `None` ends the copy.
+    ///
+    /// # Errors
+    /// If the copy is invalid, or the directory fails.
+    pub fn add_table_bytes<'a>(
+        &'a mut self,
+        bytes: Option<&'a [u8]>,
+    ) -> BoxFuture<'a, Result<(), BackupError>> {
+        Box::pin(async move { Ok(self.writer.add_table_bytes(bytes).await?) })
+    }
+
+    /// Returns the next chunks to copy, or `None` after the last ones.
+    ///
+    /// # Errors
+    /// If the directory fails.
+    pub fn next_chunks(&mut self) -> BoxFuture<'_, Result<Option<Vec<Needed>>, BackupError>> {
+        Box::pin(async move { Ok(self.writer.next_chunks().await?) })
     }
 
     /// Adds the node's copies of the chunks that the writer asked for. Those that the cluster has
@@ -202,65 +224,69 @@ impl DirectoryBackup {
     ///
     /// # Errors
     /// If they are other chunks, or the directory fails.
-    pub async fn add_chunks(
-        &mut self,
-        wanted: &[Needed],
+    pub fn add_chunks<'a>(
+        &'a mut self,
+        wanted: &'a [Needed],
         mut chunks: Vec<Copied>,
-    ) -> Result<(), BackupError> {
-        for (chunk, copy) in wanted.iter().zip(&mut chunks) {
-            if let (Copied::Lost, Some(folder)) = (&*copy, &mut self.legacy) {
-                folder.load_packs()?;
-                if let Some(at) = folder.chunks.get(&chunk.hash)
-                    && let Ok(plain) = folder.read_checked(chunk.hash, *at)
-                {
-                    *copy = Copied::Whole(plain.into());
+    ) -> BoxFuture<'a, Result<(), BackupError>> {
+        Box::pin(async move {
+            for (chunk, copy) in wanted.iter().zip(&mut chunks) {
+                if let (Copied::Lost, Some(folder)) = (&*copy, &mut self.legacy) {
+                    folder.load_packs()?;
+                    if let Some(at) = folder.chunks.get(&chunk.hash)
+                        && let Ok(plain) = folder.read_checked(chunk.hash, *at)
+                    {
+                        *copy = Copied::Whole(plain.into());
+                    }
                 }
             }
-        }
-        Ok(self.writer.add_chunks(chunks).await?)
+            Ok(self.writer.add_chunks(chunks).await?)
+        })
     }
 
     /// Commits the backup, and removes all but the newest `keep` of both formats.
     ///
     /// # Errors
     /// If the directory cannot be written.
-    pub async fn finish(self, keep: u32) -> Result<Report, BackupError> {
-        let last_number = self.legacy.as_ref().and_then(Folder::newest).unwrap_or(0);
-        let info = self.writer.finish_after(last_number).await?;
-        let retention = Retention { last: keep, ..Retention::default() };
-        let pruned = self.repository.prune(info.owner, retention).await?;
-        let mut report = Report {
-            number: info.number,
-            tables_bytes: info.tables_bytes,
-            chunks: info.chunks,
-            chunk_bytes: info.chunk_bytes,
-            copied_chunks: info.copied_chunks,
-            copied_bytes: info.copied_bytes,
-            damaged_chunks: info.damaged_chunks,
-            lost_chunks: info.lost_chunks,
-            kept: (pruned.kept.len() + pruned.unreadable.len()) as u64,
-            removed: pruned.removed.len() as u64,
-            unencrypted_kept: 0,
-        };
-        if let Some(mut folder) = self.legacy {
-            // They may hold the only copy of a lost chunk.
-            if info.lost_chunks == 0 {
-                report.removed +=
-                    folder.prune((keep as usize).saturating_sub(pruned.kept.len()))?;
+    pub fn finish(self, keep: u32) -> BoxFuture<'static, Result<Report, BackupError>> {
+        Box::pin(async move {
+            let last_number = self.legacy.as_ref().and_then(Folder::newest).unwrap_or(0);
+            let info = self.writer.finish_after(last_number).await?;
+            let retention = Retention { last: keep, ..Retention::default() };
+            let pruned = self.repository.prune(info.owner, retention).await?;
+            let mut report = Report {
+                number: info.number,
+                tables_bytes: info.tables_bytes,
+                chunks: info.chunks,
+                chunk_bytes: info.chunk_bytes,
+                copied_chunks: info.copied_chunks,
+                copied_bytes: info.copied_bytes,
+                damaged_chunks: info.damaged_chunks,
+                lost_chunks: info.lost_chunks,
+                kept: (pruned.kept.len() + pruned.unreadable.len()) as u64,
+                removed: pruned.removed.len() as u64,
+                unencrypted_kept: 0,
+            };
+            if let Some(mut folder) = self.legacy {
+                // They may hold the only copy of a lost chunk.
+                if info.lost_chunks == 0 {
+                    report.removed +=
+                        folder.prune((keep as usize).saturating_sub(pruned.kept.len()))?;
+                }
+                let kept = (folder.backups.len() + folder.unread.len()) as u64;
+                report.kept += kept;
+                report.unencrypted_kept = if self.is_encrypted { kept } else { 0 };
             }
-            let kept = (folder.backups.len() + folder.unread.len()) as u64;
-            report.kept += kept;
-            report.unencrypted_kept = if self.is_encrypted { kept } else { 0 };
-        }
-        if self.is_encrypted
-            && let Some(stored) = Repository::stored_key(&self.target).await?
-        {
-            let entries = self.repository.list().await?;
-            match entries.iter().filter(|entry| entry.key == stored.fingerprint()).count() {
-                0 => Repository::delete_stored_key(&self.target).await?,
-                kept => report.unencrypted_kept += kept as u64,
+            if self.is_encrypted
+                && let Some(stored) = Repository::stored_key(&self.target).await?
+            {
+                let entries = self.repository.list().await?;
+                match entries.iter().filter(|entry| entry.key == stored.fingerprint()).count() {
+                    0 => Repository::delete_stored_key(&self.target).await?,
+                    kept => report.unencrypted_kept += kept as u64,
+                }
             }
-        }
-        Ok(report)
+            Ok(report)
+        })
     }
 }

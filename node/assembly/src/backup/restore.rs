@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use api_ops::keys::KeyError;
 use chunkstore::{ChunkKey, NewChunk, PutError, Store};
+use futures_util::future::BoxFuture;
 use node_base::{Levels, NodeId, Sha256, Timestamp};
 use node_world::{OpenMode, World};
 use raft::Restoring;
@@ -27,7 +28,7 @@ use super::keys::{RestoredEncryption, choose_encryption, restore_keys};
 use super::source::{BackupReader, Cursor, Source, Summary, chunk_parts};
 use super::verify::DamageReport;
 use super::{BackupError, disk};
-use crate::{Settings, StartError, open_store};
+use crate::{ProgressCallback, Settings, StartError, open_store};
 
 /// The note in a data directory that is being filled.
 pub(crate) const NOTE: &str = "restoring";
@@ -81,13 +82,24 @@ pub enum RestoreError {
 ///
 /// # Errors
 /// When the backup is damaged, or the directories cannot be filled.
-pub async fn restore(
+pub fn restore<'a>(
+    world: &'a World,
+    settings: &'a Settings,
+    source: &'a Source,
+    (node, address): (NodeId, &'a str),
+    levels: Levels,
+    progress: ProgressCallback<'a>,
+) -> BoxFuture<'a, Result<RestoreReport, RestoreError>> {
+    Box::pin(fill_directories(world, settings, source, (node, address), levels, progress))
+}
+
+async fn fill_directories(
     world: &World,
     settings: &Settings,
     source: &Source,
     (node, address): (NodeId, &str),
     levels: Levels,
-    progress: impl FnMut(u64, u64),
+    progress: ProgressCallback<'_>,
 ) -> Result<RestoreReport, RestoreError> {
     let mut backup = Box::pin(BackupReader::open(world, source, levels)).await?;
     if backup.is_tenant_archive {
@@ -229,7 +241,7 @@ async fn copy_chunks(
     backup: &mut BackupReader,
     restoring: &Restoring,
     store: &Store,
-    mut progress: impl FnMut(u64, u64),
+    mut progress: ProgressCallback<'_>,
 ) -> Result<(), RestoreError> {
     let (mut cursor, mut done, mut buffered) = (backup.first_chunk(), 0, 0);
     while let Some(rows) = backup.next_rows(&mut cursor).await? {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use api_backup::RepositoryError;
 use api_backup::partial::BackupTables;
+use futures_util::future::LocalBoxFuture;
 use node_base::Levels;
 use node_world::World;
 use raft_meta::backup::Needed;
@@ -14,6 +15,7 @@ use raft_meta::staging;
 use super::BackupError;
 use super::legacy::TablesFile;
 use super::source::{BackupReader, Cursor, Format, Source, Summary, chunk_parts};
+use crate::ProgressCallback;
 
 const LISTED_FILES_MAX: usize = 1_000;
 
@@ -102,37 +104,39 @@ impl BackupVerifier {
     ///
     /// # Errors
     /// If the backup cannot be opened or its metadata is corrupt.
-    pub async fn verify(
-        &mut self,
-        world: &World,
-        source: &Source,
+    pub fn verify<'a>(
+        &'a mut self,
+        world: &'a World,
+        source: &'a Source,
         levels: Levels,
-        mut progress: impl FnMut(u64, u64),
-    ) -> Result<(Summary, DamageReport), BackupError> {
-        let source = Source { accept_loss: true, ..source.clone() };
-        let mut backup = Box::pin(BackupReader::open(world, &source, levels)).await?;
-        let is_snapshot = backup.snapshot().is_some();
-        let mut previous = self.previous.take().filter(|_| is_snapshot);
-        let (mut cursor, mut done) = (backup.first_chunk(), 0);
-        while let Some(rows) = backup.next_rows(&mut cursor).await? {
-            for mut part in chunk_parts(&rows)? {
-                done += part.len() as u64;
-                if let Some(previous) = &mut previous {
-                    for chunk in std::mem::take(&mut part) {
-                        if !previous.contains(chunk).await? {
-                            part.push(chunk);
+        mut progress: ProgressCallback<'a>,
+    ) -> LocalBoxFuture<'a, Result<(Summary, DamageReport), BackupError>> {
+        Box::pin(async move {
+            let source = Source { accept_loss: true, ..source.clone() };
+            let mut backup = Box::pin(BackupReader::open(world, &source, levels)).await?;
+            let is_snapshot = backup.snapshot().is_some();
+            let mut previous = self.previous.take().filter(|_| is_snapshot);
+            let (mut cursor, mut done) = (backup.first_chunk(), 0);
+            while let Some(rows) = backup.next_rows(&mut cursor).await? {
+                for mut part in chunk_parts(&rows)? {
+                    done += part.len() as u64;
+                    if let Some(previous) = &mut previous {
+                        for chunk in std::mem::take(&mut part) {
+                            if !previous.contains(chunk).await? {
+                                part.push(chunk);
+                            }
                         }
                     }
+                    backup.read_chunks(part).await?;
+                    progress(done, backup.chunk_rows);
                 }
-                backup.read_chunks(part).await?;
-                progress(done, backup.chunk_rows);
             }
-        }
-        let (summary, damage) = (backup.summary, Box::pin(backup.find_damaged_files()).await?);
-        if is_snapshot && summary.missing_chunks == backup.missing.len() as u64 {
-            let (cursor, ahead) = (backup.first_chunk(), VecDeque::new());
-            self.previous = Some(Box::new(VerifiedChunks { backup, cursor, ahead }));
-        }
-        Ok((summary, damage))
+            let (summary, damage) = (backup.summary, Box::pin(backup.find_damaged_files()).await?);
+            if is_snapshot && summary.missing_chunks == backup.missing.len() as u64 {
+                let (cursor, ahead) = (backup.first_chunk(), VecDeque::new());
+                self.previous = Some(Box::new(VerifiedChunks { backup, cursor, ahead }));
+            }
+            Ok((summary, damage))
+        })
     }
 }

@@ -66,7 +66,7 @@ async fn restore_some(
         let settings = settings(None);
         let from = Source { folder: PathBuf::from("/backup"), accept_loss, ..Source::default() };
         let as_whom = (NodeId(node), address.as_str());
-        let restored = Box::pin(restore(&inner, &settings, &from, as_whom, LEVELS, |_, _| {}));
+        let restored = restore(&inner, &settings, &from, as_whom, LEVELS, Box::new(|_, _| {}));
         restored.await.map(|report| report.summary)
     };
     on(world, restoring).await

@@ -33,7 +33,7 @@ impl Folder {
         let mut publisher = Publisher::new(world.clone(), host.clone(), config, sender);
         let slot = publisher.slot.clone();
         let run = async move {
-            let rounds = Box::pin(rounds::run(&world, &mut publisher, inbox, None, filters));
+            let rounds = rounds::run(&world, &mut publisher, inbox, None, filters);
             let ended = AssertUnwindSafe(rounds).catch_unwind().await;
             publisher.slot.clear();
             if let Err(panic) = ended {

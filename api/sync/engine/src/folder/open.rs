@@ -179,7 +179,7 @@ impl SyncedFolder {
     /// The round could not run to its end. The problems of single items are in the outcome.
     pub async fn sync_once(&self, world: &World, client: &Client) -> Result<Outcome, Failure> {
         let engine = Engine::new(client.clone(), world.clone(), self.pair.host.clone());
-        let round = Box::pin(sync::once(&engine, &self.pair, &self.state));
+        let round = sync::once(&engine, &self.pair, &self.state);
         let outcome = self.checking_access(client, round).await;
         engine.world.close().await;
         outcome.and_then(|outcome| self.record(&outcome, world.wall()).map(|()| outcome))

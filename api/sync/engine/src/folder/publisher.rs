@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use api_client::Client;
 use api_sync_core::Step;
+use futures_util::future::BoxFuture;
 use node_world::World;
 use tokio::sync::watch;
 
@@ -91,16 +92,22 @@ impl Frontend for Publisher {
         (self.config.connect)()
     }
 
-    async fn reopen(&self, scope: &Scope, client: &Client) -> Result<SyncedFolder, Failure> {
-        self.slot.clear();
-        let Config { id, select, excluded, rechecked, .. } = &self.config;
-        let folder =
-            SyncedFolder::reopen_with(scope, &self.host, client, id, SMALL_CACHE_BYTES).await?;
-        let excluded = excluded.as_deref().map(|it| folder.with_kept_paths(it)).transpose()?;
-        selection::store(&folder.state, select.as_deref(), excluded.as_deref())?;
-        let edits = rechecked.iter().map(|path| selection::exclusion(&folder.state, path));
-        folder.state.write(&edits.collect::<Vec<_>>())?;
-        Ok(folder)
+    fn reopen<'a>(
+        &'a self,
+        scope: &'a Scope,
+        client: &'a Client,
+    ) -> BoxFuture<'a, Result<SyncedFolder, Failure>> {
+        Box::pin(async move {
+            self.slot.clear();
+            let Config { id, select, excluded, rechecked, .. } = &self.config;
+            let folder =
+                SyncedFolder::reopen_with(scope, &self.host, client, id, SMALL_CACHE_BYTES).await?;
+            let excluded = excluded.as_deref().map(|it| folder.with_kept_paths(it)).transpose()?;
+            selection::store(&folder.state, select.as_deref(), excluded.as_deref())?;
+            let edits = rechecked.iter().map(|path| selection::exclusion(&folder.state, path));
+            folder.state.write(&edits.collect::<Vec<_>>())?;
+            Ok(folder)
+        })
     }
 
     fn opened(&mut self, folder: &SyncedFolder) {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use api_client::Client;
-use futures_util::future::{OptionFuture, join};
+use futures_util::future::{BoxFuture, OptionFuture, join};
 use node_base::{Duration, Timestamp, backoff};
 use node_world::{Instant, World};
 
@@ -50,14 +50,14 @@ const REST: u32 = 4;
 const CHECK_EVERY: Duration = Duration::from_secs(2);
 
 /// Connects the loop and shows what it does. An error from `failed` or `finished` ends the loop.
-pub trait Frontend {
+pub trait Frontend: Send + Sync {
     /// Called at the start, after a sleep, and after the server rejected the sign-in.
     fn connect(&self) -> Result<Client, Failure>;
-    fn reopen(
-        &self,
-        scope: &Scope,
-        client: &Client,
-    ) -> impl Future<Output = Result<SyncedFolder, Failure>>;
+    fn reopen<'a>(
+        &'a self,
+        scope: &'a Scope,
+        client: &'a Client,
+    ) -> BoxFuture<'a, Result<SyncedFolder, Failure>>;
     fn opened(&mut self, folder: &SyncedFolder);
     /// Returns the engine for the next round, and for those that run beside its transfers.
     fn engine(&mut self, client: Client) -> Engine;
@@ -79,40 +79,44 @@ pub trait Frontend {
 }
 
 /// Syncs until the inbox or the frontend ends it. All tasks have ended when it returns.
-pub async fn run(
-    world: &World,
-    frontend: &mut impl Frontend,
+pub fn run<'a>(
+    world: &'a World,
+    frontend: &'a mut dyn Frontend,
     inbox: Inbox,
     folder: Option<SyncedFolder>,
     filters: FilterChange,
-) -> Result<(), Failure> {
-    let mut session = folder.map(|folder| Session::new(world, folder, frontend));
-    let mut rounds = Rounds {
-        world,
-        frontend,
-        inbox,
-        client: None,
-        filters,
-        pause: RETRY_FIRST,
-        is_relocating: false,
-    };
-    loop {
-        let signal = match Box::pin(rounds.step(&mut session)).await {
-            Ok(signal) => signal,
-            Err(StepError::Retry(failure)) => rounds.back_off(failure, &mut session).await?,
-            Err(StepError::Fatal(failure)) => return Err(failure),
+) -> BoxFuture<'a, Result<(), Failure>> {
+    Box::pin(async move {
+        let mut session = folder.map(|folder| Session::new(world, folder, frontend));
+        let mut rounds = Rounds {
+            world,
+            frontend,
+            inbox,
+            client: None,
+            filters,
+            pause: RETRY_FIRST,
+            is_relocating: false,
         };
-        match signal {
-            None => continue,
-            Some(Signal::Stop) => return Ok(()),
-            Some(Signal::Wake) => {
-                rounds.client.take().iter().for_each(Client::drop_connections);
-                session.iter_mut().for_each(|it| it.folder.pair.memory.refused.clear());
+        loop {
+            let signal = match Box::pin(rounds.step(&mut session)).await {
+                Ok(signal) => signal,
+                Err(StepError::Retry(failure)) => rounds.back_off(failure, &mut session).await?,
+                Err(StepError::Fatal(failure)) => return Err(failure),
+            };
+            match signal {
+                None => continue,
+                Some(Signal::Stop) => return Ok(()),
+                Some(Signal::Wake) => {
+                    rounds.client.take().iter().for_each(Client::drop_connections);
+                    session.iter_mut().for_each(|it| it.folder.pair.memory.refused.clear());
+                }
+                Some(Signal::Act(action, reply)) => {
+                    drop(reply.send(rounds.act(&action, &mut session)))
+                }
             }
-            Some(Signal::Act(action, reply)) => drop(reply.send(rounds.act(&action, &mut session))),
+            rounds.pause = RETRY_FIRST;
         }
-        rounds.pause = RETRY_FIRST;
-    }
+    })
 }
 
 /// The least and the most time until the next round.
@@ -132,9 +136,9 @@ impl<E: Into<Failure>> From<E> for StepError {
     }
 }
 
-struct Rounds<'a, F> {
+struct Rounds<'a> {
     world: &'a World,
-    frontend: &'a mut F,
+    frontend: &'a mut dyn Frontend,
     inbox: Inbox,
     client: Option<Client>,
     filters: FilterChange,
@@ -144,7 +148,7 @@ struct Rounds<'a, F> {
     is_relocating: bool,
 }
 
-impl<F: Frontend> Rounds<'_, F> {
+impl Rounds<'_> {
     /// Opens what is closed, runs a round, and waits until there is something to do again.
     async fn step(&mut self, slot: &mut Option<Session>) -> Result<Option<Signal>, StepError> {
         let world = self.world;
@@ -361,7 +365,7 @@ struct Session {
 }
 
 impl Session {
-    fn new(world: &World, mut folder: SyncedFolder, frontend: &mut impl Frontend) -> Self {
+    fn new(world: &World, mut folder: SyncedFolder, frontend: &mut dyn Frontend) -> Self {
         match Watcher::new(&folder.pair.host, folder.pair.policy) {
             Ok(watcher) => folder.pair.memory.watcher = Some(Arc::new(watcher)),
             Err(error) => folder.notices.push(format!(

@@ -17,6 +17,7 @@ use api_sync_core::{
     Arrangement, Base, Departure, Options, Plan, Skipped, Step, arrange, is_within, leave_out_names,
 };
 use api_types::v1::conflicts::Strategy;
+use futures_util::future::BoxFuture;
 use node_base::{Duration, Timestamp};
 
 use crate::failure::Failure;
@@ -57,9 +58,15 @@ const PATIENCE_FACTOR: u32 = 10;
 const MIXED: &str = "mixed";
 
 /// Syncs both sides once.
-pub async fn once(engine: &Engine, pair: &Pair, state: &Arc<State>) -> Result<Outcome, Failure> {
-    let mut transfers = RunningTransfers::in_foreground(engine.clone(), state);
-    round(pair, state, &mut transfers, None).await
+pub fn once<'a>(
+    engine: &'a Engine,
+    pair: &'a Pair,
+    state: &'a Arc<State>,
+) -> BoxFuture<'a, Result<Outcome, Failure>> {
+    Box::pin(async move {
+        let mut transfers = RunningTransfers::in_foreground(engine.clone(), state);
+        round(pair, state, &mut transfers, None).await
+    })
 }
 
 /// Runs a round beside the transfers of earlier ones. `page` is the start of its first pull.

@@ -13,10 +13,10 @@ use api_types::v1::{Item, ResourceType};
 
 use crate::cli::acl_args::{AclCommand, AppliesToArgument, NewEntry, PermissionArgument, Switch};
 use crate::cli::commands::Desk;
-use crate::cli::place::{Found, Place};
 use crate::cli::principal::{Names, Principal};
 use crate::cli::table::Table;
 use crate::failure::Failure;
+use crate::place::{Found, Place};
 
 pub(super) const ALL: [PermissionName; 6] = [
     PermissionName::Read,

@@ -7,9 +7,9 @@ use node_base::Duration;
 
 use crate::cli::app_password_args::AppPasswordCommand;
 use crate::cli::commands::{Desk, links};
-use crate::cli::place::Place;
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
+use crate::place::Place;
 
 pub(super) async fn run(desk: &Desk, command: AppPasswordCommand) -> Result<(), Failure> {
     match command {

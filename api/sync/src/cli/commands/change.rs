@@ -3,14 +3,14 @@
 use api_client::{CallError, Client, Started};
 use api_types::Patch;
 use api_types::v1::files::PatchFile;
-use api_types::v1::folders::{CreateFolder, Folder, FolderQuery, PatchFolder, ROOT, Target};
+use api_types::v1::folders::{FolderQuery, PatchFolder, ROOT, Target};
 use api_types::v1::{Item, ItemType};
 use serde_json::json;
 
 use crate::cli::commands::{Desk, jobs};
-use crate::cli::place::{Found, Place};
 use crate::cli::source_warning::confirm_removal;
 use crate::failure::{Exit, Failure};
+use crate::place::{Found, Place, create_folder, create_folders};
 
 pub(crate) fn kind(item: &Item) -> ItemType {
     match item {
@@ -23,7 +23,7 @@ pub(crate) async fn mkdir(desk: &Desk, text: &str, parents: bool) -> Result<(), 
     let client = desk.client()?;
     let place = Place::read(&client, text).await?;
     if parents {
-        return make_all(&client, &place).await.map(drop);
+        return create_folders(&client, &place).await.map(drop);
     }
     let Some((above, name)) = place.split_last() else {
         let what = if place.is_share_root() { "is a share and " } else { "" };
@@ -34,54 +34,12 @@ pub(crate) async fn mkdir(desk: &Desk, text: &str, parents: bool) -> Result<(), 
         Exit::NotFound => failure.hint("add -p to create missing parent folders"),
         _ => failure,
     })?;
-    let (id, folder) = make(&client, &place, &parent, name).await?;
+    let (id, folder) = create_folder(&client, &place, &parent, name).await?;
     let line = format!("{} {}", desk.output.created(), place.shown());
     match folder {
         Some(folder) => desk.output.show(&Item::Folder(folder), || vec![line]),
         None => desk.output.show(&json!({ "id": id }), || vec![line]),
     }
-}
-
-/// Creates the folder at `place`, which is `name` in `parent`. Returns its id, and the folder if
-/// the user may read it.
-async fn make(
-    client: &Client,
-    place: &Place,
-    parent: &str,
-    name: &str,
-) -> Result<(String, Option<Folder>), Failure> {
-    let (name, share_id) = (name.to_owned(), place.share.id.clone());
-    let parent_id = Some(parent.to_owned()).filter(|id| id != ROOT);
-    match client.create_folder(&CreateFolder { name, share_id, parent_id, attributes: None }).await
-    {
-        Ok(folder) => Ok((folder.id.clone(), Some(folder))),
-        Err(CallError::Hidden { id }) => Ok((id, None)),
-        Err(error) => Err(Failure::from(error).about(&format!("cannot create {}", place.shown()))),
-    }
-}
-
-/// Returns the id of the folder at `place`, creating it and its parents where they are missing.
-pub(crate) async fn make_all(client: &Client, place: &Place) -> Result<String, Failure> {
-    // Upwards first, because a user may have access to a folder and not to its parents.
-    let mut at = place.clone();
-    let mut id = loop {
-        match at.look(client).await? {
-            Some(found) => break at.folder_id(&found)?,
-            None => drop(at.names.pop()),
-        }
-    };
-    for name in &place.names[at.names.len()..] {
-        at = at.join(name);
-        id = match make(client, &at, &id, name).await {
-            Ok((id, _)) => id,
-            // Another client may have created it in the meantime.
-            Err(failure) if failure.exit == Exit::Conflict => {
-                at.folder_id(&at.look(client).await?.ok_or(failure)?)?
-            }
-            Err(failure) => return Err(failure),
-        };
-    }
-    Ok(id)
 }
 
 /// The flags of `rm`.

@@ -11,7 +11,6 @@ use crate::cli::commands::Desk;
 use crate::cli::commands::jobs::{POLL_FIRST, POLL_MAX};
 use crate::cli::commands::webhooks::variant_name;
 use crate::cli::connector_args::{ConnectorCommand, ConnectorName};
-use crate::cli::input;
 use crate::cli::output::size;
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
@@ -68,7 +67,7 @@ fn find<'a>(all: &'a [Connector], text: &str) -> Result<&'a Connector, Failure> 
     let by_name = || all.iter().find(|one| one.summary.name.to_lowercase() == name);
     all.iter().find(|one| one.summary.id == text).or_else(by_name).ok_or_else(|| {
         let failure = Failure::not_found(format!("no connector is named '{text}'"));
-        match input::closest(text, all.iter().map(|one| one.summary.name.as_str())) {
+        match node_cli::closest(text, all.iter().map(|one| one.summary.name.as_str())) {
             Some(meant) => failure.hint(format!("did you mean '{meant}'?")),
             None => failure.hint("see scaidrive connector list"),
         }

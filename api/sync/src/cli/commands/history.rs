@@ -7,10 +7,10 @@ use api_types::v1::{Item, ItemType};
 
 use crate::cli::commands::{Desk, change, look};
 use crate::cli::output;
-use crate::cli::place::{Place, is_item_id};
 use crate::cli::principal::Names;
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
+use crate::place::{Place, is_item_id};
 use crate::remote::items;
 
 pub(crate) async fn versions(desk: &Desk, text: &str) -> Result<(), Failure> {

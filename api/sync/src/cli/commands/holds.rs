@@ -10,12 +10,12 @@ use api_types::v1::shares::MemberType;
 use crate::cli::commands::Desk;
 use crate::cli::commands::webhooks::variant_name;
 use crate::cli::compliance_args::HoldCommand;
-use crate::cli::place::{Found, Place, is_place};
 use crate::cli::principal::Principal;
 use crate::cli::table::Table;
 use crate::failure::Failure;
 use crate::local::disk;
 use crate::native::host;
+use crate::place::{Found, Place, is_place};
 
 pub(crate) async fn run(desk: &Desk, command: HoldCommand) -> Result<(), Failure> {
     let client = desk.client()?;

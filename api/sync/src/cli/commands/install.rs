@@ -7,12 +7,12 @@ use serde_json::json;
 use crate::autostart::{self, Launcher, path_text};
 use crate::cli::args::Global;
 use crate::cli::commands::Desk;
-use crate::cli::place::Place;
 use crate::cli::sync_args::SyncArguments;
 use crate::cli::{server_url, session};
 use crate::failure::{Exit, Failure};
 use crate::local::filter::Selection;
 use crate::native::host;
+use crate::place::Place;
 
 pub(super) async fn install(desk: &Desk, arguments: &SyncArguments) -> Result<(), Failure> {
     // A token is never written into the definition, which other programs may read.

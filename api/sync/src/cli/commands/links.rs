@@ -11,9 +11,9 @@ use node_base::limits;
 
 use crate::cli::commands::Desk;
 use crate::cli::link_args::{EventArgument, LinkCommand, NewLink, TypeArgument};
-use crate::cli::place::{Found, Place};
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
+use crate::place::{Found, Place};
 
 pub(crate) async fn run(desk: &Desk, command: LinkCommand) -> Result<(), Failure> {
     let client = desk.client()?;

@@ -4,9 +4,9 @@ use api_types::v1::Item;
 use api_types::v1::locks::{CreateLock, Lock, LockSource};
 
 use crate::cli::commands::Desk;
-use crate::cli::place::Place;
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
+use crate::place::Place;
 
 pub(super) async fn lock(
     desk: &Desk,

@@ -7,9 +7,9 @@ use api_types::v1::shared_items::SharedItem;
 
 use crate::cli::commands::Desk;
 use crate::cli::output::{self, Output};
-use crate::cli::place::{Found, Place, shared_list};
 use crate::cli::table::Table;
 use crate::failure::Failure;
+use crate::place::{Found, Place, shared_list};
 
 pub(crate) async fn ls(desk: &Desk, text: &str, long: bool) -> Result<(), Failure> {
     let client = desk.client()?;
@@ -145,16 +145,4 @@ fn described(output: Output, file: &File) -> Vec<String> {
     }
     lines.extend(crate::cli::attributes::lines("attribute ", &file.attributes));
     lines
-}
-
-pub(crate) async fn cat(desk: &Desk, text: &str, version: Option<u32>) -> Result<(), Failure> {
-    let client = desk.client()?;
-    let file = Place::read(&client, text).await?.find_file(&client).await?;
-    let mut download = client.content(&file.id, version).await?;
-    while let Some(bytes) = download.next().await? {
-        if !desk.output.bytes(&bytes)? {
-            break;
-        }
-    }
-    Ok(())
 }

@@ -9,10 +9,10 @@ use crate::cli::args::RoleArgument;
 use crate::cli::commands::Desk;
 pub(crate) use crate::cli::commands::sharing::role_text as role;
 use crate::cli::commands::sharing::{Resource, settle_inner_grants};
-use crate::cli::place::Place;
 use crate::cli::principal::Principal;
 use crate::cli::table::Table;
 use crate::failure::Failure;
+use crate::place::Place;
 
 pub(crate) async fn list(desk: &Desk, client: &Client, share: &str) -> Result<(), Failure> {
     let place = Place::read(client, share).await?;

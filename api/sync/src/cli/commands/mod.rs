@@ -5,15 +5,13 @@ mod acl;
 mod app_passwords;
 mod audit;
 mod change;
-mod clashes;
 mod conflicts;
 mod connectors;
 mod content_rules;
+mod copy;
 mod desktop;
 mod devices;
 mod docs;
-mod folders;
-mod get;
 mod history;
 mod holds;
 mod install;
@@ -25,8 +23,6 @@ mod look;
 mod members;
 pub(crate) mod notices;
 mod offboard;
-mod partial;
-mod put;
 mod quota;
 mod retention;
 mod rewind;
@@ -42,7 +38,6 @@ mod webhooks;
 mod wipe;
 
 use api_client::Client;
-use futures_util::{Stream, StreamExt};
 use node_world::World;
 
 use crate::cli::args::{Arguments, Command, Global};
@@ -50,7 +45,7 @@ use crate::cli::output::{Output, TransferBar};
 use crate::cli::{attributes, comments, server_url, session};
 use crate::failure::{Exit, Failure};
 use crate::native::host;
-use crate::transfer::engine::{Engine, TransferError};
+use crate::transfer::engine::Engine;
 
 /// What every command has at hand.
 pub(crate) struct Desk {
@@ -68,43 +63,6 @@ impl Desk {
 
     pub(crate) fn client(&self) -> Result<Client, Failure> {
         session::client(&self.world, &self.global)
-    }
-}
-
-/// Ends a command that moved many files: what was moved is told also where something was not.
-fn finish(desk: &Desk, engine: &Engine, mut problems: Vec<Failure>) -> Result<(), Failure> {
-    engine.progress.finish_and_clear();
-    let figures = engine.figures();
-    if desk.output.json || figures.files > 0 || problems.is_empty() {
-        desk.output.figures(&figures)?;
-    }
-    if problems.len() < 2 {
-        return problems.pop().map_or(Ok(()), Err);
-    }
-    desk.output.some_of(problems.iter().map(|problem| format!("error: {}", problem.line())));
-    let text = format!("{} items were not transferred", problems.len());
-    let first = problems.swap_remove(0);
-    let failure = Failure::new(first.exit, text);
-    Err(match first.hint {
-        Some(hint) => failure.hint(hint),
-        None => failure,
-    })
-}
-
-/// Takes note of what became of files until nothing is left, or until something comes up that
-/// every other file would meet, too.
-async fn gather(
-    mut results: impl Stream<Item = Vec<(String, TransferError)>> + Unpin,
-    problems: &mut Vec<Failure>,
-) {
-    while let Some(mut failed) = results.next().await {
-        // Where one may write and not read, that is all there is to do.
-        failed.retain(|(_, error)| !matches!(error, TransferError::Unseen(_)));
-        let ends = failed.iter().any(|(_, error)| error.ends_the_run());
-        problems.extend(failed.into_iter().map(|(path, error)| error.of(&path)));
-        if ends {
-            return;
-        }
     }
 }
 
@@ -188,7 +146,7 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
         Command::Ls { place, long } => Box::pin(look::ls(desk, &place, long)).await,
         Command::Search(arguments) => Box::pin(search::run(desk, arguments)).await,
         Command::Stat { place } => Box::pin(look::stat(desk, &place)).await,
-        Command::Cat { place, version } => Box::pin(look::cat(desk, &place, version)).await,
+        Command::Cat { place, version } => Box::pin(copy::cat(desk, &place, version)).await,
         Command::Mkdir { place, parents } => Box::pin(change::mkdir(desk, &place, parents)).await,
         Command::Rm { places, recursive, permanent, yes } => {
             Box::pin(change::rm(desk, &places, change::RemoveOptions { recursive, permanent, yes }))
@@ -197,10 +155,10 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
         Command::Mv { from, to, yes } => Box::pin(change::mv(desk, &from, &to, yes)).await,
         Command::Cp { from, to } => Box::pin(change::cp(desk, &from, &to)).await,
         Command::Put { files, place, recursive } => {
-            Box::pin(put::put(desk, &files, &place, recursive)).await
+            Box::pin(copy::put(desk, &files, &place, recursive)).await
         }
         Command::Get { place, target, recursive, version } => {
-            Box::pin(get::get(desk, &place, target, recursive, version)).await
+            Box::pin(copy::get(desk, &place, target, recursive, version)).await
         }
         Command::Text { place, version } => Box::pin(text::print(desk, &place, version)).await,
         Command::Versions { place } => Box::pin(history::versions(desk, &place)).await,
@@ -228,24 +186,4 @@ fn needs_permission_hint(failure: &Failure) -> bool {
     let phrases = ["A connector imports", "a connector would restore", "take it from its owner"];
     let is_explained = phrases.iter().any(|phrase| failure.message.contains(phrase));
     failure.exit == Exit::NotAllowed && failure.hint.is_none() && !is_explained
-}
-
-#[cfg(test)]
-mod tests {
-    use futures_util::stream;
-
-    use super::gather;
-    use crate::transfer::engine::TransferError;
-
-    #[tokio::test]
-    async fn what_went_to_where_it_cannot_be_read_is_no_problem() {
-        let path = || "x".to_owned();
-        let ended = [
-            vec![(path(), TransferError::Unseen(path()))],
-            vec![(path(), TransferError::ChangedHere(path()))],
-        ];
-        let mut problems = Vec::new();
-        gather(stream::iter(ended), &mut problems).await;
-        assert_eq!(problems.len(), 1);
-    }
 }

@@ -8,9 +8,9 @@ use api_types::v1::notices::{
 use clap::{Args, Subcommand, ValueEnum};
 
 use crate::cli::commands::Desk;
-use crate::cli::place::{Found, Place};
 use crate::cli::table::Table;
 use crate::failure::Failure;
+use crate::place::{Found, Place};
 
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]

@@ -7,9 +7,9 @@ use crate::cli::commands::holds::find_scope;
 use crate::cli::commands::webhooks::variant_name;
 use crate::cli::commands::{Desk, jobs};
 use crate::cli::compliance_args::RewindArguments;
-use crate::cli::place::is_place;
 use crate::cli::source_warning::warn_about_contents;
 use crate::failure::{Exit, Failure};
+use crate::place::is_place;
 
 pub(crate) async fn run(desk: &Desk, arguments: RewindArguments) -> Result<(), Failure> {
     let client = desk.client()?;

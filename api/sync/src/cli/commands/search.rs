@@ -11,10 +11,10 @@ use api_types::v1::vectorization::{CreateProvider, ProviderKind};
 
 use crate::cli::commands::Desk;
 use crate::cli::output::harmless;
-use crate::cli::place::Place;
 use crate::cli::search_args::SearchArguments;
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
+use crate::place::Place;
 use crate::remote::items;
 
 const ENABLE_HINT: &str = "an administrator turns it on with: scaidrive search --enable-semantic";

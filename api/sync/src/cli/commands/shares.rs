@@ -9,10 +9,10 @@ use api_types::v1::users::MyShare;
 use crate::cli::args::{NewShare, PolicyArgument, ShareCommand, TypeArgument};
 use crate::cli::commands::{Desk, members};
 use crate::cli::output::size;
-use crate::cli::place::Place;
 use crate::cli::principal::Principal;
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
+use crate::place::Place;
 
 pub(crate) async fn list(desk: &Desk) -> Result<(), Failure> {
     let client = desk.client()?;

@@ -16,11 +16,11 @@ use api_types::v1::{Item, ResourceType};
 use crate::cli::acl_args::Switch;
 use crate::cli::args::RoleArgument;
 use crate::cli::commands::Desk;
-use crate::cli::place::{Found, Place};
 use crate::cli::principal::Principal;
 use crate::cli::sharing_args::{GrantChange, NewGrants, RequestArguments, SharingCommand};
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
+use crate::place::{Found, Place};
 
 /// A share, folder or file.
 pub(super) struct Resource {

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use api_client::Client;
-use futures_util::future::{Either, select};
+use futures_util::future::{BoxFuture, Either, select};
 use node_base::backoff;
 
 use crate::account::WIPE_CHECK_INTERVAL;
@@ -59,7 +59,7 @@ pub(super) async fn stay(
     };
     let (controls, inbox) = signals::channel();
     let filters = folder.pair.filters.clone();
-    let rounds = Box::pin(rounds::run(&desk.world, &mut terminal, inbox, Some(folder), filters));
+    let rounds = rounds::run(&desk.world, &mut terminal, inbox, Some(folder), filters);
     match select(rounds, Box::pin(wipe_order(desk, was_suspended))).await {
         Either::Left((result, _)) => result,
         Either::Right(((), rounds)) => {
@@ -102,8 +102,12 @@ impl Frontend for Terminal<'_> {
         Ok(self.client.clone())
     }
 
-    async fn reopen(&self, scope: &Scope, client: &Client) -> Result<SyncedFolder, Failure> {
-        SyncedFolder::reopen_with(scope, host(), client, &self.id, CACHE_BYTES).await
+    fn reopen<'a>(
+        &'a self,
+        scope: &'a Scope,
+        client: &'a Client,
+    ) -> BoxFuture<'a, Result<SyncedFolder, Failure>> {
+        Box::pin(SyncedFolder::reopen_with(scope, host(), client, &self.id, CACHE_BYTES))
     }
 
     fn opened(&mut self, folder: &SyncedFolder) {

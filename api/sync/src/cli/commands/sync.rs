@@ -5,7 +5,6 @@ use futures_util::future::join;
 
 use crate::cli::commands::{Desk, install, stay};
 use crate::cli::output::Output;
-use crate::cli::place::{Found, Place};
 use crate::cli::source_warning::warn_about_contents;
 use crate::cli::sync_args::SyncArguments;
 use crate::cli::sync_report::Reporter;
@@ -16,6 +15,7 @@ use crate::folder::target::Target;
 use crate::folder::{SyncedFolder, check, claim};
 use crate::local::filter::Selection;
 use crate::native::host;
+use crate::place::{Found, Place};
 use crate::reconcile::pair::FilterChange;
 use crate::reconcile::sync;
 use crate::state::{CACHE_BYTES, State};
@@ -47,7 +47,7 @@ pub(crate) async fn sync(desk: &Desk, arguments: SyncArguments) -> Result<(), Fa
 
 async fn sync_once(desk: &Desk, client: Client, folder: &SyncedFolder) -> Result<(), Failure> {
     let engine = desk.engine(client);
-    let round = Box::pin(sync::once(&engine, &folder.pair, &folder.state));
+    let round = sync::once(&engine, &folder.pair, &folder.state);
     let outcome = folder.checking_access(&engine.client, round).await;
     engine.progress.finish_and_clear();
     let outcome = outcome?;

@@ -3,8 +3,8 @@
 use api_types::v1::text::{TextQuery, TextStatus};
 
 use crate::cli::commands::Desk;
-use crate::cli::place::Place;
 use crate::failure::Failure;
+use crate::place::Place;
 
 pub(crate) async fn print(desk: &Desk, place: &str, version: Option<u32>) -> Result<(), Failure> {
     let client = desk.client()?;

@@ -6,6 +6,7 @@ use std::ops::ControlFlow;
 use api_backup::RepositoryError;
 use api_backup::partial::BackupTables;
 use bytes::Bytes;
+use futures_util::future::LocalBoxFuture;
 use node_base::{ShareId, TenantId, Timestamp};
 use node_world::World;
 use raft_meta::query::partial_restore::browse::{self, EntryId, Location};
@@ -95,23 +96,25 @@ pub struct Extractor {
 impl Extractor {
     /// # Errors
     /// If the backup cannot be opened or has no such location.
-    pub async fn open(
-        world: &World,
-        source: &Source,
-        location: &Location,
+    pub fn open<'a>(
+        world: &'a World,
+        source: &'a Source,
+        location: &'a Location,
         includes_trash: bool,
-    ) -> Result<Self, BackupError> {
-        let mut backup = Box::pin(OpenBackup::open(world, source)).await?;
-        let mut tasks = backup.tables.query(|it| select(it, location, includes_trash)).await?;
-        tasks.reverse();
-        let is_archive =
-            backup.chunks.snapshot.as_ref().is_some_and(|it| it.info().owner.tenant.is_some());
-        let archive_trash = if includes_trash && is_archive {
-            Box::pin(index_trash(&mut backup.tables)).await?
-        } else {
-            TrashIndex::new()
-        };
-        Ok(Self { backup, includes_trash, archive_trash, tasks })
+    ) -> LocalBoxFuture<'a, Result<Self, BackupError>> {
+        Box::pin(async move {
+            let mut backup = Box::pin(OpenBackup::open(world, source)).await?;
+            let mut tasks = backup.tables.query(|it| select(it, location, includes_trash)).await?;
+            tasks.reverse();
+            let is_archive =
+                backup.chunks.snapshot.as_ref().is_some_and(|it| it.info().owner.tenant.is_some());
+            let archive_trash = if includes_trash && is_archive {
+                Box::pin(index_trash(&mut backup.tables)).await?
+            } else {
+                TrashIndex::new()
+            };
+            Ok(Self { backup, includes_trash, archive_trash, tasks })
+        })
     }
 
     pub fn backup_number(&self) -> u32 {
@@ -122,27 +125,29 @@ impl Extractor {
     ///
     /// # Errors
     /// If the location cannot be read. Damage is reported in the events.
-    pub async fn next_batch(&mut self) -> Result<Vec<ExtractEvent>, BackupError> {
-        let (mut events, mut wanted, mut bytes) = (Vec::new(), Vec::new(), 0);
-        while bytes < BATCH_BYTES && events.len() < BATCH_EVENTS {
-            match self.tasks.pop() {
-                None => break,
-                Some(Task::Emit(event)) => events.push(event),
-                Some(Task::Chunk(tenant, chunk)) => {
-                    bytes += u64::from(chunk.size);
-                    wanted.push((tenant, chunk.hash));
-                    events.push(ExtractEvent::Data(None));
+    pub fn next_batch(&mut self) -> LocalBoxFuture<'_, Result<Vec<ExtractEvent>, BackupError>> {
+        Box::pin(async move {
+            let (mut events, mut wanted, mut bytes) = (Vec::new(), Vec::new(), 0);
+            while bytes < BATCH_BYTES && events.len() < BATCH_EVENTS {
+                match self.tasks.pop() {
+                    None => break,
+                    Some(Task::Emit(event)) => events.push(event),
+                    Some(Task::Chunk(tenant, chunk)) => {
+                        bytes += u64::from(chunk.size);
+                        wanted.push((tenant, chunk.hash));
+                        events.push(ExtractEvent::Data(None));
+                    }
+                    Some(task) => events.extend(self.expand(&task).await?),
                 }
-                Some(task) => events.extend(self.expand(&task).await?),
             }
-        }
-        let mut chunks = Box::pin(self.backup.chunks.read(wanted)).await?.into_iter();
-        for event in &mut events {
-            if let ExtractEvent::Data(data) = event {
-                *data = chunks.next().flatten();
+            let mut chunks = Box::pin(self.backup.chunks.read(wanted)).await?.into_iter();
+            for event in &mut events {
+                if let ExtractEvent::Data(data) = event {
+                    *data = chunks.next().flatten();
+                }
             }
-        }
-        Ok(events)
+            Ok(events)
+        })
     }
 
     /// Queues the parts of a task, or returns the event that reports its damaged metadata.

@@ -9,6 +9,7 @@ use api_backup::partial::{BackupTables, Search, newest_readable, reason};
 use api_backup::{RepositoryError, Snapshot};
 use api_ops::OpError;
 use bytes::Bytes;
+use futures_util::future::LocalBoxFuture;
 use node_base::{LEVELS, Sha256, TenantId, Timestamp, limits};
 use node_world::World;
 use raft_meta::query::level;
@@ -39,51 +40,63 @@ pub struct ChunkSource {
 impl ChunkSource {
     /// # Errors
     /// If the location cannot be read, has no backup or needs another key.
-    pub async fn open(world: &World, source: &Source) -> Result<Self, BackupError> {
-        let (inner, path) = (world.clone(), source.folder.clone());
-        let open_legacy = move || {
-            let Some(mut folder) = Folder::open_if_present(&inner, &path)? else { return Ok(None) };
-            folder.lock()?;
-            folder.load_packs()?;
-            Ok::<_, BackupError>(Some(Arc::new(folder)))
-        };
-        let legacy =
-            if source.bucket.is_none() { world.blocking(open_legacy).await? } else { None };
-        let snapshot = match Box::pin(newest_readable(&source.repository(world).await?)).await {
-            Err(RepositoryError::Empty { .. } | RepositoryError::Damaged { .. })
-                if legacy.is_some() =>
-            {
-                None
-            }
-            snapshot => Some(Arc::new(snapshot?)),
-        };
-        Ok(Self { world: world.clone(), snapshot, legacy })
+    pub fn open<'a>(
+        world: &'a World,
+        source: &'a Source,
+    ) -> LocalBoxFuture<'a, Result<Self, BackupError>> {
+        Box::pin(async move {
+            let (inner, path) = (world.clone(), source.folder.clone());
+            let open_legacy = move || {
+                let Some(mut folder) = Folder::open_if_present(&inner, &path)? else {
+                    return Ok(None);
+                };
+                folder.lock()?;
+                folder.load_packs()?;
+                Ok::<_, BackupError>(Some(Arc::new(folder)))
+            };
+            let legacy =
+                if source.bucket.is_none() { world.blocking(open_legacy).await? } else { None };
+            let snapshot = match Box::pin(newest_readable(&source.repository(world).await?)).await {
+                Err(RepositoryError::Empty { .. } | RepositoryError::Damaged { .. })
+                    if legacy.is_some() =>
+                {
+                    None
+                }
+                snapshot => Some(Arc::new(snapshot?)),
+            };
+            Ok(Self { world: world.clone(), snapshot, legacy })
+        })
     }
 
     /// Returns verified chunks in the order of `wanted`; `None` where no backup has an intact copy.
     ///
     /// # Errors
     /// If the location cannot be read.
-    pub async fn read(
+    pub fn read(
         &self,
         wanted: Vec<(TenantId, Sha256)>,
-    ) -> Result<Vec<Option<Bytes>>, BackupError> {
-        let mut chunks: Vec<Option<Bytes>> = match &self.snapshot {
-            Some(snapshot) => snapshot.chunks(&wanted).await?.into_iter().map(Result::ok).collect(),
-            None => vec![None; wanted.len()],
-        };
-        let Some(folder) = self.legacy.clone() else { return Ok(chunks) };
-        let complete = move || {
-            for (chunk, (_, hash)) in chunks.iter_mut().zip(wanted).filter(|it| it.0.is_none()) {
-                match folder.chunks.get(&hash).map(|at| folder.read_checked(hash, *at)) {
-                    Some(Ok(plain)) => *chunk = Some(plain.into()),
-                    Some(Err(error)) if !error.is_damage() => return Err(error),
-                    _ => {}
+    ) -> LocalBoxFuture<'_, Result<Vec<Option<Bytes>>, BackupError>> {
+        Box::pin(async move {
+            let mut chunks: Vec<Option<Bytes>> = match &self.snapshot {
+                Some(snapshot) => {
+                    snapshot.chunks(&wanted).await?.into_iter().map(Result::ok).collect()
                 }
-            }
-            Ok(chunks)
-        };
-        self.world.blocking(complete).await
+                None => vec![None; wanted.len()],
+            };
+            let Some(folder) = self.legacy.clone() else { return Ok(chunks) };
+            let complete = move || {
+                for (chunk, (_, hash)) in chunks.iter_mut().zip(wanted).filter(|it| it.0.is_none())
+                {
+                    match folder.chunks.get(&hash).map(|at| folder.read_checked(hash, *at)) {
+                        Some(Ok(plain)) => *chunk = Some(plain.into()),
+                        Some(Err(error)) if !error.is_damage() => return Err(error),
+                        _ => {}
+                    }
+                }
+                Ok(chunks)
+            };
+            self.world.blocking(complete).await
+        })
     }
 }
 
@@ -136,31 +149,33 @@ impl OpenBackup {
 ///
 /// # Errors
 /// If the pattern is invalid, or no backup can be searched.
-pub async fn find(
-    world: &World,
-    source: &Source,
-    (pattern, tenant): (&str, Option<String>),
-    take: &mut dyn FnMut(Vec<BackupMatch>) -> bool,
-) -> Result<Vec<SkippedBackup>, BackupError> {
-    let pattern = Pattern::new(pattern).map_err(|it| RepositoryError::Cluster(it.into()))?;
-    let search = Search { pattern, tenant, limit: limits::PAGE_MAX as usize };
-    let (entries, mut skipped) = (source.list(world).await?, Vec::new());
-    if entries.is_empty() {
-        return Err(BackupError::None { path: source.folder.clone() });
-    }
-    for backup in entries.iter().rev().map(|entry| entry.number) {
-        let source = Source { number: Some(backup), ..source.clone() };
-        match Box::pin(find_in_backup(world, &source, &search, take)).await {
-            Ok(true) => {}
-            Ok(false) => break,
-            Err(error) if skipped.len() + 1 == entries.len() => return Err(error),
-            Err(error) => {
-                let reason = selection_error(&error).unwrap_or_else(|| error.to_string());
-                skipped.push(SkippedBackup { backup, reason });
+pub fn find<'a>(
+    world: &'a World,
+    source: &'a Source,
+    (pattern, tenant): (&'a str, Option<String>),
+    take: &'a mut dyn FnMut(Vec<BackupMatch>) -> bool,
+) -> LocalBoxFuture<'a, Result<Vec<SkippedBackup>, BackupError>> {
+    Box::pin(async move {
+        let pattern = Pattern::new(pattern).map_err(|it| RepositoryError::Cluster(it.into()))?;
+        let search = Search { pattern, tenant, limit: limits::PAGE_MAX as usize };
+        let (entries, mut skipped) = (source.list(world).await?, Vec::new());
+        if entries.is_empty() {
+            return Err(BackupError::None { path: source.folder.clone() });
+        }
+        for backup in entries.iter().rev().map(|entry| entry.number) {
+            let source = Source { number: Some(backup), ..source.clone() };
+            match Box::pin(find_in_backup(world, &source, &search, take)).await {
+                Ok(true) => {}
+                Ok(false) => break,
+                Err(error) if skipped.len() + 1 == entries.len() => return Err(error),
+                Err(error) => {
+                    let reason = selection_error(&error).unwrap_or_else(|| error.to_string());
+                    skipped.push(SkippedBackup { backup, reason });
+                }
             }
         }
-    }
-    Ok(skipped)
+        Ok(skipped)
+    })
 }
 
 /// Returns whether `take` wants more.

@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use api_sync_engine::Cause;
+use api_sync_engine::failure::{Exit, Failure};
 use api_sync_engine::host::{FileType, OpenMode, Stat};
+use api_sync_engine::local::disk::{Kind, Reader};
+use api_sync_engine::local::scan;
 use node_base::{Sha256, sha256};
 
 use super::host;
-use crate::failure::{Exit, Failure};
-use crate::local::disk::{Kind, Reader};
-use crate::local::scan;
 
 /// How often the original is read for changes that were made during the copy.
 const PASSES_MAX: usize = 5;

@@ -7,16 +7,17 @@ use std::sync::Arc;
 use api_sync_core::Local;
 use api_types::v1::folders::ROOT;
 use api_types::v1::{Item, files};
+use futures_util::future::LocalBoxFuture;
 use futures_util::{StreamExt, stream};
 
-use crate::cli::commands::folders::{Listed, all_below, place_folders, split};
-use crate::cli::commands::{Desk, change, clashes, finish, gather};
-use crate::cli::place::{self, Found, Place};
+use super::folders::{Listed, all_below, place_folders, split};
+use super::{clashes, gather};
 use crate::failure::{Exit, Failure};
+use crate::host::Host;
 use crate::local::disk::{self, Kind};
 use crate::local::filter::Selection;
 use crate::local::scan::{self, LeftAlone, Scan};
-use crate::native::host;
+use crate::place::{Found, Place, create_folders};
 use crate::state::{Chunk, Edit, State};
 use crate::transfer::cutting::SMALL_MAX;
 use crate::transfer::engine::{Engine, TransferError};
@@ -50,48 +51,47 @@ impl Work {
     }
 }
 
-pub(crate) async fn put(
-    desk: &Desk,
-    files: &[PathBuf],
-    text: &str,
+/// Uploads files and folders, and returns the failures of single items. `on_skipped` receives the
+/// items that are left out, before the first upload.
+pub fn put<'a>(
+    engine: &'a Engine,
+    files: &'a [PathBuf],
+    target: Place,
     recursive: bool,
-) -> Result<(), Failure> {
-    if !place::is_place(text) {
-        let (share, path) = text.split_once([':', '/']).unwrap_or((text, ""));
-        let example = match share {
-            "" | "." | ".." | "~" => "Team:/reports/".to_owned(),
-            _ => format!("{share}:/{path}"),
-        };
-        return Err(Failure::usage(format!("'{text}' is not a path on the server"))
-            .hint(format!("write the last argument as SHARE:/PATH, such as {example}")));
-    }
-    let client = desk.client()?;
-    let target = Place::read(&client, text).await?;
-    let engine = desk.engine(client);
-    let found = target.look(&engine.client).await?;
-    let several = files.len() > 1;
-    let mut target = Target { place: target, found, several, items: None, created: None };
-    let mut plan = Plan::default();
-    let refused = refuse_clashing_arguments(&target.place, files, recursive, &mut plan.problems);
-    for file in files.iter().filter(|file| !refused.contains(file.as_path())) {
-        let planned = plan_one(&engine, &mut target, file, recursive, &mut plan).await;
-        plan.problems.extend(planned.err());
-    }
-    if several {
-        refuse_clashing_files(&target.place, &mut plan);
-    }
-    let Plan { work, left_alone, lacking, mut problems } = plan;
-    desk.output.some_of(left_alone.iter().map(LeftAlone::to_string));
-    engine.progress.inc_length(work.iter().map(|work| work.source.stamp.size).sum());
-    let sizes = work.iter().map(|work| (work.source.path.clone(), work.source.stamp.size));
-    let sizes: BTreeMap<String, u64> = sizes.collect();
-    send_all(&engine, &target.place, work, &mut problems).await;
-    for problem in problems.iter_mut().filter(|problem| problem.exit == Exit::Quota) {
-        add_size(problem, &sizes);
-    }
-    // Last: the first problem says how the command ends.
-    problems.extend(lacking);
-    finish(desk, &engine, problems)
+    on_skipped: &'a dyn Fn(&[LeftAlone]),
+) -> LocalBoxFuture<'a, Result<Vec<Failure>, Failure>> {
+    Box::pin(async move {
+        let found = target.look(&engine.client).await?;
+        let several = files.len() > 1;
+        let mut target = Target { place: target, found, several, items: None, created: None };
+        let mut plan = Plan::default();
+        let refused = refuse_clashing_arguments(
+            &engine.host,
+            &target.place,
+            files,
+            recursive,
+            &mut plan.problems,
+        );
+        for file in files.iter().filter(|file| !refused.contains(file.as_path())) {
+            let planned = plan_one(engine, &mut target, file, recursive, &mut plan).await;
+            plan.problems.extend(planned.err());
+        }
+        if several {
+            refuse_clashing_files(&target.place, &mut plan);
+        }
+        let Plan { work, left_alone, lacking, mut problems } = plan;
+        on_skipped(&left_alone);
+        engine.progress.inc_length(work.iter().map(|work| work.source.stamp.size).sum());
+        let sizes = work.iter().map(|work| (work.source.path.clone(), work.source.stamp.size));
+        let sizes: BTreeMap<String, u64> = sizes.collect();
+        send_all(engine, &target.place, work, &mut problems).await;
+        for problem in problems.iter_mut().filter(|problem| problem.exit == Exit::Quota) {
+            add_size(problem, &sizes);
+        }
+        // Last: the first problem says how the command ends.
+        problems.extend(lacking);
+        Ok(problems)
+    })
 }
 
 /// Adds the file's size to a message that starts with its path.
@@ -139,9 +139,9 @@ struct Plan {
 
 /// Sessions of earlier runs. While another run has them, or where nothing can be written, uploads
 /// start over.
-fn open_transfers() -> Option<Arc<State>> {
-    let folder = host().state_folder();
-    let opened = folder.and_then(|folder| Ok(State::open(host(), &folder.join("transfers.redb"))?));
+fn open_transfers(host: &Host) -> Option<Arc<State>> {
+    let folder = host.state_folder();
+    let opened = folder.and_then(|folder| Ok(State::open(host, &folder.join("transfers.redb"))?));
     match opened {
         Ok(state) => Some(Arc::new(state)),
         Err(failure) => {
@@ -154,13 +154,14 @@ fn open_transfers() -> Option<Arc<State>> {
 /// Reports and returns the arguments whose names differ, but not for the share. Folders with
 /// identical names are merged.
 fn refuse_clashing_arguments<'a>(
+    host: &Host,
     place: &Place,
     files: &'a [PathBuf],
     recursive: bool,
     problems: &mut Vec<Failure>,
 ) -> BTreeSet<&'a Path> {
     let keyed = files.iter().filter_map(|file| {
-        let (_, kind, name) = inspect(file).ok()?;
+        let (_, kind, name) = inspect(host, file).ok()?;
         let is_folder = match kind? {
             Kind::File { .. } => false,
             Kind::Folder { .. } if recursive => true,
@@ -216,9 +217,9 @@ fn refuse_clashing_siblings(place: &Place, disk_root: &Path, scan: &mut Scan) {
 }
 
 /// Returns an argument's resolved path, its kind and its name.
-fn inspect(file: &Path) -> Result<(PathBuf, Option<Kind>, String), Failure> {
-    let whole = host().absolute(file).map_err(|error| not_here(file, &error))?;
-    let kind = host().look(&whole).map_err(|error| not_here(file, &error))?;
+fn inspect(host: &Host, file: &Path) -> Result<(PathBuf, Option<Kind>, String), Failure> {
+    let whole = host.absolute(file).map_err(|error| not_here(file, &error))?;
+    let kind = host.look(&whole).map_err(|error| not_here(file, &error))?;
     // Of a link, its own.
     let name =
         file.file_name().or_else(|| whole.file_name()).and_then(|name| name.to_str()).ok_or_else(
@@ -235,7 +236,7 @@ async fn plan_one(
     recursive: bool,
     plan: &mut Plan,
 ) -> Result<(), Failure> {
-    let (whole, kind, name) = inspect(file)?;
+    let (whole, kind, name) = inspect(&engine.host, file)?;
     let name = name.as_str();
     match kind {
         Some(Kind::File { seen, executable }) => {
@@ -299,7 +300,7 @@ async fn place_file(
     if target.found.is_none() && target.place.is_folder {
         let folder = match target.created.take() {
             Some(folder) => folder,
-            None => change::make_all(&engine.client, &target.place).await?,
+            None => create_folders(&engine.client, &target.place).await?,
         };
         target.created = Some(folder.clone());
         return Ok(Work { source, folder, name: name.to_owned(), there: None });
@@ -314,7 +315,7 @@ async fn place_file(
     }
     match target.place.split_last() {
         Some((above, last)) if !target.several && !target.place.is_folder => {
-            let folder = change::make_all(&engine.client, &above).await?;
+            let folder = create_folders(&engine.client, &above).await?;
             let there = match &target.found {
                 Some(Found::Item(Item::File(file))) => Some(file.clone()),
                 Some(_) | None => None,
@@ -331,10 +332,10 @@ async fn plan_folder(
     disk_root: &Path,
     plan: &mut Plan,
 ) -> Result<(), Failure> {
-    let root = change::make_all(&engine.client, place).await?;
-    let (at, policy) = (disk_root.to_owned(), place.policy());
-    let selection = Selection::default().without(host().own_folders()?);
-    let scanned = engine.world.blocking(move || scan::scan(host(), &at, policy, &selection)).await;
+    let root = create_folders(&engine.client, place).await?;
+    let (host, at, policy) = (engine.host.clone(), disk_root.to_owned(), place.policy());
+    let selection = Selection::default().without(host.own_folders()?);
+    let scanned = engine.world.blocking(move || scan::scan(&host, &at, policy, &selection)).await;
     let mut scan = scanned.map_err(|error| Failure::file("scanning", disk_root, &error))?;
     refuse_clashing_siblings(place, disk_root, &mut scan);
     plan.problems.append(&mut scan.problems);
@@ -377,7 +378,7 @@ async fn send_all(engine: &Engine, target: &Place, work: Vec<Work>, problems: &m
     if problems.iter().any(|problem| problem.exit == Exit::Unavailable) {
         return;
     }
-    let state = &if single.is_empty() { None } else { open_transfers() };
+    let state = &if single.is_empty() { None } else { open_transfers(&engine.host) };
     let (medium, large): (Vec<Work>, Vec<Work>) =
         single.into_iter().partition(|work| work.source.stamp.size < LARGE_MIN);
     for (files, in_flight) in [(medium, MEDIUM_IN_FLIGHT), (large, LARGE_IN_FLIGHT)] {
@@ -415,7 +416,8 @@ async fn send_batch(
     share_id: &str,
     batch: Vec<Work>,
 ) -> Vec<(String, TransferError)> {
-    let sort = move || batch.into_iter().partition::<Vec<Work>, _>(is_there);
+    let host = engine.host.clone();
+    let sort = move || batch.into_iter().partition::<Vec<Work>, _>(|work| is_there(&host, work));
     let (there, mut missing) = engine.world.blocking(sort).await;
     let (there, lost) = split_lost(engine, there).await;
     missing.extend(lost);
@@ -475,9 +477,9 @@ fn alike(work: &Work) -> Option<&files::File> {
 }
 
 /// Whether the server has the file as it is here. What cannot be read is found when it is sent.
-fn is_there(work: &Work) -> bool {
+fn is_there(host: &Host, work: &Work) -> bool {
     let Some(checksum) = alike(work).and_then(|there| there.checksum_sha256) else { return false };
-    let bytes = host().read_small(&work.source.disk, SMALL_MAX as usize).ok().flatten();
+    let bytes = host.read_small(&work.source.disk, SMALL_MAX as usize).ok().flatten();
     bytes.is_some_and(|bytes| node_base::sha256(&bytes) == checksum.0)
 }
 

@@ -1,4 +1,6 @@
-//! The real machine behind the engine's [`Host`].
+//! The sync engine's host on Linux, macOS and Windows: files and their events.
+//!
+//! Never here: requests to a server, sync decisions.
 
 mod events;
 mod file_system;
@@ -17,7 +19,7 @@ use api_sync_engine::host::{Directories, Host, HostConfig, Platform};
 use directories::{BaseDirs, ProjectDirs};
 
 pub use self::file_system::NativeFileSystem;
-pub(crate) use self::protected::read_protected;
+pub use self::protected::read_protected;
 
 /// Returns the host of this process.
 pub fn host() -> &'static Host {
@@ -34,7 +36,7 @@ pub fn host() -> &'static Host {
 }
 
 /// Returns where releases up to 0.3 keep the sign-in. Only on Windows is that another folder.
-pub(crate) fn roaming_config() -> Option<PathBuf> {
+pub fn roaming_config() -> Option<PathBuf> {
     Some(ProjectDirs::from("", "", "scaidrive")?.config_dir().to_owned())
 }
 

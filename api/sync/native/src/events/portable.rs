@@ -89,12 +89,12 @@ mod tests {
     use std::fs;
     use std::sync::Arc;
 
+    use api_sync_engine::local::filter::Selection;
+    use api_sync_engine::local::watcher::Watcher;
     use node_base::{Duration, NamePolicy};
 
     use super::RecursiveSource;
-    use crate::local::filter::Selection;
-    use crate::local::watcher::Watcher;
-    use crate::native::host;
+    use crate::host;
 
     #[tokio::test]
     async fn a_deletion_in_a_subfolder_is_reported_also_by_a_renewed_watch() {
@@ -124,7 +124,7 @@ mod tests {
     #[cfg(target_os = "linux")]
     #[tokio::test]
     async fn the_recursive_source_conforms() {
-        let (files, source) = (crate::native::NativeFileSystem, RecursiveSource::default());
+        let (files, source) = (crate::NativeFileSystem, RecursiveSource::default());
         let root = tempfile::tempdir().unwrap();
         api_sync_engine::host::conformance::events(&files, &source, root.path()).await.unwrap();
     }

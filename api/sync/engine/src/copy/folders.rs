@@ -15,8 +15,8 @@ use api_types::v1::{Item, ItemType};
 use node_base::NameKey;
 use node_base::limits::BATCH_ITEMS_MAX;
 
-use crate::cli::place::Place;
 use crate::failure::{Exit, Failure};
+use crate::place::Place;
 use crate::transfer::engine::{Engine, TransferError};
 
 /// Who makes folders. It is one on all machines: some have another name at each start, and the

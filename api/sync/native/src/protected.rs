@@ -6,7 +6,7 @@ use std::path::Path;
 
 /// Returns `None` unless only administrators and this user can change the file. Its folders need no
 /// check: a file that another user puts in its place has that user as its owner.
-pub(crate) fn read_protected(path: &Path, bytes_max: u64) -> io::Result<Option<Vec<u8>>> {
+pub fn read_protected(path: &Path, bytes_max: u64) -> io::Result<Option<Vec<u8>>> {
     // Opening a named pipe would block.
     if !path.metadata()?.is_file() {
         return Err(io::Error::other("it is not a file"));
@@ -33,7 +33,7 @@ fn is_protected(file: &File) -> io::Result<bool> {
 
 #[cfg(windows)]
 fn is_protected(file: &File) -> io::Result<bool> {
-    use crate::native::platform::{security_text, user_sid};
+    use crate::platform::{security_text, user_sid};
     Ok(admits_only_administrators(&security_text(file)?, &user_sid()?))
 }
 

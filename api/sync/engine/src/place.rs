@@ -3,6 +3,7 @@
 //! `Shared with me:/NAME` and an item's id can stand for the start of a path too.
 
 mod anchor;
+mod create;
 
 use api_client::{Client, Lookup};
 use api_types::v1::Item;
@@ -11,27 +12,27 @@ use api_types::v1::shares::Share;
 use node_base::{Name, NameKey, NamePolicy, ShareId};
 
 use self::anchor::Anchor;
-pub(crate) use self::anchor::{is_item_id, shared_list};
-use crate::cli::input;
+pub use self::anchor::{is_item_id, shared_list};
+pub use self::create::{create_folder, create_folders};
 use crate::failure::{Exit, Failure};
 use crate::remote::items;
 
 /// A share, and a way down into it.
 #[derive(Debug, Clone)]
-pub(crate) struct Place {
-    pub(crate) share: ShareLabel,
+pub struct Place {
+    pub share: ShareLabel,
     start: Start,
-    pub(crate) names: Vec<String>,
+    pub names: Vec<String>,
     /// It was written with a slash at its end: a folder is meant.
-    pub(crate) is_folder: bool,
+    pub is_folder: bool,
 }
 
 /// The share of a place. The user may be unable to read its record.
 #[derive(Debug, Clone)]
-pub(crate) struct ShareLabel {
-    pub(crate) id: String,
+pub struct ShareLabel {
+    pub id: String,
     /// What is shown before the colon.
-    pub(crate) name: String,
+    pub name: String,
 }
 
 #[derive(Debug, Clone)]
@@ -43,14 +44,14 @@ enum Start {
 /// What is at a place.
 #[derive(Debug, Clone)]
 #[allow(clippy::large_enum_variant, reason = "lives for one command")]
-pub(crate) enum Found {
+pub enum Found {
     Root,
     Item(Item),
 }
 
 impl Found {
     /// The folder's id, `root` for the root.
-    pub(crate) fn folder_id(&self) -> Option<&str> {
+    pub fn folder_id(&self) -> Option<&str> {
         match self {
             Self::Root => Some(ROOT),
             Self::Item(Item::Folder(folder)) => Some(&folder.id),
@@ -68,13 +69,13 @@ fn split(text: &str) -> (&str, &str) {
 }
 
 /// Whether a text names a place on a server.
-pub(crate) fn is_place(text: &str) -> bool {
+pub fn is_place(text: &str) -> bool {
     text.contains(":/") || text.ends_with(':')
 }
 
 impl Place {
     /// Reads what was written and finds the share.
-    pub(crate) async fn read(client: &Client, text: &str) -> Result<Self, Failure> {
+    pub async fn read(client: &Client, text: &str) -> Result<Self, Failure> {
         let (share, path) = split(text);
         let names: Vec<String> =
             path.split('/').filter(|name| !name.is_empty()).map(str::to_owned).collect();
@@ -103,7 +104,7 @@ impl Place {
 
     /// Looks up a path that follows a share's id, which need not wait for [`Self::read`]. If this
     /// returns `None`, [`Self::find`] has the result or the error.
-    pub(crate) async fn find_early(client: &Client, text: &str) -> Option<Found> {
+    pub async fn find_early(client: &Client, text: &str) -> Option<Found> {
         let (share, path) = split(text);
         let names: Vec<&str> = path.split('/').filter(|name| !name.is_empty()).collect();
         if names.is_empty() || share.parse::<ShareId>().is_err() {
@@ -123,21 +124,21 @@ impl Place {
     }
 
     /// Returns the item at which the path starts, unless it starts at a share's root.
-    pub(crate) fn start_item(&self) -> Option<&Item> {
+    pub fn start_item(&self) -> Option<&Item> {
         self.anchor().map(|anchor| &anchor.item)
     }
 
     /// Whether the path starts at an item of the list of shared items.
-    pub(crate) fn is_shared(&self) -> bool {
+    pub fn is_shared(&self) -> bool {
         self.anchor().is_some_and(|anchor| anchor.depth > 0)
     }
 
-    pub(crate) fn is_share_root(&self) -> bool {
+    pub fn is_share_root(&self) -> bool {
         self.anchor().is_none() && self.names.is_empty()
     }
 
     /// Returns the share's record, for a command that concerns an entire share.
-    pub(crate) fn whole_share(&self) -> Result<&Share, Failure> {
+    pub fn whole_share(&self) -> Result<&Share, Failure> {
         match &self.start {
             Start::Share(share) => Ok(share),
             Start::Item(_) => {
@@ -148,7 +149,7 @@ impl Place {
     }
 
     /// Refuses to delete or move a shared item by its name in the list, as if to tidy that list.
-    pub(crate) fn refuse_shared_item(&self) -> Result<(), Failure> {
+    pub fn refuse_shared_item(&self) -> Result<(), Failure> {
         match self.anchor().filter(|it| it.depth > 0 && it.depth == self.names.len()) {
             Some(Anchor { item, .. }) => {
                 let text = format!("{} is shared with you, and stays in its place", self.shown());
@@ -161,7 +162,7 @@ impl Place {
 
     /// Converts a path that the server shows into what follows the colon here. Returns `None` for a
     /// path outside the item at which this place starts.
-    pub(crate) fn written_path(&self, server_path: &str) -> Option<String> {
+    pub fn written_path(&self, server_path: &str) -> Option<String> {
         let Some(anchor) = self.anchor() else { return Some(server_path.to_owned()) };
         let rest = server_path.strip_prefix(items::path(&anchor.item))?;
         let start: String =
@@ -174,7 +175,7 @@ impl Place {
         &self.names[self.anchor().map_or(0, |anchor| anchor.depth)..]
     }
 
-    pub(crate) fn policy(&self) -> NamePolicy {
+    pub fn policy(&self) -> NamePolicy {
         match &self.start {
             Start::Share(share) => items::name_policy(share.settings.name_policy),
             Start::Item(anchor) => anchor.policy,
@@ -182,17 +183,17 @@ impl Place {
     }
 
     /// What names that mean the same here have in common; nothing for what is no name.
-    pub(crate) fn key(&self, name: &str) -> Option<NameKey> {
+    pub fn key(&self, name: &str) -> Option<NameKey> {
         Name::new(name, NamePolicy::Any).ok().map(|name| name.key(self.policy()))
     }
 
     /// As it is shown.
-    pub(crate) fn shown(&self) -> String {
+    pub fn shown(&self) -> String {
         format!("{}:/{}", self.share.name, self.names.join("/"))
     }
 
     /// The place that this one is in, and its last name; nothing for the start of a path.
-    pub(crate) fn split_last(&self) -> Option<(Self, &str)> {
+    pub fn split_last(&self) -> Option<(Self, &str)> {
         let (last, above) =
             self.names.split_last().filter(|_| !self.names_below_start().is_empty())?;
         let above = Self { names: above.to_vec(), is_folder: true, ..self.clone() };
@@ -200,14 +201,14 @@ impl Place {
     }
 
     /// The place of this name in this one.
-    pub(crate) fn join(&self, name: &str) -> Self {
+    pub fn join(&self, name: &str) -> Self {
         let mut names = self.names.clone();
         names.push(name.to_owned());
         Self { names, is_folder: false, ..self.clone() }
     }
 
     /// What is there; nothing if nothing is.
-    pub(crate) async fn look(&self, client: &Client) -> Result<Option<Found>, Failure> {
+    pub async fn look(&self, client: &Client) -> Result<Option<Found>, Failure> {
         let (start, names) = (self.start_item().map_or("", items::path), self.names_below_start());
         if names.is_empty() || items::has_hidden_folder(start) {
             return self.walk(client).await;
@@ -235,13 +236,13 @@ impl Place {
     }
 
     /// What is there.
-    pub(crate) async fn find(&self, client: &Client) -> Result<Found, Failure> {
+    pub async fn find(&self, client: &Client) -> Result<Found, Failure> {
         let found = self.look(client).await?;
         found.ok_or_else(|| Failure::not_found(format!("{}: no such file or folder", self.shown())))
     }
 
     /// The file or folder that is there, but not the root.
-    pub(crate) async fn find_item(&self, client: &Client) -> Result<Item, Failure> {
+    pub async fn find_item(&self, client: &Client) -> Result<Item, Failure> {
         match self.find(client).await? {
             Found::Item(item) => Ok(item),
             Found::Root => {
@@ -252,10 +253,7 @@ impl Place {
     }
 
     /// The file that is there.
-    pub(crate) async fn find_file(
-        &self,
-        client: &Client,
-    ) -> Result<api_types::v1::files::File, Failure> {
+    pub async fn find_file(&self, client: &Client) -> Result<api_types::v1::files::File, Failure> {
         match self.find(client).await? {
             Found::Item(Item::File(file)) => Ok(file),
             Found::Item(Item::Folder(_)) | Found::Root => {
@@ -265,12 +263,12 @@ impl Place {
     }
 
     /// The id of the folder that is there.
-    pub(crate) async fn find_folder(&self, client: &Client) -> Result<String, Failure> {
+    pub async fn find_folder(&self, client: &Client) -> Result<String, Failure> {
         self.folder_id(&self.find(client).await?)
     }
 
     /// The id of `found`, which was found here and must be a folder.
-    pub(crate) fn folder_id(&self, found: &Found) -> Result<String, Failure> {
+    pub fn folder_id(&self, found: &Found) -> Result<String, Failure> {
         let id = found.folder_id().map(str::to_owned);
         id.ok_or_else(|| {
             Failure::new(Exit::Conflict, format!("{} is a file, not a folder", self.shown()))
@@ -310,7 +308,7 @@ async fn find_share(client: &Client, text: &str, typed: &str) -> Result<Share, F
 /// Corrects the case or spelling of a share's name, and the separator between it and the path.
 fn suggestion(typed: &str, shares: &[&str]) -> Option<String> {
     let typed = typed.trim().replace('\\', "/");
-    let closest = |name: &str| input::closest(name, shares.iter().copied());
+    let closest = |name: &str| node_cli::closest(name, shares.iter().copied());
     let (name, path) = match typed.trim_start_matches('/').split_once([':', '/']) {
         Some((name, path)) if closest(name).is_some() || name.starts_with("shr_") => (name, path),
         _ => split(typed.trim_start_matches('/')),

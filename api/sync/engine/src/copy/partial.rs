@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use crate::host::Host;
 use crate::local::scan;
-use crate::native::host;
 
 const PREFIX: &str = ".scaidrive-get-";
 
@@ -18,20 +18,20 @@ fn destination_hash(target: &Path) -> String {
 }
 
 /// Returns the partial file for a version that is downloaded to `target`.
-pub(super) fn path(target: &Path, version_id: &str) -> PathBuf {
+pub fn path(target: &Path, version_id: &str) -> PathBuf {
     let (destination, version) = (destination_hash(target), short_hash(version_id.as_bytes()));
     target.with_file_name(format!("{PREFIX}{destination}-{version}.part"))
 }
 
 /// Removes the partial files of finished destinations, except those that a process is writing.
-pub(super) fn remove_leftovers(targets: &[PathBuf]) {
+pub fn remove_leftovers(host: &Host, targets: &[PathBuf]) {
     let mut folders: BTreeMap<&Path, Vec<&Path>> = BTreeMap::new();
     for target in targets {
         let folder = target.parent().filter(|folder| !folder.as_os_str().is_empty());
         folders.entry(folder.unwrap_or(Path::new("."))).or_default().push(target);
     }
     for (folder, targets) in folders {
-        let Ok(names) = host().files().names(folder) else { continue };
+        let Ok(names) = host.files().names(folder) else { continue };
         let names = names.flatten().filter_map(|(name, _)| name.into_string().ok());
         let parts: Vec<String> =
             names.filter(|name| name.starts_with(PREFIX) && scan::is_part(name)).collect();
@@ -42,29 +42,10 @@ pub(super) fn remove_leftovers(targets: &[PathBuf]) {
         for name in parts {
             let hashes = name[PREFIX.len()..].split_once('-');
             if hashes.is_some_and(|(destination, _)| finished.contains(destination))
-                && let Err(error) = host().clear_part(&folder.join(&name))
+                && let Err(error) = host.clear_part(&folder.join(&name))
             {
                 tracing::debug!(%error, name, "cannot remove a partial file");
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{path, remove_leftovers};
-    use crate::local::disk::Part;
-    use crate::native::host;
-
-    #[test]
-    fn only_idle_partial_files_of_the_destination_are_removed() {
-        let folder = tempfile::tempdir().unwrap();
-        let (target, other) = (folder.path().join("b"), folder.path().join("c"));
-        let parts = [path(&target, "ver_1"), path(&target, "ver_2"), path(&other, "ver_1")];
-        let [idle, _running, foreign] =
-            parts.each_ref().map(|part| Part::claim(host(), part, false).unwrap());
-        drop((idle, foreign));
-        remove_leftovers(&[target]);
-        assert_eq!(parts.map(|part| host().seen(&part).is_some()), [false, true, true]);
     }
 }

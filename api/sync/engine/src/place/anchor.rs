@@ -6,7 +6,6 @@ use api_types::v1::shared_items::{FOLDER_NAME, SharedItem};
 use node_base::{FileId, FolderId, Name, NamePolicy};
 
 use super::split;
-use crate::cli::input;
 use crate::failure::{Exit, Failure};
 use crate::remote::items;
 
@@ -21,15 +20,12 @@ pub(super) struct Anchor {
     pub(super) policy: NamePolicy,
 }
 
-pub(crate) fn is_item_id(text: &str) -> bool {
+pub fn is_item_id(text: &str) -> bool {
     text.parse::<FolderId>().is_ok() || text.parse::<FileId>().is_ok()
 }
 
 /// Returns the shared items if `text` names their list. A share with that name comes first.
-pub(crate) async fn shared_list(
-    client: &Client,
-    text: &str,
-) -> Result<Option<Vec<SharedItem>>, Failure> {
+pub async fn shared_list(client: &Client, text: &str) -> Result<Option<Vec<SharedItem>>, Failure> {
     if split(text) != (FOLDER_NAME, "") || has_namesake_share(client).await? {
         return Ok(None);
     }
@@ -68,7 +64,7 @@ pub(super) async fn find_anchor(
         return Err(Failure::usage(text).hint(format!("name one of them; {LIST_HINT}")));
     }
     if found.is_empty() {
-        let hint = match input::closest(name, all.iter().map(|it| it.mount_name.as_str())) {
+        let hint = match node_cli::closest(name, all.iter().map(|it| it.mount_name.as_str())) {
             Some(meant) => format!("did you mean '{FOLDER_NAME}:/{meant}'?"),
             None => LIST_HINT.to_owned(),
         };

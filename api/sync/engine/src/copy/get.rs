@@ -3,19 +3,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use api_client::Client;
 use api_sync_core::folded;
 use api_types::v1::Item;
 use api_types::v1::files::File;
 use api_types::v1::sync::{SnapshotLine, SnapshotQuery};
+use futures_util::future::LocalBoxFuture;
 use futures_util::{StreamExt, stream};
 use node_base::{Name, NamePolicy};
 
-use crate::cli::commands::{Desk, clashes, finish, gather, partial};
-use crate::cli::place::{Found, Place};
+use super::{clashes, gather, partial};
 use crate::failure::{Exit, Failure};
+use crate::host::Host;
 use crate::local::disk::{Habits, Kind};
 use crate::local::scan;
-use crate::native::host;
+use crate::place::{Found, Place};
 use crate::state::Chunk;
 use crate::transfer::batch_download;
 use crate::transfer::cutting::{self, SMALL_MAX};
@@ -24,56 +26,77 @@ use crate::transfer::engine::{Engine, TransferError};
 
 const IN_FLIGHT: usize = 8;
 
-pub(crate) async fn get(
-    desk: &Desk,
-    text: &str,
+/// Passes a file's content to `write`, until it ends or `write` returns false.
+pub fn read_content<'a>(
+    client: &'a Client,
+    file_id: &'a str,
+    version: Option<u32>,
+    write: &'a dyn Fn(&[u8]) -> Result<bool, Failure>,
+) -> LocalBoxFuture<'a, Result<(), Failure>> {
+    Box::pin(async move {
+        let mut download = client.content(file_id, version).await?;
+        while let Some(bytes) = download.next().await? {
+            if !write(&bytes)? {
+                break;
+            }
+        }
+        Ok(())
+    })
+}
+
+/// Downloads a file or a folder, and returns the failures of the folder's items.
+pub fn get<'a>(
+    engine: &'a Engine,
+    place: &'a Place,
     target: Option<PathBuf>,
     recursive: bool,
     version: Option<u32>,
-) -> Result<(), Failure> {
-    let client = desk.client()?;
-    let place = Place::read(&client, text).await?;
-    let engine = desk.engine(client);
-    let mut problems = Vec::new();
-    match place.find(&engine.client).await? {
-        Found::Item(Item::File(file)) => {
-            let target = file_target(target, &file)?;
-            let wanted = match version {
-                Some(number) => old(&engine, &file, number, target).await?,
-                None => current(&file, target),
-            };
-            engine.progress.inc_length(wanted.size);
-            let finished = [wanted.target.clone()];
-            fetch(&engine, wanted).await?;
-            engine.world.blocking(move || partial::remove_leftovers(&finished)).await;
-        }
-        found @ (Found::Root | Found::Item(Item::Folder(_))) => {
-            if !recursive {
-                return Err(Failure::usage(format!("{} is a folder", place.shown()))
-                    .hint("add -r to download the folder and its contents"));
+) -> LocalBoxFuture<'a, Result<Vec<Failure>, Failure>> {
+    Box::pin(async move {
+        let mut problems = Vec::new();
+        match place.find(&engine.client).await? {
+            Found::Item(Item::File(file)) => {
+                let target = file_target(&engine.host, target, &file)?;
+                let wanted = match version {
+                    Some(number) => old(engine, &file, number, target).await?,
+                    None => current(&file, target),
+                };
+                engine.progress.inc_length(wanted.size);
+                let finished = [wanted.target.clone()];
+                fetch(engine, wanted).await?;
+                let host = engine.host.clone();
+                engine.world.blocking(move || partial::remove_leftovers(&host, &finished)).await;
             }
-            let start = place.start_item().map_or(place.share.name.as_str(), Item::name);
-            let name = place.names.last().map_or(start, String::as_str).to_owned();
-            let target = match target {
-                Some(target) if goes_into(&target, &name) => target.join(checked(&name)?),
-                Some(target) => target,
-                None => PathBuf::from(checked(&name)?),
-            };
-            let folder_id = match found {
-                Found::Item(item) => Some(item.id().to_owned()),
-                Found::Root => None,
-            };
-            fetch_folder(&engine, &place, folder_id, &target, &mut problems).await?;
+            found @ (Found::Root | Found::Item(Item::Folder(_))) => {
+                if !recursive {
+                    return Err(Failure::usage(format!("{} is a folder", place.shown()))
+                        .hint("add -r to download the folder and its contents"));
+                }
+                let start = place.start_item().map_or(place.share.name.as_str(), Item::name);
+                let name = place.names.last().map_or(start, String::as_str).to_owned();
+                let target = match target {
+                    Some(target) if goes_into(&engine.host, &target, &name) => {
+                        target.join(checked(&name)?)
+                    }
+                    Some(target) => target,
+                    None => PathBuf::from(checked(&name)?),
+                };
+                let folder_id = match found {
+                    Found::Item(item) => Some(item.id().to_owned()),
+                    Found::Root => None,
+                };
+                fetch_folder(engine, place, folder_id, &target, &mut problems).await?;
+            }
         }
-    }
-    finish(desk, &engine, problems)
+        Ok(problems)
+    })
 }
 
 /// Whether a folder goes into the target, or is the target: one that is there already and has the
 /// folder's name was made by a run that did not end, unless a slash says otherwise.
-fn goes_into(target: &Path, name: &str) -> bool {
+fn goes_into(host: &Host, target: &Path, name: &str) -> bool {
     let with_slash = target.to_string_lossy().ends_with('/');
-    let is_there = host().look(target).ok().flatten().is_some();
+    let is_there = host.look(target).ok().flatten().is_some();
     is_there && (with_slash || target.file_name().is_none_or(|last| last != name))
 }
 
@@ -89,12 +112,12 @@ fn checked(name: &str) -> Result<&str, Failure> {
     }
 }
 
-fn file_target(target: Option<PathBuf>, file: &File) -> Result<PathBuf, Failure> {
+fn file_target(host: &Host, target: Option<PathBuf>, file: &File) -> Result<PathBuf, Failure> {
     let name = checked(&file.name)?;
     let Some(target) = target else { return Ok(PathBuf::from(name)) };
     // A link to a folder is as good as the folder.
-    let led = host().absolute(&target).unwrap_or_else(|_| target.clone());
-    match host().look(&led) {
+    let led = host.absolute(&target).unwrap_or_else(|_| target.clone());
+    match host.look(&led) {
         Ok(Some(Kind::Folder { .. })) => Ok(target.join(name)),
         Ok(None) if target.to_string_lossy().ends_with('/') => {
             Err(Failure::not_found(format!("the local folder {} does not exist", target.display())))
@@ -152,7 +175,7 @@ async fn fetch(engine: &Engine, mut wanted: Wanted) -> Result<(), TransferError>
         path: target.display().to_string(),
         source,
     };
-    let there = host().look(&target).map_err(&failed)?;
+    let there = engine.host.look(&target).map_err(&failed)?;
     if matches!(there, Some(Kind::Folder { .. } | Kind::Other)) {
         let path = target.display().to_string();
         let detail = "a local link, folder or special file has this name".to_owned();
@@ -161,7 +184,8 @@ async fn fetch(engine: &Engine, mut wanted: Wanted) -> Result<(), TransferError>
     if let Some(Kind::File { seen, .. }) = there {
         if seen.stamp.size == wanted.size && is_here(engine, &wanted).await? {
             let (modified, executable) = (wanted.modified, wanted.executable);
-            let date = move || host().date(&target, modified, executable);
+            let host = engine.host.clone();
+            let date = move || host.date(&target, modified, executable);
             engine.world.blocking(date).await.map_err(|source| TransferError::File {
                 doing: "setting the time and mode of",
                 path: wanted.target.display().to_string(),
@@ -173,8 +197,8 @@ async fn fetch(engine: &Engine, mut wanted: Wanted) -> Result<(), TransferError>
         }
         wanted.over = Some(seen);
         if wanted.size > SMALL_MAX && seen.stamp.size > 0 {
-            let path = target.clone();
-            let chunks = engine.world.blocking(move || cut(&path)).await.map_err(&failed)?;
+            let (host, path) = (engine.host.clone(), target.clone());
+            let chunks = engine.world.blocking(move || cut(&host, &path)).await.map_err(&failed)?;
             wanted.sources.push(Here { disk: target.clone(), chunks });
         }
     }
@@ -188,9 +212,9 @@ async fn is_here(engine: &Engine, wanted: &Wanted) -> Result<bool, TransferError
     Ok(engine.has_all(target.clone(), pieces).await)
 }
 
-fn cut(path: &Path) -> std::io::Result<Vec<Chunk>> {
+fn cut(host: &Host, path: &Path) -> std::io::Result<Vec<Chunk>> {
     let mut chunks = Vec::new();
-    cutting::cut(host(), path, |group| {
+    cutting::cut(host, path, |group| {
         chunks.extend(group.into_iter().map(|(chunk, _)| chunk));
         true
     })?;
@@ -205,7 +229,7 @@ async fn fetch_folder(
     problems: &mut Vec<Failure>,
 ) -> Result<(), Failure> {
     let make = |path: &Path| {
-        host().make_folders(path).map_err(|error| Failure::file("creating", path, &error))
+        engine.host.make_folders(path).map_err(|error| Failure::file("creating", path, &error))
     };
     make(target)?;
     let query = SnapshotQuery { share_id: place.share.id.clone(), folder_id: folder_id.clone() };
@@ -226,8 +250,8 @@ async fn fetch_folder(
                 let Some(above) = folders.get(&folder.parent_id) else { continue };
                 let made = checked(&folder.name).and_then(|name| {
                     let path = above.join(name);
-                    let checked = host().check_no_alias(&path, &folder.path);
-                    let made = checked.and_then(|()| host().make_folder(&path));
+                    let checked = engine.host.check_no_alias(&path, &folder.path);
+                    let made = checked.and_then(|()| engine.host.make_folder(&path));
                     made.map_err(|error| Failure::file("creating", &path, &error)).map(|()| path)
                 });
                 match made {
@@ -256,7 +280,8 @@ async fn fetch_folder(
         result.map(|target| finished.push(target)).err().into_iter().collect::<Vec<_>>()
     });
     gather(Box::pin(failed), problems).await;
-    engine.world.blocking(move || partial::remove_leftovers(&finished)).await;
+    let host = engine.host.clone();
+    engine.world.blocking(move || partial::remove_leftovers(&host, &finished)).await;
     Ok(())
 }
 
@@ -276,7 +301,8 @@ fn refuse_clashes(
     }));
     let mut refused = BTreeSet::new();
     let trial = target.join(scan::part_name("", &engine.world.random().to_string()));
-    if groups.is_empty() || Habits::of(host(), &trial).is_ok_and(|habits| !habits.folds_case) {
+    if groups.is_empty() || Habits::of(&engine.host, &trial).is_ok_and(|habits| !habits.folds_case)
+    {
         return refused;
     }
     for group in groups {
@@ -294,7 +320,8 @@ async fn fetch_batches(
     finished: &mut Vec<PathBuf>,
 ) -> Result<Vec<Wanted>, TransferError> {
     let (small, mut others): (Vec<Wanted>, Vec<Wanted>) = files.into_iter().partition(|wanted| {
-        wanted.size <= batch_download::FILE_MAX && matches!(host().look(&wanted.target), Ok(None))
+        wanted.size <= batch_download::FILE_MAX
+            && matches!(engine.host.look(&wanted.target), Ok(None))
     });
     let batches = batch_download::batches(engine, small, |wanted| wanted.size);
     let fetches = stream::iter(batches).map(|batch| batch_download::fetch(engine, batch));

@@ -5,15 +5,15 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 pub use api_sync_core::folded;
+use api_sync_engine::failure::Failure;
+use api_sync_engine::folder::{KnownFolder, origin_of};
 use api_sync_engine::host::{FileType, Stat};
+use api_sync_engine::local::disk::{self, Kind};
+use api_sync_engine::local::filter::Selection;
+use api_sync_engine::local::{scan, trash};
 use node_base::{Name, NamePolicy};
 
 use super::host;
-use crate::failure::Failure;
-use crate::folder::{KnownFolder, origin_of};
-use crate::local::disk::{self, Kind};
-use crate::local::filter::Selection;
-use crate::local::{scan, trash};
 
 /// A folder with more entries is not examined.
 const WALKED_MAX: usize = 200_000;

@@ -1,4 +1,6 @@
-//! Decides which events the node logs.
+//! Filters the node's log, and writes it to standard error.
+
+use std::io::IsTerminal;
 
 use tracing_subscriber::filter::{EnvFilter, ParseError};
 
@@ -8,8 +10,23 @@ use tracing_subscriber::filter::{EnvFilter, ParseError};
 const LIBRARY_LEVELS: &str =
     "hnsw_rs=off,rmcp=off,tantivy=warn,smb2=off,tantivy::indexer::segment_manager=error";
 
+/// Starts the log of this process. Call it once.
+///
+/// # Errors
+/// If `setting` is not a valid filter.
+pub fn start(setting: &str) -> Result<(), ParseError> {
+    tracing_subscriber::fmt()
+        .with_env_filter(parse(setting)?)
+        .with_ansi(std::io::stderr().is_terminal())
+        .with_writer(std::io::stderr)
+        // Otherwise, logging to a closed pipe panics.
+        .log_internal_errors(false)
+        .init();
+    Ok(())
+}
+
 /// Parses the `log` setting. It changes the level of the libraries above only if it names them.
-pub(crate) fn parse(setting: &str) -> Result<EnvFilter, ParseError> {
+fn parse(setting: &str) -> Result<EnvFilter, ParseError> {
     format!("{LIBRARY_LEVELS},{setting}").parse()
 }
 

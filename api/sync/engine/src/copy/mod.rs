@@ -1,0 +1,50 @@
+//! One-off uploads and downloads, outside any synced folder.
+
+mod clashes;
+mod folders;
+mod get;
+pub mod partial;
+mod put;
+
+use futures_util::{Stream, StreamExt};
+
+pub use self::get::{get, read_content};
+pub use self::put::put;
+use crate::failure::Failure;
+use crate::transfer::engine::TransferError;
+
+/// Collects the failures of transfers, and stops at one that all other files would have too.
+async fn gather(
+    mut results: impl Stream<Item = Vec<(String, TransferError)>> + Unpin,
+    problems: &mut Vec<Failure>,
+) {
+    while let Some(mut failed) = results.next().await {
+        // Where one may write and not read, that is all there is to do.
+        failed.retain(|(_, error)| !matches!(error, TransferError::Unseen(_)));
+        let ends = failed.iter().any(|(_, error)| error.ends_the_run());
+        problems.extend(failed.into_iter().map(|(path, error)| error.of(&path)));
+        if ends {
+            return;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::stream;
+
+    use super::gather;
+    use crate::transfer::engine::TransferError;
+
+    #[tokio::test]
+    async fn what_went_to_where_it_cannot_be_read_is_no_problem() {
+        let path = || "x".to_owned();
+        let ended = [
+            vec![(path(), TransferError::Unseen(path()))],
+            vec![(path(), TransferError::ChangedHere(path()))],
+        ];
+        let mut problems = Vec::new();
+        gather(stream::iter(ended), &mut problems).await;
+        assert_eq!(problems.len(), 1);
+    }
+}
