@@ -190,6 +190,14 @@ fn status_shows_the_server_and_the_synced_folders() {
 }
 
 #[test]
+fn the_client_starts_with_a_stack_as_small_as_on_windows() {
+    let mut shell = Command::new("sh");
+    shell.args(["-c", "ulimit -s 1024 && exec \"$0\" --version"]).arg(binary("scaidrive"));
+    let ran = Ran::of(&mut shell);
+    assert!(ran.code == Some(0) && ran.output.starts_with("scaidrive "), "{ran:?}");
+}
+
+#[test]
 fn completions_and_man_pages_cover_the_subcommands() {
     let home = tempfile::tempdir().expect("a temporary folder");
     let run = |arguments: &[&str]| {

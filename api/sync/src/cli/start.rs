@@ -15,8 +15,22 @@ use crate::cli::output::Output;
 use crate::cli::{commands, input};
 use crate::failure::{Exit, Failure};
 
+/// Unoptimised, the parser needs more than the 1 MiB of a main thread on Windows.
+const STACK_BYTES: usize = 8 << 20;
+
 /// Runs the command in this process's arguments.
 pub fn run_command_line() -> ExitCode {
+    match std::thread::Builder::new().stack_size(STACK_BYTES).spawn(parse_and_run) {
+        Ok(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+        Err(error) => {
+            let failure = Failure::new(Exit::Failed, format!("cannot start a thread: {error}"));
+            Output { json: false }.failure(&failure);
+            ExitCode::from(failure.exit as u8)
+        }
+    }
+}
+
+fn parse_and_run() -> ExitCode {
     // clap ends the process with 2 for wrong usage, as the manual says.
     let arguments = Arguments::parse();
     // What is wrong with a certificate is told with the failure, once.
