@@ -109,7 +109,7 @@ fn memory(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
     bench.first = bench.node.client(bench.path("first"));
     let idle = bench.node.peak_memory()?;
     let file = bench.path("memory.bin");
-    let upload = |number| {
+    let upload = |number: u64| {
         data::file(&file, bench.sizes.large, 100 + number)?;
         let remote = bench.remote(&format!("memory-{number}.bin"));
         bench.first.transfer(&["put", text(&file), &remote]).map(drop)
