@@ -11,7 +11,7 @@ use tests::{Api, Client, PATIENCE, Ran, Server, Start, sign_in, wait};
 use crate::cluster::succeeded;
 
 /// Starts a node with a setting of libfaketime, such as `+365d`.
-fn start_at(data: &Path, time: &str) -> Server {
+pub(crate) fn start_at(data: &Path, time: &str) -> Server {
     let mut start = Start::at(data).without_search();
     let variables = [
         ("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1"),

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::time::UNIX_EPOCH;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -12,8 +13,9 @@ use tests::{Api, Client, PATIENCE, Ran, Recording, Server, Start, sign_in, wait}
 
 use crate::cluster::succeeded;
 use crate::desktop::harness::{APP_FOLDER, Desktop, text};
+use crate::identity::{call, get};
 
-const RELEASES: [&str; 3] = ["0.1.0", "0.2.0", "0.3.0"];
+const RELEASES: [&str; 4] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0"];
 
 /// Returns `first` and all later releases.
 fn releases_since(first: &str) -> &'static [&'static str] {
@@ -132,7 +134,7 @@ fn a_released_backup_directory_is_continued_until_its_backups_expire() {
     for release in RELEASES {
         let (home, _) = unpack(release);
         let (to, offline) = (path(&home, "backups"), crate::cluster::node(home.path(), 9));
-        let server = Start::at(&home.path().join("data")).ready();
+        let server = Start::at(&home.path().join("data")).without_search().ready();
         for (number, removed) in [(2, 0), (3, 1)] {
             let made =
                 succeeded(&server.try_command(&["backup", "--to", &to, "--keep=2", "--json"]));
@@ -190,7 +192,7 @@ async fn check_restore(start: &Start, flags: &[&str], recording: &Recording) {
 async fn a_released_tenant_archive_imports_to_the_same_responses() {
     for release in releases_since("0.3.0") {
         let (home, mut recording) = unpack(release);
-        let source = Start::at(&home.path().join("data")).ready();
+        let source = Start::at(&home.path().join("data")).without_search().ready();
         let start = crate::cluster::node(home.path(), 9);
         let server = start.ready();
         let [from, key] = ["tenant", "tenant.key"].map(|name| path(&home, name));
@@ -235,7 +237,7 @@ fn a_released_client_state_continues_in_a_moved_folder() {
 /// `name` is the one that the folder had when the release synced it.
 fn check_client_state(release: &str, name: &str) {
     let (home, _) = unpack(release);
-    let server = Start::at(&home.path().join("data")).ready();
+    let server = Start::at(&home.path().join("data")).without_search().ready();
     let ann = Client::new(&server, "ann@example.com");
     let synced = home.path().join("synced").canonicalize().expect("the folder is unpacked");
     // The state's name depends on the folder's path.
@@ -265,19 +267,30 @@ fn assert_changes_arrived(synced: &Path) {
     assert!(!synced.join("renamed/long.log").exists());
 }
 
+/// Returns Ann's client, signed in, with a released home folder of the desktop app.
+fn adopt_desktop_home(server: &Server, released: &Path) -> Client {
+    let ann = Client::new(server, "ann@example.com");
+    fs::rename(released, ann.home()).expect("the home folder is empty");
+    // The settings hold the server's port and the account folder's path, and both have changed.
+    let file = ann.path(APP_FOLDER).join("settings.json");
+    let settings = fs::read_to_string(&file).expect("a file");
+    let account_folder = ann.path("ScaiDrive").display().to_string();
+    let parts = settings.split('"').map(|part| match part {
+        _ if part.starts_with("http://") => server.url.as_str(),
+        _ if part.ends_with("/ScaiDrive") => account_folder.as_str(),
+        _ => part,
+    });
+    fs::write(&file, Vec::from_iter(parts).join("\"")).expect("the file is writable");
+    ann.run(&["login", &server.url]);
+    ann
+}
+
 #[test]
 fn released_desktop_settings_are_kept_and_their_folder_continues() {
     for release in releases_since("0.3.0") {
         let (home, _) = unpack(release);
-        let server = Start::at(&home.path().join("data")).ready();
-        let ann = Client::new(&server, "ann@example.com");
-        fs::rename(home.path().join("desktop"), ann.home()).expect("the home folder is empty");
-        // A folder syncs only with the address that it was set up with, and the port has changed.
-        let file = ann.path(APP_FOLDER).join("settings.json");
-        let settings = fs::read_to_string(&file).expect("a file");
-        let old_url = settings.split('"').find(|it| it.starts_with("http://")).expect("a URL");
-        fs::write(&file, settings.replace(old_url, &server.url)).expect("the file is writable");
-        ann.run(&["login", &server.url]);
+        let server = Start::at(&home.path().join("data")).without_search().ready();
+        let ann = adopt_desktop_home(&server, &home.path().join("desktop"));
         change_on_server(&ann);
 
         let app = Desktop::start(ann.home());
@@ -302,5 +315,66 @@ fn released_desktop_settings_are_kept_and_their_folder_continues() {
         assert_changes_arrived(&ann.path("Sample"));
         assert!(!ann.path("Sample/Übersicht").exists());
         app.stop();
+    }
+}
+
+#[test]
+fn a_released_account_folder_keeps_its_choices_and_follows_the_server() {
+    for release in releases_since("0.4.0") {
+        let (home, _) = unpack(release);
+        let server = Start::at(&home.path().join("data")).without_search().ready();
+        let ann = adopt_desktop_home(&server, &home.path().join("account"));
+        let bob = Client::new(&server, "bob@example.com");
+        fs::write(bob.path("edit"), "accepted\n").expect("the home folder is writable");
+        bob.run(&["put", "edit", "Projects:/Bids/offer.txt"]);
+
+        let app = Desktop::start(ann.home());
+        app.wait_for("/account/user", "ann@example.com");
+        let state = app.wait_until("it is listed", |state| state["folders"][0].is_object());
+        let locate = format!("POST /api/folders/{}/locate", text(&state["folders"][0]["id"]));
+        app.call(&locate, json!({ "path": "~/ScaiDrive/Bids" }));
+        app.wait_for("/folders/0/status", "up_to_date");
+        bob.run(&["mv", "Projects:/Bids", "Projects:/Won"]);
+        app.call("POST /api/refresh", Value::Null);
+        let offer = ann.path("ScaiDrive/Won/offer.txt");
+        let has_arrived = |_: &Value| fs::read(&offer).is_ok_and(|it| it == b"accepted\n");
+        let state = app.wait_until("the edit and the new name have arrived", has_arrived);
+        assert_eq!(state["account_folder"]["offers"], json!([]));
+        app.stop();
+        // Neither a declined share nor a conflict copy has appeared.
+        assert!(!ann.path("ScaiDrive/Sample").exists());
+        assert_eq!(bob.run(&["ls", "Projects:/Won"]).output.matches("offer").count(), 1);
+    }
+}
+
+/// The node's clock is set to the time at which the release wrote the archive.
+#[test]
+fn released_guests_notices_sessions_and_narrowed_tokens_continue() {
+    for release in releases_since("0.4.0") {
+        let (home, _) = unpack(release);
+        let stored = fs::read(home.path().join("credentials.json")).expect("a file");
+        let stored: Value = serde_json::from_slice(&stored).expect("JSON");
+        let now = UNIX_EPOCH.elapsed().expect("a time after 1970").as_secs() as i64;
+        let offset = stored["written_at"].as_i64().expect("seconds") - now;
+        let server = crate::clock::start_at(&home.path().join("data"), &format!("{offset:+}"));
+        let recording = Recording::load(&home.path().join("expiring.ndjson"));
+        let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+        assert!(runtime.block_on(recording.compare(&server, |_| true)) > 5);
+
+        let [token, inside, outside] =
+            ["access_token", "inside", "outside"].map(|name| text(&stored["narrowed"][name]));
+        get(&server, &token, &format!("/files/{inside}"), 200);
+        get(&server, &token, &format!("/files/{outside}"), 404);
+        call(&server, &token, &format!("DELETE /files/{inside}"), &Value::Null, 403);
+
+        for (session, read, renewal) in [("session", 200, 200), ("revoked_session", 401, 400)] {
+            let token = text(&stored[session]["access_token"]);
+            get(&server, &token, "/users/me", read);
+            let request = json!({
+                "grant_type": "refresh_token", "client_id": "scaidrive",
+                "refresh_token": stored[session]["refresh_token"],
+            });
+            call(&server, &token, "POST /auth/token", &request, renewal);
+        }
     }
 }

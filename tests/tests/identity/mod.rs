@@ -25,39 +25,15 @@ use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::LazyLock;
 
 use serde_json::Value;
 use tempfile::TempDir;
-use tests::{PATIENCE, Ran, Server, Start, binary, wait};
-use tokio::runtime::Runtime;
+use tests::{Ran, Server, Start, binary, wait};
+
+use self::pages::HTTP;
+pub(crate) use self::pages::{send, sign_in_for_tokens};
 
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/oidc");
-
-static HTTP: LazyLock<(Runtime, reqwest::Client)> = LazyLock::new(|| {
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let client = reqwest::Client::builder().timeout(PATIENCE).build().expect("a client");
-    (Runtime::new().expect("a runtime"), client)
-});
-
-/// Sends a request, and repeats it while the cluster elects a leader.
-pub(crate) fn send(method: &str, url: &str, headers: &[(&str, &str)], body: &str) -> (u16, Value) {
-    let mut last = (0, Value::Null);
-    wait("the cluster is available", || {
-        let mut request = HTTP.1.request(method.parse().expect("a method"), url);
-        for (name, value) in headers {
-            request = request.header(*name, *value);
-        }
-        last = HTTP.0.block_on(async {
-            let response = request.body(body.to_owned()).send().await.expect("a response");
-            let (status, text) = (response.status().as_u16(), response.text().await);
-            let text = text.expect("a body");
-            (status, serde_json::from_str(&text).unwrap_or(Value::String(text)))
-        });
-        last.0 != 503
-    });
-    last
-}
 
 /// Sends `METHOD /path` with a bearer token, and checks the status.
 #[track_caller]
@@ -91,12 +67,6 @@ fn admin_token(server: &Server) -> String {
     server.token("root@example.com");
     server.command(&["user", "role", "root@example.com", "tenant_admin"]);
     server.token("root@example.com")
-}
-
-/// Signs in with a password as the sync client does, and returns the tokens.
-pub(crate) fn sign_in_for_tokens(server: &Server, email: &str, password: &str) -> Value {
-    let page = pages::Page::open(server, &pages::authorize_path("scaidrive"));
-    page.submit(&[("email", email), ("password", password)]).exchange(server, "scaidrive")
 }
 
 /// A process that is killed when dropped.

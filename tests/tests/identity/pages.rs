@@ -6,9 +6,8 @@ use std::sync::LazyLock;
 use reqwest::Url;
 use reqwest::redirect::Policy;
 use serde_json::Value;
-use tests::{PATIENCE, Server};
-
-use super::{HTTP, send};
+use tests::{PATIENCE, Server, wait};
+use tokio::runtime::Runtime;
 
 /// The example of RFC 7636, appendix B.
 const VERIFIER: &str = "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk";
@@ -16,6 +15,37 @@ const CHALLENGE: &str = "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM";
 /// No request is sent there.
 pub(super) const CALLBACK: &str = "http://localhost:1/callback";
 const FORM: (&str, &str) = ("content-type", "application/x-www-form-urlencoded");
+
+pub(super) static HTTP: LazyLock<(Runtime, reqwest::Client)> = LazyLock::new(|| {
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let client = reqwest::Client::builder().timeout(PATIENCE).build().expect("a client");
+    (Runtime::new().expect("a runtime"), client)
+});
+
+/// Sends a request, and repeats it while the cluster elects a leader.
+pub(crate) fn send(method: &str, url: &str, headers: &[(&str, &str)], body: &str) -> (u16, Value) {
+    let mut last = (0, Value::Null);
+    wait("the cluster is available", || {
+        let mut request = HTTP.1.request(method.parse().expect("a method"), url);
+        for (name, value) in headers {
+            request = request.header(*name, *value);
+        }
+        last = HTTP.0.block_on(async {
+            let response = request.body(body.to_owned()).send().await.expect("a response");
+            let (status, text) = (response.status().as_u16(), response.text().await);
+            let text = text.expect("a body");
+            (status, serde_json::from_str(&text).unwrap_or(Value::String(text)))
+        });
+        last.0 != 503
+    });
+    last
+}
+
+/// Signs in with a password as the sync client does, and returns the tokens.
+pub(crate) fn sign_in_for_tokens(server: &Server, email: &str, password: &str) -> Value {
+    let page = Page::open(server, &authorize_path("scaidrive"));
+    page.submit(&[("email", email), ("password", password)]).exchange(server, "scaidrive")
+}
 
 fn encode(fields: &[(&str, &str)]) -> String {
     let url = Url::parse_with_params(CALLBACK, fields).expect("a URL");

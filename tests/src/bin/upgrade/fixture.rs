@@ -3,20 +3,24 @@
 //! | Path | Content |
 //! |---|---|
 //! | `responses.ndjson` | what the release returned for the sample |
+//! | `expiring.ndjson`, `credentials.json` | responses and tokens that hold at `written_at` |
 //! | `data/`, `backups/` | the sample's data directory and backup |
 //! | `encrypted/` | the same after encryption was turned on, with both keys |
 //! | `tenant/`, `tenant.key` | the sample as a tenant archive |
 //! | `synced/`, `state.redb` | a folder of `scaidrive sync` and its state |
 //! | `desktop/` | a home folder of the desktop app, without the sign-in, which would expire |
+//! | `account/` | the same with an account folder |
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::time::UNIX_EPOCH;
 
 use serde_json::{Value, json};
 use tests::{Client, Server, Start, sign_in};
 
 use crate::desktop::{self, APP_FOLDER, Desktop, text};
+use crate::level_4;
 use crate::sample::{self, ADMIN, ANN};
 use crate::stored::run;
 
@@ -35,14 +39,20 @@ pub(crate) async fn write(released: &Path, archive: &Path) {
     let server = start.ready();
     let mut recording = sample::store(&server, released).await;
     sample::store_level_3(&server, &mut recording).await;
+    let projects = level_4::store(&server, released, &mut recording).await;
     recording.save(&home.join("responses.ndjson"));
     write_client_state(&server, released, home);
     write_desktop_home(&server, released, &home.join("desktop"), &device);
+    write_account_folder(&server, released, &home.join("account"), &device, &projects.bids);
     assert_eq!(server.stop(), Some(0));
     let server = start.ready();
+    let (expiring, mut credentials) = level_4::store_expiring(&server, &projects).await;
+    expiring.save(&home.join("expiring.ndjson"));
     server.command(&["backup", "--to", &home.join("backups").display().to_string()]);
     server.kill();
     write_encrypted(released, home).await;
+    credentials["written_at"] = json!(UNIX_EPOCH.elapsed().expect("a time after 1970").as_secs());
+    fs::write(home.join("credentials.json"), credentials.to_string()).expect("a writable folder");
     let mut tar = Command::new("tar");
     tar.args(["--create", "--gzip", "--sort=name", "--owner=0", "--group=0", "--numeric-owner"]);
     tar.args(["--exclude=first-sign-in", "--warning=no-file-ignored", "--file"]).arg(archive);
@@ -65,8 +75,7 @@ fn write_client_state(server: &Server, released: &Path, home: &Path) {
     fs::copy(state.expect("a state"), home.join("state.redb")).expect("a copy");
 }
 
-/// Leaves changed preferences, and a paused folder with an excluded subfolder.
-fn write_desktop_home(server: &Server, released: &Path, to: &Path, device: &str) {
+fn start_desktop(server: &Server, released: &Path, device: &str) -> (Client, Desktop) {
     let client = Client::new(server, ANN).with_binaries(released);
     client.run(&["login", &server.url]);
     let program = released.join("scaidrive-desktop").display().to_string();
@@ -74,6 +83,26 @@ fn write_desktop_home(server: &Server, released: &Path, to: &Path, device: &str)
     command.args(["--background", "--no-tray"]).env(DEVICE_VARIABLE, device);
     let app = Desktop::spawn(client.home(), &mut command);
     app.wait_for("/account/user", ANN);
+    (client, app)
+}
+
+/// Leaves an account folder that has the shared folder `shared`. All shares are declined.
+fn write_account_folder(server: &Server, released: &Path, to: &Path, device: &str, shared: &str) {
+    let (client, app) = start_desktop(server, released, device);
+    let shares = app.call("GET /api/shares", Value::Null);
+    let ids = shares.as_array().expect("a list").iter().map(sample::id);
+    let declined: Vec<&str> = ids.filter(|id| *id != shared).collect();
+    let choice =
+        json!({ "path": "~/ScaiDrive", "accept": [{ "id": shared }], "decline": declined });
+    app.call("PUT /api/account-folder", choice);
+    app.wait_for("/folders/0/status", "up_to_date");
+    app.stop();
+    copy(client.home(), &["ScaiDrive", STATES, &format!("{APP_FOLDER}/settings.json")], to);
+}
+
+/// Leaves changed preferences, and a paused folder with an excluded subfolder.
+fn write_desktop_home(server: &Server, released: &Path, to: &Path, device: &str) {
+    let (client, app) = start_desktop(server, released, device);
     let share = client.json(&["stat", "Sample:/notes.txt"])["share_id"].take();
     let folder = json!({ "path": "~/Sample", "share_id": share, "excluded": ["Übersicht"] });
     let id = text(&app.call("POST /api/folders", folder)["id"]);

@@ -13,6 +13,10 @@ mod clients;
 #[path = "../../../tests/desktop/harness.rs"]
 mod desktop;
 mod fixture;
+mod level_4;
+#[expect(dead_code, reason = "the identity tests use the rest of their browser")]
+#[path = "../../../tests/identity/pages.rs"]
+mod pages;
 mod rolling;
 mod sample;
 mod stored;

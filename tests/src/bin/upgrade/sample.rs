@@ -10,14 +10,14 @@ pub(crate) const ADMIN: &str = "admin@scaidrive.local";
 pub(crate) const ANN: &str = "ann@example.com";
 pub(crate) const BOB: &str = "bob@example.com";
 
-async fn send(api: &Api, method: &str, path: &str, body: Value) -> Value {
+pub(crate) async fn send(api: &Api, method: &str, path: &str, body: Value) -> Value {
     let body = Some(body).filter(|body| !body.is_null());
     let (status, response) = api.send(method, path, "", body).await.expect("a response");
     assert!(status < 300, "{method} {path}: {status} {response}");
     response
 }
 
-fn id(object: &Value) -> &str {
+pub(crate) fn id(object: &Value) -> &str {
     object["id"].as_str().expect("an id")
 }
 
