@@ -17,8 +17,12 @@ struct ConnectorPage {
     total: u64,
 }
 
-fn collection(kind: ConnectorType) -> &'static str {
-    if kind == ConnectorType::Smb { "smb-connectors" } else { "sharepoint-connectors" }
+fn collection(kind: ConnectorType) -> Result<&'static str, CallError> {
+    match kind {
+        ConnectorType::Smb => Ok("smb-connectors"),
+        ConnectorType::Sharepoint => Ok("sharepoint-connectors"),
+        _ => Err(CallError::Malformed("this type of connector needs a newer client")),
+    }
 }
 
 impl Client {
@@ -35,7 +39,8 @@ impl Client {
         &self,
         kind: ConnectorType,
     ) -> Result<Vec<ConnectorSummary>, CallError> {
-        let call = |page: PageQuery| Call::get(&[collection(kind)]).query(&page);
+        let collection = collection(kind)?;
+        let call = |page: PageQuery| Call::get(&[collection]).query(&page);
         self.all_pages(call, |page: ConnectorPage| (page.connectors, page.total)).await
     }
 
@@ -46,7 +51,7 @@ impl Client {
         is_paused: bool,
     ) -> Result<ConnectorSummary, CallError> {
         let action = if is_paused { "pause" } else { "resume" };
-        self.ask(Call::post(&[collection(kind), id, action])).await
+        self.ask(Call::post(&[collection(kind)?, id, action])).await
     }
 
     pub async fn start_connector_run(
@@ -54,7 +59,7 @@ impl Client {
         kind: ConnectorType,
         id: &str,
     ) -> Result<ConnectorRun, CallError> {
-        self.ask(Call::post(&[collection(kind), id, "sync"])).await
+        self.ask(Call::post(&[collection(kind)?, id, "sync"])).await
     }
 
     pub async fn start_connector_dry_run(
@@ -62,7 +67,7 @@ impl Client {
         kind: ConnectorType,
         id: &str,
     ) -> Result<ConnectorRun, CallError> {
-        self.ask(Call::post(&[collection(kind), id, "dry-run"])).await
+        self.ask(Call::post(&[collection(kind)?, id, "dry-run"])).await
     }
 
     /// Starts a run that carries out or undoes the held deletions.
@@ -72,7 +77,7 @@ impl Client {
         id: &str,
         decision: &DecideDeletions,
     ) -> Result<ConnectorRun, CallError> {
-        self.ask(Call::post(&[collection(kind), id, "deletions"]).json(decision)?).await
+        self.ask(Call::post(&[collection(kind)?, id, "deletions"]).json(decision)?).await
     }
 
     /// Lists a connector's runs, newest first.
@@ -81,7 +86,8 @@ impl Client {
         kind: ConnectorType,
         id: &str,
     ) -> Result<Vec<ConnectorRun>, CallError> {
-        let call = |page: PageQuery| Call::get(&[collection(kind), id, "runs"]).query(&page);
+        let collection = collection(kind)?;
+        let call = |page: PageQuery| Call::get(&[collection, id, "runs"]).query(&page);
         self.all_pages(call, |page: ConnectorRunList| (page.runs, page.total)).await
     }
 
@@ -91,6 +97,6 @@ impl Client {
         id: &str,
         run: &str,
     ) -> Result<ConnectorRunDetails, CallError> {
-        self.ask(Call::get(&[collection(kind), id, "runs", run])).await
+        self.ask(Call::get(&[collection(kind)?, id, "runs", run])).await
     }
 }

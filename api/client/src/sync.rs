@@ -1,14 +1,15 @@
 //! Devices, cursors, changes.
 
-use api_types::v1::Item;
 use api_types::v1::conflicts::{Conflict, ConflictList, ResolveQuery, Strategy};
 use api_types::v1::predecessors::{DeclarePredecessors, DeclaredPredecessors};
 use api_types::v1::restrictions::{RestrictedItemList, RestrictionsQuery};
 use api_types::v1::sync::{
-    AcknowledgeCursor, Applied, Apply, Changes, ChangesQuery, Device, MinimalSnapshotLine,
-    RegisterDevice, SnapshotEnd, SnapshotItem, SnapshotLine, SnapshotQuery,
+    AcknowledgeCursor, Applied, Apply, ChangeType, Changes, ChangesQuery, Device,
+    MinimalSnapshotLine, RegisterDevice, SnapshotEnd, SnapshotItem, SnapshotLine, SnapshotQuery,
 };
+use api_types::v1::{Item, ResourceType};
 use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 
 use crate::Client;
 use crate::body::BodyReader;
@@ -26,10 +27,19 @@ impl Client {
         self.ask(Call::post(&["sync", "devices"]).json(device)?).await
     }
 
+    /// Returns one page of the change feed. An entry with an unknown `change_type` or
+    /// `resource_type` becomes a `permissions` entry of type `share` with `subtree`, so that the
+    /// caller fetches the snapshot of `share_id`. Its other fields still name the item.
+    ///
     /// # Errors
     /// As [`Client::ask`]; 410 when the cursor is older than the kept history.
     pub async fn changes(&self, query: &ChangesQuery) -> Result<Changes, CallError> {
-        self.ask(Call::get(&["sync", "changes"]).query(query)).await
+        let call = Call::get(&["sync", "changes"]).query(query).accepting_zstd();
+        let name = call.name();
+        let body = self.bytes(call).await?;
+        serde_json::from_slice(&body)
+            .or_else(|_| parse_with_unknown_changes(&body))
+            .map_err(|source| CallError::Unreadable { call: name, source })
     }
 
     /// All of a share or a subtree, as it comes.
@@ -114,6 +124,23 @@ impl Client {
     }
 }
 
+fn parse_with_unknown_changes(body: &[u8]) -> serde_json::Result<Changes> {
+    fn is_unknown<T: DeserializeOwned>(value: &Value) -> bool {
+        value.is_string() && T::deserialize(value).is_err()
+    }
+    let mut page: Value = serde_json::from_slice(body)?;
+    for entry in page.get_mut("changes").and_then(Value::as_array_mut).into_iter().flatten() {
+        if is_unknown::<ChangeType>(&entry["change_type"])
+            || is_unknown::<ResourceType>(&entry["resource_type"])
+        {
+            entry["change_type"] = json!(ChangeType::Permissions);
+            entry["resource_type"] = json!(ResourceType::Share);
+            entry["subtree"] = json!(true);
+        }
+    }
+    serde_json::from_value(page)
+}
+
 /// Returns a line, and whether it is the last one.
 type LineParser<L> = fn(&[u8]) -> Result<(L, bool), CallError>;
 
@@ -189,4 +216,32 @@ fn parse<F: DeserializeOwned, I: DeserializeOwned, L>(
             .map(|it| (end(it), true))
             .map_err(|_| CallError::Unreadable { call: SNAPSHOT.to_owned(), source })
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use api_types::v1::ResourceType;
+    use api_types::v1::sync::{Change, ChangeType, Changes, ChangesQuery};
+    use serde_json::json;
+
+    use crate::Credentials;
+    use crate::fake::{Fake, FakeMachine, answer, client};
+
+    #[tokio::test]
+    async fn an_unknown_change_asks_for_a_snapshot_of_the_share() {
+        let deleted = Change { change_type: ChangeType::Deleted, ..Change::default() };
+        let mut page = json!(Changes { changes: vec![deleted.clone(); 3], ..Changes::default() });
+        page["changes"][0]["change_type"] = json!("archived");
+        page["changes"][1]["resource_type"] = json!("shortcut");
+        let fake = Fake::answering(vec![answer(200, &page.to_string())]).await;
+        let client = client(&[&fake.address], Credentials::default(), &FakeMachine::default());
+        let read = client.changes(&ChangesQuery::default()).await.expect("a page");
+        let snapshot = Change {
+            resource_type: ResourceType::Share,
+            change_type: ChangeType::Permissions,
+            subtree: true,
+            ..Change::default()
+        };
+        assert_eq!(read.changes, [snapshot.clone(), snapshot, deleted]);
+    }
 }

@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 
 /// A timestamp in RFC 3339 format. Responses use UTC with milliseconds; requests may use any
 /// offset.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, ToSchema)]
 #[schema(value_type = String, format = DateTime, example = "2026-11-23T14:05:09.000Z")]
 pub struct Time(pub Timestamp);
 

@@ -62,6 +62,23 @@ async fn what_moves_into_a_folder_that_is_not_known_yet_is_not_taken_for_deleted
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn changes_of_an_unknown_type_are_taken_from_a_snapshot() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    share.write("edited", b"1");
+    share.write("old", b"2");
+    ann.sync().await;
+    share.write("edited", b"3");
+    share.rename("old", "new");
+    share.proxy.rewrite_changes(|rows| {
+        rows.iter_mut().for_each(|row| row["change_type"] = "archived".into());
+    });
+    ann.sync().await;
+    assert_eq!(ann.files().into_keys().collect::<Vec<_>>(), ["edited", "new"]);
+    alike(&ann, &share);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_folder_told_with_its_subtree_becomes_what_its_snapshot_says() {
     let share = Share::new().await;
     let ann = Person::new(&share);

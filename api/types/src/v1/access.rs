@@ -72,6 +72,7 @@ pub struct AccessUser {
     pub id: String,
     pub name: String,
     pub email: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: UserStatus,
     pub is_guest: bool,
     pub is_service_account: bool,
@@ -83,6 +84,7 @@ pub struct AccessUser {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AccessLink {
     pub id: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub link_type: LinkType,
     /// The linked resource.
     pub place: AccessPlace,
@@ -134,15 +136,19 @@ pub enum AccessReasonType {
 /// One reason for a user's access.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AccessReason {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub reason: AccessReasonType,
     /// What it gives on the resource or its contents, less what nearer entries deny.
+    #[serde(deserialize_with = "crate::unknown::omit")]
     pub permissions: Vec<PermissionName>,
     /// Whom the entry or membership names.
+    #[serde(default, deserialize_with = "crate::unknown::none")]
     pub principal_type: Option<PrincipalType>,
     /// Set if that is a group, unless the caller is a guest.
     pub group_id: Option<String>,
     pub group_name: Option<String>,
     /// Set for a membership, and for an entry that was copied from one.
+    #[serde(default, deserialize_with = "crate::unknown::none")]
     pub role: Option<RoleName>,
     /// The resource that holds the entry.
     pub place: Option<AccessPlace>,
@@ -181,10 +187,13 @@ impl fmt::Display for AccessReason {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AccessDetails {
     /// On the resource itself.
+    #[serde(deserialize_with = "crate::unknown::omit")]
     pub permissions: Vec<PermissionName>,
     /// On the items below it that only inherit, and belong to other users. Empty for a file.
+    #[serde(deserialize_with = "crate::unknown::omit")]
     pub contents_permissions: Vec<PermissionName>,
     /// On those that belong to the user.
+    #[serde(deserialize_with = "crate::unknown::omit")]
     pub own_contents_permissions: Vec<PermissionName>,
     /// Nearest first. Empty for a link.
     pub reasons: Vec<AccessReason>,
@@ -331,6 +340,7 @@ pub enum AccessDisclosure {
 /// Who would gain or lose access.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AccessPreview {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub disclosure: AccessDisclosure,
     /// The change for the caller, or null if there is none.
     pub own: Option<AccessDelta>,

@@ -60,6 +60,7 @@ pub enum GuestSignInStatus {
 /// The link to pass on to a guest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct GuestSignInLink {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: GuestSignInStatus,
     pub url: Option<String>,
     pub expires_at: Option<Time>,
@@ -109,6 +110,7 @@ pub enum ImportRowWelcome {
 pub struct ImportedRow {
     /// The line of the file on which the row starts, counted from 1.
     pub line: u64,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub result: ImportRowResult,
     pub email: Option<String>,
     pub name: Option<String>,
@@ -117,6 +119,7 @@ pub struct ImportedRow {
     pub makes_administrator: bool,
     /// The groups that the user joins. For a row without a user, the groups that it creates.
     pub groups: Vec<String>,
+    #[serde(default, deserialize_with = "crate::unknown::none")]
     pub welcome: Option<ImportRowWelcome>,
     /// The link to pass on.
     pub url: Option<String>,

@@ -24,7 +24,7 @@ pub struct ActivityQuery {
 }
 
 /// One change to a file, folder or share.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct ActivityEvent {
     /// The id of the change, as in the change feed.
     pub id: String,
@@ -33,6 +33,7 @@ pub struct ActivityEvent {
     /// The id of the resource that changed.
     pub resource_id: String,
     /// What happened. A move between shares is `deleted` in one and `created` in the other.
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub change_type: ChangeType,
     /// The user's id, or that of a link's creator. Null for a change that the server made.
     pub changed_by: Option<String>,

@@ -50,6 +50,7 @@ pub struct Tenant {
     pub partner_id: String,
     pub name: String,
     pub display_name: Option<String>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: TenantStatus,
     pub created_at: Time,
     pub settings: TenantSettings,
@@ -122,7 +123,7 @@ pub enum ProvisioningSource {
 }
 
 /// A user.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct User {
     pub id: String,
     pub tenant_id: String,
@@ -130,11 +131,14 @@ pub struct User {
     pub name: Option<String>,
     pub display_name: Option<String>,
     pub avatar_url: Option<String>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: UserStatus,
     pub is_active: bool,
     pub is_admin: bool,
+    #[serde(default, deserialize_with = "crate::unknown::none")]
     pub admin_role: Option<AdminRole>,
     pub quota_bytes: Option<u64>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub provisioning_source: ProvisioningSource,
     pub last_login_at: Option<Time>,
     /// Whether the user is a guest: an outsider who sees only what was shared with them.

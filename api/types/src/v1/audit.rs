@@ -36,7 +36,9 @@ pub struct Event {
     pub event_id: String,
     pub timestamp: Time,
     pub tenant_id: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub category: Category,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub severity: Severity,
     /// The action, such as `share.member_added`.
     pub action: String,

@@ -95,7 +95,7 @@ pub struct TokenRequest {
 }
 
 /// A successful token response (RFC 6749, 5.1).
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Tokens {
     pub access_token: String,
     pub token_type: String,

@@ -35,7 +35,7 @@ pub enum BackupEntryKind {
 }
 
 /// A tenant, share, folder or file in a backup.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct BackupEntry {
     pub kind: BackupEntryKind,
     /// The id that it had when the backup was made.
@@ -106,6 +106,7 @@ pub enum BackupRestoreIssueKind {
 /// An entry in the report of a restore.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BackupRestoreIssue {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub kind: BackupRestoreIssueKind,
     /// A path in the backup, or the name of a share, user or group.
     pub subject: String,

@@ -39,7 +39,7 @@ pub enum BackupVerification {
 }
 
 /// Where and when the cluster makes backups, and which it keeps.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BackupSchedule {
     pub target: BackupTarget,
@@ -97,11 +97,13 @@ pub struct StartBackupRun {
 }
 
 /// A backup, verification or deletion. The figures are those of its latest attempt.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct BackupRun {
     /// The id of its job.
     pub id: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub kind: BackupRunKind,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub state: JobStatus,
     /// Why it failed or waits for another attempt.
     pub error: Option<String>,
@@ -161,7 +163,7 @@ pub struct DamagedBackup {
 }
 
 /// The backup schedule and its recent runs.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct BackupStatus {
     /// Null until backups are scheduled.
     pub schedule: Option<BackupSchedule>,
@@ -189,7 +191,7 @@ pub struct BackupStatus {
 }
 
 /// A backup in the target.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct BackupSnapshot {
     /// Rises with each backup.
     pub number: u32,

@@ -28,6 +28,7 @@ pub struct Belonging {
     pub id: String,
     /// A description for people.
     pub name: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub action: BelongingAction,
     /// Whether it can be transferred to the successor, so that it keeps working.
     pub is_transferable: bool,

@@ -14,6 +14,9 @@ pub enum BudgetTarget {
     Tenant,
     Group,
     User,
+    /// A value from a later server. No server sends or accepts this variant.
+    #[serde(skip_deserializing)]
+    Unknown,
 }
 
 /// What a budget counts.
@@ -39,6 +42,7 @@ pub enum BudgetPeriod {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Budget {
     pub id: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub target_type: BudgetTarget,
     pub target_id: String,
     /// The name of the partner, tenant or group, or the user's e-mail address.

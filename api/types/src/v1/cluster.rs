@@ -48,8 +48,11 @@ pub struct Node {
     /// The address at which other nodes connect to it.
     pub address: String,
     pub zone: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub seat: NodeSeat,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub role: NodeRole,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub state: NodeState,
     /// The software version that the node reported at its last start.
     pub version: Option<String>,
@@ -111,6 +114,7 @@ pub enum ClusterHealth {
 /// The status of the cluster, as seen by the responding node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ClusterStatus {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: ClusterHealth,
     /// The id of the responding node.
     pub node_id: u64,

@@ -46,12 +46,15 @@ pub struct Conflict {
     pub user_id: String,
     pub resource_type: ItemType,
     pub resource_id: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub conflict_type: ConflictType,
     pub base_version_id: Option<String>,
     /// The id of the version that holds the client's content, if it was kept as a version.
     pub client_version: Option<String>,
     pub server_version_id: Option<String>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: ConflictStatus,
+    #[serde(default, deserialize_with = "crate::unknown::none")]
     pub resolution: Option<Strategy>,
     pub resolved_by: Option<String>,
     pub created_at: Time,

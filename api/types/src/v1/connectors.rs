@@ -122,6 +122,7 @@ macro_rules! connector {
             /// Whether a change on either side starts a run. On by default.
             pub watch_changes: bool,
             /// `error` if the last run failed, or deletions wait for a decision.
+            #[serde(deserialize_with = "crate::unknown::fallback")]
             pub status: ConnectorStatus,
             /// The reason for `error`.
             pub status_message: Option<String>,
@@ -561,7 +562,9 @@ pub struct ConnectorAction {
 pub struct ConnectorRun {
     /// The id of the run's job.
     pub id: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: ConnectorRunStatus,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub trigger: ConnectorRunTrigger,
     /// When it started.
     pub started_at: Time,

@@ -115,8 +115,9 @@ pub struct CreatedAdministrator {
 }
 
 /// The cluster's health, as `scaidrived status` reports it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct HealthReport {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub verdict: ClusterHealth,
     /// Nodes, keys and data are in order, with no integrity check, rebalancing or re-encoding
     /// outstanding. Problems of backups, jobs and integrations do not count.

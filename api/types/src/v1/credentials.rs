@@ -8,7 +8,7 @@ use super::users::TokenLimit;
 use crate::{Patch, Time};
 
 /// An API key or app password, without its secret.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Credential {
     pub id: String,
     pub name: String,
@@ -44,7 +44,7 @@ pub struct CreateCredential {
 }
 
 /// A new API key or app password with its secret, which cannot be read again.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct CreatedCredential {
     pub id: String,
     pub name: String,
@@ -84,7 +84,7 @@ pub struct ExternalIdentity {
 }
 
 /// An account for a program. Like a user, it can be a member, appear in an ACL and have a quota.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct ServiceAccount {
     /// A user id.
     pub id: String,

@@ -60,6 +60,7 @@ pub struct WipeReport {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SignedInDevice {
     pub id: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub kind: DeviceKind,
     /// The name of the sync client's computer or of the app password, or else the user agent.
     pub name: String,
@@ -75,6 +76,7 @@ pub struct SignedInDevice {
     pub is_current: bool,
     pub status: DeviceStatus,
     pub revoked_at: Option<Time>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub wipe_support: WipeSupport,
     pub wiped_at: Option<Time>,
     /// Null until the wipe, and for Nextcloud's clients, which report no details.

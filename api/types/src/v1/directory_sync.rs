@@ -72,11 +72,15 @@ pub enum DirectorySyncStatus {
     Failed,
     PasswordRejected,
     Paused,
+    /// A value from a later server. No server sends or accepts this variant.
+    #[serde(skip_deserializing)]
+    Unknown,
 }
 
 /// A tenant's directory and the state of its sync.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DirectorySync {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: DirectorySyncStatus,
     pub settings: Option<DirectorySyncSettings>,
     pub last_run: Option<DirectorySyncRun>,

@@ -47,6 +47,7 @@ pub struct KeyProblem {
 /// The state of encryption at rest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct EncryptionStatus {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub state: EncryptionState,
     pub enabled_at: Option<Time>,
     /// `key_file` or `vault`; `cluster` if the root key encrypts only backups.
@@ -65,6 +66,7 @@ pub struct EncryptionStatus {
     pub total_chunks: Option<u64>,
     /// Lost chunks, whose remaining shards may be plain or under an old key.
     pub lost_chunks: u64,
+    #[serde(default, deserialize_with = "crate::unknown::none")]
     pub waiting_for: Option<EncryptionWait>,
     /// The nodes that `waiting_for` applies to.
     pub waiting_nodes: Vec<u64>,

@@ -20,7 +20,7 @@ pub enum ChecksumStatus {
 }
 
 /// A file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct File {
     pub id: String,
     pub tenant_id: String,
@@ -36,6 +36,7 @@ pub struct File {
     pub size: u64,
     /// SHA-256 of the content. Null until it is known.
     pub checksum_sha256: Option<Hash>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub checksum_status: ChecksumStatus,
     /// Version number. Starts at 1 and increases with each change of content.
     pub version: u32,
@@ -73,7 +74,7 @@ pub struct VersionQuery {
 }
 
 /// The multipart form of POST `/files`. The parts may come in any order.
-#[derive(Debug, Clone, PartialEq, Eq, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, ToSchema)]
 pub struct CreateFile {
     pub share_id: String,
     /// The parent folder. Omit it or use `root` for the root of the share.
@@ -135,7 +136,7 @@ pub struct ManifestChunk {
 }
 
 /// The list of chunks that make up a file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Manifest {
     pub size: u64,
     pub checksum_sha256: Option<Hash>,

@@ -12,7 +12,7 @@ use crate::{Patch, Time};
 pub const ROOT: &str = "root";
 
 /// A folder.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Folder {
     pub id: String,
     pub tenant_id: String,
@@ -111,7 +111,7 @@ pub struct FolderQuery {
 }
 
 /// A request to create a folder.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct CreateFolder {
     pub name: String,
     pub share_id: String,

@@ -25,6 +25,7 @@ pub struct Guest {
     pub email: String,
     pub display_name: String,
     /// The state of the account.
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: GuestStatus,
     /// The user whose quota and budgets the guest uses.
     pub sponsor_id: String,

@@ -45,6 +45,7 @@ pub struct JobResult {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct JobError {
     /// The code that the waiting request returns for this error.
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub code: ErrorCode,
     pub message: String,
 }
@@ -55,6 +56,7 @@ pub struct Job {
     pub id: String,
     /// `copy`, `move`, `delete`, `purge`, or the name of a system job. More kinds will be added.
     pub kind: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: JobStatus,
     /// Null for a job of the whole cluster.
     pub tenant_id: Option<String>,

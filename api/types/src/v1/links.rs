@@ -45,6 +45,7 @@ pub struct Link {
     /// The names of the content rules that warn about the file. Only when the link is created.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub content_warnings: Vec<String>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub link_type: LinkType,
     /// Empty, like the short code and both URLs, for a manager who cannot read all that the link
     /// serves. Such a manager can only disable and revoke it.
@@ -52,6 +53,7 @@ pub struct Link {
     pub short_code: String,
     pub url: String,
     pub short_url: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: LinkStatus,
     /// Why the link is not active.
     pub status_reason: Option<String>,
@@ -209,7 +211,7 @@ pub struct LinkSender {
 }
 
 /// An entry of a link's access log.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct LinkAccess {
     pub accessed_at: Time,
     pub ip: Option<String>,
@@ -258,6 +260,7 @@ pub enum LinkChallenge {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[allow(clippy::struct_excessive_bools, reason = "independent facts of the JSON object")]
 pub struct LinkInfo {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub link_type: LinkType,
     pub password_required: bool,
     pub email_required: bool,
@@ -359,7 +362,7 @@ pub struct LinkContentQuery {
 }
 
 /// The form of an upload to a drop zone.
-#[derive(Debug, Clone, PartialEq, Eq, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, ToSchema)]
 pub struct LinkUploadForm {
     /// The sender's name, of at most 80 characters. It applies to the parts after it.
     pub sender_name: Option<String>,

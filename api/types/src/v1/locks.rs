@@ -20,6 +20,7 @@ pub struct Lock {
     pub holder_id: String,
     /// The display name of the user who holds the lock.
     pub holder_name: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub source: LockSource,
     /// Whether other users can take a shared lock too, and then write. Only WebDAV takes these.
     pub is_shared: bool,
@@ -39,6 +40,9 @@ pub enum LockSource {
     Manual,
     Webdav,
     Editor,
+    /// A value from a later server. No server sends or accepts this variant.
+    #[serde(skip_deserializing)]
+    Unknown,
 }
 
 /// One page of locks.

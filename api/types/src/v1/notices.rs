@@ -55,6 +55,7 @@ pub struct Notice {
     /// A later notice has a higher id.
     pub id: u64,
     /// What the notice is about.
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub notice_type: NoticeType,
     /// When the notice arrived.
     pub created_at: Time,
@@ -104,6 +105,7 @@ pub struct NoticeChange {
     /// The name of the item.
     pub name: String,
     /// Its first change in the period, or its last deletion or restore.
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub change_type: ChangeType,
     /// The name of the user who made that change. Null if the server did, or if it is withheld.
     pub author_name: Option<String>,

@@ -26,7 +26,7 @@ pub struct OffboardingPreviewQuery {
 }
 
 /// What an off-boarding would end and hand over.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct OffboardingPreview {
     /// Sessions of the built-in provider. Those of other providers end too, but are not counted.
     pub sessions: u64,
@@ -68,7 +68,7 @@ pub struct OffboardingShare {
 }
 
 /// What an off-boarding has done so far.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct OffboardingCounts {
     /// Locks released.
     pub locks: u64,
@@ -100,7 +100,7 @@ pub struct OffboardingSkip {
 }
 
 /// A user's latest off-boarding.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Offboarding {
     /// The user who left.
     pub user_id: String,

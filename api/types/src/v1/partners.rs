@@ -12,6 +12,7 @@ pub struct Partner {
     pub id: String,
     pub name: String,
     pub display_name: Option<String>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: TenantStatus,
     pub created_at: Time,
 }

@@ -112,14 +112,17 @@ pub enum Reason {
 }
 
 /// The explanation of one effective permission.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Explained {
     pub permission: PermissionName,
     pub allowed: bool,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub reason: Reason,
     /// The ACL entry that decided it.
     pub ace_id: Option<String>,
+    #[serde(default, deserialize_with = "crate::unknown::none")]
     pub ace_type: Option<AceType>,
+    #[serde(default, deserialize_with = "crate::unknown::none")]
     pub principal_type: Option<PrincipalType>,
     pub principal_id: Option<String>,
     /// The type of the resource that holds the entry.
@@ -142,12 +145,13 @@ pub struct Effective {
     pub can_manage_permissions: bool,
     /// Bit mask: READ 1, WRITE 2, DELETE 4, CREATE 8, SHARE 16, MANAGE_PERMISSIONS 32.
     pub mask: u8,
+    #[serde(deserialize_with = "crate::unknown::omit")]
     pub permissions: Vec<PermissionName>,
     pub explain: Vec<Explained>,
 }
 
 /// An entry of an access control list.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct AclEntry {
     pub id: String,
     pub principal_type: PrincipalType,

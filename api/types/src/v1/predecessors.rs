@@ -31,6 +31,7 @@ pub struct PredecessorDeclaration {
 /// One result for each declaration, in the same order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DeclaredPredecessors {
+    #[serde(deserialize_with = "crate::unknown::fallbacks")]
     pub results: Vec<PredecessorStatus>,
 }
 

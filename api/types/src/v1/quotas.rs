@@ -33,6 +33,7 @@ pub struct Quota {
     pub target_id: String,
     /// Null means no limit.
     pub limit_bytes: Option<u64>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub limit_type: LimitType,
     /// First warning threshold, in percent of the limit.
     #[schema(default = 70)]

@@ -57,10 +57,19 @@ pub struct RenditionMessage {
 #[serde(tag = "type", rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum RenditionBlock {
-    Heading { text: String },
-    Paragraph { text: String },
-    Table { rows: Vec<Vec<String>> },
+    Heading {
+        text: String,
+    },
+    Paragraph {
+        text: String,
+    },
+    Table {
+        rows: Vec<Vec<String>>,
+    },
     PageBreak,
+    /// A value from a later server. No server sends or accepts this variant.
+    #[serde(other, skip_serializing)]
+    Unknown,
 }
 
 /// Selects the version to show.

@@ -128,7 +128,7 @@ pub struct SearchRequest {
 }
 
 /// A file or folder that matches a search.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 pub struct SearchResult {
     pub id: String,
     pub name: String,
@@ -303,7 +303,7 @@ pub struct SemanticQuery {
 }
 
 /// A passage that is close in meaning to the query.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 pub struct SemanticResult {
     pub file_id: String,
     pub file_name: String,
@@ -378,7 +378,7 @@ pub struct ContextRequest {
 }
 
 /// A passage with its source.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
 pub struct ContextPassage {
     pub text: String,
     pub file_id: String,

@@ -36,14 +36,19 @@ pub enum CheckStatus {
 }
 
 /// The readiness checks, by component.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct ReadyChecks {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub raft: CheckStatus,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub storage: CheckStatus,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub identity: CheckStatus,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub search: CheckStatus,
     /// Whether the node has the encryption key. Absent while encryption is off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::unknown::optional_fallback")]
     pub encryption: Option<CheckStatus>,
 }
 
@@ -51,6 +56,7 @@ pub struct ReadyChecks {
 /// several nodes all lack the encryption key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Ready {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: ReadyStatus,
     pub checks: ReadyChecks,
 }

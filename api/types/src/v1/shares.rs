@@ -65,6 +65,7 @@ pub struct Share {
     pub tenant_id: String,
     pub name: String,
     pub description: Option<String>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub share_type: ShareType,
     /// The id of the owning user or group.
     pub owner_id: String,
@@ -184,6 +185,7 @@ pub struct Member {
     pub principal_type: MemberType,
     pub principal_id: String,
     pub principal_name: Option<String>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub role: RoleName,
     /// When the membership ends. Null means never.
     pub expires_at: Option<Time>,
@@ -231,13 +233,15 @@ pub enum InvitationStatus {
 }
 
 /// An invitation to a share, addressed to an e-mail address.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Invitation {
     pub id: String,
     pub share_id: String,
     pub email: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub role: RoleName,
     pub message: Option<String>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: InvitationStatus,
     pub invited_by: String,
     pub created_at: Time,
@@ -285,7 +289,7 @@ pub struct PrincipalsQuery {
 }
 
 /// A user that matches a search.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct FoundUser {
     pub id: String,
     pub email: Option<String>,

@@ -79,7 +79,9 @@ pub struct AccessGrant {
     pub email: Option<String>,
     pub is_guest: bool,
     /// Null if no role has exactly these permissions.
+    #[serde(default, deserialize_with = "crate::unknown::none")]
     pub role: Option<RoleName>,
+    #[serde(deserialize_with = "crate::unknown::omit")]
     pub permissions: Vec<PermissionName>,
     /// In the past only for a membership that has ended.
     pub expires_at: Option<Time>,
@@ -100,6 +102,7 @@ pub struct Sharing {
     /// Null if the caller can neither read nor share the resource.
     pub name: Option<String>,
     /// The roles that the caller can give. Empty if the caller cannot share the resource.
+    #[serde(deserialize_with = "crate::unknown::omit")]
     pub grantable_roles: Vec<RoleName>,
     pub contributors_can_share: bool,
     /// Whether the share's members can create links to their own files.

@@ -178,7 +178,7 @@ pub struct ChangeMetadata {
 
 /// An entry of the change feed. An operation on a folder is one entry, however much the folder
 /// contains.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Change {
     pub id: String,
     pub seq: u64,
@@ -209,7 +209,7 @@ pub struct Change {
 }
 
 /// One page of the change feed, and the cursor for the next request.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Changes {
     pub changes: Vec<Change>,
     pub cursor: String,

@@ -26,6 +26,7 @@ pub struct TenantDetails {
     pub partner_id: String,
     pub name: String,
     pub display_name: Option<String>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: TenantStatus,
     pub created_at: Time,
     pub settings: TenantPolicies,

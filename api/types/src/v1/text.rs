@@ -35,6 +35,9 @@ pub enum TextStatus {
     Pending,
     /// The file has no text, or cannot be read.
     NoText,
+    /// A value from a later server. No server sends or accepts this variant.
+    #[serde(skip_deserializing)]
+    Unknown,
 }
 
 /// Some pages of a version's text.
@@ -44,6 +47,7 @@ pub struct FileText {
     pub file_id: String,
     pub version_id: String,
     pub version_number: u32,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: TextStatus,
     /// Why text is missing. Null if the status is `complete`.
     pub reason: Option<String>,

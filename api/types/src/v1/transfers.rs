@@ -14,7 +14,7 @@ pub struct TenantExportKey {
 }
 
 /// The tenant to export, and its archive.
-#[derive(Clone, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StartTenantExport {
     pub tenant_id: String,
@@ -27,7 +27,7 @@ pub struct StartTenantExport {
 }
 
 /// The archive or backup from which to import a tenant.
-#[derive(Clone, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct StartTenantImport {
     pub target: BackupTarget,
@@ -71,6 +71,7 @@ pub struct TenantTransfer {
     pub tenant_id: String,
     pub tenant_name: String,
     pub location: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub state: JobStatus,
     /// Whether an import waits for a snapshot in which the tenant is suspended.
     pub follow: bool,

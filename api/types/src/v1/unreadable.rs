@@ -18,6 +18,9 @@ pub enum UnreadableCause {
     NeedsOcr,
     /// The embedding provider refused the text. Keyword search finds it.
     NotEmbedded,
+    /// A value from a later server. No server sends or accepts this variant.
+    #[serde(skip_deserializing)]
+    Unknown,
 }
 
 /// Selects a page of unreadable files.
@@ -43,6 +46,7 @@ pub struct UnreadableFile {
     pub file_id: String,
     pub share_id: String,
     pub path: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub cause: UnreadableCause,
     /// The details, in English.
     pub reason: String,
@@ -67,11 +71,15 @@ pub enum OcrStatus {
     Off,
     NotInstalled,
     Failing,
+    /// A value from a later server. No server sends or accepts this variant.
+    #[serde(skip_deserializing)]
+    Unknown,
 }
 
 /// The state of OCR on the node that responds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct OcrHealth {
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: OcrStatus,
     /// Tesseract's names of the configured languages.
     pub languages: Vec<String>,

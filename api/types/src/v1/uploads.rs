@@ -216,7 +216,7 @@ pub struct FileBatchQuery {
 }
 
 /// One file of a batch. The contents follow as parts of the form, in the order of the items.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct BatchItem {
     /// A label chosen by the client. It is repeated in the result.
     pub client_ref: String,

@@ -25,7 +25,7 @@ pub struct MyGroup {
 }
 
 /// The profile of the signed-in user.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Me {
     pub id: String,
     pub email: Option<String>,
@@ -37,6 +37,7 @@ pub struct Me {
     /// The scopes of the access token used for this request.
     pub scopes: Vec<String>,
     pub is_admin: bool,
+    #[serde(default, deserialize_with = "crate::unknown::none")]
     pub admin_role: Option<AdminRole>,
     /// Whether the user is a guest: an outsider who sees only what was shared with them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -58,6 +59,7 @@ pub struct TokenLimit {
     /// The resource's name. Null if the token cannot read it.
     pub name: Option<String>,
     /// The most that the token can do. The user's own permissions apply too.
+    #[serde(deserialize_with = "crate::unknown::omit")]
     pub permissions: Vec<PermissionName>,
 }
 
@@ -67,8 +69,10 @@ pub struct MyShare {
     pub id: String,
     pub name: String,
     #[serde(rename = "type")]
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub share_type: ShareType,
     /// The highest role that the caller has, directly or through a group.
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub role: RoleName,
     pub owner_id: String,
     pub quota_bytes: Option<u64>,
@@ -152,8 +156,10 @@ pub struct MyInvitation {
     pub id: String,
     pub share_id: String,
     pub share_name: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub role: RoleName,
     pub message: Option<String>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: InvitationStatus,
     pub invited_by: String,
     pub created_at: Time,

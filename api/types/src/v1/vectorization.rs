@@ -37,6 +37,7 @@ pub enum ProviderStatus {
 #[schema(as = EmbeddingProviderHealth)]
 pub struct ProviderHealth {
     #[schema(inline)]
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: ProviderStatus,
     pub error: Option<String>,
 }

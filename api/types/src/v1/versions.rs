@@ -8,7 +8,7 @@ use super::links::LinkSender;
 use crate::{Hash, Time};
 
 /// One version of a file's content.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Version {
     pub id: String,
     pub version_number: u32,

@@ -46,7 +46,7 @@ impl fmt::Debug for WebhookSecret {
 }
 
 /// A webhook or SIEM sink. Its secret is never returned.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 pub struct Webhook {
     pub id: String,
     pub name: String,
@@ -58,6 +58,7 @@ pub struct Webhook {
     pub enabled: bool,
     pub has_secret: bool,
     pub ca_certificate: Option<String>,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: WebhookStatus,
     /// Why the latest attempt failed.
     pub last_error: Option<String>,
@@ -196,6 +197,7 @@ pub struct WebhookDelivery {
     pub event_count: u32,
     /// 1 for the first attempt.
     pub attempt: u32,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: DeliveryStatus,
     /// The HTTP status of the response, if there was one.
     pub response_status: Option<u16>,

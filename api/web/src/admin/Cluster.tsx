@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { CircleCheck, CircleX, TriangleAlert } from 'lucide-react';
 
 import { api, fetchAll, type Schemas, unwrap } from '../api/client';
+import { knownOr } from '../api/enums';
 import { Page } from '../components/Page';
 import { Loaded } from '../components/States';
 import { formatBytes } from '../format';
@@ -29,7 +30,8 @@ export const describeProblem = ({ message, cause }: Schemas['HealthProblem']) =>
   message.charAt(0).toUpperCase() + message.slice(1) + (cause ? `: ${cause}` : '');
 
 function Verdict({ health }: { health: Schemas['HealthReport'] }) {
-  const { verdict, summary, next_steps, tolerated_drive_failures: drives } = health;
+  const { summary, next_steps, tolerated_drive_failures: drives } = health;
+  const verdict = knownOr(VERDICTS, health.verdict, 'degraded');
   const { Icon, tone } = VERDICTS[verdict];
   const details = health.problems.filter((one) => !!one.cause || !summary.includes(one.message));
   return (

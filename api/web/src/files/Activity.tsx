@@ -4,6 +4,7 @@ import { useEffect, useState } from 'react';
 import { Link } from 'wouter';
 
 import { api, type Schemas, unwrap } from '../api/client';
+import { knownOr } from '../api/enums';
 import { Button } from '../components/Button';
 import { ErrorState, Loading } from '../components/States';
 import { Time } from '../components/Time';
@@ -52,7 +53,7 @@ function describe(event: ActivityEvent, shareName: string): string {
     return text.renamedFrom(event.old_name, name);
   if (event.change_type === 'moved' && to)
     return from ? text.movedBetween(name, from, to) : text.movedTo(name, to);
-  return text[event.change_type](name);
+  return text[knownOr(ICONS, event.change_type, 'updated')](name);
 }
 
 /** The changes to a file, or in a folder or share, newest first. */
@@ -80,7 +81,7 @@ export function Activity({ id, shareId }: { id: string; shareId: string }) {
       {events.length === 0 && <p className="muted">{detailsText.noActivity}</p>}
       <ul className="plain-list stack activity" aria-label={filesText.activity}>
         {events.map((event) => {
-          const Icon = ICONS[event.change_type];
+          const Icon = ICONS[knownOr(ICONS, event.change_type, 'updated')];
           const text = describe(event, shareName);
           return (
             <li key={event.id}>

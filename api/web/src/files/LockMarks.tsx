@@ -1,12 +1,14 @@
 import { Lock as LockIcon } from 'lucide-react';
 
+import { knownOr } from '../api/enums';
 import { formatDateTime } from '../format';
 import { locksText as text } from '../messages';
 import type { Item } from './items';
 import { type Lock, useLocksOf } from './locks';
 
 function describe({ source, holder_name, expires_at }: Lock): string {
-  return text.heldBy[source](holder_name, formatDateTime(expires_at));
+  const heldBy = text.heldBy[knownOr(text.heldBy, source, 'manual')];
+  return heldBy(holder_name, formatDateTime(expires_at));
 }
 
 /** The padlock beside a locked item's name. */

@@ -3,6 +3,7 @@
 import { useQuery } from '@tanstack/react-query';
 
 import { api, type Schemas, unwrap } from '../api/client';
+import { knownOr } from '../api/enums';
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { toastError } from '../components/Toast';
@@ -25,8 +26,8 @@ const IDS_MAX = 100;
 const text = filesText.source;
 const question = createStore<Question | undefined>(undefined);
 
-const describe = (sources: Source[]) =>
-  text.join([...new Set(sources.map(({ type, name }) => text.places[type](name)))]);
+const placeOf = ({ type, name }: Source) => text.places[knownOr(text.places, type, 'smb')](name);
+const describe = (sources: Source[]) => text.join([...new Set(sources.map(placeOf))]);
 
 /** Returns whether to go on with a deletion or a move. It asks only if that reaches a source. */
 export async function confirmRemoval(items: Item[], to?: Place): Promise<boolean> {

@@ -19,6 +19,7 @@ import {
 import { Link, useLocation } from 'wouter';
 
 import { api, type Schemas, unwrap } from '../api/client';
+import { knownOr } from '../api/enums';
 import { Button, IconButton } from '../components/Button';
 import { Page } from '../components/Page';
 import { EmptyState, ErrorState, Loaded, Loading } from '../components/States';
@@ -45,12 +46,16 @@ const ICONS = {
   undelivered: MailWarning,
 };
 
+/** The types of change that have their own sentence. */
+const CHANGES = ['created', 'updated', 'deleted', 'moved', 'renamed', 'restored'] as const;
+
 function markRead(body: Schemas['MarkNoticesRead']): void {
   void runAction(['notices'], api.POST('/api/v1/users/me/notices/read', { body }));
 }
 
 function describe(notice: Notice): string {
-  const { notice_type: type, author_name, resource_name } = notice;
+  const { author_name, resource_name } = notice;
+  const type = knownOr(ICONS, notice.notice_type, 'changed');
   const [who, name] = [author_name ?? text.someone, resource_name ?? ''];
   // A personal share has the name of its owner.
   if (type === 'shared' && notice.resource_type === 'share' && name === who)
@@ -65,7 +70,7 @@ function Changes({ notice, onOpen }: { notice: Notice; onOpen: () => void }) {
   return (
     <ul className="plain-list inbox-changes">
       {notice.changes.map((change) => {
-        const type = change.change_type === 'permissions' ? 'updated' : change.change_type;
+        const type = CHANGES.find((known) => known === change.change_type) ?? 'updated';
         const who = change.sender
           ? linkActionsText.visitor(change.sender.name)
           : change.author_name;
@@ -88,7 +93,7 @@ function Changes({ notice, onOpen }: { notice: Notice; onOpen: () => void }) {
 }
 
 function Entry({ notice }: { notice: Notice }) {
-  const Icon = ICONS[notice.notice_type];
+  const Icon = ICONS[knownOr(ICONS, notice.notice_type, 'changed')];
   const read = () => {
     if (!notice.is_read) markRead({ ids: [notice.id] });
   };

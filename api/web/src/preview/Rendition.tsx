@@ -96,7 +96,8 @@ function MessageHeaders({ message }: { message: Schemas['RenditionMessage'] }) {
 function Block({ block }: { block: Schemas['RenditionBlock'] }) {
   if (block.type === 'heading') return <h2>{block.text}</h2>;
   if (block.type === 'paragraph') return <p>{block.text}</p>;
-  if (block.type === 'page_break') return <hr />;
+  // A page break, or a block that only a later version can show.
+  if (block.type !== 'table') return <hr />;
   return (
     <table>
       <tbody>

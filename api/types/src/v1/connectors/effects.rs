@@ -13,6 +13,9 @@ use crate::Time;
 pub enum ConnectorType {
     Smb,
     Sharepoint,
+    /// A value from a later server. No server sends or accepts this variant.
+    #[serde(skip_deserializing)]
+    Unknown,
 }
 
 /// The state of a connector of either type, read from its full description.
@@ -22,6 +25,7 @@ pub struct ConnectorSummary {
     pub id: String,
     pub name: String,
     pub target_share_id: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: ConnectorStatus,
     pub status_message: Option<String>,
     pub held_deletions: u64,
@@ -48,12 +52,16 @@ pub enum ConnectorListType {
     SkipFileType,
     SkipPattern,
     Unmapped,
+    /// A value from a later server. No server sends or accepts this variant.
+    #[serde(skip_deserializing)]
+    Unknown,
 }
 
 /// The paths that a run treats in one way.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ConnectorPathList {
     #[serde(rename = "type")]
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub kind: ConnectorListType,
     /// All entries, including those that are not listed.
     pub total: u64,
@@ -89,6 +97,7 @@ pub struct AffectedSource {
     /// The connector's name.
     pub name: String,
     #[serde(rename = "type")]
+    #[serde(deserialize_with = "crate::unknown::fallback")]
     pub kind: ConnectorType,
     /// The requested items that it synchronizes.
     pub resource_ids: Vec<String>,
