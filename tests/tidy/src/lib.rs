@@ -27,6 +27,7 @@ mod manifests;
 mod markdown;
 mod metadata;
 mod promises;
+mod public_types;
 mod shape;
 mod source;
 mod supply;

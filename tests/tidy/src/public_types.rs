@@ -1,0 +1,137 @@
+//! New public types of the API can grow, and requests accept no unknown enum value.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::finding::{Finding, demand_none, demand_places};
+use crate::tree::{self, TextFile};
+
+const SOURCES: [&str; 2] = ["api/types/src/", "api/client/src/"];
+const RELEASED_PROGRAM: &str = "api/client/tests/released/items.in";
+
+/// A `pub struct` or `pub enum`.
+struct Definition<'a> {
+    place: String,
+    name: &'a str,
+    attributes: String,
+    /// From the name to the end.
+    body: String,
+    is_enum: bool,
+}
+
+fn first_word(text: &str) -> &str {
+    text.split(|it: char| !it.is_alphanumeric() && it != '_').next().unwrap_or_default()
+}
+
+fn definitions(file: &TextFile) -> Vec<Definition<'_>> {
+    let lines: Vec<&str> = file.text.lines().collect();
+    let definition = |index: usize| {
+        let (indent, declaration) = lines[index].split_once("pub ")?;
+        let (kind, rest) = declaration.split_once(' ')?;
+        // A macro's types are named where it is called.
+        if !matches!(kind, "struct" | "enum") || !indent.trim().is_empty() || rest.starts_with('$')
+        {
+            return None;
+        }
+        let end = format!("{indent}}}");
+        let above = lines[..index].iter().rev().take_while(|it| !it.is_empty() && **it != end);
+        let below = lines[index + 1..].iter().take_while(|it| rest.ends_with('{') && **it != end);
+        Some(Definition {
+            place: format!("{}:{}", file.path, index + 1),
+            name: first_word(rest),
+            attributes: above.copied().filter(|it| !it.trim().starts_with("//")).collect(),
+            body: Vec::from_iter(std::iter::once(rest).chain(below.copied())).join("\n"),
+            is_enum: kind == "enum",
+        })
+    };
+    (0..lines.len()).filter_map(definition).collect()
+}
+
+/// Other packages can neither build nor fully destructure such a struct.
+fn has_private_field(body: &str) -> bool {
+    let is_private =
+        |line: &str| line.starts_with("pub(") || line[first_word(line).len()..].starts_with(": ");
+    (body.ends_with(");") && !body.contains("pub ")) || body.lines().map(str::trim).any(is_private)
+}
+
+fn check_new_types(types: &[Definition<'_>], program: &str) -> Vec<Finding> {
+    let uses = program.split("exhaustive!(").skip(1);
+    let mut released: Vec<&str> =
+        uses.filter_map(|it| it.split(' ').nth(1).map(first_word)).collect();
+    let mut findings = Vec::new();
+    for found in types.iter().filter(|it| !it.attributes.contains("#[non_exhaustive]")) {
+        if let Some(at) = released.iter().position(|name| *name == found.name) {
+            // A second type of the same name is new.
+            released.swap_remove(at);
+        } else if found.is_enum || !has_private_field(&found.body) {
+            findings.push(Finding::new(
+                &found.place,
+                format!("the new type `{}` could not grow after its release", found.name),
+                "mark it #[non_exhaustive], and give a struct `Default` or a constructor",
+            ));
+        }
+    }
+    findings
+}
+
+/// Adds the names of the schemas that `part` of an OpenAPI document refers to, at any depth.
+fn collect_schemas(document: &Value, part: &Value, names: &mut BTreeSet<String>) {
+    for name in part.to_string().split("#/components/schemas/").skip(1).map(first_word) {
+        if names.insert(name.to_owned()) {
+            collect_schemas(document, &document["components"]["schemas"][name], names);
+        }
+    }
+}
+
+fn check_requests(types: &[Definition<'_>], document: &Value) -> Vec<Finding> {
+    let mut requests = BTreeSet::new();
+    for path in document["paths"].as_object().expect("paths").values() {
+        for operation in path.as_object().expect("operations").values() {
+            collect_schemas(document, &operation["requestBody"], &mut requests);
+        }
+    }
+    let is_request = |found: &Definition<'_>| {
+        let schema = found.attributes.split("(as = ").nth(1).map_or(found.name, first_word);
+        requests.contains(schema) || found.attributes.contains("IntoParams")
+    };
+    let lenient = types.iter().filter(|it| it.body.contains("crate::unknown::") && is_request(it));
+    let rule = "a request accepts unknown enum values";
+    lenient.map(|it| Finding::new(&it.place, rule, "give the response its own type")).collect()
+}
+
+fn public_types() -> Vec<Definition<'static>> {
+    let is_source = |file: &&TextFile| SOURCES.iter().any(|it| file.path.starts_with(it));
+    tree::files().iter().filter(is_source).flat_map(definitions).collect()
+}
+
+#[test]
+fn new_public_types_are_non_exhaustive() {
+    demand_none(check_new_types(&public_types(), &tree::file(RELEASED_PROGRAM).text));
+}
+
+#[test]
+fn requests_are_strict() {
+    let document = serde_json::from_str(&tree::file("deploy/openapi.json").text).expect("JSON");
+    demand_none(check_requests(&public_types(), &document));
+}
+
+#[test]
+fn a_new_exhaustive_type_is_found() {
+    let text = "pub struct Old(pub u8);\n\n#[non_exhaustive]\npub enum Open {}\n\n\
+                pub struct Opaque(u8);\n\npub enum New {}\n\npub struct Old {\n    pub a: u8,\n}\n";
+    let file = TextFile::planted("a.rs", text);
+    let findings = check_new_types(&definitions(&file), "exhaustive!(struct Old { 0: u8 });");
+    demand_places(&findings, &["a.rs:8", "a.rs:10"]);
+}
+
+#[test]
+fn a_lenient_part_of_a_request_is_found() {
+    let body = "{\n    #[serde(deserialize_with = \"crate::unknown::none\")]\n}\n";
+    let file = TextFile::planted("a.rs", &format!("pub struct Part {body}pub struct Reply {body}"));
+    let document = serde_json::json!({
+        "paths": { "/": { "post": { "requestBody": "#/components/schemas/Request" } } },
+        "components": { "schemas": { "Request": "#/components/schemas/Part" } },
+    });
+    demand_places(&check_requests(&definitions(&file), &document), &["a.rs:1"]);
+}
