@@ -9,6 +9,8 @@ use serde_json::{Value, json};
 
 use crate::{Api, Server};
 
+const CURSOR_SIGNATURE_LEN: usize = 32;
+
 /// Responses to GET requests, in the order of their recording.
 #[derive(Default)]
 pub struct Recording(Vec<Value>);
@@ -98,6 +100,11 @@ fn collect_differences(at: &str, old: &Value, new: &Value, differences: &mut Vec
         // An ETag is a revision, which If-Match compares, and a hash of the body, which may grow.
         (Value::String(old), Value::String(new))
             if at.ends_with(".etag") && old.split('-').next() == new.split('-').next() => {}
+        // An export of the tenant adds a counter between a cursor's position and its signature.
+        (Value::String(old), Value::String(new))
+            if at.ends_with(".cursor")
+                && new.len() > old.len()
+                && new.starts_with(&old[..old.len() - CURSOR_SIGNATURE_LEN]) => {}
         // A link's URL starts with the address of the node.
         (Value::String(old), Value::String(new))
             if at.ends_with("url") && old.split('/').skip(3).eq(new.split('/').skip(3)) => {}

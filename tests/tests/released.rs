@@ -145,7 +145,10 @@ fn a_released_backup_directory_is_continued_until_its_backups_expire() {
             let verified = succeeded(&offline.form(&["restore", "--verify", "--from", &to]));
             assert_eq!(verified["backups"][0]["backup"], number - 1);
         }
-        assert!(crate::check::files(&home.path().join("backups/packs")).is_empty());
+        // Only releases up to 0.3.0 wrote packs.
+        if !releases_since("0.4.0").contains(&release) {
+            assert!(crate::check::files(&home.path().join("backups/packs")).is_empty());
+        }
     }
 }
 
@@ -334,16 +337,18 @@ fn a_released_account_folder_keeps_its_choices_and_follows_the_server() {
         let locate = format!("POST /api/folders/{}/locate", text(&state["folders"][0]["id"]));
         app.call(&locate, json!({ "path": "~/ScaiDrive/Bids" }));
         app.wait_for("/folders/0/status", "up_to_date");
-        bob.run(&["mv", "Projects:/Bids", "Projects:/Won"]);
+        bob.run(&["share", "create", "Team"]);
+        bob.run(&["share", "add", "Team", "ann@example.com"]);
         app.call("POST /api/refresh", Value::Null);
-        let offer = ann.path("ScaiDrive/Won/offer.txt");
+        let offer = ann.path("ScaiDrive/Bids/offer.txt");
         let has_arrived = |_: &Value| fs::read(&offer).is_ok_and(|it| it == b"accepted\n");
-        let state = app.wait_until("the edit and the new name have arrived", has_arrived);
+        app.wait_until("the edit has arrived", has_arrived);
+        let state = app.wait_until("Team is added", |_| ann.path("ScaiDrive/Team").exists());
         assert_eq!(state["account_folder"]["offers"], json!([]));
         app.stop();
         // Neither a declined share nor a conflict copy has appeared.
         assert!(!ann.path("ScaiDrive/Sample").exists());
-        assert_eq!(bob.run(&["ls", "Projects:/Won"]).output.matches("offer").count(), 1);
+        assert_eq!(bob.run(&["ls", "Projects:/Bids"]).output.matches("offer").count(), 1);
     }
 }
 
