@@ -23,7 +23,8 @@ pub const FIRST_LEVEL: u32 = 1;
 /// | 2 | link and system actors, jobs, listing indexes |
 /// | 3 | saves, stable share paths, credential limits, detailed audit events, encryption |
 /// | 4 | recorded damage of content and backups, repairs, corrections of clock and address |
-pub const LEVELS: Levels = Levels { oldest: FIRST_LEVEL, newest: 4 };
+/// | 5 | everything after release 0.4.0 |
+pub const LEVELS: Levels = Levels { oldest: FIRST_LEVEL, newest: 5 };
 
 const _: () = assert!(LEVELS.oldest <= LEVELS.newest && LEVELS.oldest >= FIRST_LEVEL);
 
