@@ -2,13 +2,11 @@
 
 use api_types::v1::auth::TokenRefusal;
 use api_types::v1::error::{ErrorBody, ErrorCode, WAIT_DIMENSION};
+use api_types::v1::reason::{Reason, UNKNOWN_ROUTE};
 use node_base::Duration;
 
+use crate::released_wording::reason_from_released_wording;
 use crate::tls::TlsProblem;
-
-/// How the server's message for an unknown route starts, in version 0.1.0 and in later versions.
-/// The error code is the same as for a missing item.
-const UNKNOWN_ROUTE: [&str; 2] = ["There is nothing at this address", "No endpoint matches"];
 
 /// Why a client cannot be made.
 #[derive(Debug, thiserror::Error)]
@@ -45,6 +43,26 @@ impl Refusal {
     /// The code, where it came from the server itself.
     pub fn code(&self) -> Option<ErrorCode> {
         self.body.as_ref().map(|body| body.error.code)
+    }
+
+    /// Returns the cause. For a server up to version 0.4.0, it is derived from the message.
+    pub fn reason(&self) -> Reason {
+        let Some(body) = &self.body else { return Reason::default() };
+        let sent = body.error.dimension.as_deref().and_then(|it| serde_json::from_str(it).ok());
+        sent.unwrap_or_else(|| reason_from_released_wording(body.error.code, &body.sentence()))
+    }
+
+    /// Attaches the reason that the server sent.
+    ///
+    /// A new field would break programs that construct this struct or its body, so the reason is
+    /// kept as JSON in the body's `dimension`. The three codes that use that field keep it, and
+    /// have no specific reason.
+    #[must_use]
+    pub fn with_reason(mut self, reason: Option<&Reason>) -> Self {
+        if let Some(body) = self.body.as_mut().filter(|it| it.error.dimension.is_none()) {
+            body.error.dimension = reason.and_then(|reason| serde_json::to_string(reason).ok());
+        }
+        self
     }
 
     pub(crate) fn is_index_behind(&self) -> bool {
@@ -107,6 +125,11 @@ impl CallError {
         }
     }
 
+    /// Returns the cause of a rejection; for other errors it is unspecified.
+    pub fn reason(&self) -> Reason {
+        if let Self::Refused(refusal) = self { refusal.reason() } else { Reason::default() }
+    }
+
     /// The status, where there was an answer.
     pub fn status(&self) -> Option<u16> {
         match self {
@@ -133,9 +156,7 @@ impl CallError {
     /// Whether the server is too old to have the route, or a proxy does not forward it.
     pub fn is_unknown_route(&self) -> bool {
         let Self::Refused(refusal) = self else { return false };
-        let is_about_route =
-            |body: &ErrorBody| UNKNOWN_ROUTE.iter().any(|start| body.sentence().starts_with(start));
-        refusal.status == 404 && refusal.body.as_ref().is_none_or(is_about_route)
+        refusal.status == 404 && (refusal.body.is_none() || refusal.reason().name == UNKNOWN_ROUTE)
     }
 
     /// Whether the user or the tenant is suspended, as during a move to another cluster. Unlike

@@ -2,6 +2,7 @@
 
 use api_types::v1::folders::Target;
 use api_types::v1::jobs::{Job, JobList, JobScope, JobsQuery};
+use api_types::v1::reason::WithReason;
 use api_types::v1::{DeleteQuery, Item, ItemType, PageQuery};
 use serde::Deserialize;
 
@@ -104,6 +105,14 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`].
     pub async fn job(&self, id: &str) -> Result<Job, CallError> {
+        self.ask(Call::get(&["jobs", id])).await
+    }
+
+    /// Like [`Client::job`], with the reason of a failure.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn job_with_reason(&self, id: &str) -> Result<WithReason<Job>, CallError> {
         self.ask(Call::get(&["jobs", id])).await
     }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use api_types::v1::error::{ErrorBody, ErrorCode, INDEX_BEHIND, KEY_UNAVAILABLE, LOCKED};
+use api_types::v1::reason::WithReason;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::stream;
@@ -322,7 +323,8 @@ impl Client {
         let bytes = body.unwrap_or_default();
         let body = serde_json::from_slice(&bytes).ok().or_else(|| extended_body(&bytes));
         let oauth = serde_json::from_slice(&bytes).ok();
-        Refusal { status, body, oauth, retry_after }
+        let (body, reason) = body.map_or((None, None), |it| (Some(it.value), it.reason));
+        Refusal { status, body, oauth, retry_after }.with_reason(reason.as_ref())
     }
 
     async fn body_up_to(&self, answer: Response, max: usize) -> Option<Vec<u8>> {
@@ -363,7 +365,7 @@ fn streamed(parts: Vec<Bytes>, counters: Arc<Counters>) -> reqwest::Body {
 }
 
 /// Reads an error whose code is not an [`ErrorCode`], with the code that it has in a batch.
-fn extended_body(bytes: &[u8]) -> Option<ErrorBody> {
+fn extended_body(bytes: &[u8]) -> Option<WithReason<ErrorBody>> {
     let mut body: serde_json::Value = serde_json::from_slice(bytes).ok()?;
     let code = body.pointer_mut("/error/code")?;
     let known = match code.as_str()? {

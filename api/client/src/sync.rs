@@ -2,9 +2,10 @@
 
 use api_types::v1::conflicts::{Conflict, ConflictList, ResolveQuery, Strategy};
 use api_types::v1::predecessors::{DeclarePredecessors, DeclaredPredecessors};
+use api_types::v1::reason::ItemResults;
 use api_types::v1::restrictions::{RestrictedItemList, RestrictionsQuery};
 use api_types::v1::sync::{
-    AcknowledgeCursor, Applied, Apply, ChangeType, Changes, ChangesQuery, Device,
+    AcknowledgeCursor, Applied, Apply, ApplyResult, ChangeType, Changes, ChangesQuery, Device,
     MinimalSnapshotLine, RegisterDevice, SnapshotEnd, SnapshotItem, SnapshotLine, SnapshotQuery,
 };
 use api_types::v1::{Item, ResourceType};
@@ -78,6 +79,17 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`]; what one change met is in its own result.
     pub async fn apply(&self, changes: &Apply) -> Result<Applied, CallError> {
+        self.ask(Call::post(&["sync", "apply"]).json(changes)?).await
+    }
+
+    /// Like [`Client::apply`], with the reason of each rejected change.
+    ///
+    /// # Errors
+    /// As [`Client::apply`].
+    pub async fn apply_with_reasons(
+        &self,
+        changes: &Apply,
+    ) -> Result<ItemResults<ApplyResult>, CallError> {
         self.ask(Call::post(&["sync", "apply"]).json(changes)?).await
     }
 

@@ -1,9 +1,9 @@
-//! The user's language. Problems and notices are kept in English, which the log needs, and are
-//! translated when they are shown, so that they follow a change of the language.
+//! The user's language. Problems and notices are translated when they are shown, so that they
+//! follow a change of the language.
 
 use std::sync::LazyLock;
 
-use api_language::Language;
+use api_language::{Language, Message};
 use api_sync::preset;
 
 use crate::model::{Problem, ProblemCode, SignIn};
@@ -36,10 +36,10 @@ impl Problem {
             return self.clone();
         }
         let message = language
-            .recognize(&self.message)
+            .try_translate(&self.message)
             .unwrap_or_else(|| format!("{} ({})", describe(self.code, language), self.message));
-        let hint = self.hint.as_deref().map(|hint| language.translate(hint));
-        Self { code: self.code, message, hint }
+        let hint = self.hint.as_ref().map(|hint| Message::verbatim(language.translate(hint)));
+        Self { code: self.code, message: Message::verbatim(message), hint }
     }
 }
 

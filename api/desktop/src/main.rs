@@ -32,6 +32,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 
+use api_language::message;
 use api_sync::control::{AppFiles, Instance};
 use clap::Parser;
 use node_base::Duration;
@@ -91,7 +92,7 @@ fn main() -> ExitCode {
         // The running app has translated its errors already.
         let message = match arguments.action {
             Some(_) => language.translate(&problem.message),
-            None => problem.translated(language).message,
+            None => problem.translated(language).message.to_string(),
         };
         tray::show_error(&message);
     }
@@ -176,7 +177,7 @@ fn open_page(files: &AppFiles, url: &str) -> Result<(), Problem> {
 }
 
 fn cannot_start(error: impl std::fmt::Display) -> Problem {
-    Problem::new(ProblemCode::Failed, format!("ScaiDrive cannot start: {error}"))
+    Problem::new(ProblemCode::Failed, message!("ScaiDrive cannot start: {error}", error))
 }
 
 fn print(line: &str) {

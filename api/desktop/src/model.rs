@@ -5,7 +5,7 @@
 
 pub(crate) mod account_folder;
 
-use api_language::Language;
+use api_language::{Language, Message};
 use api_sync::account::Popup;
 use api_sync::folder::SkipCause;
 use serde::{Deserialize, Serialize};
@@ -115,8 +115,8 @@ pub(crate) enum SignIn {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct Problem {
     pub(crate) code: ProblemCode,
-    pub(crate) message: String,
-    pub(crate) hint: Option<String>,
+    pub(crate) message: Message,
+    pub(crate) hint: Option<Message>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
+use api_language::message;
 use api_sync::preset;
 use node_base::{Name, NameError, NamePolicy};
 
@@ -33,7 +34,7 @@ pub(crate) fn parse_absolute(typed: &str) -> Result<PathBuf, Problem> {
         return Ok(path);
     }
     let example = display(&home().join("ScaiDrive"));
-    Err(Problem::invalid(format!("Enter a full path, such as {example}")))
+    Err(Problem::invalid(message!("Enter a full path, such as {example}", example)))
 }
 
 /// Returns the deepest existing folder of `path`, unless a link leads it out of `root`.
@@ -42,7 +43,8 @@ pub(crate) fn enclosing_folder(root: &Path, path: &str) -> Result<PathBuf, Probl
     let full: PathBuf = root.iter().chain(Path::new(check_relative(path)?)).collect();
     let mut existing = full.ancestors().filter_map(|folder| folder.canonicalize().ok());
     let folder = existing.find(|folder| folder.is_dir() && folder.starts_with(&root));
-    folder.ok_or_else(|| Problem::invalid(format!("{} is not a folder", display(&root))))
+    folder
+        .ok_or_else(|| Problem::invalid(message!("{path} is not a folder", path = display(&root))))
 }
 
 #[expect(clippy::disallowed_methods, reason = "the user's files are not on a node's drive")]

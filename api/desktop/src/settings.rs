@@ -4,6 +4,7 @@ pub(crate) mod account_folder;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api_language::{Message, message};
 use api_sync::account::{Identity, InboxPosition};
 use api_sync::control::AppFiles;
 use serde::{Deserialize, Serialize};
@@ -95,7 +96,10 @@ impl Selection {
     pub(crate) fn check(&self) -> Result<(), Problem> {
         let mut paths = self.select.iter().chain(&self.excluded).flatten().chain(&self.rechecked);
         if paths.clone().count() > SELECTED_MAX || paths.clone().any(String::is_empty) {
-            return Err(Problem::invalid(format!("Name at most {SELECTED_MAX} subfolders.")));
+            return Err(Problem::invalid(message!(
+                "Name at most {count} subfolders.",
+                count = SELECTED_MAX
+            )));
         }
         paths.try_for_each(|path| paths::check_relative(path).map(drop))
     }
@@ -104,7 +108,7 @@ impl Selection {
 impl Settings {
     /// Also returns a notice if the file is damaged. Sync then starts paused, because nobody knows
     /// any more which folders were paused or removed.
-    pub(crate) fn load(files: &AppFiles) -> Result<(Self, Option<String>), Problem> {
+    pub(crate) fn load(files: &AppFiles) -> Result<(Self, Option<Message>), Problem> {
         let Some(bytes) = files.read(FILE, FILE_MAX)? else {
             return Ok((Self::for_first_run(), None));
         };
@@ -114,7 +118,7 @@ impl Settings {
         files.write(DAMAGED_FILE, &bytes)?;
         let notice = "The settings were damaged and have been reset. Check your folders and \
                       settings, then resume syncing.";
-        Ok((Self { paused: true, ..Self::default() }, Some(notice.to_owned())))
+        Ok((Self { paused: true, ..Self::default() }, Some(notice.into())))
     }
 
     pub(crate) fn save(&self, files: &AppFiles) -> Result<(), Problem> {

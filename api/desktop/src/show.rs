@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use api_language::message;
 use api_sync::control::AppFiles;
 
 use crate::app::App;
@@ -23,13 +24,13 @@ pub(crate) fn page(files: &AppFiles, url: &str) -> Result<(), Problem> {
 
 pub(crate) fn in_browser(target: &str) -> Result<(), Problem> {
     opener::open(target.as_ref()).map_err(|error| {
-        Problem::new(ProblemCode::Failed, format!("Cannot open a browser: {error}"))
+        Problem::new(ProblemCode::Failed, message!("Cannot open a browser: {error}", error))
     })
 }
 
 pub(crate) fn in_file_manager(folder: &Path) -> Result<(), Problem> {
     opener::open(folder.as_os_str()).map_err(|error| {
-        Problem::new(ProblemCode::Failed, format!("Cannot open a file manager: {error}"))
+        Problem::new(ProblemCode::Failed, message!("Cannot open a file manager: {error}", error))
     })
 }
 

@@ -2,6 +2,7 @@
 
 mod account_folder;
 
+use api_language::Message;
 use api_sync::folder::{KnownFolder, Report, SkipCause, SkipReason, SyncState, excluded_paths};
 use api_sync::preset;
 
@@ -14,7 +15,7 @@ use crate::problem::sentence;
 use crate::settings::FolderSettings;
 use crate::state::State;
 
-pub(crate) fn snapshot(state: &State, proxy_warning: Option<String>) -> Snapshot {
+pub(crate) fn snapshot(state: &State, proxy_warning: Option<Message>) -> Snapshot {
     let language = state.language();
     let mut folders: Vec<Folder> =
         state.folders().map(|(known, settings)| folder(state, known, settings)).collect();
@@ -163,8 +164,8 @@ fn reported_status(report: &Report) -> (FolderStatus, Option<Problem>) {
         SyncState::Missing => (FolderStatus::Missing, ProblemCode::NotFound),
         SyncState::NeedsAttention => (FolderStatus::Failed, ProblemCode::Failed),
     };
-    let problem = |message| Problem::new(code, message).with_hint(report.hint.as_deref());
-    (status, report.message.as_ref().map(problem))
+    let hint = report.hint.as_ref().map(sentence);
+    (status, report.message.clone().map(|message| Problem { hint, ..Problem::new(code, message) }))
 }
 
 fn alerts(state: &State, folders: &[Folder]) -> Vec<Alert> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use api_language::Language;
+use api_language::{Language, Message};
 use api_sync::account::{Popup, Session};
 use api_sync::folder::{Event, KnownFolder, Report, SyncState};
 
@@ -32,7 +32,7 @@ pub(crate) struct State {
     pub(crate) activity: VecDeque<Activity>,
     /// How many changes were added to `activity`.
     pub(crate) changes: u64,
-    pub(crate) notices: VecDeque<String>,
+    pub(crate) notices: VecDeque<Message>,
     /// The latest inbox entries that have not been opened, oldest first.
     pub(crate) inbox: Vec<Popup>,
     pub(crate) newer_server: Option<NewerServer>,
@@ -49,7 +49,7 @@ pub(crate) struct LayoutState {
     pub(crate) problem: Option<Problem>,
     pub(crate) unsynced: Option<Unsynced>,
     /// Newest first.
-    pub(crate) news: VecDeque<String>,
+    pub(crate) news: VecDeque<Message>,
     /// The bytes that are copied, and their total.
     pub(crate) moved_bytes: (u64, u64),
     pub(crate) move_problem: Option<Problem>,
@@ -108,7 +108,11 @@ impl State {
         let old = self.reports.remove(id).unwrap_or_default();
         if old.state != report.state && report.message.is_some() {
             tracing::info!(folder = id, state = ?report.state, "a folder is not syncing");
-            tracing::debug!(folder = id, reason = report.message, "a folder is not syncing");
+            tracing::debug!(
+                folder = id,
+                reason = report.message.as_deref(),
+                "a folder is not syncing"
+            );
         }
         if let Some(known) = report.known.as_ref().filter(|_| report.known != old.known) {
             self.known.insert(id.to_owned(), known.clone());
@@ -142,7 +146,7 @@ impl State {
         }
     }
 
-    pub(crate) fn add_notice(&mut self, text: &str) {
+    pub(crate) fn add_notice(&mut self, text: &Message) {
         let text = sentence(text);
         if !self.notices.contains(&text) {
             self.notices.push_front(text);

@@ -4,27 +4,31 @@
 //! which knows the request id and writes the body. The router's own errors (unknown path, method
 //! not allowed) get their body there too, so every error has the same shape.
 //!
-//! A message names the thing, the cause and the next step. Clients branch on the code, never on
-//! the message.
+//! A message names the thing, the cause and the next step. Clients branch on the code and the
+//! reason, never on the message.
 
 mod guest;
 mod limits;
 pub mod link;
+mod quota;
+mod reasons;
 
+use api_ops::OpError;
 use api_ops::meta::Refusal;
-use api_ops::meta::outcome::{Expired, Filled, Noun, QuotaLevel};
+use api_ops::meta::outcome::{Expired, Noun, QuotaLevel};
 use api_ops::meta::table::compliance::ComplianceRefusal;
 use api_ops::meta::table::conflict::Conflict;
 use api_ops::meta::table::deletion::DeletionRefusal;
-use api_ops::{OpError, Shortfall};
 use api_types::v1::error::{
-    ASK_QUOTA_OWNER, Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, INDEX_BEHIND,
-    KEY_UNAVAILABLE, LOCKED, Level, Loc, WAIT_DIMENSION,
+    Detail, ErrorBody, ErrorCode, ErrorInfo, FieldError, INDEX_BEHIND, ItemError, KEY_UNAVAILABLE,
+    LOCKED, Level, Loc, WAIT_DIMENSION,
 };
+use api_types::v1::reason::{self, Reason, WithReason};
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode, header};
 use node_base::{ConflictId, TenantId};
 
+pub use self::reasons::document_reasons;
 use crate::present;
 
 /// Why a request was refused, before its id is known.
@@ -32,6 +36,7 @@ use crate::present;
 pub struct ApiError {
     pub code: ErrorCode,
     pub detail: Detail,
+    pub reason: Box<Reason>,
     /// What some codes add.
     pub more: Box<ErrorInfo>,
     /// The conflict that was raised, to be shown in the words of the caller's tenant.
@@ -53,6 +58,7 @@ impl ApiError {
         Self {
             code,
             detail: Detail::Sentence(sentence.into()),
+            reason: Box::default(),
             more,
             conflict: None,
             size: None,
@@ -81,6 +87,18 @@ impl ApiError {
         Self { is_locked: true, ..Self::new(ErrorCode::AlreadyRunning, sentence) }
     }
 
+    /// Sets the reason.
+    #[must_use]
+    pub fn because(self, reason: Reason) -> Self {
+        Self { reason: Box::new(reason), ..self }
+    }
+
+    /// Converts it to the error of one item of a batch.
+    pub fn into_item(mut self) -> (ItemError, Reason) {
+        let reason = std::mem::take(&mut *self.reason);
+        (ItemError { code: self.code, detail: self.body("", None).sentence() }, reason)
+    }
+
     /// Returns the HTTP status of the response.
     pub fn status(&self) -> StatusCode {
         if self.is_locked {
@@ -92,18 +110,15 @@ impl ApiError {
     /// Returns the JSON body of the response.
     pub fn to_json(&self, request_id: &str, tenant: Option<TenantId>) -> Vec<u8> {
         let body = self.clone().body(request_id, tenant);
-        let json = if self.is_locked {
-            let error = serde_json::json!({"code": LOCKED, "request_id": request_id});
-            serde_json::to_vec(&serde_json::json!({"detail": body.detail, "error": error}))
-        } else if self.lacks_key || self.more.dimension.as_deref() == Some(WAIT_DIMENSION) {
-            let mut body = serde_json::json!(body);
-            let code = if self.lacks_key { KEY_UNAVAILABLE } else { INDEX_BEHIND };
-            body["error"]["code"] = code.into();
-            serde_json::to_vec(&body)
-        } else {
-            serde_json::to_vec(&body)
-        };
-        json.expect("errors are plain data")
+        let mut json = serde_json::json!(WithReason::new(body, Some((*self.reason).clone())));
+        if self.is_locked {
+            json["error"]["code"] = LOCKED.into();
+        } else if self.lacks_key {
+            json["error"]["code"] = KEY_UNAVAILABLE.into();
+        } else if self.more.dimension.as_deref() == Some(WAIT_DIMENSION) {
+            json["error"]["code"] = INDEX_BEHIND.into();
+        }
+        serde_json::to_vec(&json).expect("errors are plain data")
     }
 
     /// What may well succeed after so many seconds.
@@ -130,14 +145,17 @@ impl ApiError {
             Noun::Quota => "No quota is set for this target.".to_owned(),
             _ => format!("The {name} does not exist."),
         };
-        Self::new(ErrorCode::NotFound, message)
+        let reason = Reason::new(reason::NOT_FOUND).with("resource", reasons::resource(noun));
+        Self::new(ErrorCode::NotFound, message).because(reason)
     }
 
     /// Replaces the message if the error has this code. For a handler that knows more about the
-    /// request than the rejected command does, such as the name that already exists.
+    /// request than the rejected command does, such as the name that already exists. The reason
+    /// loses its parameters, because the new message may be meant to hide them.
     #[must_use]
     pub fn reword(mut self, code: ErrorCode, message: impl Into<String>) -> Self {
         if self.code == code && !self.is_locked {
+            self.reason.params.clear();
             match &mut self.detail {
                 Detail::Sentence(sentence) => *sentence = message.into(),
                 Detail::Fields(fields) => {
@@ -245,9 +263,10 @@ pub const fn level(level: QuotaLevel) -> Level {
 
 impl From<OpError> for ApiError {
     fn from(error: OpError) -> Self {
-        match error {
-            OpError::Refused(refusal) => refusal.into(),
-            OpError::DoesNotFit(shortfall) => does_not_fit(shortfall),
+        let reason = reasons::of_outage(&error);
+        let error = match error {
+            OpError::Refused(refusal) => return refusal.into(),
+            OpError::DoesNotFit(shortfall) => return quota::does_not_fit(shortfall),
             OpError::Unavailable { retry_after } => {
                 let sentence = "The cluster has no leader or quorum. Retry shortly.";
                 Self::unavailable(sentence, retry_after.as_secs().max(1))
@@ -308,21 +327,23 @@ impl From<OpError> for ApiError {
                 tracing::error!(error = &*source, "this node has failed");
                 Self::new(ErrorCode::Unavailable, "This node has failed. Retry on another node.")
             }
-        }
+        };
+        error.because(reason)
     }
 }
 
 impl From<Refusal> for ApiError {
     #[allow(clippy::too_many_lines, reason = "one arm for each refusal")]
     fn from(refusal: Refusal) -> Self {
-        match refusal {
-            Refusal::NotFound(noun) => Self::not_found(noun),
+        let reason = reasons::of_refusal(&refusal);
+        let error = match refusal {
+            Refusal::NotFound(noun) => return Self::not_found(noun),
             Refusal::Invalid { field, reason } => {
                 let way: Vec<&str> = field.iter().map(String::as_str).collect();
                 Self::invalid("body", &way, reason.to_string())
             }
             Refusal::QuotaExceeded { level: at, filled } => {
-                quota_error(at, filled, None, filled.is_none_or(|it| it.used_bytes > 0))
+                return quota::exceeded(at, filled);
             }
             Refusal::BudgetExceeded { level, kind, resets_at } => {
                 limits::budget_exceeded(level, kind, resets_at)
@@ -371,7 +392,7 @@ impl From<Refusal> for ApiError {
                     "This feature is unavailable until all nodes of the cluster are upgraded.";
                 Self::new(ErrorCode::Unavailable, sentence)
             }
-            Refusal::Link(refusal) => link::refusal_error(refusal),
+            Refusal::Link(refusal) => return link::refusal_error(refusal),
             Refusal::FileLocked { holder, until } => Self::locked(format!(
                 "The item, or a folder above or an item below it, is locked by {} until {until}. \
                  Try again later, or ask a share admin to break the lock.",
@@ -395,7 +416,8 @@ impl From<Refusal> for ApiError {
                 let (code, sentence) = sentence(&plain);
                 Self::new(code, sentence)
             }
-        }
+        };
+        error.because(reason)
     }
 }
 
@@ -583,52 +605,6 @@ fn compliance(refusal: ComplianceRefusal) -> ApiError {
     }
 }
 
-fn does_not_fit(shortfall: Shortfall) -> ApiError {
-    let bound = if shortfall.is_partial { "at least " } else { "" };
-    let needed = format!("{bound}{} is needed", size(shortfall.needed_bytes));
-    quota_error(shortfall.level, shortfall.filled, Some(needed), shortfall.trash_helps)
-}
-
-fn quota_error(
-    at: QuotaLevel,
-    filled: Option<Filled>,
-    needed: Option<String>,
-    trash_helps: bool,
-) -> ApiError {
-    let (quota, is_anothers) = match at {
-        QuotaLevel::Sponsor => ("the quota of your sponsor, who invited you", true),
-        QuotaLevel::User if filled.is_none() => {
-            ("the quota that applies to the file's owner", true)
-        }
-        QuotaLevel::Share if filled.is_none() => {
-            ("the share's quota, which its owner manages", true)
-        }
-        QuotaLevel::Share => ("the share's quota", false),
-        QuotaLevel::User => ("your quota", false),
-        QuotaLevel::Group => ("the group's quota", false),
-        QuotaLevel::Tenant => ("the tenant's quota", false),
-        QuotaLevel::Partner => ("the partner's quota", false),
-    };
-    let free = filled.map(|Filled { used_bytes, limit_bytes }| {
-        format!("{} of {} is free", size(limit_bytes.saturating_sub(used_bytes)), size(limit_bytes))
-    });
-    let figures = needed.into_iter().chain(free).collect::<Vec<_>>().join(", and ");
-    let detail = if figures.is_empty() { quota.to_owned() } else { format!("{quota}: {figures}") };
-    let sentence = if is_anothers {
-        format!("This exceeds {detail}. {ASK_QUOTA_OWNER}")
-    } else if trash_helps {
-        format!(
-            "This exceeds {detail}. The trash and old versions count too: empty the trash, or ask \
-             an administrator for more space."
-        )
-    } else {
-        format!("This exceeds {detail}. Ask an administrator for more space.")
-    };
-    let mut error = ApiError::new(ErrorCode::QuotaExceeded, sentence);
-    error.more.level = Some(level(at));
-    error
-}
-
 /// Formats a number of bytes in binary units.
 fn size(bytes: u64) -> String {
     bytesize::ByteSize(bytes).display().iec().to_string()
@@ -638,7 +614,7 @@ fn size(bytes: u64) -> String {
 mod tests {
     use api_ops::meta::Refusal;
     use api_ops::meta::outcome::{Expired, Filled, QuotaLevel};
-    use api_types::v1::error::ErrorCode;
+    use api_types::v1::error::{ASK_QUOTA_OWNER, ErrorCode};
 
     use super::ApiError;
 
@@ -663,7 +639,7 @@ mod tests {
             let body =
                 ApiError::from(Refusal::QuotaExceeded { level, filled: None }).body("r", None);
             let text = body.sentence();
-            assert!(text.contains(whose) && text.ends_with(super::ASK_QUOTA_OWNER), "{text}");
+            assert!(text.contains(whose) && text.ends_with(ASK_QUOTA_OWNER), "{text}");
             assert!(!text.contains("trash"), "{text}");
         }
     }

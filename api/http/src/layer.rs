@@ -5,6 +5,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use api_types::v1::error::ErrorCode;
+use api_types::v1::reason::{Reason, UNKNOWN_ROUTE};
 use axum::body::Body;
 use axum::extract::{DefaultBodyLimit, MatchedPath, Request, State};
 use axum::middleware::Next;
@@ -302,7 +303,10 @@ pub fn framework_error(response: &Response) -> Option<ApiError> {
         return None;
     }
     let (code, sentence) = match response.status() {
-        StatusCode::NOT_FOUND => (ErrorCode::NotFound, UNKNOWN_PATH),
+        StatusCode::NOT_FOUND => {
+            let error = ApiError::new(ErrorCode::NotFound, UNKNOWN_PATH);
+            return Some(error.because(Reason::new(UNKNOWN_ROUTE)));
+        }
         StatusCode::METHOD_NOT_ALLOWED => (
             ErrorCode::MethodNotAllowed,
             "This endpoint does not support this HTTP method. See the Allow header.",

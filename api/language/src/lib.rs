@@ -7,11 +7,13 @@
 
 mod catalogue;
 mod format;
-mod recognize;
+mod message;
 #[cfg(test)]
 mod tests;
 
 use std::fmt::Display;
+
+pub use crate::message::{Message, Parameter};
 
 /// Entries of an `Accept-Language` header that are considered.
 const ACCEPTED_MAX: usize = 32;

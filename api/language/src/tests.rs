@@ -2,6 +2,7 @@ use proptest::prelude::{ProptestConfig, prop_assert_eq, proptest};
 use proptest::test_runner::RngSeed;
 
 use crate::Language::{self, Dutch, English, French, German, Pseudo, Spanish};
+use crate::{Message, message};
 
 #[test]
 fn the_best_supported_language_is_chosen() {
@@ -42,24 +43,26 @@ fn sizes_and_dates_follow_the_language() {
 }
 
 #[test]
-fn finished_english_is_recognized_and_its_names_are_kept() {
-    for (english, german) in [
-        ("Reading /a/Re: b: Out of memory.", "Fehler beim Lesen von /a/Re: b: Out of memory."),
-        ("writing a: the disk is full", "Fehler beim Schreiben von a: der Datenträger ist voll"),
-        ("Quit: the transfer was interrupted", "Quit: die Übertragung wurde unterbrochen"),
-        ("Paused is already synced.", "Paused wird bereits synchronisiert."),
-        ("the name {name} is taken", "der Name {name} ist vergeben"),
+fn a_message_is_translated_from_its_template_and_its_names_are_kept() {
+    let full = || Message::from("the disk is full");
+    let writing = Message::join([message!("writing {path}", path = "a: b"), full()]);
+    assert_eq!(English.translate(&writing), "writing a: b: the disk is full");
+    for (message, german) in [
+        (writing, "Fehler beim Schreiben von a: b: der Datenträger ist voll"),
+        (full().about("Quit"), "Quit: der Datenträger ist voll"),
+        (full().about("a").without_subject("a").unwrap(), "der Datenträger ist voll"),
+        (full().with_english("Reworded.".to_owned()), "Der Datenträger ist voll."),
         (
-            "The password is wrong. You are not signed in.",
-            "Das Passwort ist falsch. Sie sind nicht angemeldet.",
+            message!("{path} is already synced", path = "Paused"),
+            "Paused wird bereits synchronisiert",
         ),
+        ("the name a is taken".into(), "the name a is taken"),
     ] {
-        assert_eq!(German.translate(english), german);
+        assert_eq!(German.translate(&message), german);
     }
-    for unknown in ["", "The share has a new rule.", "Move at most 5 items", "a: one of two"] {
-        assert_eq!(German.recognize(unknown), None);
-    }
-    assert_eq!(English.translate("the disk is full"), "the disk is full");
+    let nested = message!("cannot sign in: {reason}", reason = full());
+    assert!(German.translate(&nested).ends_with("der Datenträger ist voll"));
+    assert_eq!(German.try_translate(&Message::from("A new rule.").about("Quit")), None);
 }
 
 proptest! {
@@ -73,8 +76,8 @@ proptest! {
 
     #[test]
     fn a_name_survives_translation(name in "[a-zé{}]([a-zé{}./]|: | ){0,12}[a-z]") {
-        let english = format!("The folder {name} is missing.");
-        prop_assert_eq!(German.translate(&english), format!("Der Ordner {name} fehlt."));
+        let english = message!("the folder {path} is missing", path = name);
+        prop_assert_eq!(German.translate(&english), format!("der Ordner {name} fehlt"));
     }
 
     #[test]

@@ -79,3 +79,10 @@ def test_bad_input_is_explained(client: Client, folder: Folder, url: str) -> Non
         Client("drive.example.com", "token")
     with Client(url, "two\nlines") as broken, pytest.raises(ValueError, match="the token"):
         broken.file("fil_1")
+
+
+def test_an_error_has_the_reason_that_the_server_sent(client: Client, folder: Folder) -> None:
+    with pytest.raises(scaidrive.ValidationError) as raised:
+        client.create_folder("..", folder)
+    assert raised.value.reason == "invalid_name"
+    assert raised.value.params["rule"] in str(raised.value)

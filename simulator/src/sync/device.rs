@@ -336,7 +336,7 @@ impl Device {
 /// Describes a report in one line.
 pub(super) fn status(report: &Report) -> String {
     let mut parts = vec![format!("{:?}", report.state)];
-    parts.extend(report.message.clone());
+    parts.extend(report.message.as_deref().map(str::to_owned));
     parts.extend(report.held.iter().map(|held| format!("holds {:?}", held.paths)));
     parts.extend(report.skipped.iter().map(|it| format!("skips {}: {}", it.path, it.message)));
     parts.join("; ")

@@ -1,12 +1,14 @@
 //! Every sentence in the code of the desktop app has a translation, or is listed as never shown.
 //!
-//! Errors and warnings are plain literals, which `Language::translate` recognizes at run time.
+//! Errors and warnings are plain literals, or the templates of `message!`.
 
 use std::collections::BTreeSet;
 
 use crate::finding::{Finding, demand_none, demand_places};
 use crate::source;
-use crate::translations::{entries, file_messages, marked, shape, without_continuations};
+use crate::translations::{
+    arguments, entries, file_messages, marked, shape, without_continuations,
+};
 use crate::tree::{self, TextFile};
 
 const LIST: &str = "tests/tidy/desktop-text.txt";
@@ -52,23 +54,35 @@ fn messages(file: &TextFile) -> BTreeSet<String> {
     &messages - &marked(&text).into_iter().map(shape).collect()
 }
 
+/// Returns the templates that resemble a key, but would not be translated: those of `message!` with
+/// other placeholders or capitals, and those that `format!` fills, except for the command line.
+fn mismatched_templates(
+    file: &TextFile,
+    keys: &BTreeSet<&str>,
+    shapes: &BTreeSet<String>,
+) -> BTreeSet<String> {
+    let text = without_continuations(&file.text);
+    let mut templates = arguments(&text, &["message!("]);
+    templates.retain(|it| !keys.contains(it.trim_end_matches('.')));
+    let formatted = arguments(&text, &["format!("]).into_iter().filter(|it| !it.contains('`'));
+    templates.extend(formatted.filter(|it| is_prose(it) && shapes.contains(&shape(it))));
+    templates.into_iter().map(shape).collect()
+}
+
 fn check(files: &[&TextFile], catalogue: &TextFile, list: &str) -> Vec<Finding> {
-    // As in `api/language/src/recognize.rs`, which takes other keys for labels.
-    let is_message = |key: &&str| {
-        !key.contains('{') || key.starts_with(char::is_lowercase) || key.ends_with('.')
-    };
-    let keys = entries(catalogue).into_iter().map(|(key, _)| key).filter(is_message);
-    let known: BTreeSet<String> = keys.chain(listed(list, "internal ")).map(shape).collect();
+    let keys = BTreeSet::from_iter(entries(catalogue).iter().map(|it| it.0.trim_end_matches('.')));
+    let shapes = BTreeSet::from_iter(keys.iter().copied().map(shape));
+    let known = &shapes | &listed(list, "internal ").map(shape).collect();
     let instead = format!(
-        "add it to api/language/catalogues, with a full stop unless it starts in lower case; or \
-         list it in {LIST}"
+        "add it to api/language/catalogues, and fill its placeholders with message!; or list it in \
+         {LIST}"
     );
     let mut findings = Vec::new();
     for file in files {
         if listed(list, "skip ").any(|path| file.path.starts_with(path)) {
             continue;
         }
-        for text in messages(file).difference(&known) {
+        for text in (&messages(file) - &known).union(&mismatched_templates(file, &keys, &shapes)) {
             findings.push(Finding::new(
                 &file.path,
                 format!("\"{text}\" is English only"),
@@ -95,14 +109,15 @@ fn an_untranslated_message_is_found() {
     let catalogue =
         "\nmsgid \"{name} is gone.\"\nmsgstr \"x\"\nmsgid \"A new {name}\"\nmsgstr \"x\"";
     let files = [
-        ("known.rs", "format!(\"{} is gone\", a); tr(\"A label\"); f(\"for scripts\");"),
+        ("known.rs", "message!(\"{name} is gone\"); tr(\"A label\"); f(\"for scripts\");"),
         ("log.rs", "tracing::info!(\n    \"it failed\"\n);"),
         ("new.rs", "tracing::info!(\n);\nProblem::invalid(\"It \\\n    failed.\")"),
-        ("label.rs", "format!(\"A new {name}\")"),
+        ("renamed.rs", "message!(\"{path} is gone\", path)"),
+        ("formatted.rs", "format!(\"A new {name}\")"),
         ("verb.rs", "Failure::file(\"copying\", path, error)"),
     ];
     let files = files.map(|(path, text)| TextFile::planted(path, text));
     let catalogue = TextFile::planted("de.po", catalogue);
     let findings = check(&files.each_ref(), &catalogue, "internal for scripts");
-    demand_places(&findings, &["new.rs", "label.rs", "verb.rs"]);
+    demand_places(&findings, &["new.rs", "renamed.rs", "formatted.rs", "verb.rs"]);
 }

@@ -14,9 +14,13 @@ fn literal(text: &str) -> Option<(&str, &str)> {
 
 /// Returns the leading literal arguments of the translating functions.
 pub(crate) fn marked(source: &str) -> BTreeSet<&str> {
+    arguments(source, &["tr(", "tr_with(", "tr_html(", "tr_count("])
+}
+
+/// Returns the leading literal arguments of these calls.
+pub(crate) fn arguments<'a>(source: &'a str, calls: &[&str]) -> BTreeSet<&'a str> {
     let mut messages = BTreeSet::new();
-    let calls = ["tr(", "tr_with(", "tr_html(", "tr_count("];
-    for (at, call) in calls.into_iter().flat_map(|call| source.match_indices(call)) {
+    for (at, call) in calls.iter().copied().flat_map(|call| source.match_indices(call)) {
         if source[..at].ends_with(|c: char| c.is_alphanumeric() || c == '_') {
             continue;
         }

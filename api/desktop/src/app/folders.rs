@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use api_language::message;
 use api_sync::account::Session;
 use api_sync::folder::{self, Folder, FolderCheck, KnownFolder, RemoteFolder, SyncedFolder};
 use api_sync::native::host;
@@ -70,7 +71,10 @@ impl App {
         let path = paths::parse_absolute(path)?;
         let others: Vec<_> = self.state.borrow().folders().map(|(it, _)| it.path.clone()).collect();
         if others.len() >= FOLDERS_MAX {
-            return Err(Problem::invalid(format!("At most {FOLDERS_MAX} folders can be synced.")));
+            return Err(Problem::invalid(message!(
+                "At most {count} folders can be synced.",
+                count = FOLDERS_MAX
+            )));
         }
         Ok(self
             .world

@@ -55,7 +55,7 @@ impl App {
         let mark = InboxMark { identity: session.identity.clone(), position };
         // It is saved first, so that a crash does not repeat a notification.
         if let Err(problem) = self.save(|settings| settings.inbox = Some(mark)).await {
-            tracing::debug!(reason = problem.message, "cannot save the position in the inbox");
+            tracing::debug!(reason = &*problem.message, "cannot save the position in the inbox");
         }
         self.state.send_modify(|state| {
             if state.session.as_ref().is_some_and(|now| now.identity.is_same(&session.identity)) {

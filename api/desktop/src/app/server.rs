@@ -52,7 +52,7 @@ impl App {
                 }
             });
             if let Err(problem) = saved.await {
-                tracing::debug!(reason = problem.message, "cannot save what the server reported");
+                tracing::debug!(reason = &*problem.message, "cannot save what the server reported");
             }
         }
         self.state.send_modify(|state| {

@@ -4,6 +4,7 @@ use std::io::{self, IsTerminal, Write};
 use std::path::Path;
 use std::process::Stdio;
 
+use api_language::message;
 use api_sync::control::Connection;
 use node_world::World;
 
@@ -38,7 +39,7 @@ pub(crate) fn perform(world: &World, action: MenuAction, path: &Path) -> Result<
     // A program that the desktop started may have no standard output.
     let _ = writeln!(io::stdout(), "{url}");
     if !CLIPBOARD_COMMANDS.iter().any(|(name, arguments)| copy(name, arguments, url).is_ok()) {
-        let message = format!("Cannot copy the link {url} to the clipboard.");
+        let message = message!("Cannot copy the link {url} to the clipboard.", url);
         return Err(Problem::new(ProblemCode::Failed, message));
     }
     if io::stderr().is_terminal() {

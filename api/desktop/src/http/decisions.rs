@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use api_language::message;
 use api_sync::account::{ConflictSide, UndoRequest};
 use api_sync::folder::{Action, IgnorePatterns, SkipCause, find_in_local_trash};
 use api_sync::native::host;
@@ -76,7 +77,7 @@ async fn show_in_trash(app: AppState, id: Id) -> EmptyReply {
     let show = move || {
         let found = find_in_local_trash(host(), &folder, &path, Timestamp::from_millis(time_ms))?;
         let Some(parent) = found.as_deref().and_then(std::path::Path::parent) else {
-            let message = format!("The trash on this computer does not have {path}.");
+            let message = message!("The trash on this computer does not have {path}.", path);
             return Err(Problem::new(ProblemCode::NotFound, message));
         };
         show::in_file_manager(parent)

@@ -43,11 +43,11 @@ pub(super) fn alerts(state: &State, layout: &Layout) -> Vec<Alert> {
     }
     if let Some(error) = layout.account_folder.as_ref().and_then(|it| it.error.as_ref()) {
         let title = language.tr("Your ScaiDrive folder is not up to date");
-        add("account-folder".to_owned(), title.to_owned(), error.message.clone());
+        add("account-folder".to_owned(), title.to_owned(), error.message.to_string());
     }
     if let Some(error) = layout.moving.as_ref().and_then(|it| it.error.as_ref()) {
         let title = language.tr("The move of a folder is waiting");
-        add("move".to_owned(), title.to_owned(), error.message.clone());
+        add("move".to_owned(), title.to_owned(), error.message.to_string());
     }
     if let Some(unsynced) = &layout.unsynced
         && let Some(item) = unsynced.items.iter().find(|it| it.reason != UnsyncedReason::Waiting)

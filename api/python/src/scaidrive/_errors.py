@@ -20,7 +20,7 @@ class IntegrityError(ScaiDriveError):
 
 
 class ApiError(ScaiDriveError):
-    """The server rejected a request. Branch on the subclass or on `code`, not on the message."""
+    """The server rejected a request. Branch on the subclass, `code` or `reason`, not the text."""
 
     status: int = 0
     code: str | None = None
@@ -30,6 +30,16 @@ class ApiError(ScaiDriveError):
     """The seconds that the server asked the client to wait."""
     details: dict[str, Any]
     """The response's `error` object, with fields such as `conflict` and `history_replaced`."""
+
+    @property
+    def reason(self) -> str | None:
+        """The cause, such as `file_locked`. `None` from OAuth, proxies and servers up to 0.4.0."""
+        return self.details.get("reason")
+
+    @property
+    def params(self) -> dict[str, Any]:
+        """The values that belong to `reason`. Any of them may be absent."""
+        return dict(self.details.get("params") or {})
 
 
 class AuthenticationError(ApiError):

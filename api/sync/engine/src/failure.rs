@@ -1,8 +1,12 @@
 //! What goes wrong, for people: a sentence, its causes, what to do next, and an exit code.
 
 mod cause;
+mod server_text;
 mod skip;
 mod state;
+#[cfg(test)]
+mod tests;
+mod text;
 mod transfer;
 
 use std::error::Error;
@@ -11,12 +15,17 @@ use std::path::Path;
 use std::sync::Arc;
 
 use api_client::{CallError, Refusal, TlsProblem};
+use api_language::{Message, message};
 use api_types::v1::error::{Detail, ErrorBody, ErrorCode, ErrorInfo};
+use api_types::v1::reason::Reason;
 pub use node_cli::Exit;
 
-pub use self::cause::{Cause, Mismatch, counted};
+pub use self::cause::{Cause, Mismatch};
+pub(crate) use self::server_text::{call_message, server_message};
 pub use self::skip::SkipCause;
 pub use self::state::StateError;
+pub(crate) use self::text::skip_message;
+pub use self::text::{counted, file_count};
 pub use self::transfer::TransferError;
 
 /// The hint for an exceeded quota. Deleting a file does not free any space by itself.
@@ -27,13 +36,13 @@ const OTHERS_QUOTA_HINT: &str = "emptying your own trash does not help; the quot
 /// For a quota in which the server found that emptying the trash does not make enough room.
 const SMALL_QUOTA_HINT: &str = "see scaidrive quota";
 
-/// Returns the hint for the message of an exceeded quota.
-pub(crate) fn quota_hint(message: &str) -> &'static str {
-    if message.contains("Ask an administrator for more space") {
-        return SMALL_QUOTA_HINT;
+/// Returns the hint for an exceeded quota.
+pub(crate) fn quota_hint(reason: &Reason) -> &'static str {
+    match (reason.text("owner"), reason.flag("trash_helps")) {
+        (Some(_), _) => OTHERS_QUOTA_HINT,
+        (None, Some(false)) => SMALL_QUOTA_HINT,
+        (None, _) => QUOTA_HINT,
     }
-    let is_of_another = message.contains(api_types::v1::error::ASK_QUOTA_OWNER);
-    if is_of_another { OTHERS_QUOTA_HINT } else { QUOTA_HINT }
 }
 
 /// The failures for which the desktop client offers a control.
@@ -61,13 +70,13 @@ pub struct Failure {
     pub cause: Arc<Cause>,
     pub exit: Exit,
     pub kind: FailureKind,
-    pub message: String,
+    pub message: Message,
     /// The file or folder that it is about.
     pub path: Option<Box<str>>,
     /// The HTTP status, if the server responded.
     pub status: Option<u16>,
-    pub causes: Vec<String>,
-    pub hint: Option<String>,
+    pub causes: Vec<Message>,
+    pub hint: Option<Message>,
     /// It will not pass by itself: a sign-in that has ended, a share that is gone.
     pub needs_a_person: bool,
 }
@@ -79,10 +88,11 @@ pub fn with_plain_paths(text: String) -> String {
 
 impl Failure {
     /// For a shell's own failures. The engine converts a [`Cause`].
-    pub fn new(exit: Exit, message: impl Into<String>) -> Self {
+    pub fn new(exit: Exit, message: impl Into<Message>) -> Self {
         let (causes, hint, needs_a_person) = (Vec::new(), None, false);
         let (kind, path, status) = (FailureKind::Other, None, None);
-        let message = with_plain_paths(message.into());
+        let mut message: Message = message.into();
+        message.edit(with_plain_paths);
         let cause = Arc::new(Cause::Shell);
         Self { cause, exit, kind, message, path, status, causes, hint, needs_a_person }
     }
@@ -98,40 +108,40 @@ impl Failure {
     }
 
     /// Returns the next step for users without a terminal: it names no command or flag.
-    pub fn plain_hint(&self) -> Option<&str> {
+    pub fn plain_hint(&self) -> Option<Message> {
         let terms = ["scaidrive ", "SCAIDRIVE_", "--", "command"];
         match (self.kind, self.exit) {
-            (FailureKind::SignInNeeded, _) => Some("sign in again"),
-            (FailureKind::UntrustedCertificate, _) => {
-                Some("ask your administrator for the CA certificate file, and sign in with it")
-            }
+            (FailureKind::SignInNeeded, _) => Some("sign in again".into()),
+            (FailureKind::UntrustedCertificate, _) => Some(
+                "ask your administrator for the CA certificate file, and sign in with it".into(),
+            ),
             (_, Exit::Quota)
                 if !matches!(self.hint.as_deref(), Some(OTHERS_QUOTA_HINT | SMALL_QUOTA_HINT)) =>
             {
-                Some("empty the trash, or ask an administrator for a larger quota")
+                Some("empty the trash, or ask an administrator for a larger quota".into())
             }
-            _ => self.hint.as_deref().filter(|hint| !terms.iter().any(|term| hint.contains(term))),
+            _ => self.hint.clone().filter(|hint| !terms.iter().any(|term| hint.contains(term))),
         }
     }
 
-    pub fn usage(message: impl Into<String>) -> Self {
+    pub fn usage(message: impl Into<Message>) -> Self {
         Self::new(Exit::Usage, message)
     }
 
-    pub fn not_found(message: impl Into<String>) -> Self {
+    pub fn not_found(message: impl Into<Message>) -> Self {
         Self::new(Exit::NotFound, message)
     }
 
     /// An error that the server reported inside a successful response, such as a batch or a job.
-    pub fn refused(code: ErrorCode, detail: String) -> Self {
+    pub fn refused(code: ErrorCode, detail: String, reason: Option<&Reason>) -> Self {
         let (detail, error) = (Detail::Sentence(detail), ErrorInfo::new(code, String::new()));
         let body = Some(ErrorBody { detail, error });
         let refusal = Refusal { status: code.status(), body, oauth: None, retry_after: None };
-        CallError::Refused(Box::new(refusal)).into()
+        CallError::Refused(Box::new(refusal.with_reason(reason))).into()
     }
 
     #[must_use]
-    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub fn hint(mut self, hint: impl Into<Message>) -> Self {
         self.hint = Some(hint.into());
         self
     }
@@ -140,7 +150,9 @@ impl Failure {
     fn caused_by(mut self, error: &(dyn Error + 'static)) -> Self {
         let mut next = Some(error);
         while let Some(error) = next {
-            self.causes.push(error.to_string());
+            let inner = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
+            let message = inner.and_then(|it| it.downcast_ref::<Message>()).cloned();
+            self.causes.push(message.unwrap_or_else(|| error.to_string().into()));
             next = error.source();
         }
         self
@@ -154,7 +166,7 @@ impl Failure {
         if !is_disk_full(error) {
             return failure.caused_by(error);
         }
-        failure.causes.push("the disk is full".to_owned());
+        failure.causes.push("the disk is full".into());
         failure.hint("free some space on that disk").of_kind(FailureKind::DiskFull)
     }
 
@@ -193,18 +205,28 @@ impl Failure {
             !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
         });
         if !is_named {
-            self.message = format!("{path}: {}", self.message);
+            self.message = self.message.about(path);
         }
         self
     }
 
     /// The sentence with its causes, in one line.
     pub fn line(&self) -> String {
-        std::iter::once(&self.message)
-            .chain(&self.causes)
-            .map(String::as_str)
-            .collect::<Vec<_>>()
-            .join(": ")
+        self.full_message().to_string()
+    }
+
+    /// Like [`Self::line`], but translatable.
+    pub fn full_message(&self) -> Message {
+        Message::join(std::iter::once(&self.message).chain(&self.causes).cloned())
+    }
+
+    /// Returns the cause that the server gave.
+    pub fn reason(&self) -> Reason {
+        match &*self.cause {
+            Cause::Call(error) => error.reason(),
+            Cause::Transfer(error) => error.reason(),
+            _ => Reason::default(),
+        }
     }
 }
 
@@ -214,7 +236,7 @@ impl From<CallError> for Failure {
             return failure.with_cause(Cause::Call(error));
         }
         let exit = exit_of(&error);
-        let mut failure = Self::new(exit, error.to_string());
+        let mut failure = Self::new(exit, call_message(&error));
         failure.status = error.status();
         if error.status() == Some(401) && error.code().is_some() {
             failure.kind = FailureKind::SignInNeeded;
@@ -273,28 +295,32 @@ fn tls_failure(error: &CallError) -> Option<Failure> {
     let (message, hint) = match error.tls_problem()? {
         TlsProblem::NotTls => {
             let plain = address.replacen("https://", "http://", 1);
-            let hint = format!("if the server is meant to be unencrypted, use {plain}");
+            let hint = message!("if the server is meant to be unencrypted, use {url}", url = plain);
             return Some(
-                Failure::new(Exit::Failed, format!("{address} does not use TLS")).hint(hint),
+                Failure::new(Exit::Failed, message!("{address} does not use TLS", address))
+                    .hint(hint),
             );
         }
         TlsProblem::Untrusted => (
-            "is self-signed or from an unknown CA",
+            message!("the certificate of {address} is self-signed or from an unknown CA", address),
             "to trust it, give the certificate or its CA with --ca-cert FILE or SCAIDRIVE_CA_CERT",
         ),
         TlsProblem::WrongHost => (
-            "is for another host name",
+            message!("the certificate of {address} is for another host name", address),
             "use a name from the certificate, or reissue it with this host in subjectAltName",
         ),
         TlsProblem::OutsideValidity => (
-            "has expired or is not valid yet",
+            message!("the certificate of {address} has expired or is not valid yet", address),
             "check this machine's clock, or ask the administrator to renew the certificate",
         ),
-        _ => ("is invalid", "ask the administrator to check the server's certificate"),
+        _ => (
+            message!("the certificate of {address} is invalid", address),
+            "ask the administrator to check the server's certificate",
+        ),
     };
-    let mut failure = Failure::new(Exit::Failed, format!("the certificate of {address} {message}"));
+    let mut failure = Failure::new(Exit::Failed, message);
     if error.tls_problem() == Some(TlsProblem::InvalidCertificate) {
-        failure.causes.extend(root_cause(error).map(ToString::to_string));
+        failure.causes.extend(root_cause(error).map(|cause| Message::from(cause.to_string())));
     }
     if error.tls_problem() == Some(TlsProblem::Untrusted) {
         failure.kind = FailureKind::UntrustedCertificate;
@@ -313,7 +339,7 @@ fn is_plain_http_to_tls(error: &CallError) -> bool {
         && root_cause(error).is_some_and(|cause| cause.to_string().contains("invalid HTTP version"))
 }
 
-fn hint_for(error: &CallError, exit: Exit) -> Option<String> {
+fn hint_for(error: &CallError, exit: Exit) -> Option<Message> {
     let hint = match (error.code(), exit) {
         _ if error.status() == Some(423) => "see the locks with scaidrive locks SHARE",
         (Some(ErrorCode::AuthTokenInvalid), _) => {
@@ -337,31 +363,8 @@ fn hint_for(error: &CallError, exit: Exit) -> Option<String> {
         }
         _ if error.is_unknown_route() => "check that the URL is that of a ScaiDrive server",
         (_, Exit::Unavailable) => "run the command again shortly; finished transfers are kept",
-        (_, Exit::Quota) => quota_hint(&error.to_string()),
+        (_, Exit::Quota) => quota_hint(&error.reason()),
         _ => return None,
     };
-    Some(hint.to_owned())
-}
-
-#[cfg(test)]
-mod tests {
-    use api_types::v1::error::ASK_QUOTA_OWNER;
-
-    use super::{Exit, Failure, quota_hint};
-
-    #[test]
-    fn no_hint_names_the_trash_where_it_cannot_help() {
-        let message = "This exceeds your quota. Ask an administrator for more space.";
-        assert!(!quota_hint(message).contains("trash"));
-        assert_eq!(Failure::new(Exit::Quota, message).hint(quota_hint(message)).plain_hint(), None);
-    }
-
-    #[test]
-    fn only_the_owner_of_a_quota_is_sent_to_the_trash() {
-        for (message, is_own) in [("This exceeds your quota.", true), (ASK_QUOTA_OWNER, false)] {
-            let failure = Failure::new(Exit::Quota, message).hint(quota_hint(message));
-            assert_eq!(quota_hint(message).contains("scaidrive quota"), is_own);
-            assert_eq!(failure.plain_hint().unwrap().starts_with("empty the trash"), is_own);
-        }
-    }
+    Some(hint.into())
 }

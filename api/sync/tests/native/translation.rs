@@ -1,4 +1,4 @@
-//! Failures whose message is joined from several literals, which `tests/tidy` cannot match.
+//! Failures whose message has several parts.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -13,7 +13,7 @@ fn joined_failures_are_translated_entirely_and_keep_the_name() {
     const NAME: &str = "B: 7";
     let wrong = |mismatch| Cause::WrongFolder(NAME.into(), mismatch).into();
     let lost = |namesake| Cause::AccessLost { place: NAME.into(), namesake }.into();
-    let detail = "This name already exists here. Choose another name.".to_owned();
+    let detail = "This name already exists here. Choose another name".into();
     let failures: [Failure; 10] = [
         wrong(Mismatch::InTrash),
         wrong(Mismatch::OriginalAt("C".into())),
@@ -27,8 +27,9 @@ fn joined_failures_are_translated_entirely_and_keep_the_name() {
         Failure::file("writing", Path::new(NAME), &ErrorKind::StorageFull.into()),
     ];
     for failure in failures {
-        let line = Language::Pseudo.translate(&failure.line());
-        let hint = Language::Pseudo.translate(failure.plain_hint().unwrap_or_default());
+        let line = Language::Pseudo.translate(&failure.full_message());
+        let hint =
+            failure.plain_hint().map(|it| Language::Pseudo.translate(&it)).unwrap_or_default();
         assert!(line.contains(NAME), "{line}");
         assert!(!format!("{line}{hint}").contains(['a', 'e', 'i', 'o', 'u']), "{line} {hint}");
     }

@@ -42,8 +42,8 @@ pub const INDEX_BEHIND: &str = "INDEX_BEHIND";
 /// The `dimension` of an [`INDEX_BEHIND`] error.
 pub const WAIT_DIMENSION: &str = "wait_ms";
 
-/// Ends the message of a `QUOTA_EXCEEDED` error if another user has to make room. It is also in the
-/// errors of a batch's items, which have no other details.
+/// Ends the message of a `QUOTA_EXCEEDED` error if another user has to make room. Prefer the
+/// parameter `owner` of the error's [reason](super::reason).
 pub const ASK_QUOTA_OWNER: &str = "Ask them to free space, or an administrator to raise the quota.";
 
 /// A machine-readable error code.

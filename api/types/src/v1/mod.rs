@@ -49,6 +49,7 @@ pub mod permissions;
 pub mod predecessors;
 pub mod quotas;
 pub mod realtime;
+pub mod reason;
 pub mod renditions;
 pub mod restore;
 pub mod restores;

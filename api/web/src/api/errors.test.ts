@@ -3,13 +3,13 @@ import { expect, test } from 'vitest';
 import { commonText } from '../messages';
 import { describeError } from './errors';
 
-test('a quota error says whose quota is full', () => {
+test('a released server’s quota error says whose quota is full', () => {
   const ask = 'Ask them to free space, or an administrator to raise the quota.';
   const shown = [
     'This exceeds your quota: 0 B of 1 KiB is free.',
     `This exceeds the quota that applies to the file's owner. ${ask}`,
     `This exceeds the quota of your sponsor, who invited you. ${ask}`,
-  ].map((detail) => describeError('QUOTA_EXCEEDED', detail));
+  ].map((detail) => describeError({ code: 'QUOTA_EXCEEDED' }, detail));
   const { quota, quotaOfOwner, quotaOfSponsor } = commonText.errors;
   expect(shown).toEqual([quota, quotaOfOwner, quotaOfSponsor]);
 });
@@ -18,14 +18,29 @@ test('a copy that cannot fit shows its size, and no advice about the trash', () 
   const detail =
     "This exceeds the share's quota: 83.0 KiB is needed, and 19.5 KiB of 19.5 KiB is free. " +
     'Ask an administrator for more space.';
-  expect(describeError('QUOTA_EXCEEDED', detail)).toBe(
-    'There is not enough storage. Ask an administrator for more. Space needed: 83.0 KiB.',
+  expect(describeError({ code: 'QUOTA_EXCEEDED' }, detail)).toBe(
+    'There is not enough storage. Ask an administrator for more. Space needed: 83 KiB.',
   );
 });
 
 test('a taken name gets no advice for API clients', () => {
   const detail = 'This name already exists here. Replace it with PUT /api/v1/files/{id}/content.';
-  expect(describeError('NAME_CONFLICT', detail)).toBe(
+  expect(describeError({ code: 'NAME_CONFLICT' }, detail)).toBe(
     'This name already exists here. Choose another name.',
   );
+});
+
+test('the reason decides, whatever the message says', () => {
+  const { errors } = commonText;
+  const quota = (params: Record<string, unknown>) =>
+    describeError({ code: 'QUOTA_EXCEEDED', reason: 'quota_exceeded', params }, 'Reworded.');
+  expect(quota({ owner: 'sponsor' })).toBe(errors.quotaOfSponsor);
+  expect(quota({ owner: 'share_owner' })).toBe(errors.quotaOfOwner);
+  expect(quota({ trash_helps: false, needed_bytes: 1536, needs_more: true })).toBe(
+    `${errors.quotaTooSmall} Space needed: ≥ 1.5 KiB.`,
+  );
+  const [code, released] = ['ALREADY_RUNNING', 'It is locked by Ann.'] as const;
+  expect(describeError({ code, reason: 'file_locked' }, 'Reworded.')).toBe(errors.locked);
+  expect(describeError({ code }, released)).toBe(errors.locked);
+  expect(describeError({ code, reason: 'future' }, released)).toBe(released);
 });

@@ -1,5 +1,7 @@
+import { formatBytes } from '../format';
 import { commonText, errorsText, locale } from '../messages';
 import type { components } from '../../generated/schema';
+import { type Reason, reasonFromReleasedWording } from './releasedWording';
 
 type ErrorBody = components['schemas']['ErrorBody'];
 export type ErrorCode = components['schemas']['ErrorCode'];
@@ -16,40 +18,48 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
   UNAVAILABLE: errors.unavailable,
 };
 
-/** An error says only in its text whose quota it is, and whether emptying the trash can help. */
-function quotaAdvice(text: string): string {
-  if (text.includes('Ask them to free space'))
-    return text.includes('your sponsor') ? errors.quotaOfSponsor : errors.quotaOfOwner;
-  return text.includes('Ask an administrator for more space') ? errors.quotaTooSmall : errors.quota;
+function describeQuota(params: Reason['params'] = {}): string {
+  const { owner, trash_helps, needed_bytes, needs_more } = params;
+  const own = trash_helps === false ? errors.quotaTooSmall : errors.quota;
+  const advice = owner === 'sponsor' ? errors.quotaOfSponsor : owner ? errors.quotaOfOwner : own;
+  if (typeof needed_bytes !== 'number') return advice;
+  return `${advice} ${errors.spaceNeeded((needs_more ? '≥ ' : '') + formatBytes(needed_bytes))}`;
 }
 
-/** Returns the message for an error code and the server's description of it. */
-export function describeError(code: ErrorCode, detail: ErrorBody['detail']): string {
+/** Returns the message for an error and the server's description of it. */
+export function describeError(
+  error: Reason & { code: ErrorCode },
+  detail: ErrorBody['detail'],
+): string {
+  const { code } = error;
   const text = typeof detail === 'string' ? detail : detail.map((field) => field.msg).join(' ');
   // An item of a batch names its invalid field first, as in "name: a name cannot…".
   const sentence = text.replace(/^\w+: /, '').replace(/^./, (first) => first.toUpperCase());
   const english = /[.!?]$/.test(sentence) ? sentence : `${sentence}.`;
-  if (code === 'QUOTA_EXCEEDED') {
-    const [, bound, size] = /(at least )?([\d.]+ \w+) is needed/.exec(text) ?? [];
-    if (size === undefined) return quotaAdvice(text);
-    return `${quotaAdvice(text)} ${errors.spaceNeeded(bound === undefined ? size : `≥ ${size}`)}`;
-  }
+  const { reason, params } = error.reason ? error : reasonFromReleasedWording(code, english);
+  if (code === 'QUOTA_EXCEEDED') return describeQuota(params);
   // The errors of a batch's items have no code of their own for a lock.
-  if (code === 'ALREADY_RUNNING' && text.includes('is locked by')) return errors.locked;
-  return MESSAGES[code] ?? (locale === 'en' ? english : translateError(code, detail, english));
+  if (reason === 'file_locked') return errors.locked;
+  return (
+    MESSAGES[code] ?? (locale === 'en' ? english : translateError(code, reason, detail, english))
+  );
 }
 
-/** Describes an error by its code or field. If they say too little, the English cause follows. */
-function translateError(code: ErrorCode, detail: ErrorBody['detail'], english: string): string {
+/** Describes an error by its code, reason or field. If they say too little, the English follows. */
+function translateError(
+  code: ErrorCode,
+  reason: string | undefined,
+  detail: ErrorBody['detail'],
+  english: string,
+): string {
   const byCode: Partial<Record<ErrorCode, string>> = errorsText.codes;
   if (code !== 'VALIDATION')
     return byCode[code] ?? errorsText.withCause(errorsText.failed, english);
   const field = typeof detail === 'string' ? '' : String(detail[0]?.loc.at(-1));
-  if (/^A name |device name on Windows/.test(english)) return errorsText.invalidName;
-  if (english.includes('not a valid e-mail address')) return errorsText.invalidEmail;
+  if (reason === 'invalid_name') return errorsText.invalidName;
+  if (reason === 'invalid_email') return errorsText.invalidEmail;
   if (field === 'code') return errorsText.wrongCode;
-  if (field.endsWith('password') && english.includes('not correct'))
-    return errorsText.wrongPassword;
+  if (reason === 'wrong_password') return errorsText.wrongPassword;
   return errorsText.withCause(errorsText.invalid, english);
 }
 
@@ -63,7 +73,7 @@ export class ApiError extends Error {
   ) {
     const fallback =
       status === 0 ? errors.offline : status >= 502 ? errors.unavailable : errors.unexpected;
-    super(body ? describeError(body.error.code, body.detail) : fallback);
+    super(body ? describeError(body.error, body.detail) : fallback);
     this.code = body?.error.code;
   }
 

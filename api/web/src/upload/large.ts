@@ -140,7 +140,7 @@ async function sendFrames(entry: Entry, session: Session, frames: Frame[], signa
   const error = results.find((result) => result.status === 'rejected')?.error;
   if (error?.code === 'UNAVAILABLE') throw new ApiError(503);
   if (error?.code === 'CHECKSUM_MISMATCH') throw new StaleSession(uploadText.unreadable);
-  if (error) throw new UserError(describeError(error.code, error.detail));
+  if (error) throw new UserError(describeError(error, error.detail));
 }
 
 async function transfer(entry: Entry, outer: AbortSignal): Promise<void> {

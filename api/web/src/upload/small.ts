@@ -45,6 +45,6 @@ export async function sendSmallFiles(
     if (!entry) continue;
     entry.status = status === 'rejected' ? 'failed' : 'done';
     if (status === 'conflict') entry.message = uploadText.conflicted;
-    else if (error) entry.message = describeError(error.code, error.detail);
+    else if (error) entry.message = describeError(error, error.detail);
   }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use api_language::{Message, message};
 use api_sync::folder::{KnownFolder, excluded_paths, known_folders};
 use api_sync::native::host;
 use api_sync::native::top_level::{self, Contents, Item};
@@ -110,16 +111,23 @@ fn move_item(root: &Path, name: &str, folder_id: &str) -> Result<String, Problem
     let target = known.iter().find(|it| it.id == folder_id && !it.is_missing);
     let target = target.ok_or_else(no_personal_folder)?;
     if top_level::contents(&path, &identities(&known)).map_err(failed)?.has_synced_folder {
-        return Err(Problem::invalid(format!("{name} is a synced folder, or contains one.")));
+        return Err(Problem::invalid(message!(
+            "{name} is a synced folder, or contains one.",
+            name
+        )));
     }
     if top_level::is_in_use(root, name).map_err(failed)? {
-        let message = format!("{name} is open in another program.");
+        let message = message!("{name} is open in another program.", name);
         return Err(Problem::new(ProblemCode::Conflict, message));
     }
     // Sync would move it on the server too, and its share could not restore it from the trash.
     if let Some(origin) = top_level::origin(&path, target)? {
         let path = paths::display(&origin);
-        return Err(Problem::invalid(format!("{name} was taken from {path}. Move it back.")));
+        return Err(Problem::invalid(message!(
+            "{name} was taken from {path}. Move it back.",
+            name,
+            path
+        )));
     }
     // Under an excluded name it would not sync.
     let moved = top_level::move_into(&path, &target.path, &excluded_paths(&target.exclude));
@@ -132,7 +140,7 @@ fn no_personal_folder() -> Problem {
 
 impl App {
     /// Tells the user of something that needs no action.
-    pub(super) fn announce(&self, text: String) {
+    pub(super) fn announce(&self, text: Message) {
         self.state.send_modify(|state| {
             state.layout.news.retain(|old| *old != text);
             state.layout.news.push_front(text);
@@ -289,7 +297,7 @@ impl App {
     async fn move_to(&self, root: &Path, name: &str, folder_id: &str) -> Result<(), Problem> {
         let (root, item, id) = (root.to_owned(), name.to_owned(), folder_id.to_owned());
         let path = self.world.blocking(move || move_item(&root, &item, &id)).await?;
-        self.announce(format!("{name} was moved to {path}."));
+        self.announce(message!("{name} was moved to {path}.", name, path));
         Ok(())
     }
 

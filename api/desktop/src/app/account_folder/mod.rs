@@ -12,6 +12,7 @@ mod shares;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use api_language::message;
 use api_sync::account::RemoteRoot;
 use api_sync::folder::{self, FolderCheck, KnownFolder, known_folders};
 use api_sync::native::{host, top_level};
@@ -95,7 +96,10 @@ impl ShareChoice {
     fn check(&self, roots: &[RemoteRoot], synced: &[String]) -> Result<(), Problem> {
         let new = self.accept.iter().filter(|it| !synced.contains(&it.id));
         if synced.len() + new.count() > FOLDERS_MAX {
-            return Err(Problem::invalid(format!("At most {FOLDERS_MAX} folders can be synced.")));
+            return Err(Problem::invalid(message!(
+                "At most {count} folders can be synced.",
+                count = FOLDERS_MAX
+            )));
         }
         self.accept.iter().try_for_each(|share| {
             if roots.iter().all(|root| root.id != share.id) {

@@ -4,6 +4,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use api_language::message;
 use api_sync::Failure;
 use api_sync::account::RemoteRoot;
 use api_sync::folder::{self, KnownFolder, wipe};
@@ -124,7 +125,7 @@ impl App {
         self.edit_account(finish).await?;
         if mount.is_new {
             let name = paths::name(&path);
-            self.announce(format!("{name} was added to your ScaiDrive folder."));
+            self.announce(message!("{name} was added to your ScaiDrive folder.", name));
         }
         self.pin_synced_folders().await
     }
@@ -147,7 +148,7 @@ impl App {
         for (id, mount) in self.account_folder()?.mounts {
             let new = mount.directory;
             if let Some(old) = before.get(&id).map(|it| &it.directory).filter(|old| **old != new) {
-                self.announce(format!("{old} was renamed to {new}, as on the server."));
+                self.announce(message!("{old} was renamed to {new}, as on the server.", old, new));
             }
         }
         result
@@ -233,14 +234,19 @@ impl App {
             state.activity.retain(|activity| activity.folder_id != folder_id);
             if is_kept {
                 let path = shown;
-                state.add_notice(&format!(
-                    "You no longer have access to {name}. Files that the server may not have were \
-                     kept in {path}."
+                state.add_notice(&message!(
+                    "You no longer have access to {name}. Files that the server may not have \
+                     were kept in {path}.",
+                    name,
+                    path
                 ));
             }
         });
         if !is_kept {
-            self.announce(format!("You no longer have access to {name}, so it was removed."));
+            self.announce(message!(
+                "You no longer have access to {name}, so it was removed.",
+                name
+            ));
         }
         // Another folder may have left its item out.
         supervisor.wake_all();

@@ -9,6 +9,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use api_language::message;
 use api_sync::Failure;
 use api_sync::folder::{self, KnownFolder, known_folders};
 use api_sync::native::{host, top_level, tree_copy};
@@ -62,7 +63,7 @@ fn plan(from: PathBuf, to: &Path, own: &[String]) -> Result<Move, Problem> {
     let checked = folder::check_new_folder(host(), to, &others, 0)?;
     let (to, path) = (storable(checked.path.clone())?, paths::display(&checked.path));
     if !checked.is_empty {
-        let message = format!("{path} already has files. Choose a new or empty folder.");
+        let message = message!("{path} already has files. Choose a new or empty folder.", path);
         return Err(Problem::new(ProblemCode::Conflict, message));
     }
     paths::create_folder(parent(&to))?;
@@ -183,7 +184,7 @@ impl App {
         }
         if !is_cancelled {
             let (path, reason) = (paths::display(&current.from), problem.message);
-            let notice = format!("{path} was not moved: {reason}");
+            let notice = message!("{path} was not moved: {reason}", path, reason);
             self.state.send_modify(|state| state.add_notice(&notice));
         }
         self.end_move().await
@@ -234,11 +235,13 @@ impl App {
         self.save(follow).await?;
         let (path, old) = (paths::display(&current.to), paths::display(&current.from));
         if self.world.blocking(move || current.remove_original()).await? {
-            self.announce(format!("The folder {old} was moved to {path}."));
+            self.announce(message!("The folder {old} was moved to {path}.", old, path));
         } else {
-            let notice = format!(
+            let notice = message!(
                 "The folder was moved to {path}. Some files changed meanwhile or could not be \
-                 moved, and are still in {old}, which is not synced."
+                 moved, and are still in {old}, which is not synced.",
+                path,
+                old
             );
             self.state.send_modify(|state| state.add_notice(&notice));
         }

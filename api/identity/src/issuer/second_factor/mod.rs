@@ -14,6 +14,7 @@ use api_ops::meta::{Refusal, query};
 use api_ops::secrets::UnsealError;
 use api_ops::{Call, OpError, Ops};
 use api_types::v1::error::ErrorCode;
+use api_types::v1::reason::{Reason, WRONG_PASSWORD};
 use api_types::v1::second_factor::{EnableSecondFactor, SecondFactorProof, SecondFactorSetup};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -92,7 +93,8 @@ impl SecondFactors<'_> {
         let checked = self.issuer.check_password(self.ops, user, &proof.password, self.client);
         let (known, status) = Box::pin(checked).await.map_err(|error| match error {
             SignInError::Op(error) => error.into(),
-            SignInError::Wrong => ApiError::invalid("body", &[field], "is not correct"),
+            SignInError::Wrong => ApiError::invalid("body", &[field], "is not correct")
+                .because(Reason::new(WRONG_PASSWORD)),
             error => ApiError::invalid("body", &[field], error.to_string()),
         })?;
         let Some(factor) = status.factor else { return Ok((known, None)) };

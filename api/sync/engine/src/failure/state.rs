@@ -2,30 +2,45 @@
 
 use std::path::PathBuf;
 
+use api_language::{Message, message};
+
 use crate::failure::{Cause, Exit, Failure, FailureKind, is_disk_full};
 
 /// Why the state cannot be used.
 #[derive(Debug, thiserror::Error)]
+#[error("{}", self.message())]
 pub enum StateError {
-    #[error("another scaidrive process is using it")]
     InUse,
-    #[error("the folder was moved or unmounted")]
     Displaced(PathBuf),
-    #[error("it has format version {0}, and this scaidrive reads versions up to {1}")]
     Format(String, usize),
-    #[error("database error: {0}")]
     Database(redb::Error),
-    #[error("an entry is corrupt")]
     Entry(#[from] postcard::Error),
-    #[error("an index is corrupt")]
     Index,
-    #[error("a record is corrupt")]
     Record(#[from] serde_json::Error),
+}
+
+impl StateError {
+    pub(super) fn message(&self) -> Message {
+        match self {
+            Self::InUse => "another scaidrive process is using it".into(),
+            Self::Displaced(_) => "the folder was moved or unmounted".into(),
+            Self::Format(found, max) => message!(
+                "it has format version {found}, and this scaidrive reads versions up to {max}",
+                found,
+                max
+            ),
+            Self::Database(error) => message!("database error: {error}", error),
+            Self::Entry(_) => "an entry is corrupt".into(),
+            Self::Index => "an index is corrupt".into(),
+            Self::Record(_) => "a record is corrupt".into(),
+        }
+    }
 }
 
 impl From<StateError> for Failure {
     fn from(error: StateError) -> Self {
-        let text = format!("cannot use the sync state of this folder: {error}");
+        let text =
+            message!("cannot use the sync state of this folder: {error}", error = error.message());
         let failure = Self::new(Exit::Failed, text).hint(match &error {
             StateError::InUse => "wait for the other process to end, or stop it",
             StateError::Format(..) => "a newer scaidrive wrote it: upgrade this one",

@@ -1,34 +1,78 @@
 //! The errors of single transfers.
 
 use api_client::CallError;
+use api_language::{Message, message};
+use api_types::v1::reason::Reason;
 
-use crate::failure::{Exit, StateError};
+use crate::failure::text::file_message;
+use crate::failure::{Exit, StateError, call_message};
 
 /// Why one file did not come or go.
 #[derive(Debug, thiserror::Error)]
+#[error("{}", self.message())]
 pub enum TransferError {
     #[error(transparent)]
     Call(#[from] CallError),
-    #[error("{doing} {path}")]
-    File { doing: &'static str, path: String, source: std::io::Error },
-    #[error("{0} changed locally during the transfer")]
+    File {
+        doing: &'static str,
+        path: String,
+        source: std::io::Error,
+    },
     ChangedHere(String),
-    #[error("{0} changed on the server during the transfer")]
     ChangedThere(String),
     /// Perhaps something that the caller may not see.
-    #[error("{0}: the name is taken on the server, possibly by an item that you cannot access")]
     NameTaken(String),
-    #[error("{path}: {detail}")]
-    Rejected { path: String, detail: String, exit: Exit },
-    #[error("{0}: the server's response does not match the file's size or checksum")]
+    Rejected {
+        path: String,
+        detail: Message,
+        reason: Box<Reason>,
+        exit: Exit,
+    },
     NotAsAnnounced(String),
     /// It arrived in a folder that the caller may write to and not read.
-    #[error("{0} was uploaded, but you have no permission to read it there")]
     Unseen(String),
-    #[error("{0}: its folder could not be created on the server")]
     NoFolder(String),
-    #[error("{0}: the transfer was interrupted")]
     Ended(String),
-    #[error("cannot write the sync state")]
     State(#[from] StateError),
+}
+
+impl TransferError {
+    /// A rejection for which the server gave no reason.
+    pub fn rejected(path: String, detail: impl Into<Message>, exit: Exit) -> Self {
+        Self::Rejected { path, detail: detail.into(), reason: Box::default(), exit }
+    }
+
+    pub(crate) fn reason(&self) -> Reason {
+        match self {
+            Self::Call(error) => error.reason(),
+            Self::Rejected { reason, .. } => (**reason).clone(),
+            _ => Reason::default(),
+        }
+    }
+
+    pub(crate) fn message(&self) -> Message {
+        let about = |path: &str, text: &str| Message::from(text).about(path);
+        match self {
+            Self::Call(error) => call_message(error),
+            Self::File { doing, path, .. } => file_message(doing, path),
+            Self::ChangedHere(path) => message!("{path} changed locally during the transfer", path),
+            Self::ChangedThere(path) => {
+                message!("{path} changed on the server during the transfer", path)
+            }
+            Self::NameTaken(path) => about(
+                path,
+                "the name is taken on the server, possibly by an item that you cannot access",
+            ),
+            Self::Rejected { path, detail, .. } => detail.clone().about(path),
+            Self::NotAsAnnounced(path) => {
+                about(path, "the server's response does not match the file's size or checksum")
+            }
+            Self::Unseen(path) => {
+                message!("{path} was uploaded, but you have no permission to read it there", path)
+            }
+            Self::NoFolder(path) => about(path, "its folder could not be created on the server"),
+            Self::Ended(path) => about(path, "the transfer was interrupted"),
+            Self::State(_) => "cannot write the sync state".into(),
+        }
+    }
 }

@@ -2,6 +2,8 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use api_language::Message;
+
 use crate::failure::{Cause, Failure};
 use crate::folder::locate;
 use crate::folder::registry::{Record, Registry};
@@ -128,7 +130,7 @@ pub(super) fn nesting(
     registry: &Registry,
     record: &Record,
     change: &FilterChange,
-) -> Result<Vec<String>, Failure> {
+) -> Result<Vec<Message>, Failure> {
     let host = &registry.host;
     let mut warnings = Vec::new();
     let stored = status::read(host, &registry.file(&record.id, "json")).unwrap_or_default();
@@ -142,9 +144,9 @@ pub(super) fn nesting(
         let theirs = (other, Selection::new(&status.exclude, &status.select).unwrap_or_default());
         if covers(host, &mine, other) || covers(host, &theirs, record) {
             let (nested, one, two) = (nested.message, &record.place, &other.place);
-            warnings.push(format!(
+            warnings.push(Message::from(format!(
                 "warning: {nested}, so the same files and deletions go to {one} and to {two}"
-            ));
+            )));
         }
         // Its filters are known after its first round.
         let is_active = status.running && status.last_sync_ms.is_some();

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::io::ErrorKind::{InvalidFilename, ResourceBusy};
 use std::path::Path;
 
+use api_language::Message;
+
 use crate::failure::{Cause, Exit, Failure, FailureKind, SkipCause};
 use crate::folder::actions::parse_copy;
 use crate::folder::report::{Conflict, Held, Report, Skipped, SyncState};
@@ -18,8 +20,8 @@ pub(super) fn state(report: &mut Report, state: SyncState) {
 
 pub(super) fn failure(report: &mut Report, failure: &Failure) {
     state(report, folder_state(failure).unwrap_or(SyncState::NeedsAttention));
-    report.message = Some(without_commands(&failure.line()));
-    report.hint = failure.plain_hint().map(str::to_owned);
+    report.message = Some(failure.full_message());
+    report.hint = failure.plain_hint();
 }
 
 /// Returns the state for a failure that no single item causes.
@@ -63,8 +65,8 @@ pub fn outcome(report: &mut Report, pair: &Pair, outcome: &Outcome) {
         failure(report, problem);
     } else if held.is_paused {
         state(report, SyncState::Missing);
-        report.message = Some("an empty folder has taken the place of the synced one".to_owned());
-        report.hint = Some("connect its disk, or restore the files from the server".to_owned());
+        report.message = Some("an empty folder has taken the place of the synced one".into());
+        report.hint = Some("connect its disk, or restore the files from the server".into());
     } else {
         let is_open = |it: &Failure| matches!(*it.cause, Cause::File { kind: ResourceBusy, .. });
         let is_syncing = outcome.has_work_left() || outcome.problems.iter().any(is_open);
@@ -83,7 +85,7 @@ fn item_path(pair: &Pair, problem: &Failure) -> Option<String> {
 }
 
 /// Returns every item that is not synced, once, with its cause and message. Ordered by cause.
-pub(super) fn all_skipped(pair: &Pair, outcome: &Outcome) -> Vec<(String, SkipCause, String)> {
+pub(super) fn all_skipped(pair: &Pair, outcome: &Outcome) -> Vec<(String, SkipCause, Message)> {
     let failed = outcome.problems.iter().filter_map(|problem| {
         let path = item_path(pair, problem)?;
         let cause = match problem.exit {
@@ -97,7 +99,7 @@ pub(super) fn all_skipped(pair: &Pair, outcome: &Outcome) -> Vec<(String, SkipCa
             Exit::Conflict | Exit::Unavailable => SkipCause::Busy,
             Exit::Failed | Exit::Usage | Exit::NotFound | Exit::Incomplete => SkipCause::Failed,
         };
-        Some((path, cause, problem.line()))
+        Some((path, cause, problem.full_message()))
     });
     let left = outcome.left_alone.iter().map(|it| (it.path.clone(), it.cause, it.reason.clone()));
     let mut seen = BTreeSet::new();
@@ -117,21 +119,12 @@ fn skipped(report: &mut Report, pair: &Pair, outcome: &Outcome) {
             continue;
         }
         report.skipped.push(Skipped {
-            message: without_commands(text.strip_prefix(&format!("{path}: ")).unwrap_or(&text)),
+            message: text.without_subject(&path).unwrap_or(text).without_commands(),
             can_rename: cause.is_about_name()
                 && matches!(pair.host.look(&pair.root.join(&path)), Ok(Some(_))),
             path,
             reason: cause.into(),
             cause,
         });
-    }
-}
-
-/// Points to the web app where a message for the terminal names a command.
-pub(super) fn without_commands(text: &str) -> String {
-    let parts = text.split_once(" with `scaidrive ");
-    match parts.and_then(|(before, rest)| Some((before, rest.split_once('`')?.1))) {
-        Some((before, after)) => format!("{before} in the web app{after}"),
-        None => text.to_owned(),
     }
 }

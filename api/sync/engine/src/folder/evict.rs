@@ -5,6 +5,7 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use api_client::CallError;
+use api_language::message;
 use api_sync_core::{Remote, RemoteFile};
 
 use crate::failure::{Failure, is_outage};
@@ -41,14 +42,16 @@ pub async fn run(
             // Their syncs would delete the files on their shares.
             let overlaps = |other: &PathBuf| other.starts_with(&top) || top.starts_with(other);
             if other_roots()?.iter().any(overlaps) {
-                engine.warn(format!(
-                    "{path} is no longer synced. Its files stay on this computer, because another \
-                     synced folder includes them"
+                engine.warn(message!(
+                    "{path} is no longer synced. Its files stay on this computer, because \
+                     another synced folder includes them",
+                    path
                 ));
             } else if !clear(engine, pair, state, top, id, &mut busy).await? && busy.is_none() {
-                engine.warn(format!(
+                engine.warn(message!(
                     "{path} is no longer synced. Some files in it stay on this computer, because \
-                     the server has no intact copy of them or they could not be removed"
+                     the server has no intact copy of them or they could not be removed",
+                    path
                 ));
             }
         }

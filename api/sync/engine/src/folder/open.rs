@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use api_client::Client;
+use api_language::{Message, message};
 use node_base::Timestamp;
 use node_world::World;
 
@@ -41,7 +42,7 @@ pub struct SyncedFolder {
     pub pair: Pair,
     pub state: Arc<State>,
     /// What the user should know about the opening.
-    pub notices: Vec<String>,
+    pub notices: Vec<Message>,
     pub(super) access: Access,
     id: String,
     record: Mutex<Record>,
@@ -143,7 +144,11 @@ impl SyncedFolder {
         registry.save(&record)?;
         let status_file = StatusFile::open(host, &registry.file(&id, "redb"), &names(&record))?;
         let moved = |from: &PathBuf| {
-            format!("{} was moved to {}; sync continues there.", from.display(), root.display())
+            message!(
+                "{from} was moved to {to}; sync continues there.",
+                from = from.display(),
+                to = root.display()
+            )
         };
         notices.extend(status_file.moved_from.iter().map(moved));
         let file =

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use api_client::Client;
+use api_language::Message;
 use api_sync_core::Step;
 use futures_util::future::BoxFuture;
 use node_world::World;
@@ -82,8 +83,8 @@ impl Publisher {
         }
     }
 
-    fn warn(&self, text: &str) {
-        (self.config.on_event)(Event::Warning(describe::without_commands(text)));
+    fn warn(&self, text: &Message) {
+        (self.config.on_event)(Event::Warning(text.without_commands()));
     }
 }
 
@@ -152,10 +153,11 @@ impl Frontend for Publisher {
         let is_undone = |path: &str| outcome.refusals.contains_key(path) && !lasting.contains(path);
         let mut denied = outcome.problems.iter().filter(|problem| problem.exit == Exit::NotAllowed);
         if let Some(first) = denied.find(|it| it.path.as_deref().is_some_and(is_undone)) {
-            self.warn(&first.line());
+            self.warn(&first.full_message());
         }
         if outcome.merged {
-            self.warn("The server was restored from a backup. Your files were merged with it.");
+            let text = "The server was restored from a backup. Your files were merged with it.";
+            self.warn(&text.into());
         }
         self.update(|report| {
             let progress = report.progress.filter(|_| outcome.transferring > 0);

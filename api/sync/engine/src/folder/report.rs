@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use api_language::Message;
+
 use crate::failure::SkipCause;
 use crate::folder::known::KnownFolder;
 use crate::folder::synced_change::SyncedChange;
@@ -13,9 +15,9 @@ pub struct Report {
     pub known: Option<KnownFolder>,
     pub state: SyncState,
     /// The reason for a state other than `Syncing` and `UpToDate`.
-    pub message: Option<String>,
+    pub message: Option<Message>,
     /// What the user can do about it. Neither text names a command or a flag.
-    pub hint: Option<String>,
+    pub hint: Option<Message>,
     /// When the last round ended, in milliseconds since 1970.
     pub last_sync_ms: Option<i64>,
     /// How many periodic scans of all files have ended.
@@ -96,7 +98,7 @@ pub struct Skipped {
     /// The class of `cause`.
     pub reason: SkipReason,
     pub cause: SkipCause,
-    pub message: String,
+    pub message: Message,
     /// Another local name would let it sync.
     pub can_rename: bool,
 }
@@ -136,5 +138,5 @@ impl From<SkipCause> for SkipReason {
 pub enum Event {
     Changed(SyncedChange),
     /// A sentence that the user should read, for example about changed permissions.
-    Warning(String),
+    Warning(Message),
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use api_client::Client;
+use api_language::message;
 use futures_util::future::{BoxFuture, OptionFuture, join};
 use node_base::{Duration, Timestamp, backoff};
 use node_world::{Instant, World};
@@ -368,9 +369,10 @@ impl Session {
     fn new(world: &World, mut folder: SyncedFolder, frontend: &mut dyn Frontend) -> Self {
         match Watcher::new(&folder.pair.host, folder.pair.policy) {
             Ok(watcher) => folder.pair.memory.watcher = Some(Arc::new(watcher)),
-            Err(error) => folder.notices.push(format!(
-                "Cannot watch for local changes ({error}); scanning every {} s instead.",
-                SCAN_OFTEN.as_secs()
+            Err(error) => folder.notices.push(message!(
+                "Cannot watch for local changes ({error}); scanning every {count} s instead.",
+                error,
+                count = SCAN_OFTEN.as_secs()
             )),
         }
         frontend.opened(&folder);

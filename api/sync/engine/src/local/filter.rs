@@ -5,6 +5,7 @@
 use std::borrow::Cow;
 use std::path::PathBuf;
 
+use api_language::{Message, message};
 use api_sync_core::split;
 use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
 use ignore::Match;
@@ -128,16 +129,16 @@ impl Selection {
     }
 
     /// Adds the patterns of an ignore file. Returns what is wrong with the lines that were skipped.
-    pub fn ignore(&mut self, text: &str) -> Vec<String> {
+    pub fn ignore(&mut self, text: &str) -> Vec<Message> {
         let (mut builder, mut errors) = (GitignoreBuilder::new("."), Vec::new());
         for (at, line) in normalised(text.trim_start_matches('\u{feff}')).lines().enumerate() {
             if let Err(error) = builder.add_line(None, line) {
-                errors.push(format!("line {} is skipped: {error}", at + 1));
+                errors.push(message!("line {count} is skipped: {error}", count = at + 1, error));
             }
         }
         match builder.build() {
             Ok(ignored) => self.ignored = Some(ignored),
-            Err(error) => errors.push(format!("it has no effect: {error}")),
+            Err(error) => errors.push(message!("it has no effect: {error}", error)),
         }
         errors
     }

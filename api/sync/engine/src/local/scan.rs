@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use api_language::Message;
 use api_sync_core::{Local, LocalFile, NotHere, rename, split};
 use node_base::{Name, NamePolicy};
 
-use crate::failure::{Failure, SkipCause};
+use crate::failure::{Failure, SkipCause, skip_message};
 use crate::host::Host;
 use crate::local::disk::{Entry, Kind, Seen};
 use crate::local::filter::Selection;
@@ -52,7 +53,7 @@ pub struct Excluded {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeftAlone {
     pub path: String,
-    pub reason: String,
+    pub reason: Message,
     pub cause: SkipCause,
 }
 
@@ -177,7 +178,7 @@ impl Scan {
     }
 
     fn skip(&mut self, path: String, cause: SkipCause, reason: &str) {
-        self.left_alone.push(LeftAlone { path, reason: reason.to_owned(), cause });
+        self.left_alone.push(LeftAlone { path, reason: reason.into(), cause });
     }
 
     /// Adds one entry.
@@ -223,7 +224,7 @@ impl Scan {
             // Which of them was in step cannot be told: neither is.
             self.block(&path);
             let other = path_of(parent, self.spellings.get(&path).unwrap_or(&name));
-            let reason = NotHere::Clash(other).to_string();
+            let reason = skip_message(&NotHere::Clash(other), &path, policy);
             let path = path_of(parent, &on_disk);
             self.left_alone.push(LeftAlone { path, reason, cause: SkipCause::NameClash });
             return;

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use api_language::message;
 use api_sync_core::split;
 use api_types::v1::folders::ROOT;
 use api_types::v1::predecessors::{
@@ -33,7 +34,7 @@ pub(super) async fn send(
         }
     }
     let refusal = |path: String, detail: &str, exit| {
-        (path.clone(), TransferError::Rejected { path, detail: detail.to_owned(), exit })
+        (path.clone(), TransferError::rejected(path, detail, exit))
     };
     let declaration = |(path, origin): &(String, Origin)| PredecessorDeclaration {
         parent_id: executor.above(path).filter(|id| id != ROOT),
@@ -77,15 +78,26 @@ pub(super) async fn send(
 /// Reports the restrictions that the user may not expect.
 fn report(executor: &Executor<'_>, path: &str, origin: &Origin) {
     if origin.ids.is_empty() {
-        executor.engine.warn(format!(
+        let warning = message!(
+            "{path} is private to you, because the server no longer has the restrictions that \
+             applied to it. Give others access in the web app",
+            path
+        );
+        executor.engine.warn(warning.in_terminal(format!(
             "{path} is private to you, because the server no longer has the restrictions that \
              applied to it. Give others access with `scaidrive acl`"
-        ));
+        )));
     } else if origin.is_guess {
-        executor.engine.warn(format!(
+        let warning = message!(
+            "{path} gets the restrictions of the former {origin}, which it may replace. Review \
+             them in the web app",
+            path,
+            origin = origin.path
+        );
+        executor.engine.warn(warning.in_terminal(format!(
             "{path} gets the restrictions of the former {}, which it may replace. Review them \
              with `scaidrive acl`",
             origin.path
-        ));
+        )));
     }
 }

@@ -8,6 +8,7 @@ use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use api_language::message;
 use api_sync_core::{Base, Inode, Local, Remote, Step, join, split};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::ROOT;
@@ -87,7 +88,7 @@ impl Done {
             failure.hint = Some(
                 "your local changes are kept. Ask an admin of the share for write permission, or \
                  move them out of the synced folder to get the server's version back"
-                    .to_owned(),
+                    .into(),
             );
         }
     }
@@ -288,9 +289,10 @@ impl<'a> Executor<'a> {
     async fn declare_drafts(&mut self) -> Result<(), Failure> {
         let drafts = std::mem::take(&mut self.round.protection.existing);
         for path in declare::send(self, drafts).await?.keys() {
-            self.engine.warn(format!(
+            self.engine.warn(message!(
                 "the temporary file {path} could not be restricted like its document. Purge it \
-                 from the share's trash"
+                 from the share's trash",
+                path
             ));
         }
         Ok(())
@@ -349,9 +351,9 @@ impl<'a> Executor<'a> {
         let TransferError::Rejected { detail, exit: Exit::NotAllowed, .. } = &error else {
             return self.fail(&path, error);
         };
-        let detail = detail.trim_end_matches('.').to_owned();
+        let detail = detail.without_full_stop();
         let cause = Cause::DeletionDenied { path: path.clone(), detail };
-        self.done.refusals.insert(path.clone(), cause.to_string());
+        self.done.refusals.insert(path.clone(), cause.message().to_string());
         self.done.problems.push(Failure::from(cause).about(&path));
         self.edits.push(Edit::Forget { path });
     }

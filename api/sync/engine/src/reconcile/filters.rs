@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use api_language::message;
 use api_sync_core::{Base, Inode, Step, rename, split};
 use node_base::sha256;
 
@@ -165,7 +166,10 @@ pub(super) fn follow_moves(
     }
     let mut filters = state.filters()?;
     for path in excluded.keys() {
-        engine.warn(format!("{path} stays excluded on this device after the move of its folder"));
+        engine.warn(message!(
+            "{path} stays excluded on this device after the move of its folder",
+            path
+        ));
         filters.exclude.push(unchecked::pattern_for(path));
         filters.followed.push(unchecked::pattern_for(path));
     }

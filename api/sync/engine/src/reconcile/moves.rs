@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
 
+use api_language::message;
 use api_sync_core::{Arrangement, Base, Inode, Step, StepSubject, is_within, join, split};
 use api_types::v1::Item;
 use node_base::limits::BATCH_ITEMS_MAX;
@@ -220,11 +221,15 @@ impl MoveFailures {
         let mut failure = error.of(step.path());
         if is_refused && !is_repeated {
             self.refused.extend(owners.iter().cloned());
+            let unnamed = failure.message.without_subject(step.path());
+            let reason = unnamed.as_ref().unwrap_or(&failure.message).without_full_stop();
             let undone = match step {
-                Step::MoveRemote { from, .. } => format!("the move from {from} was undone"),
-                _ => "what you moved into it was moved back".to_owned(),
+                Step::MoveRemote { from, .. } => {
+                    message!("{reason}; the move from {from} was undone", reason, from)
+                }
+                _ => message!("{reason}; what you moved into it was moved back", reason),
             };
-            failure.message = format!("{}; {undone}", failure.message.trim_end_matches('.'));
+            failure.message = if unnamed.is_some() { undone.about(step.path()) } else { undone };
             if failure.exit == Exit::NotAllowed {
                 failure = failure.hint(
                     "your files are kept under their old names. To move them, ask an admin of the \

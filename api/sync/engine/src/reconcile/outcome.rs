@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use api_language::Message;
 use api_sync_core::{Plan, Step};
 use node_base::Duration;
 
@@ -15,7 +16,7 @@ pub struct Outcome {
     pub left_alone: Vec<LeftAlone>,
     pub problems: Vec<Failure>,
     /// Changes of permissions that the user should review.
-    pub warnings: BTreeSet<String>,
+    pub warnings: BTreeSet<Message>,
     pub held: HeldDeletions,
     /// The server was restored from a backup, and both sides were merged.
     pub merged: bool,

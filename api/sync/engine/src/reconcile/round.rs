@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use api_language::message;
 use api_sync_core::{Remote, Trees, folded, is_within};
 use node_base::Timestamp;
 
@@ -88,7 +89,11 @@ pub(super) async fn first(
     (round.is_first, round.is_sliced) = (true, comparison.has_more());
     for path in &filters.newly_elsewhere {
         let folder = filters.elsewhere[path].display();
-        engine.warn(format!("{path} is left out here, because it is already synced at {folder}"));
+        engine.warn(message!(
+            "{path} is left out here, because it is already synced at {folder}",
+            path,
+            folder
+        ));
     }
     round.neighbours = filters.elsewhere;
     let notes = comparison.index.notes();
@@ -193,8 +198,7 @@ impl Round {
         let paths: BTreeSet<String> = self.left_elsewhere.iter().filter(is_new).cloned().collect();
         self.leave_out(&paths);
         let reason = "a shared item has this name, and is synced in another folder";
-        let note =
-            |path| LeftAlone { path, reason: reason.to_owned(), cause: SkipCause::NameTaken };
+        let note = |path| LeftAlone { path, reason: reason.into(), cause: SkipCause::NameTaken };
         paths.into_iter().map(note).collect()
     }
 

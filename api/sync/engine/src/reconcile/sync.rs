@@ -20,7 +20,7 @@ use api_types::v1::conflicts::Strategy;
 use futures_util::future::BoxFuture;
 use node_base::{Duration, Timestamp};
 
-use crate::failure::Failure;
+use crate::failure::{Failure, skip_message};
 use crate::host::{Host, Platform};
 use crate::local::disk::{self, Habits};
 use crate::local::filter::IGNORE_FILE;
@@ -624,8 +624,8 @@ impl<'a> Run<'a> {
         }
         self.unread.extend_from_slice(&round.scan.problems);
         outcome.left_alone.extend(skipped.into_iter().map(|Skipped { path, reason }| LeftAlone {
+            reason: skip_message(&reason, &path, self.pair.policy),
             path,
-            reason: reason.to_string(),
             cause: (&reason).into(),
         }));
         outcome.left_alone.sort_by(|a, b| a.path.cmp(&b.path));

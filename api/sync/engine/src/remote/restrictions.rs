@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_client::{CallError, Client};
 use api_types::v1::ResourceType;
 use api_types::v1::permissions::AceType;
+use api_types::v1::reason::UPGRADE_PENDING;
 use api_types::v1::restrictions::{RestrictionScope, RestrictionsQuery};
 use futures_util::{StreamExt, TryStreamExt, stream};
 
@@ -216,7 +217,6 @@ pub(crate) async fn list(
 
 /// Returns whether the server, or a node of its cluster, is too old for a request.
 pub(crate) fn is_unsupported(error: &CallError) -> bool {
-    // The refusal for a low feature level has no error code of its own.
-    let is_mixed = error.status() == Some(503) && error.to_string().contains("are upgraded");
+    let is_mixed = error.reason().name == UPGRADE_PENDING;
     error.is_unknown_route() || error.status() == Some(405) || is_mixed
 }

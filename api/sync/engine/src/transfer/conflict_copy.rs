@@ -53,11 +53,11 @@ pub async fn send(
     engine.intend(vec![intent::upload(source, target, &chunks, None)]).await?;
     let applied = device.apply(&engine.client, Strategy::KeepBoth, vec![change]).await;
     let result = match applied.map(|mut results| results.pop()) {
-        Ok(Some(result)) if result.status != ApplyStatus::Rejected => result,
+        Ok(Some(result)) if result.value.status != ApplyStatus::Rejected => result.value,
         other => {
             upload::abandon(engine, &session).await;
-            let error = other?.and_then(|result| result.error);
-            return Err(TransferError::of_item(&source.path, error));
+            let (error, reason) = other?.map_or((None, None), |it| (it.value.error, it.reason));
+            return Err(TransferError::of_item(&source.path, error, reason));
         }
     };
     engine.count_file(source.stamp.size);

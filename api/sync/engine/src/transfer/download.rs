@@ -19,7 +19,7 @@ use node_base::hash::LANES_MAX;
 use node_base::{Sha256, Timestamp, limits, sha256, sha256_each};
 use node_os::uncached::Stretch;
 
-use crate::failure::Exit;
+use crate::failure::{Exit, call_message};
 use crate::host::Host;
 use crate::local::disk::{Part, Reader, Seen};
 use crate::state::Chunk;
@@ -136,7 +136,8 @@ fn blame(wanted: &Wanted, error: TransferError) -> TransferError {
     match error {
         TransferError::Call(error) if error.is_transient() => TransferError::Rejected {
             path: wanted.path.clone(),
-            detail: error.to_string(),
+            detail: call_message(&error),
+            reason: Box::new(error.reason()),
             exit: Exit::Unavailable,
         },
         error => error,

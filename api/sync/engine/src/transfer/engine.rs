@@ -6,10 +6,12 @@ use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use api_client::{CallError, Client, Machine, Traffic};
+use api_client::{CallError, Client, Machine, Traffic, reason_from_released_wording};
+use api_language::Message;
 use api_sync_core::Step;
 use api_types::v1::conflicts::Conflict;
 use api_types::v1::error::{ErrorCode, ItemError};
+use api_types::v1::reason::Reason;
 use node_base::{Duration, Sha256};
 use node_world::{Instant, World};
 use serde::Serialize;
@@ -129,7 +131,7 @@ pub struct Engine {
     raised: Arc<Mutex<Vec<String>>>,
     /// The conflict copies that this run made, with the paths of their originals.
     copies: Arc<Mutex<BTreeMap<String, String>>>,
-    warnings: Arc<Mutex<BTreeSet<String>>>,
+    warnings: Arc<Mutex<BTreeSet<Message>>>,
     started: Instant,
 }
 
@@ -222,11 +224,11 @@ impl Engine {
     }
 
     /// Adds a warning to the run's report.
-    pub fn warn(&self, text: String) {
+    pub fn warn(&self, text: Message) {
         self.warnings.lock().unwrap_or_else(PoisonError::into_inner).insert(text);
     }
 
-    pub fn take_warnings(&self) -> BTreeSet<String> {
+    pub fn take_warnings(&self) -> BTreeSet<Message> {
         std::mem::take(&mut self.warnings.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
@@ -402,9 +404,12 @@ impl TransferError {
 
 impl TransferError {
     /// The error of one entry of a batch.
-    pub fn of_item(path: &str, error: Option<ItemError>) -> Self {
+    pub fn of_item(path: &str, error: Option<ItemError>, reason: Option<Reason>) -> Self {
         let path = path.to_owned();
         let Some(ItemError { code, detail }) = error else { return Self::NotAsAnnounced(path) };
+        let reason =
+            Box::new(reason.unwrap_or_else(|| reason_from_released_wording(code, &detail)));
+        let detail = failure::server_message(&reason, detail);
         match code {
             ErrorCode::NameConflict => Self::NameTaken(path),
             ErrorCode::VersionConflict | ErrorCode::NotFound | ErrorCode::Trashed => {
@@ -412,16 +417,15 @@ impl TransferError {
             }
             // A job or another user's lock holds the item for a while, or a suspension began.
             ErrorCode::AlreadyRunning | ErrorCode::AuthzUserSuspended => {
-                Self::Rejected { path, detail, exit: Exit::Unavailable }
+                Self::Rejected { path, detail, reason, exit: Exit::Unavailable }
             }
-            _ => Self::Rejected { path, detail, exit: failure::exit_of_item(code) },
+            _ => Self::Rejected { path, detail, reason, exit: failure::exit_of_item(code) },
         }
     }
 
     /// There is no room on the server for a file.
     pub fn no_room(path: String) -> Self {
-        let detail = "it exceeds the quota".to_owned();
-        Self::Rejected { path, detail, exit: Exit::Quota }
+        Self::rejected(path, "it exceeds the quota", Exit::Quota)
     }
 
     /// Whether a quota has no room.
@@ -471,24 +475,24 @@ impl From<TransferError> for Failure {
             TransferError::Rejected { exit, .. } => {
                 // An entry of a batch has no status of its own.
                 let status = (exit == Exit::Unavailable).then_some(423);
-                let failure = Self { status, ..Self::new(exit, error.to_string()) };
-                let hint = failure::quota_hint(&error.to_string());
+                let failure = Self { status, ..Self::new(exit, error.message()) };
+                let hint = failure::quota_hint(&error.reason());
                 if exit == Exit::Quota { failure.hint(hint) } else { failure }
             }
             TransferError::ChangedHere(_) | TransferError::ChangedThere(_) => {
-                Self::new(Exit::Conflict, error.to_string()).hint("run the command again")
+                Self::new(Exit::Conflict, error.message()).hint("run the command again")
             }
             TransferError::NameTaken(_) => Self {
                 status: Some(409),
-                ..Self::new(Exit::Conflict, error.to_string())
+                ..Self::new(Exit::Conflict, error.message())
             }
             .hint(
                 "your local files are kept. Rename them, or ask an admin of the share for access",
             ),
-            TransferError::Unseen(_) => Self::new(Exit::NotAllowed, error.to_string()),
-            TransferError::NoFolder(_) => Self::new(Exit::Failed, error.to_string()),
+            TransferError::Unseen(_) => Self::new(Exit::NotAllowed, error.message()),
+            TransferError::NoFolder(_) => Self::new(Exit::Failed, error.message()),
             TransferError::NotAsAnnounced(_) | TransferError::Ended(_) => {
-                Self::new(Exit::Failed, error.to_string()).hint("run the command again")
+                Self::new(Exit::Failed, error.message()).hint("run the command again")
             }
         };
         failure.with_cause(Cause::Transfer(error))

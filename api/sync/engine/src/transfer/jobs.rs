@@ -263,14 +263,14 @@ fn refused_together(
     // What befell the request need not befall each file in it: they are tried again.
     let is_lasting = error.is_refusal() || error.is_quota();
     let exit = if is_lasting { exit_of(&error) } else { Exit::Unavailable };
-    let detail = error.to_string();
+    let (detail, reason) = (error.message(), Box::new(error.reason()));
     let ends = error.ends_the_run();
     let mut results: Vec<_> = steps
         .into_iter()
         .map(|step| {
             let path = step.path().to_owned();
-            let detail = detail.clone();
-            (step, Err(TransferError::Rejected { path, detail, exit }))
+            let (detail, reason) = (detail.clone(), reason.clone());
+            (step, Err(TransferError::Rejected { path, detail, reason, exit }))
         })
         .collect();
     // One of them carries the error itself, so that what ends the run is seen as that.

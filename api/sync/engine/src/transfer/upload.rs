@@ -585,7 +585,7 @@ async fn send_batch(engine: Engine, path: String, batch: Batch) -> Result<(), Tr
                 return Err(TransferError::ChangedHere(path));
             }
             let detail = error.map(|error| error.detail.clone()).unwrap_or_default();
-            return Err(TransferError::Rejected { path, detail, exit: Exit::Failed });
+            return Err(TransferError::rejected(path, detail, Exit::Failed));
         }
     }
     engine.count_sent(chunks);

@@ -15,9 +15,9 @@ export interface StoredText {
 export class SaveRejected extends UserError {
   readonly code: ErrorCode;
 
-  constructor({ code, detail }: Schemas['ItemError']) {
-    super(describeError(code, detail));
-    this.code = code;
+  constructor(error: Schemas['ItemError']) {
+    super(describeError(error, error.detail));
+    this.code = error.code;
   }
 }
 

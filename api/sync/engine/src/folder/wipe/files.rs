@@ -221,6 +221,6 @@ impl Walk<'_> {
     }
 
     fn fail(&mut self, failure: &Failure) {
-        self.result.problem.get_or_insert_with(|| failure.line());
+        self.result.problem.get_or_insert_with(|| failure.full_message());
     }
 }

@@ -11,6 +11,7 @@ pub mod lost;
 
 use std::path::{Path, PathBuf};
 
+use api_language::Message;
 use api_types::v1::devices::SyncedVersion;
 use serde::{Deserialize, Serialize};
 
@@ -46,7 +47,7 @@ pub struct FolderWipe {
     /// The first of the kept files.
     pub kept_paths: Vec<String>,
     /// Why the folder, or a part of it, could not be examined.
-    pub problem: Option<String>,
+    pub problem: Option<Message>,
 }
 
 /// Records whose a folder is. `servers` apply if an earlier release recorded none.
@@ -147,7 +148,7 @@ pub fn run(
             folder: record
                 .root()
                 .map_or_else(|| record.place.clone(), |it| it.display().to_string()),
-            problem: Some(failure.line()),
+            problem: Some(failure.full_message()),
             ..FolderWipe::default()
         });
         let is_finished = result.problem.is_none();

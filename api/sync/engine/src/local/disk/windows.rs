@@ -3,14 +3,10 @@
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
+use api_language::message;
 use api_sync_core::folded;
 
 use crate::host::{Host, Platform};
-
-/// The cause of an error of the kind [`ErrorKind::InvalidFilename`].
-#[derive(Debug, thiserror::Error)]
-#[error("Windows uses '{0}' as the short name of another item; rename it on the server")]
-struct ShortNameTaken(String);
 
 /// Whether this may be the 8.3 alias of another name, to which filters do not apply.
 pub(crate) fn is_short_name(name: &str) -> bool {
@@ -30,7 +26,11 @@ impl Host {
                 let (key, names) =
                     (folded(name), self.files().names(item.parent().unwrap_or(item))?);
                 if !names.flatten().any(|(listed, _)| folded(&listed.to_string_lossy()) == key) {
-                    let cause = ShortNameTaken(name.to_owned());
+                    let cause = message!(
+                        "Windows uses '{name}' as the short name of another item; rename it on \
+                         the server",
+                        name
+                    );
                     return Err(io::Error::new(ErrorKind::InvalidFilename, cause));
                 }
             }

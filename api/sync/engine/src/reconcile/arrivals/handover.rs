@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use api_client::CallError;
+use api_language::message;
 use api_sync_core::{Base, BaseFile, RemoteFile, join, split};
 use futures_util::future::try_join_all;
 
@@ -178,10 +179,12 @@ impl Arrivals<'_> {
         let Adoption { claims, entries, unseen, .. } = adoption;
         for (top, paths) in unseen {
             let Some(first) = paths.first() else { continue };
-            engine.warn(format!(
-                "{top} was moved with items that this device did not sync, such as {first} ({} in \
-                 all). If they should not be here, move them back",
-                paths.len()
+            engine.warn(message!(
+                "{top} was moved with items that this device did not sync, such as {first} \
+                 ({count} in all). If they should not be here, move them back",
+                top,
+                first,
+                count = paths.len()
             ));
         }
         let mut edits = Vec::new();

@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use api_client::{CallError, Client};
+use api_language::message;
 use api_sync_core::{Inode, Step};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::{FolderQuery, Target};
@@ -14,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::trace::Trace;
 use super::{IN_FLIGHT, lock_share};
-use crate::failure::{Failure, item_status};
+use crate::failure::{Failure, call_message, item_status};
 use crate::state::StateError;
 use crate::state::ledger::Ledger;
 use crate::transfer::engine::Engine;
@@ -205,9 +206,11 @@ impl Claims {
         self.items.remove(trace.id());
         let earlier = self.refused.get(trace.id()).map(|it| it.since);
         if earlier.is_none() {
-            engine.warn(format!(
+            engine.warn(message!(
                 "{path} can only be uploaded as a new item, without its versions and links, \
-                 because the server refused to move it: {error}"
+                 because the server refused to move it: {error}",
+                path,
+                error = call_message(error)
             ));
         }
         if !trace.is_own {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_client::{CallError, Client};
+use api_language::message;
 use api_sync_core::{Cause, Departure, Trees, is_within};
 use api_types::v1::folders::FolderQuery;
 use node_base::limits::DEPTH_MAX;
@@ -73,12 +74,19 @@ pub(super) async fn inherit(
         history.add(departure.held_by(&trees.local[path]), Vec::new());
         if !is_within(&warned, path) {
             warned.insert(path.to_owned());
-            engine.warn(format!(
+            let warning = message!(
+                "{path} gets the restrictions of {origin} in {place}, which it seems to come \
+                 from. Review them in the web app",
+                path,
+                origin = row.path,
+                place = owner.root.display()
+            );
+            engine.warn(warning.in_terminal(format!(
                 "{path} gets the restrictions of {} in {}, which it seems to come from. Review \
                  them with `scaidrive acl`",
                 row.path,
                 owner.root.display()
-            ));
+            )));
         }
     }
     Ok(())

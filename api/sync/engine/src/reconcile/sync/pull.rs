@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use api_client::Client;
+use api_language::message;
 use futures_util::future::{OptionFuture, join3};
 use node_base::Duration;
 
@@ -60,10 +61,15 @@ impl Run<'_> {
         if is_restored {
             for id in restrictions.lost() {
                 let Some(path) = pull.tree.path(id)?.filter(|it| !it.is_empty()) else { continue };
-                self.engine.warn(format!(
+                let warning = message!(
+                    "the restore undid a change to the restrictions of {path}. Set them again in \
+                     the web app",
+                    path
+                );
+                self.engine.warn(warning.in_terminal(format!(
                     "the restore undid a change to the restrictions of {path}. Set them again \
                      with `scaidrive acl`"
-                ));
+                )));
             }
             self.restored_over.extend(self.state.base()?);
             if restrictions.is_unlisted() {

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::PoisonError;
 
+use api_language::message;
 use api_sync_core::{Options, Step, leave_out_names};
 use node_base::Duration;
 
@@ -30,7 +31,7 @@ impl Run<'_> {
     ) -> Result<Progress, Failure> {
         let (engine, pair, state) = (self.engine, self.pair, self.state);
         let is_other = |path: &&String| *path != name && !path.contains(CONFLICT_MARK);
-        let reason = format!("only {name} is synced in this folder");
+        let reason = message!("only {name} is synced in this folder", name);
         let note = |path: &String| LeftAlone {
             path: path.clone(),
             reason: reason.clone(),
@@ -56,9 +57,10 @@ impl Run<'_> {
         let mut plan = deletions::plan(engine, pair, &round.trees, options).await;
         plan.steps.retain(concerns_only_content);
         if plan.steps.iter().any(|step| matches!(step, Step::KeepBeside { .. })) {
-            engine.warn(format!(
+            engine.warn(message!(
                 "{name} was changed on both sides. Your version is a conflict copy beside it, on \
-                 this computer only"
+                 this computer only",
+                name
             ));
         }
         self.report(&round, &plan, skipped);
@@ -83,9 +85,10 @@ impl Run<'_> {
             round.leave_out(&BTreeSet::from([name.to_owned()]));
         } else {
             round.trees.base.remove(name);
-            self.engine.warn(format!(
-                "{name} is shared with you, so it is downloaded again and not deleted for others. \
-                 To remove it from this computer, stop syncing its folder"
+            self.engine.warn(message!(
+                "{name} is shared with you, so it is downloaded again and not deleted for \
+                 others. To remove it from this computer, stop syncing its folder",
+                name
             ));
         }
     }

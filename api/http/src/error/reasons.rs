@@ -1,0 +1,133 @@
+//! Chooses the reason of an error. A parameter never reveals more than the message does.
+
+use api_ops::OpError;
+use api_ops::meta::Refusal;
+use api_ops::meta::outcome::{Expired, Invalid, Noun};
+use api_ops::meta::table::guest::GuestRefusal;
+use api_types::v1::reason::{self, Reason};
+use serde_json::{Map, Value, json};
+
+/// Missing resources, quotas and links get their reasons together with their messages.
+pub(super) fn of_refusal(refusal: &Refusal) -> Reason {
+    Reason::new(match refusal {
+        Refusal::Invalid { reason: Invalid::Name(rule), .. } => {
+            return Reason::new(reason::INVALID_NAME).with("rule", rule.as_str());
+        }
+        Refusal::FileTooLarge { limit } => {
+            return Reason::new(reason::FILE_TOO_LARGE).with("limit_bytes", *limit);
+        }
+        Refusal::FileLocked { holder, until } => {
+            let locked = Reason::new(reason::FILE_LOCKED).with("holder", holder.as_deref());
+            return locked.with("until", until.to_string());
+        }
+        Refusal::LevelTooLow { .. } => reason::UPGRADE_PENDING,
+        Refusal::Locked => reason::JOB_RUNNING,
+        Refusal::Invalid { reason: Invalid::Email, .. } => reason::INVALID_EMAIL,
+        Refusal::NameConflict { .. } => reason::NAME_TAKEN,
+        Refusal::VersionConflict { .. } => reason::VERSION_OUTDATED,
+        Refusal::Trashed => reason::IN_TRASH,
+        Refusal::PermissionDenied => reason::ACCESS_DENIED,
+        Refusal::PermissionsMirrored
+        | Refusal::RestrictionAboveMirror
+        | Refusal::MoveChangesMirroredPermissions => reason::PERMISSIONS_MIRRORED,
+        Refusal::MoveOutOfShare => reason::MOVE_OUT_OF_SHARE,
+        Refusal::Suspended => reason::ACCOUNT_SUSPENDED,
+        Refusal::CredentialEnded => reason::CREDENTIAL_ENDED,
+        Refusal::SignedOut => reason::SIGNED_OUT,
+        Refusal::PasswordChanged => reason::PASSWORD_CHANGED,
+        Refusal::Expired(Expired::Grant) => reason::SIGN_IN_EXPIRED,
+        Refusal::Guest(GuestRefusal::SharingOff) => reason::GUESTS_DISABLED,
+        Refusal::Guest(GuestRefusal::Expired) => reason::GUEST_EXPIRED,
+        Refusal::Guest(GuestRefusal::NotAllowed) => reason::GUEST_NOT_ALLOWED,
+        Refusal::Guest(GuestRefusal::ContentBlocked) => reason::GUEST_CONTENT_BLOCKED,
+        Refusal::ChunksGone { .. } | Refusal::WriterClosed => reason::UPLOAD_INTERRUPTED,
+        _ => reason::UNSPECIFIED,
+    })
+}
+
+pub(super) fn of_outage(error: &OpError) -> Reason {
+    Reason::new(match error {
+        OpError::Unavailable { .. } => reason::NO_QUORUM,
+        OpError::DrivesFull => reason::DRIVES_FULL,
+        OpError::Unreadable(_) if error.is_content_lost() => reason::CONTENT_LOST,
+        OpError::Unreadable(_) => reason::TOO_FEW_SHARDS,
+        OpError::Unstored(_) => reason::TOO_FEW_DRIVES,
+        OpError::KeyUnavailable(_) => reason::KEY_UNAVAILABLE,
+        _ => reason::UNSPECIFIED,
+    })
+}
+
+pub(super) const fn resource(noun: Noun) -> Option<&'static str> {
+    match noun {
+        Noun::Share => Some("share"),
+        Noun::Folder => Some("folder"),
+        Noun::File => Some("file"),
+        _ => None,
+    }
+}
+
+/// Adds `reason` and `params` to the error schemas of an OpenAPI document.
+pub fn document_reasons(schemas: &mut Map<String, Value>) {
+    for name in ["ErrorInfo", "ItemError", "JobError"] {
+        let Some(schema) = schemas.get_mut(name) else { continue };
+        schema["properties"]["reason"] = json!({
+            "type": "string",
+            "description": "The cause, such as `file_locked`. For an unknown one, use `code`.",
+        });
+        schema["properties"]["params"] = json!({
+            "type": "object",
+            "additionalProperties": true,
+            "description": "The values that belong to `reason`. Any of them may be absent.",
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use api_ops::meta::Refusal;
+    use api_ops::meta::outcome::{Filled, QuotaLevel};
+    use api_types::v1::error::{ErrorBody, ErrorCode};
+    use api_types::v1::reason::{ItemResults, WithReason};
+    use api_types::v1::uploads::{ChunkResult, ChunkResults, ChunkStatus};
+    use serde_json::{Value, json};
+
+    use crate::error::ApiError;
+
+    fn full_share() -> ApiError {
+        let filled = Some(Filled { used_bytes: 7, limit_bytes: 10 });
+        Refusal::QuotaExceeded { level: QuotaLevel::Share, filled }.into()
+    }
+
+    fn response(error: &ApiError) -> Value {
+        serde_json::from_slice(&error.to_json("r", None)).unwrap()
+    }
+
+    #[test]
+    fn responses_and_batch_items_have_reasons_and_fit_the_released_types() {
+        let quota =
+            json!({"level": "share", "trash_helps": true, "free_bytes": 3, "limit_bytes": 10});
+        let too_large = Refusal::FileTooLarge { limit: 5 };
+        for (error, name, params) in [
+            (full_share(), "quota_exceeded", quota),
+            (too_large.into(), "file_too_large", json!({"limit_bytes": 5})),
+            (Refusal::RestrictionAboveMirror.into(), "permissions_mirrored", Value::Null),
+            (Refusal::Cycle.into(), "unspecified", Value::Null),
+        ] {
+            let (body, (error, reason)) = (response(&error), error.into_item());
+            let item = ChunkResult { index: 0, status: ChunkStatus::Rejected, error: Some(error) };
+            let batch = json!(ItemResults::new(vec![WithReason::new(item.clone(), Some(reason))]));
+            for error in [&body["error"], &batch["results"][0]["error"]] {
+                assert_eq!((&error["reason"], &error["params"]), (&json!(name), &params));
+            }
+            assert_eq!(serde_json::from_value::<ErrorBody>(body).unwrap().error.request_id, "r");
+            assert_eq!(serde_json::from_value::<ChunkResults>(batch).unwrap().results, [item]);
+        }
+    }
+
+    #[test]
+    fn a_message_that_hides_figures_hides_the_parameters_too() {
+        let body = response(&full_share().reword(ErrorCode::QuotaExceeded, "No room."));
+        assert_eq!(body["error"]["reason"], "quota_exceeded");
+        assert_eq!(body["error"].get("params"), None);
+    }
+}

@@ -1,0 +1,194 @@
+//! The causes of errors, for programs. Unlike the list of codes, the list of reasons is open.
+//!
+//! In JSON, `reason` and `params` are beside an error's `code`. Programs construct the error
+//! structs field by field, so those cannot grow, and [`WithReason`] adds the two from outside.
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
+use serde_json::{Map, Value};
+
+/// The code says all that is known. A later version may give a specific reason.
+pub const UNSPECIFIED: &str = "unspecified";
+/// The server has no such route.
+pub const UNKNOWN_ROUTE: &str = "unknown_route";
+/// The feature waits until all nodes are upgraded.
+pub const UPGRADE_PENDING: &str = "upgrade_pending";
+/// The `resource` does not exist or is hidden.
+pub const NOT_FOUND: &str = "not_found";
+/// A quota has no room.
+pub const QUOTA_EXCEEDED: &str = "quota_exceeded";
+/// The file has more than `limit_bytes`.
+pub const FILE_TOO_LARGE: &str = "file_too_large";
+/// A lock lasts `until` a time. `holder` names its user, if the caller may know.
+pub const FILE_LOCKED: &str = "file_locked";
+/// A job holds the item.
+pub const JOB_RUNNING: &str = "job_running";
+/// The name breaks a `rule`, which is English text for display.
+pub const INVALID_NAME: &str = "invalid_name";
+/// An e-mail address is malformed.
+pub const INVALID_EMAIL: &str = "invalid_email";
+/// The password that confirms a change is wrong.
+pub const WRONG_PASSWORD: &str = "wrong_password";
+/// Another item has the name.
+pub const NAME_TAKEN: &str = "name_taken";
+/// The file has changed since the base version.
+pub const VERSION_OUTDATED: &str = "version_outdated";
+/// The item, its folder or its share is in the trash.
+pub const IN_TRASH: &str = "in_trash";
+/// The caller's role or an ACL entry does not allow this.
+pub const ACCESS_DENIED: &str = "access_denied";
+/// A connector imports the permissions, so no role can change them.
+pub const PERMISSIONS_MIRRORED: &str = "permissions_mirrored";
+/// A shared item cannot leave its owner's share.
+pub const MOVE_OUT_OF_SHARE: &str = "move_out_of_share";
+/// The account is suspended.
+pub const ACCOUNT_SUSPENDED: &str = "account_suspended";
+/// The API key or app password is unknown, revoked or expired.
+pub const CREDENTIAL_ENDED: &str = "credential_ended";
+/// The device was signed out.
+pub const SIGNED_OUT: &str = "signed_out";
+/// The password has changed since the sign-in.
+pub const PASSWORD_CHANGED: &str = "password_changed";
+/// The sign-in has expired.
+pub const SIGN_IN_EXPIRED: &str = "sign_in_expired";
+/// The tenant has turned off guest access.
+pub const GUESTS_DISABLED: &str = "guests_disabled";
+/// The guest account has expired.
+pub const GUEST_EXPIRED: &str = "guest_expired";
+/// Guests cannot do this.
+pub const GUEST_NOT_ALLOWED: &str = "guest_not_allowed";
+/// A content rule keeps the file from guests.
+pub const GUEST_CONTENT_BLOCKED: &str = "guest_content_blocked";
+/// The link has expired.
+pub const LINK_EXPIRED: &str = "link_expired";
+/// The link has reached a limit on its use.
+pub const LINK_LIMIT_REACHED: &str = "link_limit_reached";
+/// The content must be uploaded again.
+pub const UPLOAD_INTERRUPTED: &str = "upload_interrupted";
+/// The cluster has no leader or quorum.
+pub const NO_QUORUM: &str = "no_quorum";
+/// The server's drives are full.
+pub const DRIVES_FULL: &str = "drives_full";
+/// Too few drives are available to store content.
+pub const TOO_FEW_DRIVES: &str = "too_few_drives";
+/// Too few shards are available to read the content.
+pub const TOO_FEW_SHARDS: &str = "too_few_shards";
+/// The content is lost.
+pub const CONTENT_LOST: &str = "content_lost";
+/// The server cannot get its encryption key.
+pub const KEY_UNAVAILABLE: &str = "key_unavailable";
+
+/// The cause of an error, and the values that its message mentions.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Reason {
+    /// A constant of this module, or a name that a later server has added.
+    #[serde(rename = "reason")]
+    pub name: String,
+    /// Any parameter may be absent.
+    #[serde(default, skip_serializing_if = "Map::is_empty")]
+    pub params: Map<String, Value>,
+}
+
+impl Default for Reason {
+    fn default() -> Self {
+        Self::new(UNSPECIFIED)
+    }
+}
+
+impl Reason {
+    /// Creates a reason without parameters.
+    pub fn new(name: &str) -> Self {
+        Self { name: name.to_owned(), params: Map::new() }
+    }
+
+    /// Adds a parameter, unless its value is `None`.
+    #[must_use]
+    pub fn with(mut self, param: &str, value: impl Into<Value>) -> Self {
+        let value = value.into();
+        if !value.is_null() {
+            self.params.insert(param.to_owned(), value);
+        }
+        self
+    }
+
+    /// Returns a parameter if it is a string.
+    pub fn text(&self, param: &str) -> Option<&str> {
+        self.params.get(param)?.as_str()
+    }
+
+    /// Returns a parameter if it is an unsigned integer.
+    pub fn number(&self, param: &str) -> Option<u64> {
+        self.params.get(param)?.as_u64()
+    }
+
+    /// Returns a parameter if it is a boolean.
+    pub fn flag(&self, param: &str) -> Option<bool> {
+        self.params.get(param)?.as_bool()
+    }
+}
+
+/// An error response, a batch item's result or a job, with the reason of its field `error`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WithReason<T> {
+    pub value: T,
+    /// `None` without an error, and from servers up to version 0.4.0.
+    pub reason: Option<Reason>,
+}
+
+impl<T> WithReason<T> {
+    /// Pairs a value with the reason of its error.
+    pub fn new(value: T, reason: Option<Reason>) -> Self {
+        Self { value, reason }
+    }
+
+    /// Converts the value and keeps the reason.
+    pub fn map<U>(self, convert: impl FnOnce(T) -> U) -> WithReason<U> {
+        WithReason::new(convert(self.value), self.reason)
+    }
+}
+
+impl<T: Serialize> Serialize for WithReason<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Some(reason) = &self.reason else { return self.value.serialize(serializer) };
+        let mut json = serde_json::to_value(&self.value).map_err(ser::Error::custom)?;
+        let added = serde_json::to_value(reason).map_err(ser::Error::custom)?;
+        if let (Some(Value::Object(error)), Value::Object(added)) = (json.get_mut("error"), added) {
+            error.extend(added);
+        }
+        json.serialize(serializer)
+    }
+}
+
+impl<'de, T: DeserializeOwned> Deserialize<'de> for WithReason<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let json = Value::deserialize(deserializer)?;
+        let reason = json.get("error").and_then(|error| Reason::deserialize(error).ok());
+        Ok(Self { value: T::deserialize(&json).map_err(de::Error::custom)?, reason })
+    }
+}
+
+/// The response to a batch, with a reason for each rejected item.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(bound(deserialize = "T: DeserializeOwned"))]
+#[non_exhaustive]
+pub struct ItemResults<T> {
+    pub results: Vec<WithReason<T>>,
+    /// Only in the response of `/sync/apply`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cursor: Option<String>,
+}
+
+impl<T> ItemResults<T> {
+    /// Creates a response without a cursor.
+    pub fn new(results: Vec<WithReason<T>>) -> Self {
+        Self { results, cursor: None }
+    }
+
+    /// Adds the cursor.
+    #[must_use]
+    pub fn with_cursor(self, cursor: String) -> Self {
+        Self { cursor: Some(cursor), ..self }
+    }
+}
