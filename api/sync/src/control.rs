@@ -11,6 +11,7 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 
+use api_language::{Message, message};
 use node_base::{Duration, sha256};
 use node_world::World;
 use serde_json::Value;
@@ -99,7 +100,13 @@ fn read_response(stream: &mut impl BufRead) -> io::Result<(bool, Value)> {
 }
 
 fn no_response(error: io::Error) -> Failure {
-    Failure::new(Exit::Unavailable, format!("the desktop app did not respond: {error}"))
+    Failure::new(
+        Exit::Unavailable,
+        message!(
+            "the desktop app did not respond: {error}",
+            error = Message::from(error.to_string())
+        ),
+    )
 }
 
 /// Makes the app leave a folder to this process until the returned lock is dropped. If that fails,

@@ -6,6 +6,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use api_language::message;
 use api_sync_engine::Cause;
 use api_sync_engine::failure::{Exit, Failure};
 use api_sync_engine::host::{FileType, OpenMode, Stat};
@@ -88,7 +89,8 @@ pub fn copy(from: &Path, staging: &Path, on_progress: &OnProgress<'_>) -> Result
         }
     }
     let path = copier.changed.unwrap_or_default();
-    let failure = Failure::new(Exit::Conflict, format!("{} keeps changing", path.display()));
+    let failure =
+        Failure::new(Exit::Conflict, message!("{path} keeps changing", path = path.display()));
     Err(failure.hint("close the programs that use it, and try again"))
 }
 

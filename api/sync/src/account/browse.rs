@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use api_client::Lookup;
+use api_language::message;
 use api_types::v1::Item;
 use api_types::v1::folders::{ChildrenQuery, ROOT};
 use api_types::v1::shares::ShareType;
@@ -126,7 +127,7 @@ impl Session {
             return Ok(root);
         }
         let missing = || {
-            Failure::not_found(format!("{path} is not on the server"))
+            Failure::not_found(message!("{path} is not on the server", path))
                 .hint("if it is new, wait until it has been uploaded")
         };
         if let Some(root) = root.as_ref().filter(|it| items::has_hidden_folder(items::path(it))) {
@@ -163,7 +164,7 @@ impl Session {
     async fn find_container(&self, root_id: &str, path: &str) -> Result<Option<Item>, Failure> {
         match Box::pin(self.find(root_id, path)).await? {
             Some(Item::File(file)) if file.id != root_id => {
-                Err(Failure::usage(format!("{path} is not a folder")))
+                Err(Failure::usage(message!("{path} is not a folder", path)))
             }
             found => Ok(found),
         }

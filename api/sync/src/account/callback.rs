@@ -1,6 +1,6 @@
 //! Receives the browser's redirect with the authorization code, on loopback (RFC 8252).
 
-use api_language::Language;
+use api_language::{Language, message};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -106,7 +106,7 @@ fn code_in(request: &str, redirect: &Url, state: &str) -> Option<Result<String, 
         (Some(code), None) => Some(Ok(code)),
         (_, error) => {
             let reason = value("error_description").or(error).unwrap_or_default();
-            let text = format!("sign-in was refused: {reason}");
+            let text = message!("sign-in was refused: {reason}", reason);
             Some(Err(Failure::new(Exit::NotAllowed, text)))
         }
     }

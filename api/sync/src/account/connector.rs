@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use api_client::{BuildError, Client, Credentials, Network, Patience, Settings, TlsProblem};
+use api_language::Message;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use node_world::World;
@@ -111,7 +112,7 @@ impl Connector {
                     Exit::Failed
                 }
             };
-            let cause = std::error::Error::source(&error).map(ToString::to_string);
+            let cause = std::error::Error::source(&error).map(|it| Message::from(it.to_string()));
             Failure { causes: cause.into_iter().collect(), ..Failure::new(exit, error.to_string()) }
         })
     }

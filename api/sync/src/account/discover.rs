@@ -1,6 +1,7 @@
 //! Finds the server behind a typed or pasted address, and explains why there is none.
 
 use api_client::{CallError, TlsProblem};
+use api_language::{Message, message};
 use url::Url;
 
 use crate::account::address::{self, ServerUrl};
@@ -79,28 +80,29 @@ impl TypedAddress {
 }
 
 fn not_a_server(url: &str) -> Failure {
-    Failure::not_found(format!("there is no ScaiDrive server at {url}")).hint(ADDRESS_HINT)
+    Failure::not_found(message!("there is no ScaiDrive server at {url}", url)).hint(ADDRESS_HINT)
 }
 
 /// Describes a failed request to what may or may not be a ScaiDrive server.
 pub(super) fn explain(error: CallError, url: &str) -> Failure {
-    let unavailable = |text: String| Failure::new(Exit::Unavailable, text).hint(OFFLINE_HINT);
+    let unavailable = |text: Message| Failure::new(Exit::Unavailable, text).hint(OFFLINE_HINT);
     match (error.tls_problem(), error.status()) {
-        (Some(TlsProblem::NotTls), _) => {
-            Failure::new(Exit::Failed, format!("{url} does not offer an encrypted connection"))
-                .hint("if your administrator intends that, start the address with http://")
-        }
+        (Some(TlsProblem::NotTls), _) => Failure::new(
+            Exit::Failed,
+            message!("{url} does not offer an encrypted connection", url),
+        )
+        .hint("if your administrator intends that, start the address with http://"),
         (Some(TlsProblem::WrongHost), _) => Failure::from(error).hint(ADDRESS_HINT),
         (Some(_), _) => error.into(),
         _ if error.code().is_some() => error.into(),
-        (_, Some(407)) => unavailable("the proxy needs a user name and password".to_owned()),
+        (_, Some(407)) => unavailable("the proxy needs a user name and password".into()),
         (_, Some(status @ (429 | 500..))) => {
-            unavailable(format!("{url} is not available (HTTP status {status})"))
+            unavailable(message!("{url} is not available (HTTP status {status})", url, status))
         }
         _ if error.is_transient() => match Failure::from(error) {
             // The HTTP library does not export the type of this error.
             failure if failure.line().contains("tunnel error") => {
-                unavailable(format!("the proxy did not connect to {url}"))
+                unavailable(message!("the proxy did not connect to {url}", url))
                     .hint("check the address, and the proxy's user name and password")
             }
             failure if failure.plain_hint().is_some() => failure,

@@ -24,6 +24,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use api_client::{Client, Credentials, Network};
+use api_language::{Message, message};
 use api_types::v1::sign_in::SignInChoice;
 use node_base::{Duration, limits};
 use node_world::World;
@@ -79,14 +80,14 @@ impl SignInRequest {
     fn ca_file(&self) -> Result<Option<Vec<u8>>, Failure> {
         let problem = match &self.certificate {
             None => return Ok(None),
-            Some(pem) if pem.len() > CERTIFICATES_MAX => "is larger than 1 MiB",
-            Some(pem) if pem.contains("PRIVATE KEY") => "contains a private key",
+            Some(pem) if pem.len() > CERTIFICATES_MAX => "the chosen file is larger than 1 MiB",
+            Some(pem) if pem.contains("PRIVATE KEY") => "the chosen file contains a private key",
             Some(pem) if api_client::has_certificate(pem.as_bytes()) => {
                 return Ok(Some(pem.clone().into_bytes()));
             }
-            Some(_) => "contains no certificate in PEM format",
+            Some(_) => "the chosen file contains no certificate in PEM format",
         };
-        let failure = Failure::usage(format!("the chosen file {problem}"));
+        let failure = Failure::usage(problem);
         Err(failure.of_kind(FailureKind::UntrustedCertificate))
     }
 }
@@ -116,8 +117,10 @@ impl Account {
     /// If a limit is below [`LIMIT_MIN`]. Nothing changes then.
     pub fn set_limits(&self, upload: Option<u64>, download: Option<u64>) -> Result<(), Failure> {
         if upload.into_iter().chain(download).any(|limit| limit < LIMIT_MIN) {
-            let text =
-                format!("a bandwidth limit must be at least {} KiB/s", LIMIT_MIN.div_ceil(1024));
+            let text = message!(
+                "a bandwidth limit must be at least {count} KiB/s",
+                count = LIMIT_MIN.div_ceil(1024)
+            );
             return Err(Failure::usage(text));
         }
         self.network.set_limits(upload, download);
@@ -138,7 +141,7 @@ impl Account {
     }
 
     /// Returns why the system's proxy settings cannot be followed.
-    pub fn proxy_warning(&self) -> Option<String> {
+    pub fn proxy_warning(&self) -> Option<Message> {
         self.proxy.warning()
     }
 

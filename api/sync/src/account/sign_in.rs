@@ -3,6 +3,7 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use api_client::{CallError, Client, Credentials, TokenAnswer};
+use api_language::{Message, message};
 use api_types::v1::auth::{AuthConfig, TokenRequest, Tokens};
 use api_types::v1::users::Me;
 use base64::Engine as _;
@@ -89,7 +90,10 @@ impl BrowserSignIn {
             TokenAnswer::Granted(tokens) => Ok(tokens),
             TokenAnswer::Refused(refusal) => {
                 let reason = refusal.error_description.unwrap_or(refusal.error);
-                Err(Failure::new(Exit::NotAllowed, format!("sign-in was refused: {reason}")))
+                Err(Failure::new(
+                    Exit::NotAllowed,
+                    message!("sign-in was refused: {reason}", reason = Message::from(reason)),
+                ))
             }
         }
     }
@@ -113,7 +117,7 @@ pub(crate) fn wrong_server(error: CallError, urls: &str) -> Failure {
     if error.status() != Some(404) {
         return error.into();
     }
-    Failure::not_found(format!("no ScaiDrive API was found at {urls}"))
+    Failure::not_found(message!("no ScaiDrive API was found at {urls}", urls))
         .hint("give the server's base URL, such as https://drive.example.com")
 }
 
@@ -129,7 +133,7 @@ pub(crate) fn secret(world: &World) -> String {
 }
 
 pub(crate) fn unusable(what: &str) -> Failure {
-    Failure::new(Exit::Failed, format!("cannot sign in: {what}"))
+    Failure::new(Exit::Failed, message!("cannot sign in: {reason}", reason = Message::from(what)))
         .hint("try again, or use another method: a browser, --device or --token TOKEN")
 }
 

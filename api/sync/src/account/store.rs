@@ -6,6 +6,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use api_client::{Credentials, Keeper, Kept};
+use api_language::message;
 use api_sync_engine::host::OpenFile;
 use api_types::v1::auth::Tokens;
 use node_world::World;
@@ -119,7 +120,11 @@ impl Store {
         serde_json::from_slice(&bytes).map(Some).map_err(|error| {
             Failure::new(
                 Exit::Failed,
-                format!("the saved sign-in {} is corrupt: {error}", path.display()),
+                message!(
+                    "the saved sign-in {path} is corrupt: {error}",
+                    path = path.display(),
+                    error
+                ),
             )
             .of_kind(FailureKind::SignInNeeded)
             .hint("sign in again: scaidrive login URL")

@@ -1,6 +1,7 @@
 //! Reverses a synced change on the server. Sync then brings the result to every device.
 
 use api_client::{Call, CallError, TaggedItem};
+use api_language::message;
 use api_sync_core::split;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::{ROOT, Target};
@@ -36,15 +37,17 @@ impl UndoRequest<'_> {
         let name = self.name();
         Failure::new(
             Exit::Conflict,
-            format!("Nothing was undone, because {name} has changed since"),
+            message!("Nothing was undone, because {name} has changed since", name),
         )
         .hint("see its versions and activity in the web app")
     }
 
     fn gone(&self) -> Failure {
         let name = self.name();
-        Failure::not_found(format!(
-            "Nothing was undone, because {name} is no longer on the server or you have lost access"
+        Failure::not_found(message!(
+            "Nothing was undone, because {name} is no longer on the server or you have lost \
+             access",
+            name
         ))
     }
 
@@ -53,7 +56,8 @@ impl UndoRequest<'_> {
         if folder.is_empty() {
             return self.gone();
         }
-        let message = format!("The folder {folder}, which held {name}, is in the trash too");
+        let message =
+            message!("The folder {folder}, which held {name}, is in the trash too", folder, name);
         Failure::new(Exit::Conflict, message).hint("restore that folder first")
     }
 
@@ -106,7 +110,7 @@ impl Session {
     ) -> Result<(), Failure> {
         let (versions, name) = (self.client.versions(request.item_id).await?, request.name());
         let version = versions.iter().find(|version| version.id == previous).ok_or_else(|| {
-            Failure::not_found(format!("The earlier version of {name} is no longer kept"))
+            Failure::not_found(message!("The earlier version of {name} is no longer kept", name))
         })?;
         let restored = self.client.restore_version_if_unchanged(read, version.version_number);
         restored.await.map_err(|error| request.failure(error))
@@ -174,7 +178,8 @@ impl Session {
             Ok(Some(Item::Folder(folder))) => folder.id,
             Err(failure) if failure.exit != Exit::NotFound => return Err(failure),
             _ => {
-                let message = format!("Nothing was undone, because the folder {folder} is gone");
+                let message =
+                    message!("Nothing was undone, because the folder {folder} is gone", folder);
                 return Err(Failure::new(Exit::Conflict, message));
             }
         };
@@ -185,7 +190,8 @@ impl Session {
         };
         self.client.move_if_unchanged(read, &target).await.map_err(|error| match error.code() {
             Some(ErrorCode::NameConflict) => {
-                let message = format!("Nothing was undone, because another item is now at {from}");
+                let message =
+                    message!("Nothing was undone, because another item is now at {from}", from);
                 Failure::new(Exit::Conflict, message)
             }
             _ => request.failure(error),

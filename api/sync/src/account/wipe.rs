@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use api_client::{CallError, Client, Credentials};
+use api_language::{Message, message};
 use api_sync_engine::remote::device::Device;
 use api_types::v1::devices::{SyncedVersion, WipeReport};
 use node_base::{Duration, sha256};
@@ -16,7 +17,7 @@ use tokio::runtime::Handle;
 use crate::account::connector::Connector;
 use crate::account::store::{CERTIFICATES_MAX, Saved, Store};
 use crate::control::AppFiles;
-use crate::failure::{Failure, counted};
+use crate::failure::{Failure, file_count};
 use crate::folder::wipe::{self, FolderWipe, Owner};
 use crate::native::host;
 
@@ -113,18 +114,19 @@ impl WipeOutcome {
     }
 
     /// Returns a summary for the user, followed by each folder's problem.
-    pub fn sentences(&self) -> Vec<String> {
-        let (report, files) = (self.report(), |count| counted(count as usize, "file"));
-        let (removed, kept) = (files(report.removed_files), files(report.kept_files));
-        let summary = format!(
-            "This device was wiped remotely: removed {removed} that the server has, kept {kept}."
+    pub fn sentences(&self) -> Vec<Message> {
+        let report = self.report();
+        let (removed, kept) = (file_count(report.removed_files), file_count(report.kept_files));
+        let summary = message!(
+            "This device was wiped remotely: removed {removed_files} that the server has, kept \
+             {kept_files}.",
+            removed_files = removed,
+            kept_files = kept
         );
         let problems = self.0.values().filter_map(|it| Some((&it.folder, it.problem.as_ref()?)));
-        let problems = problems.map(|(folder, why)| {
-            format!(
-                "{} is not fully wiped: {why}",
-                if folder.is_empty() { "A folder" } else { folder }
-            )
+        let problems = problems.map(|(folder, reason)| match folder.is_empty() {
+            true => message!("A folder is not fully wiped: {reason}", reason),
+            false => message!("{folder} is not fully wiped: {reason}", folder, reason),
         });
         std::iter::once(summary).chain(problems).collect()
     }
@@ -232,7 +234,7 @@ impl Wiper {
                 })?;
                 for id in ids {
                     order.outcome.0.entry(id).or_insert_with(|| FolderWipe {
-                        problem: Some("it was synced again or removed first".to_owned()),
+                        problem: Some("it was synced again or removed first".into()),
                         ..FolderWipe::default()
                     });
                 }

@@ -7,6 +7,7 @@ mod windows;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use api_language::message;
 use directories::BaseDirs;
 
 pub(crate) use self::item::{Launcher, LoginItem};
@@ -139,7 +140,9 @@ pub(crate) fn uninstall(root: &Path) -> Result<Option<LoginItem>, Failure> {
 
 pub(crate) fn path_text(path: &Path) -> Result<String, Failure> {
     let text = path.to_str().map(str::to_owned);
-    text.ok_or_else(|| Failure::usage(format!("the path {} is not UTF-8", path.display())))
+    text.ok_or_else(|| {
+        Failure::usage(message!("the path {path} is not UTF-8", path = path.display()))
+    })
 }
 
 /// After an upgrade, Linux appends " (deleted)" to the path of a running program.
@@ -181,7 +184,10 @@ fn exists(path: &Path) -> bool {
 
 fn define(item: &LoginItem, words: &[String]) -> Result<String, Failure> {
     item.definition(words).map_err(|word| {
-        Failure::usage(format!("{word:?} contains a character that a login item cannot hold"))
+        Failure::usage(message!(
+            "{word} contains a character that a login item cannot hold",
+            word = format!("{word:?}")
+        ))
     })
 }
 

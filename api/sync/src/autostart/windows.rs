@@ -12,6 +12,7 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 use std::ptr::{null, null_mut};
 
+use api_language::message;
 use windows_sys::Win32::Foundation::{ERROR_FILE_NOT_FOUND, WAIT_ABANDONED_0, WAIT_TIMEOUT};
 use windows_sys::Win32::System::Registry::{
     HKEY_CURRENT_USER, REG_SZ, RRF_RT_REG_SZ, RegDeleteKeyValueW, RegGetValueW, RegSetKeyValueW,
@@ -44,7 +45,7 @@ fn check_registry(status: u32) -> Result<(), Failure> {
         return Ok(());
     }
     let error = io::Error::from_raw_os_error(status.cast_signed());
-    Err(Failure::new(Exit::Failed, format!("cannot change what starts at login: {error}")))
+    Err(Failure::new(Exit::Failed, message!("cannot change what starts at login: {error}", error)))
 }
 
 #[expect(unsafe_code, reason = "the strings end in NUL, and no output is requested")]
@@ -59,7 +60,8 @@ pub(super) fn is_registered(name: &str) -> bool {
 pub(super) fn register(name: &str, program: &Path, arguments: &str) -> Result<(), Failure> {
     let (name, line) = (wide(name), wide(format!("\"{}\" {arguments}", program.display())));
     if line.len() > COMMAND_CHARS_MAX {
-        let text = format!("the path {} is too long to start at login", program.display());
+        let text =
+            message!("the path {path} is too long to start at login", path = program.display());
         return Err(Failure::new(Exit::Failed, text).hint("install ScaiDrive in another folder"));
     }
     let (data, size) = (line.as_ptr().cast(), size_of_val(line.as_slice()) as u32);

@@ -9,7 +9,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use api_language::Language;
+use api_language::{Language, Message, message};
 use url::Url;
 
 use crate::account::address;
@@ -39,7 +39,7 @@ pub struct Preset {
     pub add_new_shares: Option<bool>,
     pub ask_above_bytes: Option<u64>,
     /// What was ignored, and why.
-    pub problems: Vec<String>,
+    pub problems: Vec<Message>,
 }
 
 /// Returns the preset of this computer. The file is read once.
@@ -77,7 +77,11 @@ impl Preset {
             }
             Err(error) => error.to_string(),
         };
-        let problem = format!("the preset file {path} is ignored: {reason}");
+        let problem = message!(
+            "the preset file {path} is ignored: {reason}",
+            path,
+            reason = Message::from(reason)
+        );
         Self { problems: vec![problem], ..Self::default() }
     }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use api_language::Language;
+use api_language::{Language, Message, message};
 use bytesize::ByteSize;
 use toml::{Spanned, Value};
 use url::Url;
@@ -27,8 +27,12 @@ pub(super) fn parse(bytes: &[u8], path: &str, home: Option<&Path>) -> Preset {
         Ok(entries) => Vec::from_iter(entries),
         Err(error) => {
             let (line, error) = (line_at(error.span().unwrap_or_default().start), error.message());
-            preset.problems.push(format!(
-                "the preset file {path} is ignored, because line {line} is not valid TOML: {error}"
+            preset.problems.push(message!(
+                "the preset file {path} is ignored, because line {line} is not valid TOML: \
+                 {error}",
+                path,
+                line,
+                error
             ));
             return preset;
         }
@@ -44,7 +48,12 @@ pub(super) fn parse(bytes: &[u8], path: &str, home: Option<&Path>) -> Preset {
             && preset.problems.len() < PROBLEMS_MAX
         {
             let line = line_at(key.span().start);
-            let problem = format!("line {line} of the preset file {path} is ignored: {reason}");
+            let problem = message!(
+                "line {line} of the preset file {path} is ignored: {reason}",
+                line,
+                path,
+                reason = Message::from(reason)
+            );
             preset.problems.push(problem);
         }
     }

@@ -7,8 +7,9 @@ use api_sync_core::Local;
 use api_types::v1::conflicts::Strategy;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::ROOT;
+use api_types::v1::reason::{ItemResults, Reason};
 use api_types::v1::sync::{
-    Applied, Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType, RegisterDevice, SnapshotLine,
+    Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType, RegisterDevice, SnapshotLine,
     SnapshotQuery,
 };
 use api_types::v1::{Item, ItemType};
@@ -84,13 +85,13 @@ pub(super) async fn place_folders(
     for batch in missing.chunks(BATCH_ITEMS_MAX) {
         let changes = (0..batch.len()).filter_map(|at| creation(&folders, batch, at)).collect();
         for result in apply(&engine.client, &place.share.id, changes).await?.results {
-            let at: Option<usize> = result.client_ref.parse().ok();
+            let at: Option<usize> = result.value.client_ref.parse().ok();
             let Some(path) = at.and_then(|at| batch.get(at)).copied() else { continue };
             // With a folder all is refused that was to lie in it.
             if !folders.contains_key(split(path).0) {
                 continue;
             }
-            match made(path, result) {
+            match made(path, result.value, result.reason.as_ref()) {
                 Ok(id) => drop(folders.insert(path.to_owned(), id)),
                 Err(failure) if failure.exit == Exit::Unavailable => return Err(failure),
                 Err(failure) => drop(problems.insert(path.to_owned(), failure.about(path))),
@@ -129,7 +130,7 @@ async fn apply(
     client: &Client,
     share_id: &str,
     changes: Vec<ApplyChange>,
-) -> Result<Applied, CallError> {
+) -> Result<ItemResults<ApplyResult>, CallError> {
     let apply = Apply {
         device_id: DEVICE.to_owned(),
         share_id: share_id.to_owned(),
@@ -137,7 +138,7 @@ async fn apply(
         conflict_resolution: Some(Strategy::ServerWins),
         changes,
     };
-    match client.apply(&apply).await {
+    match client.apply_with_reasons(&apply).await {
         Err(error) if error.status() == Some(404) => {
             let device = RegisterDevice {
                 device_id: DEVICE.to_owned(),
@@ -146,23 +147,27 @@ async fn apply(
                 client_version: None,
             };
             client.register_device(&device).await?;
-            client.apply(&apply).await
+            client.apply_with_reasons(&apply).await
         }
         other => other,
     }
 }
 
 /// The id of a folder that was to be made.
-fn made(path: &str, result: ApplyResult) -> Result<String, Failure> {
+fn made(path: &str, result: ApplyResult, reason: Option<&Reason>) -> Result<String, Failure> {
     match (result.status, result.resource) {
         (ApplyStatus::Applied, Some(folder)) => Ok(folder.id().to_owned()),
         (ApplyStatus::Applied, None) => Err(TransferError::Unseen(path.to_owned()).into()),
         (ApplyStatus::Conflict | ApplyStatus::Rejected, _) => Err(result
             .error
-            .map_or_else(name_taken, |error| Failure::refused(error.code, error.detail))),
+            .map_or_else(name_taken, |error| Failure::refused(error.code, error.detail, reason))),
     }
 }
 
 fn name_taken() -> Failure {
-    Failure::refused(ErrorCode::NameConflict, "An item with this name already exists.".to_owned())
+    Failure::refused(
+        ErrorCode::NameConflict,
+        "An item with this name already exists.".to_owned(),
+        None,
+    )
 }

@@ -179,7 +179,7 @@ async fn fetch(engine: &Engine, mut wanted: Wanted) -> Result<(), TransferError>
     if matches!(there, Some(Kind::Folder { .. } | Kind::Other)) {
         let path = target.display().to_string();
         let detail = "a local link, folder or special file has this name".to_owned();
-        return Err(TransferError::Rejected { path, detail, exit: Exit::Conflict });
+        return Err(TransferError::rejected(path, detail, Exit::Conflict));
     }
     if let Some(Kind::File { seen, .. }) = there {
         if seen.stamp.size == wanted.size && is_here(engine, &wanted).await? {

@@ -99,7 +99,8 @@ fn add_size(problem: &mut Failure, sizes: &BTreeMap<String, u64>) {
     let message = &problem.message;
     let mut ends = message.rmatch_indices([':', ' ']).map(|(end, _)| end);
     if let Some((end, bytes)) = ends.find_map(|end| Some((end, *sizes.get(&message[..end])?))) {
-        problem.message.insert_str(end, &format!(" ({})", bytesize::ByteSize(bytes)));
+        let (path, rest) = message.split_at(end);
+        problem.message = format!("{path} ({}){rest}", bytesize::ByteSize(bytes)).into();
     }
 }
 

@@ -12,6 +12,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use api_client::Network;
+use api_language::{Message, message};
 use node_base::Duration;
 use node_world::{Instant, World};
 use url::Url;
@@ -99,11 +100,12 @@ impl ProxySelector {
         }
     }
 
-    pub(super) fn warning(&self) -> Option<String> {
+    pub(super) fn warning(&self) -> Option<Message> {
         let feature = self.state().applied.as_ref()?.unsupported?;
-        Some(format!(
-            "The system's proxy settings use {feature}, which ScaiDrive does not support. If it \
-             cannot connect, enter an HTTP proxy manually."
+        Some(message!(
+            "The system's proxy settings use {detail}, which ScaiDrive does not support. If it \
+             cannot connect, enter an HTTP proxy manually.",
+            detail = Message::from(feature)
         ))
     }
 }

@@ -70,7 +70,7 @@ pub(crate) async fn rm(
     desk.output.some_of(problems.iter().map(|problem| format!("error: {}", problem.line())));
     let first = problems.swap_remove(0);
     let message = format!("{} items were not deleted", problems.len() + 1);
-    Err(Failure { message, causes: Vec::new(), ..first })
+    Err(Failure { message: message.into(), causes: Vec::new(), ..first })
 }
 
 async fn remove(

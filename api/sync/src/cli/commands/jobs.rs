@@ -109,7 +109,8 @@ pub(super) async fn wait(desk: &Desk, client: &Client, mut job: Job) -> Result<J
     match (job.status, &job.error) {
         (JobStatus::Succeeded, _) => Ok(job),
         (JobStatus::Failed, Some(error)) => {
-            let failure = Failure::refused(error.code, error.message.clone());
+            let reason = client.job_with_reason(&id).await.ok().and_then(|job| job.reason);
+            let failure = Failure::refused(error.code, error.message.clone(), reason.as_ref());
             Err(failure.about(&format!("job {id} failed")))
         }
         (ended, _) => Err(Failure::new(Exit::Failed, format!("job {id}: {}", status(ended)))),

@@ -144,5 +144,5 @@ pub(super) async fn with_role_hint(desk: &Desk, target: &str, failure: Failure) 
             ),
         })
     };
-    Failure { hint: hint.await, ..failure }
+    Failure { hint: hint.await.map(Into::into), ..failure }
 }

@@ -181,9 +181,9 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
 }
 
 /// Whether a hint about roles or permissions would help. No role can change the permissions
-/// that a connector imports, and those rejections have no error code of their own.
+/// that a connector imports.
 fn needs_permission_hint(failure: &Failure) -> bool {
-    let phrases = ["A connector imports", "a connector would restore", "take it from its owner"];
-    let is_explained = phrases.iter().any(|phrase| failure.message.contains(phrase));
+    use api_types::v1::reason::{MOVE_OUT_OF_SHARE, PERMISSIONS_MIRRORED};
+    let is_explained = matches!(&*failure.reason().name, PERMISSIONS_MIRRORED | MOVE_OUT_OF_SHARE);
     failure.exit == Exit::NotAllowed && failure.hint.is_none() && !is_explained
 }
