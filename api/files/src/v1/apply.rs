@@ -11,17 +11,20 @@ use api_ops::meta::outcome::{SyncResult, SyncStatus};
 use api_ops::meta::table::conflict::Stated;
 use api_ops::meta::table::item::{ItemId, Parent};
 use api_types::v1::ItemType;
-use api_types::v1::sync::{Applied, Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType};
+use api_types::v1::reason::{ItemResults, WithReason};
+use api_types::v1::sync::{Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType};
 use axum::Json;
 use axum::extract::State;
 use node_base::{TenantId, limits};
 
 use super::entry::{Batch, Entries};
 use super::place;
-use super::uploads::{entry_error, item_error};
+use super::uploads::item_error;
 use crate::present;
 use crate::present::conflict::strategy_row;
 use crate::state::FileState;
+
+type ChangeResult = WithReason<ApplyResult>;
 
 /// Apply a device's changes
 ///
@@ -30,12 +33,13 @@ use crate::state::FileState;
 #[route(
     post, path = "/sync/apply", operation_id = "apply_changes", tag = "sync",
     request_body = Apply,
-    responses((status = 200, description = "One result per change.", body = Applied)),
+    responses((status = 200, description = "One result per change.",
+        body = api_types::v1::sync::Applied)),
 )]
 pub(super) async fn apply(
     State(state): State<FileState>,
     AuthenticatedJson(call, body): AuthenticatedJson<Batch, { limits::JSON_LIST_MAX }>,
-) -> Result<Json<Applied>, ApiError> {
+) -> Result<Json<ItemResults<ApplyResult>>, ApiError> {
     let share = id("body", "share_id", &body.share_id)?;
     let device = device("body", &body.device_id)?;
     let (changes, malformed) = sorted(place::root(&call), body.changes)?;
@@ -45,7 +49,7 @@ pub(super) async fn apply(
     let tenant = call.tenant();
     let mut judged = results.into_iter().map(|result| shown(&state.metrics, tenant, result));
     let in_order = malformed.into_iter().filter_map(|one| one.or_else(|| judged.next()));
-    Ok(Json(Applied { results: in_order.collect(), cursor }))
+    Ok(Json(ItemResults::new(in_order.collect()).with_cursor(cursor)))
 }
 
 /// The changes that can be judged; and, for each of the batch in its order, the rejection of one
@@ -53,7 +57,7 @@ pub(super) async fn apply(
 fn sorted(
     root: Parent,
     entries: Entries,
-) -> Result<(Vec<SyncChange>, Vec<Option<ApplyResult>>), ApiError> {
+) -> Result<(Vec<SyncChange>, Vec<Option<ChangeResult>>), ApiError> {
     if entries.total > limits::BATCH_ITEMS_MAX {
         let message = format!("has more than {} entries", limits::BATCH_ITEMS_MAX);
         return Err(ApiError::invalid("body", &["changes"], message));
@@ -66,13 +70,17 @@ fn sorted(
                 changes.push(change);
                 malformed.push(None);
             }
-            Err(error) => malformed.push(Some(ApplyResult {
-                client_ref: named,
-                status: ApplyStatus::Rejected,
-                resource: None,
-                conflict: None,
-                error: Some(entry_error(error)),
-            })),
+            Err(error) => {
+                let (error, reason) = error.into_item();
+                let result = ApplyResult {
+                    client_ref: named,
+                    status: ApplyStatus::Rejected,
+                    resource: None,
+                    conflict: None,
+                    error: Some(error),
+                };
+                malformed.push(Some(WithReason::new(result, Some(reason))));
+            }
         }
     }
     Ok((changes, malformed))
@@ -144,7 +152,7 @@ fn parent(root: Parent, change: &ApplyChange) -> Result<SyncParent, ApiError> {
     }
 }
 
-fn shown(metrics: &Metrics, tenant: TenantId, result: SyncResult) -> ApplyResult {
+fn shown(metrics: &Metrics, tenant: TenantId, result: SyncResult) -> ChangeResult {
     let (status, view, conflict, error) = match result.status {
         SyncStatus::Applied(view) => (ApplyStatus::Applied, Some(view), None, None),
         SyncStatus::Conflict { conflict, row, view } => {
@@ -158,5 +166,7 @@ fn shown(metrics: &Metrics, tenant: TenantId, result: SyncResult) -> ApplyResult
         }
     };
     let resource = view.and_then(|view| present::item(tenant, &view));
-    ApplyResult { client_ref: result.client_ref, status, resource, conflict, error }
+    let (error, reason) = error.unzip();
+    let result = ApplyResult { client_ref: result.client_ref, status, resource, conflict, error };
+    WithReason::new(result, reason)
 }

@@ -16,10 +16,10 @@ use api_ops::meta::table::item::Parent;
 use api_types::v1::Item;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::File;
+use api_types::v1::reason::{ItemResults, WithReason};
 use api_types::v1::sync::{SnapshotFile, SnapshotItem};
 use api_types::v1::uploads::{
-    BatchItem, BatchResult, BatchResults, BatchStatus, FileBatchQuery, MinimalBatchResult,
-    MinimalBatchResults, MinimalFile,
+    BatchItem, BatchResult, BatchStatus, FileBatchQuery, MinimalBatchResult, MinimalFile,
 };
 use axum::Json;
 use axum::extract::State;
@@ -63,7 +63,8 @@ struct BatchForm {
         ("Prefer" = Option<String>, Header, description = "`return=minimal` shortens the results"),
     ),
     request_body(content = BatchForm, content_type = "multipart/form-data"),
-    responses((status = 200, description = "One result per file.", body = BatchResults)),
+    responses((status = 200, description = "One result per file.",
+        body = api_types::v1::uploads::BatchResults)),
 )]
 async fn create(
     State(state): State<FileState>,
@@ -112,19 +113,23 @@ async fn create(
     let mut results: Vec<_> =
         committed.into_iter().map(|row| result(&state, tenant, row)).collect();
     Ok(if prefers_minimal(&parts.headers) {
-        let results = results.into_iter().map(|(result, view)| MinimalBatchResult {
-            file: view.as_ref().and_then(minimal_file),
-            ..MinimalBatchResult::from(result)
+        let results = results.into_iter().map(|(result, view)| {
+            result.map(|result| MinimalBatchResult {
+                file: view.as_ref().and_then(minimal_file),
+                ..MinimalBatchResult::from(result)
+            })
         });
-        Json(MinimalBatchResults { results: results.collect() }).into_response()
+        Json(ItemResults::new(results.collect())).into_response()
     } else {
         let views = results.iter_mut().filter_map(|(_, view)| view.as_mut()).collect();
         state.ops.files(&call).add_attributes(views).await?;
-        let results = results.into_iter().map(|(result, view)| BatchResult {
-            file: view.and_then(|view| full_file(tenant, &view)),
-            ..result
+        let results = results.into_iter().map(|(result, view)| {
+            result.map(|result| BatchResult {
+                file: view.and_then(|view| full_file(tenant, &view)),
+                ..result
+            })
         });
-        Json(BatchResults { results: results.collect() }).into_response()
+        Json(ItemResults::new(results.collect())).into_response()
     })
 }
 
@@ -217,7 +222,11 @@ async fn write_part(
 }
 
 /// Returns a result without its `file`, and the view to make that from.
-fn result(state: &FileState, tenant: TenantId, row: Row) -> (BatchResult, Option<ItemView>) {
+fn result(
+    state: &FileState,
+    tenant: TenantId,
+    row: Row,
+) -> (WithReason<BatchResult>, Option<ItemView>) {
     let (status, view, conflict, error) = match row.status {
         RowStatus::Created(view) => (BatchStatus::Created, Some(view), None, None),
         RowStatus::Replaced(view) => (BatchStatus::Replaced, Some(view), None, None),
@@ -231,7 +240,9 @@ fn result(state: &FileState, tenant: TenantId, row: Row) -> (BatchResult, Option
             (BatchStatus::Rejected, None, None, Some(item_error(refusal)))
         }
     };
-    (BatchResult { client_ref: row.client_ref, status, file: None, conflict, error }, view)
+    let (error, reason) = error.unzip();
+    let result = BatchResult { client_ref: row.client_ref, status, file: None, conflict, error };
+    (WithReason::new(result, reason), view)
 }
 
 fn full_file(tenant: TenantId, view: &ItemView) -> Option<File> {

@@ -11,6 +11,7 @@ use api_types::Hash;
 use api_types::v1::download::{BatchDownload, BatchDownloadEntry};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::ManifestChunk;
+use api_types::v1::reason::WithReason;
 use axum::extract::State;
 use axum::response::Response;
 use futures_util::{StreamExt, TryStreamExt};
@@ -18,7 +19,6 @@ use http::HeaderMap;
 use node_base::{FileId, limits};
 
 use super::batch::prefers_minimal;
-use super::uploads::entry_error;
 use crate::state::FileState;
 
 /// Room for the line of JSON of a file with one chunk.
@@ -67,7 +67,7 @@ async fn download_files(
 
 fn present(file: FileId, read: BatchRead, is_minimal: bool) -> BatchFile {
     let mut entry = BatchDownloadEntry { id: file.to_string(), ..BatchDownloadEntry::default() };
-    let mut content = Vec::new();
+    let (mut content, mut failure) = (Vec::new(), None);
     match read {
         BatchRead::Content(numbered, chunks) => {
             entry.version_id = Some(numbered.version.id.to_string());
@@ -85,10 +85,12 @@ fn present(file: FileId, read: BatchRead, is_minimal: bool) -> BatchFile {
                  GET /files/{{id}}/content.",
                 limits::MANIFEST_PAGE
             );
-            entry.error = Some(entry_error(ApiError::new(ErrorCode::PayloadTooLarge, sentence)));
+            failure = Some(ApiError::new(ErrorCode::PayloadTooLarge, sentence));
         }
-        BatchRead::Failed(error) => entry.error = Some(entry_error(error.into())),
+        BatchRead::Failed(error) => failure = Some(ApiError::from(error)),
     }
+    let (error, reason) = failure.map(ApiError::into_item).unzip();
+    let entry = WithReason::new(BatchDownloadEntry { error, ..entry }, reason);
     let mut line = Vec::with_capacity(ENTRY_BYTES);
     serde_json::to_writer(&mut line, &entry).expect("entries are plain data");
     line.push(b'\n');

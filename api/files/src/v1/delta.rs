@@ -10,7 +10,8 @@ use api_types::v1::delta::{
     self, DELTA_BYTES_MAX, DeclareDelta, Delta, DeltaSegment, InvalidDelta, SIGNED_BLOCKS_MAX,
     SignaturesQuery,
 };
-use api_types::v1::uploads::{ChunkResults, DeclaredChunks};
+use api_types::v1::reason::ItemResults;
+use api_types::v1::uploads::{ChunkResult, DeclaredChunks};
 use axum::Json;
 use axum::body::Body;
 use axum::extract::{Path, State};
@@ -96,7 +97,8 @@ async fn signatures(
     post, path = "/uploads/{id}/delta", operation_id = "put_delta",
     tag = "uploads", params(("id" = String, Path)),
     request_body(content_type = "application/octet-stream", description = "The delta"),
-    responses((status = 200, description = "One result per chunk.", body = ChunkResults)),
+    responses((status = 200, description = "One result per chunk.",
+        body = api_types::v1::uploads::ChunkResults)),
 )]
 async fn put_delta(
     State(state): State<FileState>,
@@ -104,7 +106,7 @@ async fn put_delta(
     Path(text): Path<String>,
     headers: HeaderMap,
     body: Body,
-) -> Result<Json<ChunkResults>, ApiError> {
+) -> Result<Json<ItemResults<ChunkResult>>, ApiError> {
     let upload = upload_id(&text)?;
     let bytes = read_body(&headers, body, DELTA_BYTES_MAX).await?;
     let parsed = Delta::parse(&bytes)
@@ -118,5 +120,5 @@ async fn put_delta(
         batch.push(u64::from(index), Bytes::from(chunk)).await?;
     }
     let results = batch.finish().await?.into_iter().map(chunk_result).collect();
-    Ok(Json(ChunkResults { results }))
+    Ok(Json(ItemResults::new(results)))
 }

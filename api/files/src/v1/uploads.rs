@@ -16,10 +16,10 @@ use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::upload::UploadState as State;
 use api_ops::{BatchedChunk, Call, ChunkBatch, ChunkOutcome, ChunkPayload, OpError};
 use api_types::v1::error::{ErrorCode, ItemError};
+use api_types::v1::reason::{ItemResults, Reason, WithReason};
 use api_types::v1::uploads::{
-    BatchFrame, ChunkResult, ChunkResults, ChunkStatus, CompleteUploadWithAttributes,
-    CompletedUpload, CreateUpload, DeclareChunks, DeclaredChunks, ReceivedChunk, Upload,
-    UploadState, UploadStatus,
+    BatchFrame, ChunkResult, ChunkStatus, CompleteUploadWithAttributes, CompletedUpload,
+    CreateUpload, DeclareChunks, DeclaredChunks, ReceivedChunk, Upload, UploadState, UploadStatus,
 };
 use api_types::{Hash, Time};
 use axum::Json;
@@ -233,18 +233,19 @@ async fn put_chunk(
     post, path = "/uploads/{id}/chunks/batch", operation_id = "put_chunk_batch",
     tag = "uploads", params(("id" = String, Path)),
     request_body(content_type = "application/octet-stream", description = "Framed chunks"),
-    responses((status = 200, description = "One result per chunk.", body = ChunkResults)),
+    responses((status = 200, description = "One result per chunk.",
+        body = api_types::v1::uploads::ChunkResults)),
 )]
 async fn put_batch(
     Shared(state): Shared<FileState>,
     Authenticated(call): Authenticated,
     Path(text): Path<String>,
     body: Body,
-) -> Result<Json<ChunkResults>, ApiError> {
+) -> Result<Json<ItemResults<ChunkResult>>, ApiError> {
     let mut batch = state.ops.files(&call).put_chunks(upload_id(&text)?).await?;
     read_frames(Frames::within(&state.buffers), body.into_data_stream(), &mut batch).await?;
     let results = batch.finish().await?.into_iter().map(chunk_result).collect();
-    Ok(Json(ChunkResults { results }))
+    Ok(Json(ItemResults::new(results)))
 }
 
 /// Pushes each frame of the body into the batch.
@@ -343,23 +344,19 @@ impl<'a> Frames<'a> {
     }
 }
 
-pub(super) fn chunk_result(chunk: BatchedChunk) -> ChunkResult {
+pub(super) fn chunk_result(chunk: BatchedChunk) -> WithReason<ChunkResult> {
     let (status, error) = match chunk.outcome {
         ChunkOutcome::Stored => (ChunkStatus::Stored, None),
         ChunkOutcome::Known => (ChunkStatus::Known, None),
         ChunkOutcome::Rejected(refusal) => (ChunkStatus::Rejected, Some(item_error(refusal))),
     };
-    ChunkResult { index: chunk.index, status, error }
+    let (error, reason) = error.unzip();
+    WithReason::new(ChunkResult { index: chunk.index, status, error }, reason)
 }
 
 /// A refusal of one entry among others.
-pub(super) fn item_error(refusal: Refusal) -> ItemError {
-    entry_error(ApiError::from(refusal))
-}
-
-/// The same for what was refused before anybody judged it.
-pub(super) fn entry_error(error: ApiError) -> ItemError {
-    ItemError { code: error.code, detail: error.body("", None).sentence() }
+pub(super) fn item_error(refusal: Refusal) -> (ItemError, Reason) {
+    ApiError::from(refusal).into_item()
 }
 
 /// Complete an upload session

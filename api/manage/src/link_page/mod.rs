@@ -15,14 +15,16 @@ use std::sync::LazyLock;
 
 use api_files::external::{self, Visitor};
 use api_http::error::ApiError;
+use api_http::error::link::{name_sender, translate_with_sender};
 use api_http::extract::Query;
-use api_http::language::{tr, tr_with, translate_error};
+use api_http::language::{tr, translate_error};
 use api_http::layer::framework_error;
 use api_http::limits::Cost;
 use api_http::page::{Icon, InlineSource, Page};
 use api_types::v1::ResourceType;
 use api_types::v1::error::{Detail, ErrorCode, Loc};
 use api_types::v1::links::{LinkContentQuery, LinkInfo, LinkType};
+use api_types::v1::reason::INVALID_NAME;
 use axum::Router;
 use axum::extract::{FromRequestParts, Path};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -103,8 +105,7 @@ impl Visit {
             Err(error) if error.code == ErrorCode::Expired => {
                 let sender = self.state.ops.links().public_link_sender(&self.key).await?;
                 let Some(sender) = sender else { return Err(error) };
-                let text = english_message(&error).replace("the sender", &sender);
-                Err(error.reword(ErrorCode::Expired, text))
+                Err(name_sender(error, &sender))
             }
             other => other,
         }
@@ -185,24 +186,11 @@ fn respond(status: StatusCode, title: &str, is_wide: bool, content: &Markup) -> 
 
 /// Returns an error's message as text for a visitor.
 fn message(error: &ApiError) -> String {
-    if matches!(&error.detail, Detail::Fields(all) if all.iter().any(|it| is_about_name(&it.msg))) {
+    if error.reason.name == INVALID_NAME {
         return rename_advice().to_owned();
     }
-    let english = english_message(error);
-    // `Visit::info` has put the sender's name into this advice.
-    let advice = english.strip_suffix(" for a new link.").and_then(|it| it.split_once(" Ask "));
-    match advice.filter(|(_, name)| *name != "the sender") {
-        Some((cause, name)) => {
-            let advice = tr_with("Ask {name} for a new link.", &[("name", &name)]);
-            format!("{} {advice}", translate_error(error.code, cause))
-        }
-        None => translate_error(error.code, &english),
-    }
-}
-
-/// Returns whether a field's message says why a name is refused. The script has the same test.
-fn is_about_name(message: &str) -> bool {
-    message.starts_with("a name ") || message.ends_with("is a device name on Windows")
+    translate_with_sender(error)
+        .unwrap_or_else(|| translate_error(error.code, &english_message(error)))
 }
 
 fn rename_advice() -> &'static str {

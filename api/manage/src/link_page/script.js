@@ -129,7 +129,7 @@ function describeField({ loc, msg }) {
 /** @param {XMLHttpRequest} request */
 function failureMessage(request) {
   const detail = request.response?.detail;
-  if (/^a name |is a device name on Windows$/.test(detail?.[0]?.msg)) return messages.rename;
+  if (request.response?.error?.reason === "invalid_name") return messages.rename;
   const translated = messages.errors[request.response?.error?.code];
   if (translated) return translated;
   if (typeof detail === "string") return detail;

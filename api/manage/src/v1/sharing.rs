@@ -150,7 +150,8 @@ async fn name_recipient(
         }
         None => return error.into(),
     };
-    ApiError::invalid("body", &["recipients", &field[1]], format!("{name} {reason}"))
+    let named = ApiError::invalid("body", &["recipients", &field[1]], format!("{name} {reason}"));
+    named.because(*ApiError::from(error).reason)
 }
 
 /// Share a resource with users, groups and e-mail addresses
