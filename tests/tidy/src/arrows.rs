@@ -64,7 +64,8 @@ fn judge(member: &Member, arrow: &Arrow, members: &[Member], findings: &mut Vec<
     let manifest = format!("{}/Cargo.toml", member.folder);
     for (name, kind) in &member.depends {
         let ours = members.iter().any(|other| other.name == *name);
-        let allowed = arrow.may.contains(name) || (*kind == Kind::Tests && FOR_ALL_TESTS.contains(&name.as_str()));
+        let allowed = arrow.may.contains(name)
+            || (*kind == Kind::Tests && FOR_ALL_TESTS.contains(&name.as_str()));
         if ours && !allowed {
             findings.push(Finding::new(
                 &manifest,
@@ -148,13 +149,13 @@ fn a_forbidden_arrow_is_found_and_tests_may_pretend() {
     );
     let world = metadata::planted("simulator-world", "simulator/world", &[]);
     let good = [
-        metadata::planted("a", "a", &[("tokio", Kind::Product), (FOR_ALL_TESTS, Kind::Tests)]),
+        metadata::planted("a", "a", &[("tokio", Kind::Product), (FOR_ALL_TESTS[0], Kind::Tests)]),
         metadata::planted("b", "b", &[("a", Kind::Product)]),
         world.clone(),
     ];
     demand_none(check(&text, &good));
     let bad = [
-        metadata::planted("a", "a", &[("b", Kind::Product), (FOR_ALL_TESTS, Kind::Product)]),
+        metadata::planted("a", "a", &[("b", Kind::Product), (FOR_ALL_TESTS[0], Kind::Product)]),
         metadata::planted("b", "b", &[]),
         world,
     ];

@@ -30,8 +30,9 @@ pub(crate) type Superfluous = Vec<(Sha256, Generation)>;
 /// Takes up one reference for each chunk named, adopting those that are written and new. Answers
 /// the written copies that are not needed.
 ///
-/// Refused with [`Refusal::ChunksGone`](raft_schema::Refusal) where a chunk taken to be here is not, and
-/// with [`Refusal::WriterClosed`](raft_schema::Refusal) where a written one's writer is closed.
+/// Refused with [`Refusal::ChunksGone`](raft_schema::Refusal) where a chunk taken to be here is
+/// not, and with [`Refusal::WriterClosed`](raft_schema::Refusal) where a written one's writer is
+/// closed.
 pub(crate) fn adopt(
     step: &mut Step<'_>,
     tenant: TenantId,

@@ -5,8 +5,9 @@
 //! introduced level N made of them. These files are never regenerated. A failure here means that a
 //! stored type has changed, or that a new rule lacks its check of the level.
 //!
-//! Level 1 is a list of [`Scenario`]. Later levels have the format of [`crate::fixture::recording`].
-//! The log of level 2 also has cases for the rules that level 3 changed, applied by release 0.2.0.
+//! Level 1 is a list of [`Scenario`]. Later levels have the format of
+//! [`crate::fixture::recording`]. The log of level 2 also has cases for the rules that level 3
+//! changed, applied by release 0.2.0.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,8 @@
 //! Exports and imports of tenants.
 //!
-//! The node that holds an import has checked that the rows are consistent ([`raft_schema::archive`]).
-//! Apply checks again what protects other tenants, and keeps the tenant hidden until the end.
+//! The node that holds an import has checked that the rows are consistent
+//! ([`raft_schema::archive`]). Apply checks again what protects other tenants, and keeps the tenant
+//! hidden until the end.
 
 use node_base::{JobId, PartnerId, Sha256, TenantId};
 use raft_meta::query;

@@ -1,9 +1,10 @@
 //! Copy, move, delete and purge of a subtree that is too large for one command.
 //!
 //! The job locks the subtree against writes and checks the caller's permission on every descendant.
-//! A copy or a move to another share then writes its result into a [staging layer](raft_schema::staging).
-//! A last step repeats the checks of the single command, charges quotas, appends to the change feed
-//! and commits the layer. Until that step, abandoning the job only has to discard the layer.
+//! A copy or a move to another share then writes its result into a [staging
+//! layer](raft_schema::staging). A last step repeats the checks of the single command, charges
+//! quotas, appends to the change feed and commits the layer. Until that step, abandoning the job
+//! only has to discard the layer.
 
 use node_base::{JobId, Permission, PermissionSet, Sha256, sha256};
 use raft_meta::access::{self, FolderFilter, Memo};
