@@ -45,7 +45,8 @@ impl Refusal {
         self.body.as_ref().map(|body| body.error.code)
     }
 
-    /// Returns the cause. For a server up to version 0.4.0, it is derived from the message.
+    /// Returns the cause. It is derived from the message for a server up to version 0.4.0, and
+    /// without [`Client::with_error_reasons`](crate::Client::with_error_reasons).
     pub fn reason(&self) -> Reason {
         let Some(body) = &self.body else { return Reason::default() };
         let sent = body.error.dimension.as_deref().and_then(|it| serde_json::from_str(it).ok());

@@ -174,6 +174,7 @@ struct Inner {
     not_renewed: AtomicUsize,
     /// The server has no path lookup.
     lacks_lookup: AtomicBool,
+    keeps_reasons: AtomicBool,
     /// For each address, whether its last response advertised compressed request bodies.
     accepts_zstd: Vec<AtomicBool>,
     /// Whether the last response about an upload session advertised compressed chunks.
@@ -246,10 +247,19 @@ impl Client {
             renewing: tokio::sync::Mutex::new(None),
             not_renewed: AtomicUsize::new(0),
             lacks_lookup: AtomicBool::new(false),
+            keeps_reasons: AtomicBool::new(false),
             patience: settings.patience,
             machine,
             counters: Arc::default(),
         })))
+    }
+
+    /// Makes this client and its clones keep the server's reasons for [`CallError::reason`]. It is
+    /// optional because it fills a field that older programs read: see [`Refusal::with_reason`].
+    #[must_use]
+    pub fn with_error_reasons(self) -> Self {
+        self.0.keeps_reasons.store(true, Ordering::Relaxed);
+        self
     }
 
     /// What travelled so far, retries included.

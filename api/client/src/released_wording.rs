@@ -82,8 +82,8 @@ fn last_size(text: &str) -> Option<u64> {
 mod tests {
     use serde_json::json;
 
-    use crate::Credentials;
     use crate::fake::{Fake, FakeMachine, answer, client};
+    use crate::{CallError, Credentials};
 
     #[tokio::test]
     async fn the_wording_counts_only_without_a_reason() {
@@ -97,9 +97,11 @@ mod tests {
         ] {
             let error = json!({"code": code, "request_id": "r", "reason": sent});
             let body = json!({"detail": detail, "error": error}).to_string();
-            let fake = Fake::answering(vec![answer(status, &body)]).await;
+            let fake = Fake::answering(vec![answer(status, &body), answer(status, &body)]).await;
             let client = client(&[&fake.address], Credentials::default(), &FakeMachine::default());
-            let error = client.job("j").await.unwrap_err();
+            let Err(CallError::Refused(plain)) = client.job("j").await else { panic!("{body}") };
+            assert_eq!(plain.body.unwrap().error.dimension, None);
+            let error = client.with_error_reasons().job("j").await.unwrap_err();
             assert_eq!(error.reason().name, expected);
             assert_eq!(error.is_unknown_route(), expected == "unknown_route");
             assert_eq!(error.to_string(), detail);

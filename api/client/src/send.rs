@@ -324,6 +324,7 @@ impl Client {
         let body = serde_json::from_slice(&bytes).ok().or_else(|| extended_body(&bytes));
         let oauth = serde_json::from_slice(&bytes).ok();
         let (body, reason) = body.map_or((None, None), |it| (Some(it.value), it.reason));
+        let reason = reason.filter(|_| self.0.keeps_reasons.load(Ordering::Relaxed));
         Refusal { status, body, oauth, retry_after }.with_reason(reason.as_ref())
     }
 

@@ -87,7 +87,7 @@ impl Person {
         };
         let client = Client::new(settings, WorldMachine::new(world.clone(), &self.host))
             .expect("well-formed");
-        Engine::new(client, world, self.host.clone())
+        Engine::new(client.with_error_reasons(), world, self.host.clone())
     }
 
     /// Has the folder's file system pass for one of these habits; those that it was found to have.
