@@ -22,7 +22,7 @@ use crate::batch;
 use crate::noted::{Noted, Touched};
 use crate::snapshot::{Note, SnapshotData, part};
 use crate::tables::{Engine, Snapshot};
-use crate::types::{Entry, LogId, SnapshotMeta, StorageError, StoredMembers, Types, encode};
+use crate::types::{Entry, LogId, SnapshotMeta, StorageError, StoredMembers, Types};
 use crate::watch::Watches;
 
 type Moment = openraft::Snapshot<Types>;

@@ -16,7 +16,8 @@ use raft_meta::table::acl::Target;
 use raft_meta::table::item::{Body, Children, Item, ItemId, Items, Trash, Versions};
 use raft_meta::table::people::{Principal, Tenants};
 use raft_meta::table::quota::QuotaTarget;
-use raft_meta::{Actor, Reader, TableError, table};
+use raft_meta::table::{self, guest};
+use raft_meta::{Actor, Reader, TableError};
 
 use super::Files;
 use crate::call::Call;
@@ -122,7 +123,7 @@ impl Request {
         let mut targets = vec![QuotaTarget::Share(tenant, folder.share_id)];
         if !self.is_move {
             targets.push(QuotaTarget::User(tenant, user));
-            let guest = query::guest::row(tables, tenant, user)?;
+            let guest = guest::row(tables, tenant, user)?;
             targets.extend(guest.map(|guest| QuotaTarget::User(tenant, guest.sponsor)));
         }
         if let Principal::Group(group) = folder.share.owner

@@ -7,8 +7,9 @@ use node_base::{Duration, TenantId, Timestamp, UserId};
 use node_world::Instant;
 use raft::Consistency;
 use raft_meta::Reader;
-use raft_meta::query::{self, budget, guest, people};
+use raft_meta::query::{self, budget, people};
 use raft_meta::table::budget::BudgetKind;
+use raft_meta::table::guest;
 
 use super::guest_use::GuestUse;
 use super::ledger::CounterKey;
