@@ -20,6 +20,9 @@
 //! 0                4        8             16
 //! | literal length | blocks | first block | literal bytes |
 //! ```
+//!
+//! Release builds do not optimise this package. Code that runs per byte is `#[inline]`, so that its
+//! optimised callers compile it.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -76,6 +79,7 @@ pub struct SignaturesQuery {
 }
 
 /// Returns the signatures of all complete blocks of `bytes`.
+#[inline]
 pub fn sign(bytes: &[u8]) -> Vec<u8> {
     let mut signatures = Vec::with_capacity(bytes.len() / BLOCK_LEN * SIGNATURE_LEN);
     for block in bytes.as_chunks::<BLOCK_LEN>().0 {
@@ -90,19 +94,23 @@ pub fn byte_range(blocks: &Range<u64>) -> Range<u64> {
     blocks.start.saturating_mul(BLOCK_LEN as u64)..blocks.end.saturating_mul(BLOCK_LEN as u64)
 }
 
+#[inline]
 fn rolling_hash(block: &[u8]) -> u32 {
     block.iter().fold(0, |hash, byte| roll_in(hash, *byte))
 }
 
+#[inline]
 fn roll_in(hash: u32, byte: u8) -> u32 {
     hash.wrapping_mul(MULTIPLIER).wrapping_add(u32::from(byte))
 }
 
+#[inline]
 fn strong_hash(block: &[u8]) -> [u8; 8] {
     let hash = node_base::sha256(block).0;
     std::array::from_fn(|at| hash[at])
 }
 
+#[inline]
 fn filter_slot(rolling: u32) -> usize {
     (rolling >> (u32::BITS - FILTER_BITS)) as usize
 }
@@ -122,6 +130,7 @@ impl Default for DeltaEncoder {
 
 impl DeltaEncoder {
     /// Adds the signatures of `blocks`. Any beyond those are ignored.
+    #[inline]
     pub fn add(&mut self, blocks: Range<u64>, signatures: &[u8]) {
         for (block, signature) in blocks.zip(signatures.as_chunks::<SIGNATURE_LEN>().0) {
             let [a, b, c, d, strong @ ..] = *signature;
@@ -132,6 +141,7 @@ impl DeltaEncoder {
     }
 
     /// Appends a chunk of at most 8 MiB to `delta`, and returns how many of its bytes were found.
+    #[inline]
     pub fn encode(&self, index: u32, chunk: &[u8], delta: &mut Vec<u8>) -> usize {
         let mut instructions: Vec<Instruction<'_>> = Vec::new();
         let (mut rest, mut found) = (chunk, 0);
@@ -160,6 +170,7 @@ impl DeltaEncoder {
     }
 
     /// Returns the first offset at which `bytes` contains a known block, and the block's number.
+    #[inline]
     fn find(&self, bytes: &[u8]) -> Option<(usize, u64)> {
         let (mut start, mut rolling) = (0, rolling_hash(bytes.get(..BLOCK_LEN)?));
         loop {
