@@ -62,7 +62,7 @@ declare_fallbacks! {
     v1::error::ErrorCode => Internal,
     v1::files::ChecksumStatus => Pending,
     v1::guests::GuestStatus => Suspended,
-    v1::jobs::JobStatus => Running,
+    v1::jobs::JobStatus => Failed,
     v1::links::LinkStatus => Disabled,
     v1::links::LinkType => View,
     v1::locks::LockSource => Unknown,

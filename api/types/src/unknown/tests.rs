@@ -33,7 +33,7 @@ fn responses_accept_unknown_values() {
     let cases = [
         (read(Invitation::default(), "role", new()), json!("reader")),
         (read(Invitation::default(), "role", json!("admin")), json!("admin")),
-        (read(BackupRun::default(), "state", new()), json!("running")),
+        (read(BackupRun::default(), "state", new()), json!("failed")),
         (read(Item::File(File::default()), "checksum_status", new()), json!("pending")),
         (read(FileText::default(), "status", new()), json!("unknown")),
         (read(Me::default(), "admin_role", new()), Value::Null),
