@@ -51,7 +51,7 @@ fn with_parameters(code: ErrorCode, text: &str) -> Option<Reason> {
         ErrorCode::Validation => {
             let (_, rule) = text.split_once(": ")?;
             let is_name = rule.starts_with("a name ") || rule.ends_with("device name on Windows");
-            is_name.then(|| Reason::new(reason::INVALID_NAME).with("rule", rule))?
+            is_name.then(|| Reason::invalid_name(rule))?
         }
         _ => return None,
     })

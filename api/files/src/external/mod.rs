@@ -27,6 +27,7 @@ use api_types::v1::error::ErrorCode;
 use api_types::v1::links::{
     LinkCredentials, LinkInfo, LinkItem, LinkItemList, LinkItemsQuery, LinkSession,
 };
+use api_types::v1::reason::{FILE_TOO_LARGE, Reason};
 use axum::extract::FromRequestParts;
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, header};
@@ -103,6 +104,7 @@ fn visitor_error(state: &FileState, error: OpError) -> ApiError {
             let size = bytesize::ByteSize(limit).display().iec();
             let message = format!("The file exceeds this link's limit of {size} ({limit} bytes).");
             ApiError::new(ErrorCode::PayloadTooLarge, message)
+                .because(Reason::new(FILE_TOO_LARGE).with("limit_bytes", limit))
         }
         refusal @ Refusal::QuotaExceeded { .. } => ApiError::from(refusal).reword(
             ErrorCode::QuotaExceeded,

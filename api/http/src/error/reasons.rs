@@ -11,7 +11,7 @@ use serde_json::{Map, Value, json};
 pub(super) fn of_refusal(refusal: &Refusal) -> Reason {
     Reason::new(match refusal {
         Refusal::Invalid { reason: Invalid::Name(rule), .. } => {
-            return Reason::new(reason::INVALID_NAME).with("rule", rule.as_str());
+            return Reason::invalid_name(rule);
         }
         Refusal::FileTooLarge { limit } => {
             return Reason::new(reason::FILE_TOO_LARGE).with("limit_bytes", *limit);

@@ -97,6 +97,18 @@ impl Default for Reason {
 }
 
 impl Reason {
+    /// Returns [`INVALID_NAME`] with the values in `rule`. Stored outcomes keep a rule as text, so
+    /// its wording is fixed.
+    pub fn invalid_name(rule: &str) -> Self {
+        let length = rule.split_once(", this one has ").and_then(|it| it.1.parse::<u64>().ok());
+        let device = rule.strip_suffix("' is a device name on Windows");
+        Self::new(INVALID_NAME)
+            .with("rule", rule)
+            .with("length", length)
+            .with("character", rule.strip_prefix("a name cannot contain "))
+            .with("device", device.and_then(|it| it.strip_prefix('\'')))
+    }
+
     /// Creates a reason without parameters.
     pub fn new(name: &str) -> Self {
         Self { name: name.to_owned(), params: Map::new() }
@@ -190,5 +202,19 @@ impl<T> ItemResults<T> {
     #[must_use]
     pub fn with_cursor(self, cursor: String) -> Self {
         Self { cursor: Some(cursor), ..self }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_name_rule_has_its_values_as_parameters() {
+        use node_base::NameError;
+
+        let reason = |error: NameError| super::Reason::invalid_name(&error.to_string());
+        assert_eq!(reason(NameError::TooLong(300)).number("length"), Some(300));
+        assert_eq!(reason(NameError::Character(':')).text("character"), Some("':'"));
+        assert_eq!(reason(NameError::Device("CON".into())).text("device"), Some("CON"));
+        assert_eq!(reason(NameError::Trailing).params.len(), 1);
     }
 }

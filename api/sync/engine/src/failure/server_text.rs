@@ -4,6 +4,7 @@ use api_client::CallError;
 use api_language::{Message, message};
 use api_types::v1::reason::{self, Reason};
 use bytesize::ByteSize;
+use node_base::limits::NAME_MAX;
 
 /// The catalogue keys of the reasons without parameters.
 const SENTENCES: &[(&str, &str)] = &[
@@ -139,11 +140,21 @@ fn template(reason: &Reason) -> Option<Message> {
             size = size(reason, "limit_bytes")?,
             limit = reason.number("limit_bytes")?
         ),
-        reason::INVALID_NAME => message!(
-            "that name is not allowed: {reason}",
-            reason = Message::from(reason.text("rule")?)
-        ),
+        reason::INVALID_NAME => {
+            message!("that name is not allowed: {reason}", reason = name_rule(reason)?)
+        }
         name => SENTENCES.iter().find(|it| it.0 == name)?.1.into(),
+    })
+}
+
+fn name_rule(reason: &Reason) -> Option<Message> {
+    Some(match (reason.number("length"), reason.text("character"), reason.text("device")) {
+        (Some(count), ..) => {
+            message!("a name has at most {max} bytes, this one has {count}", max = NAME_MAX, count)
+        }
+        (_, Some(character), _) => message!("a name cannot contain {character}", character),
+        (.., Some(name)) => message!("'{name}' is a device name on Windows", name),
+        _ => Message::from(reason.text("rule")?),
     })
 }
 
