@@ -339,6 +339,7 @@ fn old_versions_come_back_and_the_trash_gives_back() {
         desk.chunk(&session, "0", b"too").await.expect(200);
         let conflict = desk.complete(&session).await.expect(409);
         assert_eq!(conflict.code(), "VERSION_CONFLICT");
+        assert_eq!(conflict.json()["error"]["reason"], "version_outdated");
         assert_eq!(conflict.json()["error"]["conflict"]["resource_id"], json!(file));
         let open = desk.get("/sync/conflicts").await.expect(200).json();
         assert_eq!(open["total"], 1);

@@ -9,6 +9,7 @@ use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::{ItemId, Parent};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::ROOT;
+use api_types::v1::reason::{Reason, VERSION_OUTDATED};
 use node_base::TenantId;
 
 use crate::present;
@@ -44,7 +45,7 @@ pub(super) fn committed(
             let mut error = ApiError::new(ErrorCode::VersionConflict, message);
             state.metrics.conflict(present::conflict::kind(row.kind));
             error.more.conflict = Some(Box::new(present::conflict(tenant, conflict, &row)));
-            Err(error)
+            Err(error.because(Reason::new(VERSION_OUTDATED)))
         }
     }
 }
