@@ -8,7 +8,8 @@ use raft_meta::query::comment::{self as comments, CommentPage, audience, records
 use raft_meta::query::notice::{self, NoticeFilter};
 use raft_schema::caller::{Caller, Scope, Scopes, UserCaller};
 use raft_schema::command::comment::{
-    AddComment, CommentContent, DeleteComment, EditComment, EraseComments, ResolveThread,
+    AddComment, CommentContent, DeleteComment, ERASED_MAX, EditComment, EraseComments,
+    ResolveThread,
 };
 use raft_schema::command::compliance::{AddHoldItem, CreateHold, PutPolicy, ReleaseHold};
 use raft_schema::command::save::{NameTransfer, TransferByName};
@@ -318,6 +319,28 @@ fn exported(tree: &Tree, file: FileId, until: Timestamp) -> Vec<(String, Option<
 }
 
 #[test]
+fn an_export_continues_between_two_edits_of_a_comment() {
+    let (mut tree, file) = scene();
+    let Fixture { bob, root, .. } = tree.fixture;
+    let new = CreateHold { name: "Case".into(), description: String::new() };
+    let (hold, subject) = (run(&mut tree, root, new).unwrap(), Subject::File(file));
+    run(&mut tree, root, AddHoldItem { hold, subject, include: None, exclude: None }).unwrap();
+    let written: Vec<_> = (0..1_080).map(|number| format!("text {number}")).collect();
+    for texts in written.chunks(90) {
+        tree.fixture.pass(RATE_WINDOW);
+        let id = add(&mut tree, bob, (file, None), &texts[0]);
+        for text in &texts[1..] {
+            run(&mut tree, bob, EditComment { file, id, content: content(text) }).unwrap();
+        }
+    }
+    let now = tree.fixture.now;
+    let first = records::held_texts(&tree.fixture.tables, &tree.viewer(root), (file, now), None);
+    assert!(first.unwrap().next.is_some_and(|(_, edits)| edits > 0));
+    let found: Vec<_> = exported(&tree, file, now).into_iter().map(|it| it.0).collect();
+    assert_eq!(found, written);
+}
+
+#[test]
 fn a_hold_keeps_edited_and_deleted_texts_until_its_release() {
     let (mut tree, file) = scene();
     let Fixture { ann, bob, root, .. } = tree.fixture;
@@ -409,7 +432,9 @@ fn a_deleted_users_comments_stay_until_an_administrator_erases_them() {
     let Fixture { ann, bob, root, share, .. } = tree.fixture;
     let first = add(&mut tree, bob, (file, None), "private 1");
     let reply = add(&mut tree, ann, (file, Some(first)), "reply");
-    add(&mut tree, bob, (file, None), "private 2");
+    for _ in 0..ERASED_MAX {
+        add(&mut tree, bob, (file, None), "private 2");
+    }
     run(&mut tree, ann, share::RemoveMember { share, principal: Principal::User(bob) }).unwrap();
     run(&mut tree, root, people::DeleteUser { user: bob }).unwrap();
     tree.fixture.run_node(upkeep::Release { limit: 100 }.into_command()).unwrap();
@@ -423,11 +448,11 @@ fn a_deleted_users_comments_stay_until_an_administrator_erases_them() {
     for _ in 0..2 {
         let mut found =
             records::by_author(&tree.fixture.tables, &tree.viewer(root), bob, start).unwrap();
-        found.comments.push((file, reply));
+        found.comments.extend(found.next.is_none().then_some((file, reply)));
         erased.push(run(&mut tree, root, EraseComments { author: bob, comments: found.comments }));
         start = found.next;
     }
-    assert_eq!((erased, start), (vec![Ok(1), Ok(1)], None));
+    assert_eq!((erased, start), (vec![Ok(100), Ok(1)], None));
     assert_eq!(texts(&tree, file), ["", "reply"]);
     assert!(!is_stored(&tree, "private"));
     tree.check();

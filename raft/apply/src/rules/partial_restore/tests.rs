@@ -533,7 +533,9 @@ fn restored_files_have_their_comments() {
     let (bob, old) = (scene.tree.fixture.bob, file(&scene, PATHS[2]));
     let first = add(&mut scene.tree, bob, (old, None), "a");
     add(&mut scene.tree, bob, (old, None), "d");
-    for text in ["b", "c"] {
+    // More than one action restores.
+    let replies: Vec<_> = (0..20).map(|number| format!("reply {number}")).collect();
+    for text in &replies {
         add(&mut scene.tree, bob, (old, Some(first)), text);
     }
     scene.admin(raft_schema::command::comment::DeleteComment { file: old, id: first });
@@ -541,7 +543,8 @@ fn restored_files_have_their_comments() {
     scene.purge("/a");
     let report = scene.restore("/a");
     assert_eq!((report.files, report.older_versions, report.failures), (2, 1, 0));
-    assert_eq!(texts(&scene.tree, file(&scene, PATHS[2])), ["", "b", "c", "d"]);
+    let expected = [vec![String::new()], replies, vec!["d".to_owned()]].concat();
+    assert_eq!(texts(&scene.tree, file(&scene, PATHS[2])), expected);
     assert_eq!(texts(&scene.tree, file(&scene, PATHS[3])), [""; 0]);
 }
 

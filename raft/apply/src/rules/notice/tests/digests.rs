@@ -130,12 +130,13 @@ fn two_leaders_make_one_digest() {
 fn a_busy_share_delays_no_change_and_all_followed_items_share_one_message() {
     let (mut tree, _) = scene();
     let bob = tree.fixture.bob;
-    let folders: Vec<_> = (0..10).map(|number| tree.folder(None, &format!("f{number}"))).collect();
+    let folders: Vec<_> =
+        (0..FOLLOWS_MAX).map(|number| tree.folder(None, &format!("f{number}"))).collect();
     for folder in &folders {
         run(&mut tree, bob, Follow { target: target(*folder) });
     }
     // More than one reading covers.
-    for number in 0..250 {
+    for number in 0..550 {
         tree.folder(None, &format!("elsewhere {number}"));
     }
     tree.file(Some(folders[0]), "one", 1);
