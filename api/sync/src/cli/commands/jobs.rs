@@ -91,7 +91,10 @@ pub(super) async fn wait(desk: &Desk, client: &Client, mut job: Job) -> Result<J
     if !job.status.is_final() {
         bar.println(format!("running on the server; to stop it: scaidrive jobs cancel {id}"));
     }
-    let mut interval = POLL_FIRST;
+    let (mut interval, mut reason) = (POLL_FIRST, None);
+    if job.status == JobStatus::Failed {
+        reason = client.job_with_reason(&id).await.ok().and_then(|job| job.reason);
+    }
     while !job.status.is_final() {
         match job.progress.total {
             Some(total) => bar.set_length(total),
@@ -100,16 +103,16 @@ pub(super) async fn wait(desk: &Desk, client: &Client, mut job: Job) -> Result<J
         bar.set_position(job.progress.done);
         desk.world.sleep(interval).await;
         interval = backoff::next(interval, POLL_MAX);
-        job = client.job(&id).await.map_err(|error| {
+        let polled = client.job_with_reason(&id).await.map_err(|error| {
             bar.finish_and_clear();
             Failure::from(error).hint(format!("the job continues: scaidrive jobs wait {id}"))
         })?;
+        (job, reason) = (polled.value, polled.reason);
     }
     bar.finish_and_clear();
     match (job.status, &job.error) {
         (JobStatus::Succeeded, _) => Ok(job),
         (JobStatus::Failed, Some(error)) => {
-            let reason = client.job_with_reason(&id).await.ok().and_then(|job| job.reason);
             let failure = Failure::refused(error.code, error.message.clone(), reason.as_ref());
             Err(failure.about(&format!("job {id} failed")))
         }
