@@ -11,6 +11,8 @@ use super::row::Row;
 use super::{Options, processor};
 
 const PAGE: &str = "deploy/manual/reference/benchmarks.md";
+/// The longest line of prose that the style rules allow.
+const COLUMNS_MAX: usize = 100;
 const INTRODUCTION: &str = "\
 # Benchmarks
 
@@ -133,7 +135,7 @@ fn render(page: &str, options: &Options, origin: &str, measured: &str, rows: &[R
     for &(name, subject) in SUBJECTS {
         let title = format!("`{name}`\n");
         if name == measured {
-            let command = command(options, name);
+            let (command, origin) = (command(options, name), wrap(origin));
             text += &format!("\n## {title}\n{subject}\n{origin}\n\n```sh\n{command}\n```\n\n");
             text += "| Row | Result | Baseline | Ratio | Target |\n|---|--:|---|--:|---|\n";
             text.extend(rows.iter().map(render_row));
@@ -144,6 +146,25 @@ fn render(page: &str, options: &Options, origin: &str, measured: &str, rows: &[R
         }
     }
     text + "\n## Other scenarios\n\n| Measures | Command |\n|---|---|\n" + &absent
+}
+
+/// Breaks lines that are too long at a space. The name of a processor can have any length.
+fn wrap(text: &str) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    for line in text.lines() {
+        let mut current = String::new();
+        for word in line.split_whitespace() {
+            if current.is_empty() {
+                current += word;
+            } else if current.chars().count() + word.chars().count() < COLUMNS_MAX {
+                current = current + " " + word;
+            } else {
+                lines.push(std::mem::replace(&mut current, word.to_owned()));
+            }
+        }
+        lines.push(current);
+    }
+    lines.join("\n")
 }
 
 fn render_row(row: &Row) -> String {
@@ -190,6 +211,14 @@ mod tests {
         let page = update(&update(&update("", "small", 1), "cluster-small", 2), "small", 3);
         assert_eq!(page, update(&update("", "small", 3), "cluster-small", 2));
         assert!(page.contains("Run 2.") && page.contains("| `a` | 3 | (b) | | none |"), "{page}");
+    }
+
+    #[test]
+    fn a_long_description_of_the_machine_is_wrapped() {
+        let name = "x".repeat(COLUMNS_MAX - 3);
+        let origin = format!("{name} ab\n{name} abc d\ne.");
+        let page = render("", &Options::read(&[]).unwrap(), &origin, "small", &[]);
+        assert!(page.contains(&format!("\n{name} ab\n{name}\nabc d\ne.\n")), "{page}");
     }
 
     #[test]
