@@ -17,11 +17,11 @@ use crate::access::Viewer;
 use crate::query::Denied;
 
 /// The most texts in one page of an export.
-const EXPORT_PAGE: usize = if cfg!(test) { 2 } else { 1_000 };
+const EXPORT_PAGE: usize = 1_000;
 /// The most comments in one action of a restore.
-const RESTORE_PAGE: usize = if cfg!(test) { 2 } else { 16 };
+const RESTORE_PAGE: usize = 16;
 /// The most comments that one search for an author examines.
-const SEARCH_ROWS: usize = if cfg!(test) { 2 } else { 20_000 };
+const SEARCH_ROWS: usize = 20_000;
 
 /// A comment, and the number of edits before one of its texts.
 pub type TextPosition = (CommentId, u32);

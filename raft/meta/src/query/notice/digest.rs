@@ -14,7 +14,7 @@ use crate::query::activity::followed;
 use crate::query::people;
 
 /// The rows of the feed that are read for one user at a time, and after which a batch ends.
-const ROWS_MAX: usize = if cfg!(test) { 2_000 } else { 50_000 };
+const ROWS_MAX: usize = 50_000;
 /// Checking access to a followed item costs as much as this many rows, which also bounds the size
 /// of a batch.
 const FOLLOW_ROWS: usize = ROWS_MAX / 250;
