@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 
 import { checkScreen, expect, test } from './support/fixtures';
-import { button, choose, dialog, submit } from './support/forms';
+import { button, choose, dialog, row, submit } from './support/forms';
 
 test('nodes are added, watched, drained and removed', async ({ page, startNode, createUser }) => {
   // Re-encoding must not pause because the machine's disk is nearly full.
@@ -15,6 +15,8 @@ test('nodes are added, watched, drained and removed', async ({ page, startNode, 
   const card = (id: number) => page.getByRole('region', { name: `Node ${id}` });
   await expect(health).toContainText(/Healthy.*Tolerates no drive or node failure/);
 
+  await button(page, 'Stage changes').click();
+  await submit(dialog(page, 'Stage changes'), 'Stage changes');
   await button(page, 'Add node').click();
   const adding = dialog(page, 'Add node');
   await adding.getByLabel('Number of nodes').fill('2');
@@ -26,14 +28,21 @@ test('nodes are added, watched, drained and removed', async ({ page, startNode, 
   const joinToken = /--token (\S+)/.exec(commands)?.[1] ?? '';
   await startNode({ env, join: first, joinToken });
   const third = await startNode({ env, join: first, joinToken });
+  const drives = page.getByRole('region', { name: 'Drives' });
+  const drive = row(drives, third.dataDir);
+  await expect(drive).toContainText(/Healthy.*Staged/);
+  await button(page, 'Apply staged changes').click();
+  const applying = dialog(page, 'Apply staged changes');
+  await expect(applying).toContainText('0 now, 0 during the change, 1 afterwards');
+  await submit(applying, 'Apply');
   await expect(health).toContainText('Tolerates the failure of 1 node', { timeout: 60_000 });
-  await expect(card(3).getByRole('list', { name: 'Drives' })).toContainText('Drive 1');
+  await expect(drives).toContainText(/Usable capacity: \d/);
 
   await button(page, 'Limit rate').click();
   const rate = { 'Per node and second': '50', 'Unit of Per node and second': 'MiB' };
   await submit(dialog(page, 'Limit rate'), 'Save', rate);
   await expect(page.getByRole('region', { name: 'Repair' })).toContainText('50 MiB/s per node');
-  await health.scrollIntoViewIfNeeded();
+  await drives.scrollIntoViewIfNeeded();
   await checkScreen(page, 'admin-cluster');
 
   await third.kill();
@@ -48,16 +57,43 @@ test('nodes are added, watched, drained and removed', async ({ page, startNode, 
   await page.goBack();
   await third.run();
 
-  const drain = async () => {
+  // The nodes share one file system, so only an edited preview can show a lack of space.
+  await page.route(
+    '**/cluster/layout/preview',
+    async (route) => {
+      const response = await route.fetch();
+      const body = (await response.text()).replace('"fits":true', '"fits":false');
+      await route.fulfill({ response, body });
+    },
+    { times: 1 },
+  );
+  const draining = dialog(page, /^Drain /);
+  await button(drive, 'Drain').click();
+  await expect(draining.getByRole('alert')).toContainText('does not fit on node 1');
+  await expect(button(draining, 'Drain')).toBeDisabled();
+  await submit(draining, 'Cancel');
+  await button(drive, 'Drain').click();
+  await submit(draining, 'Drain');
+  await button(drive, 'Use again').click();
+  await submit(dialog(page, 'Use this drive again'), 'Use again');
+  await expect(drive).toContainText('Active');
+
+  const drain = async (screen?: string) => {
     await choose(page, 'Node 3', 'Drain');
-    await submit(dialog(page, 'Drain node 3'), 'Drain');
+    const accept = draining.getByLabel('I accept that the cluster will tolerate fewer failures');
+    await button(draining, 'Drain').click();
+    await expect(accept).toBeFocused();
+    await accept.check();
+    if (screen) await checkScreen(page, screen);
+    await submit(draining, 'Drain');
     await expect(card(3)).toContainText(/Draining|Drained/);
   };
-  await drain();
+  await drain('admin-layout-preview');
   await choose(page, 'Node 3', 'Cancel drain');
   await expect(card(3)).not.toContainText(/Draining|Drained/);
   await drain();
   await expect(card(3)).toContainText('Drained', { timeout: 60_000 });
+  await expect(button(drive, 'Use again')).toBeHidden();
   await choose(page, 'Node 3', 'Remove');
   await submit(dialog(page, 'Remove node 3'), 'Remove');
   await expect(card(3)).toBeHidden();

@@ -67,7 +67,7 @@ const CONSOLE: Record<string, string[]> = {
   '/admin/retention': ['Add policy'],
   '/admin/tenants': ['Add tenant'],
   '/admin/partners': ['Add partner'],
-  '/admin/cluster': ['Add node'],
+  '/admin/cluster': ['Add node', 'Stage changes'],
 };
 
 async function createLink(user: User, link_type: string, settings = {}): Promise<string> {
@@ -159,6 +159,8 @@ test('the console', async ({ page, startNode, createUser, consoleErrors }) => {
     .evaluateAll((links: HTMLAnchorElement[]) => links.map((link) => link.pathname));
   expect(paths).toEqual(expect.arrayContaining(Object.keys(CONSOLE)));
   for (const path of paths) await checkTours(page, path, CONSOLE[path]);
+  await admin.api('POST', '/cluster/layout/stage');
+  await checkTours(page, '/admin/cluster', ['Apply staged changes']);
 });
 
 test('sign-in and link pages', async ({ page, startNode, createUser, consoleErrors }) => {

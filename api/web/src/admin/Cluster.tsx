@@ -9,6 +9,7 @@ import { formatBytes } from '../format';
 import { Facts, Section, useDialogs } from '../forms/Forms';
 import { UsageMeter } from '../forms/Usage';
 import { clusterText as text, formsText } from '../messages';
+import { Drives } from './Drives';
 import { JoinTokens } from './JoinTokens';
 import { LostFiles } from './LostFiles';
 import { addNode, NodeCard } from './Nodes';
@@ -92,7 +93,6 @@ export function Cluster() {
   const dialogs = useDialogs();
   const health = useQuery(polled('health', fetchClusterHealth));
   const status = useQuery(polled('status', () => unwrap(api.GET('/api/v1/cluster/status'))));
-  const layout = useQuery(polled('layout', () => unwrap(api.GET('/api/v1/cluster/layout'))));
   const nodes = useQuery(
     polled('nodes', () =>
       fetchAll(
@@ -101,12 +101,6 @@ export function Cluster() {
       ),
     ),
   );
-  const layouts = layout.data?.layouts.toSorted((one, other) => other.epoch - one.epoch) ?? [];
-  // A draining node is in an older layout only.
-  const drivesOf = (id: number) =>
-    layouts
-      .map(({ drives }) => drives.filter((drive) => drive.node_id === id))
-      .find((drives) => drives.length > 0) ?? [];
   return (
     <Page
       title={text.title}
@@ -134,18 +128,13 @@ export function Cluster() {
           {(list) => (
             <div className="cards">
               {list.map((node) => (
-                <NodeCard
-                  key={node.id}
-                  node={node}
-                  drives={drivesOf(node.id)}
-                  isAlone={list.length === 1}
-                  dialogs={dialogs}
-                />
+                <NodeCard key={node.id} node={node} isAlone={list.length === 1} dialogs={dialogs} />
               ))}
             </div>
           )}
         </Loaded>
       </Section>
+      <Drives nodes={nodes.data} dialogs={dialogs} />
       <JoinTokens dialogs={dialogs} />
       <div className="columns columns-wide">
         <Repair dialogs={dialogs} />

@@ -1,20 +1,20 @@
-import { ArrowUpFromLine, HardDrive, Trash2, Undo2 } from 'lucide-react';
+import { ArrowUpFromLine, Trash2, Undo2 } from 'lucide-react';
 
 import { api, type Schemas, unwrap } from '../api/client';
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { Checkbox } from '../components/Field';
-import { formatBytes, formatDuration, formatNumber } from '../format';
+import { formatDuration, formatNumber } from '../format';
 import { CopyField, NumberField } from '../forms/Fields';
 import { type Dialogs, EditDialog, Facts, RowMenu, runAction, Section } from '../forms/Forms';
 import { UsageMeter } from '../forms/Usage';
 import { formNumber } from '../forms/values';
 import { clusterText as text, formsText } from '../messages';
+import { LayoutDialog } from './LayoutDialog';
 
 type Node = Schemas['Node'];
 
 const PATH = '/api/v1/cluster/nodes/{id}';
-const GIB = 2 ** 30;
 const refreshes = ['cluster'];
 
 function JoinDialog({ ticket, onClose }: { ticket: Schemas['JoinTicket']; onClose: () => void }) {
@@ -84,7 +84,6 @@ function RemoveDialog({ node: { id, is_needed }, onClose }: { node: Node; onClos
 
 interface NodeProps {
   node: Node;
-  drives: Schemas['LayoutDrive'][];
   isAlone: boolean;
   dialogs: Dialogs;
 }
@@ -93,13 +92,16 @@ function NodeMenu({ node, isAlone, dialogs }: NodeProps) {
   const { id, seat } = node;
   const params = { path: { id } };
   const drain = () =>
-    dialogs.confirm({
-      title: text.drainTitle(id),
-      message: text.drainWarning,
-      submitLabel: text.drain,
-      refreshes,
-      onSubmit: () => api.POST(`${PATH}/drain`, { params }),
-    });
+    dialogs.open((onClose) => (
+      <LayoutDialog
+        title={text.drainTitle(id)}
+        message={text.drainWarning}
+        submitLabel={text.drain}
+        change={{ drain_nodes: [id] }}
+        onSubmit={() => api.POST(`${PATH}/drain`, { params })}
+        onClose={onClose}
+      />
+    ));
   const promote = () => void runAction(refreshes, api.POST(`${PATH}/promote`, { params }));
   return (
     <RowMenu
@@ -129,7 +131,7 @@ function NodeMenu({ node, isAlone, dialogs }: NodeProps) {
 }
 
 export function NodeCard(props: NodeProps) {
-  const { node, drives } = props;
+  const { node } = props;
   const { state, drives: report } = node;
   const name = text.node(node.id);
   return (
@@ -165,19 +167,6 @@ export function NodeCard(props: NodeProps) {
       )}
       {!!report?.suspect_drives && (
         <p className="notice notice-danger">{text.failingDrives(report.suspect_drives)}</p>
-      )}
-      {drives.length > 0 && (
-        <ul className="plain-list drives small" aria-label={text.drives}>
-          {drives.map(({ id, weight }, at) => (
-            <li key={id} className="row">
-              <HardDrive size={16} className="muted" aria-hidden />
-              <span className="grow">{text.drive(at + 1)}</span>
-              <span className="muted">
-                {weight > 0 ? formatBytes(weight * GIB) : text.noNewData}
-              </span>
-            </li>
-          ))}
-        </ul>
       )}
       {report && (
         <Facts

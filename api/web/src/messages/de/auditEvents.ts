@@ -38,6 +38,8 @@ export const auditEventsText = {
   'cluster.clock_reset': 'Clusterzeit zurückgestellt',
   'cluster.join_token_added': 'Beitrittstoken erstellt',
   'cluster.join_token_revoked': 'Beitrittstoken widerrufen',
+  'cluster.layout_changed': 'Clusterlayout geändert',
+  'cluster.layout_staged': 'Vormerken von Layoutänderungen begonnen',
   'cluster.node_removed': 'Clusterknoten entfernt',
   'cluster.repair_rate_set': 'Reparaturrate festgelegt',
   'comment.created': 'Kommentar hinzugefügt',

@@ -63,8 +63,6 @@ export const clusterText = {
   shards: 'Shards',
   lag: 'Ausstehende Log-Einträge',
   drives: 'Laufwerke',
-  drive: (number: number) => `Laufwerk ${number}`,
-  noNewData: 'Keine neuen Daten',
   failingDrives: (count: number) =>
     `${plural(count, 'Laufwerk', 'Laufwerke')} fehlerhaft. Prüfen Sie das Log des Knotens.`,
   noReport: 'Der Knoten meldet seine Laufwerke nicht.',
@@ -121,6 +119,63 @@ export const clusterText = {
   scrubbed: (done: string, total: string) => `${done} von ${total} in diesem Zyklus gelesen`,
   cycles: 'Abgeschlossene Zyklen',
   corrupt: 'Beschädigte Shards',
+};
+
+export const layoutText = {
+  node: 'Knoten',
+  path: 'Pfad',
+  state: 'Zustand',
+  states: {
+    healthy: 'Intakt',
+    full: 'Voll',
+    failing: 'Fehlerhaft',
+    hung: 'Hängt',
+    missing: 'Fehlt',
+    unknown: 'Unbekannt',
+  },
+  usage: 'Nutzung',
+  usages: {
+    active: 'Aktiv',
+    draining: 'Wird geleert',
+    drained: 'Geleert',
+    staged: 'Vorgemerkt',
+    unused: 'Ungenutzt',
+    unknown: 'Unbekannt',
+  },
+  live: 'Belegt',
+  retired: 'Wird frei',
+  free: 'Frei',
+  usable: (total: string, free: string) => `Nutzbare Kapazität: ${total}, davon ${free} frei.`,
+  usableUnknown: 'Die nutzbare Kapazität ist unbekannt, bis alle Knoten ihre Laufwerke melden.',
+  drainTitle: 'Laufwerk leeren?',
+  drainHint: (path: string, node: number) =>
+    `Die Daten von ${path} auf Knoten ${node} werden auf die anderen Laufwerke verschoben.`,
+  resume: 'Nutzen',
+  resumeTitle: 'Laufwerk wieder nutzen?',
+  resumeHint: (path: string, node: number) =>
+    `Das Laufwerk ${path} auf Knoten ${node} erhält wieder Daten.`,
+  stage: 'Änderungen vormerken',
+  stageHint:
+    'Neue Knoten, Laufwerke und Zonen erhalten erst Daten, wenn Sie die Änderungen anwenden.',
+  applyStaged: 'Änderungen anwenden',
+  applyHint: 'Alle vorgemerkten Knoten, Laufwerke und Zonen erhalten Daten. Das Vormerken endet.',
+  apply: 'Anwenden',
+  toWrite: 'Zu schreiben (geschätzt)',
+  tolerance: {
+    node: 'Knotenausfälle ohne Datenverlust',
+    drive: 'Laufwerksausfälle ohne Datenverlust',
+  },
+  quorumTolerance: 'Knotenausfälle ohne Quorumverlust',
+  nowAfter: (now: string, after: string) => `${now} jetzt, ${after} danach`,
+  nowDuringAfter: (now: number, during: number, after: number) =>
+    `${now} jetzt, ${during} währenddessen, ${after} danach`,
+  now: 'Jetzt',
+  afterwards: 'Danach',
+  ofUnknown: (size: string) => `${size}, Kapazität unbekannt`,
+  doesNotFit: (ids: number[]) =>
+    `Zu wenig Platz auf Knoten ${ids.join(', ')}. Ergänzen Sie ein Laufwerk oder einen Knoten, ` +
+    'oder löschen Sie Dateien.',
+  acceptLowerTolerance: 'Ich akzeptiere, dass der Cluster weniger Ausfälle verkraftet',
 };
 
 export const joinTokensText = {

@@ -38,6 +38,8 @@ export const auditEventsText = {
   'cluster.clock_reset': 'Cluster time set back',
   'cluster.join_token_added': 'Cluster join token added',
   'cluster.join_token_revoked': 'Cluster join token revoked',
+  'cluster.layout_changed': 'Cluster layout changed',
+  'cluster.layout_staged': 'Cluster layout staging started',
   'cluster.node_removed': 'Cluster node removed',
   'cluster.repair_rate_set': 'Cluster repair rate set',
   'comment.created': 'Comment added',

@@ -60,8 +60,6 @@ export const clusterText = {
   shards: 'Shards',
   lag: 'Log entries behind',
   drives: 'Drives',
-  drive: (number: number) => `Drive ${number}`,
-  noNewData: 'No new data',
   failingDrives: (count: number) => `${plural(count, 'drive')} failing. Check the node’s log.`,
   noReport: 'The node does not report its drives.',
 
@@ -111,6 +109,60 @@ export const clusterText = {
   scrubbed: (done: string, total: string) => `${done} of ${total} read in this cycle`,
   cycles: 'Cycles completed',
   corrupt: 'Corrupt shards',
+};
+
+export const layoutText = {
+  node: 'Node',
+  path: 'Path',
+  state: 'State',
+  states: {
+    healthy: 'Healthy',
+    full: 'Full',
+    failing: 'Failing',
+    hung: 'Hung',
+    missing: 'Missing',
+    unknown: 'Unknown',
+  },
+  usage: 'Use',
+  usages: {
+    active: 'Active',
+    draining: 'Draining',
+    drained: 'Drained',
+    staged: 'Staged',
+    unused: 'Unused',
+    unknown: 'Unknown',
+  },
+  live: 'Live',
+  retired: 'Retired',
+  free: 'Free',
+  usable: (total: string, free: string) => `Usable capacity: ${total}, ${free} free.`,
+  usableUnknown: 'The usable capacity is unknown until all nodes report their drives.',
+  drainTitle: 'Drain this drive?',
+  drainHint: (path: string, node: number) =>
+    `The data of ${path} on node ${node} moves to the other drives.`,
+  resume: 'Use again',
+  resumeTitle: 'Use this drive again?',
+  resumeHint: (path: string, node: number) => `Data moves back to ${path} on node ${node}.`,
+  stage: 'Stage changes',
+  stageHint: 'New nodes, drives and zones get no data until you apply the staged changes.',
+  applyStaged: 'Apply staged changes',
+  applyHint: 'Data moves to all staged nodes, drives and zones in one step, and staging ends.',
+  apply: 'Apply',
+  toWrite: 'Estimated data to write',
+  tolerance: {
+    node: 'Node failures that the data survives',
+    drive: 'Drive failures that the data survives',
+  },
+  quorumTolerance: 'Node failures that leave a quorum',
+  nowAfter: (now: string, after: string) => `${now} now, ${after} afterwards`,
+  nowDuringAfter: (now: number, during: number, after: number) =>
+    `${now} now, ${during} during the change, ${after} afterwards`,
+  now: 'Now',
+  afterwards: 'Afterwards',
+  ofUnknown: (size: string) => `${size}, capacity unknown`,
+  doesNotFit: (ids: number[]) =>
+    `The data does not fit on node ${ids.join(', ')}. Add a drive or a node, or delete files.`,
+  acceptLowerTolerance: 'I accept that the cluster will tolerate fewer failures',
 };
 
 export const joinTokensText = {

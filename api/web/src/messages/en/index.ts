@@ -10,7 +10,7 @@ export { backupRestoreText } from './backupRestore';
 export { backupsText } from './backups';
 export { bellText } from './bell';
 export { browsingText } from './browsing';
-export { clusterText, joinTokensText } from './cluster';
+export { clusterText, joinTokensText, layoutText } from './cluster';
 export { commentsText } from './comments';
 export { commonText } from './common';
 export { holdsText, restoreText, retentionText, scopeText } from './compliance';

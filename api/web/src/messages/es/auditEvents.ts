@@ -38,6 +38,8 @@ export const auditEventsText = {
   'cluster.clock_reset': 'Hora del clúster retrasada',
   'cluster.join_token_added': 'Token de unión al clúster añadido',
   'cluster.join_token_revoked': 'Token de unión revocado',
+  'cluster.layout_changed': 'Distribución del clúster cambiada',
+  'cluster.layout_staged': 'Preparación de cambios del clúster iniciada',
   'cluster.node_removed': 'Nodo retirado del clúster',
   'cluster.repair_rate_set': 'Velocidad de reparación definida',
   'comment.created': 'Comentario añadido',

@@ -61,8 +61,6 @@ export const clusterText = {
   shards: 'Fragmentos',
   lag: 'Entradas de registro pendientes',
   drives: 'Discos',
-  drive: (number: number) => `Disco ${number}`,
-  noNewData: 'No admite datos',
   failingDrives: (count: number) =>
     `${plural(count, 'disco', 'discos')} con errores. Revisa el registro del nodo.`,
   noReport: 'El nodo no informa sobre sus discos.',
@@ -120,6 +118,62 @@ export const clusterText = {
   scrubbed: (done: string, total: string) => `${done} de ${total} leídos en este ciclo`,
   cycles: 'Ciclos completados',
   corrupt: 'Fragmentos dañados',
+};
+
+export const layoutText = {
+  node: 'Nodo',
+  path: 'Ruta',
+  state: 'Estado',
+  states: {
+    healthy: 'Correcto',
+    full: 'Lleno',
+    failing: 'Con errores',
+    hung: 'Bloqueado',
+    missing: 'Ausente',
+    unknown: 'Desconocido',
+  },
+  usage: 'Uso',
+  usages: {
+    active: 'Activo',
+    draining: 'Vaciando',
+    drained: 'Vaciado',
+    staged: 'En espera',
+    unused: 'Sin usar',
+    unknown: 'Desconocido',
+  },
+  live: 'En uso',
+  retired: 'Por liberar',
+  free: 'Libre',
+  usable: (total: string, free: string) => `Capacidad útil: ${total}, con ${free} libres.`,
+  usableUnknown: 'La capacidad útil se conocerá cuando todos los nodos informen de sus discos.',
+  drainTitle: '¿Vaciar este disco?',
+  drainHint: (path: string, node: number) =>
+    `Los datos de ${path} en el nodo ${node} pasarán a los demás discos.`,
+  resume: 'Reutilizar',
+  resumeTitle: '¿Reutilizar este disco?',
+  resumeHint: (path: string, node: number) =>
+    `El disco ${path} del nodo ${node} volverá a recibir datos.`,
+  stage: 'Preparar cambios',
+  stageHint: 'Los nodos, discos y zonas nuevos no reciben datos hasta que apliques los cambios.',
+  applyStaged: 'Aplicar cambios',
+  applyHint:
+    'Todos los nodos, discos y zonas en espera recibirán datos, y terminará la preparación.',
+  apply: 'Aplicar',
+  toWrite: 'Por escribir (estimado)',
+  tolerance: {
+    node: 'Caídas de nodo sin perder datos',
+    drive: 'Fallos de disco sin perder datos',
+  },
+  quorumTolerance: 'Caídas de nodo sin perder el cuórum',
+  nowAfter: (now: string, after: string) => `${now} ahora, ${after} después`,
+  nowDuringAfter: (now: number, during: number, after: number) =>
+    `${now} ahora, ${during} durante el cambio, ${after} después`,
+  now: 'Ahora',
+  afterwards: 'Después',
+  ofUnknown: (size: string) => `${size}, capacidad desconocida`,
+  doesNotFit: (ids: number[]) =>
+    `Falta espacio en el nodo ${ids.join(', ')}. Añade un disco o un nodo, o elimina archivos.`,
+  acceptLowerTolerance: 'Acepto que el clúster tolere menos fallos',
 };
 
 export const joinTokensText = {

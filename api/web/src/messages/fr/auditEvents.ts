@@ -38,6 +38,8 @@ export const auditEventsText = {
   'cluster.clock_reset': 'Heure du cluster reculée',
   'cluster.join_token_added': 'Jeton d’ajout au cluster créé',
   'cluster.join_token_revoked': 'Jeton d’ajout révoqué',
+  'cluster.layout_changed': 'Topologie du cluster modifiée',
+  'cluster.layout_staged': 'Ajouts au cluster différés',
   'cluster.node_removed': 'Nœud retiré du cluster',
   'cluster.repair_rate_set': 'Débit de réparation défini',
   'comment.created': 'Commentaire ajouté',

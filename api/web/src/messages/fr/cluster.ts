@@ -62,8 +62,6 @@ export const clusterText = {
   shards: 'Fragments',
   lag: 'Entrées de journal en retard',
   drives: 'Disques',
-  drive: (number: number) => `Disque ${number}`,
-  noNewData: 'Fermé aux ajouts',
   failingDrives: (count: number) =>
     `${plural(count, 'disque défaillant', 'disques défaillants')}. Consultez le journal du ` +
     'nœud.',
@@ -122,6 +120,63 @@ export const clusterText = {
   scrubbed: (done: string, total: string) => `${done} lus sur ${total} dans ce cycle`,
   cycles: 'Cycles terminés',
   corrupt: 'Fragments corrompus',
+};
+
+export const layoutText = {
+  node: 'Nœud',
+  path: 'Chemin',
+  state: 'État',
+  states: {
+    healthy: 'Sain',
+    full: 'Plein',
+    failing: 'Défaillant',
+    hung: 'Bloqué',
+    missing: 'Absent',
+    unknown: 'Inconnu',
+  },
+  usage: 'Usage',
+  usages: {
+    active: 'Actif',
+    draining: 'Vidage',
+    drained: 'Vidé',
+    staged: 'En attente',
+    unused: 'Inutilisé',
+    unknown: 'Inconnu',
+  },
+  live: 'Utilisé',
+  retired: 'À libérer',
+  free: 'Libre',
+  usable: (total: string, free: string) => `Capacité utile\u00a0: ${total}, dont ${free} libres.`,
+  usableUnknown: 'La capacité utile sera connue quand tous les nœuds signaleront leurs disques.',
+  drainTitle: 'Vider ce disque\u00a0?',
+  drainHint: (path: string, node: number) =>
+    `Les données de ${path} sur le nœud ${node} seront déplacées vers les autres disques.`,
+  resume: 'Réutiliser',
+  resumeTitle: 'Réutiliser ce disque\u00a0?',
+  resumeHint: (path: string, node: number) =>
+    `Le disque ${path} du nœud ${node} recevra de nouveau des données.`,
+  stage: 'Différer les ajouts',
+  stageHint: 'Les nouveaux nœuds, disques et zones restent vides jusqu’à l’application des ajouts.',
+  applyStaged: 'Appliquer les ajouts',
+  applyHint:
+    'Les nœuds, disques et zones en attente recevront des données. Plus rien ne sera différé.',
+  apply: 'Appliquer',
+  toWrite: 'À écrire (estimation)',
+  tolerance: {
+    node: 'Pannes de nœud sans perte de données',
+    drive: 'Pannes de disque sans perte de données',
+  },
+  quorumTolerance: 'Pannes de nœud sans perte du quorum',
+  nowAfter: (now: string, after: string) => `${now} maintenant, ${after} après`,
+  nowDuringAfter: (now: number, during: number, after: number) =>
+    `${now} maintenant, ${during} pendant, ${after} après`,
+  now: 'Maintenant',
+  afterwards: 'Après',
+  ofUnknown: (size: string) => `${size}, capacité inconnue`,
+  doesNotFit: (ids: number[]) =>
+    `Espace insuffisant sur le nœud ${ids.join(', ')}. Ajoutez un disque ou un nœud, ou ` +
+    'supprimez des fichiers.',
+  acceptLowerTolerance: 'J’accepte que le cluster tolère moins de pannes',
 };
 
 export const joinTokensText = {

@@ -38,6 +38,8 @@ export const auditEventsText = {
   'cluster.clock_reset': 'Clustertijd teruggezet',
   'cluster.join_token_added': 'Koppeltoken voor cluster gemaakt',
   'cluster.join_token_revoked': 'Koppeltoken ingetrokken',
+  'cluster.layout_changed': 'Clusterindeling gewijzigd',
+  'cluster.layout_staged': 'Klaarzetten van clusterwijzigingen gestart',
   'cluster.node_removed': 'Clusternode verwijderd',
   'cluster.repair_rate_set': 'Reparatiesnelheid ingesteld',
   'comment.created': 'Opmerking toegevoegd',

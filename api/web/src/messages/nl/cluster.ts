@@ -62,8 +62,6 @@ export const clusterText = {
   shards: 'Shards',
   lag: 'Logregels achter',
   drives: 'Schijven',
-  drive: (number: number) => `Schijf ${number}`,
-  noNewData: 'Geen nieuwe data',
   failingDrives: (count: number) =>
     `${plural(count, 'schijf', 'schijven')} met fouten. Bekijk het logboek van de node.`,
   noReport: 'De node meldt zijn schijven niet.',
@@ -117,6 +115,62 @@ export const clusterText = {
   scrubbed: (done: string, total: string) => `${done} van ${total} gelezen in deze cyclus`,
   cycles: 'Voltooide cycli',
   corrupt: 'Beschadigde shards',
+};
+
+export const layoutText = {
+  node: 'Node',
+  path: 'Pad',
+  state: 'Status',
+  states: {
+    healthy: 'Gezond',
+    full: 'Vol',
+    failing: 'Met fouten',
+    hung: 'Vastgelopen',
+    missing: 'Ontbreekt',
+    unknown: 'Onbekend',
+  },
+  usage: 'Gebruik',
+  usages: {
+    active: 'Actief',
+    draining: 'Wordt geleegd',
+    drained: 'Geleegd',
+    staged: 'Klaargezet',
+    unused: 'Ongebruikt',
+    unknown: 'Onbekend',
+  },
+  live: 'In gebruik',
+  retired: 'Komt vrij',
+  free: 'Vrij',
+  usable: (total: string, free: string) => `Bruikbare capaciteit: ${total}, waarvan ${free} vrij.`,
+  usableUnknown: 'De bruikbare capaciteit is onbekend totdat alle nodes hun schijven melden.',
+  drainTitle: 'Deze schijf legen?',
+  drainHint: (path: string, node: number) =>
+    `De gegevens van ${path} op node ${node} gaan naar de andere schijven.`,
+  resume: 'Gebruiken',
+  resumeTitle: 'Schijf weer gebruiken?',
+  resumeHint: (path: string, node: number) =>
+    `De schijf ${path} op node ${node} krijgt weer gegevens.`,
+  stage: 'Wijzigingen klaarzetten',
+  stageHint: 'Nieuwe nodes, schijven en zones krijgen pas gegevens als je de wijzigingen toepast.',
+  applyStaged: 'Wijzigingen toepassen',
+  applyHint: 'Alle klaargezette nodes, schijven en zones krijgen gegevens. Het klaarzetten stopt.',
+  apply: 'Toepassen',
+  toWrite: 'Te schrijven (geschat)',
+  tolerance: {
+    node: 'Node-uitval zonder gegevensverlies',
+    drive: 'Schijfuitval zonder gegevensverlies',
+  },
+  quorumTolerance: 'Node-uitval zonder quorumverlies',
+  nowAfter: (now: string, after: string) => `${now} nu, ${after} daarna`,
+  nowDuringAfter: (now: number, during: number, after: number) =>
+    `${now} nu, ${during} tijdens de wijziging, ${after} daarna`,
+  now: 'Nu',
+  afterwards: 'Daarna',
+  ofUnknown: (size: string) => `${size}, capaciteit onbekend`,
+  doesNotFit: (ids: number[]) =>
+    `Te weinig ruimte op node ${ids.join(', ')}. Voeg een schijf of node toe, of verwijder ` +
+    'bestanden.',
+  acceptLowerTolerance: 'Ik accepteer dat het cluster minder uitval opvangt',
 };
 
 export const joinTokensText = {
