@@ -123,6 +123,10 @@ pub(crate) fn make(order: &Backup) -> Result<(), Failure> {
                 order.to.display()
             ));
         }
+        if report.last_copies_kept > 0 {
+            let old = count(report.last_copies_kept, "expired backup");
+            warn(&format!("kept {old} with the last copy of content that other backups need"));
+        }
         if report.unencrypted_kept > 0 {
             let old = count(report.unencrypted_kept, "unencrypted backup");
             warn(&format!("the directory still holds {old}; --keep 1 removes all earlier backups"));
@@ -161,6 +165,7 @@ fn tell(order: &Backup, report: &backup::Report, seconds: f64) -> Result<(), Fai
             "damaged_chunks": report.damaged_chunks,
             "lost_chunks": report.lost_chunks,
             "kept": report.kept,
+            "last_copies_kept": report.last_copies_kept,
             "removed": report.removed,
             "seconds": seconds,
         }));

@@ -9,6 +9,7 @@ use node_base::{Duration, limits};
 use node_os::RealWorld;
 use node_world::World;
 
+use crate::backup_files::SourceArgs;
 use crate::cluster::runtime;
 use crate::outcome::{Exit, Failure};
 use crate::output::{count, json_name, print_json, print_line, print_rows, printable, size, time};
@@ -21,8 +22,10 @@ const POLL: Duration = Duration::from_millis(200);
 const POLL_FAILURES_MAX: u32 = 50;
 const SELECTION_HINT: &str = "`backup find NAME` searches all backups; choose a tenant with \
     --tenant, or another backup from `backup list` with --backup";
-const UNSCHEDULED_HINT: &str =
-    "`backup find` and `backup extract` read any directory or bucket that you give with --from";
+const UNSCHEDULED_HINT: &str = "give the directory or bucket of the backups with --from";
+const KEY_HINT: &str = "give the backup's key with --from and --recovery-key-file";
+const EMPTY_HINT: &str = "the node must be able to read the location; `backup extract` reads \
+    unencrypted backups of release 0.3.0 or earlier";
 
 #[derive(Debug, Args)]
 pub(crate) struct LocationArgs {
@@ -38,6 +41,8 @@ pub(crate) struct LocationArgs {
     backup: Option<u32>,
     #[command(flatten)]
     at: At,
+    #[command(flatten)]
+    source: SourceArgs,
 }
 
 impl LocationArgs {
@@ -55,9 +60,16 @@ impl LocationArgs {
 
 pub(crate) fn browse(args: &LocationArgs) -> Result<(), Failure> {
     let (mut body, mut list) = (args.query(), BackupEntryList { entries: Vec::new(), total: 1 });
+    let mut elsewhere = args.source.in_target(args.query())?;
     while (list.entries.len() as u64) < list.total {
         body.offset = Some(list.entries.len() as u32);
-        let page = args.at.ask(endpoints::BROWSE_BACKUP, &body);
+        let page = match &mut elsewhere {
+            Some(elsewhere) => {
+                elsewhere.request.offset = body.offset;
+                args.at.ask(endpoints::BROWSE_TARGET, &*elsewhere)
+            }
+            None => args.at.ask(endpoints::BROWSE_BACKUP, &body),
+        };
         let page = page.map_err(|failure| explain(failure, "", UNSCHEDULED_HINT))?;
         list.entries.extend(page.entries);
         list.total = page.total;
@@ -85,7 +97,10 @@ pub(crate) fn restore(args: &LocationArgs) -> Result<(), Failure> {
     let inside = path.as_deref().unwrap_or_default().trim_start_matches('/');
     let context = format!("cannot restore {}: ", format!("{share}/{inside}").trim_end_matches('/'));
     let request = StartBackupRestore { backup, tenant, share, path };
-    let started = at.ask(endpoints::START_RESTORE, &request);
+    let started = match args.source.in_target(request.clone())? {
+        Some(request) => at.ask(endpoints::START_RESTORE_FROM, &request),
+        None => at.ask(endpoints::START_RESTORE, &request),
+    };
     let started = started.map_err(|failure| explain(failure, &context, UNSCHEDULED_HINT))?;
     let (runtime, id) = (runtime()?, started.job.id.clone());
     let restore = block_on(&runtime, async {
@@ -196,6 +211,14 @@ pub(crate) fn explain(failure: Failure, context: &str, unscheduled: &str) -> Fai
         }
         Some(("tenant" | "share" | "path", reason)) => (reason, Some(SELECTION_HINT)),
         Some(("schedule", reason)) => (reason, Some(unscheduled)),
+        Some(("target", reason))
+            if reason.starts_with("wrong key") || reason.ends_with("no recovery key") =>
+        {
+            (reason, Some(KEY_HINT))
+        }
+        Some(("target", reason)) if reason.ends_with("contains no backup") => {
+            (reason, Some(EMPTY_HINT))
+        }
         Some(("target" | "pattern", reason)) => (reason, None),
         _ => (text.as_str(), None),
     };

@@ -85,22 +85,24 @@ Examples:
     /// List the backups in the target of the schedule
     #[command(after_help = "Example:\n  scaidrived backup list")]
     List(At),
-    /// List the tenants, shares or files in a scheduled backup
+    /// List the tenants, shares or files in a backup
     #[command(after_help = "\
 Examples:
   scaidrived backup browse --tenant acme
   scaidrived backup browse Finance /reports --tenant acme --backup 12")]
-    Browse(LocationArgs),
-    /// Restore one share, folder or file from a scheduled backup into the running cluster
+    Browse(Box<LocationArgs>),
+    /// Restore one share, folder or file from a backup into the running cluster
     #[command(mut_arg("share", |share| share.required(true).index(1)))]
     #[command(mut_arg("path", |path| path.index(2)))]
     #[command(after_help = "\
 Nothing is overwritten. The restore continues if this command is interrupted.
 Exit code 8 means that some items could not be restored.
+Without --from, the scheduled backups are used. Every node must be able to read the location.
 
-Example:
-  scaidrived backup restore Finance /reports/2026.xlsx --backup 12")]
-    Restore(LocationArgs),
+Examples:
+  scaidrived backup restore Finance /reports/2026.xlsx --backup 12
+  scaidrived backup restore Finance /reports --from /mnt/old-backup")]
+    Restore(Box<LocationArgs>),
     #[command(flatten)]
     Files(FilesCommand),
     /// Start a backup to the target of the schedule now
@@ -321,7 +323,14 @@ fn prune(at: &At, kind: BackupRunKind, backup: Option<u32>) -> Result<(), Failur
         print_line(&format!("Deleted {removed} and freed {freed}. The rest takes {stored}."))?;
     }
     check(&run)?;
-    if kind == BackupRunKind::Prune { warn_of_future_backups(at) } else { Ok(()) }
+    if kind != BackupRunKind::Prune {
+        return Ok(());
+    }
+    // The node has logged these too, so a failed request does not fail the command.
+    for reason in at.ask(endpoints::LAST_COPIES, &()).unwrap_or_default() {
+        warn(&reason);
+    }
+    warn_of_future_backups(at)
 }
 
 fn warn_of_future_backups(at: &At) -> Result<(), Failure> {

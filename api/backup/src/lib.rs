@@ -16,6 +16,7 @@ mod stored_key;
 mod target;
 mod targets;
 pub mod transfer;
+mod wrapped_key;
 
 use std::sync::Arc;
 
@@ -24,8 +25,8 @@ use api_ops::jobs::Worker;
 pub use api_types::v1::backup_target::{BackupTarget, SecretAccessKey};
 pub use error::RepositoryError;
 pub use repository::{
-    Owner, PruneReport, Repository, RepositoryKey, Retention, Row, RowPage, Snapshot,
-    SnapshotEntry, SnapshotInfo, SnapshotWriter, Verification, VerifyProgress,
+    Dependent, LastCopy, Owner, PruneReport, Repository, RepositoryKey, Retention, Row, RowPage,
+    Snapshot, SnapshotEntry, SnapshotInfo, SnapshotWriter, Verification, VerifyProgress,
 };
 pub use schedule::ScheduleStatus;
 pub use service::Backups;

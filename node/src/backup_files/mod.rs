@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use node_assembly::backup::partial::selection_error;
 use node_assembly::backup::{BackupError, Source};
+use node_assembly::socket::{InTarget, RecoveryKeyText};
 
 use crate::backup::backup_failure;
 use crate::backup_restore::explain;
@@ -60,7 +61,7 @@ impl FilesCommand {
 }
 
 #[derive(Debug, Args)]
-struct SourceArgs {
+pub(crate) struct SourceArgs {
     /// Backup directory, or s3://BUCKET/PREFIX
     #[arg(long, value_name = "LOCATION", value_parser = path_parser())]
     from: Option<PathBuf>,
@@ -72,6 +73,17 @@ struct SourceArgs {
 }
 
 impl SourceArgs {
+    /// Addresses a request to the target of `--from`, which the node then reads.
+    pub(crate) fn in_target<T>(&self, request: T) -> Result<Option<InTarget<T>>, Failure> {
+        let Some(source) = self.source()? else { return Ok(None) };
+        let target = match source.bucket {
+            Some(bucket) => bucket,
+            None => self.s3.target(&source.folder.to_string_lossy())?,
+        };
+        let recovery_key = source.recovery_key.map(|key| RecoveryKeyText(key.to_text()));
+        Ok(Some(InTarget { target, recovery_key, request }))
+    }
+
     /// Returns `None` for the target of the schedule.
     fn source(&self) -> Result<Option<Source>, Failure> {
         let Some(from) = &self.from else {

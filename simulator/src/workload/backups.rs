@@ -1,7 +1,8 @@
 //! Runs scheduled backups to a shared, faulty target. A backup that the cluster reports as complete
 //! or verified must restore with the recovery key alone, and pass a deep check. A purged file, or
-//! its share, is also restored into the running cluster.
+//! its share, is also restored into the running cluster, and lost content is repaired.
 
+mod lost_file;
 mod operator;
 mod target;
 

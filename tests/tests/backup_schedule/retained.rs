@@ -47,14 +47,24 @@ fn an_older_backup_stays_marked_as_damaged_until_it_is_deleted_or_expires() {
     assert_fails(&server, "schedule --verify-days 0", 2, "verification_days");
     assert_eq!(ok("schedule --verify-days 1")["verification_days"], 1);
 
-    // Backup 2 repairs backup 1, but only for as long as it exists.
+    // P9: backup 2 repairs backup 1, and stays for as long as its copy is intact.
     damage_packs(&home.path().join("target"));
+    let earlier = objects(home.path(), "data").len();
     assert_eq!(ok("run --wait")["damaged_backups"], 0);
+    let repairs = objects(home.path(), "data").split_off(earlier);
     ann.run(&["rm", "--permanent", "Team:/a.bin"]);
     ok("run --wait");
     assert_fails(&server, "delete 2", 2, "--yes");
     assert_fails(&server, "delete 3 --yes", 2, "newest");
     assert_fails(&server, "delete 9 --yes", 4, "no backup 9");
+    assert_fails(&server, "delete 2 --yes", 1, "content that backup 1 needs");
+    ok("verify --wait");
+    for pack in objects(home.path(), "data") {
+        let len = pack.metadata().expect("a file").len();
+        if repairs.contains(&pack) && len > 64 << 10 {
+            fs::write(pack, vec![0; len as usize]).expect("writable");
+        }
+    }
     assert!(ok("delete 2 --yes")["freed_bytes"].as_u64() > Some(0));
     assert_eq!(damaged(&server), [1]);
     assert_fails(&server, "verify --wait", 8, "backup 1 is damaged");

@@ -129,6 +129,57 @@ fn damaged_files_are_repaired_in_place_and_restored_intact() {
     assert_eq!(admin.get("/cluster/lost-files")["lost_chunks"], 0);
 }
 
+/// P9.
+#[test]
+fn the_last_copy_survives_a_key_change_and_any_target_can_be_restored_from() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let start = Start::at(&home.path().join("node")).without_search();
+    let run = |server: &Server, line: &str, code, expected: &str| {
+        let words = line.split(' ').map(|it| it.replace("HOME", &home.path().to_string_lossy()));
+        let words: Vec<String> = words.collect();
+        let ran = server.try_command(&words.iter().map(String::as_str).collect::<Vec<_>>());
+        let is_shown = ran.output.contains(expected) || ran.errors.contains(expected);
+        assert!(ran.code == Some(code) && is_shown, "{line}: {ran:?}");
+    };
+    let server = start.ready();
+    let admin = Session::new(&server, ADMIN);
+    let share = admin.runtime.block_on(admin.api.make_share());
+    back_up(&server, home.path());
+    let [unsaved, saved] = [1_000, 2_000].map(random_bytes);
+    admin.upload(&share, "unsaved.bin", &unsaved);
+    let file = admin.upload(&share, "saved.bin", &saved);
+    run(&server, "backup --to HOME/manual", 0, "");
+    let (server, _) = corrupt(server, &start, &[&unsaved]);
+    run(&server, "backup run --wait", 8, "lacks 1 chunk");
+    let (server, admin) = corrupt(server, &start, &[&saved]);
+    for (line, code, expected) in [
+        ("encryption rotate --root --recovery-key-file HOME/new.key", 0, ""),
+        ("backup schedule --keep 1 --keep-daily 0 --keep-weekly 0 --keep-monthly 0", 0, ""),
+        ("backup run --wait", 8, "lacks 2 chunks"),
+        ("backup prune", 0, "backup 2 is kept"),
+        ("backup delete 2 --yes", 1, "the cluster has lost"),
+        ("backup repair", 8, "Repaired 1 file"),
+    ] {
+        run(&server, line, code, expected);
+    }
+    assert!(admin.read(&file).as_ref() == Some(&saved));
+
+    let old_key = "--from HOME/target --recovery-key-file HOME/recovery.key";
+    for (line, code, expected) in [
+        ("backup unschedule", 0, ""),
+        ("backup restore Load", 2, "with --from"),
+        ("backup restore Load --from HOME/absent", 2, "contains no backup"),
+        ("backup browse Load --from HOME/target", 0, "saved.bin"),
+        ("backup restore Load saved.bin --from HOME/target", 0, "from backup 3"),
+        (&format!("backup restore Load saved.bin {old_key}"), 2, "--recovery-key-file"),
+        (&format!("backup restore Load saved.bin {old_key} --backup 2"), 0, "1 file"),
+        ("backup restore Load unsaved.bin --from HOME/manual", 0, "1 file"),
+    ] {
+        run(&server, line, code, expected);
+    }
+    assert_eq!(admin.read(&admin.id(&share, "unsaved (restored).bin")), Some(unsaved));
+}
+
 /// P7.
 #[test]
 fn files_are_found_restored_without_new_readers_and_extracted() {

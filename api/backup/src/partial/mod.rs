@@ -1,5 +1,5 @@
-//! Browses and searches scheduled backups, restores one share, folder or file into the live
-//! cluster, and repairs lost content.
+//! Browses and searches scheduled backups, restores one share, folder or file from any target into
+//! the live cluster, and repairs lost content.
 //!
 //! The rules are in `raft_meta`'s `partial_restore` modules.
 
@@ -10,19 +10,24 @@ mod worker;
 
 use api_ops::{Authority, OpError};
 use api_types::v1::backup_restores::BackupMatchList;
-use node_base::JobId;
+use api_types::v1::backup_target::BackupTarget;
+use node_base::crypto::SecretKey;
+use node_base::{JobId, LEVELS};
 use raft_meta::Refusal;
-use raft_meta::command::partial_restore::{StartRepair, StartRestore};
+use raft_meta::command::partial_restore::{
+    RestoreSource, StartRepair, StartRestore, StartRestoreFrom,
+};
 use raft_meta::outcome::Noun;
-use raft_meta::query::job;
 use raft_meta::query::page::Page;
 use raft_meta::query::partial_restore::browse::{self, BackupEntry, Location};
 use raft_meta::query::partial_restore::{self as restores, RestoreView};
+use raft_meta::query::{job, level};
 use raft_meta::table::job::Job;
 
-use crate::error::Result;
-use crate::repository::Snapshot;
+use crate::error::{RepositoryError, Result};
+use crate::repository::{Repository, Snapshot, SnapshotInfo};
 use crate::service::{Backups, invalid};
+use crate::targets::Targets;
 pub use find::{Search, present_entry};
 pub(crate) use repair::RepairWorker;
 pub use repair::newest_readable;
@@ -33,10 +38,28 @@ pub(crate) use worker::RestoreWorker;
 pub struct Restores<'a> {
     backups: &'a Backups,
     authority: Authority<'a>,
+    /// `None` for the target of the schedule.
+    source: Option<Box<RestoreSource>>,
 }
 
-async fn open(backups: &Backups, number: Option<u32>) -> Result<Snapshot> {
-    let repository = Box::pin(backups.repository()).await?;
+async fn open_source(backups: &Backups, source: &RestoreSource) -> Result<Repository> {
+    let target = backups.targets.open(&source.target).await?;
+    let keys = match &source.key {
+        Some(key) => vec![backups.targets.unwrap_key(key).await?],
+        None => Targets::keys(&backups.ops, Repository::fingerprints(&target).await?).await?,
+    };
+    Box::pin(Repository::open_any(target, keys)).await
+}
+
+async fn open(
+    backups: &Backups,
+    source: Option<&RestoreSource>,
+    number: Option<u32>,
+) -> Result<Snapshot> {
+    let repository = match source {
+        Some(source) => Box::pin(open_source(backups, source)).await?,
+        None => Box::pin(backups.repository()).await?,
+    };
     Box::pin(repository.snapshot(number)).await
 }
 
@@ -57,7 +80,36 @@ impl<'a> Restores<'a> {
         authority: Authority<'a>,
     ) -> Result<Self, OpError> {
         backups.authorize(authority).await?;
-        Ok(Self { backups, authority })
+        Ok(Self { backups, authority, source: None })
+    }
+
+    /// Returns the operator's handle for browsing and restoring the backups in any target.
+    ///
+    /// # Errors
+    /// If the target is invalid.
+    pub async fn in_target(
+        backups: &'a Backups,
+        target: &BackupTarget,
+        recovery_key: Option<&SecretKey>,
+    ) -> Result<Self, OpError> {
+        let target = Box::pin(backups.seal_target(target, None)).await?;
+        let key = match recovery_key {
+            Some(key) => Some(Box::pin(backups.targets.wrap_key(key)).await?),
+            None => None,
+        };
+        let source = Some(Box::new(RestoreSource { target, key }));
+        Ok(Self { backups, authority: Authority::Operator, source })
+    }
+
+    async fn open_tables(&self, number: Option<u32>) -> Result<(SnapshotInfo, BackupTables)> {
+        let snapshot = open(self.backups, self.source.as_deref(), number).await?;
+        let (info, mut tables) = (*snapshot.info(), BackupTables::new(snapshot));
+        if let Some(source) = &self.source
+            && tables.query(level::agreed).await.is_ok_and(|level| level > LEVELS.newest)
+        {
+            return Err(RepositoryError::Newer { target: source.target.location.clone() });
+        }
+        Ok((info, tables))
     }
 
     /// Lists a page of a location in a backup, by default in the newest.
@@ -70,7 +122,7 @@ impl<'a> Restores<'a> {
         location: &Location,
         page: (u64, u32),
     ) -> Result<Page<BackupEntry>, OpError> {
-        let mut backup = BackupTables::new(open(self.backups, number).await?);
+        let (_, mut backup) = Box::pin(self.open_tables(number)).await?;
         Ok(backup.query(|tables| browse::list(tables, location, page)).await?)
     }
 
@@ -83,11 +135,15 @@ impl<'a> Restores<'a> {
         number: Option<u32>,
         location: &Location,
     ) -> Result<RestoreView, OpError> {
-        let snapshot = open(self.backups, number).await?;
-        let (info, mut backup) = (*snapshot.info(), BackupTables::new(snapshot));
+        let (info, mut backup) = Box::pin(self.open_tables(number)).await?;
         let selection = backup.query(|tables| browse::select(tables, location)).await?;
-        let start = StartRestore { snapshot: info.number, backup_at: info.at, selection };
-        match self.backups.ops.propose_as(self.authority, start).await {
+        let (ops, snapshot, backup_at) = (&self.backups.ops, info.number, info.at);
+        let started = if let Some(source) = self.source.clone() {
+            ops.propose_as_node(StartRestoreFrom { snapshot, backup_at, selection, source }).await
+        } else {
+            ops.propose_as(self.authority, StartRestore { snapshot, backup_at, selection }).await
+        };
+        match started {
             Err(OpError::Refused(refusal @ Refusal::Invalid { .. })) => {
                 Err(invalid("tenant", reason(&refusal)))
             }

@@ -11,7 +11,7 @@ use node_base::plant::{self, Bug};
 use node_base::{Duration, Sha256, TenantId};
 use raft_meta::Refusal;
 use raft_meta::command::backup::PARTIAL_RESTORE_JOB;
-use raft_meta::command::partial_restore::{ACTIONS_MAX, Action, Batch, Origin};
+use raft_meta::command::partial_restore::{ACTIONS_MAX, Action, Batch, Origin, RestoreSource};
 use raft_meta::command::{JobReport, LeaseStatus, NewChunk};
 use raft_meta::outcome::Invalid;
 use raft_meta::query::partial_restore::{self as restores, plan, purged};
@@ -61,14 +61,35 @@ fn refusal(field: &str, rule: &str) -> RepositoryError {
     OpError::from(Refusal::invalid(field, Invalid::Rule(rule.to_owned()))).into()
 }
 
+/// Opens a backup in the target that the job's checkpoint names, or in that of the schedule.
+async fn open(backups: &Backups, checkpoint: &[u8], number: u32) -> Result<Snapshot> {
+    if checkpoint.is_empty() {
+        return super::open(backups, None, Some(number)).await;
+    }
+    let source: RestoreSource = postcard::from_bytes(checkpoint)
+        .map_err(|_| refusal("target", "is not readable in the job; start the restore again"))?;
+    match super::open(backups, Some(&source), Some(number)).await {
+        Err(RepositoryError::Unknown { target, .. }) if source.target.s3.is_none() => {
+            let node = backups.ops.node;
+            let reason = format!(
+                "node {node} runs the restore and does not find backup {number} in {target}; mount \
+                 the same storage there on every node"
+            );
+            Err(refusal("target", &reason))
+        }
+        result => result,
+    }
+}
+
 async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
     let (ops, id) = (&job.ops, job.lease.job);
     while ops.read_linearizable(query::backup::is_pruning).await? {
         backups.targets.world.sleep(PRUNING_PAUSE).await;
     }
     let view = ops.read_linearizable(move |tables| restores::get(tables, id)).await?;
-    let state = view.ok_or_else(|| refusal("tenant", "was deleted during the restore"))?.state;
-    let snapshot = Arc::new(super::open(backups, Some(state.snapshot)).await?);
+    let view = view.ok_or_else(|| refusal("tenant", "was deleted during the restore"))?;
+    let (state, checkpoint) = (view.state, view.job.checkpoint);
+    let snapshot = Arc::new(Box::pin(open(backups, &checkpoint, state.snapshot)).await?);
     let mut backup = BackupTables::new(Arc::clone(&snapshot));
     if snapshot.info().at != state.backup_at {
         return Err(refusal("target", "was changed during the restore"));

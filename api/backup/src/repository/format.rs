@@ -192,6 +192,11 @@ pub(super) fn chunk_key(tenant: TenantId, hash: Sha256) -> Vec<u8> {
     [&tenant.to_bytes()[..], &hash.0].concat()
 }
 
+pub(super) fn parse_chunk_key(key: &[u8]) -> Option<(TenantId, Sha256)> {
+    let (tenant, hash) = key.split_first_chunk()?;
+    Some((TenantId::from_bytes(*tenant), Sha256(hash.try_into().ok()?)))
+}
+
 /// Appends `key length u32 │ key │ value length u32 │ value` to a block.
 pub(super) fn push_row(block: &mut Vec<u8>, key: &[u8], value: &[u8]) {
     for part in [key, value] {

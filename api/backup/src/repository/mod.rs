@@ -3,6 +3,7 @@
 
 mod format;
 mod inventory;
+mod last_copy;
 mod listing;
 mod pack;
 mod prune;
@@ -24,6 +25,8 @@ use crate::error::{MISSING, RepositoryError, Result, isolate};
 use crate::target::{READ_BYTES_MAX, Target};
 use format::{FOLDERS, KEYS, MANIFESTS, Manifest, Name, OWNER, SNAPSHOTS, VERSION, encode};
 pub use format::{Owner, RepositoryKey, Row, SnapshotInfo};
+pub(crate) use last_copy::KnownDamage;
+pub use last_copy::{Dependent, LastCopy};
 use listing::{Listing, PROBE_DELAY_MAX, list_including, list_names, wait_until_listed};
 pub(crate) use prune::PrunePlan;
 pub use prune::{PruneReport, Retention};
@@ -40,7 +43,7 @@ const MALFORMED: &str = "its content is malformed";
 const OWNER_TEXT: &[u8] = b"Encrypted ScaiDrive backups. Read them with `scaidrived restore`.\n";
 
 /// The tags of packs and snapshots that failed verification.
-type Suspects = BTreeSet<u16>;
+pub(crate) type Suspects = BTreeSet<u16>;
 
 /// A snapshot in a listing.
 #[derive(Debug)]

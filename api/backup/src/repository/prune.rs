@@ -6,9 +6,9 @@ use node_base::{Duration, Timestamp};
 use raft_meta::table::backup::BackupRecord;
 use time::OffsetDateTime;
 
-use super::Repository;
 use super::format::{DATA, MANIFESTS, Name, Owner, SNAPSHOTS, SnapshotInfo};
 use super::listing::{list_committed, list_names, newest_number};
+use super::{KnownDamage, LastCopy, Repository};
 use crate::error::{RepositoryError, Result, isolate};
 use crate::target::{Deletion, Target};
 
@@ -71,6 +71,8 @@ impl Retention {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PruneReport {
     pub kept: Vec<u32>,
+    /// The part of `kept` that has expired.
+    pub last_copies: Vec<LastCopy>,
     pub removed: Vec<u32>,
     /// Corrupt, or encrypted with an unknown key. They stay, with every pack that they may need.
     pub unreadable: Vec<u32>,
@@ -133,7 +135,7 @@ fn pack_of(object: &str) -> Option<Name> {
 
 impl Repository {
     /// Deletes expired snapshots, and then the packs that no other needs. It is safe to interrupt,
-    /// to delay, and to run beside a writer.
+    /// to delay, and to run beside a writer. A snapshot stays while another needs its content.
     ///
     /// # Errors
     /// If the target fails or has another owner. An object that cannot be deleted is reported after
@@ -142,10 +144,12 @@ impl Repository {
         if !Self::is_claimed(&self.target, owner).await? {
             return Ok(PruneReport::default());
         }
-        let expired = Box::pin(self.expired(owner, retention, &BTreeMap::new())).await?;
+        let mut expired = Box::pin(self.expired(owner, retention, &BTreeMap::new())).await?;
+        let damage = KnownDamage::default();
+        let last_copies = Box::pin(self.keep_last_copies(&mut expired, &damage)).await?;
         let plan = PrunePlan { expired, ..PrunePlan::default() };
         let (report, error) = Box::pin(self.execute(&plan)).await?;
-        error.map_or(Ok(report), Err)
+        error.map_or(Ok(PruneReport { last_copies, ..report }), Err)
     }
 
     /// Returns the snapshots that the retention does not keep. One without a readable summary

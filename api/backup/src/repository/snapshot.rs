@@ -6,10 +6,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use bytes::Bytes;
 use node_base::{Sha256, TenantId, sha256_each};
 use raft_meta::backup::needed;
+use raft_meta::table::{self, chunk::Chunks};
 use serde::{Deserialize, Serialize};
 
 use super::format::{
-    Block, DATA, Location, Manifest, Name, Row, SNAPSHOTS, SnapshotInfo, chunk_key,
+    Block, DATA, Location, Manifest, Name, Row, SNAPSHOTS, SnapshotInfo, chunk_key, parse_chunk_key,
 };
 use super::{MALFORMED, Repository, list_names};
 use crate::error::{RepositoryError, Result, isolate};
@@ -155,7 +156,40 @@ impl Snapshot {
         postcard::from_bytes(&rows[at].1).map(Some).map_err(damaged)
     }
 
-    async fn own_chunks(&self, wanted: &[(TenantId, Sha256)]) -> Result<Vec<Result<Bytes>>> {
+    pub(super) fn index_blocks(&self) -> &[Block] {
+        &self.chunk_index
+    }
+
+    /// Returns the chunks of one block of the index, in key order.
+    pub(super) async fn index_entries(
+        &self,
+        block: &Block,
+    ) -> Result<Vec<((TenantId, Sha256), Location)>> {
+        let rows = self.block(block.location).await?;
+        let parse = |(key, value): &Row| parse_chunk_key(key).zip(postcard::from_bytes(value).ok());
+        Ok(rows.iter().filter_map(parse).collect())
+    }
+
+    /// Whether the snapshot's rows need a chunk, even if its index lacks it.
+    pub(super) async fn references(&self, chunk: (TenantId, Sha256)) -> Result<bool> {
+        let from = table::key_bytes::<Chunks>(&chunk);
+        let to = [from.as_slice(), &[0]].concat();
+        let row = self.rows(&from, Some(&to)).await?.rows.pop();
+        let Some((key, value)) = row else { return Ok(false) };
+        Ok(needed(&key, &value)?.is_some())
+    }
+
+    /// Keeps only what a scan in key order reads again: one block of the index and one of rows.
+    pub(super) fn trim_cache(&self) {
+        let mut cache = self.cache();
+        let surplus = cache.len().saturating_sub(2);
+        cache.drain(..surplus);
+    }
+
+    pub(super) async fn own_chunks(
+        &self,
+        wanted: &[(TenantId, Sha256)],
+    ) -> Result<Vec<Result<Bytes>>> {
         let absent = |(_, hash): &(TenantId, Sha256)| Err(RepositoryError::ChunkAbsent(*hash));
         let mut chunks: Vec<Result<Bytes>> = wanted.iter().map(absent).collect();
         // In key order, so that each block of the index is read once.

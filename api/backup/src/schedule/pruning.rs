@@ -2,12 +2,49 @@
 
 use raft_meta::command::JobReport;
 use raft_meta::command::backup::Finding;
-use raft_meta::query::{backup, clock};
+use raft_meta::query::{backup, chunk, clock};
 use raft_meta::table::backup::{BackupRecord, RunKind};
 
 use super::attempt::{Attempt, give_up};
 use crate::error::{RepositoryError, Result};
-use crate::repository::{PrunePlan, Repository, Retention};
+use crate::repository::{KnownDamage, LastCopy, PrunePlan, Repository, Retention, Suspects};
+use crate::service::Backups;
+
+/// The lost chunks that pruning holds in memory. With more, it keeps backups as a precaution.
+const LOST_CHUNKS_MAX: usize = 100_000;
+
+impl Backups {
+    async fn retention(&self) -> Result<Retention> {
+        let policy = self.schedule().await?.policy;
+        Ok(Retention {
+            last: policy.keep_last,
+            daily: policy.keep_daily,
+            weekly: policy.keep_weekly,
+            monthly: policy.keep_monthly,
+        })
+    }
+
+    async fn known_damage(&self, suspects: Option<Suspects>) -> Result<KnownDamage> {
+        let page = self.ops.read_linearizable(|it| chunk::lost(it, None, LOST_CHUNKS_MAX)).await?;
+        let referenced = page.chunks.into_iter().filter(|(.., row)| row.references > 0);
+        let lost = referenced.map(|(tenant, hash, _)| (tenant, hash)).collect();
+        Ok(KnownDamage { lost, lost_after: page.next, suspects })
+    }
+
+    /// Returns the expired backups that pruning keeps. The caller authorizes it.
+    ///
+    /// # Errors
+    /// If no backups are scheduled, or the target or the keys are unavailable.
+    pub async fn last_copies(&self) -> Result<Vec<LastCopy>> {
+        let repository = Box::pin(self.repository()).await?;
+        let (owner, retention) = (self.targets.owner(None).await?, self.retention().await?);
+        let records = self.ops.read_linearizable(backup::records).await?;
+        let suspects = self.ops.read_local(backup::target_state).await?.suspects;
+        let mut expired = Box::pin(repository.expired(owner, retention, &records)).await?;
+        let damage = self.known_damage(Some(suspects)).await?;
+        Box::pin(repository.keep_last_copies(&mut expired, &damage)).await
+    }
+}
 
 impl Attempt<'_> {
     /// Runs `backup prune` or `backup delete`.
@@ -52,13 +89,7 @@ impl Attempt<'_> {
             plan.expired.insert(number);
         } else {
             // The retention may have been extended while the backup ran.
-            let policy = self.backups.schedule().await?.policy;
-            let retention = Retention {
-                last: policy.keep_last,
-                daily: policy.keep_daily,
-                weekly: policy.keep_weekly,
-                monthly: policy.keep_monthly,
-            };
+            let retention = self.backups.retention().await?;
             plan.expired = repository.expired(owner, retention, &self.records).await?;
         }
         plan.known = self.records.iter().filter(|it| !it.1.is_expired).map(|it| *it.0).collect();
@@ -70,7 +101,18 @@ impl Attempt<'_> {
 
     async fn delete_expired(&mut self) -> Result<JobReport> {
         let repository = self.backups.targets.repository(&self.schedule.target).await?;
-        let plan = Box::pin(self.plan(&repository)).await?;
+        let mut plan = Box::pin(self.plan(&repository)).await?;
+        // Until the first backup has ended, a target may have damage that no run has looked for.
+        let is_recorded = self.keeps_findings && self.target.turn > 0;
+        let suspects =
+            is_recorded.then(|| &self.target.suspects | &self.checkpoint.cursor.suspects);
+        let damage = self.backups.known_damage(suspects).await?;
+        for kept in Box::pin(repository.keep_last_copies(&mut plan.expired, &damage)).await? {
+            if matches!(self.run.kind, RunKind::Delete(_)) {
+                return Ok(give_up(kept.to_string()));
+            }
+            tracing::warn!(backup = kept.number, reason = %kept, "an expired backup is kept");
+        }
         // If the lease still holds, the plan is for this location, and no later run has begun.
         self.report().await?;
         for number in &plan.expired {

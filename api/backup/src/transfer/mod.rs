@@ -10,11 +10,10 @@ mod staging;
 use std::sync::Arc;
 
 use api_ops::jobs::{HeldJob, Worker};
-use api_ops::secrets::UnsealError;
 use api_ops::{Authority, OpError};
 use futures_util::future::BoxFuture;
 use node_base::JobId;
-use node_base::crypto::{KeyFingerprint, SecretKey};
+use node_base::crypto::SecretKey;
 use raft_meta::Refusal;
 use raft_meta::archive::ArchiveError;
 use raft_meta::command::transfer::{Cancel, EXPORT_JOB, IMPORT_JOB};
@@ -24,7 +23,7 @@ use raft_meta::query::transfer::{self as query, TransferView};
 use raft_meta::table::Rows;
 use raft_meta::table::job::Progress;
 use raft_meta::table::people::{Partners, Standing, Tenant};
-use raft_meta::table::transfer::{ArchiveAccess, WrappedKey};
+use raft_meta::table::transfer::ArchiveAccess;
 use tokio::sync::Semaphore;
 
 use crate::error::Result;
@@ -32,8 +31,6 @@ use crate::service::Backups;
 use crate::{BackupTarget, Repository, RepositoryError, RepositoryKey};
 
 pub use import::ImportRequest;
-
-const KEY_PURPOSE: &str = "tenant archive key";
 
 fn refusal(field: &str, message: impl ToString) -> RepositoryError {
     OpError::from(Refusal::invalid(field, Invalid::Rule(message.to_string()))).into()
@@ -105,43 +102,13 @@ impl Transfers<'_> {
 
     async fn seal(self, target: &BackupTarget, key: &SecretKey) -> Result<Box<ArchiveAccess>> {
         let (targets, target) = (&self.0.targets, self.0.seal_target(target, None).await?);
-        let RepositoryKey { fingerprint, secret } = RepositoryKey::new(key);
-        let text = format!("{} {}", u64::from_be_bytes(fingerprint.0), secret.to_text());
-        let key = match self.0.ops.keys().root().await? {
-            Some(root) => {
-                let salt = targets.world.random().to_be_bytes();
-                let sealed = root.derive(KEY_PURPOSE, &[]).seal(salt, &[], text.as_bytes());
-                WrappedKey::Root(root.fingerprint(), sealed)
-            }
-            None => WrappedKey::Secret(targets.secrets.seal(0.into(), KEY_PURPOSE, &text).await?),
-        };
+        let key = targets.wrap_key(key).await?;
         Ok(Box::new(ArchiveAccess { target, key }))
     }
 
     async fn open(self, access: &ArchiveAccess) -> Result<(Repository, RepositoryKey)> {
         let targets = &self.0.targets;
-        let text = match &access.key {
-            WrappedKey::Root(fingerprint, sealed) => {
-                let root = self.0.ops.keys().root_by_fingerprint(*fingerprint).await?;
-                let bytes = root.and_then(|it| it.derive(KEY_PURPOSE, &[]).open(&[], sealed).ok());
-                bytes.and_then(|bytes| String::from_utf8(bytes).ok())
-            }
-            WrappedKey::Secret(sealed) => {
-                match targets.secrets.unseal(0.into(), KEY_PURPOSE, sealed).await {
-                    Err(UnsealError::Op(error)) => return Err(error.into()),
-                    text => text.ok(),
-                }
-            }
-        };
-        let key = text.and_then(|text| {
-            let (fingerprint, secret) = text.split_once(' ')?;
-            let fingerprint = KeyFingerprint(fingerprint.parse::<u64>().ok()?.to_be_bytes());
-            Some(RepositoryKey {
-                fingerprint,
-                secret: SecretKey::from_text(secret.as_bytes()).ok()?,
-            })
-        });
-        let key = key.ok_or_else(|| refusal("key", UnsealError::WrongKey))?;
+        let key = targets.unwrap_key(&access.key).await?;
         let target = targets.open(&access.target).await?;
         Ok((Repository::open(target, vec![key.clone()]).await?, key))
     }

@@ -24,7 +24,13 @@ pub(crate) async fn browse_as(
     authority: Authority<'_>,
     query: BackupEntriesQuery,
 ) -> Result<Json<BackupEntryList>, ApiError> {
-    let restores = Restores::authorize(&state.backups, authority).await?;
+    browse(Restores::authorize(&state.backups, authority).await?, query).await
+}
+
+pub(crate) async fn browse(
+    restores: Restores<'_>,
+    query: BackupEntriesQuery,
+) -> Result<Json<BackupEntryList>, ApiError> {
     let BackupEntriesQuery { backup, tenant, share, path, limit, offset } = query;
     let location = Location { tenant, share, path: path.unwrap_or_default() };
     let page = restores.browse(backup, &location, bounds(limit, offset, limits::PAGE_MAX)?).await?;
@@ -37,7 +43,13 @@ pub(crate) async fn start_as(
     authority: Authority<'_>,
     request: StartBackupRestore,
 ) -> Result<Json<BackupRestore>, ApiError> {
-    let restores = Restores::authorize(&state.backups, authority).await?;
+    start(Restores::authorize(&state.backups, authority).await?, request).await
+}
+
+pub(crate) async fn start(
+    restores: Restores<'_>,
+    request: StartBackupRestore,
+) -> Result<Json<BackupRestore>, ApiError> {
     let StartBackupRestore { backup, tenant, share, path } = request;
     let location = Location { tenant, share: Some(share), path: path.unwrap_or_default() };
     Ok(Json(present::restore(restores.start(backup, &location).await?)))

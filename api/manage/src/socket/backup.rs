@@ -1,9 +1,14 @@
-//! What `scaidrived backup` asks: keys, a hold, the tables, and chunks.
+//! What `scaidrived backup` asks: keys, a hold, the tables, chunks, and restores from any target.
 
-use api_backup::Targets;
+use api_backup::partial::Restores;
+use api_backup::{BackupTarget, Targets};
 use api_http::error::ApiError;
 use api_http::extract::JsonBody;
 use api_ops::{Copied, Moment, OpError};
+use api_types::v1::backup_restores::{
+    BackupEntriesQuery, BackupEntryList, BackupRestore, StartBackupRestore,
+};
+use api_types::v1::backups::RecoveryKeyText;
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
@@ -11,10 +16,11 @@ use axum::response::{IntoResponse, Response};
 use bytes::{BufMut, BytesMut};
 use futures_util::{StreamExt, stream};
 use http::header;
-use node_base::crypto::KeyFingerprint;
+use node_base::crypto::{KeyFingerprint, SecretKey};
 use node_base::{Sha256, TenantId, limits};
 use serde::{Deserialize, Serialize};
 
+use crate::admin::backup_restores;
 use crate::state::ApiState;
 
 /// Chunks of one question, and bytes of one answer: what is left out can be asked for again.
@@ -63,6 +69,49 @@ pub struct BackupKeys {
     pub keys: Vec<(KeyFingerprint, [u8; 32])>,
     /// Where scheduled backups are stored.
     pub scheduled_location: Option<String>,
+}
+
+/// A request about the backups in a target other than that of the schedule.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct InTarget<T> {
+    pub target: BackupTarget,
+    /// Without it, the cluster's own keys are used.
+    pub recovery_key: Option<RecoveryKeyText>,
+    pub request: T,
+}
+
+impl<T> InTarget<T> {
+    async fn open(self, state: &ApiState) -> Result<(Restores<'_>, T), ApiError> {
+        let key = self.recovery_key.map(|text| SecretKey::from_text(text.0.as_bytes())).transpose();
+        let key =
+            key.map_err(|error| ApiError::invalid("body", &["recovery_key"], error.to_string()))?;
+        Ok((Restores::in_target(&state.backups, &self.target, key.as_ref()).await?, self.request))
+    }
+}
+
+pub(super) async fn browse_target(
+    State(state): State<ApiState>,
+    JsonBody(body): JsonBody<InTarget<BackupEntriesQuery>>,
+) -> Result<Json<BackupEntryList>, ApiError> {
+    let (restores, query) = body.open(&state).await?;
+    backup_restores::browse(restores, query).await
+}
+
+pub(super) async fn restore_from(
+    State(state): State<ApiState>,
+    JsonBody(body): JsonBody<InTarget<StartBackupRestore>>,
+) -> Result<Json<BackupRestore>, ApiError> {
+    let (restores, request) = body.open(&state).await?;
+    backup_restores::start(restores, request).await
+}
+
+pub(super) async fn last_copies(
+    State(state): State<ApiState>,
+    (): (),
+) -> Result<Json<Vec<String>>, ApiError> {
+    let kept = Box::pin(state.backups.last_copies()).await.map_err(OpError::from)?;
+    Ok(Json(kept.iter().map(ToString::to_string).collect()))
 }
 
 pub(super) async fn keys(

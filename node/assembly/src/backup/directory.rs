@@ -40,6 +40,8 @@ pub struct Report {
     /// Backups in the folder now, and those that were removed.
     pub kept: u64,
     pub removed: u64,
+    /// The part of `kept` that has expired, but holds the last copy of content that another needs.
+    pub last_copies_kept: u64,
     /// The part of `kept` that is not encrypted, although this backup is.
     pub unencrypted_kept: u64,
 }
@@ -265,6 +267,7 @@ impl DirectoryBackup {
                 lost_chunks: info.lost_chunks,
                 kept: (pruned.kept.len() + pruned.unreadable.len()) as u64,
                 removed: pruned.removed.len() as u64,
+                last_copies_kept: pruned.last_copies.len() as u64,
                 unencrypted_kept: 0,
             };
             if let Some(mut folder) = self.legacy {

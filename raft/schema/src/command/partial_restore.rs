@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::output::RedundantCopies;
 use super::{JobLease, LeaseStatus, NewChunk, ParentRef, commands};
+use crate::backup_target::StoredTarget;
 use crate::table::acl::Entry;
 use crate::table::attribute::Attributes;
 use crate::table::dav::Properties;
@@ -14,6 +15,7 @@ use crate::table::people::Principal;
 use crate::table::quota::Quota;
 use crate::table::share::{Member, Share};
 use crate::table::sharing::ShareV1;
+use crate::table::transfer::WrappedKey;
 
 /// The most actions in one batch.
 pub const ACTIONS_MAX: usize = 100;
@@ -47,7 +49,22 @@ commands! {
         /// Replaces those of the chunks that are recorded as lost.
         RepairChunks { tenant: TenantId, chunks: Vec<NewChunk> }
             -> RedundantCopies, level 4, by Node, delegates Nothing, tenant Loaded;
+        /// Like `StartRestore`, from a target other than that of the schedule.
+        StartRestoreFrom {
+            snapshot: u32,
+            backup_at: Timestamp,
+            selection: Selection,
+            source: Box<RestoreSource>,
+        } -> JobId, level 5, by Node, delegates Nothing, tenant Loaded;
     }
+}
+
+/// The target that a restore reads. It is the job's checkpoint, so it is erased when the job ends.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct RestoreSource {
+    pub target: StoredTarget,
+    /// `None` for the cluster's own keys, or the key that is stored in the target.
+    pub key: Option<WrappedKey>,
 }
 
 /// The identity of an item in the backup.

@@ -13,6 +13,7 @@ use node_base::crypto::SecretKey;
 use serde_json::{Value, json};
 use simulator_world::Chance;
 
+use super::lost_file::LostFile;
 use super::target::{MOUNT_POINT, SharedTarget, TargetFaults};
 use super::{poll, restore_sample};
 use crate::workload::ground::Actor;
@@ -25,14 +26,22 @@ const DAMAGES_PER_ROUND: u32 = 2;
 const FIRST_KEY: u8 = 100;
 /// From this level on, a verification without a number covers every backup.
 const VERIFY_ALL_LEVEL: u32 = 4;
+/// From this level on, lost files can be repaired.
+const REPAIR_LEVEL: u32 = 4;
 
 fn key(byte: u8) -> SecretKey {
     SecretKey::from_bytes([byte; 32])
 }
 
+fn key_with(fingerprint: &str) -> SecretKey {
+    let key = (0..=u8::MAX).map(key).find(|it| it.fingerprint().to_string() == fingerprint);
+    key.expect("every recovery key is a repeated byte")
+}
+
 pub(super) struct Operator {
     actor: Actor,
     chance: Chance,
+    losses: Chance,
     target: Arc<SharedTarget>,
     /// The backups that were reported as complete or verified since the last damage, each with
     /// the recovery key of that time.
@@ -47,7 +56,15 @@ impl Operator {
         let target = Arc::new(SharedTarget::new(cluster.machine(), Chance::new(seed, "target")));
         cluster.sim().mount(Path::new(MOUNT_POINT), Arc::<SharedTarget>::clone(&target));
         let chance = Chance::new(seed, "backups");
-        Self { actor, chance, target, restorable: BTreeMap::new(), has_lasting_damage: false }
+        let losses = Chance::new(seed, "lost files");
+        Self {
+            actor,
+            chance,
+            losses,
+            target,
+            restorable: BTreeMap::new(),
+            has_lasting_damage: false,
+        }
     }
 
     pub(super) async fn work(mut self, mut sample: Option<Sample>) -> Option<()> {
@@ -62,9 +79,8 @@ impl Operator {
             {
                 Box::pin(restore_sample(&self.actor, &sample, backup)).await;
             }
-            if self.has_lasting_damage {
-                // Pruning may remove the only intact copy of a chunk.
-                self.restorable.clear();
+            if round == 1 && self.losses.happens(0.5) {
+                Box::pin(self.lose_files()).await;
             }
             self.draw_faults();
             Box::pin(self.back_up()).await;
@@ -77,6 +93,56 @@ impl Operator {
             self.actor.rest().await.then_some(())?;
         }
         Some(())
+    }
+
+    /// Leaves neither a lost file nor an incomplete backup, which would fail every verification.
+    async fn lose_files(&mut self) -> Option<()> {
+        (self.actor.ground.upgrade().level >= REPAIR_LEVEL).then_some(())?;
+        let mut files = Vec::new();
+        Box::pin(self.lose_and_repair(&mut files)).await;
+        for file in files {
+            Box::pin(file.purge()).await;
+        }
+        Box::pin(self.back_up()).await;
+        self.set_retention(3, None).await
+    }
+
+    /// Loses a file that a backup holds, removes as many backups as possible, and repairs the file.
+    async fn lose_and_repair(&self, files: &mut Vec<LostFile>) -> Option<()> {
+        let create = || Box::pin(LostFile::create(&self.actor, self.losses.range(0..u64::MAX)));
+        self.set_retention(1, None).await?;
+        if self.losses.happens(0.8) {
+            // No backup has this file, so all further ones are incomplete.
+            files.push(create().await?);
+            files.last()?.destroy().await?;
+        }
+        files.push(create().await?);
+        let file = files.last()?;
+        Box::pin(self.run("backup", None)).await;
+        let folder = PathBuf::from("before-loss");
+        let recovery_key = Some(key_with(&self.status().await?.recovery_key_fingerprint?));
+        self.target.copy_to(&folder);
+        file.read_backup(&Source { folder, recovery_key, ..Source::default() }).await?;
+        let holder = self.target.listed_backups().pop_last();
+        file.destroy().await?;
+        (!self.actor.ground.is_stopping()).then_some(())?;
+        // A backup with a new key shares no content with earlier ones.
+        let body = json!({"recovery_key": key(FIRST_KEY + ROUNDS + 1).to_text()});
+        self.send("POST", "/encryption/rotate-root", body).await;
+        Box::pin(self.run("backup", None)).await;
+        let (kind, backup) = match self.losses.range(0..4) {
+            0 => ("delete", holder),
+            1 => {
+                // A run applies the retention when it finds the target full.
+                self.target
+                    .set_faults(TargetFaults { files_left: Some(0), ..TargetFaults::default() });
+                ("backup", None)
+            }
+            _ => ("prune", None),
+        };
+        Box::pin(self.run(kind, backup)).await;
+        self.target.set_faults(TargetFaults::default());
+        Box::pin(file.check_repair()).await
     }
 
     fn pick<T>(&self, mut items: impl ExactSizeIterator<Item = T>) -> Option<T> {
@@ -142,8 +208,7 @@ impl Operator {
             .cluster
             .note(format_args!("backup run: {kind} {state:?} {backup:?} {error:?}"));
         let is_same_key = status.recovery_key_fingerprint? == fingerprint;
-        let key = (0..=u8::MAX).map(key).find(|it| it.fingerprint().to_string() == fingerprint);
-        let key = key.expect("every recovery key is a repeated byte");
+        let key = key_with(&fingerprint);
         (is_same_key && run.state == JobStatus::Succeeded).then_some((run, key))
     }
 

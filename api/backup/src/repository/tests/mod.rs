@@ -1,5 +1,6 @@
 //! Repositories on a simulated disk: interrupted, raced, damaged and pruned.
 
+mod last_copy;
 mod verification;
 
 use std::future::poll_fn;

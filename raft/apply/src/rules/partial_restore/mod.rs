@@ -16,7 +16,8 @@ use raft_schema::chain::Chain;
 use raft_schema::command::ParentRef;
 use raft_schema::command::backup::PARTIAL_RESTORE_JOB;
 use raft_schema::command::partial_restore::{
-    ACTIONS_MAX, Action, Batch, Origin, PartialRestoreCommand, SavedItem, SavedShare, SavedVersion,
+    ACTIONS_MAX, Action, Batch, Origin, PartialRestoreCommand, RestoreSource, SavedItem,
+    SavedShare, SavedVersion,
 };
 use raft_schema::outcome::{Answer, Invalid, Noun, Refusal};
 use raft_schema::table;
@@ -45,7 +46,10 @@ const ACTIVE_MAX: usize = 8;
 pub(super) fn run(step: &mut Step<'_>, command: &PartialRestoreCommand) -> Result<Answer, Stop> {
     match command {
         PartialRestoreCommand::StartRestore { snapshot, backup_at, selection } => {
-            start(step, *snapshot, *backup_at, selection).map(Answer::Job)
+            start(step, *snapshot, *backup_at, selection, None).map(Answer::Job)
+        }
+        PartialRestoreCommand::StartRestoreFrom { snapshot, backup_at, selection, source } => {
+            start(step, *snapshot, *backup_at, selection, Some(source.as_ref())).map(Answer::Job)
         }
         PartialRestoreCommand::ApplyBatch { lease, tenant, batch } => {
             job::with_lease(step, *lease, |step, job| {
@@ -69,14 +73,18 @@ fn start(
     snapshot: u32,
     backup_at: Timestamp,
     selection: &Selection,
+    source: Option<&RestoreSource>,
 ) -> Result<JobId, Stop> {
     backup::require_operator(step)?;
     let tenant = selection.tenant;
     require_active(step, tenant)?;
     let mut active = query::job::active(step.reader())?;
     active.retain(|(_, job)| job.kind == PARTIAL_RESTORE_JOB);
-    for (id, _) in &active {
+    for (id, job) in &active {
         let other = table::get::<PartialRestores>(step.reader(), &(tenant, *id))?;
+        // Another target may have another backup with the same number.
+        let are_scheduled = source.is_none() && job.checkpoint.is_empty();
+        let other = other.filter(|it| are_scheduled || it.backup_at == backup_at);
         if other.is_some_and(|it| it.snapshot == snapshot && it.selection == *selection) {
             return Ok(*id);
         }
@@ -86,7 +94,8 @@ fn start(
     }
     // The job belongs to the cluster, because its errors describe the backup target.
     let owner = step.user().ok().map(|caller| caller.user);
-    let id = job::create(step, PARTIAL_RESTORE_JOB, None, owner, Vec::new())?;
+    let checkpoint = source.map(|it| postcard::to_stdvec(it).expect("it is plain data"));
+    let id = job::create(step, PARTIAL_RESTORE_JOB, None, owner, checkpoint.unwrap_or_default())?;
     let state = PartialRestore {
         snapshot,
         backup_at,
