@@ -2,24 +2,14 @@
 
 use node_base::{Duration, Profile};
 
-use crate::stripe::Shape;
-
 /// Every byte is re-read within this time.
 pub const SCRUB_PERIOD: Duration = Duration::from_secs(14 * 24 * 3600);
 /// What a cycle aims at, so that a node that was off or busy for a day is not late.
 const SCRUB_AIM: Duration = Duration::from_secs(12 * 24 * 3600);
 /// Packs with at least this share of garbage, in percent, are compacted.
 pub const COMPACTION_GARBAGE_MIN: u64 = 30;
-
-/// Whether a chunk whose shards are durable on so many distinct drives may be acknowledged, when so
-/// many drives could be written to at all: on `data + 1`, so that it outlives any one of them, or
-/// on all, where there are fewer drives or shards.
-pub fn is_acknowledged(shape: Shape, durable: usize, usable: usize) -> bool {
-    let wanted = shape.needed() + 1;
-    let there = shape.shards().min(usable);
-    // Never without enough to read it back, wherever the shards lie.
-    durable > 0 && durable >= wanted.min(there)
-}
+/// The same on a drive that is short of space.
+const URGENT_GARBAGE_MIN: u64 = 10;
 
 /// Whether so many places are enough to write to, of all where shards of this profile belong: no
 /// more of those may be out of reach than the profile bears. Who sees fewer is himself cut off.
@@ -63,10 +53,11 @@ pub struct PackUse {
 /// Which closed pack to compact next: of those with enough garbage the one that gives back most for
 /// what it costs. Its live bytes are copied before it is removed, so they must fit into `free`;
 /// a pack of nothing but garbage always does.
-pub fn choose_compaction(packs: &[PackUse], free: u64) -> Option<u32> {
+pub fn choose_compaction(packs: &[PackUse], free: u64, is_short: bool) -> Option<u32> {
+    let percent = if is_short { URGENT_GARBAGE_MIN } else { COMPACTION_GARBAGE_MIN };
     packs
         .iter()
-        .filter(|pack| pack.bytes > 0 && pack.garbage * 100 >= pack.bytes * COMPACTION_GARBAGE_MIN)
+        .filter(|pack| pack.bytes > 0 && pack.garbage * 100 >= pack.bytes * percent)
         .filter(|pack| pack.bytes - pack.garbage.min(pack.bytes) <= free)
         .max_by_key(|pack| {
             let share = u128::from(pack.garbage) * 1_000_000 / u128::from(pack.bytes);
@@ -93,28 +84,9 @@ mod tests {
     use node_base::{Duration, Profile};
 
     use super::{
-        PackUse, SCRUB_AIM, SCRUB_PERIOD, Source, choose_compaction, is_acknowledged, is_reachable,
-        read_order, scrub_due,
+        PackUse, SCRUB_AIM, SCRUB_PERIOD, Source, choose_compaction, is_reachable, read_order,
+        scrub_due,
     };
-    use crate::stripe::Shape;
-
-    fn shape(data: u8, parity: u8) -> Shape {
-        Shape::new(Profile { data, parity }, 1 << 20)
-    }
-
-    #[test]
-    fn a_write_is_acknowledged_on_one_drive_more_than_reading_needs_or_on_all() {
-        assert!(is_acknowledged(shape(1, 0), 1, 1));
-        assert!(!is_acknowledged(shape(1, 0), 0, 0));
-        assert!(!is_acknowledged(shape(1, 1), 1, 2));
-        assert!(is_acknowledged(shape(1, 1), 1, 1));
-        assert!(!is_acknowledged(shape(4, 2), 4, 6));
-        assert!(is_acknowledged(shape(4, 2), 5, 6));
-        assert!(is_acknowledged(shape(2, 1), 2, 2));
-        let small = Shape::new(Profile { data: 4, parity: 2 }, 100);
-        assert!(!is_acknowledged(small, 1, 6));
-        assert!(is_acknowledged(small, 2, 6));
-    }
 
     #[test]
     fn nobody_writes_with_more_places_out_of_reach_than_the_profile_bears() {
@@ -145,12 +117,13 @@ mod tests {
     fn the_pack_that_gives_most_back_and_fits_is_compacted() {
         let pack = |number, bytes, garbage| PackUse { number, bytes, garbage };
         let packs = [pack(1, 1000, 299), pack(2, 1000, 300), pack(3, 1000, 900), pack(4, 10, 10)];
-        assert_eq!(choose_compaction(&packs[..1], 5000), None);
-        assert_eq!(choose_compaction(&packs[..2], 5000), Some(2));
-        assert_eq!(choose_compaction(&packs[..3], 5000), Some(3));
-        assert_eq!(choose_compaction(&packs[..3], 99), None);
-        assert_eq!(choose_compaction(&packs, 0), Some(4));
-        assert_eq!(choose_compaction(&[pack(1, 0, 0)], 10), None);
+        assert_eq!(choose_compaction(&packs[..1], 5000, false), None);
+        assert_eq!(choose_compaction(&packs[..1], 5000, true), Some(1));
+        assert_eq!(choose_compaction(&packs[..2], 5000, false), Some(2));
+        assert_eq!(choose_compaction(&packs[..3], 5000, false), Some(3));
+        assert_eq!(choose_compaction(&packs[..3], 99, false), None);
+        assert_eq!(choose_compaction(&packs, 0, false), Some(4));
+        assert_eq!(choose_compaction(&[pack(1, 0, 0)], 10, false), None);
     }
 
     #[test]

@@ -10,6 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::DriveId;
 
+use crate::redundancy::count_outside;
+
 /// A shard that somebody has.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Seen {
@@ -49,6 +51,8 @@ pub struct Plan {
     /// Where each index lies in the end, as far as that is known. Shards of it elsewhere are
     /// superfluous once it is there.
     pub keepers: BTreeMap<u8, DriveId>,
+    /// Second copies without which the chunk would not survive the loss of one failure domain.
+    pub duplicates: Vec<(u8, DriveId)>,
 }
 
 impl Plan {
@@ -65,6 +69,43 @@ impl Plan {
     /// Whether a shard lies where another of its index is kept or will be.
     pub fn is_superfluous(&self, index: u8, drive: DriveId) -> bool {
         self.keepers.get(&index).is_some_and(|keeper| *keeper != drive)
+            && !self.duplicates.contains(&(index, drive))
+    }
+
+    /// Returns every shard that is to exist in the end.
+    pub fn places(&self) -> impl Iterator<Item = (u8, DriveId)> {
+        let keepers = self.keepers.iter().map(|(index, drive)| (*index, *drive));
+        keepers.chain(self.duplicates.iter().copied())
+    }
+
+    /// Keeps second copies where the plan would leave too many shards in one failure domain, as
+    /// with `2+1` on two nodes. A copy on a drive that is not `is_active` moves to another domain.
+    pub fn keep_redundancy<D: Copy + Eq>(
+        &mut self,
+        view: &View<'_>,
+        domain_of: impl Fn(DriveId) -> D,
+        is_active: impl Fn(DriveId) -> bool,
+    ) {
+        let is_dropped = |it: &&Seen| it.is_sound && self.is_superfluous(it.index, it.drive);
+        let mut dropped: Vec<Seen> = view.seen.iter().filter(is_dropped).copied().collect();
+        // Every node must choose the same copies.
+        dropped.sort_by_key(|it| (!is_active(it.drive), *it));
+        for Seen { index, drive, .. } in dropped {
+            let placement: Vec<_> = self.places().map(|(it, on)| (it, domain_of(on))).collect();
+            let keeper = domain_of(self.keepers[&index]);
+            let is_needed = view.shards > view.needed
+                && domain_of(drive) != keeper
+                && count_outside(&placement, Some(&keeper)) < view.needed
+                && self.duplicates.iter().all(|(other, _)| *other != index);
+            let elsewhere = view.homes.iter().copied().find(|home| domain_of(*home) != keeper);
+            let Some(to) = elsewhere.filter(|_| is_needed) else { continue };
+            if is_active(drive) || view.silent.contains(&to) {
+                self.duplicates.push((index, drive));
+            } else {
+                self.duplicates.push((index, to));
+                self.writes.push(Write { index, from: Some(drive), to });
+            }
+        }
     }
 }
 

@@ -21,5 +21,6 @@ pub mod pace;
 pub mod pack;
 pub mod payload;
 pub mod place;
+pub mod redundancy;
 pub mod shard;
 pub mod stripe;

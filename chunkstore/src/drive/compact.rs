@@ -21,6 +21,8 @@ use super::{Drive, held, hint_path, pack_path, read_body};
 
 /// Bytes copied before the next look at who else wants the drive.
 const BATCH: usize = 4 << 20;
+/// A drive is short of space when less than one part in this many is free.
+const SHORT_PARTS: u64 = 10;
 /// For so long a pack that cannot be read is left alone.
 const HELD_BACK_FOR: Duration = Duration::from_secs(24 * 3600);
 
@@ -88,8 +90,7 @@ impl Drive {
             return Ok(None);
         }
         let Ok(_alone) = self.rewriting.try_lock() else { return Ok(None) };
-        let drive = Arc::clone(self);
-        let chosen = self.world.blocking(move || drive.choose_pack()).await?;
+        let chosen = self.write(Self::choose_pack).await??;
         let Some(pack) = chosen else { return Ok(None) };
         let before = self.with_index(super::Index::pack_bytes);
         if !self.rewrite_pack(pack).await? {
@@ -118,12 +119,12 @@ impl Drive {
     /// The closed pack that is most worth it; blocks.
     fn choose_pack(&self) -> io::Result<Option<u32>> {
         let open = held(&self.appender).pack;
-        let free = self.space()?.free;
+        let space = self.space()?;
         let (now, compaction, index) =
             (self.world.now(), held(&self.compacting), held(&self.index));
         let mut packs = index.closed_packs(open);
         packs.retain(|pack| !compaction.holds_back(pack.number, index.live_in(pack.number), now));
-        Ok(choose_compaction(&packs, free))
+        Ok(choose_compaction(&packs, space.free, space.free < space.total / SHORT_PARTS))
     }
 
     /// Copies what lives in a pack; whether nothing is left that could not be read.

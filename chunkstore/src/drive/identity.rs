@@ -84,7 +84,10 @@ pub(crate) fn take(
 }
 
 /// Writes `bytes` under a name in one step: all of it or nothing is there after a crash.
-pub(crate) fn replace(world: &World, folder: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
+///
+/// # Errors
+/// If the folder cannot be written.
+pub fn replace(world: &World, folder: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
     let (new, path) = (folder.join(format!("{name}.new")), folder.join(name));
     let file = world.disk().open(&new, OpenMode::Create)?;
     file.set_len(0)?;

@@ -78,7 +78,7 @@ fn shard_record_len(body_len: u32) -> u64 {
 pub(crate) struct Slot {
     pub(crate) pack: u32,
     at_eighth: u32,
-    body_len: u32,
+    pub(crate) body_len: u32,
 }
 
 impl Slot {
@@ -115,12 +115,15 @@ pub(crate) struct Index {
     dead: BTreeSet<(Print, u32)>,
     packs: BTreeMap<u32, Use>,
     live_bytes: u64,
+    /// The part of `live_bytes` that is in the trash.
+    trashed_bytes: u64,
 }
 
 impl Index {
     /// Takes in the next record of a pack. Records come in the order in which they were written.
     pub(crate) fn apply(&mut self, pack: u32, entry: &Entry) {
         self.packs.entry(pack).or_default().bytes += entry.len();
+        self.trashed_bytes -= self.trashed_len(entry.print);
         match entry.what {
             What::Shard => {
                 let at_eighth = (entry.at / ALIGN) as u32;
@@ -141,6 +144,11 @@ impl Index {
                 self.untrash(entry.print);
             }
         }
+        self.trashed_bytes += self.trashed_len(entry.print);
+    }
+
+    fn trashed_len(&self, print: Print) -> u64 {
+        self.trashed(print).and_then(|_| self.get(print)).map_or(0, Slot::record_len)
     }
 
     fn untrash(&mut self, print: Print) {
@@ -164,9 +172,11 @@ impl Index {
         let slot = Slot { pack, at_eighth, body_len: entry.body_len };
         let is_lacking = self.lacks(pack, entry);
         if is_lacking {
+            self.trashed_bytes -= self.trashed_len(entry.print);
             self.bury(entry.print);
             self.live.insert(entry.print, slot);
             self.count(slot, true);
+            self.trashed_bytes += self.trashed_len(entry.print);
         } else if self.get(entry.print) != Some(slot) {
             self.dead.insert((entry.print, pack));
         }
@@ -297,6 +307,16 @@ impl Index {
 
     pub(crate) fn shard_count(&self) -> u64 {
         self.live.len() as u64
+    }
+
+    /// Returns up to `count` shards in the trash behind `after`, each with its time.
+    pub(crate) fn trash_page(&self, after: Option<Print>, count: usize) -> Vec<(Print, Timestamp)> {
+        let rows = self.trashed.range(after.unwrap_or(Print(0))..).map(|(print, at)| (*print, *at));
+        rows.filter(|(print, _)| Some(*print) != after).take(count).collect()
+    }
+
+    pub(crate) fn trashed_bytes(&self) -> u64 {
+        self.trashed_bytes
     }
 
     pub(crate) fn trashed_count(&self) -> u64 {

@@ -16,6 +16,7 @@
 mod append;
 mod blocks;
 mod compact;
+mod deadline;
 mod hint;
 pub(crate) mod identity;
 pub(crate) mod index;
@@ -29,7 +30,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use chunkstore_core::shard::{ChunkKey, ShardHeader};
@@ -73,7 +74,11 @@ pub(crate) struct Drive {
     pub(crate) scrubbing: tokio::sync::Mutex<()>,
     /// Held during a compaction or a wipe.
     rewriting: tokio::sync::Mutex<()>,
+    pub(crate) compaction_requests: tokio::sync::Notify,
     suspect_until: Mutex<Option<Instant>>,
+    running: Mutex<deadline::RunningWrites>,
+    /// The size of the last write that did not fit.
+    refused_bytes: AtomicU64,
     lost_a_sync: AtomicBool,
     /// Something was written here that could not be read when the drive was opened.
     pub(crate) is_torn: bool,
@@ -143,6 +148,7 @@ impl Drive {
             .sum();
         let kept = if reserve { 0 } else { self.settings.reserve_bytes };
         if self.space()?.free < len.saturating_add(kept) {
+            self.refused_bytes.store(len, Ordering::Relaxed);
             return Err(AppendError::Full);
         }
         let result = self.append_now(records, len);
@@ -184,8 +190,7 @@ impl Drive {
         if let Ok(done) = answer.try_recv() {
             return done;
         }
-        let drive = Arc::clone(self);
-        self.world.blocking(move || drive.sync()).await;
+        self.write(Self::sync).await.map_err(|_| SyncFailed)?;
         drop(turn);
         answer.await.unwrap_or(Err(SyncFailed))
     }
@@ -200,8 +205,7 @@ impl Drive {
     /// # Errors
     /// When it is not known to be, now or ever.
     pub(crate) async fn settle(self: &Arc<Self>) -> Result<(), SyncFailed> {
-        let drive = Arc::clone(self);
-        let ticket = self.world.blocking(move || drive.ticket()).await;
+        let ticket = self.write(Self::ticket).await.map_err(|_| SyncFailed)?;
         self.commit(ticket).await?;
         if self.has_lost_a_sync() { Err(SyncFailed) } else { Ok(()) }
     }
@@ -374,6 +378,16 @@ impl Drive {
         self.world.disk().space(&self.folder)
     }
 
+    pub(crate) fn reserve_bytes(&self) -> u64 {
+        self.settings.reserve_bytes
+    }
+
+    /// Whether the drive refuses shards, or is about to.
+    pub(crate) fn is_full(&self, space: Space) -> bool {
+        let reserve = self.reserve_bytes();
+        space.free < reserve + self.refused_bytes.load(Ordering::Relaxed).max(reserve / 10)
+    }
+
     /// The numbers of its packs, rising; none where the drive does not answer.
     pub(crate) fn pack_numbers(&self) -> Vec<u32> {
         load::pack_numbers(&self.world, &self.folder).unwrap_or_default().0
@@ -410,9 +424,9 @@ impl Drive {
         *held(&self.suspect_until) = Some(self.world.now().after(SUSPECT_FOR));
     }
 
-    /// Whether the drive failed lately.
+    /// Whether the drive hangs or failed lately.
     pub(crate) fn is_suspect(&self) -> bool {
-        held(&self.suspect_until).is_some_and(|until| self.world.now() < until)
+        self.is_hung() || held(&self.suspect_until).is_some_and(|until| self.world.now() < until)
     }
 }
 

@@ -47,6 +47,8 @@ const WAIT_STEP: Duration = Duration::from_secs(1);
 const AWAY_MAX: Duration = Duration::from_millis(500);
 /// The feature level from which every node can read [`Request::GetMany`].
 const GET_MANY_LEVEL: u32 = 2;
+/// The same for [`Request::Report`].
+const REPORT_LEVEL: u32 = 5;
 
 /// What is known of the other nodes.
 #[derive(Default)]
@@ -65,6 +67,10 @@ pub(crate) struct Peers {
 impl Peers {
     pub(crate) fn support_batched_reads(&self) -> bool {
         self.level.load(Ordering::Relaxed) >= GET_MANY_LEVEL
+    }
+
+    pub(crate) fn support_reports(&self) -> bool {
+        self.level.load(Ordering::Relaxed) >= REPORT_LEVEL
     }
 }
 

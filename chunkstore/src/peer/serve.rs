@@ -13,7 +13,7 @@ use tokio::sync::Semaphore;
 
 use super::wire::{self, Found, Kept, Reply, Request, SHARDS_MAX, Shard, Wanted};
 use crate::drive::index::Note;
-use crate::drive::{AppendError, Held, Prefetched, ReadError, Ticket, shard_record};
+use crate::drive::{AppendError, Drive, Held, Prefetched, ReadError, shard_record};
 use crate::store::read::{BUFFER_BYTES_MAX, read_checked};
 use crate::store::{Inner, Store, fresh, stats};
 
@@ -70,8 +70,27 @@ impl Handler for Server {
     }
 }
 
-/// Shards written, but perhaps not durable yet: their places in the order given, by drive.
-type Written = Vec<(usize, Vec<usize>, Ticket)>;
+/// Makes shards durable on one drive. With `check`, it first verifies their checksums.
+async fn write_shards(drive: &Arc<Drive>, shards: Vec<Shard>, check: bool) -> Vec<Kept> {
+    let count = shards.len();
+    let append = move |drive: &Drive| {
+        let intact: Vec<bool> =
+            shards.iter().map(|(it, body)| !check || it.matches(body)).collect();
+        let shards = shards.into_iter().zip(&intact).filter(|(_, is_intact)| **is_intact);
+        let records: Vec<_> =
+            shards.map(|((header, body), _)| shard_record(header, body)).collect();
+        (intact, drive.append(&records, false))
+    };
+    let Ok((intact, appended)) = drive.write(append).await else {
+        return vec![Kept::Failed; count];
+    };
+    let result = match appended {
+        Ok(ticket) => drive.commit(ticket).await.map_or(Kept::Failed, |()| Kept::Durable),
+        Err(AppendError::Full) => Kept::Full,
+        Err(AppendError::Io(_)) => Kept::Failed,
+    };
+    intact.into_iter().map(|is_intact| if is_intact { result } else { Kept::Torn }).collect()
+}
 
 impl Inner {
     fn read_request(&self, from: NodeId, message: Bytes) -> Result<(Request, Vec<Shard>), Refusal> {
@@ -133,6 +152,9 @@ impl Inner {
                 let keys = keys.into_iter().map(ChunkKey::from).collect();
                 (Reply::Trash(self.note(keys, Note::Trash(at)).await.is_ok()), Vec::new())
             }
+            Request::Report { down } => {
+                (Reply::Report(Box::pin(self.report(&down)).await), Vec::new())
+            }
             Request::Tell => {
                 let stats = Store(Arc::clone(&self)).stats();
                 (Reply::Told(stats.into()), Vec::new())
@@ -141,62 +163,36 @@ impl Inner {
         wire::encode(self.settings.cluster, &reply, &shards)
     }
 
-    /// Makes shards durable on this node's drives; says of each what became of it.
+    /// Makes shards durable on this node's drives, and returns the result for each.
     pub(crate) async fn keep(
         self: &Arc<Self>,
         drives: Vec<DriveId>,
         shards: Vec<Shard>,
-        check: bool,
+        is_from_peer: bool,
     ) -> Vec<Kept> {
-        let inner = Arc::clone(self);
-        let write = move || inner.write_shards(&drives, shards, check);
-        let (mut kept, written) = self.world.blocking(write).await;
-        let commits = written.into_iter().map(|(drive, places, ticket)| {
-            let drive = Arc::clone(&self.drives[drive]);
-            async move { (places, drive.commit(ticket).await) }
-        });
-        for (places, result) in futures_util::future::join_all(commits).await {
-            if result.is_err() {
-                places.into_iter().for_each(|place| kept[place] = Kept::Failed);
+        let mut kept = vec![Kept::NoSuchDrive; shards.len()];
+        let mut by_drive: BTreeMap<usize, (Vec<usize>, Vec<Shard>)> = BTreeMap::new();
+        for (place, (shard, id)) in shards.into_iter().zip(drives).enumerate() {
+            let Some(drive) = self.drive(id) else { continue };
+            // The peer would wait, and then avoid this node's other drives too.
+            if is_from_peer
+                && self.drives[drive].is_hung()
+                && self.drives.iter().any(|other| !other.is_hung())
+            {
+                kept[place] = Kept::Failed;
+                continue;
             }
+            let (places, shards) = by_drive.entry(drive).or_default();
+            places.push(place);
+            shards.push(shard);
+        }
+        let writes = by_drive.into_iter().map(|(drive, (places, shards))| async move {
+            places.into_iter().zip(write_shards(&self.drives[drive], shards, is_from_peer).await)
+        });
+        for (place, result) in futures_util::future::join_all(writes).await.into_iter().flatten() {
+            kept[place] = result;
         }
         kept
-    }
-
-    fn write_shards(
-        &self,
-        drives: &[DriveId],
-        shards: Vec<Shard>,
-        check: bool,
-    ) -> (Vec<Kept>, Written) {
-        let mut kept = Vec::with_capacity(shards.len());
-        let mut by_drive: BTreeMap<usize, (Vec<usize>, Vec<_>)> = BTreeMap::new();
-        for (place, ((header, body), id)) in shards.into_iter().zip(drives).enumerate() {
-            kept.push(Kept::Durable);
-            let Some(drive) = self.drive(*id) else {
-                kept[place] = Kept::NoSuchDrive;
-                continue;
-            };
-            if check && !header.matches(&body) {
-                kept[place] = Kept::Torn;
-                continue;
-            }
-            let (places, records) = by_drive.entry(drive).or_default();
-            places.push(place);
-            records.push(shard_record(header, body));
-        }
-        let mut written = Vec::with_capacity(by_drive.len());
-        for (drive, (places, records)) in by_drive {
-            match self.drives[drive].append(&records, false) {
-                Ok(ticket) => written.push((drive, places, ticket)),
-                Err(error) => {
-                    let is_full = matches!(error, AppendError::Full);
-                    let became = if is_full { Kept::Full } else { Kept::Failed };
-                    places.into_iter().for_each(|place| kept[place] = became);
-                }
-            }
-        }
-        (kept, written)
     }
 
     /// Reads shards for another node. Damage that is met is mended in the background.
@@ -290,7 +286,7 @@ impl Inner {
 
     /// The shards of a chunk on this node's drives.
     pub(crate) fn found(&self, key: &ChunkKey) -> Vec<Found> {
-        let on = |drive: &Arc<crate::drive::Drive>| {
+        let on = |drive: &Arc<Drive>| {
             let drive = Arc::clone(drive);
             let found = drive.find(key).into_iter();
             found

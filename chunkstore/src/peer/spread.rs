@@ -1,145 +1,169 @@
-//! Writing chunks to the drives of several nodes.
+//! Writes chunks to several drives, of one node or of many.
 //!
-//! Each shard goes to a drive of its own, in the chunk's rank; what a node does not take in time
-//! goes to the next. A chunk is answered for as soon as it is durable on one node more than reading
-//! it needs; its other shards go on being written behind that. A shard that found no place, or one
-//! elsewhere than where it belongs, is left to the survey. A node that is late still counts if
-//! its reply comes while a chunk lacks it.
+//! Each shard goes to its own failure domain, in the order of the chunk's rank. What a drive does
+//! not take in time goes to the next. If that leaves too many shards in one domain, another domain
+//! gets copies of them. A chunk is acknowledged once it survives the loss of any one domain (P9),
+//! and its other shards follow. A late reply still counts while a chunk needs it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use chunkstore_core::decide::{is_acknowledged, is_reachable};
-use chunkstore_core::place::rank;
-use chunkstore_core::stripe::Shape;
+use chunkstore_core::decide::is_reachable;
+use chunkstore_core::redundancy::{count_shards, exposed_shard, tolerance};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use node_base::limits::CHUNK_MAX;
-use node_base::{DriveId, NodeId, Profile};
+use node_base::plant::{self, Bug};
+use node_base::{DriveId, NodeId};
 use node_world::{BoxFuture, Class, NetError};
 use tokio::sync::oneshot;
 
+use super::Kept;
 use super::outbox::Put;
-use super::{Kept, Shard};
 use crate::store::Inner;
 use crate::store::error::PutError;
-use crate::store::layout::Layout;
-use crate::store::write::{Pending, StoredChunk};
+use crate::store::layout::Domain;
+use crate::store::write::{CodedChunk, StoredChunk};
 
-/// Drives of a chunk's rank that are tried: homes, and then the next.
+/// Drives of a chunk's rank that are tried.
 const TRIED_MAX: usize = 64;
 /// Shards of one message to another node: in bytes, and how many.
 const MESSAGE_BYTES: usize = CHUNK_MAX + CHUNK_MAX / 2;
 const PART_MAX: usize = super::wire::SHARDS_MAX;
 
-type Answer = Result<StoredChunk, PutError>;
+type PutResult = Result<StoredChunk, PutError>;
 
-/// A chunk whose shards are on their way.
-struct Chunk {
-    stored: StoredChunk,
-    shape: Shape,
-    ranked: Vec<(DriveId, NodeId)>,
-    /// How many of its shards were sent to each drive.
-    placed: BTreeMap<DriveId, usize>,
-    /// Shard indexes, each with a node that has it. One that was sent again may be on two.
-    durable: Vec<(u8, NodeId)>,
-    answer: Option<oneshot::Sender<Answer>>,
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Target {
+    drive: DriveId,
+    node: NodeId,
+    domain: Domain,
 }
 
-/// Shards that went to a node together, and what became of each.
-struct Sent {
-    node: NodeId,
-    shards: Vec<(DriveId, Pending)>,
-    /// Nothing when the node did not answer.
+/// A chunk whose shards are being written.
+struct Chunk {
+    coded: CodedChunk,
+    ranked: Vec<Target>,
+    /// The shards that are durable, or sent and not overdue.
+    placed: Vec<(u8, Target)>,
+    durable: Vec<(u8, Target)>,
+    result: Option<oneshot::Sender<PutResult>>,
+    /// It was acknowledged with less redundancy than its profile has.
+    is_weak: bool,
+}
+
+#[derive(Clone, Copy)]
+struct ShardWrite {
+    chunk: usize,
+    index: u8,
+    target: Target,
+}
+
+/// Shards that went to a node together, and their results.
+struct CallResult {
+    writes: Vec<ShardWrite>,
+    /// `None` if the node did not respond.
     kept: Option<Vec<Kept>>,
     /// The call, if it is overdue and still running.
     late: Option<BoxFuture<Option<Vec<Kept>>>>,
 }
 
-/// The shards that an overdue call made durable after all: chunk, shard index and node.
-type LateShards = Vec<(usize, u8, NodeId)>;
-
 struct Spread {
     inner: Arc<Inner>,
-    layout: Arc<Layout>,
-    profile: Profile,
     class: Class,
-    chunks: Vec<Option<Chunk>>,
-    pending: Vec<Pending>,
+    chunks: Vec<Chunk>,
+    /// The chunks with a shard that needs a drive.
+    unplaced: BTreeSet<usize>,
     failed: BTreeSet<DriveId>,
-    /// Nodes that did not answer.
     failed_nodes: BTreeSet<NodeId>,
-    /// Nodes, and drives of this one, that failed lately: tried only when no other is left.
-    avoided: BTreeSet<NodeId>,
-    weak: BTreeSet<DriveId>,
+    /// Nodes, and drives of this one, that failed lately: tried only when the others are too few.
+    suspect_nodes: BTreeSet<NodeId>,
+    suspects: BTreeSet<DriveId>,
     is_full: bool,
 }
 
-/// Writes the shards of chunks that are coded; answers for each in order. What `held` keeps is kept
-/// until all is written.
+/// Writes the shards of chunks, and returns a result for each. `guard` is dropped once all shards
+/// are written.
 pub(crate) async fn spread(
     inner: Arc<Inner>,
-    chunks: Vec<Result<(StoredChunk, Shape), PutError>>,
-    pending: Vec<Pending>,
+    coded: Vec<Result<CodedChunk, PutError>>,
     class: Class,
-    held: impl Send + 'static,
-) -> Vec<Answer> {
+    guard: impl Send + 'static,
+) -> Vec<PutResult> {
     let layout = inner.layout();
-    let mut answers = Vec::with_capacity(chunks.len());
-    let mut waiting = Vec::with_capacity(chunks.len());
-    let mut keys = vec![None; chunks.len()];
-    for shard in &pending {
-        keys[shard.chunk] = Some(shard.header.key);
-    }
-    for (key, chunk) in keys.into_iter().zip(chunks) {
-        let (chunk, answer) = match chunk {
-            Ok((stored, shape)) => {
-                let (sender, receiver) = oneshot::channel();
-                let ranked = key.map(|key| {
-                    rank(layout.current(), key.tenant, key.hash, TRIED_MAX)
-                        .into_iter()
-                        .filter_map(|drive| Some((drive, layout.node_of(drive)?)))
-                        .collect()
-                });
-                let (placed, durable) = (BTreeMap::new(), Vec::new());
-                let ranked = ranked.unwrap_or_default();
-                let answer = Some(sender);
-                (Some(Chunk { stored, shape, ranked, placed, durable, answer }), Ok(receiver))
-            }
-            Err(error) => (None, Err(error)),
-        };
-        waiting.push(chunk);
-        answers.push(answer);
+    let target = |drive| {
+        Some(Target { drive, node: layout.node_of(drive)?, domain: layout.domain_of(drive) })
+    };
+    let (mut chunks, mut receivers) = (Vec::new(), Vec::new());
+    for coded in coded {
+        receivers.push(coded.map(|coded| {
+            let (sender, receiver) = oneshot::channel();
+            let ranked = layout.ranked(&coded.key, TRIED_MAX);
+            let ranked = ranked.into_iter().filter_map(target).collect();
+            let (placed, durable, result) = (Vec::new(), Vec::new(), Some(sender));
+            chunks.push(Chunk { coded, ranked, placed, durable, result, is_weak: false });
+            receiver
+        }));
     }
     inner.probe_before_single_copy(layout.current()).await;
-    let avoided = inner.others().into_iter().filter(|node| inner.is_away(*node)).collect();
-    let weak = inner.drives.iter().filter(|drive| drive.is_suspect()).map(|drive| drive.id);
-    let weak = weak.collect();
     let spread = Spread {
         inner: Arc::clone(&inner),
-        profile: layout.current().profile(),
-        layout,
         class,
-        chunks: waiting,
-        pending,
+        unplaced: (0..chunks.len()).collect(),
+        chunks,
         failed: BTreeSet::new(),
         failed_nodes: BTreeSet::new(),
-        avoided,
-        weak,
+        suspect_nodes: inner.others().into_iter().filter(|node| inner.is_away(*node)).collect(),
+        suspects: inner.drives.iter().filter(|it| it.is_suspect()).map(|it| it.id).collect(),
         is_full: false,
     };
-    inner.world.spawn(async move {
+    let writes = inner.world.spawn(async move {
         spread.run().await;
-        drop(held);
+        drop(guard);
     });
-    let mut results = Vec::with_capacity(answers.len());
-    for answer in answers {
-        results.push(match answer {
+    if !layout.is_shared(inner.settings.node) {
+        // No peer would complete the chunks if this process ended, as it does after a restore.
+        let _ = writes.await;
+    }
+    let mut results = Vec::with_capacity(receivers.len());
+    for receiver in receivers {
+        results.push(match receiver {
             Ok(receiver) => receiver.await.unwrap_or(Err(PutError::NotDurable { durable: 0 })),
             Err(error) => Err(error),
         });
     }
     results
+}
+
+impl Chunk {
+    /// The drives on which its shards belong.
+    fn homes(&self) -> &[Target] {
+        &self.ranked[..self.coded.shape.shards().min(self.ranked.len())]
+    }
+
+    /// Assigns a shard to the candidate whose domain has the fewest.
+    fn place(&mut self, index: u8, candidates: impl Iterator<Item = Target>) -> bool {
+        let load = |target: &Target| {
+            let in_domain = || self.placed.iter().filter(|(_, it)| it.domain == target.domain);
+            (in_domain().count(), in_domain().filter(|(_, it)| it == target).count())
+        };
+        let best = candidates.min_by_key(load);
+        self.placed.extend(best.map(|target| (index, target)));
+        best.is_some()
+    }
+
+    fn is_misplaced(&self, target: Target) -> bool {
+        !self.homes().contains(&target)
+            || self.placed.iter().filter(|(_, it)| *it == target).count() > 1
+    }
+
+    fn needs_redundancy(&self) -> bool {
+        self.coded.shape.profile.parity > 0 && !plant::on(Bug::StackShards)
+    }
+
+    fn is_reachable_with(&self, domains: usize) -> bool {
+        is_reachable(self.coded.shape.profile, count_domains(self.ranked.iter()), domains)
+    }
 }
 
 impl Spread {
@@ -150,229 +174,209 @@ impl Spread {
             let awaits_late = !late.is_empty() && self.is_awaited();
             tokio::select! {
                 biased;
-                Some(mut sent) = running.next() => {
-                    late.extend(late_shards(&mut sent));
-                    self.take(sent);
+                Some(mut result) = running.next() => {
+                    late.extend(late_writes(&mut result));
+                    self.record(result);
                 }
-                Some(shards) = late.next(), if awaits_late => self.take_late(shards),
+                Some(writes) = late.next(), if awaits_late => {
+                    for ShardWrite { chunk, index, target } in writes {
+                        self.chunks[chunk].durable.push((index, target));
+                    }
+                }
                 else => break,
             }
             running.extend(self.send());
-            self.answer(false);
+            self.acknowledge();
         }
-        self.answer(true);
-    }
-
-    /// Sends what is pending, each shard to the best drive that may still take it.
-    fn send(&mut self) -> Vec<BoxFuture<Sent>> {
-        let mut by_node: BTreeMap<NodeId, Vec<(DriveId, Pending)>> = BTreeMap::new();
-        for shard in std::mem::take(&mut self.pending) {
-            match self.choose(&shard) {
-                Some((drive, node)) => by_node.entry(node).or_default().push((drive, shard)),
-                // The end of the batch judges.
-                None => self.inner.want_survey(),
+        for chunk in std::mem::take(&mut self.chunks) {
+            if chunk.is_weak {
+                self.record_placement(&chunk);
+            }
+            if let Some(result) = chunk.result {
+                let durable = count_domains(chunk.durable.iter().map(|(_, target)| target));
+                let error =
+                    if self.is_full { PutError::Full } else { PutError::NotDurable { durable } };
+                // A cancelled write needs no result.
+                let _ = result.send(Err(error));
             }
         }
-        let mut calls = Vec::with_capacity(by_node.len());
-        for (node, shards) in by_node {
-            let mut part = Vec::new();
-            let mut bytes = 0;
-            for (drive, shard) in shards {
-                let len = shard.body.len();
+    }
+
+    /// Starts the calls for the shards that have no drive.
+    fn send(&mut self) -> Vec<BoxFuture<CallResult>> {
+        // Each local drive gets its own call, so that one that hangs delays no other.
+        let mut groups: BTreeMap<(NodeId, Option<DriveId>), Vec<ShardWrite>> = BTreeMap::new();
+        for chunk in std::mem::take(&mut self.unplaced) {
+            let sent = self.chunks[chunk].placed.len();
+            self.place_shards(chunk);
+            for &(index, target) in &self.chunks[chunk].placed[sent..] {
+                let local = (target.node == self.inner.settings.node).then_some(target.drive);
+                let write = ShardWrite { chunk, index, target };
+                groups.entry((target.node, local)).or_default().push(write);
+            }
+        }
+        let mut calls = Vec::with_capacity(groups.len());
+        for writes in groups.into_values() {
+            let (mut part, mut bytes) = (Vec::new(), 0);
+            for write in writes {
+                let len = self.chunks[write.chunk].coded.shape.shard_len();
                 if !part.is_empty() && (bytes + len > MESSAGE_BYTES || part.len() == PART_MAX) {
-                    calls.push(self.call(node, std::mem::take(&mut part)));
+                    calls.push(self.call(std::mem::take(&mut part)));
                     bytes = 0;
                 }
                 bytes += len;
-                part.push((drive, shard));
+                part.push(write);
             }
-            calls.push(self.call(node, part));
+            calls.push(self.call(part));
         }
         calls
     }
 
-    fn choose(&mut self, shard: &Pending) -> Option<(DriveId, NodeId)> {
-        let (failed, failed_nodes, layout) = (&self.failed, &self.failed_nodes, &self.layout);
-        let chunk = self.chunks[shard.chunk].as_mut()?;
-        let may = |(drive, node): &&(DriveId, NodeId)| {
-            !failed.contains(drive) && !failed_nodes.contains(node)
-        };
-        let usable: Vec<(DriveId, NodeId)> = chunk.ranked.iter().filter(may).copied().collect();
-        let mut sound = usable.clone();
-        sound.retain(|(drive, node)| !self.avoided.contains(node) && !self.weak.contains(drive));
-        // Too few of them would have the write refused: then those that did not answer lately are
-        // tried, for they may be back.
-        let nodes = |drives: &[(DriveId, NodeId)]| {
-            distinct(&drives.iter().map(|(_, node)| *node).collect::<Vec<_>>())
-        };
-        let suffice = sound.len() == chunk.ranked.len()
-            || is_reachable(self.profile, nodes(&chunk.ranked), nodes(&sound));
-        let candidates = if suffice { sound } else { usable };
-        let on = |drive: &DriveId| chunk.placed.get(drive).copied().unwrap_or(0);
-        let homes = &chunk.ranked[..chunk.shape.shards().min(chunk.ranked.len())];
-        // Away from home a shard is safest on a node that has none.
-        let load = |at: &(DriveId, NodeId)| {
-            let here =
-                chunk.placed.iter().filter(|(drive, _)| layout.node_of(**drive) == Some(at.1));
-            let on_node: usize = here.map(|(_, count)| *count).sum();
-            (on(&at.0), !homes.contains(at), on_node)
-        };
-        let best = candidates.into_iter().min_by_key(load)?;
-        *chunk.placed.entry(best.0).or_default() += 1;
-        Some(best)
+    fn has_failed(&self, target: &Target) -> bool {
+        self.failed.contains(&target.drive) || self.failed_nodes.contains(&target.node)
     }
 
-    fn call(&self, node: NodeId, shards: Vec<(DriveId, Pending)>) -> BoxFuture<Sent> {
-        let (inner, class) = (Arc::clone(&self.inner), self.class);
-        let away = shards.iter().any(|(drive, shard)| self.is_away_from_home(*drive, shard));
-        if away {
+    fn is_healthy(&self, target: &Target) -> bool {
+        !self.has_failed(target)
+            && !self.suspects.contains(&target.drive)
+            && !self.suspect_nodes.contains(&target.node)
+    }
+
+    fn place_shards(&mut self, at: usize) {
+        let chunk = &self.chunks[at];
+        let healthy = count_domains(chunk.ranked.iter().filter(|it| self.is_healthy(it)));
+        // Without the suspects the write would be refused, and they may be back.
+        let needs_suspects = !chunk.is_reachable_with(healthy);
+        let mut candidates = chunk.ranked.clone();
+        candidates.retain(|it| self.is_healthy(it) || (needs_suspects && !self.has_failed(it)));
+        let chunk = &mut self.chunks[at];
+        let shape = chunk.coded.shape;
+        for index in (0..=u8::MAX).take(shape.shards()) {
+            let is_placed = chunk.placed.iter().any(|(other, _)| *other == index);
+            if !is_placed && !chunk.place(index, candidates.iter().copied()) {
+                self.inner.want_survey();
+            }
+        }
+        while chunk.needs_redundancy()
+            && let Some((index, domain)) = exposed_shard(shape.needed(), &by_domain(&chunk.placed))
+            && chunk.place(index, candidates.iter().copied().filter(|it| it.domain != domain))
+        {
+        }
+    }
+
+    /// Sends shards to one peer or one local drive.
+    fn call(&self, writes: Vec<ShardWrite>) -> BoxFuture<CallResult> {
+        let (inner, class, first) = (Arc::clone(&self.inner), self.class, writes[0].target);
+        let mut put = Put::default();
+        for write in &writes {
+            let chunk = &self.chunks[write.chunk];
+            put.away |= chunk.is_misplaced(write.target);
+            put.drives.push(write.target.drive);
+            put.shards.push(chunk.coded.shards[usize::from(write.index)].clone());
+        }
+        if put.away {
             inner.want_survey();
         }
-        let drives: Vec<DriveId> = shards.iter().map(|(drive, _)| *drive).collect();
-        let bodies: Vec<Shard> =
-            shards.iter().map(|(_, shard)| (shard.header, shard.body.clone())).collect();
-        let bytes = bodies.iter().map(|(_, body)| body.len()).sum();
-        let may_be_late = class == Class::ShardForeground && node != inner.settings.node;
-        let (sender, put) = (Arc::clone(&inner), Put { drives, shards: bodies, away });
+        let bytes = put.shards.iter().map(|(_, body)| body.len()).sum();
+        let sender = Arc::clone(&inner);
         let mut put: BoxFuture<_> =
-            Box::pin(async move { sender.put_shards(node, class, put).await });
+            Box::pin(async move { sender.put_shards(first.node, class, put).await });
         Box::pin(async move {
+            let overdue = async {
+                if let Some(local) = inner.drive(first.drive) {
+                    inner.drives[local].until_hung().await;
+                    return Some(Vec::new());
+                }
+                if class != Class::ShardForeground || first.node == inner.settings.node {
+                    std::future::pending::<()>().await;
+                }
+                inner.overdue(bytes).await;
+                inner.note_failure(first.node, &NetError::Elapsed.into());
+                None
+            };
             tokio::select! {
                 biased;
-                kept = &mut put => return Sent { node, shards, kept, late: None },
-                () = inner.overdue(bytes), if may_be_late => {}
+                kept = &mut put => CallResult { writes, kept, late: None },
+                kept = overdue => CallResult { writes, kept, late: Some(put) },
             }
-            inner.note_failure(node, &NetError::Elapsed.into());
-            Sent { node, shards, kept: None, late: Some(put) }
         })
     }
 
-    fn is_away_from_home(&self, drive: DriveId, shard: &Pending) -> bool {
-        let Some(chunk) = &self.chunks[shard.chunk] else { return false };
-        let homes = chunk.ranked.iter().take(chunk.shape.shards());
-        chunk.placed.get(&drive).is_some_and(|count| *count > 1)
-            || !homes.into_iter().any(|(home, _)| *home == drive)
-    }
-
-    fn take(&mut self, sent: Sent) {
-        let Sent { node, shards, kept, .. } = sent;
-        if kept.is_none() {
-            self.failed_nodes.insert(node);
-        }
-        for (at, (drive, shard)) in shards.into_iter().enumerate() {
+    fn record(&mut self, CallResult { writes, kept, .. }: CallResult) {
+        for (at, ShardWrite { chunk, index, target }) in writes.into_iter().enumerate() {
+            self.failed_nodes.extend(kept.is_none().then_some(target.node));
             let kept = kept.as_ref().and_then(|kept| kept.get(at));
             if kept == Some(&Kept::Durable) {
-                if let Some(chunk) = &mut self.chunks[shard.chunk] {
-                    chunk.durable.push((shard.header.index, node));
-                }
+                self.chunks[chunk].durable.push((index, target));
                 continue;
             }
             self.is_full |= kept == Some(&Kept::Full);
-            self.failed.insert(drive);
-            if let Some(chunk) = &mut self.chunks[shard.chunk] {
-                *chunk.placed.entry(drive).or_default() -= 1;
-            }
-            self.pending.push(shard);
-        }
-    }
-
-    fn take_late(&mut self, shards: LateShards) {
-        for (chunk, index, node) in shards {
-            if let Some(chunk) = &mut self.chunks[chunk] {
-                chunk.durable.push((index, node));
-            }
+            self.failed.insert(target.drive);
+            self.chunks[chunk].placed.retain(|it| *it != (index, target));
+            self.unplaced.insert(chunk);
         }
     }
 
     /// Whether a caller still waits for a chunk.
     fn is_awaited(&self) -> bool {
-        let mut answers = self.chunks.iter().flatten().filter_map(|chunk| chunk.answer.as_ref());
-        answers.any(|answer| !answer.is_closed())
+        self.chunks.iter().filter_map(|chunk| chunk.result.as_ref()).any(|it| !it.is_closed())
     }
 
-    /// Answers for the chunks that are safe; at the end for all.
-    fn answer(&mut self, is_end: bool) {
+    /// Returns the results of the chunks that are safe.
+    fn acknowledge(&mut self) {
         for at in 0..self.chunks.len() {
-            let Some(chunk) = &self.chunks[at] else { continue };
-            if chunk.answer.is_none() {
+            let chunk = &self.chunks[at];
+            let Some(failures) = chunk.result.as_ref().and_then(|_| self.safe_tolerance(chunk))
+            else {
                 continue;
-            }
-            let result = match self.is_safe(chunk) {
-                true => Ok(chunk.stored),
-                false if !is_end => continue,
-                false if self.is_full => Err(PutError::Full),
-                false => Err(PutError::NotDurable { durable: holders(&chunk.durable) }),
             };
-            if let Some(answer) = self.chunks[at].as_mut().and_then(|chunk| chunk.answer.take()) {
-                // Who does not wait any more does not mind.
-                let _ = answer.send(result);
+            let is_weak = failures < usize::from(chunk.coded.shape.profile.parity);
+            if is_weak {
+                self.record_placement(chunk);
+            }
+            let chunk = &mut self.chunks[at];
+            chunk.is_weak = is_weak;
+            if let Some(result) = chunk.result.take() {
+                // A cancelled write needs no result.
+                let _ = result.send(Ok(chunk.coded.stored));
             }
         }
     }
 
-    fn is_safe(&self, chunk: &Chunk) -> bool {
-        let nodes = holders(&chunk.durable);
-        let indexes: BTreeSet<u8> = chunk.durable.iter().map(|(index, _)| *index).collect();
-        let is_whole = indexes.len() == chunk.shape.shards() || nodes > chunk.shape.needed();
-        if !is_whole {
-            return false;
-        }
-        let takes = |(drive, node): &&(DriveId, NodeId)| {
-            !self.failed.contains(drive)
-                && !self.failed_nodes.contains(node)
-                && !self.avoided.contains(node)
-                && !self.weak.contains(drive)
-        };
-        let usable: Vec<NodeId> =
-            chunk.ranked.iter().filter(takes).map(|(_, node)| *node).collect();
-        let usable = distinct(&usable).max(nodes);
-        let all: Vec<NodeId> = chunk.ranked.iter().map(|(_, node)| *node).collect();
-        is_acknowledged(chunk.shape, nodes, usable)
-            && is_reachable(self.profile, distinct(&all), usable)
+    /// Returns the failures that a chunk survives, if it may be acknowledged.
+    fn safe_tolerance(&self, chunk: &Chunk) -> Option<usize> {
+        let (shape, placement) = (chunk.coded.shape, by_domain(&chunk.durable));
+        let failures = tolerance(shape.needed(), &placement)?;
+        let healthy = chunk.ranked.iter().filter(|it| self.is_healthy(it));
+        let writable = count_domains(healthy.chain(chunk.durable.iter().map(|(_, it)| it)));
+        let is_best_possible = count_shards(&placement) == shape.shards()
+            && (writable == 1 || !chunk.needs_redundancy());
+        ((failures > 0 || is_best_possible) && chunk.is_reachable_with(writable))
+            .then_some(failures)
+    }
+
+    fn record_placement(&self, chunk: &Chunk) {
+        let is_away =
+            |it: &NodeId| self.failed_nodes.contains(it) || self.suspect_nodes.contains(it);
+        let away = chunk.homes().iter().map(|home| home.node).filter(is_away).collect();
+        let shards = chunk.durable.iter().map(|(index, it)| (*index, it.drive)).collect();
+        self.inner.record_placement(chunk.coded.key, chunk.coded.shape, shards, &away);
     }
 }
 
-fn distinct(nodes: &[NodeId]) -> usize {
-    nodes.iter().collect::<BTreeSet<_>>().len()
+fn by_domain(shards: &[(u8, Target)]) -> Vec<(u8, Domain)> {
+    shards.iter().map(|(index, target)| (*index, target.domain)).collect()
 }
 
-fn late_shards(sent: &mut Sent) -> Option<BoxFuture<LateShards>> {
-    let (put, node) = (sent.late.take()?, sent.node);
-    let shards = sent.shards.iter().map(|(_, shard)| (shard.chunk, shard.header.index, node));
-    let shards: LateShards = shards.collect();
+fn count_domains<'a>(targets: impl Iterator<Item = &'a Target>) -> usize {
+    targets.map(|target| target.domain).collect::<BTreeSet<_>>().len()
+}
+
+/// Returns the writes that an overdue call makes durable after all.
+fn late_writes(result: &mut CallResult) -> Option<BoxFuture<Vec<ShardWrite>>> {
+    let (put, writes) = (result.late.take()?, result.writes.clone());
     Some(Box::pin(async move {
-        let results = shards.into_iter().zip(put.await.unwrap_or_default());
-        results.filter(|(_, kept)| *kept == Kept::Durable).map(|(shard, _)| shard).collect()
+        let results = writes.into_iter().zip(put.await.unwrap_or_default());
+        results.filter(|(_, kept)| *kept == Kept::Durable).map(|(write, _)| write).collect()
     }))
-}
-
-/// Counts nodes that each have a different shard. Nodes with few shards choose first.
-fn holders(durable: &[(u8, NodeId)]) -> usize {
-    let mut copies = durable.to_vec();
-    copies.sort_by_key(|(_, node)| durable.iter().filter(|(_, other)| other == node).count());
-    let (mut indexes, mut nodes) = (BTreeSet::new(), BTreeSet::new());
-    for (index, node) in copies {
-        if !indexes.contains(&index) && nodes.insert(node) {
-            indexes.insert(index);
-        }
-    }
-    nodes.len()
-}
-
-#[cfg(test)]
-mod tests {
-    use node_base::NodeId;
-
-    use super::holders;
-
-    #[test]
-    fn a_shard_on_two_nodes_counts_for_one_of_them() {
-        let check = |copies: &[(u8, u64)], expected| {
-            let copies: Vec<_> = copies.iter().map(|(index, at)| (*index, NodeId(*at))).collect();
-            assert_eq!(holders(&copies), expected, "{copies:?}");
-        };
-        check(&[(0, 1), (1, 2), (2, 1)], 2);
-        check(&[(0, 1), (1, 2), (2, 3), (1, 4)], 3);
-        check(&[(1, 1), (0, 1), (2, 1), (1, 2)], 2);
-    }
 }

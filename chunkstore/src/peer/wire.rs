@@ -13,10 +13,11 @@
 
 use bytes::{BufMut, Bytes, BytesMut};
 use chunkstore_core::shard::{ChunkKey, HEADER_LEN, HeaderError, ShardHeader};
-use node_base::{DriveId, Generation, Sha256, TenantId, Timestamp};
+use node_base::{DriveId, Generation, NodeId, Sha256, TenantId, Timestamp};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::store::report::NodeReport;
 use crate::store::told::Told;
 
 const VERSION: u8 = 1;
@@ -89,6 +90,9 @@ pub(crate) enum Request {
     /// Return unverified shards of several chunks, as many as fit one [`Reply::Get`]. Needs feature
     /// level 2.
     GetMany { wanted: Vec<Wanted> },
+    /// Describe each drive, and the chunks that tolerate the fewest failures while these nodes are
+    /// down. Needs feature level 5.
+    Report { down: Vec<NodeId> },
 }
 
 /// Up to `count` shards of a chunk, other than those with an index in `skip`.
@@ -133,6 +137,7 @@ pub(crate) enum Reply {
     Purge(bool),
     Told(Told),
     Trash(bool),
+    Report(NodeReport),
 }
 
 /// A shard on its way.
@@ -219,6 +224,7 @@ pub(crate) fn request(cluster: u128, message: Bytes) -> Result<(Request, Vec<Sha
             let are_short = wanted.iter().all(|one| one.skip.len() <= OF_CHUNK_MAX);
             (wanted.len() <= KEYS_MAX && are_short, 0)
         }
+        Request::Report { down } => (down.len() <= KEYS_MAX, 0),
         Request::Keep { .. } | Request::Tell => (true, 0),
     };
     match lists && shards.len() == expected {
@@ -245,6 +251,7 @@ pub(crate) fn reply(
         }
         (Request::Keep { .. }, Reply::Keep(_))
         | (Request::Purge { .. }, Reply::Purge(_))
+        | (Request::Report { .. }, Reply::Report(_))
         | (Request::Tell, Reply::Told(_))
         | (Request::Trash { .. }, Reply::Trash(_)) => true,
         _ => false,

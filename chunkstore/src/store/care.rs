@@ -8,6 +8,7 @@ use std::sync::atomic::Ordering;
 
 use chunkstore_core::shard::ChunkKey;
 use chunkstore_core::stripe::Shape;
+use futures_util::future::join_all;
 use futures_util::{FutureExt, StreamExt};
 use node_base::{DriveId, Duration, backoff};
 use node_world::Instant;
@@ -74,6 +75,7 @@ impl Store {
         // Apart from one another, since whatever mends may have to wait for the rate of repair.
         tokio::join!(
             self.tend(),
+            join_all(self.0.drives.iter().map(|drive| self.compact_when_due(drive))),
             self.scrub_when_due(),
             self.look_after_when_due(),
             self.survey_when_due()
@@ -86,8 +88,28 @@ impl Store {
             self.0.world.sleep(self.0.settings.care_interval).await;
             self.0.tell_losses(&mut told).await;
             self.look_again().await;
-            self.compact().await;
+            Box::pin(self.0.recheck_weak_chunks()).await;
         }
+    }
+
+    /// Each drive has its own loop, so that one that hangs stops no other.
+    async fn compact_when_due(&self, drive: &Arc<Drive>) {
+        loop {
+            let request = drive.compaction_requests.notified();
+            let is_requested =
+                self.0.world.within(self.0.settings.care_interval, request).await.is_ok();
+            drive.probe().await;
+            let is_unfinished =
+                self.compact_drive(drive).await.compacted_packs >= COMPACTIONS as u64;
+            if is_requested && is_unfinished {
+                drive.compaction_requests.notify_one();
+            }
+        }
+    }
+
+    /// Starts compaction now instead of at its next interval.
+    pub fn request_compaction(&self) {
+        self.0.drives.iter().for_each(|drive| drive.compaction_requests.notify_one());
     }
 
     async fn scrub_when_due(&self) {
@@ -145,7 +167,7 @@ impl Store {
 
     /// Looks for missing pack files, and for shards that were unreadable at the start.
     pub async fn look_again(&self) {
-        for drive in &self.0.drives {
+        for drive in self.0.drives.iter().filter(|drive| !drive.is_hung()) {
             let (inner, drive) = (Arc::clone(&self.0), Arc::clone(drive));
             let look = move || {
                 inner.find_missing_packs(&drive);
@@ -162,23 +184,29 @@ impl Store {
     pub async fn compact(&self) -> CareReport {
         let mut report = CareReport::default();
         for drive in &self.0.drives {
-            let rotten = drive.with_index(Index::rotten_count);
-            for _ in 0..COMPACTIONS {
-                match drive.compact_one().await {
-                    Ok(Some(done)) => {
-                        report.compacted_packs += done.packs;
-                        stats::add(&self.0.counts.compacted_bytes, done.freed_bytes);
-                    }
-                    Ok(None) => break,
-                    Err(error) => {
-                        tracing::warn!(drive = %drive.id, %error, "cannot compact a pack file");
-                        break;
-                    }
+            report = report.and(self.compact_drive(drive).await);
+        }
+        report
+    }
+
+    async fn compact_drive(&self, drive: &Arc<Drive>) -> CareReport {
+        let mut report = CareReport::default();
+        let rotten = drive.with_index(Index::rotten_count);
+        for _ in 0..COMPACTIONS {
+            match drive.compact_one().await {
+                Ok(Some(done)) => {
+                    report.compacted_packs += done.packs;
+                    stats::add(&self.0.counts.compacted_bytes, done.freed_bytes);
+                }
+                Ok(None) => break,
+                Err(error) => {
+                    tracing::warn!(drive = %drive.id, %error, "cannot compact a pack file");
+                    break;
                 }
             }
-            if drive.with_index(Index::rotten_count) > rotten {
-                self.0.want_survey();
-            }
+        }
+        if drive.with_index(Index::rotten_count) > rotten {
+            self.0.want_survey();
         }
         report
     }
@@ -203,10 +231,12 @@ impl Store {
     pub async fn survey(&self) -> CareReport {
         let mut report = CareReport::default();
         let doubts = self.0.doubts.begin_survey();
+        let mut scan = Some(self.0.begin_count());
         let epoch = self.0.layout().epoch();
         if self.0.is_alone() {
             // With one drive there is nothing to mend from and nowhere to go: all is at home.
             self.0.counts.settled.store(epoch.0.saturating_add(1), Ordering::Relaxed);
+            self.0.finish_count(scan, epoch);
             self.0.doubts.settle(doubts);
             return report;
         }
@@ -221,12 +251,14 @@ impl Store {
                 self.0.look(drive, page, false, &mut survey).await;
                 if survey.amiss.len() >= AMISS_MAX {
                     if !self.0.mend_surveyed(&mut survey, begun, &mut report).await {
+                        scan = None;
                         break 'drives;
                     }
                     begun = self.0.world.now();
                 }
             }
         }
+        self.0.finish_count(scan, epoch);
         let counts = &self.0.counts;
         counts.misplaced_shards.store(survey.astray, Ordering::Relaxed);
         survey.missing.publish(counts);
@@ -236,6 +268,11 @@ impl Store {
         if report.mended_chunks > 0 || report.postponed_chunks > 0 {
             // Once more, to see that it is well.
             self.0.want_survey();
+            // Shards on spares of the newest layout need no older one, so they hold up no drain.
+            let is_blocked = report.mended_chunks == 0 && report.postponed_chunks == survey.blocked;
+            if is_blocked && scan.is_some() && self.0.layout().epoch() == epoch {
+                counts.settled.store(epoch.0.saturating_add(1), Ordering::Relaxed);
+            }
         } else if self.0.layout().epoch() == epoch {
             // What was amiss, others have mended meanwhile; or it is lost, and counted as that.
             Missing::default().publish(counts);
@@ -286,8 +323,10 @@ pub(super) struct Survey {
     missing: Missing,
     /// Shards to be brought home.
     astray: u64,
-    /// Chunks of which a node that did not answer may have shards.
+    /// Chunks of which a node that did not answer may have shards, or that await re-encoding.
     unknown: u64,
+    /// Complete chunks with a shard whose target drive accepts nothing.
+    blocked: u64,
     /// Bytes that were read of shards, and shards whose heads could not be.
     pub(super) read_bytes: u64,
     pub(super) unread: u64,
@@ -335,7 +374,16 @@ impl Inner {
             let own = |from: Option<DriveId>| from.is_some_and(|from| self.drive(from).is_some());
             let astray = amiss.plan.writes.iter().filter(|write| own(write.from)).count();
             survey.astray += astray as u64;
-            if self.is_to_act(&looked, &amiss) {
+            if !self.is_under_way(&looked.key) {
+                let layout = self.layout();
+                let away = looked.silent.iter().filter_map(|drive| layout.node_of(*drive));
+                let away = away.filter(|node| *node != self.settings.node).collect();
+                self.record_placement(looked.key, looked.shape, looked.intact(), &away);
+            }
+            let is_to_act = self.is_to_act(&looked, &amiss);
+            if is_to_act && self.awaits_reencoding(&looked) {
+                survey.unknown += 1;
+            } else if is_to_act {
                 // The rest of a write that is running, or was abandoned, is not for repair to make.
                 let is_partial_write = !looked.is_enough()
                     && (self.may_be_unfinished(&looked.key) || self.is_uncommitted(&looked.key));
@@ -410,6 +458,7 @@ impl Inner {
                     // Whoever found it may not come by again for two weeks.
                     self.want_survey();
                     done.postponed_chunks += 1;
+                    survey.blocked += u64::from(matches!(error, MendError::Misplaced));
                     obstacle = Some(error);
                 }
             }

@@ -62,6 +62,11 @@ impl Inner {
         self.is_under_way(key) || held(&self.fresh.0).contains_key(key)
     }
 
+    /// Whether peers have written shards here whose chunks have not been checked yet.
+    pub(super) fn has_fresh(&self) -> bool {
+        !held(&self.fresh.0).is_empty()
+    }
+
     pub(super) fn keys_under_way(&self) -> Vec<ChunkKey> {
         held(&self.under_way.0).keys().copied().collect()
     }

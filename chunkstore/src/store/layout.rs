@@ -4,11 +4,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chunkstore_core::place::{candidates, rank};
+use chunkstore_core::redundancy::{count_shards, tolerance};
 use chunkstore_core::shard::ChunkKey;
+use chunkstore_core::stripe::Shape;
 use node_base::{ClusterMap, DriveId, Epoch, NodeId};
 
 /// Earlier maps that are kept by themselves; what lies elsewhere yet is found by asking everybody.
 const EARLIER_MAX: usize = 4;
+
+/// What can fail as a whole: a node, or a drive if one node has all of them.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Domain {
+    Node(NodeId),
+    Drive(DriveId),
+}
 
 /// The maps in force.
 #[derive(Clone, Debug, Default)]
@@ -17,6 +26,7 @@ pub(crate) struct Layout {
     /// The newest first.
     earlier: Vec<ClusterMap>,
     nodes: BTreeMap<DriveId, NodeId>,
+    spans_nodes: bool,
 }
 
 impl Layout {
@@ -28,7 +38,8 @@ impl Layout {
         let nodes = drives.map(|drive| (drive.id, drive.node)).collect();
         let current = maps.pop().unwrap_or_default();
         maps.reverse();
-        Self { current, earlier: maps, nodes }
+        let spans_nodes = current.drives.iter().any(|it| it.node != current.drives[0].node);
+        Self { current, earlier: maps, nodes, spans_nodes }
     }
 
     /// The same with a newer map before the others.
@@ -50,6 +61,29 @@ impl Layout {
     /// The node that has a drive.
     pub(crate) fn node_of(&self, drive: DriveId) -> Option<NodeId> {
         self.nodes.get(&drive).copied()
+    }
+
+    pub(crate) fn domain_of(&self, drive: DriveId) -> Domain {
+        self.node_of(drive).filter(|_| self.spans_nodes).map_or(Domain::Drive(drive), Domain::Node)
+    }
+
+    /// Whether the newest map places shards on a drive.
+    pub(crate) fn is_active(&self, drive: DriveId) -> bool {
+        self.current.drives.iter().any(|it| it.id == drive && it.weight > 0)
+    }
+
+    /// Returns how many domains can fail, or `None` if the shards are too few already. A drive that
+    /// is in no map does not count, because its node is unknown.
+    pub(crate) fn tolerance(&self, shape: Shape, shards: &[(u8, DriveId)]) -> Option<usize> {
+        let known = shards.iter().filter(|(_, drive)| self.nodes.contains_key(drive));
+        let placement: Vec<_> = known.map(|(index, on)| (*index, self.domain_of(*on))).collect();
+        tolerance(shape.needed(), &placement)
+    }
+
+    /// Whether these are all shards of a chunk and, if it has parity, survive a failure.
+    pub(crate) fn is_complete(&self, shape: Shape, shards: &[(u8, DriveId)]) -> bool {
+        count_shards(shards) == shape.shards()
+            && self.tolerance(shape, shards) >= Some(usize::from(shape.profile.parity.min(1)))
     }
 
     /// Drives of this node.

@@ -16,8 +16,8 @@ use node_world::Class;
 use super::mend::MendError;
 use super::read::read_checked;
 use super::{Inner, held};
-use crate::drive::Held;
 use crate::drive::index::Note;
+use crate::drive::{AppendError, Drive, Held};
 use crate::peer::{Reply, Request};
 
 type Name = (ChunkKey, u8, DriveId);
@@ -42,6 +42,9 @@ impl Inner {
     /// Whether the shard is here, whole, durable, and to stay.
     pub(crate) async fn vouch(self: &Arc<Self>, key: &ChunkKey, index: u8, drive: DriveId) -> bool {
         let Some((on, at)) = self.shard_at(key, index, drive) else { return false };
+        if self.drives[on].is_hung() {
+            return false;
+        }
         let (inner, on_there) = (Arc::clone(self), Arc::clone(&self.drives[on]));
         let is_whole = move || {
             if read_checked(&on_there, &at).is_err() {
@@ -73,18 +76,18 @@ impl Inner {
         }
         let leave = Leave { inner: Arc::clone(self), name };
         let Some((on, at)) = self.shard_at(key, index, drive) else { return Ok(false) };
-        if !self.is_kept(key, index, keeper).await {
+        if self.drives[on].is_hung() || !self.is_kept(key, index, keeper).await {
             return Ok(false);
         }
-        let drop_it = move || {
-            let drive = &leave.inner.drives[on];
+        let drop_it = move |drive: &Drive| {
             let lies = drive.with_index(|index| index.get(at.print)) == Some(at.slot);
             let note = lies.then(|| drive.note_prints(&[at.print], Note::Gone));
             // Until here nothing else vouches for it.
             drop(leave);
             note.transpose()
         };
-        let Some(ticket) = self.world.blocking(drop_it).await? else { return Ok(false) };
+        let dropped = self.drives[on].write(drop_it).await.map_err(AppendError::Io)?;
+        let Some(ticket) = dropped? else { return Ok(false) };
         self.drives[on].commit(ticket).await?;
         Ok(true)
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use chunkstore_core::home::{Plan, Seen, View, plan, responsible};
+use chunkstore_core::redundancy::count_shards;
 use chunkstore_core::shard::ChunkKey;
 use chunkstore_core::stripe::Shape;
 use node_base::{DriveId, NodeId};
@@ -44,6 +45,11 @@ impl Looked {
         self.found.iter().map(seen).collect()
     }
 
+    /// Returns the shards that are not known to be corrupt.
+    pub(super) fn intact(&self) -> Vec<(u8, DriveId)> {
+        self.found.iter().filter(|it| it.is_sound).map(|it| (it.index, it.drive)).collect()
+    }
+
     /// How many more shards could be lost before the chunk is: the fewer, the more urgent.
     pub(super) fn margin(&self) -> usize {
         self.sound().saturating_sub(self.shape.needed())
@@ -61,7 +67,7 @@ impl Looked {
 }
 
 impl Inner {
-    /// Where these chunks' shards are, as far as the nodes know on which they belong.
+    /// Finds the shards of chunks on their target nodes and, if some are missing, on the others.
     pub(super) async fn look_up(self: &Arc<Self>, chunks: &[(ChunkKey, Shape)]) -> Vec<Looked> {
         let layout = self.layout();
         let mut looked = Vec::with_capacity(chunks.len());
@@ -81,19 +87,29 @@ impl Inner {
             looked.push(Looked { key, shape, homes, found: self.found(&key), silent });
         }
         self.ask_about(&layout, &mut looked, asked).await;
+        self.look_further(&layout, &mut looked).await;
         looked
     }
 
-    /// Asks all nodes that were not asked yet about a chunk, but for those that are away: where no
-    /// shard belongs, silence tells nothing.
-    pub(super) async fn look_further(self: &Arc<Self>, looked: &mut Looked) {
-        let layout = self.layout();
-        let asked: BTreeSet<NodeId> =
-            looked.homes.iter().filter_map(|home| layout.node_of(*home)).collect();
+    /// Asks the other nodes about chunks with a shard that is not on its target. It skips nodes that
+    /// are away: where no shard belongs, silence means nothing.
+    async fn look_further(self: &Arc<Self>, layout: &Layout, looked: &mut [Looked]) {
         let mut others = self.others();
-        others.retain(|node| !asked.contains(node) && !self.is_away(*node));
-        let asked = others.into_iter().map(|node| (node, vec![0])).collect();
-        self.ask_about(&layout, std::slice::from_mut(looked), asked).await;
+        others.retain(|node| !self.is_away(*node));
+        let mut asked: BTreeMap<NodeId, Vec<usize>> = BTreeMap::new();
+        for (at, chunk) in looked.iter().enumerate() {
+            let mut placed = chunk.intact();
+            placed.retain(|(_, drive)| chunk.homes.contains(drive));
+            if chunk.is_trashed() || count_shards(&placed) == chunk.shape.shards() {
+                continue;
+            }
+            for node in &others {
+                if chunk.homes.iter().all(|home| layout.node_of(*home) != Some(*node)) {
+                    asked.entry(*node).or_default().push(at);
+                }
+            }
+        }
+        self.ask_about(layout, looked, asked).await;
     }
 
     async fn ask_about(
@@ -131,7 +147,9 @@ impl Inner {
         let Looked { homes, shape, silent, .. } = looked;
         let seen = looked.seen();
         let (shards, needed) = (shape.shards(), shape.needed());
-        let plan = plan(&View { homes, shards, needed, seen: &seen, silent });
+        let (view, layout) = (View { homes, shards, needed, seen: &seen, silent }, self.layout());
+        let mut plan = plan(&view);
+        plan.keep_redundancy(&view, |it| layout.domain_of(it), |it| layout.is_active(it));
         let drive = responsible(homes, &seen);
         Amiss { plan, is_responsible: drive.is_some_and(|drive| self.drive(drive).is_some()) }
     }
@@ -144,6 +162,7 @@ impl Inner {
         let is_superfluous = |found: &&Found| amiss.plan.is_superfluous(found.index, found.drive);
         let is_rotten = |found: &&Found| !found.is_sound;
         own.iter().copied().any(|found| is_superfluous(&found) || is_rotten(&found))
+            || amiss.plan.writes.iter().any(|it| it.from.and_then(|it| self.drive(it)).is_some())
             || (amiss.is_responsible && amiss.plan.missing() > 0)
     }
 }

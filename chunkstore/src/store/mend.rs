@@ -64,6 +64,10 @@ pub(crate) enum MendError {
     NotVouched,
     #[error("another node must first rebuild one of its shards")]
     Lacking,
+    #[error("a shard stays on a spare drive until its target drive accepts it")]
+    Misplaced,
+    #[error("the chunk is about to be re-encoded")]
+    Reencoding,
 }
 
 /// What this node has to do about a chunk.
@@ -155,6 +159,9 @@ impl Inner {
         shape: Shape,
     ) -> Result<Mended, MendError> {
         let Some(mut work) = self.work_on(key, shape).await else { return Ok(Mended::Sound) };
+        if self.awaits_reencoding(&work.looked) {
+            return Err(MendError::Reencoding);
+        }
         let seen = self.world.now();
         let in_hand = self.repairing.take(&self.world, work.bytes()).await;
         let began = self.world.now();
@@ -162,7 +169,16 @@ impl Inner {
             let Some(now) = self.work_on(key, shape).await else { return Ok(Mended::Sound) };
             work = now;
         }
-        let mended = self.carry_out(&work).await;
+        let mended = match self.carry_out(&work).await {
+            Err(MendError::NotTaken | MendError::Lacking)
+                if work.looked.silent.is_empty()
+                    && !self.must_evacuate(&work.looked)
+                    && self.is_complete_in_layout(&work.looked, &[]) =>
+            {
+                Err(MendError::Misplaced)
+            }
+            result => result,
+        };
         drop(in_hand);
         // What can bear no further loss waits for nobody.
         if work.looked.margin() > 0 {
@@ -191,6 +207,9 @@ impl Inner {
             |place: &(u8, DriveId)| !written.contains(place) && self.is_refusing(place.1);
         match (written.len(), shards.len()) {
             _ if work.anew.iter().any(is_refused) => Err(MendError::Refused),
+            (0, _) if work.moves.iter().any(|(index, _, to)| is_refused(&(*index, *to))) => {
+                Err(MendError::Refused)
+            }
             (0, _) if work.is_home_refusing => Err(MendError::NotTaken),
             (0, 0) if !is_clear => Err(MendError::Lacking),
             (0, 0) => Ok(Mended::Sound),
@@ -202,12 +221,10 @@ impl Inner {
     /// Looks what there is to do about a chunk; nothing where it is in the trash.
     async fn work_on(self: &Arc<Self>, key: ChunkKey, shape: Shape) -> Option<Work> {
         let mut looked = self.look_up(&[(key, shape)]).await.pop()?;
-        let mut amiss = self.judge(&looked);
-        if amiss.plan.missing() > 0 {
-            // Before a shard is made anew, all are asked whether they have it.
-            self.look_further(&mut looked).await;
-            amiss = self.judge(&looked);
+        if self.must_evacuate(&looked) {
+            self.replace_refusing_homes(&mut looked);
         }
+        let amiss = self.judge(&looked);
         let is_rotten_here = |index: u8| {
             let mut own = looked.found.iter().filter(|found| self.drive(found.drive).is_some());
             own.any(|found| found.index == index && !found.is_sound)
@@ -227,6 +244,41 @@ impl Inner {
             anew.extend(self.spare_for(&looked, &anew).map(|spare| (index, spare)));
         }
         (!looked.is_trashed()).then_some(Work { looked, amiss, moves, anew, is_home_refusing })
+    }
+
+    /// Whether this node has a shard of the chunk on a drive that is being drained.
+    fn must_evacuate(&self, looked: &Looked) -> bool {
+        let layout = self.layout();
+        looked.found.iter().any(|it| self.drive(it.drive).is_some() && !layout.is_active(it.drive))
+    }
+
+    /// Whether the chunk needs no drive that is being drained.
+    fn is_complete_in_layout(&self, looked: &Looked, written: &[(u8, DriveId)]) -> bool {
+        let (layout, mut shards) = (self.layout(), [&looked.intact(), written].concat());
+        shards.retain(|(_, drive)| layout.is_active(*drive));
+        layout.is_complete(looked.shape, &shards)
+    }
+
+    /// Lets a drain use a spare in place of each target that is full or fails. The spare is in the
+    /// same failure domain or in an unused one, so the chunk loses no redundancy.
+    fn replace_refusing_homes(&self, looked: &mut Looked) {
+        let (layout, homes) = (self.layout(), &mut looked.homes);
+        for at in 0..homes.len() {
+            if !self.is_refusing(homes[at]) {
+                continue;
+            }
+            let is_spare = |drive: &DriveId| {
+                let shares = |home: &DriveId| layout.domain_of(*home) == layout.domain_of(*drive);
+                !homes.contains(drive)
+                    && !self.is_refusing(*drive)
+                    && layout.node_of(*drive).is_some_and(|node| !self.is_away(node))
+                    && (shares(&homes[at]) || !homes.iter().any(shares))
+            };
+            let zone = |drive: &DriveId| layout.zone_of(layout.node_of(*drive)?);
+            let ranked = layout.ranked(&looked.key, homes.len() + SPARES_MAX).into_iter();
+            let spare = ranked.filter(is_spare).min_by_key(|it| zone(it) != zone(&homes[at]));
+            homes[at] = spare.unwrap_or(homes[at]);
+        }
     }
 
     /// The drive to hand a shard off to: one that neither has nor gets another of the chunk, on a
@@ -250,6 +302,7 @@ impl Inner {
     fn is_refusing(&self, drive: DriveId) -> bool {
         let since = held(&self.refusing).get(&drive).copied();
         since.is_some_and(|since| self.world.now().since(since) < REFUSES_FOR)
+            || self.drive(drive).is_some_and(|at| self.drives[at].is_hung())
     }
 
     /// The shape of a chunk of which this node has shards; or what there is to say of one that
@@ -374,13 +427,16 @@ impl Inner {
             let mut sound = looked.found.iter().filter(|found| found.is_sound);
             written.contains(&place) || sound.any(|found| (found.index, found.drive) == place)
         };
-        let is_whole = keepers.len() >= looked.shape.shards()
-            && keepers.iter().all(|(index, keeper)| is_there((*index, *keeper)));
+        let is_whole = keepers.len() >= looked.shape.shards() && amiss.plan.places().all(is_there);
         let is_superfluous = |found: &&Found| {
             self.drive(found.drive).is_some() && amiss.plan.is_superfluous(found.index, found.drive)
         };
-        let superfluous: Vec<Found> = looked.found.iter().filter(is_superfluous).copied().collect();
-        if !is_whole {
+        let mut superfluous: Vec<Found> =
+            looked.found.iter().filter(is_superfluous).copied().collect();
+        if !is_whole && self.must_evacuate(looked) && self.is_complete_in_layout(looked, written) {
+            // A drain does not wait for other nodes' shards to leave their spares.
+            superfluous.retain(|found| !self.layout().is_active(found.drive));
+        } else if !is_whole {
             // Of what is lost nothing more comes.
             return Ok(superfluous.is_empty() || !looked.is_enough());
         }

@@ -14,14 +14,16 @@ mod look;
 pub(crate) mod losses;
 mod mend;
 pub(crate) mod read;
-mod reclaim;
+pub(crate) mod reclaim;
 pub(crate) mod recode;
 mod repair;
+pub(crate) mod report;
 pub(crate) mod scrub;
 pub(crate) mod stats;
 pub(crate) mod told;
 pub(crate) mod unidentified;
 pub(crate) mod verify;
+pub(crate) mod weak_chunks;
 pub(crate) mod write;
 
 use std::collections::BTreeMap;
@@ -31,7 +33,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, Weak};
 
 use chunkstore_core::decide;
 use chunkstore_core::pack::Packer;
-use chunkstore_core::place::rank;
 use chunkstore_core::shard::ChunkKey;
 use node_base::buffer::Buffers;
 use node_base::{ClusterMap, DriveId};
@@ -85,6 +86,9 @@ pub(crate) struct Inner {
     uncommitted: losses::Uncommitted,
     doubts: doubts::Doubts,
     evidence: evidence::Evidence,
+    weak_chunks: Mutex<weak_chunks::WeakChunks>,
+    reencoding: Mutex<Option<recode::Reencoding>>,
+    missing_drives: Mutex<Vec<(PathBuf, Option<DriveId>)>>,
     pub(crate) counts: stats::Counts,
 }
 
@@ -132,6 +136,9 @@ impl Store {
             uncommitted: losses::Uncommitted::default(),
             doubts: doubts::Doubts::default(),
             evidence: evidence::Evidence::default(),
+            weak_chunks: Mutex::default(),
+            reencoding: Mutex::default(),
+            missing_drives: Mutex::default(),
             counts: stats::Counts::default(),
             drives,
             settings,
@@ -188,8 +195,8 @@ impl Store {
 
     /// Makes the next start quick; call it at the end, when nothing more is stored.
     pub async fn close(&self) {
-        let inner = Arc::clone(&self.0);
-        self.0.world.blocking(move || inner.drives.iter().for_each(|drive| drive.close())).await;
+        let responsive = self.0.drives.iter().filter(|drive| !drive.is_hung());
+        futures_util::future::join_all(responsive.map(|drive| drive.write(Drive::close))).await;
     }
 }
 
@@ -251,15 +258,8 @@ impl Inner {
 
     /// The same, and now is a better time than before.
     pub(crate) fn want_survey_now(&self) {
+        held(&self.weak_chunks).invalidate();
         self.doubts.raise_urgent();
-    }
-
-    /// This node's drives that may take a chunk's shards, in rank, by their place in `drives`.
-    pub(crate) fn ranked(&self, map: &ClusterMap, key: &ChunkKey) -> Vec<usize> {
-        rank(map, key.tenant, key.hash, map.drives.len())
-            .into_iter()
-            .filter_map(|id| self.drive(id))
-            .collect()
     }
 
     /// Where in `drives` a drive is.

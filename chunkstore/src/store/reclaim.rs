@@ -2,23 +2,27 @@
 //! and, by compaction, off the drive. Each node does so with its own drives: what is deleted is
 //! agreed, and every node knows it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use chunkstore_core::shard::ChunkKey;
 use futures_util::future::join_all;
-use node_base::{Duration, NodeId, Timestamp};
+use node_base::{DriveId, Duration, NodeId, Timestamp};
 
 use super::error::DeleteError;
 use super::{Inner, Store};
-use crate::drive::index::Note;
+use crate::drive::index::{Note, Print};
 use crate::drive::wipe::{Selection, WipeError};
-use crate::drive::{AppendError, ReadError, SyncFailed, Ticket};
+use crate::drive::{AppendError, Drive, ReadError, SyncFailed};
 use crate::peer::{KEYS_MAX, Key, Request};
 
 /// How often it is looked whether the last shards of withdrawn chunks are written.
 const UNFINISHED_EVERY: Duration = Duration::from_millis(100);
+
+/// How far a pass through each drive's trash has come.
+#[derive(Default)]
+pub struct TrashCursor(BTreeMap<DriveId, Print>);
 
 impl From<AppendError> for DeleteError {
     fn from(error: AppendError) -> Self {
@@ -87,6 +91,30 @@ impl Store {
     ) -> Vec<ChunkKey> {
         let inner = Arc::clone(&self.0);
         self.0.world.blocking(move || inner.trashed_keys(&times, limit)).await
+    }
+
+    /// Advances by `limit` shards of each drive's trash, and returns the chunks among them that
+    /// were there by then. After a drive's last shard, the cursor returns to its first.
+    pub async fn next_trashed(
+        &self,
+        cursor: &mut TrashCursor,
+        by: Timestamp,
+        limit: usize,
+    ) -> Vec<ChunkKey> {
+        let mut keys = Vec::new();
+        for drive in self.0.drives.iter().filter(|drive| !drive.is_hung()).cloned() {
+            let after = cursor.0.remove(&drive.id);
+            let page = drive.with_index(|index| index.trash_page(after, limit));
+            let Some((last, _)) = page.last() else { continue };
+            cursor.0.extend((page.len() == limit).then_some((drive.id, *last)));
+            let read = move || {
+                let due = page.into_iter().filter(|(_, at)| *at <= by);
+                let headers = due.filter_map(|(print, _)| drive.read(print, |_| None).ok());
+                headers.map(|header| header.key).collect::<Vec<_>>()
+            };
+            keys.extend(self.0.world.blocking(read).await);
+        }
+        keys
     }
 
     /// Ends chunks for good: they are not found any more, and compaction gives their bytes back.
@@ -180,46 +208,14 @@ impl Inner {
         keys: Vec<ChunkKey>,
         note: Note,
     ) -> Result<(), DeleteError> {
-        let inner = Arc::clone(self);
-        let written = self.world.blocking(move || inner.write_notes(&keys, note)).await;
-        let commits = written.into_iter().map(|(drive, ticket)| {
-            let on = Arc::clone(&self.drives[drive]);
-            async move { on.commit(ticket?).await.map_err(DeleteError::from) }
-        });
-        join_all(commits).await.into_iter().collect()
-    }
-
-    /// Writes notes on every drive: one that fails keeps no other from deleting.
-    fn write_notes(
-        &self,
-        keys: &[ChunkKey],
-        note: Note,
-    ) -> Vec<(usize, Result<Ticket, AppendError>)> {
-        let mut written = Vec::new();
-        for (at, drive) in self.drives.iter().enumerate() {
-            let found = keys.iter().flat_map(|key| drive.find(key));
-            let mut prints: Vec<_> = found.map(|held| held.print).collect();
-            if prints.is_empty() {
-                continue;
-            }
-            // Taken first: a sync that loses an earlier note from here on is told of.
-            let earlier = drive.ticket();
-            if matches!(note, Note::Trash(_)) {
-                // While one drive fails all are asked again and again, and must not fill with it.
-                prints.retain(|print| !drive.is_surely_trashed(*print));
-            }
-            let ticket = match prints.is_empty() {
-                true => Ok(earlier),
-                false => drive.note_prints(&prints, note),
-            };
-            written.push((at, ticket));
-        }
-        written
+        // A drive that fails or hangs keeps no other from deleting.
+        let notes = self.drives.iter().map(|drive| write_notes(drive, &keys, note));
+        join_all(notes).await.into_iter().collect()
     }
 
     fn trashed_keys(&self, times: &RangeInclusive<Timestamp>, limit: usize) -> Vec<ChunkKey> {
         let mut keys = BTreeSet::new();
-        for drive in &self.drives {
+        for drive in self.drives.iter().filter(|drive| !drive.is_hung()) {
             // So many of each: what stays on one that takes no notes must not hide the others'.
             for print in drive.trashed_within(times, limit) {
                 match drive.read(print, |_| None) {
@@ -234,4 +230,28 @@ impl Inner {
         }
         keys.into_iter().collect()
     }
+}
+
+/// Makes a note durable for the shards of these chunks on one drive.
+async fn write_notes(drive: &Arc<Drive>, keys: &[ChunkKey], note: Note) -> Result<(), DeleteError> {
+    if keys.iter().all(|key| drive.find(key).is_empty()) {
+        return Ok(());
+    }
+    if drive.is_hung() {
+        return Err(DeleteError::NotDurable);
+    }
+    let keys = keys.to_vec();
+    let write = move |drive: &Drive| {
+        let found = keys.iter().flat_map(|key| drive.find(key));
+        let mut prints: Vec<_> = found.map(|held| held.print).collect();
+        // Taken first, so that it reports a sync that loses an earlier note.
+        let earlier = drive.ticket();
+        if matches!(note, Note::Trash(_)) {
+            // While one drive fails, the caller keeps retrying on all of them.
+            prints.retain(|print| !drive.is_surely_trashed(*print));
+        }
+        if prints.is_empty() { Ok(earlier) } else { drive.note_prints(&prints, note) }
+    };
+    let ticket = drive.write(write).await.map_err(DeleteError::Io)??;
+    Ok(drive.commit(ticket).await?)
 }

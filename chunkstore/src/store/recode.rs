@@ -5,14 +5,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use chunkstore_core::gather::Whole;
+use chunkstore_core::redundancy::count_shards;
 use chunkstore_core::shard::ChunkKey;
-use node_base::{Generation, NodeId, Sha256, TenantId};
+use node_base::{Generation, NodeId, Profile, Sha256, TenantId};
 use node_world::Class;
 
 use super::error::{GetError, PutError};
+use super::look::Looked;
 use super::read::whole_of;
 use super::write::{NewChunk, StoredChunk};
-use super::{Store, stats};
+use super::{Inner, Store, held, stats};
 
 /// Why a chunk was not coded anew.
 #[derive(Debug, thiserror::Error)]
@@ -23,7 +25,39 @@ pub enum RecodeError {
     Put(#[from] PutError),
 }
 
+/// What the caller's re-encoding is doing. Moving a shard that it replaces would be wasted work.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Reencoding {
+    Running,
+    /// It has finished or is stuck for this profile, and starts again if the profile changes.
+    Idle(Profile),
+}
+
+impl Inner {
+    fn is_reencoding(&self) -> bool {
+        let state = *held(&self.reencoding);
+        state.is_some_and(|it| it != Reencoding::Idle(self.layout().current().profile()))
+    }
+
+    /// Whether a chunk is intact and about to be re-encoded, so that repair leaves it alone.
+    pub(super) fn awaits_reencoding(&self, looked: &Looked) -> bool {
+        let layout = self.layout();
+        self.is_reencoding()
+            && looked.shape.profile != layout.current().profile()
+            && count_shards(&looked.intact()) == looked.shape.shards()
+    }
+}
+
 impl Store {
+    /// Until this is called, repair does not wait for re-encoding.
+    pub fn set_reencoding(&self, state: Reencoding) {
+        let was_reencoding = self.0.is_reencoding();
+        *held(&self.0.reencoding) = Some(state);
+        if was_reencoding && !self.0.is_reencoding() {
+            self.0.doubts.raise_urgent();
+        }
+    }
+
     /// The node whose drive is the first home of a chunk by the newest map: of all nodes it is the
     /// one to do what has to be done once.
     pub fn first_home(&self, tenant: TenantId, hash: Sha256) -> Option<NodeId> {

@@ -260,8 +260,10 @@ impl Inner {
     }
 
     async fn save_progress(self: &Arc<Self>, drive: &Arc<Drive>) {
-        let (inner, on) = (Arc::clone(self), Arc::clone(drive));
-        self.world.blocking(move || inner.write_progress(&on)).await;
+        let inner = Arc::clone(self);
+        if !drive.is_hung() {
+            drop(drive.write(move |drive| inner.write_progress(drive)).await);
+        }
     }
 
     fn write_progress(&self, drive: &Drive) {

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use node_base::{DriveId, Epoch};
 
 use super::Store;
+use super::report::DriveCondition;
 use crate::admission::AdmissionStats;
 
 /// Chunks are counted by how many of their shards are missing: one, two, three, and more.
@@ -19,12 +20,17 @@ pub struct DriveStats {
     /// Of the file system it is on; nothing while that does not answer.
     pub total_bytes: Option<u64>,
     pub free_bytes: Option<u64>,
+    /// The free space that shards do not use.
+    pub reserve_bytes: u64,
+    pub condition: DriveCondition,
     pub shards: u64,
     /// Of live shards with their heads.
     pub live_bytes: u64,
     /// Of the packs; what is not live is garbage.
     pub pack_bytes: u64,
+    /// The parts of `shards` and `live_bytes` that are in the trash.
     pub trashed_shards: u64,
+    pub trashed_bytes: u64,
     /// Found unreadable and not mended yet.
     pub rotten_shards: u64,
     /// It failed lately, or a sync of it has failed since the node's start. After that it is not
@@ -111,11 +117,21 @@ impl Store {
         let drives = self.0.drives.iter().map(|drive| {
             let space = drive.space().ok();
             let progress = self.0.progress(drive.id);
+            let condition = match space {
+                None => DriveCondition::Missing,
+                _ if drive.is_hung() => DriveCondition::Hung,
+                _ if drive.is_suspect() || drive.has_lost_a_sync() => DriveCondition::Failing,
+                Some(space) if drive.is_full(space) => DriveCondition::Full,
+                Some(_) => DriveCondition::Healthy,
+            };
             drive.with_index(|index| DriveStats {
                 id: drive.id,
                 folder: drive.folder.clone(),
                 total_bytes: space.map(|space| space.total),
                 free_bytes: space.map(|space| space.free),
+                reserve_bytes: drive.reserve_bytes(),
+                condition,
+                trashed_bytes: index.trashed_bytes(),
                 shards: index.shard_count(),
                 live_bytes: index.live_bytes(),
                 pack_bytes: index.pack_bytes(),

@@ -19,6 +19,7 @@ pub struct Told {
     pub suspect_drives: u64,
     pub total_bytes: u64,
     pub free_bytes: u64,
+    /// These two do not include the trash.
     pub shards: u64,
     pub live_bytes: u64,
     pub pack_bytes: u64,
@@ -64,8 +65,8 @@ impl From<Stats> for Told {
             suspect_drives: sum(|drive| u64::from(drive.is_suspect)),
             total_bytes: sum(|drive| drive.total_bytes.unwrap_or(0)),
             free_bytes: sum(|drive| drive.free_bytes.unwrap_or(0)),
-            shards: sum(|drive| drive.shards),
-            live_bytes: sum(|drive| drive.live_bytes),
+            shards: sum(|drive| drive.shards.saturating_sub(drive.trashed_shards)),
+            live_bytes: sum(|drive| drive.live_bytes - drive.trashed_bytes),
             pack_bytes: sum(|drive| drive.pack_bytes),
             rotten_shards: sum(|drive| drive.rotten_shards),
             shards_to_repair: stats.shards_to_repair,

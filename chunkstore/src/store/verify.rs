@@ -25,7 +25,27 @@ pub struct Verdict {
     pub is_readable: bool,
 }
 
+/// A shard as its drive's index lists it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct IndexedShard {
+    pub index: u8,
+    pub drive: DriveId,
+    pub len: u32,
+    pub is_corrupt: bool,
+}
+
 impl Store {
+    /// Returns a chunk's shards on this node, without any I/O.
+    pub fn indexed_shards(&self, key: &ChunkKey) -> Vec<IndexedShard> {
+        let shards = self.0.sources(key).into_iter().map(|(at, held)| IndexedShard {
+            index: held.print.index(),
+            drive: self.0.drives[at].id,
+            len: held.slot.body_len,
+            is_corrupt: held.is_rotten,
+        });
+        shards.collect()
+    }
+
     /// Reads every shard of a chunk on this node's drives and says what is left of it here.
     pub async fn verify(&self, key: &ChunkKey) -> Verdict {
         let (inner, key) = (Arc::clone(&self.0), *key);

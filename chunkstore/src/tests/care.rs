@@ -49,7 +49,7 @@ fn shards_written_before_a_drive_came_are_brought_to_it() {
             for n in 0..20 {
                 keys.push(put(&store, n, 200_000).await);
             }
-            assert_eq!(store.verify(&keys[0]).await.sound.len(), 3, "two share a drive");
+            assert_eq!(store.verify(&keys[0]).await.sound.len(), 4, "two on each drive");
             keys
         })
         .await;
@@ -341,7 +341,7 @@ fn three_drives_of_which_two_take_nothing_refuse_chunks_but_try_those_that_faile
 }
 
 async fn distinct_drives(store: &crate::Store, key: &crate::ChunkKey) -> usize {
-    let sound = store.verify(key).await.sound;
-    assert_eq!(sound.len(), 3);
+    let crate::Verdict { sound, missing, .. } = store.verify(key).await;
+    assert!(missing.is_empty());
     sound.iter().map(|(_, drive)| *drive).collect::<std::collections::BTreeSet<_>>().len()
 }

@@ -92,10 +92,16 @@ pub enum Bug {
     DropCommitAttributes,
     /// An item that was moved stays within the reach of a token for its former folder.
     MovedItemStaysInReach,
+    /// A write is acknowledged once each shard is stored, even if one node has most of them.
+    StackShards,
+    /// The reported tolerance follows from the profiles alone.
+    AssumeTolerance,
+    /// Pruning deletes the only backup that holds a lost chunk.
+    PruneLastCopy,
 }
 
 impl Bug {
-    pub const ALL: [Self; 42] = [
+    pub const ALL: [Self; 45] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -138,6 +144,9 @@ impl Bug {
         Self::MergeDroppedFolders,
         Self::DropCommitAttributes,
         Self::MovedItemStaysInReach,
+        Self::StackShards,
+        Self::AssumeTolerance,
+        Self::PruneLastCopy,
     ];
 }
 

@@ -127,7 +127,16 @@ impl World {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> T {
-        task::run_blocking(self, work).await
+        task::run_blocking(self, None, work).await
+    }
+
+    /// Like [`Self::blocking`], for work that writes to the drive at `folder`.
+    pub async fn blocking_in<T: Send + 'static>(
+        &self,
+        folder: &std::path::Path,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> T {
+        task::run_blocking(self, Some(folder), work).await
     }
 
     fn spawner(&self) -> &dyn Spawn {

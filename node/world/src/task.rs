@@ -1,6 +1,7 @@
 //! Tasks: each belongs to the node incarnation that started it, and ends with it.
 
 use std::future::Future;
+use std::path::Path;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
@@ -17,6 +18,10 @@ pub trait Spawn: Send + Sync {
     fn spawn(&self, future: BoxFuture<()>);
     /// Runs `work` where it may block.
     fn blocking(&self, work: Box<dyn FnOnce() + Send>);
+    /// Runs `work`, which writes to `folder`. A simulated drive that hangs delays only such work.
+    fn blocking_in(&self, _folder: &Path, work: Box<dyn FnOnce() + Send>) {
+        self.blocking(work);
+    }
 }
 
 tokio::task_local! {
@@ -87,10 +92,15 @@ pub(crate) fn start<T: Send + 'static>(
 
 pub(crate) async fn run_blocking<T: Send + 'static>(
     world: &World,
+    folder: Option<&Path>,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> T {
     let (done, output) = oneshot::channel();
-    world.spawner().blocking(Box::new(move || drop(done.send(work()))));
+    let work = Box::new(move || drop(done.send(work())));
+    match folder {
+        Some(folder) => world.spawner().blocking_in(folder, work),
+        None => world.spawner().blocking(work),
+    }
     // The work was dropped only if it panicked, or with its node incarnation, and this waiter too.
     output.await.expect("blocking work does not panic")
 }

@@ -399,6 +399,15 @@ impl Sim {
         self.drives(node).lose(path)
     }
 
+    /// Puts a folder of a crashed node in the place of another, as a mount does.
+    ///
+    /// # Errors
+    /// If a path is invalid.
+    pub fn relocate(&self, node: NodeId, from: &Path, to: &Path) -> io::Result<()> {
+        self.0.line(format_args!("- relocate {node} {} {}", from.display(), to.display()));
+        self.drives(node).relocate(from, to)
+    }
+
     /// Sets how far a node's wall clock is ahead, or behind where negative.
     pub fn set_skew_ms(&self, node: NodeId, skew_ms: i64) {
         lock(&self.0.nodes).entry(node).or_default().skew_ms = skew_ms;

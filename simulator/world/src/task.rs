@@ -4,6 +4,7 @@
 //! as the seed has it, so that seeds differ in who comes first.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
@@ -103,6 +104,20 @@ impl Spawn for Outside {
         self.spawn(Box::pin(async move {
             tokio::time::sleep(span).await;
             work();
+        }));
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "this is what World's blocking work is made of")]
+    fn blocking_in(&self, folder: &Path, work: Box<dyn FnOnce() + Send>) {
+        if !self.drives().is_frozen(folder) {
+            return self.blocking(work);
+        }
+        let (outside, folder) = (self.clone(), folder.to_owned());
+        self.spawn(Box::pin(async move {
+            while outside.drives().is_frozen(&folder) {
+                tokio::time::sleep(Duration::from_millis(250)).await;
+            }
+            outside.blocking(work);
         }));
     }
 }

@@ -148,7 +148,7 @@ fn a_drained_node_is_emptied_and_a_joined_one_gets_its_share() {
         for (n, len, key) in &keys {
             let places = cluster.places(*key).await;
             let indexes: BTreeSet<u8> = places.iter().map(|(index, _)| *index).collect();
-            assert_eq!(indexes.len(), places.len());
+            assert_eq!(places.len(), if *len < 65_536 { 2 } else { 4 }, "enough on either node");
             assert_eq!(indexes.len(), if *len < 65_536 { 2 } else { 3 });
             assert_eq!(cluster.get(3, *key).await.expect("whole"), noise(*n, *len));
         }

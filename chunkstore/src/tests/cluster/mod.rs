@@ -6,6 +6,7 @@ mod lasting;
 mod mending;
 mod overload;
 mod reading;
+mod redundancy;
 mod strangers;
 mod writing;
 

@@ -43,7 +43,7 @@ fn three_nodes_of_which_one_is_down_take_chunks_and_bring_its_shards_home_once_i
                 keys.push(cluster.put(1 + n % 2, n, 100_000).await);
             }
             for key in &keys {
-                assert_eq!(cluster.places(*key).await.len(), 3, "another stands in for it");
+                assert_eq!(cluster.places(*key).await.len(), 4, "two shards on each node");
             }
             let report = cluster.survey(1).await;
             assert_eq!(report.mended_chunks, 0, "the node may be back any moment");

@@ -32,6 +32,10 @@ const CAPACITY: u64 = 1 << 40;
 pub struct DiskFaults {
     /// How many bytes fit; no limit when absent.
     pub capacity: Option<u64>,
+    /// The size that a drive without a `capacity` reports.
+    pub size: Option<u64>,
+    /// The most free space that the drive reports, as if another program had filled it.
+    pub free: Option<u64>,
     /// The chance that a read fails.
     pub read_error: f64,
     /// The sector of a file that has this byte cannot be read.
@@ -47,6 +51,8 @@ pub struct DiskFaults {
     pub misdirected: f64,
     /// Blocking work takes up to this much longer.
     pub slow: Duration,
+    /// Work that `World::blocking_in` starts for this drive waits.
+    pub is_frozen: bool,
 }
 
 /// The drives of one node.
@@ -113,6 +119,10 @@ impl Drives {
         lock(&self.0).faults.values().map(|faults| faults.slow).max().unwrap_or_default()
     }
 
+    pub(crate) fn is_frozen(&self, folder: &Path) -> bool {
+        normal(folder).is_ok_and(|folder| lock(&self.0).faults(&folder).1.is_frozen)
+    }
+
     pub(crate) fn end_instead_of_change(&self, after: u64, end: End) {
         lock(&self.0).changes_left = Some((after, end));
     }
@@ -141,6 +151,11 @@ impl Drives {
 
     pub(crate) fn open_files(&self) -> usize {
         Arc::strong_count(&lock(&self.0).open) - 1
+    }
+
+    pub(crate) fn relocate(&self, from: &Path, to: &Path) -> io::Result<()> {
+        lock(&self.0).names.relocate(&normal(from)?, &normal(to)?);
+        Ok(())
     }
 
     /// Takes a file or a whole folder away, for good, as a drive that died does.
@@ -361,8 +376,9 @@ impl Disk for PretendDisk {
             return Err(io::ErrorKind::NotFound.into());
         }
         let (folder, faults) = state.faults(&path);
-        let total = faults.capacity.unwrap_or(CAPACITY);
-        Ok(Space { total, free: total.saturating_sub(state.used(folder)) })
+        let total = faults.capacity.or(faults.size).unwrap_or(CAPACITY);
+        let free = total.saturating_sub(state.used(folder));
+        Ok(Space { total, free: free.min(faults.free.unwrap_or(free)) })
     }
 }
 

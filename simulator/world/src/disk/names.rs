@@ -119,6 +119,18 @@ impl Names {
         });
     }
 
+    /// Puts a folder in the place of another, as a mount does. The power must be off.
+    pub(super) fn relocate(&mut self, from: &Path, to: &Path) {
+        self.lose(to);
+        for tree in [&mut self.seen, &mut self.kept] {
+            let moved = |name: PathBuf| match name.strip_prefix(from) {
+                Ok(rest) => to.components().chain(rest.components()).collect(),
+                Err(_) => name,
+            };
+            *tree = std::mem::take(tree).into_iter().map(|(name, it)| (moved(name), it)).collect();
+        }
+    }
+
     /// The power goes: names and bytes that were not synced may be lost.
     pub(super) fn crash(&mut self, chance: &mut ChaCha8Rng) {
         let changes = std::mem::take(&mut self.changes);

@@ -1,0 +1,186 @@
+//! Tracks the chunks that survive fewer failures than their profile promises.
+//!
+//! Writes and repair scans record where they found a chunk's shards. A chunk whose shards are all
+//! in different failure domains needs no entry, so a healthy node keeps nothing here.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use chunkstore_core::shard::ChunkKey;
+use chunkstore_core::stripe::Shape;
+use node_base::{DriveId, Duration, Epoch, NodeId};
+use serde::{Deserialize, Serialize};
+
+use super::{Inner, held};
+use crate::peer::{KEYS_MAX, Key, Reply, Request};
+
+/// Of further chunks, only the lowest tolerance is kept.
+const ENTRIES_MAX: usize = 10_000;
+/// A report waits this long for the last shards of running writes, and for its peers.
+const WRITE_WAIT: Duration = Duration::from_millis(200);
+const PEER_WAIT: Duration = Duration::from_millis(700);
+
+#[derive(Default)]
+pub(super) struct WeakChunks {
+    entries: BTreeMap<ChunkKey, (Shape, Vec<(u8, DriveId)>)>,
+    /// The number of the latest repair scan. A scan replaces what was recorded before it began.
+    scan: u64,
+    /// The lowest tolerance among the chunks that did not fit, by scan.
+    overflow: BTreeMap<u64, Option<usize>>,
+    /// Nodes whose shards could not be counted, each with the latest scan at that time.
+    unseen: BTreeMap<NodeId, u64>,
+    /// The first scan that sees the effects of the last restart or layout change.
+    valid_from: u64,
+    /// The last complete scan, and its layout.
+    counted: Option<(u64, Epoch)>,
+}
+
+impl WeakChunks {
+    pub(super) fn invalidate(&mut self) {
+        self.valid_from = self.scan + 1;
+    }
+}
+
+/// One node's weakest chunks. A tolerance of `None` means that a chunk is unreadable.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct RedundancyReport {
+    /// The layout under which the node has counted all its chunks, if that count is still valid.
+    pub counted_epoch: Option<Epoch>,
+    chunks: Vec<(Key, Option<usize>)>,
+    /// The lowest tolerance among the weak chunks that are not listed.
+    pub unlisted: Option<usize>,
+}
+
+impl RedundancyReport {
+    /// Returns chunks with the further failures that they survive. Some may belong to no file.
+    pub fn chunks(&self) -> impl Iterator<Item = (ChunkKey, Option<usize>)> {
+        self.chunks.iter().map(|(key, tolerance)| ((*key).into(), *tolerance))
+    }
+}
+
+impl Inner {
+    /// Records a chunk's intact shards. `away` are its target nodes that did not respond: the
+    /// status subtracts those from every chunk's tolerance anyway.
+    pub(crate) fn record_placement(
+        &self,
+        key: ChunkKey,
+        shape: Shape,
+        mut shards: Vec<(u8, DriveId)>,
+        away: &BTreeSet<NodeId>,
+    ) {
+        let layout = self.layout();
+        shards.retain(|(_, drive)| layout.node_of(*drive).is_none_or(|it| !away.contains(&it)));
+        let tolerance = layout.tolerance(shape, &shards);
+        let expected = usize::from(shape.profile.parity).saturating_sub(away.len());
+        let mut weak = held(&self.weak_chunks);
+        let scan = weak.scan;
+        weak.unseen.extend(away.iter().map(|node| (*node, scan)));
+        if !away.is_empty() {
+            self.want_survey();
+        }
+        if tolerance >= Some(expected) {
+            weak.entries.remove(&key);
+        } else if weak.entries.len() < ENTRIES_MAX || weak.entries.contains_key(&key) {
+            weak.entries.insert(key, (shape, shards));
+        } else {
+            let lowest = weak.overflow.entry(scan).or_insert(tolerance);
+            *lowest = tolerance.min(*lowest);
+        }
+    }
+
+    /// Returns the number of a scan that begins now.
+    pub(super) fn begin_count(&self) -> u64 {
+        let mut weak = held(&self.weak_chunks);
+        weak.scan += 1;
+        weak.scan
+    }
+
+    /// `scan` is `None` if it has not seen every chunk.
+    pub(super) fn finish_count(&self, scan: Option<u64>, epoch: Epoch) {
+        let Some(scan) = scan else { return };
+        let mut weak = held(&self.weak_chunks);
+        weak.overflow.retain(|number, _| *number >= scan);
+        weak.unseen.retain(|_, number| *number >= scan);
+        weak.counted = Some((scan, epoch));
+    }
+
+    /// Drops the entries of chunks that were repaired or deleted, also by other nodes.
+    pub(super) async fn recheck_weak_chunks(self: &Arc<Self>) {
+        let keys: Vec<ChunkKey> = held(&self.weak_chunks).entries.keys().copied().collect();
+        for page in keys.chunks(KEYS_MAX) {
+            let away: Vec<_> = self.others().into_iter().filter(|it| self.is_away(*it)).collect();
+            self.recheck(page, &away).await;
+        }
+        let weak = held(&self.weak_chunks);
+        if !weak.overflow.is_empty() && weak.entries.len() < ENTRIES_MAX / 2 {
+            self.want_survey();
+        }
+    }
+
+    async fn recheck(self: &Arc<Self>, keys: &[ChunkKey], down: &[NodeId]) {
+        let request = Request::Find { keys: keys.iter().copied().map(Key::from).collect() };
+        let peers = self.others().into_iter().filter(|node| !down.contains(node));
+        let mut found: Vec<_> = keys.iter().map(|key| self.found(key)).collect();
+        for (_, reply) in self.ask_all(peers.map(|node| (node, request.clone())).collect()).await {
+            let Some(Reply::Find(more)) = reply else { return };
+            found.iter_mut().zip(more).for_each(|(found, more)| found.extend(more));
+        }
+        let layout = self.layout();
+        let mut weak = held(&self.weak_chunks);
+        for (key, found) in keys.iter().zip(found) {
+            let Some((shape, shards)) = weak.entries.get_mut(key) else { continue };
+            shards.retain(|(_, drive)| layout.node_of(*drive).is_some_and(|it| down.contains(&it)));
+            shards.extend(found.iter().filter(|it| it.is_sound).map(|it| (it.index, it.drive)));
+            if (found.is_empty() && shards.is_empty())
+                || found.iter().any(|it| it.is_trashed)
+                || layout.tolerance(*shape, shards) >= Some(usize::from(shape.profile.parity))
+            {
+                weak.entries.remove(key);
+            }
+        }
+    }
+
+    /// Returns the tolerance of each entry without the nodes that are `down`, lowest first.
+    fn rank_weak_chunks(&self, down: &[NodeId]) -> Vec<(Option<usize>, ChunkKey)> {
+        let layout = self.layout();
+        let entries = held(&self.weak_chunks).entries.clone();
+        let ranked = entries.into_iter().map(|(key, (shape, mut shards))| {
+            shards.retain(|(_, drive)| layout.node_of(*drive).is_none_or(|it| !down.contains(&it)));
+            (layout.tolerance(shape, &shards), key)
+        });
+        let mut ranked: Vec<_> = ranked.collect();
+        ranked.sort_unstable();
+        ranked
+    }
+
+    pub(super) async fn report_redundancy(self: &Arc<Self>, down: &[NodeId]) -> RedundancyReport {
+        let mut ranked = self.rank_weak_chunks(down);
+        if !ranked.is_empty() {
+            let known: BTreeSet<ChunkKey> = ranked.iter().map(|(_, key)| *key).collect();
+            let weakest: Vec<_> = ranked.iter().take(KEYS_MAX).map(|(_, key)| *key).collect();
+            if weakest.iter().any(|key| self.is_under_way(key)) {
+                self.world.sleep(WRITE_WAIT).await;
+            }
+            let _ = self.world.within(PEER_WAIT, self.recheck(&weakest, down)).await;
+            // The report is about the writes that were acknowledged before it was requested.
+            ranked = self.rank_weak_chunks(down);
+            ranked.retain(|(_, key)| known.contains(key));
+        }
+        let has_recent_writes = self.has_fresh();
+        let weak = held(&self.weak_chunks);
+        // A node that has just failed may have left acknowledged writes unfinished.
+        let is_seen =
+            |it: &NodeId| weak.unseen.contains_key(it) || self.layout().zone_of(*it).is_none();
+        let is_valid = weak.unseen.keys().all(|node| down.contains(node))
+            && (!has_recent_writes || down.iter().all(is_seen));
+        let counted = weak.counted.filter(|(scan, _)| is_valid && *scan >= weak.valid_from);
+        let newly_down = down.iter().filter(|node| !is_seen(node)).count();
+        let overflow = weak.overflow.values().map(|it| (*it)?.checked_sub(newly_down));
+        let unlisted = ranked.get(KEYS_MAX).map(|(tolerance, _)| *tolerance);
+        RedundancyReport {
+            counted_epoch: counted.map(|(_, epoch)| epoch),
+            chunks: ranked.iter().take(KEYS_MAX).map(|(it, key)| ((*key).into(), *it)).collect(),
+            unlisted: overflow.chain(unlisted).min().unwrap_or(Some(usize::from(u8::MAX))),
+        }
+    }
+}

@@ -1,0 +1,191 @@
+//! P9: writes, repair and reports beside drives that are full, hang or are drained.
+
+use std::path::Path;
+
+use node_base::{Duration, NodeId};
+use simulator_world::DiskFaults;
+
+use super::{Cluster, noise};
+use crate::tests::simulate;
+use crate::{ChunkKey, DriveCondition, Reencoding};
+
+const LEN: usize = 100_000;
+
+fn full() -> DiskFaults {
+    DiskFaults { capacity: Some(1), ..DiskFaults::default() }
+}
+
+impl Cluster {
+    fn set_faults(&self, node: u64, drive: usize, faults: DiskFaults) {
+        let folder = format!("/drive-{drive}");
+        self.sim.set_disk_faults_below(NodeId(node), Path::new(&folder), faults).unwrap();
+    }
+
+    async fn put_some(&self) -> Vec<ChunkKey> {
+        let mut keys = Vec::new();
+        for n in 0..12 {
+            keys.push(self.put(1, n, LEN).await);
+        }
+        keys
+    }
+
+    async fn scan_all(&self) {
+        for _ in 0..4 {
+            for node in self.nodes.keys() {
+                self.survey(node.0).await;
+            }
+        }
+    }
+
+    async fn assert_survives_each_loss(&mut self, keys: &[ChunkKey]) {
+        for lost in self.nodes.keys().copied().collect::<Vec<_>>() {
+            self.stop(lost);
+            let reader = self.nodes.keys().next().unwrap().0;
+            for key in keys {
+                let read = self.get(reader, *key).await;
+                assert!(read.is_ok_and(|it| it == noise(key.generation.0, LEN)), "without {lost}");
+            }
+            self.open(lost).await;
+        }
+    }
+
+    /// Returns the lowest tolerance among the weak chunks, if there are any.
+    async fn weakest(&self, down: &'static [NodeId]) -> Option<Option<usize>> {
+        let reports = self.on(1, |store| async move { store.reports(down).await }).await;
+        reports.values().flat_map(|it| it.redundancy.chunks()).map(|(_, it)| it).min()
+    }
+}
+
+#[test]
+fn a_write_beside_a_full_node_survives_any_loss_and_returns_to_its_profile() {
+    simulate(1, async |sim| {
+        let mut cluster = Cluster::start(&sim, 3, 1).await;
+        cluster.set_faults(3, 0, full());
+        let keys = cluster.put_some().await;
+        cluster.scan_all().await;
+        assert_eq!(cluster.store(3).drive_reports()[0].condition, DriveCondition::Full);
+        cluster.assert_survives_each_loss(&keys).await;
+        cluster.set_faults(3, 0, DiskFaults::default());
+        cluster.settle().await;
+        for key in keys {
+            cluster.assert_home(key, 3).await;
+        }
+    });
+}
+
+#[test]
+fn repair_keeps_the_redundancy_of_a_write_while_a_node_is_down_and_then_out() {
+    for drives in [1, 2] {
+        simulate(2, async |sim| {
+            let mut cluster = Cluster::start(&sim, 3, drives).await;
+            cluster.stop(NodeId(3));
+            let keys = cluster.put_some().await;
+            cluster.scan_all().await;
+            cluster.assert_survives_each_loss(&keys).await;
+            cluster.agree(|_| {});
+            cluster.settle().await;
+            cluster.assert_survives_each_loss(&keys).await;
+        });
+    }
+}
+
+#[test]
+fn a_drain_to_two_nodes_keeps_the_redundancy() {
+    simulate(3, async |sim| {
+        let mut cluster = Cluster::start(&sim, 3, 1).await;
+        let keys = cluster.put_some().await;
+        cluster.agree(|map| map.drives.retain(|drive| drive.node != NodeId(3)));
+        cluster.settle().await;
+        cluster.stop(NodeId(3));
+        cluster.assert_survives_each_loss(&keys).await;
+    });
+}
+
+#[test]
+fn a_single_node_with_a_full_drive_survives_the_loss_of_another() {
+    simulate(4, async |sim| {
+        let cluster = Cluster::start(&sim, 1, 3).await;
+        cluster.set_faults(1, 2, full());
+        let keys = cluster.put_some().await;
+        cluster.set_faults(1, 0, DiskFaults { read_error: 1.0, ..DiskFaults::default() });
+        for key in keys {
+            assert!(cluster.get(1, key).await.is_ok());
+        }
+    });
+}
+
+#[test]
+fn a_report_counts_two_shards_on_one_node_as_one_failure() {
+    simulate(5, async |sim| {
+        let cluster = Cluster::start(&sim, 5, 1).await;
+        cluster.set_faults(5, 0, full());
+        cluster.put_some().await;
+        assert_eq!(cluster.weakest(&[]).await, Some(Some(1)));
+        assert_eq!(cluster.weakest(&[NodeId(2), NodeId(3)]).await, Some(None));
+        cluster.set_faults(5, 0, DiskFaults::default());
+        cluster.settle().await;
+        assert_eq!(cluster.weakest(&[]).await, None);
+    });
+}
+
+#[test]
+fn a_drain_uses_the_other_drive_of_a_node_with_a_full_one() {
+    simulate(6, async |sim| {
+        let mut cluster = Cluster::start(&sim, 4, 2).await;
+        cluster.agree(|map| map.profile = Some(node_base::Profile { data: 2, parity: 1 }));
+        cluster.set_faults(2, 1, full());
+        let keys = cluster.put_some().await;
+        cluster.agree(|map| map.drives.retain(|drive| drive.node != NodeId(4)));
+        cluster.scan_all().await;
+        assert!(cluster.store(4).stats().drives.iter().all(|drive| drive.shards == 0));
+        for node in 1..=4 {
+            assert_eq!(cluster.store(node).stats().settled, Some(cluster.map.epoch), "{node}");
+        }
+        cluster.stop(NodeId(4));
+        cluster.assert_survives_each_loss(&keys).await;
+    });
+}
+
+#[test]
+fn a_hung_drive_is_reported_and_holds_up_no_write() {
+    for (nodes, drives, frozen) in [(1, 3, 1), (3, 2, 1), (3, 2, 2)] {
+        simulate(7, async |sim| {
+            let cluster = Cluster::start(&sim, nodes, drives).await;
+            let hung = || {
+                let drives = cluster.store(frozen).drive_reports();
+                drives.iter().filter(|it| it.condition == DriveCondition::Hung).count()
+            };
+            cluster.set_faults(frozen, 1, DiskFaults { is_frozen: true, ..DiskFaults::default() });
+            let keys = cluster.put_some().await;
+            sim.sleep(Duration::from_secs(100)).await;
+            assert_eq!(hung(), 1);
+            cluster.set_faults(frozen, 1, DiskFaults::default());
+            sim.sleep(Duration::from_secs(10)).await;
+            assert_eq!(hung(), 0);
+            cluster.settle().await;
+            for key in keys {
+                cluster.assert_home(key, 3).await;
+            }
+        });
+    }
+}
+
+#[test]
+fn shards_that_re_encoding_replaces_move_only_if_it_stops() {
+    simulate(8, async |sim| {
+        let mut cluster = Cluster::start(&sim, 3, 1).await;
+        cluster.put_some().await;
+        let set_idle = |cluster: &Cluster| {
+            let state = Reencoding::Idle(cluster.map.profile());
+            cluster.nodes.values().for_each(|(_, store)| store.set_reencoding(state));
+        };
+        set_idle(&cluster);
+        cluster.open(NodeId(4)).await;
+        cluster.agree(|_| {});
+        cluster.scan_all().await;
+        assert_eq!(cluster.store(4).stats().drives[0].shards, 0);
+        set_idle(&cluster);
+        cluster.settle().await;
+        assert!(cluster.store(4).stats().drives[0].shards > 0);
+    });
+}
