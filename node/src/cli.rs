@@ -120,11 +120,18 @@ Example:
     Demote(cluster::NodeArgs),
     /// Move a node's data to the other nodes, and wait until it can be removed
     #[command(after_help = "\
-`promote` cancels a drain.
+It first shows the effect, and refuses a drain that cannot fit. On a terminal, it asks before the
+failure tolerance falls. `promote` cancels a drain.
 
 Example:
   scaidrived drain 3 && scaidrived remove 3")]
     Drain(cluster::DrainArgs),
+    /// List, drain and replace drives
+    #[command(subcommand, after_help = "Example:\n  scaidrived drive list")]
+    Drive(crate::drive::DriveCommand),
+    /// Preview several changes of nodes and drives, and apply them as one
+    #[command(subcommand, after_help = "Example:\n  scaidrived layout show --drain-node 4")]
+    Layout(crate::layout::LayoutCommand),
     /// Permanently remove a node from the cluster
     #[command(after_help = "Example:\n  scaidrived remove 3 --data-dir /srv/a")]
     Remove(cluster::RemoveArgs),
@@ -374,6 +381,8 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::Clock(command) => crate::clock::run(command),
         Command::RepairRate(args) => cluster::repair_rate(&args),
         Command::Drain(args) => cluster::drain(&args),
+        Command::Drive(command) => crate::drive::run(command),
+        Command::Layout(command) => crate::layout::run(command),
         Command::Remove(args) => cluster::remove(&args),
         Command::Scrub(at) => scrub::run(&at),
         Command::LostFiles(args) => crate::lost_files::run(&args),

@@ -1,22 +1,20 @@
 //! Commands that create a cluster and change its membership.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
-use node_assembly::socket::health::Problem;
-use node_assembly::socket::{NodeSeat, RepairOrder, SeatOrder, TokenWish, endpoints};
+use node_assembly::socket::{LayoutChange, NodeSeat, RepairOrder, SeatOrder, TokenWish, endpoints};
 use node_assembly::{Addresses, Authority, JoinError, JoinSettings, Node, Settings};
-use node_base::{Duration, NodeId};
+use node_base::NodeId;
 use node_os::RealWorld;
 use node_world::{OpenMode, World};
 use serde_json::{Value, json};
 
 use crate::address::{advertised, advertised_to, keep};
 use crate::input::{bytes, duration};
+use crate::layout::{self, ChangeFlags};
 use crate::outcome::{Exit, Failure};
 use crate::output::{print_json, print_line, size};
-use crate::progress::Progress;
 use crate::ready::{NO_SIGN_IN, SignIn};
 use crate::runtime::block_on;
 use crate::serve::{ASKED, bind, release, start_failure, start_log};
@@ -65,11 +63,8 @@ pub(crate) struct NodeArgs {
 pub(crate) struct DrainArgs {
     /// The node's number, as `status` shows it
     node: u64,
-    /// Start the drain and return at once
-    #[arg(long)]
-    no_wait: bool,
     #[command(flatten)]
-    at: At,
+    flags: ChangeFlags,
 }
 
 #[derive(Debug, Args)]
@@ -298,51 +293,34 @@ pub(crate) fn remove(RemoveArgs { node, force, at }: &RemoveArgs) -> Result<(), 
     done(at, &answer, &format!("Removed node {node} from the cluster."))
 }
 
-/// The pause between two polls of a draining node.
-const DRAIN_PAUSE: Duration = Duration::from_millis(500);
-
-pub(crate) fn drain(args: &DrainArgs) -> Result<(), Failure> {
-    let (at, node) = (&args.at, args.node);
-    let answer = set_seat(at, node, NodeSeat::Drains, false)?;
-    if args.no_wait {
+pub(crate) fn drain(DrainArgs { node, flags }: &DrainArgs) -> Result<(), Failure> {
+    let (at, node) = (&flags.at, *node);
+    let mut change = LayoutChange::default();
+    change.drain_nodes.push(node);
+    match at.ask(endpoints::PREVIEW_LAYOUT, &change) {
+        Ok(preview) => layout::confirm(&preview, flags, true)?,
+        Err(failure) if failure.is_passing() => return Err(failure),
+        // The node runs an older version, or refuses the drain with a better explanation.
+        Err(_) => {}
+    }
+    let answer = set_seat(at, node, NodeSeat::Drains, flags.force)?;
+    if flags.no_wait {
         let text = format!("Draining node {node}. Follow it with: scaidrived status{}", at.typed());
         return done(at, &answer, &text);
     }
     if !at.json {
         print_line(&format!("Draining node {node}: moving its data to the other nodes."))?;
     }
-    let runtime = runtime()?;
-    block_on(&runtime, async {
-        until_drained(&RealWorld::client(runtime.handle()), at, node).await
-    })?;
-    let next = format!("Node {node} may be removed: scaidrived remove {node}{}", at.typed());
-    done(at, &json!({ "node": node, "may_be_removed": true }), &next)
-}
-
-/// Waits until a node holds no needed data. Reports progress, and anything that delays it.
-async fn until_drained(world: &World, at: &At, node: u64) -> Result<(), Failure> {
-    let mut progress = Progress::counting(world, "shards moved:", 0);
-    let mut reported = BTreeSet::new();
-    loop {
-        let nodes = at.ask_now(endpoints::STATUS, &()).await?.cluster.nodes;
-        let Some(line) = nodes.iter().find(|line| line.node == node) else { return Ok(()) };
+    layout::follow(at, "shards moved:", |cluster| {
+        let Some(line) = cluster.nodes.iter().find(|it| it.node == node) else { return Ok(None) };
         if line.shown.seat != NodeSeat::Drains {
             let message = format!("the drain was cancelled: node {node} was promoted or demoted");
             return Err(Failure::new(Exit::Conflict, message));
         }
-        if !line.shown.is_needed {
-            return Ok(());
-        }
-        for problem in nodes.iter().filter_map(Problem::of) {
-            if reported.insert(problem.clone()) {
-                progress.remark(&format!("note: {problem}. {}", problem.next_step(&at.typed())));
-            }
-        }
-        if let Some(drives) = &line.shown.drives {
-            progress.show_left(drives.shards);
-        }
-        world.sleep(DRAIN_PAUSE).await;
-    }
+        Ok(line.shown.is_needed.then(|| line.shown.drives.as_ref().map_or(0, |it| it.shards)))
+    })?;
+    let next = format!("Node {node} may be removed: scaidrived remove {node}{}", at.typed());
+    done(at, &json!({ "node": node, "may_be_removed": true }), &next)
 }
 
 pub(crate) fn repair_rate(RepairRateArgs { rate, at }: &RepairRateArgs) -> Result<(), Failure> {

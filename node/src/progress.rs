@@ -11,6 +11,9 @@ use crate::output::size;
 const QUIET: Duration = Duration::from_secs(1);
 const EVERY: Duration = Duration::from_millis(200);
 
+/// The interval between lines for a log.
+const LOG_EVERY: Duration = Duration::from_secs(10);
+
 /// One line on standard error that is written over; nothing where that is no terminal.
 pub(crate) struct Progress {
     world: World,
@@ -20,6 +23,7 @@ pub(crate) struct Progress {
     started: Instant,
     shown: Option<Instant>,
     is_seen: bool,
+    logged: Instant,
 }
 
 impl Progress {
@@ -27,7 +31,16 @@ impl Progress {
     pub(crate) fn new(world: &World, what: &'static str, all: u64) -> Self {
         let is_seen = std::io::stderr().is_terminal();
         let started = world.now();
-        Self { world: world.clone(), what, all, say: size, started, shown: None, is_seen }
+        Self {
+            world: world.clone(),
+            what,
+            all,
+            say: size,
+            started,
+            shown: None,
+            is_seen,
+            logged: started,
+        }
     }
 
     /// Of so many things.
@@ -58,14 +71,20 @@ impl Progress {
 
     /// Says that so much is done.
     pub(crate) fn show(&mut self, done: u64) {
-        let Some(passed) = self.tick() else { return };
+        if let Some(passed) = self.tick() {
+            self.write(&format!("\r\x1b[K{}", self.line(done, passed)));
+        }
+    }
+
+    fn line(&self, done: u64, passed: Duration) -> String {
         let millis = u64::try_from(passed.as_millis()).unwrap_or(u64::MAX).max(1);
         let rate = done.saturating_mul(1_000) / millis;
         // While nothing moves nobody knows.
-        let left = self.all.saturating_sub(done).checked_div(rate);
+        let left = u128::from(self.all.saturating_sub(done)) * u128::from(millis) / 1_000;
+        let left = left.checked_div(done.into());
         let left = left.map(|seconds| format!(", {seconds} s left")).unwrap_or_default();
         let (done, all, rate) = ((self.say)(done), (self.say)(self.all), (self.say)(rate));
-        self.write(&format!("\r\x1b[K{} {done} of {all}, {rate}/s{left}", self.what));
+        format!("{} {done} of {all}, {rate}/s{left}", self.what)
     }
 
     /// Says that so much is done, where it turns out only on the way how much there is.
@@ -74,10 +93,15 @@ impl Progress {
         self.show(done);
     }
 
-    /// Says that so much is left, of the most that ever was.
+    /// Says that so much is left, of the most that ever was. Also prints without a terminal.
     pub(crate) fn show_left(&mut self, left: u64) {
         let all = self.all.max(left);
         self.show_of(all - left, all);
+        let now = self.world.now();
+        if !self.is_seen && all > 0 && now.since(self.logged) >= LOG_EVERY {
+            self.logged = now;
+            self.write(&format!("{}\n", self.line(all - left, now.since(self.started))));
+        }
     }
 
     /// Says something on a line that stays, also where there is no terminal.

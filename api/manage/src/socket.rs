@@ -56,6 +56,9 @@ pub use api_types::v1::backups::{
     PatchBackupSchedule, RecoveryKeyText, StartBackupRun,
 };
 pub use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
+pub use api_types::v1::cluster_layout::{
+    ClusterDrive, ClusterDriveList, LayoutChange, LayoutPreview,
+};
 pub use api_types::v1::encryption::{EncryptionState, EncryptionStatus};
 pub use api_types::v1::guests::{Guest, GuestList};
 pub use api_types::v1::jobs::{Job, JobStatus};
@@ -68,7 +71,7 @@ pub use api_types::v1::transfers::{
     StartTenantExport, StartTenantImport, TenantTransfer, TenantTransferList, TransferDirection,
 };
 pub use api_types::v1::users::AdminRole;
-pub use backup::{BackupKeys, ChunksWanted, GONE, Held, HoldOrder, KeysWanted, LOST};
+pub use backup::{BackupKeys, ChunksWanted, GONE, Held, HoldOrder, InTarget, KeysWanted, LOST};
 pub use backup_repair::LostBatch;
 pub use certificate::{CertificateStatus, IssuedCertificate};
 pub use clock::{ClockChange, ResetClock};
@@ -162,6 +165,10 @@ fn cluster_routes() -> Routes {
         .serve(endpoints::CERTIFICATE, certificate::show)
         .serve(endpoints::RENEW_CERTIFICATE, certificate::renew)
         .serve(endpoints::SET_SEAT, cluster::set_seat)
+        .serve(endpoints::LIST_DRIVES, cluster::list_drives)
+        .serve(endpoints::STAGE_LAYOUT, cluster::stage_layout)
+        .serve(endpoints::PREVIEW_LAYOUT, cluster::preview_layout)
+        .serve(endpoints::APPLY_LAYOUT, cluster::apply_layout)
         .serve(endpoints::SET_REPAIR_RATE, cluster::set_repair_rate)
         .serve(endpoints::RESUME, |State(state), JsonBody(body)| async move {
             resume::resume_as(&state, Operator, &body).await
@@ -214,6 +221,9 @@ fn backup_routes() -> Routes {
         .serve(endpoints::START_RESTORE, |State(state), JsonBody(body)| async move {
             backup_restores::start_as(&state, Operator, body).await
         })
+        .serve(endpoints::BROWSE_TARGET, backup::browse_target)
+        .serve(endpoints::START_RESTORE_FROM, backup::restore_from)
+        .serve(endpoints::LAST_COPIES, backup::last_copies)
         .serve(endpoints::GET_RESTORE, |State(state), Path(id)| async move {
             backup_restores::get_as(&state, Operator, &id).await
         })

@@ -7,13 +7,13 @@
 
 use std::sync::Arc;
 
-use chunkstore::{ChunkKey, ListCursor, Told as NodeDrives};
+use chunkstore::{ChunkKey, ListCursor, TrashCursor};
 use node_base::{Duration, Epoch, Timestamp, limits};
 use node_world::{Instant, Task};
 use raft_meta::query::chunk::{self, Departing, Standing};
 use raft_meta::query::clock;
-use raft_meta::query::conversion;
 use raft_meta::query::upkeep::is_membership_due;
+use raft_meta::query::{conversion, level};
 use raft_meta::table::cluster::{Maps, Nodes, RepairRates};
 use raft_meta::{Reader, TypedCommand, command, table};
 
@@ -34,6 +34,11 @@ const COMMANDS_PER_ROUND: u32 = 20;
 const TOGETHER: usize = 1_000;
 /// So long deleted bytes stay in the trash of drives that are nearly full, if not less.
 const SHORT_TRASH_SECONDS: u64 = 3_600;
+/// A replaced shard stays this long, so that every node has put its own into the trash. Otherwise a
+/// peer would rebuild it.
+const REPLACED_TRASH_MS: i64 = 5_000;
+/// From this feature level on, every node's reads follow a chunk to the copy that replaced it.
+const EARLY_PURGE_LEVEL: u32 = 5;
 /// So often the tables are asked about chunks whose write has not come to its end.
 const UNCOMMITTED_SECONDS: u64 = 10;
 
@@ -96,6 +101,7 @@ struct Upkeeper {
     judged_at: Instant,
     retired: Vec<Retired>,
     search: Option<ListCursor>,
+    trash: TrashCursor,
     deleted_up_to: u64,
     settled: Epoch,
     eraser: DriveEraser,
@@ -121,6 +127,7 @@ impl Upkeeper {
             judged_at: now,
             retired: Vec::new(),
             search: None,
+            trash: TrashCursor::default(),
             deleted_up_to: 0,
             settled: Epoch::default(),
             eraser: DriveEraser::default(),
@@ -157,7 +164,7 @@ impl Upkeeper {
         // A drive that fails holds up what is to be deleted from it, and nothing else.
         let deleted = self.delete_reaped().await;
         let settled = self.settle().await;
-        let emptied = self.empty_trash().await;
+        let emptied = self.empty_trash().await.and(self.free_replaced().await);
         let judged = self.judge_lost().await.and(self.judge_uncommitted().await);
         let searched = self.search_orphans().await;
         deleted.and(settled).and(emptied).and(judged).and(searched)
@@ -273,9 +280,11 @@ impl Upkeeper {
             Ok((raft_meta::query::log_time(tables)?, clock::last_reset(tables)?))
         };
         let (now, reset) = self.ops.read_local(read).await?;
-        let has_room =
-            NodeDrives::from(self.ops.store.stats()).has_free(self.settings.free_percent);
-        let most = if has_room { u64::MAX } else { SHORT_TRASH_SECONDS };
+        let most = if self.has_less_free_than(self.settings.free_percent) {
+            SHORT_TRASH_SECONDS
+        } else {
+            u64::MAX
+        };
         let held = i64::try_from(self.settings.trash_seconds.min(most)).unwrap_or(i64::MAX);
         let by = now.millis().saturating_sub(held.saturating_mul(1_000));
         let by = Timestamp::from_millis(by);
@@ -299,6 +308,44 @@ impl Upkeeper {
         }
         if !orphaned.is_empty() {
             self.ops.store.purge(orphaned).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether that is true of any drive of this node.
+    fn has_less_free_than(&self, percent: u64) -> bool {
+        let drives = self.ops.store.drive_reports();
+        drives.iter().any(|it| it.free_bytes < (it.total_bytes / 100).saturating_mul(percent))
+    }
+
+    /// While space is short, purges the shards of chunks that have an intact newer copy.
+    async fn free_replaced(&mut self) -> Result<(), OpError> {
+        let ops = &self.ops;
+        // This begins before re-encoding has to pause.
+        let is_short = self.has_less_free_than(self.settings.free_percent.saturating_mul(2));
+        if !is_short || ops.read_local(level::agreed).await? < EARLY_PURGE_LEVEL {
+            return Ok(());
+        }
+        let by = Timestamp::from_millis(ops.world.wall().millis() - REPLACED_TRASH_MS);
+        let trashed = ops.store.next_trashed(&mut self.trash, by, TOGETHER).await;
+        if trashed.is_empty() {
+            return Ok(());
+        }
+        let select = move |tables: &dyn Reader| {
+            let mut replaced = Vec::new();
+            for key @ ChunkKey { tenant, hash, generation } in trashed {
+                if chunk::sound(tables, tenant, hash)?.is_some()
+                    && chunk::standing(tables, tenant, hash, generation)? == Standing::Orphaned
+                {
+                    replaced.push(key);
+                }
+            }
+            Ok(replaced)
+        };
+        let replaced = ops.read_linearizable(select).await?;
+        if !replaced.is_empty() {
+            ops.store.purge(replaced).await?;
+            ops.store.request_compaction();
         }
         Ok(())
     }

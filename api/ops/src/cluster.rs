@@ -193,9 +193,10 @@ pub struct ClusterStatus {
 
 impl ClusterStatus {
     /// Chunks that cannot be read any more, as all have agreed, or one of the nodes has just found.
+    /// Several nodes can find the same chunk.
     pub fn lost_chunks(&self) -> u64 {
         let told = self.nodes.iter().filter_map(|node| node.drives);
-        self.collecting.lost.max(told.map(|drives| drives.lost_chunks).sum())
+        self.collecting.lost.max(told.map(|drives| drives.lost_chunks).max().unwrap_or(0))
     }
 
     /// Whether a node was added to the layout since the last completed rebalancing.
@@ -246,7 +247,8 @@ impl ClusterOps<'_> {
                 is_up: id == self.ops.node || progress.contains_key(&id) || drives.is_some(),
                 applied_entry: progress.get(&id).copied(),
                 is_needed: leads_there(id),
-                is_too_full: drives.is_some_and(|drives| recode::is_too_full(self.ops, &drives)),
+                is_too_full: row.is_in()
+                    && drives.is_some_and(|drives| recode::is_too_full(self.ops, &drives)),
                 drives,
                 row,
             }

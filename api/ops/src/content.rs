@@ -285,12 +285,9 @@ impl Ops {
         results
     }
 
-    /// Returns the copy that has replaced this one. Encryption purges replaced shards without the
-    /// usual day in the trash, so a slow reader can outlast them.
+    /// Returns the copy that has replaced this one. Encryption, and a node that is short of space,
+    /// purge replaced shards without the usual day in the trash, so a slow reader can outlast them.
     pub(crate) async fn replacement(&self, key: ChunkKey) -> Result<Option<ChunkKey>, OpError> {
-        if self.read_local(query::keys::encryption).await?.is_none() {
-            return Ok(None);
-        }
         let find = move |tables: &dyn Reader| query::chunk::present(tables, key.tenant, key.hash);
         let row = self.read_linearizable(find).await?;
         Ok(row.map(|row| ChunkKey { generation: row.generation, ..key }).filter(|now| *now != key))

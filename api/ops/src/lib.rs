@@ -34,6 +34,7 @@ pub mod files;
 mod follow;
 pub mod jobs;
 pub mod keys;
+pub mod layout;
 mod lease;
 pub mod limits;
 pub mod links;

@@ -6,8 +6,8 @@
 //! the records changed. Nodes that believe in different maps do the same work twice at worst: one
 //! copy is taken up.
 //!
-//! What a copy replaces lies in the trash for a while, so that content takes twice its room. Where
-//! the drives of a node are nearly full no more is coded anew until the trash is emptied.
+//! Replaced shards stay in the trash while there is space. If a node is nearly full, re-encoding
+//! pauses until that node has freed them. Repair does not move shards that are about to be replaced.
 //!
 //! A node that is down stays in the layout until it is marked out. If its replacement joins in that
 //! time, the layout briefly asks for a wider profile. So while a node is down, a chunk is
@@ -15,7 +15,7 @@
 
 use std::sync::OnceLock;
 
-use chunkstore::{ChunkKey, RecodeError, Told};
+use chunkstore::{ChunkKey, RecodeError, Reencoding, Told};
 use futures_util::StreamExt;
 use node_base::{Duration, Generation, Profile, Sha256, TenantId};
 use raft_meta::command::{self, Recoded, Written};
@@ -41,13 +41,21 @@ const AGREED_TOGETHER: usize = 32;
 /// cannot be done now.
 const REST: Duration = Duration::from_secs(30);
 
+/// After this time without progress in the cluster, repair moves shards as they are. That frees a
+/// node that is too full for re-encoding.
+const STUCK_AFTER: Duration = Duration::from_secs(45);
+
 /// The percentage of each node's drives that re-encoding leaves free.
 #[derive(Default)]
 struct FreePercent(OnceLock<u64>);
 
+pub(crate) fn free_percent(ops: &Ops) -> u64 {
+    ops.state::<FreePercent>().0.get().copied().unwrap_or(0)
+}
+
 /// Returns whether a node is so full that re-encoding waits.
 pub(crate) fn is_too_full(ops: &Ops, drives: &Told) -> bool {
-    ops.state::<FreePercent>().0.get().is_some_and(|percent| !drives.has_free(*percent))
+    !drives.has_free(free_percent(ops))
 }
 
 /// Looks for chunks to code anew, for ever; leaves so much of the drives free.
@@ -55,34 +63,32 @@ pub(crate) async fn run(ops: Ops, every: Duration, free_percent: u64) {
     ops.state::<FreePercent>().0.get_or_init(|| free_percent);
     let mut searched = None;
     let mut searched_at = ops.world.now();
+    let (mut backlog, mut progressed_at) = ((None, 0), searched_at);
     let monitor = LoopMonitor::new(&ops, "re-encoding");
     loop {
         ops.world.sleep(every).await;
         let rests = ops.world.now().since(searched_at) < REST;
         let round = async {
-            if let Some(coding) = due(&ops, searched.filter(|_| rests), searched).await?
-                && let Some(done) = search(&ops, coding).await?
-            {
-                searched = (done == 0).then_some(coding);
-                searched_at = ops.world.now();
+            let (Some(coding), wrong) = ops.coding().await? else { return Ok(()) };
+            if backlog != (Some(coding), wrong) {
+                (backlog, progressed_at) = ((Some(coding), wrong), ops.world.now());
             }
+            let mut is_running = wrong > 0 && ops.world.now().since(progressed_at) < STUCK_AFTER;
+            if searched != Some(coding) || (wrong > 0 && !rests) {
+                match search(&ops, coding).await? {
+                    Some(done) => {
+                        searched = (done == 0).then_some(coding);
+                        searched_at = ops.world.now();
+                    }
+                    None => is_running = false,
+                }
+            }
+            let idle = Reencoding::Idle(coding.wanted);
+            ops.store.set_reencoding(if is_running { Reencoding::Running } else { idle });
             Ok::<_, OpError>(())
         };
         monitor.report(round.await);
     }
-}
-
-/// How chunks are to be coded, where some may be coded otherwise. After `resting` nothing is due,
-/// whatever there is; after `searched` only what is known to be there.
-async fn due(
-    ops: &Ops,
-    resting: Option<Coding>,
-    searched: Option<Coding>,
-) -> Result<Option<Coding>, OpError> {
-    let (coding, wrong) = ops.coding().await?;
-    let is_due =
-        |coding: &Coding| resting != Some(*coding) && (wrong > 0 || searched != Some(*coding));
-    Ok(coding.filter(is_due))
 }
 
 impl Ops {
@@ -148,7 +154,7 @@ async fn search(ops: &Ops, coding: Coding) -> Result<Option<usize>, OpError> {
         }
         for (tenant, chunks) in by_tenant {
             for some in chunks.chunks(AGREED_TOGETHER) {
-                if !has_room(ops).await {
+                if !has_room(ops).await? {
                     return Ok(Some(done));
                 }
                 done += recode(ops, tenant, some).await?;
@@ -161,15 +167,18 @@ async fn search(ops: &Ops, coding: Coding) -> Result<Option<usize>, OpError> {
     }
 }
 
-/// Whether the drives of all nodes that answer have room for what can wait.
-async fn has_room(ops: &Ops) -> bool {
+/// Whether all responding nodes of the newest layout have space. One that drains needs none.
+async fn has_room(ops: &Ops) -> Result<bool, OpError> {
+    let newest = ops.read_local(|tables| Ok(table::all::<Maps>(tables, &())?.pop())).await?;
+    let drives = newest.map(|(_, layout)| layout.drives).unwrap_or_default();
     let told = ops.store.told().await;
     let mut nodes = told.into_iter().filter_map(|(node, told)| Some((node, told?)));
-    let full = nodes.find(|(_, told)| is_too_full(ops, told));
+    let full = nodes
+        .find(|(node, told)| drives.iter().any(|it| it.node == *node) && is_too_full(ops, told));
     if let Some((node, _)) = full {
         tracing::info!(%node, "re-encoding is paused: a node's drives are nearly full");
     }
-    full.is_none()
+    Ok(full.is_none())
 }
 
 /// Codes some chunks of a tenant anew, and answers how many; works at most half of the time.

@@ -11,6 +11,7 @@
 
 pub mod backup;
 pub mod check;
+mod drives;
 mod first;
 mod mail;
 mod map;
@@ -35,7 +36,6 @@ use api_ops::secrets::{KeyFileError, Secrets};
 use api_ops::{Background, Lease, OpsParts};
 use api_search::{EmbedSettings, Providers, Search, SearchParts, SearchSlot};
 use api_webhooks::Webhooks;
-use chunkstore::Store;
 use futures_util::future::BoxFuture;
 use node_base::{Duration, NodeId, Release};
 use node_world::{Disk, Entry, Task, World};
@@ -44,6 +44,7 @@ use raft_apply::STATE_MACHINE;
 use raft_meta::command::{ClusterCommand, Upkeep};
 use raft_meta::{Answer, Command, Proposal, TableError};
 
+use crate::drives::open_store;
 use crate::map::Map;
 
 pub use api::{WebApp, socket};
@@ -60,6 +61,7 @@ pub use api_ops::{Authority, Call, OpError, Ops};
 pub use api_transit::parse_url as parse_vault_url;
 pub use axum::{Router, body::Body};
 pub use chunkstore::Selection as ShardSelection;
+pub use drives::REPLACEMENT_MARK;
 pub use first::{EMAIL as FIRST_EMAIL, FirstSignIn};
 pub use mail::{MailSecurity, MailSettings};
 pub use raft::{CheckError, EngineKind, FolderError, JoinError, Status};
@@ -81,6 +83,19 @@ pub enum StartError {
         path.display()
     )]
     HalfRestored { path: PathBuf },
+    #[error(
+        "{} holds this node's metadata, so it must be the first data directory; correct the order \
+         of data_dirs",
+        path.display()
+    )]
+    WrongOrder { path: PathBuf },
+    #[error(
+        "{} holds shards of an existing cluster, but the first data directory {} has no metadata; \
+         mount the drive that has it, and list it first",
+        drive.display(),
+        first.display()
+    )]
+    NoMetadata { first: PathBuf, drive: PathBuf },
     #[error("the data directory {} cannot be used", path.display())]
     Folder { path: PathBuf, source: io::Error },
     #[error(transparent)]
@@ -165,6 +180,7 @@ pub const FIRST_NODE: NodeId = NodeId(1);
 /// When they hold something else, or cannot be read.
 pub async fn identity(world: &World, settings: &Settings) -> Result<Option<NodeId>, StartError> {
     let home = settings.data_dirs.first().ok_or(StartError::NoFolder)?;
+    drives::check_order(world, settings, false).await?;
     for folder in &settings.data_dirs {
         check_folder(world, folder).await?;
     }
@@ -220,6 +236,7 @@ impl Node {
     ) -> Result<Self, StartError> {
         settings.identity.check()?;
         let home = settings.data_dirs.first().ok_or(StartError::NoFolder)?;
+        drives::check_order(&world, settings, settings.join.is_none()).await?;
         for folder in &settings.data_dirs {
             check_folder(&world, folder).await?;
         }
@@ -255,7 +272,8 @@ impl Node {
         let lease = start_node(&world, &raft, node, settings, &addresses).await?;
         let state = ClusterCommand::StateRelease { release: release.clone() };
         insist(&world, &raft, node, Command::Cluster(state)).await?;
-        let store = open_store(&world, settings, node, cluster.id, &cluster.cursor_key).await?;
+        let store =
+            Box::pin(drives::open_and_remember(&world, settings, &raft, node, &cluster)).await?;
         let ops = Ops::new(OpsParts {
             node,
             world: world.clone(),
@@ -264,7 +282,6 @@ impl Node {
             lease: Lease::new(lease),
         });
         ops.keys().configure(key_providers(&world, settings), settings.secrets.clone());
-        report_missing_drives(&ops, settings);
         let providers = open_providers(&ops, settings, home).await?;
         let webhooks = open_webhooks(&ops, settings, &addresses.public_url).await?;
         let secrets = Secrets::open(ops.clone(), &settings.secrets).await?;
@@ -440,7 +457,7 @@ async fn check_folder(world: &World, folder: &Path) -> Result<(), StartError> {
     if entries.iter().any(|entry| entry.name == backup::NOTE) {
         return Err(StartError::HalfRestored { path: folder.to_owned() });
     }
-    let ours = |name: &str| ["raft", "chunks"].contains(&name);
+    let ours = |name: &str| ["raft", "chunks", REPLACEMENT_MARK].contains(&name);
     if entries.is_empty() || entries.iter().any(|entry| ours(&entry.name)) {
         return Ok(());
     }
@@ -525,39 +542,6 @@ async fn first_sign_in(
         }
         _ => None,
     })
-}
-
-/// A node starts without the drives that it cannot open.
-fn report_missing_drives(ops: &Ops, settings: &Settings) {
-    let drives = ops.storage_stats().drives;
-    for folder in &settings.data_dirs {
-        if !drives.iter().any(|drive| drive.folder == folder.join("chunks")) {
-            let message = format!("the drive {} could not be opened", folder.display());
-            ops.problems().add_until_restart(Problem::new(ProblemKind::DriveMissing, message));
-        }
-    }
-}
-
-async fn open_store(
-    world: &World,
-    settings: &Settings,
-    node: NodeId,
-    cluster: u128,
-    cluster_secret: &[u8; 32],
-) -> Result<Store, StartError> {
-    let folders = settings.data_dirs.iter().map(|folder| folder.join("chunks")).collect();
-    let chunks = &settings.chunks;
-    let settings = chunkstore::Settings {
-        cluster,
-        mask: chunkstore::MaskKey::new(cluster_secret),
-        node,
-        zone: settings.zone.clone(),
-        pack_bytes: chunks.pack_bytes,
-        reserve_bytes: chunks.reserve_bytes,
-        in_flight_bytes: chunks.in_flight_bytes,
-        care_interval: Duration::from_secs(chunks.care_seconds),
-    };
-    Ok(Store::open(world, folders, settings).await?)
 }
 
 /// Says to the agreement that the node is here; answers the lease it may write under. Said twice,

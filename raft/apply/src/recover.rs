@@ -10,7 +10,9 @@ use node_base::{ClusterMap, Epoch};
 use raft_schema::backup::renew_feeds;
 use raft_schema::state_machine::Recovery;
 use raft_schema::table::chunk::ContentChecks;
-use raft_schema::table::cluster::{Authorities, JoinTokens, Maps, Node, Nodes, Seat};
+use raft_schema::table::cluster::{
+    Authorities, JoinTokens, LayoutPolicies, Maps, Node, Nodes, Seat,
+};
 use raft_schema::table::{self, clear};
 use raft_schema::tables::{TableError, Writer};
 
@@ -31,6 +33,7 @@ pub(crate) fn take_over(tables: &mut dyn Writer, recovery: &Recovery) -> Result<
     let maps = table::all::<Maps>(tables, &())?;
     let newest = maps.into_iter().next_back().map(|(_, map)| map).unwrap_or_default();
     clear::<Maps>(tables)?;
+    clear::<LayoutPolicies>(tables)?;
     if !own.drives.is_empty() {
         let epoch = Epoch(newest.epoch.0 + 1);
         let map = ClusterMap { epoch, drives: own.drives.clone(), ..newest };

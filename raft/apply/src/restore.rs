@@ -14,7 +14,9 @@ use node_base::{Duration, Profile, Timestamp};
 use raft_schema::backup::{Needed, renew_feeds};
 use raft_schema::command::connector::CONNECTOR_JOB;
 use raft_schema::table::chunk::{Chunk, Chunks, Coded, Condemned, Holds, Lost, Reaped};
-use raft_schema::table::cluster::{Authorities, Clusters, JoinTokens, Maps, Nodes, Releases};
+use raft_schema::table::cluster::{
+    Authorities, Clusters, JoinTokens, LayoutPolicies, Maps, Nodes, Releases,
+};
 use raft_schema::table::connector::ConnectorStates;
 use raft_schema::table::conversion::{Conversion, Conversions, Stage};
 use raft_schema::table::job::JobState;
@@ -109,6 +111,7 @@ pub fn refound(tables: &mut dyn Writer, founding: Founding) -> Result<(), TableE
     })?;
     crate::rules::backup::reset(tables, cluster.log_time)?;
     clear::<Maps>(tables)?;
+    clear::<LayoutPolicies>(tables)?;
     clear::<Nodes>(tables)?;
     clear::<Releases>(tables)?;
     clear::<raft_schema::table::mail::MailSenders>(tables)?;

@@ -6,12 +6,15 @@ use api_http::error::ApiError;
 use api_ops::OpError;
 use api_ops::meta::Refusal;
 use api_ops::meta::query::belonging;
+use api_ops::meta::query::layout::POLICY_LEVEL;
 use api_ops::meta::table::cluster::Seat;
 use api_types::v1::cluster::{GarbageStatus, Node};
 use api_types::v1::cluster::{OpenJoinToken, OpenJoinTokenList};
+use api_types::v1::cluster_layout::ClusterDriveList;
 use node_base::NodeId;
 use serde::{Deserialize, Serialize};
 
+use super::cluster_layout::drive_list;
 use crate::present;
 use crate::state::ApiState;
 
@@ -56,6 +59,21 @@ pub struct ClusterLine {
     pub is_content_check_pending: bool,
     /// What is collected since nobody needs it, and what it comes to.
     pub garbage: GarbageStatus,
+    #[serde(default)]
+    pub storage: ClusterDriveList,
+    /// `None` below feature level 5, where nodes do not report where their shards are.
+    #[serde(default)]
+    pub placement: Option<PlacementLine>,
+}
+
+/// The tolerance according to where the shards are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlacementLine {
+    /// The further failures that chunks with irregular placement survive: 255 if there are no such
+    /// chunks, and `None` if one is unreadable.
+    pub tolerance_limit: Option<u64>,
+    /// Every responding node has counted its shards since the last restart or layout change.
+    pub is_counted: bool,
 }
 
 /// All nodes that are of the cluster.
@@ -70,6 +88,11 @@ pub(super) async fn look(state: &ApiState) -> Result<ClusterLine, ApiError> {
     });
     let nodes = nodes.collect();
     let (epoch, garbage) = (status.epoch(), present::cluster::garbage(&status));
+    let report = Box::pin(state.ops.layout().report(&status)).await?;
+    let placement = PlacementLine {
+        tolerance_limit: report.tolerance_limit.map(|failures| failures as u64),
+        is_counted: report.is_counted,
+    };
     let coded = status.coded.iter();
     Ok(ClusterLine {
         nodes,
@@ -83,6 +106,8 @@ pub(super) async fn look(state: &ApiState) -> Result<ClusterLine, ApiError> {
         lost_chunks: status.lost_chunks(),
         is_content_check_pending: status.collecting.is_check_pending,
         garbage,
+        storage: drive_list(&status, &report),
+        placement: (status.level >= POLICY_LEVEL).then_some(placement),
     })
 }
 

@@ -164,6 +164,8 @@ pub fn weak_chunks(cluster: &ClusterLine) -> u64 {
 
 /// How many more failure domains can fail without making a chunk unreadable; `None` if some may be
 /// unreadable now. Domains are zones if there are several, else nodes, else drives.
+///
+/// The profiles give the figure for chunks whose shards are in place. The nodes count the others.
 fn spare_domains(cluster: &ClusterLine) -> Option<u64> {
     let holders: Vec<&Node> = nodes(cluster).filter(|node| node.is_needed).collect();
     let by_zone = holders.iter().any(|node| node.zone != holders[0].zone);
@@ -193,6 +195,7 @@ fn spare_domains(cluster: &ClusterLine) -> Option<u64> {
     let profiles = stored.chain(&cluster.profile).filter_map(|name| Profile::parse(name));
     let tolerated = profiles.map(|profile| profile.survives(all, missing)).min().unwrap_or(0);
     let spare = tolerated.checked_sub(domains(|node| node.drives.is_none()));
+    let spare = cluster.placement.map_or(spare, |placement| spare.min(placement.tolerance_limit));
     spare.filter(|_| cluster.lost_chunks == 0)
 }
 
@@ -290,9 +293,42 @@ impl Findings<'_> {
                 self.add(kind, Some(*id), problem.to_string()).next_step = step;
             }
         }
-        if let Some(suspect @ 1..) = drives.as_ref().map(|drives| drives.suspect_drives) {
+        let mut reported = cluster.storage.drives.iter().filter(|drive| drive.path.is_some());
+        if !reported.any(|drive| drive.node_id == *id)
+            && let Some(suspect @ 1..) = drives.as_ref().map(|drives| drives.suspect_drives)
+        {
             let message = format!("node {id} has {}", count(suspect, "failing drive"));
             self.add(ProblemKind::DriveFailing, Some(*id), message);
+        }
+    }
+
+    fn add_drives(&mut self, cluster: &ClusterLine) {
+        for drive in &cluster.storage.drives {
+            let kind = match drive.state.as_str() {
+                "full" if drive.usage == "active" => ProblemKind::DriveFull,
+                "failing" => ProblemKind::DriveFailing,
+                "hung" => ProblemKind::DriveHung,
+                // Its node reports a missing drive, also below feature level 5.
+                _ => continue,
+            };
+            let (node, path) = (drive.node_id, drive.path.as_deref().unwrap_or_default());
+            self.add(kind, Some(node), format!("node {node}: the drive {path} is {}", drive.state));
+        }
+        if cluster.storage.is_staged {
+            self.add(ProblemKind::LayoutStaged, None, "layout changes are staged".to_owned());
+        }
+    }
+
+    /// A node that its peers reject for its clock looks down, but starting it would not help.
+    fn explain_clocks(&mut self, status: &Status) {
+        let is_away = |it: &&mut HealthProblem| {
+            matches!(kind_of(it), ProblemKind::NodeDown | ProblemKind::NodeUnreachable)
+        };
+        for problem in self.problems.iter_mut().filter(is_away) {
+            let clock = format!("the clock of node {} ", problem.node.unwrap_or_default());
+            if status.reported_problems.iter().any(|line| line.message.starts_with(&clock)) {
+                problem.next_step = format!("Correct {clock}so that the other nodes accept it.");
+            }
         }
     }
 
@@ -413,8 +449,10 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
     let mut found = Findings { flags, ..Findings::default() };
     found.add_leader(status);
     cluster.nodes.iter().for_each(|line| found.add_node(cluster, line));
+    found.add_drives(cluster);
     found.add_data(cluster);
     found.add_reported(status);
+    found.explain_clocks(status);
     found.problems.sort_by_key(|problem| kind_of(problem).severity());
     let spare = spare_domains(cluster).filter(|_| !found.has(ProblemKind::ContentUnchecked));
     let (verdict, summary) = if found.has(ProblemKind::NoLeader) {
@@ -434,18 +472,28 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
         (ClusterHealth::Degraded, format!("{}. {files}", found.messages().join("; ")))
     };
     let spare = spare.filter(|_| verdict != ClusterHealth::Unavailable).unwrap_or(0);
+    let is_single = cluster.nodes.len() == 1;
+    let hung =
+        cluster.storage.drives.iter().filter(|it| it.state == "hung" && it.usage != "drained");
+    let hung: BTreeSet<_> = hung.map(|it| (it.node_id, is_single.then_some(&it.id))).collect();
+    let spare = spare.saturating_sub(hung.len() as u64);
     let (voters, voters_up) = voters(cluster);
-    let tolerated_node_failures = spare.min(voters_up.saturating_sub(voters / 2 + 1));
-    let tolerated_drive_failures = (cluster.nodes.len() == 1).then_some(spare);
+    let spare_voters = voters_up.saturating_sub(voters / 2 + 1);
+    let is_counted = cluster.placement.is_none_or(|placement| placement.is_counted);
+    let is_scanning = sum(cluster, |drives| u64::from(drives.is_survey_wanted)) > 0;
+    let is_tolerance_provisional = spare > 0
+        && (is_single || spare_voters > 0)
+        && cluster.placement.map_or(is_scanning, |placement| !placement.is_counted);
+    let spare = if is_counted { spare } else { 0 };
     HealthReport {
         verdict,
         is_settled: !blocks_restart(&found.problems)
             && found.pending.is_empty()
-            && !found.is_stalled,
-        tolerated_node_failures,
-        is_tolerance_provisional: tolerated_drive_failures.unwrap_or(tolerated_node_failures) > 0
-            && sum(cluster, |drives| u64::from(drives.is_survey_wanted)) > 0,
-        tolerated_drive_failures,
+            && !found.is_stalled
+            && !is_tolerance_provisional,
+        tolerated_node_failures: spare.min(spare_voters),
+        is_tolerance_provisional,
+        tolerated_drive_failures: is_single.then_some(spare),
         summary,
         next_steps: found.next_steps(),
         problems: found.problems,

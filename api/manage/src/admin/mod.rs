@@ -7,6 +7,7 @@ pub(crate) mod accounts;
 pub(crate) mod backup_restores;
 pub(crate) mod backup_schedule;
 pub(crate) mod cluster;
+pub(crate) mod cluster_layout;
 pub(crate) mod deletion;
 pub mod health;
 pub(crate) mod lost_files;

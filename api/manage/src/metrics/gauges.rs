@@ -1,6 +1,7 @@
 //! The state of the node, its drives and the cluster, read at scrape time.
 
 use api_http::metrics::ProcessStats;
+use api_ops::layout::DriveCondition;
 use api_ops::meta::query::backup;
 use api_ops::meta::table::restore::Integration;
 use api_ops::{ClusterSummary, StorageStats};
@@ -146,7 +147,7 @@ fn cluster(page: &mut Page, summary: &ClusterSummary) {
 fn shards(page: &mut Page, stats: &StorageStats) {
     let drives = || stats.drives.iter();
     let bytes = [
-        ("live", drives().map(|drive| drive.live_bytes).sum()),
+        ("live", drives().map(|drive| drive.live_bytes - drive.trashed_bytes).sum()),
         ("packs", drives().map(|drive| drive.pack_bytes).sum()),
         ("total", drives().filter_map(|drive| drive.total_bytes).sum()),
         ("free", drives().filter_map(|drive| drive.free_bytes).sum()),
@@ -195,7 +196,11 @@ fn shards(page: &mut Page, stats: &StorageStats) {
 /// A node has few drives and their ids are stable, so the id can be a label.
 fn drives(page: &mut Page, stats: &StorageStats) {
     let drives = || stats.drives.iter();
-    let responding = || drives().filter(|drive| drive.total_bytes.is_some());
+    let responding = || {
+        drives().filter(|drive| {
+            !matches!(drive.condition, DriveCondition::Hung | DriveCondition::Missing)
+        })
+    };
     let suspect = responding().filter(|drive| drive.is_suspect).count() as u64;
     let (all, up) = (drives().count() as u64, responding().count() as u64);
     let help = "Drives of this node by state: sound (healthy), suspect (recent I/O errors) or \

@@ -6,12 +6,14 @@ use api_ops::meta::Refusal;
 use api_ops::meta::command::cluster::RevokeJoinToken;
 use api_ops::{Authority, OpError};
 use api_types::v1::cluster::{NodeSeat, OpenJoinTokenList};
+use api_types::v1::cluster_layout::{ClusterDriveList, LayoutChange, LayoutPreview};
 use axum::Json;
 use axum::extract::{Path, State};
 use node_base::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::admin::cluster::{SECONDS, USES, explain_seat_error, open_join_tokens};
+use crate::admin::cluster_layout::{self, require_space_for_drain};
 use crate::present;
 use crate::state::ApiState;
 
@@ -32,7 +34,7 @@ pub struct JoinToken {
 }
 
 /// A node and the seat it is to have. A removal is refused while the node may hold what others
-/// lack, unless it is forced.
+/// lack, and a drain if it cannot fit, unless it is forced.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SeatOrder {
@@ -77,6 +79,9 @@ pub(super) async fn set_seat(
     JsonBody(order): JsonBody<SeatOrder>,
 ) -> Result<Json<SeatOrder>, ApiError> {
     let node = NodeId(order.node);
+    if order.seat == NodeSeat::Drains && !order.force {
+        require_space_for_drain(&state, node).await?;
+    }
     let result = match order.seat {
         NodeSeat::Removed if !order.force => state.ops.cluster().remove_drained(node).await,
         seat => state.ops.cluster().set_seat(node, present::cluster::seat_row(seat)).await,
@@ -101,4 +106,32 @@ pub(super) async fn set_repair_rate(
         },
     )?;
     Ok(Json(order))
+}
+
+pub(super) async fn list_drives(
+    State(state): State<ApiState>,
+    (): (),
+) -> Result<Json<ClusterDriveList>, ApiError> {
+    cluster_layout::list_drives(&state).await
+}
+
+pub(super) async fn stage_layout(
+    State(state): State<ApiState>,
+    (): (),
+) -> Result<Json<()>, ApiError> {
+    cluster_layout::stage(&state, Authority::Operator).await.map(Json)
+}
+
+pub(super) async fn preview_layout(
+    State(state): State<ApiState>,
+    JsonBody(change): JsonBody<LayoutChange>,
+) -> Result<Json<LayoutPreview>, ApiError> {
+    cluster_layout::preview(&state, &change).await
+}
+
+pub(super) async fn apply_layout(
+    State(state): State<ApiState>,
+    JsonBody(change): JsonBody<LayoutChange>,
+) -> Result<Json<LayoutPreview>, ApiError> {
+    cluster_layout::apply(&state, Authority::Operator, &change).await
 }

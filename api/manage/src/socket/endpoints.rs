@@ -6,6 +6,7 @@ use api_http::extract::{JsonBody, Query};
 use api_identity::auth::{FindingStatus, TrialIdentity};
 use api_types::v1::accounts::{UserImport, Welcome};
 use api_types::v1::cluster::OpenJoinTokenList;
+use api_types::v1::cluster_layout::{ClusterDriveList, LayoutChange, LayoutPreview};
 use api_types::v1::guests::GuestList;
 use api_types::v1::lost_files::{LostFileList, LostFilesQuery};
 use axum::Json;
@@ -24,14 +25,14 @@ use super::guests::GuestChange;
 use super::{
     AccountLink, BackupEntriesQuery, BackupEntryList, BackupKeys, BackupMatchList,
     BackupMatchesQuery, BackupRestore, BackupRun, BackupSchedule, BackupSnapshotList, BackupStatus,
-    ChunksWanted, DeletionChange, EncryptionStatus, Held, HoldOrder, InTenant, Job, JoinToken,
-    KeyCheck, KeyRequest, KeysWanted, LinkAllRequest, LinkRequest, LinkedAccounts, LostBatch, Made,
-    MadePerson, NamedUser, NewPartner, NewPassword, NewPerson, NewRole, NewStatus, NewTenant,
-    Partners, PatchBackupSchedule, PausedIntegrations, Person, QuotaLine, QuotaList, QuotaSelector,
-    RepairOrder, ResumeIntegrations, Rotation, ScrubOrder, ScrubStep, SeatOrder, SetPassword,
-    SetQuota, StartBackupRestore, StartBackupRun, StartTenantExport, StartTenantImport, Status,
-    TenantDeletionList, TenantTransfer, TenantTransferList, Tenants, Token, TokenOrder, TokenWish,
-    Users,
+    ChunksWanted, DeletionChange, EncryptionStatus, Held, HoldOrder, InTarget, InTenant, Job,
+    JoinToken, KeyCheck, KeyRequest, KeysWanted, LinkAllRequest, LinkRequest, LinkedAccounts,
+    LostBatch, Made, MadePerson, NamedUser, NewPartner, NewPassword, NewPerson, NewRole, NewStatus,
+    NewTenant, Partners, PatchBackupSchedule, PausedIntegrations, Person, QuotaLine, QuotaList,
+    QuotaSelector, RepairOrder, ResumeIntegrations, Rotation, ScrubOrder, ScrubStep, SeatOrder,
+    SetPassword, SetQuota, StartBackupRestore, StartBackupRun, StartTenantExport,
+    StartTenantImport, Status, TenantDeletionList, TenantTransfer, TenantTransferList, Tenants,
+    Token, TokenOrder, TokenWish, Users,
 };
 
 macro_rules! endpoints {
@@ -84,6 +85,10 @@ endpoints! {
     /// Responds with the status before the renewal.
     RENEW_CERTIFICATE: POST "/certificate/renew", () => Json<CertificateStatus>;
     SET_SEAT: POST "/cluster/seat", JsonBody<SeatOrder> => Json<SeatOrder>;
+    LIST_DRIVES: GET "/cluster/drives", () => Json<ClusterDriveList>;
+    STAGE_LAYOUT: POST "/cluster/layout/stage", () => Json<()>;
+    PREVIEW_LAYOUT: POST "/cluster/layout/preview", JsonBody<LayoutChange> => Json<LayoutPreview>;
+    APPLY_LAYOUT: POST "/cluster/layout/apply", JsonBody<LayoutChange> => Json<LayoutPreview>;
     SET_REPAIR_RATE: POST "/cluster/repair-rate", JsonBody<RepairOrder> => Json<RepairOrder>;
     RESUME: POST "/cluster/resume", JsonBody<ResumeIntegrations> => Json<PausedIntegrations>;
     /// Runs one step. The client repeats it until nothing is left.
@@ -114,6 +119,12 @@ endpoints! {
     LIST_BACKUPS: GET "/backups/snapshots", () => Json<BackupSnapshotList>;
     BROWSE_BACKUP: POST "/backups/entries", JsonBody<BackupEntriesQuery> => Json<BackupEntryList>;
     START_RESTORE: POST "/backups/restores", JsonBody<StartBackupRestore> => Json<BackupRestore>;
+    BROWSE_TARGET: POST "/backup/entries",
+        JsonBody<InTarget<BackupEntriesQuery>> => Json<BackupEntryList>;
+    START_RESTORE_FROM: POST "/backup/restores",
+        JsonBody<InTarget<StartBackupRestore>> => Json<BackupRestore>;
+    /// Responds with one sentence for each expired backup that pruning keeps.
+    LAST_COPIES: GET "/backups/last-copies", () => Json<Vec<String>>;
     GET_RESTORE: GET "/backups/restores/{id}", Path<String> => Json<BackupRestore>;
     FIND_IN_BACKUPS: POST "/backups/matches", JsonBody<BackupMatchesQuery> => Json<BackupMatchList>;
     START_REPAIR: POST "/backups/repairs", () => Json<Job>;

@@ -27,6 +27,7 @@ use axum::extract::{Path, State};
 use node_base::{NodeId, limits};
 
 use crate::admin::cluster::{SECONDS, USES, explain_seat_error, open_join_tokens};
+use crate::admin::cluster_layout::require_space_for_drain;
 use crate::admin::health::{HealthReport, assess, blocks_restart};
 use crate::admin::{lost_files, resume};
 use crate::present::cluster as present;
@@ -52,7 +53,7 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(routes!(resume_integrations))
 }
 
-async fn require_super_admin(state: &ApiState, call: &Call) -> Result<(), OpError> {
+pub(super) async fn require_super_admin(state: &ApiState, call: &Call) -> Result<(), OpError> {
     let judged = state.ops.query(call, |tables, viewer| {
         people::require_partner_admin(tables, viewer, None)??;
         Ok(())
@@ -212,6 +213,7 @@ async fn revoke_join_token(
 /// Drain a node
 ///
 /// Moves the node's data to the other nodes. It can be removed once `is_needed` is false.
+/// Responds with 422 if the data does not fit there.
 #[route(post, path = "/cluster/nodes/{id}/drain", operation_id = "drain_node",
     tag = "cluster", params(("id" = u64, Path)),
     responses((status = 200, description = "The draining node.", body = Node)))]
@@ -220,7 +222,10 @@ async fn drain_node(
     Path(id): Path<String>,
     Authenticated(call): Authenticated,
 ) -> Result<Json<Node>, ApiError> {
-    set_seat(&state, &call, node_id(&id)?, Seat::Drains).await
+    let node = node_id(&id)?;
+    require_super_admin(&state, &call).await?;
+    require_space_for_drain(&state, node).await?;
+    set_seat(&state, &call, node, Seat::Drains).await
 }
 
 /// Promote a node

@@ -13,6 +13,7 @@ mod backup_restores;
 mod backups;
 mod budgets;
 mod cluster;
+mod cluster_layout;
 mod comments;
 mod conflicts;
 mod connectors;
@@ -71,6 +72,7 @@ pub fn routes() -> Routes<ApiState> {
     Routes::default()
         .merge(service::routes())
         .merge(cluster::routes())
+        .merge(cluster_layout::routes())
         .merge(backup_restores::routes())
         .merge(backups::routes())
         .merge(encryption::routes())

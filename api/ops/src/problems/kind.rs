@@ -52,6 +52,8 @@ kinds! {
     NodeDown "node_down" Warning,
     NodeUnreachable "node_unreachable" Warning,
     DriveFailing "drive_failing" Warning,
+    DriveFull "drive_full" Warning,
+    DriveHung "drive_hung" Warning,
     DriveMissing "drive_missing" Warning,
     RedundancyReduced "redundancy_reduced" Warning,
     ContentUnchecked "content_unchecked" Warning,
@@ -76,6 +78,7 @@ kinds! {
     CertificateRenewal "certificate_renewal_failing" Warning,
     Other "other" Warning,
     LowSpace "low_space" Info,
+    LayoutStaged "layout_staged" Info,
     Paused "paused" Info,
     BackupPaused "backup_paused" Info,
     EventSetAside "audit_event_set_aside" Info,
@@ -103,6 +106,7 @@ impl ProblemKind {
                 | Self::NodeDown
                 | Self::NodeUnreachable
                 | Self::DriveFailing
+                | Self::DriveHung
                 | Self::RedundancyReduced
                 | Self::ContentUnchecked
         )

@@ -168,6 +168,14 @@ impl<'a> ProblemOps<'a> {
                 found.push(Problem::new(ProblemKind::DriveMissing, message));
             }
         }
+        for path in self.ops.store.missing_drives() {
+            let message = format!("the drive {} could not be opened", path.display());
+            found.push(Problem::new(ProblemKind::DriveMissing, message));
+        }
+        if !self.ops.store.searched_nodes().contains(&self.ops.node) {
+            let message = "the shards of a missing or replaced drive are not rebuilt yet";
+            found.push(Problem::new(ProblemKind::RedundancyReduced, message));
+        }
         if crate::lost::check::has_uncounted_pack(self.ops) {
             let message = "a pack file is missing, and the repair scan has not finished";
             found.push(Problem::new(ProblemKind::RedundancyReduced, message));

@@ -124,7 +124,8 @@ pub struct HealthReport {
     pub is_settled: bool,
     /// How many more nodes can fail, whichever they are, with quorum kept and all files readable.
     pub tolerated_node_failures: u64,
-    /// Shards are still being counted, so fewer failures may be tolerated than stated.
+    /// Shards are still being counted, so the tolerance is unknown. It is then given as 0, or
+    /// as an upper bound until all nodes support feature level 5.
     #[serde(default)]
     pub is_tolerance_provisional: bool,
     /// The same for drives. Only for a single node, whose drives are its failure domains.

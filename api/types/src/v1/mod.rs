@@ -16,6 +16,7 @@ pub mod backups;
 pub mod belongings;
 pub mod budgets;
 pub mod cluster;
+pub mod cluster_layout;
 pub mod comments;
 pub mod compliance;
 pub mod conflicts;

@@ -2,6 +2,7 @@
 
 mod backups;
 mod conversion;
+mod drives;
 mod first_starts;
 mod levels;
 mod recoveries;

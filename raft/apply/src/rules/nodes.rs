@@ -5,10 +5,13 @@
 //! once lose nothing of one another. A map is retired when every node that is in, or drains, has
 //! moved away what only that map led to.
 
+mod layout;
+
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{ClusterMap, Drive, Duration, Epoch, NodeId, Release, Sha256};
+use raft_meta::query::layout::LayoutInputs;
 use raft_schema::caller::Caller;
 use raft_schema::command::{CallerKind, ClusterCommand};
 use raft_schema::outcome::{Answer, Invalid, JoinRefusal, Noun, Refusal};
@@ -72,6 +75,8 @@ pub(crate) fn run(step: &mut Step<'_>, command: &ClusterCommand) -> Result<Answe
         ClusterCommand::AddJoinToken { .. }
         | ClusterCommand::RevokeJoinToken { .. }
         | ClusterCommand::Resume { .. }
+        | ClusterCommand::StageLayout {}
+        | ClusterCommand::EditLayout { .. }
         | ClusterCommand::SetSeat { .. }
         | ClusterCommand::RemoveDrained { .. }
         | ClusterCommand::SetRepairRate { .. } => Err(Refusal::WrongCaller.into()),
@@ -122,6 +127,10 @@ fn operate(step: &mut Step<'_>, command: &ClusterCommand) -> Result<Answer, Stop
             let old = old.map(|rate| rate.bytes_per_second).text();
             let about = audit::with_details(step, about, [("old_bytes_per_second", old)])?;
             (set_repair_rate(step, *bytes_per_second)?, "cluster.repair_rate_set", about)
+        }
+        ClusterCommand::StageLayout {} => (layout::stage(step)?, "cluster.layout_staged", vec![]),
+        ClusterCommand::EditLayout { edit } => {
+            (layout::edit(step, edit)?, "cluster.layout_changed", layout::describe(edit))
         }
         ClusterCommand::Resume { integrations } => {
             let resumed = resume(step, integrations)?;
@@ -179,7 +188,8 @@ fn all(step: &Step<'_>) -> Result<Vec<Node>, TableError> {
 /// Writes a node's row, and the map that follows from it.
 fn keep(step: &mut Step<'_>, node: &Node) -> Result<Answer, Stop> {
     table::put::<Nodes>(step.tables, &(node.id.0,), node)?;
-    remap(step)?;
+    let inputs = LayoutInputs::read(step.reader())?;
+    layout::commit(step, inputs)?;
     retire_maps(step)?;
     Ok(Answer::Done)
 }
@@ -397,20 +407,6 @@ fn newest_map(tables: &dyn Reader) -> Result<Option<ClusterMap>, TableError> {
         ControlFlow::Break(())
     })?;
     Ok(newest)
-}
-
-/// Makes the next map, where the drives that are in are not those of the newest.
-fn remap(step: &mut Step<'_>) -> Result<(), TableError> {
-    let nodes = all(step)?;
-    let is_in = nodes.iter().filter(|node| node.is_in());
-    let mut drives: Vec<Drive> = is_in.flat_map(|node| node.drives.iter().cloned()).collect();
-    drives.sort_unstable_by_key(|drive| drive.id);
-    let newest = newest_map(step.reader())?.unwrap_or_default();
-    if newest.drives == drives || drives.is_empty() {
-        return Ok(());
-    }
-    let map = ClusterMap { epoch: Epoch(newest.epoch.0 + 1), drives, ..newest };
-    table::put::<Maps>(step.tables, &(map.epoch.0,), &map)
 }
 
 fn settle(step: &mut Step<'_>, id: NodeId, epoch: Epoch) -> Result<Answer, Stop> {

@@ -39,6 +39,7 @@ pub mod guest;
 pub mod item;
 pub mod job;
 pub mod keys;
+pub mod layout;
 pub mod link;
 pub mod link_input;
 pub mod lock;

@@ -5,7 +5,7 @@ use node_base::{Drive, Epoch, NodeId, Release, Sha256, Timestamp};
 use super::commands;
 use crate::outcome::JoinRefusal;
 use crate::table::belonging::Belonging;
-use crate::table::cluster::Seat;
+use crate::table::cluster::{LayoutEdit, Seat};
 use crate::table::restore::Integration;
 
 commands! {
@@ -71,6 +71,12 @@ commands! {
             delegates Nothing, tenant Unaffected;
         /// Revokes the join token whose digest starts with this id.
         RevokeJoinToken { id: String } -> (), level 4, by User | Node,
+            delegates Nothing, tenant Unaffected, guests Checked, tokens Refused;
+        /// Keeps new nodes, drives, zones and weights out of the layout until they are applied.
+        StageLayout {} -> (), level 5, by User | Node,
+            delegates Nothing, tenant Unaffected, guests Checked, tokens Refused;
+        /// Makes one new layout of several changes.
+        EditLayout { edit: LayoutEdit } -> (), level 5, by User | Node,
             delegates Nothing, tenant Unaffected, guests Checked, tokens Refused;
     }
 }

@@ -1,6 +1,6 @@
 //! The cluster itself: its identity, its clock, its maps.
 
-use node_base::{ClusterMap, Drive, Epoch, NodeId, Release, Sha256, TenantId, Timestamp};
+use node_base::{ClusterMap, Drive, DriveId, Epoch, NodeId, Release, Sha256, TenantId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::tables;
@@ -23,6 +23,29 @@ tables! {
     Releases(136, "releases"): (u64,) => Release, owner Cluster, archive Stays;
     /// How fast repair may be; none where it may be as fast as it can.
     RepairRates(137, "repair_rate"): () => RepairRate, owner Cluster, archive Stays;
+    /// From feature level 5. A missing row is the default.
+    LayoutPolicies(138, "layout_policy"): () => LayoutPolicy, owner Cluster, archive Stays;
+}
+
+/// What keeps drives that the nodes have registered out of the layout.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct LayoutPolicy {
+    /// While changes are staged: the drives, zones and weights from before.
+    pub staged_from: Option<Vec<Drive>>,
+    /// The drives that an operator has drained.
+    pub drained: Vec<DriveId>,
+    /// A layout has had several zones, so a zone that returns needs no confirmation.
+    pub accepts_zones: bool,
+}
+
+/// Changes that make one new layout together.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct LayoutEdit {
+    pub drain_nodes: Vec<NodeId>,
+    pub drain_drives: Vec<DriveId>,
+    pub resume_drives: Vec<DriveId>,
+    /// Includes the staged nodes, drives and zones, and ends staging.
+    pub applies_staged: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

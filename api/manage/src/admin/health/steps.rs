@@ -25,7 +25,23 @@ const STEPS: &[(&[Kind], &str)] = &[
     (&[Kind::DriveFailing], "Check the log of {node}, and replace the drive."),
     (
         &[Kind::DriveMissing],
-        "Mount or replace the drive, or remove it from the data directories. Then restart {node}.",
+        "Mount the drive, remove it from the data directories, or accept an empty one with \
+         `scaidrived drive replace DIR`. Then restart {node}.",
+    ),
+    (
+        &[Kind::DriveFull],
+        "Free space on the full drive of {node}, grow it, or drain it. Compare the drives: \
+         scaidrived drive list{flags}",
+    ),
+    (
+        &[Kind::DriveHung],
+        "Check the hung drive and the kernel log of {node}. If it does not recover, remove it \
+         from the data directories and restart the node.",
+    ),
+    (
+        &[Kind::LayoutStaged],
+        "Review the changes with `scaidrived layout show{flags}`, then run: scaidrived layout \
+         apply{flags}",
     ),
     (
         &[Kind::RedundancyReduced],
@@ -38,7 +54,7 @@ const STEPS: &[(&[Kind], &str)] = &[
     ),
     (
         &[Kind::Clock],
-        "Compare `date` on every node with the real time, correct it, and run the `scaidrived \
+        "Compare `date` on every node with the real time, correct it, and run any `scaidrived \
          clock` command that the problem names.",
     ),
     (

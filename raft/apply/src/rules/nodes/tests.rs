@@ -4,7 +4,8 @@ use raft_schema::command::{ClusterCommand, Command, Upkeep};
 use raft_schema::outcome::{Answer, JoinRefusal, Noun, Outcome, Refusal};
 use raft_schema::table;
 use raft_schema::table::audit::Events;
-use raft_schema::table::cluster::{Authorities, Maps, Nodes, RepairRates, Seat};
+use raft_schema::table::chunk::Coded;
+use raft_schema::table::cluster::{Authorities, LayoutEdit, Maps, Nodes, RepairRates, Seat};
 use raft_schema::table::people::AdminRole;
 use raft_schema::table::upload::Writers;
 
@@ -323,4 +324,62 @@ fn people_look_after_the_cluster_by_role_and_scope_and_it_is_recorded() {
         let refused = run(&mut fixture, boss, Scopes::ALL, &own);
         assert_eq!(refused, Err(Refusal::WrongCaller), "a node alone says so: {own:?}");
     }
+}
+
+/// Three nodes with the drives 1 to 3, and two more without any.
+fn five() -> Fixture {
+    let mut fixture = three();
+    (4..=5).for_each(|node| join(&mut fixture, node));
+    for node in 1..=3 {
+        state(&mut fixture, node, &[node.into()]).unwrap();
+    }
+    fixture
+}
+
+fn edit(fixture: &mut Fixture, change: impl FnOnce(&mut LayoutEdit)) -> Outcome {
+    let mut edit = LayoutEdit::default();
+    change(&mut edit);
+    say(fixture, 1, ClusterCommand::EditLayout { edit })
+}
+
+#[test]
+fn staged_changes_make_one_layout_and_do_not_delay_a_failure() {
+    let mut fixture = five();
+    say(&mut fixture, 1, ClusterCommand::StageLayout {}).unwrap();
+    state(&mut fixture, 4, &[4]).unwrap();
+    state(&mut fixture, 5, &[5]).unwrap();
+    for (is_out, drives) in [(true, &[1, 2][..]), (false, &[1, 2, 3])] {
+        say(&mut fixture, 1, ClusterCommand::SetOut { node: NodeId(3), is_out }).unwrap();
+        assert_eq!(maps(&fixture).1, drives);
+    }
+    let before = maps(&fixture).0.len();
+    edit(&mut fixture, |it| (it.applies_staged, it.drain_nodes) = (true, vec![NodeId(2)])).unwrap();
+    assert_eq!((maps(&fixture).0.len(), maps(&fixture).1), (before + 1, vec![1, 3, 4, 5]));
+}
+
+#[test]
+fn a_drained_drive_stays_out_until_it_is_resumed() {
+    let mut fixture = five();
+    edit(&mut fixture, |it| it.drain_drives = vec![DriveId(2)]).unwrap();
+    state(&mut fixture, 2, &[2]).unwrap();
+    for refused in [vec![DriveId(9)], vec![DriveId(1), DriveId(3)]] {
+        assert!(edit(&mut fixture, |it| it.drain_drives = refused).is_err());
+    }
+    assert_eq!(maps(&fixture).1, [1, 3]);
+    edit(&mut fixture, |it| it.resume_drives = vec![DriveId(2)]).unwrap();
+    assert_eq!(maps(&fixture).1, [1, 2, 3]);
+}
+
+#[test]
+fn a_zone_that_leaves_fewer_failure_domains_needs_one_confirmation() {
+    let mut fixture = five();
+    table::put::<Coded>(&mut fixture.tables, &(fixture.tenant, 2, 1), &1).unwrap();
+    let drives = vec![Drive { zone: "other".to_owned(), ..drive(4, 4) }];
+    say(&mut fixture, 4, ClusterCommand::StateDrives { drives }).unwrap();
+    assert_eq!(maps(&fixture).1, [1, 2, 3]);
+    edit(&mut fixture, |it| it.applies_staged = true).unwrap();
+    for is_out in [true, false] {
+        say(&mut fixture, 1, ClusterCommand::SetOut { node: NodeId(4), is_out }).unwrap();
+    }
+    assert_eq!(maps(&fixture).1, [1, 2, 3, 4]);
 }

@@ -1,0 +1,158 @@
+//! Lists drives, and previews and applies layout changes. The caller checks the authority.
+
+use api_http::error::ApiError;
+use api_ops::layout::{DriveCondition, DriveReport, StorageReport};
+use api_ops::meta::command::cluster::{EditLayout, StageLayout};
+use api_ops::meta::table::cluster::{LayoutEdit, Node, Seat};
+use api_ops::{Authority, ClusterStatus, OpError};
+use api_types::v1::cluster_layout::{
+    ClusterDrive, ClusterDriveList, LayoutChange, LayoutPreview, NodeSpacePreview,
+};
+use axum::Json;
+use node_base::{ClusterMap, DriveId, NodeId};
+
+use crate::state::ApiState;
+
+pub(crate) async fn list_drives(state: &ApiState) -> Result<Json<ClusterDriveList>, ApiError> {
+    let status = Box::pin(state.ops.cluster().cluster_status()).await?;
+    Ok(Json(drive_list(&status, &Box::pin(state.ops.layout().report(&status)).await?)))
+}
+
+pub(super) fn drive_list(status: &ClusterStatus, report: &StorageReport) -> ClusterDriveList {
+    let mut list = ClusterDriveList::default();
+    (list.usable_bytes, list.usable_free_bytes) = report.usable_bytes().unzip();
+    list.is_staged = report.inputs.is_staged();
+    for node in &report.inputs.nodes {
+        let drives: Vec<_> = match report.nodes.get(&node.id) {
+            Some(reported) => reported.drives.iter().map(|it| (it.id, Some(it))).collect(),
+            None => node.drives.iter().map(|it| (Some(it.id), None)).collect(),
+        };
+        for (id, reported) in drives {
+            let mut drive = present_drive(reported);
+            (drive.id, drive.node_id) = (id.map(|id| id.to_string()), node.id.0);
+            drive.usage = id.map_or("unused", |id| usage(status, report, node, id)).to_owned();
+            list.drives.push(drive);
+        }
+    }
+    list
+}
+
+fn present_drive(report: Option<&DriveReport>) -> ClusterDrive {
+    let mut drive = ClusterDrive::default();
+    drive.path = report.map(|report| report.path.clone());
+    drive.state = String::from(match report.map(|report| report.condition) {
+        Some(DriveCondition::Healthy) => "healthy",
+        Some(DriveCondition::Full) => "full",
+        Some(DriveCondition::Failing) => "failing",
+        Some(DriveCondition::Hung) => "hung",
+        Some(DriveCondition::Missing) => "missing",
+        None => "unknown",
+    });
+    if let Some(it) = report.filter(|report| report.condition != DriveCondition::Missing) {
+        (drive.total_bytes, drive.free_bytes) = (Some(it.total_bytes), Some(it.free_bytes));
+        (drive.live_bytes, drive.retired_bytes) = (Some(it.live_bytes), Some(it.retired_bytes));
+    }
+    drive
+}
+
+fn usage(status: &ClusterStatus, report: &StorageReport, node: &Node, id: DriveId) -> &'static str {
+    let has_drive = |layout: &ClusterMap| layout.drives.iter().any(|drive| drive.id == id);
+    if status.maps.last().is_some_and(has_drive) {
+        "active"
+    } else if node.seat == Seat::Drains || report.inputs.policy.drained.contains(&id) {
+        if status.maps.iter().any(has_drive) { "draining" } else { "drained" }
+    } else if node.is_in() && node.drives.iter().any(|drive| drive.id == id) {
+        "staged"
+    } else {
+        "unused"
+    }
+}
+
+fn parse(change: &LayoutChange) -> Result<LayoutEdit, ApiError> {
+    let ids = |field, texts: &[String]| {
+        let ids = texts.iter().map(|text| u128::from_str_radix(text, 16).map(DriveId));
+        let invalid = |_| ApiError::invalid("body", &[field], "A drive id has 32 hex digits.");
+        ids.collect::<Result<Vec<_>, _>>().map_err(invalid)
+    };
+    Ok(LayoutEdit {
+        drain_nodes: change.drain_nodes.iter().copied().map(NodeId).collect(),
+        drain_drives: ids("drain_drives", &change.drain_drives)?,
+        resume_drives: ids("resume_drives", &change.resume_drives)?,
+        applies_staged: change.apply_staged,
+    })
+}
+
+async fn estimate(state: &ApiState, edit: &LayoutEdit) -> Result<LayoutPreview, OpError> {
+    let estimate = Box::pin(state.ops.layout().preview(edit)).await?;
+    let mut it = LayoutPreview::default();
+    [it.profile_before, it.profile_after] = estimate.profiles.map(|profile| profile.to_string());
+    it.bytes_to_write = estimate.bytes_to_write;
+    it.tolerance_unit = if estimate.counts_nodes { "node" } else { "drive" }.to_owned();
+    [it.tolerance_before, it.tolerance_during, it.tolerance_after] = estimate.tolerances;
+    [it.quorum_tolerance_before, it.quorum_tolerance_after] = estimate.quorum_tolerances;
+    it.lowers_tolerance = it.tolerance_during < it.tolerance_before
+        || it.quorum_tolerance_after < it.quorum_tolerance_before;
+    for space in estimate.nodes {
+        let mut node = NodeSpacePreview::default();
+        (node.node_id, node.fits) = (space.node.0, space.fits);
+        (node.bytes_before, node.bytes_after) = (space.bytes_before, space.bytes_after);
+        node.capacity_bytes = space.capacity_bytes;
+        it.nodes.push(node);
+    }
+    Ok(it)
+}
+
+pub(crate) async fn preview(
+    state: &ApiState,
+    change: &LayoutChange,
+) -> Result<Json<LayoutPreview>, ApiError> {
+    Ok(Json(estimate(state, &parse(change)?).await?))
+}
+
+fn require_fit(preview: &LayoutPreview) -> Result<(), ApiError> {
+    let Some(node) = preview.nodes.iter().find(|node| !node.fits) else { return Ok(()) };
+    let message = format!(
+        "The change does not fit: node {} would hold {} MiB, but has space for {} MiB. Add a \
+         drive or a node, or delete files first.",
+        node.node_id,
+        node.bytes_after.div_ceil(1 << 20),
+        node.capacity_bytes.unwrap_or(0) >> 20,
+    );
+    Err(ApiError::invalid("body", &[], message))
+}
+
+/// Refuses a node's drain that cannot fit. The drain itself reports every other obstacle.
+pub(crate) async fn require_space_for_drain(
+    state: &ApiState,
+    node: NodeId,
+) -> Result<(), ApiError> {
+    match estimate(state, &LayoutEdit { drain_nodes: vec![node], ..LayoutEdit::default() }).await {
+        Err(OpError::Refused(_)) => Ok(()),
+        preview => require_fit(&preview?),
+    }
+}
+
+pub(crate) async fn apply(
+    state: &ApiState,
+    authority: Authority<'_>,
+    change: &LayoutChange,
+) -> Result<Json<LayoutPreview>, ApiError> {
+    let edit = parse(change)?;
+    let preview = estimate(state, &edit).await?;
+    if !change.force {
+        require_fit(&preview)?;
+    }
+    if preview.lowers_tolerance && !change.accept_lower_tolerance {
+        let message = "The cluster would tolerate fewer failures. Confirm that to go on.";
+        return Err(ApiError::invalid("body", &["accept_lower_tolerance"], message));
+    }
+    state.ops.propose_as(authority, EditLayout { edit }).await?;
+    // The caller follows the change in this node's replica.
+    state.ops.read_linearizable(|_| Ok(())).await?;
+    Ok(Json(preview))
+}
+
+pub(crate) async fn stage(state: &ApiState, authority: Authority<'_>) -> Result<(), ApiError> {
+    state.ops.propose_as(authority, StageLayout {}).await?;
+    Ok(state.ops.read_linearizable(|_| Ok(())).await?)
+}

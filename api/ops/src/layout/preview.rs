@@ -1,0 +1,166 @@
+//! Estimates the effect of a layout change, by placing the stored chunks under both layouts.
+
+use std::collections::BTreeMap;
+
+use chunkstore::{Shape, rank, tolerance};
+use node_base::limits::STRIPE_MIN;
+use node_base::{ClusterMap, DriveId, NodeId, Profile, Sha256, TenantId};
+use raft_meta::Reader;
+use raft_meta::query::chunk::{self, Coding};
+use raft_meta::query::layout::{LayoutInputs, has_several_nodes};
+use raft_meta::table::chunk::Chunk;
+use raft_meta::table::cluster::{LayoutEdit, Seat};
+
+use super::{LayoutOps, StorageReport, shard_capacity};
+use crate::error::OpError;
+use crate::recode;
+
+const PAGE_ROWS: usize = 10_000;
+/// Of more chunks, an even sample is placed.
+const SAMPLE_CHUNKS: u64 = 100_000;
+/// About what a pack file adds to each shard.
+const SHARD_OVERHEAD: u64 = 128;
+const VOTERS_MAX: usize = 7;
+
+pub struct NodeSpace {
+    pub node: NodeId,
+    pub bytes_before: u64,
+    pub bytes_after: u64,
+    /// `None` if the node has sent no report.
+    pub capacity_bytes: Option<u64>,
+    pub fits: bool,
+}
+
+pub struct ChangePreview {
+    /// Before and after.
+    pub profiles: [Profile; 2],
+    pub bytes_to_write: u64,
+    /// Whether `tolerances` counts nodes, and not the drives of a single node.
+    pub counts_nodes: bool,
+    /// Before, during and after.
+    pub tolerances: [u64; 3],
+    /// Before and after.
+    pub quorum_tolerances: [u64; 2],
+    pub nodes: Vec<NodeSpace>,
+}
+
+/// The shard bytes per drive under the old and the new layout.
+struct Estimate {
+    layouts: [ClusterMap; 2],
+    coding: Coding,
+    /// Each placed chunk stands for this many.
+    weight: u64,
+    bytes: [BTreeMap<DriveId, u64>; 2],
+    bytes_to_write: u64,
+    reencodes: bool,
+}
+
+impl LayoutOps<'_> {
+    /// Returns what an edit would do. It reads every chunk record.
+    ///
+    /// # Errors
+    /// If the edit would be refused, or the cluster is unavailable.
+    pub async fn preview(self, edit: &LayoutEdit) -> Result<ChangePreview, OpError> {
+        let before = self.ops.read_linearizable(LayoutInputs::read).await?;
+        let mut after = before.clone();
+        after.edit(edit)?;
+        let status = Box::pin(self.ops.cluster().cluster_status()).await?;
+        let report = Box::pin(self.report(&status)).await?;
+        let next = after.next();
+        let is_short = after.nodes.iter().any(|node| node.is_out && node.seat != Seat::Drains);
+        let mut estimate = Estimate {
+            coding: Coding { wanted: next.profile(), is_short },
+            layouts: [before.newest.clone(), next],
+            weight: status.coded.values().sum::<u64>().div_ceil(SAMPLE_CHUNKS).max(1),
+            bytes: Default::default(),
+            bytes_to_write: 0,
+            reencodes: false,
+        };
+        let mut cursor = None;
+        loop {
+            let read = move |tables: &dyn Reader| {
+                let page = chunk::some(tables, cursor, PAGE_ROWS, |_| true)?;
+                page.chunks.iter().for_each(|(tenant, hash, it)| estimate.add(*tenant, *hash, it));
+                Ok((estimate, page.next))
+            };
+            (estimate, cursor) = self.ops.read_local(read).await?;
+            if cursor.is_none() {
+                break;
+            }
+        }
+        let free_percent = if estimate.reencodes { recode::free_percent(self.ops) } else { 0 };
+        let nodes = after.nodes.iter().map(|node| estimate.space(node.id, &report, free_percent));
+        let counts_nodes = estimate.layouts.iter().any(|it| has_several_nodes(&it.drives));
+        Ok(ChangePreview {
+            profiles: estimate.layouts.each_ref().map(ClusterMap::profile),
+            bytes_to_write: estimate.bytes_to_write,
+            counts_nodes,
+            tolerances: tolerances(&estimate.layouts, counts_nodes),
+            quorum_tolerances: [&before, &after].map(quorum_tolerance),
+            nodes: nodes.collect(),
+        })
+    }
+}
+
+impl Estimate {
+    fn add(&mut self, tenant: TenantId, hash: Sha256, chunk: &Chunk) {
+        let [.., a, b, c, d] = hash.0;
+        if !u64::from(u32::from_le_bytes([a, b, c, d])).is_multiple_of(self.weight) {
+            return;
+        }
+        let reencodes = self.coding.is_wrong(chunk.profile);
+        self.reencodes |= reencodes;
+        let profiles = [chunk.profile, if reencodes { self.coding.wanted } else { chunk.profile }];
+        let [(old, _), (new, bytes)] = [0, 1].map(|at| {
+            let shape = Shape::new(profiles[at], stored_len(chunk));
+            let ranked = rank(&self.layouts[at], tenant, hash, shape.shards());
+            let drives: Vec<_> = ranked.into_iter().cycle().take(shape.shards()).collect();
+            let bytes = (shape.shard_len() as u64 + SHARD_OVERHEAD) * self.weight;
+            drives.iter().for_each(|drive| *self.bytes[at].entry(*drive).or_default() += bytes);
+            (drives, bytes)
+        });
+        let written = new.iter().filter(|drive| reencodes || !old.contains(drive));
+        self.bytes_to_write += written.count() as u64 * bytes;
+    }
+
+    fn space(&self, node: NodeId, report: &StorageReport, free_percent: u64) -> NodeSpace {
+        let drives = |at: usize| self.layouts[at].drives.iter().filter(move |it| it.node == node);
+        let [bytes_before, bytes_after] =
+            [0, 1].map(|at| drives(at).filter_map(|it| self.bytes[at].get(&it.id)).sum::<u64>());
+        let capacities = drives(1).map(|it| Some(shard_capacity(report.drive(it)?, free_percent)));
+        let capacity_bytes: Option<u64> = capacities.sum();
+        // Drives that do not grow always fit, so that a change can relieve a full cluster.
+        let held: u64 = drives(1).filter_map(|it| self.bytes[0].get(&it.id)).sum();
+        let fits = capacity_bytes.is_none_or(|it| bytes_after <= it.max(held));
+        NodeSpace { node, bytes_before, bytes_after, capacity_bytes, fits }
+    }
+}
+
+/// Returns a chunk's length before erasure coding. Its record does not say whether it is striped,
+/// so a few chunks near that limit are misjudged.
+fn stored_len(chunk: &Chunk) -> usize {
+    let (all, profile) = (chunk.stored_size as usize, chunk.profile);
+    let striped = all * usize::from(profile.data) / profile.shards().max(1);
+    match striped.min(chunk.size as usize) >= STRIPE_MIN {
+        true => striped,
+        false => all / (usize::from(profile.parity) + 1),
+    }
+}
+
+fn tolerances(layouts: &[ClusterMap; 2], counts_nodes: bool) -> [u64; 3] {
+    let survives = |profile: Profile, layout: &ClusterMap| {
+        let is_one_domain = counts_nodes && !has_several_nodes(&layout.drives);
+        let domains = (0..if is_one_domain { 1 } else { layout.domains() }).cycle();
+        let placement: Vec<_> = (0..=u8::MAX).zip(domains).take(profile.shards()).collect();
+        tolerance(profile.data.into(), &placement).unwrap_or(0) as u64
+    };
+    let [before, after] = layouts.each_ref().map(|layout| survives(layout.profile(), layout));
+    // Shards may move before they are re-encoded, but repair keeps a tolerance of one.
+    let moved = survives(layouts[0].profile(), &layouts[1]).max(1);
+    [before, before.min(after).min(moved), after]
+}
+
+fn quorum_tolerance(inputs: &LayoutInputs) -> u64 {
+    let eligible = inputs.nodes.iter().filter(|node| node.seat == Seat::MayVote && !node.is_out);
+    eligible.count().min(VOTERS_MAX).saturating_sub(1) as u64 / 2
+}

@@ -1,0 +1,180 @@
+//! Opens a node's drives, and remembers which one each data directory held.
+//!
+//! The mount point of a drive that is not mounted looks like a new drive. Shards written there
+//! would fill the root file system, and disappear under the next mount.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use chunkstore::{Store, drive_in, replace_file};
+use node_base::{DriveId, Duration, NodeId};
+use node_world::{OpenMode, World};
+use raft::{Consistency, Raft};
+use raft_meta::table;
+use raft_meta::table::cluster::{Cluster, Nodes};
+
+use crate::{Settings, StartError};
+
+/// A file of this name lets its data directory take the place of a known drive.
+pub const REPLACEMENT_MARK: &str = "replace-drive";
+/// In the first data directory. Each line has a drive's id in hex, a space and its directory.
+const LIST: &str = "drives";
+const LIST_BYTES_MAX: u64 = 1 << 20;
+
+type DriveList = Vec<(DriveId, PathBuf)>;
+
+/// Refuses a first data directory without metadata if another one shows that the node is not new.
+pub(crate) async fn check_order(
+    world: &World,
+    settings: &Settings,
+    creates_cluster: bool,
+) -> Result<(), StartError> {
+    let (inner, folders) = (world.clone(), settings.data_dirs.clone());
+    let check = move || {
+        let has = |folder: &Path, name| {
+            inner.disk().list(&folder.join(name)).is_ok_and(|entries| !entries.is_empty())
+        };
+        let Some(first) = folders.first().filter(|it| !has(it, "raft")) else { return Ok(()) };
+        if let Some(path) = folders.iter().find(|folder| has(folder, "raft")) {
+            return Err(StartError::WrongOrder { path: path.clone() });
+        }
+        match folders.iter().find(|folder| creates_cluster && has(folder, "chunks")).cloned() {
+            Some(drive) => Err(StartError::NoMetadata { first: first.clone(), drive }),
+            None => Ok(()),
+        }
+    };
+    world.blocking(check).await
+}
+
+/// Opens the drives of a node that does not run.
+pub(crate) async fn open_store(
+    world: &World,
+    settings: &Settings,
+    node: NodeId,
+    cluster: u128,
+    secret: &[u8; 32],
+) -> Result<Store, StartError> {
+    open(world, settings, node, (cluster, secret), Vec::new()).await
+}
+
+/// Opens the drives of a node that starts, and records them for its next start.
+pub(crate) async fn open_and_remember(
+    world: &World,
+    settings: &Settings,
+    raft: &Raft,
+    node: NodeId,
+    cluster: &Cluster,
+) -> Result<Store, StartError> {
+    let row = raft.query(Consistency::Stale, move |tables| table::get::<Nodes>(tables, &(node.0,)));
+    let registered = row.await?.iter().flat_map(|row| &row.drives).map(|it| it.id).collect();
+    let store = open(world, settings, node, (cluster.id, &cluster.cursor_key), registered).await?;
+    let drives = store.drive_reports().into_iter();
+    let list = drives.filter_map(|drive| Some((drive.id?, drive.path.into()))).collect();
+    let (inner, folders) = (world.clone(), settings.data_dirs.clone());
+    if let Err(error) = world.blocking(move || write_list(&inner, &folders, &list)).await {
+        // A node with a full first drive must still start, so that files can be deleted.
+        tracing::warn!(%error, "cannot record this node's drives");
+    }
+    Ok(store)
+}
+
+async fn open(
+    world: &World,
+    settings: &Settings,
+    node: NodeId,
+    (cluster, secret): (u128, &[u8; 32]),
+    registered: Vec<DriveId>,
+) -> Result<Store, StartError> {
+    let (inner, folders) = (world.clone(), settings.data_dirs.clone());
+    let inspect = move || inspect(&inner, &folders, cluster, &registered);
+    let (known, usable) = world.blocking(inspect).await;
+    let chunks = &settings.chunks;
+    let store_settings = chunkstore::Settings {
+        cluster,
+        mask: chunkstore::MaskKey::new(secret),
+        node,
+        zone: settings.zone.clone(),
+        pack_bytes: chunks.pack_bytes,
+        reserve_bytes: chunks.reserve_bytes,
+        in_flight_bytes: chunks.in_flight_bytes,
+        care_interval: Duration::from_secs(chunks.care_seconds),
+    };
+    let store = Store::open(world, usable, store_settings).await?;
+    let open = store.stats().drives;
+    let is_missing = |it: &&PathBuf| open.iter().all(|drive| drive.folder != it.join("chunks"));
+    let missing = settings.data_dirs.iter().filter(is_missing);
+    store.set_missing_drives(missing.map(|it| (it.clone(), id_at(&known, it))).collect());
+    Ok(store)
+}
+
+fn id_at(list: &DriveList, folder: &Path) -> Option<DriveId> {
+    list.iter().find(|(_, path)| path == folder).map(|(id, _)| *id)
+}
+
+/// Returns the drives that the directories should hold, and the store folders to open. Blocks.
+fn inspect(
+    world: &World,
+    folders: &[PathBuf],
+    cluster: u128,
+    registered: &[DriveId],
+) -> (DriveList, Vec<PathBuf>) {
+    let found: Vec<_> =
+        folders.iter().map(|it| drive_in(world, &it.join("chunks"), cluster)).collect();
+    let is_present = |id: DriveId| found.iter().flatten().any(|it| *it == Some(id));
+    let mut known = folders.first().and_then(|it| read_list(world, it).ok()).unwrap_or_default();
+    // The path of a drive is unknown after an upgrade, or if it is now spelled differently.
+    known.retain(|(_, path)| folders.contains(path));
+    let mut absent = registered.to_vec();
+    absent.retain(|id| !is_present(*id) && known.iter().all(|(other, _)| other != id));
+    let mut usable = Vec::new();
+    for (at, (folder, held)) in folders.iter().zip(&found).enumerate() {
+        if at > 0 && matches!(held, Ok(None)) && id_at(&known, folder).is_none() {
+            known.extend(absent.first().map(|id| (*id, folder.clone())));
+        }
+        let is_other = match held {
+            Ok(id) => id.is_none_or(|id| {
+                !registered.contains(&id) && known.iter().all(|(other, _)| *other != id)
+            }),
+            // The store reports why it cannot open the drive.
+            Err(_) => false,
+        };
+        // The first directory holds the metadata, so it is mounted.
+        if at > 0 && is_other && id_at(&known, folder).is_some() && !is_marked(world, folder) {
+            tracing::error!(
+                path = %folder.display(),
+                "a known drive is not in its data directory, and the node runs without it; mount \
+                 it, or accept a new one with `scaidrived drive replace`, and restart the node"
+            );
+        } else {
+            usable.push(folder.join("chunks"));
+        }
+    }
+    (known, usable)
+}
+
+fn is_marked(world: &World, folder: &Path) -> bool {
+    world.disk().list(folder).is_ok_and(|it| it.iter().any(|entry| entry.name == REPLACEMENT_MARK))
+}
+
+fn read_list(world: &World, home: &Path) -> io::Result<DriveList> {
+    let file = world.disk().open(&home.join(LIST), OpenMode::Read)?;
+    let mut bytes = vec![0; file.len()?.min(LIST_BYTES_MAX) as usize];
+    file.read_at(&mut bytes, 0)?;
+    let parse = |line: &str| {
+        let (id, path) = line.split_once(' ')?;
+        Some((DriveId(u128::from_str_radix(id, 16).ok()?), path.into()))
+    };
+    Ok(String::from_utf8_lossy(&bytes).lines().filter_map(parse).collect())
+}
+
+/// Stores the list, and then removes the marks that it makes unnecessary. Blocks.
+fn write_list(world: &World, folders: &[PathBuf], list: &DriveList) -> io::Result<()> {
+    let Some(home) = folders.first() else { return Ok(()) };
+    if read_list(world, home).map_or(folders.len() > 1, |stored| stored != *list) {
+        let lines = list.iter().map(|(id, path)| format!("{id} {}\n", path.display()));
+        replace_file(world, home, LIST, lines.collect::<String>().as_bytes())?;
+    }
+    let is_open = |it: &Path| world.disk().open(&it.join("chunks/drive"), OpenMode::Read).is_ok();
+    let mut marked = folders.iter().filter(|folder| is_marked(world, folder) && is_open(folder));
+    marked.try_for_each(|folder| world.disk().remove(&folder.join(REPLACEMENT_MARK)))
+}

@@ -1,0 +1,201 @@
+//! Drives that are unmounted, replaced, full or drained, and previews of layout changes.
+
+use std::path::{Path, PathBuf};
+
+use axum::http::StatusCode;
+use node_base::{Duration, LEVELS, NodeId};
+use node_world::OpenMode;
+use simulator_world::{DiskFaults, Sim};
+
+use super::{Cluster, begin_start_with, long, run, settings, text};
+use crate::{ChunkSettings, REPLACEMENT_MARK, Settings, StartError};
+
+const FIRST: NodeId = NodeId(1);
+const FILE_BYTES: usize = 200_000;
+
+fn number(json: &str, name: &str) -> u64 {
+    let (_, rest) = json.split_once(&format!("\"{name}\":")).expect(json);
+    rest.split([',', '}']).next().unwrap().parse().expect(json)
+}
+
+fn limit(sim: &Sim, node: u64, folder: &str, bytes: u64) {
+    let faults = DiskFaults { capacity: Some(bytes), ..DiskFaults::default() };
+    sim.set_disk_faults_below(NodeId(node), Path::new(folder), faults).unwrap();
+}
+
+impl Cluster {
+    async fn restart_on(&mut self, number: usize, folders: &[&str]) -> Result<(), StartError> {
+        self.crash(number);
+        let data_dirs = folders.iter().map(PathBuf::from).collect();
+        let (pack_bytes, reserve_bytes) = (1 << 16, 1 << 16);
+        let chunks = ChunkSettings { pack_bytes, reserve_bytes, care_seconds: 2, ..<_>::default() };
+        let settings = Settings { data_dirs, chunks, ..settings(None) };
+        let (world, start) = begin_start_with(&self.sim, number as u64, settings, LEVELS);
+        self.nodes[number - 1] = Some((world, start.await.unwrap()?));
+        Ok(())
+    }
+
+    /// Starts a cluster whose nodes have these data directories, and uploads files.
+    async fn filled(sim: &Sim, nodes: usize, folders: &[&str]) -> (Self, Vec<String>) {
+        let mut cluster = Self::of(sim.clone(), nodes as u64).await;
+        for number in 1..=nodes {
+            cluster.restart_on(number, folders).await.unwrap();
+        }
+        cluster.until("/cluster/health", r#""is_settled":true"#).await;
+        let (share, mut files) = (cluster.share(1).await, Vec::new());
+        for n in 0..8 {
+            files.push(cluster.upload(1, &share, &n.to_string(), &long(FILE_BYTES, n)).await);
+        }
+        (cluster, files)
+    }
+
+    async fn until(&self, path: &str, expected: &str) -> String {
+        let mut response = String::new();
+        for _ in 0..100 {
+            response = self.ask(1, "GET", path, "").await;
+            if response.contains(expected) {
+                return response;
+            }
+            self.sim.sleep(Duration::from_secs(1)).await;
+        }
+        panic!("no {expected} in {response}")
+    }
+
+    async fn assert_readable(&self, files: &[String]) {
+        for (n, file) in (0..).zip(files) {
+            assert!(self.content(1, file).await == long(FILE_BYTES, n));
+        }
+    }
+
+    fn drive_sum(&self, figure: fn(&chunkstore::DriveStats) -> u64) -> u64 {
+        let drives = self.nodes.iter().flatten().flat_map(|it| it.1.ops().store().stats().drives);
+        drives.map(|drive| figure(&drive)).sum()
+    }
+}
+
+#[test]
+fn an_empty_directory_replaces_a_known_drive_only_on_request() {
+    for is_upgrade in [false, true] {
+        run(31, async |sim| {
+            let folders = ["/data", "/second"];
+            let (mut cluster, files) = Cluster::filled(&sim, 1, &folders).await;
+            cluster.crash(1);
+            sim.lose(FIRST, Path::new("/second")).unwrap();
+            if is_upgrade {
+                sim.lose(FIRST, Path::new("/data/drives")).unwrap();
+            }
+            for _ in 0..2 {
+                cluster.restart_on(1, &folders).await.unwrap();
+                assert_eq!(cluster.node(1).0.disk().list(Path::new("/second")).unwrap(), []);
+                cluster.until("/cluster/health", "drive replace").await;
+                cluster.until("/cluster/drives", r#""path":"/second","state":"missing""#).await;
+            }
+            let (disk, second) = (cluster.node(1).0.disk(), Path::new("/second"));
+            disk.open(&second.join(REPLACEMENT_MARK), OpenMode::Create).unwrap();
+            disk.sync_folder(second).unwrap();
+            cluster.restart_on(1, &folders).await.unwrap();
+            cluster.until("/cluster/health", r#""tolerated_drive_failures":1"#).await;
+            assert_eq!(cluster.node(1).0.disk().list(second).unwrap().len(), 1, "no mark");
+            cluster.assert_readable(&files).await;
+        });
+    }
+}
+
+#[test]
+fn a_first_directory_without_the_metadata_creates_no_cluster() {
+    run(32, async |sim| {
+        let (mut cluster, files) = Cluster::filled(&sim, 1, &["/data", "/second"]).await;
+        let swapped = cluster.restart_on(1, &["/second", "/data"]).await;
+        assert!(matches!(swapped, Err(StartError::WrongOrder { .. })), "{swapped:?}");
+        let unmounted = cluster.restart_on(1, &["/empty", "/second"]).await;
+        assert!(matches!(unmounted, Err(StartError::NoMetadata { .. })), "{unmounted:?}");
+        cluster.restart_on(1, &["/data", "/second"]).await.unwrap();
+        assert!(cluster.node(1).0.disk().list(Path::new("/second/raft")).is_err());
+        cluster.assert_readable(&files).await;
+    });
+}
+
+#[test]
+fn a_replaced_drive_is_a_problem_until_it_is_rebuilt() {
+    run(33, async |sim| {
+        let (mut cluster, _) = Cluster::filled(&sim, 3, &["/data"]).await;
+        cluster.crash(3);
+        sim.lose(NodeId(3), Path::new("/data/chunks")).unwrap();
+        cluster.restart_on(3, &["/data"]).await.unwrap();
+        let health = cluster.ask(3, "GET", "/cluster/health", "").await;
+        assert!(health.contains("not rebuilt yet"), "{health}");
+        assert_eq!(number(&health, "tolerated_node_failures"), 0);
+        let health = cluster.until("/cluster/health", r#""is_settled":true"#).await;
+        assert_eq!(number(&health, "tolerated_node_failures"), 1);
+    });
+}
+
+#[test]
+fn a_drain_must_fit_and_a_lower_tolerance_must_be_confirmed() {
+    run(34, async |sim| {
+        let (cluster, _) = Cluster::filled(&sim, 3, &["/data"]).await;
+        let change = r#"{"drain_nodes":[3]}"#;
+        let (status, error) = cluster.call(1, "POST", "/cluster/layout/apply", change).await;
+        assert!(status.is_client_error() && error.contains("fewer failures"), "{error}");
+        limit(&sim, 2, "/data/chunks", cluster.drive_sum(|it| it.pack_bytes) / 3 * 100 / 55);
+        for path in ["/cluster/nodes/3/drain", "/cluster/layout/apply"] {
+            let (status, error) = cluster.call(1, "POST", path, change).await;
+            assert_eq!(status, StatusCode::UNPROCESSABLE_ENTITY, "{error}");
+            assert!(error.contains("does not fit: node 2"), "{error}");
+        }
+        assert!(!cluster.ask(1, "GET", "/cluster/nodes", "").await.contains("drains"));
+    });
+}
+
+#[test]
+fn staged_nodes_rewrite_the_content_once_and_a_short_drive_frees_the_old_shards() {
+    run(35, async |sim| {
+        let (mut cluster, files) = Cluster::filled(&sim, 3, &["/data"]).await;
+        let before = cluster.drive_sum(|it| it.pack_bytes);
+        cluster.ask(1, "POST", "/cluster/layout/stage", "").await;
+        for node in [4, 5] {
+            cluster.grow(node).await;
+            cluster.restart_on(node as usize, &["/data"]).await.unwrap();
+            sim.sleep(Duration::from_secs(5)).await;
+        }
+        let change = r#"{"apply_staged":true}"#;
+        let preview = cluster.ask(1, "POST", "/cluster/layout/apply", change).await;
+        assert_eq!(
+            (text(&preview, "profile_after"), number(&preview, "tolerance_after")),
+            ("3+2", 2)
+        );
+        cluster.until("/cluster/health", r#""is_settled":true,"tolerated_node_failures":2"#).await;
+        let written = cluster.drive_sum(|it| it.pack_bytes) - before;
+        let expected = number(&preview, "bytes_to_write");
+        assert!(written.abs_diff(expected) < expected / 20, "{written} for {expected}");
+
+        sim.sleep(Duration::from_secs(10)).await;
+        let drive = || cluster.node(1).1.ops().store().drive_reports().remove(0);
+        let (live, retired) = (drive().live_bytes, drive().retired_bytes);
+        assert!(retired > live, "the replaced shards stay while there is space");
+        limit(&sim, 1, "/data/chunks", (live + retired) * 115 / 100);
+        sim.sleep(Duration::from_secs(15)).await;
+        assert!(drive().retired_bytes < retired / 4, "{:?}", drive());
+        cluster.assert_readable(&files).await;
+    });
+}
+
+#[test]
+fn a_full_drive_is_named_and_can_be_drained() {
+    run(36, async |sim| {
+        let (mut cluster, files) = Cluster::filled(&sim, 3, &["/data", "/second"]).await;
+        let drive = cluster.node(2).1.ops().store().drive_reports().remove(1);
+        limit(&sim, 2, "/second", drive.live_bytes + (1 << 16));
+        cluster.until("/cluster/health", "node 2: the drive /second is full").await;
+        let other = cluster.node(2).1.ops().store().drive_reports().remove(0).id.unwrap();
+        let change = format!(r#"{{"drain_drives":["{other}"]}}"#);
+        let (_, error) = cluster.call(1, "POST", "/cluster/layout/apply", &change).await;
+        assert!(error.contains("does not fit: node 2"), "{error}");
+        let change = format!(r#"{{"drain_drives":["{}"]}}"#, drive.id.unwrap());
+        cluster.ask(1, "POST", "/cluster/layout/apply", &change).await;
+        cluster.until("/cluster/drives", r#""usage":"drained""#).await;
+        cluster.restart_on(2, &["/data"]).await.unwrap();
+        cluster.crash(3);
+        cluster.assert_readable(&files).await;
+    });
+}

@@ -1,0 +1,218 @@
+//! `scaidrived layout`: previews, confirms, applies and follows changes of nodes and drives.
+
+use std::collections::BTreeSet;
+use std::io::{IsTerminal, stderr, stdin};
+
+use clap::{Args, Subcommand};
+use node_assembly::ProblemKind;
+use node_assembly::socket::health::{assess, sum};
+use node_assembly::socket::{ClusterLine, LayoutChange, LayoutPreview, endpoints};
+use node_base::Duration;
+use node_os::RealWorld;
+use serde_json::json;
+
+use crate::cluster::runtime;
+use crate::drive::resolve;
+use crate::outcome::{Exit, Failure, warn};
+use crate::output::{count, note, print_json, print_line, print_lines, size, table};
+use crate::progress::Progress;
+use crate::runtime::block_on;
+use crate::socket::At;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// The problems that can delay a change.
+const OBSTACLES: [ProblemKind; 8] = [
+    ProblemKind::ChunksLost,
+    ProblemKind::NodeDown,
+    ProblemKind::NodeUnreachable,
+    ProblemKind::NodeFull,
+    ProblemKind::LowSpace,
+    ProblemKind::DriveFull,
+    ProblemKind::DriveHung,
+    ProblemKind::DriveFailing,
+];
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum LayoutCommand {
+    /// Keep new nodes, drives and zones free of data until `layout apply`
+    #[command(after_help = "Example:\n  scaidrived layout stage")]
+    Stage(At),
+    /// Show what `layout apply` would do
+    #[command(after_help = "Example:\n  scaidrived layout show --drain-node 4 --drain-node 5")]
+    Show {
+        #[command(flatten)]
+        drains: Drains,
+        #[command(flatten)]
+        at: At,
+    },
+    /// Apply the staged changes and the given drains as one, and wait for the data to move
+    #[command(after_help = "Example:\n  scaidrived layout apply --drain-node 4 --drain-node 5")]
+    Apply {
+        #[command(flatten)]
+        drains: Drains,
+        #[command(flatten)]
+        flags: ChangeFlags,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Drains {
+    /// Also drain this node; may be repeated
+    #[arg(long, value_name = "NODE")]
+    drain_node: Vec<u64>,
+    /// Also drain this drive, given by its id or as NODE:PATH; may be repeated
+    #[arg(long, value_name = "DRIVE")]
+    drain_drive: Vec<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ChangeFlags {
+    /// Start the change and return at once
+    #[arg(long)]
+    pub(crate) no_wait: bool,
+    /// Accept a lower failure tolerance without asking
+    #[arg(long)]
+    yes: bool,
+    /// Make the change even if it does not fit. Uploads may then fail
+    #[arg(long)]
+    pub(crate) force: bool,
+    #[command(flatten)]
+    pub(crate) at: At,
+}
+
+impl Drains {
+    fn with_staged(self, at: &At) -> Result<LayoutChange, Failure> {
+        let mut change = LayoutChange::default();
+        (change.apply_staged, change.drain_nodes) = (true, self.drain_node);
+        for drive in &self.drain_drive {
+            change.drain_drives.push(resolve(at, drive)?);
+        }
+        Ok(change)
+    }
+}
+
+pub(crate) fn run(command: LayoutCommand) -> Result<(), Failure> {
+    match command {
+        LayoutCommand::Stage(at) => {
+            at.ask(endpoints::STAGE_LAYOUT, &())?;
+            if at.json {
+                return print_json(&json!({ "is_staged": true }));
+            }
+            let next = format!("scaidrived layout apply{}", at.typed());
+            print_line(&format!("Changes are staged. Add nodes or drives, then run: {next}"))
+        }
+        LayoutCommand::Show { drains, at } => {
+            let preview = at.ask(endpoints::PREVIEW_LAYOUT, &drains.with_staged(&at)?)?;
+            if at.json { print_json(&preview) } else { print_lines(&describe(&preview)) }
+        }
+        LayoutCommand::Apply { drains, flags } => apply(drains.with_staged(&flags.at)?, &flags),
+    }
+}
+
+pub(crate) fn apply(mut change: LayoutChange, flags: &ChangeFlags) -> Result<(), Failure> {
+    let at = &flags.at;
+    let preview = at.ask(endpoints::PREVIEW_LAYOUT, &change)?;
+    confirm(&preview, flags, false)?;
+    change.accept_lower_tolerance = preview.lowers_tolerance && is_possible(&preview, flags);
+    change.force = flags.force;
+    let applied = at.ask(endpoints::APPLY_LAYOUT, &change)?;
+    let mut text = format!("The change has begun. Follow it with: scaidrived status{}", at.typed());
+    if !flags.no_wait {
+        follow(at, "chunks moved:", |cluster| {
+            let left = match cluster.chunks_to_recode {
+                0 => sum(cluster, |drives| drives.misplaced_shards),
+                chunks => chunks,
+            };
+            Ok((cluster.maps > 1 || cluster.chunks_to_recode > cluster.lost_chunks).then_some(left))
+        })?;
+        text = format!("The data has moved. See the drives: scaidrived drive list{}", at.typed());
+    }
+    if at.json { print_json(&applied) } else { print_line(&text) }
+}
+
+fn describe(it: &LayoutPreview) -> Vec<String> {
+    let failures = count(it.tolerance_before, &format!("{} failure", it.tolerance_unit));
+    let (during, after) = (it.tolerance_during, it.tolerance_after);
+    let quorum = count(it.quorum_tolerance_before, "node failure");
+    let mut lines = vec![
+        format!("Encoding  {} now, {} afterwards", it.profile_before, it.profile_after),
+        format!("To write  {}", size(it.bytes_to_write)),
+        format!(
+            "Content   survives {failures} now, {during} during the change, {after} afterwards"
+        ),
+        format!("Quorum    survives {quorum} now, {} afterwards", it.quorum_tolerance_after),
+        String::new(),
+    ];
+    let rows = it.nodes.iter().map(|node| {
+        let fits = node.capacity_bytes.map_or("?", |_| if node.fits { "yes" } else { "NO" });
+        vec![
+            node.node_id.to_string(),
+            size(node.bytes_before),
+            size(node.bytes_after),
+            node.capacity_bytes.map_or("?".to_owned(), size),
+            fits.to_owned(),
+        ]
+    });
+    lines.extend(table(&["NODE", "NOW", "AFTERWARDS", "SPACE", "FITS"], &rows.collect::<Vec<_>>()));
+    lines
+}
+
+fn is_possible(preview: &LayoutPreview, flags: &ChangeFlags) -> bool {
+    flags.force || preview.nodes.iter().all(|node| node.fits)
+}
+
+/// Shows a preview, and asks before the tolerance falls. With `allows_scripts`, it only warns if
+/// there is no terminal: scripts call the released `drain` without `--yes`.
+pub(crate) fn confirm(
+    preview: &LayoutPreview,
+    flags: &ChangeFlags,
+    allows_scripts: bool,
+) -> Result<(), Failure> {
+    const WARNING: &str = "the cluster will tolerate fewer failures";
+    if !flags.at.json {
+        describe(preview).iter().for_each(|line| note(line));
+    }
+    // The node refuses a change that does not fit, and says why.
+    if !preview.lowers_tolerance || flags.yes || !is_possible(preview, flags) {
+        return Ok(());
+    }
+    let is_interactive = stdin().is_terminal() && stderr().is_terminal() && !flags.at.json;
+    warn(WARNING);
+    let mut reply = String::new();
+    if is_interactive {
+        note("Continue? [y/N]");
+        stdin()
+            .read_line(&mut reply)
+            .map_err(|it| Failure::because("cannot read the reply", &it))?;
+    }
+    if matches!(&*reply.trim().to_lowercase(), "y" | "yes") || (allows_scripts && !is_interactive) {
+        return Ok(());
+    }
+    Err(Failure::new(Exit::Usage, "the change was not confirmed").hint("repeat it with --yes"))
+}
+
+/// Shows progress and obstacles until `left` returns `None`.
+pub(crate) fn follow(
+    at: &At,
+    label: &'static str,
+    left: impl Fn(&ClusterLine) -> Result<Option<u64>, Failure>,
+) -> Result<(), Failure> {
+    let runtime = runtime()?;
+    block_on(&runtime, async {
+        let world = RealWorld::client(runtime.handle());
+        let (mut progress, mut reported) = (Progress::counting(&world, label, 0), BTreeSet::new());
+        loop {
+            let status = at.ask_now(endpoints::STATUS, &()).await?;
+            let Some(left) = left(&status.cluster)? else { return Ok(()) };
+            for problem in assess(&status, &at.typed()).problems {
+                if OBSTACLES.contains(&ProblemKind::from_name(&problem.kind))
+                    && reported.insert(problem.message.clone())
+                {
+                    progress.remark(&format!("note: {}. {}", problem.message, problem.next_step));
+                }
+            }
+            progress.show_left(left);
+            world.sleep(POLL_INTERVAL).await;
+        }
+    })
+}
