@@ -1,6 +1,7 @@
 //! A cluster under test, as its clients and its checks reach it: requests to routers over a
 //! pretend network between people and nodes, and the insides of a node for final inspection.
 
+mod drives;
 pub(crate) mod key_file;
 mod roster;
 
@@ -43,6 +44,7 @@ const INVITATION_SECONDS: u32 = 24 * 3_600;
 const JOINS: u32 = 100;
 /// The levels of the next version.
 pub(crate) const NEXT: Levels = Levels { newest: LEVELS.newest + 1, ..LEVELS };
+pub(crate) const RESERVE_BYTES: u64 = 1 << 20;
 /// Between a node's end and its next start.
 const RESTART_PAUSE: Duration = Duration::from_millis(300);
 
@@ -84,6 +86,8 @@ struct Inner {
     disks: Mutex<BTreeMap<(NodeId, u64, bool), DiskFaults>>,
     /// Drives whose names are damaged: their nodes leave them out.
     unnamed: Mutex<BTreeSet<(NodeId, u64)>>,
+    unmounted: Mutex<BTreeSet<(NodeId, u64)>>,
+    replaced: Mutex<BTreeSet<(NodeId, u64)>>,
     failures: Mutex<Vec<Failure>>,
     asked: Mutex<Asked>,
     /// What lets nodes join, once the first of them has founded the cluster.
@@ -148,6 +152,8 @@ impl Cluster {
             seats: Mutex::default(),
             disks: Mutex::default(),
             unnamed: Mutex::default(),
+            unmounted: Mutex::default(),
+            replaced: Mutex::default(),
             failures: Mutex::default(),
             asked: Mutex::default(),
             invitation: Mutex::default(),
@@ -341,6 +347,7 @@ impl Cluster {
     /// Starts all nodes, and again whenever one went down, until the run ends.
     pub(crate) fn start_all(&self) {
         self.0.sim.set_net_faults(self.good_network());
+        self.draw_drive_sizes();
         for node in self.nodes() {
             let cluster = self.clone();
             drop(self.spawn(async move { cluster.keep_up(node).await }));
@@ -369,6 +376,7 @@ impl Cluster {
         if self.0.options.workload.encryption {
             key_file::write(&world);
         }
+        self.accept_replacements(node, &world);
         let settings = Settings { join: self.join(node), ..settings(&self.0.options, node) };
         let addresses = Addresses {
             node,
@@ -470,9 +478,9 @@ impl Cluster {
                 capacity.is_some() || *read_error > 0.0 || write_error.is_some() || *sync_error
             })
         };
-        let unnamed = lock(&self.0.unnamed);
+        let absent = &*lock(&self.0.unnamed) | &*lock(&self.0.unmounted);
         let takes_chunks = |drive: u64| {
-            !fails(drive, false) && !fails(drive, true) && !unnamed.contains(&(node, drive))
+            !fails(drive, false) && !fails(drive, true) && !absent.contains(&(node, drive))
         };
         fails(0, false) || at_start && !(0..self.0.options.drives).any(takes_chunks)
     }
@@ -506,70 +514,6 @@ impl Cluster {
 
     pub(crate) fn release(&self, node: NodeId) {
         lock(&self.0.held).remove(&node);
-    }
-
-    /// Changes what is wrong with a drive, or with the chunks on it alone.
-    pub(crate) fn change_disk_faults(
-        &self,
-        node: NodeId,
-        drive: u64,
-        only_chunks: bool,
-        change: impl Fn(&mut DiskFaults),
-    ) {
-        let mut disks = lock(&self.0.disks);
-        let faults = disks.entry((node, drive, only_chunks)).or_default();
-        change(faults);
-        let mut folder = folder(node, drive);
-        if only_chunks {
-            // Not what names the drive: without that it is left out for good, see `unname_drive`.
-            folder.push("chunks/packs");
-        }
-        let set = self.0.sim.set_disk_faults_below(node, &folder, *faults);
-        set.expect("the folder is a path");
-        if *faults == DiskFaults::default() {
-            disks.remove(&(node, drive, only_chunks));
-        }
-    }
-
-    /// Damages what names a drive; nothing where a node has never started with it.
-    pub(crate) fn unname_drive(&self, node: NodeId, drive: u64) {
-        // A byte of the drive's id.
-        if self.0.sim.rot(node, &folder(node, drive).join("chunks/drive"), 9, 1) {
-            lock(&self.0.unnamed).insert((node, drive));
-        }
-    }
-
-    /// Changes what is wrong with all that a drive may lose. The first drive keeps the agreement,
-    /// so that of it this is the chunks alone: a node that lost the agreement is another node.
-    fn change_whole_drive(&self, node: NodeId, drive: u64, change: impl Fn(&mut DiskFaults)) {
-        self.change_disk_faults(node, drive, true, &change);
-        if drive > 0 {
-            self.change_disk_faults(node, drive, false, &change);
-        }
-    }
-
-    /// Has all reads, writes and syncs of a drive fail, while its node runs.
-    pub(crate) fn break_drive(&self, node: NodeId, drive: u64) {
-        self.change_whole_drive(node, drive, |faults| {
-            (faults.read_error, faults.sync_error) = (1.0, true);
-            faults.write_error = Some(std::io::ErrorKind::Other);
-        });
-    }
-
-    /// Has a node start with an empty drive in the place of one that broke.
-    pub(crate) fn replace_drive(&self, node: NodeId, drive: u64) {
-        let faults = lock(&self.0.disks).get(&(node, drive, true)).copied();
-        if faults.is_none_or(|faults| faults.write_error.is_none()) {
-            return;
-        }
-        self.crash(node);
-        self.change_whole_drive(node, drive, |faults| {
-            (faults.read_error, faults.sync_error, faults.write_error) = (0.0, false, None);
-        });
-        let folder = folder(node, drive);
-        let lost = if drive == 0 { folder.join("chunks") } else { folder };
-        self.0.sim.lose(node, &lost).expect("the folder is a path");
-        lock(&self.0.unnamed).remove(&(node, drive));
     }
 }
 
@@ -632,7 +576,7 @@ fn settings(options: &Options, node: NodeId) -> Settings {
     settings.raft.tables_cache_bytes = 4 << 20;
     settings.raft.out_after_ms = tuning.out_after_ms;
     settings.raft.probe_ms = 500;
-    settings.chunks.reserve_bytes = 1 << 20;
+    settings.chunks.reserve_bytes = RESERVE_BYTES;
     settings.chunks.pack_bytes = tuning.pack_bytes;
     settings.chunks.care_seconds = tuning.care_seconds;
     settings.upkeep.round_ms = tuning.round_ms;

@@ -15,7 +15,7 @@ use crate::fault::Plan;
 use crate::sync::script::SyncOptions;
 
 /// How options are drawn from a seed.
-pub(crate) const VERSION: u32 = 16;
+pub(crate) const VERSION: u32 = 17;
 
 /// The share of seeds that start below the newest feature level.
 const OLD_LEVEL_SHARE: f64 = 0.3;
@@ -188,6 +188,9 @@ pub(crate) struct Rates {
     pub(crate) upgrade_ms: Option<u64>,
     /// A node may not vote for a while.
     pub(crate) demotion_ms: Option<u64>,
+    pub(crate) disk_at_reserve_ms: Option<u64>,
+    pub(crate) disk_frozen_ms: Option<u64>,
+    pub(crate) drive_unmounted_ms: Option<u64>,
 }
 
 /// How much of what keeps bytes may be destroyed.
@@ -293,7 +296,7 @@ impl Options {
             length_ms: chance.range(10_000..45_001),
             tuning: Tuning::draw(&chance),
             network: Network::draw(&chance),
-            faults: Rates::draw(&chance),
+            faults: Rates::draw(&chance, &Chance::new(seed, "drive rates")),
             damages: pick(&chance, &[Damages::Promised, Damages::Promised, Damages::Beyond]),
             workload: Workload::draw(&chance, &Chance::new(seed, "jobs")),
             expires: chance.happens(0.3),
@@ -425,7 +428,7 @@ impl Network {
 }
 
 impl Rates {
-    fn draw(chance: &Chance) -> Self {
+    fn draw(chance: &Chance, drives: &Chance) -> Self {
         Self {
             crash_ms: rate(chance, 5_000, 40_000),
             pause_ms: rate(chance, 10_000, 60_000),
@@ -442,6 +445,9 @@ impl Rates {
             drive_unnamed_ms: rate(chance, 60_000, 240_000),
             upgrade_ms: rate(chance, 20_000, 90_000),
             demotion_ms: rate(chance, 30_000, 120_000),
+            disk_at_reserve_ms: rate(drives, 15_000, 60_000),
+            disk_frozen_ms: rate(drives, 20_000, 90_000),
+            drive_unmounted_ms: rate(drives, 20_000, 90_000),
         }
     }
 }

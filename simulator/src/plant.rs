@@ -16,15 +16,12 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
             ("acknowledge-before-sync", "an entry of the log counts as durable before it is")
         }
         Bug::ReadWithoutIndex => ("read-without-index", "a read skips the leader's commit index"),
-        Bug::CollectPinned => {
-            ("collect-pinned", "a chunk that was needed again is collected all the same")
-        }
-        Bug::ReuseGeneration => {
-            ("reuse-generation", "a chunk that comes back gets the generation that it had")
-        }
-        Bug::ResumeAsLeader => {
-            ("resume-as-leader", "a leader that restarts goes on in its old term")
-        }
+        Bug::CollectPinned => ("collect-pinned", "a chunk that is needed again is collected"),
+        Bug::ReuseGeneration => ("reuse-generation", "a new copy gets an earlier generation"),
+        Bug::ResumeAsLeader => ("resume-as-leader", "a restarted leader keeps its old term"),
+        Bug::StackShards => ("stack-shards", "a write is acknowledged without redundancy"),
+        Bug::AssumeTolerance => ("assume-tolerance", "status ignores where the shards are"),
+        Bug::PruneLastCopy => ("prune-last-copy", "pruning deletes a lost chunk's last copy"),
         Bug::CountOnce => ("count-once", "a chunk of two versions is counted once"),
         Bug::ForgetOutcome => {
             ("forget-outcome", "what came of a request with an idempotency key is not kept")
@@ -117,7 +114,9 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         Bug::AcknowledgeBeforeSync | Bug::ResumeAsLeader | Bug::ReuseGeneration => {
             options.faults.crash_ms = Some(5_000);
         }
-        Bug::DropRestoredAcl | Bug::VerifyDamagedBackup => options.workload.backups = true,
+        Bug::DropRestoredAcl | Bug::VerifyDamagedBackup | Bug::PruneLastCopy => {
+            options.workload.backups = true
+        }
         Bug::KeepDeletedTenantRows | Bug::DropImportedAcls => options.workload.tenants = true,
         Bug::StaleJobHolder => options.workload.jobs = true,
         Bug::UncheckedLinkCap | Bug::MergeDroppedFolders => options.workload.links = true,
@@ -140,6 +139,8 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
             options = Options { loses_packs: true, length_ms: 5_000, ..quiet(options) };
             options.workload.uploaders = 1;
         }
+        Bug::StackShards => options = with_full_drives(options, 3),
+        Bug::AssumeTolerance => options = with_full_drives(options, 5),
         Bug::ForgetOutcome => options.network.client_loss = 0.05,
         Bug::ReadWithoutIndex
         | Bug::ForgetUploadIntent
@@ -179,6 +180,14 @@ fn quiet(drawn: Options) -> Options {
     };
     let (members, faults) = Default::default();
     Options { nodes: 1, members, faults, workload, length_ms: 20_000, expires: false, ..drawn }
+}
+
+/// Nodes whose drives fill up while large files are uploaded.
+fn with_full_drives(drawn: Options, nodes: u64) -> Options {
+    let mut options = Options { nodes, drives: 1, ..quiet(drawn) };
+    (options.workload.uploaders, options.tuning.care_seconds) = (2, 1);
+    options.faults.disk_at_reserve_ms = Some(6_000);
+    options
 }
 
 /// Whether a run without a bug has no violation. Many bugs share that run, so it is made once.

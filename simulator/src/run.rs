@@ -119,6 +119,7 @@ impl Run {
             biased;
             history = Box::pin(self.use_and_break(&cluster)) => history,
             violation = Box::pin(watch_over(&cluster)) => Err(violation),
+            violation = Box::pin(check::watch_redundancy(&cluster, self)) => Err(violation),
         };
         let history = match history {
             Ok(history) => history,
@@ -145,7 +146,7 @@ impl Run {
         let _ = within(cluster, self.options.length(), Box::pin(faults)).await;
         cluster.note(format_args!("phase liveness"));
         self.plan.heal(cluster);
-        let absent = self.plan.absentee(&self.options).filter(|_| cluster.bears_a_loss());
+        let absent = Plan::absentee(&self.options).filter(|_| cluster.bears_a_loss());
         if let Some(node) = absent {
             cluster.note(format_args!("absent {node}"));
             cluster.hold(node);

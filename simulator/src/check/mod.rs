@@ -1,6 +1,6 @@
 //! What must hold: one file for each promise.
 //!
-//! Where: P1 to P8 are promised in ARCHITECTURE.md, as is liveness; those of
+//! Where: P1 to P9 are promised in ARCHITECTURE.md, as is liveness; those of
 //! Raft in Ongaro and Ousterhout's figure 3.
 //!
 //! | promise | how it is checked |
@@ -18,6 +18,7 @@
 //! | P7 [`folder_tokens`] | what a narrowed token reached, against the moves and its revocation |
 //! | P8 [`order`] | a search for an order, for each share |
 //! | P8 [`set`] | what was set of people, groups, rules and devices is what is told |
+//! | P9 [`redundancy`] | the shards that remain without one node, or as many as `status` allows |
 //! | jobs [`jobs`] | commits against later claims; item counts during a copy or move |
 //! | links [`links`] | downloads against their limit; what visitors were shown |
 //! | holds [`holds`] | versions under a legal hold against the tables, also after expiry |
@@ -53,6 +54,7 @@ mod links;
 mod live;
 mod order;
 mod raft;
+mod redundancy;
 mod saves;
 mod set;
 mod shown;
@@ -76,6 +78,7 @@ use crate::workload::PATIENCE;
 use facts::Facts;
 
 pub(crate) use raft::Watch;
+pub(crate) use redundancy::watch as watch_redundancy;
 pub(crate) use verdict::check as check_verdict;
 
 /// The trash is emptied after less, and no session lasts as long.

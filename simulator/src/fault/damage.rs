@@ -33,6 +33,8 @@ pub(crate) enum Kind {
     Lost,
     /// What names the drive rots, which the next start finds out.
     Unnamed,
+    /// The node restarts without the drive, and later with it.
+    Unmounted,
 }
 
 impl fmt::Display for Damage {
@@ -46,13 +48,14 @@ impl fmt::Display for Damage {
                 write!(f, "{per_mille} ‰ of writes to drive {drive} of node {node} go astray")
             }
             Kind::Lost => write!(f, "drive {drive} of node {node} fails, and is replaced"),
+            Kind::Unmounted => write!(f, "drive {drive} of node {node} is not mounted"),
             Kind::Unnamed => write!(f, "what names drive {drive} of node {node} rots"),
         }
     }
 }
 
 /// The drive that may be damaged where only one node, or one drive of a single node, may.
-pub(super) fn victim(options: &Options) -> (NodeId, u64) {
+pub(crate) fn victim(options: &Options) -> (NodeId, u64) {
     let at = Chance::new(options.seed, "damaged drives").range(0..options.nodes * options.drives);
     (NodeId(1 + at / options.drives), at % options.drives)
 }
@@ -107,6 +110,12 @@ pub(super) fn draw(options: &Options) -> Vec<Span<Damage>> {
     });
     // A node starts as long as one of its drives can tell.
     spans.extend(named.into_iter().filter(|span| span.fault.drive > 0));
+    let unmounted = Chance::new(options.seed, "unmounted drives");
+    // Without one of two failure domains, new chunks get no redundancy.
+    let rate = rates.drive_unmounted_ms.filter(|_| options.nodes > 1 || options.drives > 2);
+    let unmounts =
+        super::draw(options, &unmounted, rate, 15_000, |chance| damage(chance, Kind::Unmounted));
+    spans.extend(unmounts.into_iter().filter(|span| span.fault.drive > 0));
     spans
 }
 
@@ -119,6 +128,7 @@ impl Damage {
     pub(super) fn begin(&self, cluster: &Cluster) {
         match self.kind {
             Kind::Lost => cluster.break_drive(self.node, self.drive),
+            Kind::Unmounted => cluster.unmount_drive(self.node, self.drive),
             Kind::Unnamed => cluster.unname_drive(self.node, self.drive),
             Kind::Rot { .. } | Kind::Misdirected { .. } => self.on_drive(cluster, true),
         }
@@ -127,6 +137,7 @@ impl Damage {
     pub(super) fn end(&self, cluster: &Cluster) {
         match self.kind {
             Kind::Lost => cluster.replace_drive(self.node, self.drive),
+            Kind::Unmounted => cluster.mount_drive(self.node, self.drive),
             Kind::Unnamed => {}
             Kind::Rot { .. } | Kind::Misdirected { .. } => self.on_drive(cluster, false),
         }
@@ -137,7 +148,7 @@ impl Damage {
         let change = |faults: &mut DiskFaults| match self.kind {
             Kind::Rot { per_mille } => faults.rot = chance(per_mille),
             Kind::Misdirected { per_mille } => faults.misdirected = chance(per_mille),
-            Kind::Lost | Kind::Unnamed => {}
+            Kind::Lost | Kind::Unnamed | Kind::Unmounted => {}
         };
         cluster.change_disk_faults(self.node, self.drive, true, change);
     }

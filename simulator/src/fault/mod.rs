@@ -26,7 +26,7 @@ use crate::cluster::Cluster;
 use crate::options::{Damages, Members, Options};
 use crate::sync::script::{self, Step};
 
-pub(crate) use damage::profile;
+pub(crate) use damage::{profile, victim};
 
 /// Something that breaks.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -147,14 +147,11 @@ impl Plan {
     }
 
     /// A node that the others must do without at the end, while they still have something to do:
-    /// the one whose bytes may be gone. Nothing where another was out of reach when something was
-    /// written, and that may lie on one place less than this takes.
-    pub(crate) fn absentee(&self, options: &Options) -> Option<NodeId> {
-        let cuts_off = |planned: &Planned| planned.fault.cuts_off(options);
-        let bears = damage::profile(options).parity > 1 || !self.0.iter().any(cuts_off);
+    /// the one whose bytes may be gone.
+    pub(crate) fn absentee(options: &Options) -> Option<NodeId> {
         let is_promised = options.damages == Damages::Promised;
         let all_stay = options.nodes > 2 && options.members == Members::default();
-        (bears && is_promised && all_stay).then_some(damage::victim(options).0)
+        (is_promised && all_stay).then_some(damage::victim(options).0)
     }
 
     /// Whether log time may be ahead for a while: it takes the latest clock for right.
@@ -211,12 +208,10 @@ impl Plan {
     }
 }
 
-/// Leaves out what a write does not bear together. One is acknowledged on one place more than
-/// reading it needs; or on all that can be reached, where one is out of reach. Where a profile has
-/// one parity shard that is no place more. So there a run has either what destroys bytes, or what
-/// puts other places than that out of reach.
+/// P9 needs two failure domains that can store a write. A run with only two therefore has either
+/// faults that destroy bytes, or faults that make the other domain unreachable.
 fn bear(options: &Options, spans: &mut Vec<Span<Fault>>) {
-    if options.damages == Damages::Beyond || damage::profile(options).parity != 1 {
+    if options.damages == Damages::Beyond || damage::profile(options).shards() != 2 {
         return;
     }
     // A rolling upgrade takes every node away once.

@@ -73,6 +73,7 @@ usage: cargo xtask TASK
                             compare number formats in previews and search with LibreOffice Calc
   active-directory [--binaries DIR]
                             check the directory sync against a Samba domain; needs root
+  drives [--binaries DIR]   scale a cluster on drives that fill up, hang and vanish; needs root
   s3 [--binaries DIR]       check backups against Garage and MinIO, with outages
   opensearch [--binaries DIR]
                             check audit forwarding against OpenSearch
@@ -129,7 +130,8 @@ fn main() -> ExitCode {
             Project::find().and_then(|project| active_directory::check(&project, rest))
         }
         Some(
-            task @ ("s3" | "opensearch" | "llama" | "389" | "canaille" | "nautilus" | "wheel"),
+            task @ ("s3" | "drives" | "opensearch" | "llama" | "389" | "canaille" | "nautilus"
+            | "wheel"),
         ) => Project::find().and_then(|project| programs::check(&project, task, rest)),
         Some("firefox") => Project::find().and_then(|project| firefox::check(&project, rest)),
         Some("wine") => Project::find().and_then(|project| wine::check(&project, rest)),

@@ -1,0 +1,129 @@
+//! P9: at random moments, every committed chunk must keep enough shards without any one node, and
+//! without as many nodes as `status` tolerates.
+//!
+//! The check reads the drives' indexes directly and tries every set of nodes, so it shares no
+//! arithmetic with the product and does not disturb the run.
+
+use std::collections::BTreeSet;
+
+use chunkstore_core::shard::ChunkKey;
+use node_assembly::Ops;
+use node_assembly::socket::{Status, endpoints, health};
+use node_base::{Duration, NodeId};
+use raft_meta::Reader;
+use raft_meta::query::chunk;
+use raft_meta::table::chunk::Chunk;
+use simulator_world::Chance;
+
+use super::Violation;
+use crate::cluster::Cluster;
+use crate::fault::victim;
+use crate::run::Run;
+
+/// A shard's index, and the number of its node or drive.
+type Shard = (u8, u128);
+
+/// Returns the first violation, and never returns without one.
+pub(crate) async fn watch(cluster: &Cluster, run: &Run) -> Violation {
+    if cluster.may_lose_bytes() {
+        std::future::pending::<()>().await;
+    }
+    let chance = Chance::new(run.options.seed, "redundancy checks");
+    loop {
+        cluster.sleep(Duration::from_millis(chance.range(1..6_000))).await;
+        let nodes = cluster.nodes();
+        let node = nodes[chance.range(0..nodes.len() as u64) as usize];
+        if let Some(what) = Box::pin(check(cluster, run, node)).await {
+            let (promise, promised_in) = ("P9 Redundancy", "ARCHITECTURE.md, Guarantees");
+            return Violation { promise, promised_in, what, touching: Vec::new() };
+        }
+    }
+}
+
+async fn check(cluster: &Cluster, run: &Run, node: NodeId) -> Option<String> {
+    let chunks = committed(cluster, node).await?;
+    // In a run that damages a node, the one failure is that node's.
+    let victim = run.plan.destroys().then(|| victim(&run.options).0);
+    let is_visible = |node| {
+        Some(node) == victim
+            || cluster.ops(node).is_some_and(|ops| ops.store().missing_drives().is_empty())
+    };
+    let can_judge =
+        cluster.nodes().into_iter().all(is_visible) && (victim.is_none() || run.options.nodes > 1);
+    let by_drive = cluster.nodes().len() == 1;
+    let (mut before, mut faults) = (Vec::new(), Vec::new());
+    for (key, row) in &chunks {
+        before.push(locate(cluster, key, row, by_drive, false));
+        // With two failure domains, one of them may have been unable to store the chunk.
+        let (needed, mut shards) = locate(cluster, key, row, run.options.nodes == 1, true);
+        shards.retain(|(_, domain)| victim.is_none_or(|node| *domain != u128::from(node.0)));
+        let failures = u64::from(victim.is_none());
+        if can_judge && row.profile.shards() > 2 && !survives(needed, &shards, failures) {
+            faults.push((*key, format!("one failure would lose {key:?}: {shards:?}")));
+        }
+    }
+    let request = endpoints::STATUS.request(&()).expect("the request has no input");
+    let response = Box::pin(cluster.order(node, request)).await.ok()?;
+    let status: Status = serde_json::from_slice(response.body()).ok()?;
+    let report = health::assess(&status, "");
+    let drive_failures = report.tolerated_drive_failures.filter(|_| by_drive);
+    let failures = drive_failures.unwrap_or(report.tolerated_node_failures);
+    cluster.note(format_args!("status of {node} tolerates {failures}"));
+    if failures > 0 && status.cluster.placement.is_some() {
+        for ((key, row), before) in chunks.iter().zip(before) {
+            // A fault or a repair may have happened while the nodes reported.
+            let after = locate(cluster, key, row, by_drive, false);
+            if before == after && !survives(after.0, &after.1, failures) {
+                faults.push((
+                    *key,
+                    format!("status tolerates {failures}, but {key:?} has {after:?}"),
+                ));
+            }
+        }
+    }
+    faults.first()?;
+    let current = committed(cluster, node).await?;
+    faults.into_iter().find(|(key, _)| current.iter().any(|it| it.0 == *key)).map(|it| it.1)
+}
+
+async fn committed(cluster: &Cluster, node: NodeId) -> Option<Vec<(ChunkKey, Chunk)>> {
+    let all =
+        |tables: &dyn Reader| chunk::some_sound(tables, None, usize::MAX, |it| it.references > 0);
+    let read =
+        cluster.inspect(node, move |ops: Ops| async move { ops.read_linearizable(all).await });
+    let chunks = Box::pin(read).await?.ok()?.chunks.into_iter();
+    let keyed = |(tenant, hash, row): (_, _, Chunk)| {
+        (ChunkKey { tenant, hash, generation: row.generation }, row)
+    };
+    Some(chunks.map(keyed).collect())
+}
+
+/// Returns how many shards a chunk needs, and those on the nodes that are up.
+fn locate(
+    cluster: &Cluster,
+    key: &ChunkKey,
+    row: &Chunk,
+    by_drive: bool,
+    counts_corrupt: bool,
+) -> (usize, Vec<Shard>) {
+    let (mut needed, mut shards) = (usize::from(row.profile.data), Vec::new());
+    for ops in cluster.nodes().into_iter().filter_map(|node| cluster.ops(node)) {
+        for shard in ops.store().indexed_shards(key) {
+            if shard.len * (u32::from(row.profile.parity) + 1) == row.stored_size {
+                needed = 1;
+            }
+            let domain = if by_drive { shard.drive.0 } else { ops.node.0.into() };
+            shards.extend((counts_corrupt || !shard.is_corrupt).then_some((shard.index, domain)));
+        }
+    }
+    (needed, shards)
+}
+
+fn survives(needed: usize, shards: &[Shard], failures: u64) -> bool {
+    let survives_loss_of = |(_, lost): &Shard| {
+        let left: Vec<Shard> = shards.iter().copied().filter(|it| it.1 != *lost).collect();
+        survives(needed, &left, failures - 1)
+    };
+    shards.iter().map(|it| it.0).collect::<BTreeSet<_>>().len() >= needed
+        && (failures == 0 || shards.iter().all(survives_loss_of))
+}

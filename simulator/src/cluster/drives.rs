@@ -1,0 +1,124 @@
+//! Drives that differ in size, fail, are unmounted and are replaced.
+
+use std::path::PathBuf;
+
+use node_assembly::REPLACEMENT_MARK;
+use node_base::NodeId;
+use node_world::{OpenMode, World};
+use simulator_world::{Chance, DiskFaults};
+
+use super::{Cluster, folder, lock};
+
+/// Where a drive's files are while it is not mounted.
+fn shelf(drive: u64) -> PathBuf {
+    PathBuf::from(format!("unmounted-{drive}"))
+}
+
+impl Cluster {
+    /// In half of the runs, drives differ in size by a factor of up to eight.
+    pub(super) fn draw_drive_sizes(&self) {
+        let (options, chance) = (&self.0.options, Chance::new(self.0.options.seed, "drive sizes"));
+        if chance.happens(0.5) {
+            return;
+        }
+        for node in (1..=options.nodes_ever()).map(NodeId) {
+            for drive in 0..options.drives {
+                let size = Some(chance.range(1..9) << 37);
+                self.change_disk_faults(node, drive, false, |faults| faults.size = size);
+            }
+        }
+    }
+
+    /// Restarts a node without one of its drives.
+    pub(crate) fn unmount_drive(&self, node: NodeId, drive: u64) {
+        if lock(&self.0.unmounted).insert((node, drive)) {
+            self.crash(node);
+            self.0.sim.relocate(node, &folder(node, drive), &shelf(drive)).expect("valid paths");
+        }
+    }
+
+    /// Restarts a node with that drive, which hides anything that was written to its mount point.
+    pub(crate) fn mount_drive(&self, node: NodeId, drive: u64) {
+        if lock(&self.0.unmounted).remove(&(node, drive)) {
+            self.crash(node);
+            self.0.sim.relocate(node, &shelf(drive), &folder(node, drive)).expect("valid paths");
+        }
+    }
+
+    /// Does what `scaidrived drive replace` does, for the drives that were replaced.
+    pub(super) fn accept_replacements(&self, node: NodeId, world: &World) {
+        let mounted = &*lock(&self.0.replaced) - &*lock(&self.0.unmounted);
+        for (_, drive) in mounted.into_iter().filter(|(owner, _)| *owner == node) {
+            // The node may crash here. Its next start tries again.
+            let _ = world.disk().create_folder(&folder(node, drive));
+            let _ =
+                world.disk().open(&folder(node, drive).join(REPLACEMENT_MARK), OpenMode::Create);
+        }
+    }
+
+    /// Changes what is wrong with a drive, or with the chunks on it alone.
+    pub(crate) fn change_disk_faults(
+        &self,
+        node: NodeId,
+        drive: u64,
+        only_chunks: bool,
+        change: impl Fn(&mut DiskFaults),
+    ) {
+        let mut disks = lock(&self.0.disks);
+        let faults = disks.entry((node, drive, only_chunks)).or_default();
+        change(faults);
+        let mut folder = folder(node, drive);
+        if only_chunks {
+            // Not what names the drive: without that it is left out for good, see `unname_drive`.
+            folder.push("chunks/packs");
+        }
+        let set = self.0.sim.set_disk_faults_below(node, &folder, *faults);
+        set.expect("the folder is a path");
+        if *faults == DiskFaults::default() {
+            disks.remove(&(node, drive, only_chunks));
+        }
+    }
+
+    /// Damages what names a drive; nothing where a node has never started with it.
+    pub(crate) fn unname_drive(&self, node: NodeId, drive: u64) {
+        // A byte of the drive's id.
+        if self.0.sim.rot(node, &folder(node, drive).join("chunks/drive"), 9, 1) {
+            lock(&self.0.unnamed).insert((node, drive));
+        }
+    }
+
+    /// Changes what is wrong with all that a drive may lose. The first drive keeps the agreement,
+    /// so that of it this is the chunks alone: a node that lost the agreement is another node.
+    fn change_whole_drive(&self, node: NodeId, drive: u64, change: impl Fn(&mut DiskFaults)) {
+        self.change_disk_faults(node, drive, true, &change);
+        if drive > 0 {
+            self.change_disk_faults(node, drive, false, &change);
+        }
+    }
+
+    /// Has all reads, writes and syncs of a drive fail, while its node runs.
+    pub(crate) fn break_drive(&self, node: NodeId, drive: u64) {
+        self.change_whole_drive(node, drive, |faults| {
+            (faults.read_error, faults.sync_error) = (1.0, true);
+            faults.write_error = Some(std::io::ErrorKind::Other);
+        });
+    }
+
+    /// Has a node start with an empty drive in the place of one that broke.
+    pub(crate) fn replace_drive(&self, node: NodeId, drive: u64) {
+        let faults = lock(&self.0.disks).get(&(node, drive, true)).copied();
+        if faults.is_none_or(|faults| faults.write_error.is_none()) {
+            return;
+        }
+        self.crash(node);
+        self.change_whole_drive(node, drive, |faults| {
+            (faults.read_error, faults.sync_error, faults.write_error) = (0.0, false, None);
+        });
+        let folder = folder(node, drive);
+        let lost = if drive == 0 { folder.join("chunks") } else { folder };
+        self.0.sim.lose(node, &lost).expect("the folder is a path");
+        lock(&self.0.unnamed).remove(&(node, drive));
+        lock(&self.0.unmounted).remove(&(node, drive));
+        lock(&self.0.replaced).insert((node, drive));
+    }
+}
