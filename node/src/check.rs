@@ -33,10 +33,10 @@ pub(crate) struct How {
 pub(crate) fn run(settings: &Settings, how: &How, as_json: bool) -> Result<(), Failure> {
     start_log(&settings.log)?;
     let runtime = runtime()?;
-    let found = block_on(&runtime, async {
+    let (found, gaps) = block_on(&runtime, async {
         // Nobody is spoken to: the number does not matter.
         let world = RealWorld::client(runtime.handle());
-        let settings = of_drives(&world, settings, how.without_drives).await?;
+        let (settings, absent_drives) = of_drives(&world, settings, how.without_drives).await?;
         let mut progress: Option<Progress> = None;
         let show = |done, all| {
             progress.get_or_insert_with(|| Progress::counting(&world, "shards", all)).show(done);
@@ -45,14 +45,25 @@ pub(crate) fn run(settings: &Settings, how: &How, as_json: bool) -> Result<(), F
         if let Some(mut progress) = progress {
             progress.end();
         }
-        found.map_err(|error| refusal(&error))
+        let found = found.map_err(|error| refusal(&error))?;
+        let gaps = list_gaps(&found, &settings, absent_drives);
+        Ok::<_, Failure>((found, gaps))
     })?;
     let wrong = complaints(&found);
     if as_json {
-        print_json(&document(&found, &wrong))?;
+        print_json(&document(&found, &wrong, &gaps))?;
     } else {
         lines(&found).iter().try_for_each(|line| print_line(line))?;
         wrong.iter().try_for_each(|line| print_line(&format!("Problem     {line}")))?;
+        gaps.iter().try_for_each(|line| print_line(&format!("Unchecked   {line}")))?;
+    }
+    if found.is_sound() && !gaps.is_empty() {
+        let hint = match found.drives {
+            Some(_) => "make all drives available, and check again",
+            None => "start and stop the node, and check again",
+        };
+        let message = format!("the check is incomplete: it left out {}", gaps.join(" and "));
+        return Err(Failure::new(Exit::Incomplete, message).hint(hint));
     }
     if found.is_sound() {
         return if as_json { Ok(()) } else { print_line("No problems found.") };
@@ -63,21 +74,43 @@ pub(crate) fn run(settings: &Settings, how: &How, as_json: bool) -> Result<(), F
     ))
 }
 
-/// The settings to check by. Refuses to call lost what is on a drive that was not named, or to make
-/// a drive of an empty place.
+/// Describes the parts of the node that the check has not read.
+fn list_gaps(found: &Found, settings: &Settings, absent_drives: usize) -> Vec<String> {
+    let mut gaps = Vec::new();
+    if absent_drives > 0 {
+        gaps.push(count(absent_drives as u64, "missing drive"));
+    }
+    match &found.drives {
+        Some(Ok(checked)) => {
+            for folder in &settings.data_dirs {
+                if !checked.drives.iter().any(|drive| drive.folder == folder.join("chunks")) {
+                    gaps.push(format!("the drive {}, which cannot be opened", folder.display()));
+                }
+            }
+        }
+        None if found.is_behind() => {
+            gaps.push("all drives, because the metadata is behind the Raft log".to_owned());
+        }
+        _ => gaps.push("all drives".to_owned()),
+    }
+    gaps
+}
+
+/// Returns the settings for the check, and how many of the node's drives they lack. A drive that
+/// was not named must not look like lost content, and an empty directory must not become a drive.
 async fn of_drives(
     world: &World,
     settings: &Settings,
     without_drives: bool,
-) -> Result<Settings, Failure> {
+) -> Result<(Settings, usize), Failure> {
     let mut settings = settings.clone();
     // What cannot be looked at so is what the check is to tell of.
-    let Some(survey) = seen(world, &settings).await else { return Ok(settings) };
+    let Some(survey) = seen(world, &settings).await else { return Ok((settings, 0)) };
     let is_drive = |folder: &PathBuf| folder.join("chunks/drive").exists();
     let failure = if without_drives {
         let home = home(&settings);
         settings.data_dirs.retain(|folder| *folder == home || is_drive(folder));
-        return Ok(settings);
+        return Ok((settings, survey.missing.len()));
     } else if !survey.missing.is_empty() {
         let missing = RecoverError::Drives { missing: survey.missing };
         Failure::because("nothing was checked", &missing)
@@ -86,7 +119,7 @@ async fn of_drives(
             format!("nothing was checked: {} is not a drive of this node", folder.display());
         Failure::new(Exit::NotFound, message)
     } else {
-        return Ok(settings);
+        return Ok((settings, 0));
     };
     Err(failure.exit(Exit::NotFound).hint(
         "give exactly the node's data directories with --data-dir, or use --without-drives \
@@ -204,6 +237,14 @@ fn lines(found: &Found) -> Vec<String> {
         if drives.whole_chunks > 0 {
             lines.push(format!("Verified    {} chunks", drives.whole_chunks));
         }
+        if drives.discounted_shards > 0 {
+            let shards = count(drives.discounted_shards, "corrupt shard");
+            lines.push(format!("Note        ignored {shards} of replaced or deleted chunks"));
+        }
+        if found.chunks.is_none() {
+            let note = "Note        only `scaidrived scrub` finds missing chunks in a cluster";
+            lines.push(note.to_owned());
+        }
     }
     if let Some(chunks) = &found.chunks {
         let (known, missing) = (chunks.known, chunks.missing);
@@ -215,7 +256,7 @@ fn lines(found: &Found) -> Vec<String> {
     lines
 }
 
-fn document(found: &Found, wrong: &[String]) -> Value {
+fn document(found: &Found, wrong: &[String], gaps: &[String]) -> Value {
     let agreement = &found.agreement;
     let log = agreement.log.as_ref().ok().map(|log| {
         json!({
@@ -265,5 +306,7 @@ fn document(found: &Found, wrong: &[String]) -> Value {
         "known_chunks": found.chunks.as_ref().map(|chunks| chunks.known),
         "missing_chunks": found.chunks.as_ref().map(|chunks| chunks.missing),
         "wrong": wrong,
+        "is_incomplete": !gaps.is_empty(),
+        "unchecked": gaps,
     })
 }

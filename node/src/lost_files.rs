@@ -2,14 +2,20 @@
 
 use clap::Args;
 use node_assembly::socket::{LostFile, LostFileList, LostFilesQuery, endpoints};
+use node_base::Duration;
+use node_os::RealWorld;
+use node_world::World;
 
 use crate::cluster::runtime;
-use crate::outcome::Failure;
+use crate::outcome::{Exit, Failure};
 use crate::output::{count, note, print_json, print_rows, size};
 use crate::runtime::block_on;
 use crate::socket::At;
 
 const PAGE: u32 = 1_000;
+/// How long the command waits for a complete list, so that a short check causes no error.
+const CHECK_WAIT: Duration = Duration::from_secs(5);
+const CHECK_POLL: Duration = Duration::from_millis(250);
 
 #[derive(Debug, Args)]
 pub(crate) struct LostFilesArgs {
@@ -21,12 +27,14 @@ pub(crate) struct LostFilesArgs {
 }
 
 pub(crate) fn run(LostFilesArgs { tenant, at }: &LostFilesArgs) -> Result<(), Failure> {
-    let list = block_on(&runtime()?, fetch(at, tenant.clone()))?;
-    if at.json {
-        return print_json(&list);
-    }
+    let runtime = runtime()?;
+    let list = block_on(&runtime, async {
+        fetch(&RealWorld::client(runtime.handle()), at, tenant.clone(), CHECK_WAIT).await
+    })?;
     let flags = at.typed();
-    if list.files.is_empty() {
+    if at.json {
+        print_json(&list)?;
+    } else if list.files.is_empty() && !list.is_check_pending {
         note("No file is known to be lost.");
         if list.lost_chunks > 0 && tenant.is_none() {
             note(
@@ -34,7 +42,7 @@ pub(crate) fn run(LostFilesArgs { tenant, at }: &LostFilesArgs) -> Result<(), Fa
                  files. Maintenance removes them.",
             );
         }
-    } else {
+    } else if !list.files.is_empty() {
         print_table(&list.files)?;
         let versions = count(list.files.len() as u64, "file version");
         note(&format!(
@@ -42,20 +50,39 @@ pub(crate) fn run(LostFilesArgs { tenant, at }: &LostFilesArgs) -> Result<(), Fa
              backup repair{flags}"
         ));
     }
-    if list.is_check_pending {
-        note("A check of all content is still running, and may find more.");
-    }
-    Ok(())
+    if list.is_check_pending { Err(incomplete_list(at)) } else { Ok(()) }
 }
 
-/// Returns all pages as one list, sorted by tenant, share, path and version.
-pub(crate) async fn fetch(at: &At, tenant: Option<String>) -> Result<LostFileList, Failure> {
+pub(crate) fn incomplete_list(at: &At) -> Failure {
+    let message = "the list of lost files is incomplete: content is still being checked, or a \
+                   node or drive is unavailable";
+    let hint = format!("see `scaidrived status{}`, then run this command again", at.typed());
+    Failure::new(Exit::Incomplete, message).hint(hint)
+}
+
+/// Returns all pages as one list, sorted by tenant, share, path and version. Waits up to `wait`
+/// for the list to be complete.
+pub(crate) async fn fetch(
+    world: &World,
+    at: &At,
+    tenant: Option<String>,
+    wait: Duration,
+) -> Result<LostFileList, Failure> {
     let mut query = LostFilesQuery { tenant, cursor: None, limit: Some(PAGE) };
     let mut list = at.ask_now(endpoints::LIST_LOST_FILES, &query).await?;
+    let end = world.now().after(wait);
+    if list.is_check_pending && !wait.is_zero() && !at.json {
+        note("Waiting for the check of all content.");
+    }
+    while list.is_check_pending && world.now() < end {
+        world.sleep(CHECK_POLL).await;
+        list = at.ask_now(endpoints::LIST_LOST_FILES, &query).await?;
+    }
     while let Some(cursor) = list.next_cursor.take() {
         query.cursor = Some(cursor);
         let page = at.ask_now(endpoints::LIST_LOST_FILES, &query).await?;
         list.files.extend(page.files);
+        list.is_check_pending |= page.is_check_pending;
         list.next_cursor = page.next_cursor;
     }
     list.files.sort_by(|a, b| sort_key(a).cmp(&sort_key(b)));

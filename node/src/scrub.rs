@@ -60,7 +60,15 @@ fn report(at: &At, result: &ScrubStep, seconds: f64) -> Result<(), Failure> {
         }
     }
     if result.lost_chunks == 0 {
-        return Ok(());
+        let message = match result.postponed_chunks {
+            0 if !result.is_incomplete => return Ok(()),
+            0 => "the scrub is incomplete: a node or drive is unavailable".to_owned(),
+            chunks => {
+                format!("the scrub is incomplete: it could not repair {}", count(chunks, "chunk"))
+            }
+        };
+        let hint = format!("fix what `scaidrived status{}` reports, then scrub again", at.typed());
+        return Err(Failure::new(Exit::Incomplete, message).hint(hint));
     }
     let message =
         format!("too few shards remain to rebuild {}", count(result.lost_chunks, "chunk"));

@@ -5,9 +5,11 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use node_assembly::{Addresses, FolderError, Node, ServeSettings, Settings, StartError};
+use node_assembly::{
+    Addresses, FolderError, Node, Problem, ProblemKind, ServeSettings, Settings, StartError,
+};
 use node_base::{Duration, LEVELS, NodeId, Release};
-use node_os::{ListenError, RealWorld, listen};
+use node_os::{ClockSkew, ListenError, PeerClocks, RealWorld, listen};
 use node_serving::Listener;
 use node_world::{Task, World};
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -32,6 +34,9 @@ pub(crate) const SOCKET: &str = "private.sock";
 pub(crate) const ASKED: &str = "raft/joining";
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The wrong clocks that one node reports.
+const CLOCK_PROBLEMS_MAX: usize = 8;
 
 /// What this binary is to the other nodes.
 pub(crate) fn release() -> Release {
@@ -81,6 +86,7 @@ async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
     if let Some(certificate) = sockets.certificate.clone() {
         node.ops().problems().add_check(move || certificate.problem());
     }
+    report_clocks(&node, &real.peer_clocks);
     node.connectors().enable();
     node.install_search(settings, api_search_engine::start);
     keep(&real.world, settings, &addresses.cluster);
@@ -124,6 +130,31 @@ async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
             .hint("the log above has the cause; fix it and start the node again"));
     }
     end(&real.world, node, serving, told).await
+}
+
+fn report_clocks(node: &Node, clocks: &Arc<PeerClocks>) {
+    // A check returns one problem.
+    for place in 0..CLOCK_PROBLEMS_MAX {
+        let (clocks, raft) = (Arc::clone(clocks), Arc::downgrade(node.ops().raft()));
+        node.ops().problems().add_check(move || {
+            let (status, mut skewed) = (raft.upgrade()?.status(), clocks.skewed());
+            skewed.retain(|(peer, _)| status.members.iter().any(|it| it.node == *peer));
+            let messages = describe_clocks(status.node, status.members.len(), &skewed);
+            Some(Problem::new(ProblemKind::Clock, messages.get(place)?))
+        });
+    }
+}
+
+/// A node that disagrees with most members names its own clock. `status` takes the node that its
+/// advice is about from the start of a message.
+fn describe_clocks(own: NodeId, members: usize, skewed: &[(NodeId, ClockSkew)]) -> Vec<String> {
+    if skewed.len() > members / 2 {
+        return vec![format!("the clock of node {own} differs from those of most other nodes")];
+    }
+    let peers = skewed.iter();
+    peers
+        .map(|(peer, skew)| format!("the clock of node {peer} {skew} that of node {own}"))
+        .collect()
 }
 
 /// Ends a node in good order. Who cannot wait for the requests says so, and again for the drives.
@@ -426,7 +457,14 @@ fn private_socket(home: &Path) -> Result<tokio::net::UnixListener, Failure> {
 mod tests {
     use node_assembly::ServeSettings;
 
-    use super::within_limit;
+    use super::{ClockSkew, NodeId, describe_clocks, within_limit};
+
+    #[test]
+    fn the_clock_of_the_minority_is_named() {
+        let skewed = [2, 3].map(|node| (NodeId(node), ClockSkew::Ahead));
+        assert!(describe_clocks(NodeId(1), 3, &skewed)[0].starts_with("the clock of node 1 "));
+        assert!(describe_clocks(NodeId(1), 5, &skewed)[1].starts_with("the clock of node 3 "));
+    }
 
     #[test]
     fn connections_leave_files_for_the_node_itself() {

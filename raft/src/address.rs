@@ -9,13 +9,15 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use futures_util::future::join_all;
-use node_base::{Duration, NodeId};
+use node_base::{Duration, NodeId, backoff};
 use node_world::{Class, Instant, NetError, Peer, World};
+use raft_meta::outcome::JoinRefusal;
 use raft_meta::query::level;
 use serde::{Deserialize, Serialize};
 
 use crate::group::Group;
 use crate::handle::Raft;
+use crate::join::JoinError;
 use crate::tables::Engine;
 use crate::wire::{Control, ControlReply, pack, unpack_reply};
 
@@ -24,6 +26,9 @@ const ANNOUNCEMENT_KEPT: Duration = Duration::from_secs(30);
 const ANNOUNCE_EVERY: Duration = Duration::from_secs(1);
 /// When a node that knows of no move announces itself: a copy of it may have moved meanwhile.
 const UNMOVED_AFTER: Duration = Duration::from_secs(20);
+/// The first and the longest pause before a node without members asks whether it was removed.
+const REMOVAL_CHECK_MIN: Duration = Duration::from_secs(2);
+const REMOVAL_CHECK_MAX: Duration = Duration::from_secs(60);
 const WARN_EVERY: Duration = Duration::from_secs(60);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Allows for the three probes that a member makes before it replies.
@@ -114,9 +119,27 @@ impl Group {
         members.map(|(node, at)| self.addresses.resolve(&self.world, node, &at)).collect()
     }
 
+    /// No leader calls a node that was removed before its first start, so the node has to ask.
+    async fn wait_for_membership(&self) {
+        let mut pause = REMOVAL_CHECK_MIN;
+        loop {
+            self.world.sleep(pause).await;
+            if !self.members().await.is_empty() {
+                return;
+            }
+            match Box::pin(self.repeat_join()).await {
+                Some(Err(JoinError::Refused(JoinRefusal::Removed))) => return self.was_removed(),
+                Some(Err(error)) => tracing::warn!(%error, "cannot confirm this node's membership"),
+                Some(Ok(())) => {}
+                None => return,
+            }
+            pause = backoff::next(pause, REMOVAL_CHECK_MAX);
+        }
+    }
+
     async fn keep_announcing(&self, address: &str, old: Option<String>) -> DuplicateNode {
         if old.is_none() {
-            self.world.sleep(UNMOVED_AFTER).await;
+            tokio::join!(self.world.sleep(UNMOVED_AFTER), self.wait_for_membership());
             let read = |tables: &dyn Engine| level::agreed(&*tables.snapshot()?);
             if self.machine.on_tables(read).await.unwrap_or(0) < ANNOUNCEMENTS_LEVEL {
                 return std::future::pending().await;

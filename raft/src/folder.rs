@@ -19,6 +19,9 @@ const JOINING: &str = "joining";
 const RECOVERING: &str = "recovering";
 /// An address, in bytes.
 const ADDRESS_MAX: u64 = 1_024;
+/// See `JoinRecord`. The node works without this file.
+const JOIN_RECORD: &str = "join-record";
+const JOIN_RECORD_BYTES_MAX: u64 = 64 << 10;
 const LOCK: &str = "lock";
 
 /// Why a folder cannot be used.
@@ -112,6 +115,14 @@ pub(crate) fn make(disk: &dyn Disk, path: &Path) -> io::Result<()> {
     // Its own name in any case: who was killed may have made it, and not synced that.
     let named = new_above.into_iter().rev().chain([path]);
     named.filter_map(Path::parent).try_for_each(|at| disk.sync_folder(at))
+}
+
+/// Returns what [`Folder::write_join_record`] wrote. Blocks.
+pub(crate) fn read_join_record(disk: &dyn Disk, folder: &Path) -> io::Result<Vec<u8>> {
+    let file = disk.open(&folder.join(JOIN_RECORD), OpenMode::Read)?;
+    let mut bytes = vec![0; file.len()?.min(JOIN_RECORD_BYTES_MAX) as usize];
+    file.read_at(&mut bytes, 0)?;
+    Ok(bytes)
 }
 
 /// Removes all files below a folder, durably.
@@ -278,6 +289,8 @@ impl Folder {
             Half::Survivor => "",
             Half::Follower { address } => address,
         };
+        // The recovered cluster lists this node's former id as removed.
+        self.remove(JOIN_RECORD)?;
         self.replace(RECOVERING, address.as_bytes())
     }
 
@@ -289,6 +302,11 @@ impl Folder {
     /// Forgets the certificate that the node joined with: it is of the old cluster. Blocks.
     pub(crate) fn forget_proof(&self) -> Result<(), FolderError> {
         self.remove(proof::FILE)
+    }
+
+    /// Call it after the identity is written: a new folder must not contain the file. Blocks.
+    pub(crate) fn write_join_record(&self, bytes: &[u8]) -> Result<(), FolderError> {
+        self.replace(JOIN_RECORD, bytes)
     }
 
     fn remove(&self, name: &str) -> Result<(), FolderError> {

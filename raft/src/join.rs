@@ -20,8 +20,9 @@ use raft_meta::outcome::JoinRefusal;
 use raft_meta::table::cluster::{JoinTokens, Node, Nodes};
 use raft_meta::table::keys::WrappedRoot;
 use raft_meta::{Answer, Command, Outcome, Proposal, Refusal, TableError, query, table};
+use serde::{Deserialize, Serialize};
 
-use crate::folder::{Folder, FolderError, Identity};
+use crate::folder::{Folder, FolderError, Identity, read_join_record};
 use crate::group::Group;
 use crate::proof;
 use crate::propose::ProposeError;
@@ -43,6 +44,33 @@ pub struct JoinRequest {
     pub release: Release,
     /// How often each address is asked that does not answer as it should.
     pub rounds: u32,
+}
+
+/// A join request without its secret, stored with postcard. Until the leader first calls a node,
+/// this is all that the node knows of the members.
+#[derive(Serialize, Deserialize)]
+struct JoinRecord {
+    nonce: u128,
+    via: Vec<String>,
+    /// The part of the token that identifies the cluster's CA.
+    authority: String,
+    address: String,
+    release: Release,
+}
+
+impl JoinRecord {
+    fn encode(nonce: u128, request: &JoinRequest) -> Vec<u8> {
+        let JoinRequest { via, token, address, release, .. } = request.clone();
+        let authority = token.trim().split_once('.').unwrap_or_default().1.to_owned();
+        let record = Self { nonce, via, authority, address, release };
+        postcard::to_extend(&record, Vec::new()).expect("strings and numbers can be encoded")
+    }
+
+    fn decode(bytes: &[u8]) -> Option<(u128, JoinRequest)> {
+        let Self { nonce, via, authority, address, release } = postcard::from_bytes(bytes).ok()?;
+        let (token, zone) = (format!(".{authority}"), String::new());
+        Some((nonce, JoinRequest { via, token, wish: None, address, zone, release, rounds: 1 }))
+    }
 }
 
 /// Why a node does not join.
@@ -102,7 +130,12 @@ pub async fn join(
     }
     let (identity, shown) = enter(world, nonce, request).await?;
     let inner = world.clone();
-    world.blocking(move || keep(&inner, &mut folder, identity, shown.as_deref())).await?;
+    let record = JoinRecord::encode(nonce, request);
+    let write = move || {
+        keep(&inner, &mut folder, identity, shown.as_deref())?;
+        folder.write_join_record(&record)
+    };
+    world.blocking(write).await?;
     Ok(identity)
 }
 
@@ -256,6 +289,17 @@ pub(crate) struct Asked<'a> {
 }
 
 impl Group {
+    /// Repeats this node's join request, and returns the result. The cluster recognizes the nonce,
+    /// and adds no node. Returns `None` if the request is not recorded.
+    pub(crate) async fn repeat_join(&self) -> Option<Result<(), JoinError>> {
+        let (world, path) = (self.world.clone(), self.folder.lock().await.as_ref()?.path.clone());
+        let bytes =
+            self.world.blocking(move || read_join_record(world.disk(), &path)).await.ok()?;
+        let (nonce, request) = JoinRecord::decode(&bytes)?;
+        let secret = introduce(&self.world, &request.token).ok()?;
+        Some(ask(&self.world, nonce, secret, &request).await.map(drop))
+    }
+
     /// Has the cluster agree on whether a node may join.
     pub(crate) async fn take_in(self: &Arc<Self>, asked: Asked<'_>) -> ControlReply {
         let Some(cluster) = *self.cluster.borrow() else { return ControlReply::NotLeader };
@@ -341,5 +385,25 @@ impl Group {
         let (at, seed) = (self.world.wall(), self.world.id_seed());
         let proposal = Proposal::of_node(self.node, at, seed, command);
         self.propose_command(&proposal).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use node_base::{LEVELS, Release};
+    use proptest::prelude::{prop_assert_eq, proptest};
+
+    use super::{JoinRecord, JoinRequest};
+
+    proptest! {
+        #[test]
+        fn a_join_record_round_trips_without_the_secret(nonce: u128, address: String) {
+            let release = Release { version: "1".to_owned(), levels: LEVELS };
+            let (via, token, zone) = (vec![address.clone()], "secret.ca".to_owned(), String::new());
+            let request = JoinRequest { via, token, wish: None, address, zone, release, rounds: 1 };
+            let read = JoinRecord::decode(&JoinRecord::encode(nonce, &request));
+            let expected = Some((nonce, JoinRequest { token: ".ca".to_owned(), ..request }));
+            prop_assert_eq!(format!("{read:?}"), format!("{expected:?}"));
+        }
     }
 }

@@ -191,6 +191,10 @@ impl Starting {
     pub fn log(&self) -> String {
         self.server.as_ref().map(Server::log).unwrap_or_default()
     }
+
+    pub fn pid(&self) -> Option<u32> {
+        self.server.as_ref().map(Server::pid)
+    }
 }
 
 /// What a process says on standard error.

@@ -60,7 +60,8 @@ fn what_is_amiss_in_a_data_directory_is_told() {
     // After a crash all is sound as well, though the tables may be behind the log.
     let crashed = server.kill();
     let sound = check(&node, true);
-    assert_eq!(sound.code, Some(0), "{} {}", sound.output, sound.errors);
+    let code = if sound.json()["drives"].is_null() { 8 } else { 0 };
+    assert_eq!(sound.code, Some(code), "{} {}", sound.output, sound.errors);
     assert_eq!(crashed.ready().stop(), Some(0));
     for deep in [false, true] {
         let sound = check(&node, deep);
@@ -111,6 +112,8 @@ fn what_is_on_a_drive_that_was_not_named_is_not_called_lost() {
     let one = check(&folders[0], false);
     assert_eq!(one.code, Some(4), "{} {}", one.output, one.errors);
     assert!(one.errors.contains("which the node used before"), "{}", one.errors);
+    let partial = Start::at(&folders[0]).form(&["check", "--without-drives"]);
+    assert!(partial.code == Some(8) && partial.errors.contains("2 missing drives"), "{partial:?}");
     let mistyped = home.path().join("drive");
     let mut more = start;
     more.data_dirs.push(mistyped.clone());

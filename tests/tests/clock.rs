@@ -6,13 +6,11 @@ use std::process::Command;
 
 use node_base::{Duration, Timestamp};
 use serde_json::{Value, json};
-use tests::{Api, Client, PATIENCE, Ran, Server, Start, sign_in, wait};
+use tests::{Api, Bench, Client, PATIENCE, Ran, Server, Start, sign_in, wait};
 
 use crate::cluster::succeeded;
 
-/// Starts a node with a setting of libfaketime, such as `+365d`.
-pub(crate) fn start_at(data: &Path, time: &str) -> Server {
-    let mut start = Start::at(data).without_search();
+fn with_clock(mut start: Start, time: &str) -> Start {
     let variables = [
         ("LD_PRELOAD", "/usr/$LIB/faketime/libfaketimeMT.so.1"),
         ("FAKETIME", time),
@@ -20,12 +18,39 @@ pub(crate) fn start_at(data: &Path, time: &str) -> Server {
         ("SCAIDRIVE_UPKEEP_ROUND_MS", "100"),
     ];
     start.environment.extend(variables.map(|(name, value)| (name.to_owned(), value.to_owned())));
-    let server = start.ready();
-    // libfaketime cannot remove these when the server is killed.
-    for name in ["faketime_shm", "sem.faketime_sem"] {
-        let _ = fs::remove_file(format!("/dev/shm/{name}_{}", server.pid()));
-    }
+    start
+}
+
+/// Starts a node with a setting of libfaketime, such as `+365d`.
+pub(crate) fn start_at(data: &Path, time: &str) -> Server {
+    let server = with_clock(Start::at(data).without_search(), time).ready();
+    remove_faketime_files(server.pid());
     server
+}
+
+/// libfaketime cannot remove these when the server is killed.
+fn remove_faketime_files(pid: u32) {
+    for name in ["faketime_shm", "sem.faketime_sem"] {
+        let _ = fs::remove_file(format!("/dev/shm/{name}_{pid}"));
+    }
+}
+
+#[test]
+fn a_wrong_clock_is_named_in_the_status_and_in_its_nodes_log() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let mut bench = Bench::form(home.path(), 3, false);
+    for (time, relation) in [("+2h", "is ahead of"), ("-2h", ""), ("-45m", "is 45 minutes behind")]
+    {
+        bench.stop(2);
+        let wrong = with_clock(bench.members[2].start.clone(), time).begin();
+        wait("the node logs it", || wrong.log().contains("this node's clock"));
+        wrong.pid().into_iter().for_each(remove_faketime_files);
+        let message = format!("the clock of node 3 {relation}");
+        wait(&message, || bench.server(0).problem("clock").is_some_and(|it| it.contains(&message)));
+        drop(wrong);
+        bench.start(2);
+        wait("the problem ends", || bench.server(0).problem("clock").is_none());
+    }
 }
 
 /// Returns the cause of the problem with the clock that `status` reports, or an empty one.

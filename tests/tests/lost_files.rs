@@ -34,8 +34,9 @@ fn first_pack(home: &Path) -> PathBuf {
 }
 
 fn lost_paths(server: &Server) -> Vec<Value> {
-    let list: Value =
-        serde_json::from_str(&server.command(&["lost-files", "--json"])).expect("JSON");
+    let ran = server.try_command(&["lost-files", "--json"]);
+    let list = ran.json();
+    assert_eq!(ran.code, Some(if list["is_check_pending"] == true { 8 } else { 0 }), "{ran:?}");
     list["files"].as_array().expect("a list").iter().map(|file| file["path"].clone()).collect()
 }
 
@@ -88,6 +89,56 @@ fn a_node_whose_only_drive_was_replaced_is_never_healthy() {
     let server = start.ready();
     let summary = server.status()["health"]["summary"].to_string();
     assert!(summary.contains("unreadable") && !is_healthy(&server), "{summary}");
+}
+
+#[test]
+fn no_command_reassures_after_two_of_three_drives_were_replaced() {
+    let home = tempfile::tempdir().unwrap();
+    let data_dirs = ["a", "b", "c"].map(|name| home.path().join(name)).to_vec();
+    let mut start = Start { data_dirs, ..Start::at(home.path()).without_search() };
+    let settings = [SHORT_ROUNDS, ("SCAIDRIVE_CHUNKS_CARE_SECONDS", "1")];
+    start.environment.extend(settings.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    let (server, backup) = (start.ready(), home.path().join("backup").display().to_string());
+    let mut ann = upload(&server);
+    server.command(&["backup", "--to", &backup]);
+    server.stop();
+    for drive in &start.data_dirs[1..] {
+        fs::remove_dir_all(drive.join("chunks")).unwrap();
+        fs::write(drive.join("replace-drive"), "").unwrap();
+    }
+    let server = start.ready();
+    let list = server.try_command(&["lost-files"]);
+    assert!(list.code == Some(8) || list.output.contains("/a.bin"), "{list:?}");
+    wait("the repair is complete", || {
+        server.try_command(&["backup", "repair", "--from", &backup]).code == Some(0)
+    });
+    ann.follow(&server, ANN);
+    assert_readable(&ann);
+}
+
+#[test]
+fn a_loss_is_logged_once_and_its_replaced_shard_fails_no_check() {
+    // In a shard's header, and in its body.
+    for offset in [40, 10_000] {
+        let home = tempfile::tempdir().unwrap();
+        let (data, backup) = (home.path().join("node"), home.path().join("backup"));
+        let ((start, server, _), backup) = (single_node(&data), backup.display().to_string());
+        server.command(&["backup", "--to", &backup]);
+        server.stop();
+        let mut content = fs::read(first_pack(&data)).unwrap();
+        content[offset] ^= 1;
+        fs::write(first_pack(&data), content).unwrap();
+        let server = start.ready();
+        for _ in 0..8 {
+            assert_eq!(server.try_command(&["scrub"]).code, Some(1));
+        }
+        server.command(&["backup", "repair", "--from", &backup]);
+        server.command(&["scrub"]);
+        let log = server.stop_and_read_log();
+        assert_eq!(log.matches("chunks are lost").count(), 1, "{log}");
+        let checked = start.form(&["check", "--deep"]);
+        assert_eq!(checked.code, Some(0), "{checked:?}");
+    }
 }
 
 #[test]
@@ -165,7 +216,10 @@ fn unreachable_nodes_are_no_loss_and_a_recovery_without_them_is_never_healthy() 
     bench.start(1);
     let scrub = bench.server(0).try_command(&["scrub", "--json"]);
     assert_eq!(scrub.json()["is_incomplete"], true, "{scrub:?}");
-    assert!(lost_paths(bench.server(0)).is_empty());
+    assert_eq!(scrub.code, Some(8), "{scrub:?}");
+    let list = bench.server(0).try_command(&["lost-files"]);
+    assert!(list.code == Some(8) && list.output.is_empty(), "{list:?}");
+    assert!(list.errors.contains("incomplete") && !list.errors.contains("No file"), "{list:?}");
     wait("another node names the missing pack", || {
         bench.server(0).status()["health"].to_string().contains("a pack file is missing")
     });

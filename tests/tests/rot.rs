@@ -33,7 +33,11 @@ fn flip(data_dir: &Path, seed: u64) {
 }
 
 fn scrub(server: &Server) -> Value {
-    serde_json::from_str(&server.command(&["scrub", "--json"])).expect("one document")
+    let ran = server.try_command(&["scrub", "--json"]);
+    let report = ran.json();
+    let is_complete = report["is_incomplete"] == false && report["postponed_chunks"] == 0;
+    assert_eq!(ran.code, Some(if is_complete { 0 } else { 8 }), "{ran:?}");
+    report
 }
 
 #[test]

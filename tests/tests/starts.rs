@@ -205,3 +205,17 @@ fn a_node_without_search_shuts_down_cleanly() {
     let log = Start::at(home.path()).without_search().ready().stop_and_read_log();
     assert!(!log.contains("still running at shutdown"), "{log}");
 }
+
+#[test]
+fn a_node_that_was_removed_before_its_first_start_exits() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let [first, second] = [1, 2].map(|number| crate::cluster::node(home.path(), number));
+    let server = first.ready();
+    let joined = crate::cluster::join(&second, &first, server.command(&["join-token"]).trim());
+    assert_eq!(joined.code, Some(0), "{joined:?}");
+    server.command(&["remove", "2", "--force"]);
+    let Some(Err((code, log))) = second.begin().within(tests::PATIENCE) else {
+        panic!("the node keeps running");
+    };
+    assert!(code == Some(1) && log.contains("removed from the cluster"), "{log}");
+}

@@ -15,7 +15,8 @@ pub struct ScrubProgress {
     /// `left_bytes` stays above zero until the content check has ended too.
     pub drives: Scrubbed,
     pub checked_chunks: u64,
-    /// Whether the content check ended early, because a node or drive does not respond.
+    /// Whether a drive was not read or the content check ended early, because a node or drive does
+    /// not respond.
     pub is_incomplete: bool,
 }
 
@@ -51,7 +52,9 @@ impl Ops {
         if progress != Progress::More {
             *current = None;
         }
-        ScrubProgress { drives, checked_chunks, is_incomplete: progress == Progress::Blocked }
+        let is_incomplete =
+            progress == Progress::Blocked || !self.store.missing_drives().is_empty();
+        ScrubProgress { drives, checked_chunks, is_incomplete }
     }
 
     /// The request is replicated, so the leader completes a check that is blocked or interrupted.

@@ -6,7 +6,7 @@
 //! SHA-256 wherever enough of it lies here. An encrypted chunk is checked by the digest of its
 //! envelope, which needs no key.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -27,6 +27,8 @@ use crate::drive::{Drive, Held, ReadError, pack_path};
 const PAGE: usize = 256;
 /// Chunks that are named, of those that are not what they should be.
 const NAMED_MAX: usize = 10;
+/// Corrupt shards, and chunks, that can be discounted. Further ones always count as damage.
+const DISCOUNTED_MAX: usize = 1_000_000;
 
 /// What was found on a drive.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -52,9 +54,39 @@ pub struct StoreCheck {
     /// Those of them that came out wrong, and the first of their names.
     pub wrong_chunks: u64,
     pub named: Vec<ChunkKey>,
+    /// Corrupt shards that [`Self::discount_unreferenced`] has taken out of the other counts.
+    pub discounted_shards: u64,
+    /// The damage that is not known to be referenced. Shards are listed by their drive's position.
+    unreferenced_shards: BTreeMap<(usize, Print), CorruptPart>,
+    unreferenced_chunks: BTreeSet<ChunkKey>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum CorruptPart {
+    Header { is_trashed: bool },
+    Body,
 }
 
 impl StoreCheck {
+    /// Stops counting the damage of chunks that were not passed to [`Store::mark_referenced`], such
+    /// as the copy that a repair has replaced.
+    pub fn discount_unreferenced(&mut self) {
+        for ((at, _), part) in std::mem::take(&mut self.unreferenced_shards) {
+            let drive = &mut self.drives[at];
+            drive.rotten_shards -= 1;
+            self.discounted_shards += 1;
+            if let CorruptPart::Header { is_trashed } = part {
+                // The scan of the pack file has skipped it, while the index has its place and any
+                // trash mark.
+                let differences = 1 + u64::from(is_trashed);
+                drive.misindexed_shards = drive.misindexed_shards.saturating_sub(differences);
+            }
+        }
+        let chunks = std::mem::take(&mut self.unreferenced_chunks);
+        self.wrong_chunks -= chunks.len() as u64;
+        self.named.retain(|key| !chunks.contains(key));
+    }
+
     /// Whether nothing is amiss.
     pub fn is_sound(&self) -> bool {
         let is_sound = |drive: &DriveCheck| {
@@ -83,7 +115,14 @@ impl Store {
                 done += page.shards;
                 found.shards += page.shards;
                 found.bytes += page.bytes;
-                found.rotten_shards += page.rotten;
+                found.rotten_shards += page.corrupt.len() as u64;
+                if report.unreferenced_shards.len() + report.unreferenced_chunks.len()
+                    < DISCOUNTED_MAX
+                {
+                    let shards = page.corrupt.iter().map(|(print, part)| ((at, *print), *part));
+                    report.unreferenced_shards.extend(shards);
+                    report.unreferenced_chunks.extend(&page.wrong);
+                }
                 report.whole_chunks += page.whole_chunks;
                 report.wrong_chunks += page.wrong.len() as u64;
                 let room = NAMED_MAX.saturating_sub(report.named.len());
@@ -93,6 +132,18 @@ impl Store {
             report.drives.push(found);
         }
         report
+    }
+
+    /// Keeps the damage of these chunks from being discounted.
+    pub fn mark_referenced(&self, check: &mut StoreCheck, keys: &[ChunkKey]) {
+        for key in keys {
+            check.unreferenced_chunks.remove(key);
+            for (at, drive) in self.0.drives.iter().enumerate() {
+                for shard in drive.find(key) {
+                    check.unreferenced_shards.remove(&(at, shard.print));
+                }
+            }
+        }
     }
 
     /// Whether this node's drives alone have enough of a chunk to read it, by their indexes.
@@ -114,7 +165,7 @@ struct Page {
     last: Print,
     shards: u64,
     bytes: u64,
-    rotten: u64,
+    corrupt: Vec<(Print, CorruptPart)>,
     whole_chunks: u64,
     wrong: Vec<ChunkKey>,
 }
@@ -163,7 +214,7 @@ impl Inner {
             last,
             shards: held.len() as u64,
             bytes,
-            rotten: 0,
+            corrupt: Vec::new(),
             whole_chunks: 0,
             wrong: Vec::new(),
         };
@@ -173,7 +224,8 @@ impl Inner {
                 Ok(header) if deep => {
                     match super::read::read_checked(drive, &held) {
                         Err(ReadError::Removed) => continue,
-                        read => page.rotten += u64::from(read.is_err()),
+                        Err(_) => page.corrupt.push((held.print, CorruptPart::Body)),
+                        Ok(_) => {}
                     }
                     if self.is_first(at, &held, &header.key) {
                         keys.insert((header.key, header.is_encrypted));
@@ -182,7 +234,8 @@ impl Inner {
                 Ok(_) | Err(ReadError::Removed) => {}
                 Err(ReadError::Rotten | ReadError::Io(_)) => {
                     drive.mark_rotten(held.print, held.slot);
-                    page.rotten += 1;
+                    let is_trashed = drive.with_index(|index| index.trashed(held.print).is_some());
+                    page.corrupt.push((held.print, CorruptPart::Header { is_trashed }));
                 }
             }
         }

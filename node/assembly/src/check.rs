@@ -73,11 +73,13 @@ impl Found {
 
     /// Whether the log has what the tables have not applied, as after a crash.
     pub fn is_behind(&self) -> bool {
-        let (Ok(log), Ok(tables)) = (&self.agreement.log, &self.agreement.tables) else {
-            return false;
-        };
-        log.last > tables.applied
+        is_behind(&self.agreement) == Some(true)
     }
+}
+
+/// Returns `None` if the log or the tables cannot be read.
+fn is_behind(checked: &Checked) -> Option<bool> {
+    Some(checked.log.as_ref().ok()?.last > checked.tables.as_ref().ok()?.applied)
 }
 
 /// Looks through the data directories of `settings`; deep, every byte of them. `levels` are those
@@ -113,7 +115,12 @@ async fn check_directories(
     if let Some(cluster) = cluster {
         match open_store(world, settings, node, cluster.id, &cluster.cursor_key).await {
             Ok(store) => {
-                drives = Some(Ok(store.check(deep, progress).await));
+                let mut found = store.check(deep, progress).await;
+                // Entries that are not applied yet may reference further chunks.
+                if !found.is_sound() && is_behind(&agreement) == Some(false) {
+                    discount_unreferenced(&mut agreement, &store, &mut found).await;
+                }
+                drives = Some(Ok(found));
                 chunks = look_up(&mut agreement, &store).await.unwrap_or_default();
                 if deep {
                     stray_shards = count_stray_shards(&mut agreement, &store).await;
@@ -123,6 +130,16 @@ async fn check_directories(
         }
     }
     Ok(Found { node, agreement, drifts, drives, chunks, stray_rows, stray_shards })
+}
+
+/// Discounts nothing unless every chunk record can be read.
+async fn discount_unreferenced(checked: &mut Checked, store: &Store, found: &mut StoreCheck) {
+    let mut after = None;
+    while let Ok(Some(keys)) = checked.read(move |tables| some_chunks(tables, after)).await {
+        let Some(last) = keys.last() else { return found.discount_unreferenced() };
+        after = Some((last.tenant, last.hash));
+        store.mark_referenced(found, &keys);
+    }
 }
 
 async fn count_stray_shards(

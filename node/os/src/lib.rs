@@ -14,6 +14,8 @@ mod cause;
 mod client_only;
 mod clock;
 #[cfg(unix)]
+mod clock_skew;
+#[cfg(unix)]
 mod disk;
 mod fetch;
 #[cfg(unix)]
@@ -39,6 +41,8 @@ mod world;
 
 #[cfg(windows)]
 pub use client_only::RealWorld;
+#[cfg(unix)]
+pub use clock_skew::{ClockSkew, PeerClocks};
 pub use listen::{Bound, ListenError, Listener, bind, is_taken, listen, pause};
 pub use runtime::{idle_blocking_threads, runtime};
 #[cfg(unix)]

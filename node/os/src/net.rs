@@ -17,6 +17,7 @@ use node_world::{BoxFuture, Class, Credentials, Handler, Net, NetError, Peer, Re
 use tokio::sync::oneshot;
 
 use crate::arrivals::Arrivals;
+use crate::clock_skew::PeerClocks;
 use crate::grpc;
 use crate::listen::Listener;
 use crate::quic::{self, Quic};
@@ -147,6 +148,7 @@ pub(crate) struct RealNet {
     shared: Arc<Shared>,
     channels: Arc<grpc::Channels>,
     quic: Option<Arc<Quic>>,
+    pub(crate) clocks: Arc<PeerClocks>,
     _serving: Option<oneshot::Sender<()>>,
 }
 
@@ -169,7 +171,7 @@ impl RealNet {
             quic = Some(quic::start(&shared, socket)?);
             serving = Some(grpc::serve(&shared, listener));
         }
-        Ok(Self { shared, channels, quic, _serving: serving })
+        Ok(Self { shared, channels, quic, clocks: Arc::new(PeerClocks::new()), _serving: serving })
     }
 }
 
@@ -182,6 +184,7 @@ impl Net for RealNet {
         limit: Duration,
     ) -> BoxFuture<Result<Bytes, NetError>> {
         let (channels, quic) = (Arc::clone(&self.channels), self.quic.clone());
+        let (clocks, peer) = (Arc::clone(&self.clocks), to.node);
         Box::pin(async move {
             check_size(request.iter().map(Bytes::len).sum())?;
             let answer = async {
@@ -198,7 +201,9 @@ impl Net for RealNet {
                     },
                 }
             };
-            within(limit, answer).await.unwrap_or(Err(NetError::Elapsed))
+            let result = within(limit, answer).await.unwrap_or(Err(NetError::Elapsed));
+            clocks.record_call(peer, result.as_ref().err());
+            result
         })
     }
 

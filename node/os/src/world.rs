@@ -1,12 +1,14 @@
 //! Putting the real world together.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use node_base::NodeId;
 use node_world::{Parts, World};
 use tokio::runtime::Handle;
 
 use crate::clock::{RealClock, RealEntropy};
+use crate::clock_skew::PeerClocks;
 use crate::disk::RealDisk;
 use crate::fetch::RealFetch;
 use crate::listen::{ListenError, listen_both};
@@ -18,6 +20,7 @@ pub struct RealWorld {
     pub world: World,
     /// The bound address, with the port that was given for port 0.
     pub address: SocketAddr,
+    pub peer_clocks: Arc<PeerClocks>,
 }
 
 impl RealWorld {
@@ -44,7 +47,8 @@ impl RealWorld {
         let (listener, socket) = listen_both(address)?;
         let bound = listener.address().map_err(failed)?;
         let net = RealNet::start(node, Some((listener, socket))).map_err(failed)?;
-        Ok(Self { world: assemble(runtime, net), address: bound })
+        let peer_clocks = Arc::clone(&net.clocks);
+        Ok(Self { world: assemble(runtime, net), address: bound, peer_clocks })
     }
 }
 

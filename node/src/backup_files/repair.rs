@@ -17,7 +17,7 @@ use crate::backup_restore::follow;
 use crate::cluster::runtime;
 use crate::lost_files;
 use crate::outcome::{Exit, Failure, warn};
-use crate::output::{count, note, print_json, print_line, printable};
+use crate::output::{count, print_json, print_line, printable};
 use crate::progress::Progress;
 use crate::runtime::block_on;
 use crate::socket::At;
@@ -38,19 +38,13 @@ pub(super) fn run(args: &RepairArgs) -> Result<(), Failure> {
     let (at, source, runtime) = (&args.at, args.source.source()?, runtime()?);
     block_on(&runtime, async {
         let world = RealWorld::offline(runtime.handle(), FIRST_NODE);
-        let (started, mut before) = (world.now(), lost_files::fetch(at, None).await?);
-        if before.is_check_pending {
-            note("Waiting for the check of all content.");
-        }
-        while before.is_check_pending && world.now().since(started) < CHECK_WAIT {
-            world.sleep(CHECK_POLL).await;
-            before = lost_files::fetch(at, None).await?;
-        }
+        let before = Box::pin(lost_files::fetch(&world, at, None, CHECK_WAIT)).await?;
         let chunks = match &source {
             Some(source) => Box::pin(from_source(&world, at, source, before.lost_chunks)).await?,
             None => Box::pin(from_schedule(&world, at, before.lost_chunks)).await?,
         };
-        let after = lost_files::fetch(at, None).await?;
+        let wait = if before.is_check_pending { Duration::ZERO } else { CHECK_WAIT };
+        let after = Box::pin(lost_files::fetch(&world, at, None, wait)).await?;
         if chunks > 0 {
             Box::pin(wait_for_status(&world, at, after.lost_chunks)).await;
         }
@@ -126,7 +120,7 @@ fn report(
             "lost_files": after.files,
             "is_check_pending": after.is_check_pending,
         }))?;
-    } else if repaired + chunks + left == 0 {
+    } else if repaired + chunks + left == 0 && !after.is_check_pending {
         print_line("No file is known to be lost.")?;
         print_line(&format!("To check all content, run: scaidrived scrub{flags}"))?;
     } else {
@@ -137,9 +131,7 @@ fn report(
         }
     }
     if after.is_check_pending || (before.is_check_pending && left > 0) {
-        let hint = format!("run `scaidrived status --wait{flags}`, then repair again");
-        let message = "the check of all content had not finished, so more files may be lost";
-        return Err(Failure::new(Exit::Incomplete, message).hint(hint));
+        return Err(lost_files::incomplete_list(at));
     }
     if left > 0 {
         let message =

@@ -122,7 +122,9 @@ impl Scene {
 
     /// Recounts everything (P4).
     fn check_counters(self) {
-        let checked = self.server.kill().form(&["check", "--deep"]);
+        let start = self.server.kill();
+        assert_eq!(start.ready().stop(), Some(0));
+        let checked = start.form(&["check", "--deep"]);
         assert_eq!(checked.code, Some(0), "{checked:?}");
     }
 }

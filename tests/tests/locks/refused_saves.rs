@@ -101,7 +101,9 @@ impl Office {
     }
 
     fn check_counters(self) {
-        let checked = self.server.kill().form(&["check"]);
+        let start = self.server.kill();
+        assert_eq!(start.ready().stop(), Some(0));
+        let checked = start.form(&["check"]);
         assert_eq!(checked.code, Some(0), "{checked:?}");
     }
 }

@@ -4,6 +4,7 @@ mod bad_input;
 mod containers;
 mod encryption;
 mod filters_and_waits;
+mod full_drive;
 mod office_and_media;
 mod permissions;
 pub(crate) mod provider;

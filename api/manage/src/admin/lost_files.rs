@@ -28,14 +28,14 @@ pub(crate) async fn list(
             return Err(ApiError::new(ErrorCode::NotFound, message));
         }
     }
-    // Read first, so that a list without a pending check includes all that the check found.
+    let is_check_pending = state.ops.losses().is_list_incomplete().await?;
     let totals = state.ops.cluster().cluster_summary().await?.collecting;
     let page = state.ops.losses().files(tenant, after, limit as usize).await?;
     Ok(Json(LostFileList {
         files: page.files.into_iter().map(present).collect(),
         next_cursor: page.next.map(|cursor| cursor.to_string()),
         lost_chunks: totals.lost,
-        is_check_pending: totals.is_check_pending,
+        is_check_pending,
     }))
 }
 

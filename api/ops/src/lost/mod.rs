@@ -23,12 +23,16 @@ use raft_meta::table::cluster::{Nodes, Seat};
 use raft_meta::table::conflict::Conflicts;
 use raft_meta::table::item::{Content, Versions};
 use raft_meta::{Reader, TableError, command, table};
+use tokio::sync::Mutex;
 
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::problems::ProblemKind;
 
 /// How long a failed read waits for its loss to be recorded. The background loop does the rest.
 const RECORD_WITHIN: Duration = Duration::from_secs(2);
+/// How long the list of lost files waits for this node's metadata to be current.
+const CATCH_UP_WITHIN: Duration = Duration::from_secs(2);
 
 /// The result of reading a chunk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -118,6 +122,29 @@ impl LossOps<'_> {
         self.ops
             .read_local(move |tables| lost::files(tables, Damage::Recorded, tenant, after, limit))
             .await
+    }
+
+    /// Returns whether content may be lost that [`Self::files`] does not list yet. Call it first,
+    /// so that a list that counts as complete includes all that the checks have found.
+    ///
+    /// # Errors
+    /// If the metadata cannot be read.
+    pub async fn is_list_incomplete(self) -> Result<bool, OpError> {
+        let ops = self.ops;
+        if ops.store.due_content_check().is_some()
+            || !ops.store.failed_reads(1).is_empty()
+            || ops.read_local(lost::pending_check).await?.is_some()
+        {
+            return Ok(true);
+        }
+        // No loss is recorded while a node does not respond.
+        let kinds = [ProblemKind::ContentUnchecked, ProblemKind::ReportMissing];
+        let problems = Box::pin(ops.problems().of_cluster()).await?;
+        if problems.iter().any(|problem| kinds.contains(&problem.kind)) {
+            return Ok(true);
+        }
+        let catch_up = Box::pin(ops.read_linearizable(lost::pending_check));
+        Ok(!matches!(ops.world.within(CATCH_UP_WITHIN, catch_up).await, Ok(Ok(None))))
     }
 
     /// Records the losses before the reader reports its failure, so that `status` agrees with it.
@@ -295,13 +322,29 @@ pub(crate) fn those(standings: &[(ChunkKey, Standing)], so: Standing) -> Vec<Chu
     standings.iter().filter(|(_, standing)| *standing == so).map(|(key, _)| *key).collect()
 }
 
-/// Says of those chunks whose bytes a record names that they are lost.
+/// Keeps a read, a scrub and a repair scan from all logging the same loss.
+#[derive(Default)]
+struct RecordingLock(Mutex<()>);
+
+/// Records and logs the loss of the referenced chunks, unless it is already recorded.
 pub(crate) async fn tell(ops: &Ops, standings: &[(ChunkKey, Standing)]) -> Result<(), OpError> {
     let lost = those(standings, Standing::Recorded);
-    let Some(first) = lost.first() else { return Ok(()) };
-    if plant::on(Bug::IgnoreLostChunk) {
+    if lost.is_empty() || plant::on(Bug::IgnoreLostChunk) {
         return Ok(());
     }
+    let _recording = ops.state::<RecordingLock>().0.lock().await;
+    // Every repair scan finds the same chunks again.
+    let unrecorded = move |tables: &dyn Reader| {
+        let mut keys = Vec::new();
+        for key in lost {
+            if table::get::<Lost>(tables, &(key.tenant, key.hash))? != Some(key.generation) {
+                keys.push(key);
+            }
+        }
+        Ok(keys)
+    };
+    let lost: Vec<ChunkKey> = ops.read_linearizable(unrecorded).await?;
+    let Some(first) = lost.first() else { return Ok(()) };
     state(ops, &lost, true).await?;
     tracing::error!(
         chunks = lost.len(),

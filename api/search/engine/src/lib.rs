@@ -12,6 +12,7 @@ mod engine;
 mod failures;
 mod file_text;
 mod follow;
+mod free_space;
 mod health;
 mod keywords;
 mod listing;

@@ -21,6 +21,7 @@ use crate::content::Contents;
 use crate::conversions::Conversions;
 use crate::engine::Engine;
 use crate::file_text;
+use crate::free_space;
 use crate::health;
 use crate::media::MediaThumbnails;
 use crate::ocr::Ocr;
@@ -50,6 +51,7 @@ struct Service {
 /// Enables embedding and starts search in the background. It ends when the node stops.
 pub fn start(parts: SearchParts) -> Arc<dyn Search> {
     let SearchParts { ops, settings, directory, providers, media_type_of } = parts;
+    free_space::protect_reserve(&ops);
     providers.enable(Embedders::new);
     let extractor = Extractor::of_this_program(Limits::default());
     let contents = Contents { ops: ops.clone(), extractor, extractions: Arc::default() };
@@ -275,6 +277,7 @@ impl Search for Service {
         Box::pin(async move {
             let mut found = health::problems(&self.shared, tenants).await?;
             found.extend(self.conversions.problem());
+            found.extend(free_space::problems());
             Ok(found)
         })
     }

@@ -13,7 +13,7 @@ use crate::error::{ExtractError, unavailable};
 use crate::parse::COMPOUND_FILE;
 use crate::pool::Extractor;
 use crate::sandbox;
-use crate::scratch::ScratchDirectory;
+use crate::scratch::{ScratchDirectory, check_space};
 
 /// The largest PDF that is kept.
 const PDF_BYTES_MAX: u64 = 64 << 20;
@@ -119,6 +119,7 @@ impl LibreOffice {
 
 #[expect(clippy::disallowed_methods, reason = "conversions exist only outside the simulator")]
 fn prepare(scratch: &Path, extension: &str, content: &[u8]) -> io::Result<ScratchDirectory> {
+    check_space(scratch, content.len())?;
     let directory = ScratchDirectory::create(scratch)?;
     let profile = directory.path().join("profile/user");
     fs::create_dir_all(&profile)?;

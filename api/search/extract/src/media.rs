@@ -17,7 +17,7 @@ use crate::format::Format;
 use crate::pool::Extractor;
 use crate::protocol::{Output, Task};
 use crate::sandbox;
-use crate::scratch::ScratchDirectory;
+use crate::scratch::{ScratchDirectory, check_space};
 use crate::thumbnail::{THUMBNAIL_SIZES, Thumbnail};
 
 /// The elapsed time for one file.
@@ -36,6 +36,19 @@ const ERRORS_BYTES_MAX: u64 = 4 << 10;
 /// The identifiers of an alpha plane in a HEIF file, and how far they are searched for.
 const ALPHA_MARKS: [&[u8]; 2] = [b"auxiliary:alpha", b"hevc:2015:auxid:1"];
 const HEADER_BYTES_MAX: usize = 64 << 10;
+
+/// The copy of a file that a decoder reads.
+struct InputCopy {
+    file: File,
+    scratch: PathBuf,
+}
+
+impl InputCopy {
+    fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
+        check_space(&self.scratch, bytes.len())?;
+        self.file.write_all_at(bytes, offset)
+    }
+}
 
 /// A program that decodes a family of files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -101,7 +114,7 @@ where
     }
 
     /// Copies a range to the same offset of a sparse file.
-    async fn copy(&self, mut range: Range<u64>, copy: &Arc<File>) -> Result<(), ExtractError> {
+    async fn copy(&self, mut range: Range<u64>, copy: &Arc<InputCopy>) -> Result<(), ExtractError> {
         while let Some(piece) = self.piece(range.clone()).await? {
             let (copy, offset) = (Arc::clone(copy), range.start);
             range.start += piece.len() as u64;
@@ -112,7 +125,7 @@ where
 
     /// Copies the first frames and the index of an MP4 or QuickTime file, wherever they are
     /// (ISO/IEC 14496-12, 4.2).
-    async fn copy_boxes(&self, copy: &Arc<File>) -> Result<(), ExtractError> {
+    async fn copy_boxes(&self, copy: &Arc<InputCopy>) -> Result<(), ExtractError> {
         let (mut start, mut has_index, mut has_frames) = (0_u64, false, false);
         for _ in 0..BOXES_MAX {
             let header = self.bytes(start..start.saturating_add(16)).await?;
@@ -235,12 +248,12 @@ impl MediaDecoder {
     }
 
     #[expect(clippy::disallowed_methods, reason = "decoders exist only outside the simulator")]
-    async fn prepare(&self) -> Result<(ScratchDirectory, Arc<File>), ExtractError> {
+    async fn prepare(&self) -> Result<(ScratchDirectory, Arc<InputCopy>), ExtractError> {
         let scratch = self.scratch.clone();
         blocking(move || {
             let directory = ScratchDirectory::create(&scratch)?;
-            let copy = File::create(directory.path().join("input"))?;
-            Ok((directory, Arc::new(copy)))
+            let file = File::create(directory.path().join("input"))?;
+            Ok((directory, Arc::new(InputCopy { file, scratch })))
         })
         .await
     }

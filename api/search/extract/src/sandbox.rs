@@ -9,6 +9,7 @@ use std::io::{self, Write};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{ExitStatus, Stdio};
+use std::time::Duration;
 
 use landlock::{
     ABI, Access, AccessFs, CompatLevel, Compatible, Ruleset, RulesetAttr, RulesetCreatedAttr,
@@ -21,6 +22,7 @@ use seccompiler::{
 };
 
 use crate::pool::Extractor;
+use crate::scratch::check_space;
 
 /// Holds the program and its arguments, one per line. It may write to the working directory.
 const COMMAND_VARIABLE: &str = "SCAIDRIVE_SANDBOX_COMMAND";
@@ -35,6 +37,8 @@ const LIMITS: [(Resource, u64); 4] = [
     (Resource::Fsize, 512 << 20),
     (Resource::Core, 0),
 ];
+/// How often free space is checked while a program runs.
+const SPACE_CHECK_EVERY: Duration = Duration::from_millis(50);
 const NICE: i32 = 5;
 /// Libraries, fonts, and the parts of LibreOffice that distributions move elsewhere.
 ///
@@ -73,7 +77,12 @@ pub(crate) async fn run(
         .stderr(std::fs::File::create(directory.join("errors"))?)
         .spawn()?;
     let _group = child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?)).map(ProcessGroup);
-    child.wait().await
+    loop {
+        check_space(directory, 0)?;
+        if let Ok(status) = tokio::time::timeout(SPACE_CHECK_EVERY, child.wait()).await {
+            return status;
+        }
+    }
 }
 
 /// Kills its processes when it is dropped.

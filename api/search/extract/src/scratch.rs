@@ -8,10 +8,19 @@ use std::io;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
 
+use api_search_types::reserve::{self, DiskWork};
 use rustix::fs::StatVfsMountFlags;
 use tempfile::TempDir;
 
 const PREFIX: &str = "scaidrive-preview-";
+
+/// The space that must stay free outside the reserve, for what a program writes between two checks.
+const HEADROOM_BYTES: u64 = 16 << 20;
+
+/// Fails if `bytes` more in a directory would come close to the reserve of its file system.
+pub(crate) fn check_space(directory: &Path, bytes: usize) -> io::Result<()> {
+    reserve::check(DiskWork::Preview, directory, bytes as u64 + HEADROOM_BYTES)
+}
 
 /// A private directory that is removed when this is dropped.
 pub(crate) struct ScratchDirectory {

@@ -1,6 +1,6 @@
 //! The failures of an index, classified by what the caller does next.
 
-use api_search_types::IndexError;
+use api_search_types::{IndexError, reserve};
 use tantivy::TantivyError;
 use tantivy::directory::error::{OpenReadError, OpenWriteError};
 
@@ -17,6 +17,7 @@ pub(crate) fn classify(error: TantivyError) -> IndexError {
         TantivyError::LockFailure(..)
         | TantivyError::ErrorInThread(_)
         | TantivyError::SystemError(_) => IndexError::Io(error.to_string()),
+        _ if reserve::is_rejection(&error) => IndexError::Io(error.to_string()),
         _ => IndexError::Corrupt(error.to_string()),
     }
 }

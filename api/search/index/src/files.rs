@@ -4,6 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use api_search_types::reserve::{self, DiskWork};
 use node_base::KeyFingerprint;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -71,6 +72,7 @@ pub(crate) fn save(
     if let Some(cipher) = cipher {
         bytes = cipher.seal(&[], &bytes);
     }
+    reserve::check(DiskWork::Indexing, path, bytes.len() as u64)?;
     let temporary = path.with_extension("tmp");
     fs::write(&temporary, bytes)?;
     rename(&temporary, path)

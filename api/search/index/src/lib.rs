@@ -15,7 +15,7 @@ mod vector;
 
 use roaring::RoaringBitmap;
 
-pub use api_search_types::{Highlight, IndexError, QUERY_BYTES_MAX};
+pub use api_search_types::{Highlight, IndexError, QUERY_BYTES_MAX, reserve};
 pub use cipher::IndexCipher;
 pub use error::Result;
 pub use files::encrypted_directory;

@@ -3,9 +3,11 @@
 use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::FileExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use api_search_types::reserve::{self, DiskWork};
 use node_base::crypto::SEAL_OVERHEAD;
+use roaring::RoaringBitmap;
 
 use crate::{IndexCipher, Result, files};
 
@@ -14,6 +16,9 @@ use crate::{IndexCipher, Result, files};
 #[derive(Debug)]
 pub struct TemporaryPages {
     file: File,
+    dir: PathBuf,
+    /// The pages that already take space.
+    written: RoaringBitmap,
     block: Vec<u8>,
     cipher: Option<IndexCipher>,
 }
@@ -24,7 +29,8 @@ impl TemporaryPages {
         let path = dir.join("pages.tmp");
         let file = files::open(&path)?;
         files::remove_file(&path)?;
-        Ok(Self { file, block: Vec::new(), cipher })
+        let (dir, written) = (dir.to_owned(), RoaringBitmap::new());
+        Ok(Self { file, dir, written, block: Vec::new(), cipher })
     }
 
     /// Stores a page. All pages must have the same size.
@@ -34,6 +40,10 @@ impl TemporaryPages {
         } else {
             page.clone_into(&mut self.block);
             self.block.extend(crc32c::crc32c(page).to_le_bytes());
+        }
+        if !self.written.contains(number) {
+            reserve::check(DiskWork::Indexing, &self.dir, self.block.len() as u64)?;
+            self.written.insert(number);
         }
         self.file.write_all_at(&self.block, self.offset(number))
     }

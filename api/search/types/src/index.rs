@@ -38,6 +38,7 @@ impl IndexError {
     /// Distinguishes damaged files from a failing disk.
     pub fn from_io(error: &io::Error) -> Self {
         match error.kind() {
+            _ if crate::reserve::is_rejection(error) => Self::Io(error.to_string()),
             ErrorKind::NotFound
             | ErrorKind::UnexpectedEof
             | ErrorKind::InvalidData

@@ -11,6 +11,7 @@ mod embed_error;
 mod embedding;
 mod index;
 pub mod preview;
+pub mod reserve;
 
 pub use config::{
     ApiKey, ConfigError, DEFAULT_MODEL, ENGLISH_MODEL, ProviderConfig, ProviderKind, Purpose,

@@ -55,6 +55,6 @@ pub struct LostFileList {
     pub next_cursor: Option<String>,
     /// Lost chunks in the entire cluster, counted up to 100000.
     pub lost_chunks: u64,
-    /// Whether a check of all content is still running, which may find more.
+    /// Whether the list may be incomplete: a check is still running, or waits for a node or drive.
     pub is_check_pending: bool,
 }

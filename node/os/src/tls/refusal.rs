@@ -36,6 +36,11 @@ pub(crate) enum Refused {
     Handshake,
     #[error("the peer does not trust this node and closed the connection")]
     NotBelieved,
+    #[error(
+        "the peer rejects the dates of this node's certificate: this node's clock or the peer's \
+         is wrong"
+    )]
+    OwnDates,
     #[error("too many TLS handshakes are pending, from this peer or in total")]
     Crowd,
     #[error(
@@ -83,7 +88,7 @@ impl Refused {
             Self::Removed => 8,
             Self::Clock(_) => 9,
             Self::Handshake => 10,
-            Self::NotBelieved => 11,
+            Self::NotBelieved | Self::OwnDates => 11,
             Self::Unreadable => 12,
             Self::Crowd => 13,
         }

@@ -9,7 +9,8 @@ use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, TrustAnchor, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{
-    CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, SignatureScheme,
+    AlertDescription, CertificateError, DigitallySignedStruct, DistinguishedName, Error,
+    OtherError, SignatureScheme,
 };
 use webpki::{EndEntityCert, KeyUsage};
 
@@ -21,7 +22,12 @@ fn algorithms() -> WebPkiSupportedAlgorithms {
 }
 
 fn tls_error(why: Refused) -> Error {
-    Error::InvalidCertificate(CertificateError::Other(OtherError(Arc::new(why))))
+    Error::InvalidCertificate(match why {
+        // These two send the alert `certificate_expired`, which points the peer to the clocks.
+        Refused::Expired => CertificateError::Expired,
+        Refused::NotYet => CertificateError::NotValidYet,
+        _ => CertificateError::Other(OtherError(Arc::new(why))),
+    })
 }
 
 /// The reason inside an error of TLS, where a verifier of ours gave it, or the other end's did.
@@ -30,6 +36,9 @@ pub(crate) fn reason(error: &Error) -> Refused {
         Error::InvalidCertificate(CertificateError::Other(OtherError(why))) => {
             why.downcast_ref().copied().unwrap_or(Refused::Stranger)
         }
+        Error::InvalidCertificate(CertificateError::Expired) => Refused::Expired,
+        Error::InvalidCertificate(CertificateError::NotValidYet) => Refused::NotYet,
+        Error::AlertReceived(AlertDescription::CertificateExpired) => Refused::OwnDates,
         Error::InvalidMessage(_) => Refused::NotTls,
         Error::NoCertificatesPresented => Refused::NoCertificate,
         Error::AlertReceived(_) => Refused::NotBelieved,

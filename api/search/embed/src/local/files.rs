@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use api_egress::header::{HeaderMap, LOCATION};
 use api_egress::{EgressClient, Method, RemainingBody, Request, Url};
+use api_search_types::reserve::{self, DiskWork};
 use api_search_types::{DEFAULT_MODEL, ENGLISH_MODEL, EmbedError};
 use ring::digest::{Context, SHA256};
 use tokio::io::AsyncWriteExt;
@@ -171,6 +172,7 @@ async fn download(url: &str, path: &Path, sha256: &'static str) -> DownloadResul
     let _ = tokio::fs::remove_file(path).await;
     let mut file = tokio::fs::File::create(path).await?;
     for _ in 0..DOWNLOAD_BYTES_MAX / PART_BYTES {
+        reserve::check(DiskWork::ModelDownload, path, part.len() as u64)?;
         file.write_all(&part).await?;
         let Some(body) = remaining else {
             file.flush().await?;

@@ -13,10 +13,11 @@ use node_base::crypto::SEAL_OVERHEAD;
 use tantivy::HasLen;
 use tantivy::directory::error::{DeleteError, LockError, OpenReadError, OpenWriteError};
 use tantivy::directory::{
-    AntiCallToken, Directory, DirectoryLock, FileHandle, Lock, MmapDirectory, OwnedBytes,
-    TerminatingWrite, WatchCallback, WatchHandle, WritePtr,
+    AntiCallToken, Directory, DirectoryLock, FileHandle, Lock, OwnedBytes, TerminatingWrite,
+    WatchCallback, WatchHandle, WritePtr,
 };
 
+use super::bounded::BoundedDirectory;
 use crate::IndexCipher;
 
 const BLOCK_BYTES: usize = 4 << 10;
@@ -24,14 +25,14 @@ const SEALED_BYTES: usize = BLOCK_BYTES + SEAL_OVERHEAD;
 
 #[derive(Clone, Debug)]
 pub(super) struct EncryptedDirectory {
-    inner: MmapDirectory,
+    inner: BoundedDirectory,
     cipher: IndexCipher,
     /// The decrypted term dictionaries. Tantivy reads them entirely, and again after every commit.
     dictionaries: Arc<Mutex<BTreeMap<PathBuf, Weak<OwnedBytes>>>>,
 }
 
 impl EncryptedDirectory {
-    pub(super) fn new(inner: MmapDirectory, cipher: IndexCipher) -> Self {
+    pub(super) fn new(inner: BoundedDirectory, cipher: IndexCipher) -> Self {
         Self { inner, cipher, dictionaries: Arc::default() }
     }
 

@@ -1,6 +1,7 @@
 //! The keyword index of one node: names and texts of all tenants, in tantivy.
 
 mod accumulator;
+mod bounded;
 mod clause;
 mod corpus;
 mod cursor;
@@ -31,7 +32,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use api_search_types::QUERY_BYTES_MAX;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use tantivy::directory::{Directory, MmapDirectory};
+use tantivy::directory::Directory;
 use tantivy::schema::Schema;
 use tantivy::{Index, IndexReader, IndexSettings, ReloadPolicy, TantivyDocument};
 
@@ -41,12 +42,13 @@ pub use snapshot::StoredRecord;
 
 use crate::error::classify;
 use crate::{IndexCipher, IndexError, Key, KeyFilter, Result, Tenant, check_key, files};
+use bounded::BoundedDirectory;
 use encrypted::EncryptedDirectory;
 use schema::{Fields, Kind};
 use snapshot::Snapshot;
 use tokenizer::StemTokenizer;
 use words::Split;
-use writer::Writer;
+use writer::{Merges, Writer};
 
 /// Increase this when existing documents become unreadable, so that nodes rebuild their indexes.
 const FORMAT_VERSION: u8 = 1;
@@ -67,8 +69,8 @@ impl KeywordIndex {
         files::create_dir(dir)?;
         guard(|| {
             let (fields, schema) = Fields::new();
-            let directory = MmapDirectory::open(dir).map_err(|error| classify(error.into()))?;
-            let sealed_files = cipher.is_some().then(|| directory.clone());
+            let directory = BoundedDirectory::open(dir).map_err(classify)?;
+            let merges = Merges { files: directory.clone(), is_encrypted: cipher.is_some() };
             let directory: Box<dyn Directory> = match cipher {
                 Some(cipher) => Box::new(EncryptedDirectory::new(directory, cipher)),
                 None => Box::new(directory),
@@ -84,7 +86,7 @@ impl KeywordIndex {
                 .tokenizers()
                 .register(schema::NAME_TOKENIZER, StemTokenizer::new(Split::Capitals));
             read_cursor(&index)?;
-            if sealed_files.is_none()
+            if !merges.is_encrypted
                 && let Some(path) = index.validate_checksum().map_err(classify)?.iter().next()
             {
                 return Err(IndexError::Corrupt(format!("{} fails its checksum", path.display())));
@@ -97,7 +99,7 @@ impl KeywordIndex {
                 .map_err(classify)?;
             let snapshot = Snapshot::load(reader.searcher(), fields, None)?;
             let ids = snapshot.segments().flat_map(|(_, info)| info.live_ids()).collect();
-            let writer = Mutex::new(Writer::open(&index, fields, ids, sealed_files)?);
+            let writer = Mutex::new(Writer::open(&index, fields, ids, merges)?);
             Ok(Self { index, fields, reader, writer, snapshot: Mutex::new(Arc::new(snapshot)) })
         })
     }

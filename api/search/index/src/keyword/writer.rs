@@ -4,7 +4,7 @@ use std::sync::mpsc::{self, Receiver, SyncSender};
 use std::time::Duration;
 
 use roaring::RoaringBitmap;
-use tantivy::directory::{Directory, MmapDirectory};
+use tantivy::directory::Directory;
 use tantivy::index::{SegmentComponent, SegmentId, SegmentMeta};
 use tantivy::indexer::{
     IndexWriterOptions, LogMergePolicy, MergeCandidate, MergePolicy, NoMergePolicy, UserOperation,
@@ -12,6 +12,7 @@ use tantivy::indexer::{
 use tantivy::schema::Value;
 use tantivy::{Document, Index, IndexWriter, TantivyDocument, Term};
 
+use super::bounded::BoundedDirectory;
 use super::schema::Fields;
 use crate::Result;
 use crate::error::classify;
@@ -48,14 +49,13 @@ impl Writer {
         index: &Index,
         fields: Fields,
         ids: RoaringBitmap,
-        sealed_files: Option<MmapDirectory>,
+        merges: Merges,
     ) -> Result<Self> {
         let options = IndexWriterOptions::builder()
             .memory_budget_per_thread(SEGMENT_BUFFER_BYTES)
             .num_merge_threads(1)
             .build();
         let inner = index.writer_with_options(options).map_err(classify)?;
-        let merges = Merges { sealed_files };
         inner.set_merge_policy(Box::new(merges.clone()));
         // A crash leaves files behind whose names the next commit may need.
         inner.garbage_collect_files().wait().map_err(classify)?;
@@ -138,22 +138,27 @@ impl Document for QueuedDocument {
 }
 
 /// [`BoundedMerges`], except for encrypted segments with much text and no deletions. Tantivy copies
-/// their text with one read, which would decrypt all of it into memory.
+/// their text with one read, which would decrypt all of it into memory. A merge that does not
+/// fit on the drive waits for a later commit.
 #[derive(Clone, Debug)]
-struct Merges {
-    sealed_files: Option<MmapDirectory>,
+pub(super) struct Merges {
+    pub(super) files: BoundedDirectory,
+    pub(super) is_encrypted: bool,
 }
 
 impl MergePolicy for Merges {
     fn compute_merge_candidates(&self, segments: &[SegmentMeta]) -> Vec<MergeCandidate> {
         let mut segments = segments.to_vec();
-        if let Some(files) = &self.sealed_files {
+        let files = &self.files;
+        if self.is_encrypted {
             segments.retain(|segment| {
                 let text = files.get_file_handle(&segment.relative_path(SegmentComponent::Store));
                 segment.has_deletes() || text.is_ok_and(|it| it.len() <= SEALED_TEXT_BYTES_MAX)
             });
         }
-        BoundedMerges.compute_merge_candidates(&segments)
+        let mut merges = BoundedMerges.compute_merge_candidates(&segments);
+        merges.retain(|ids| files.can_merge(segments.iter().filter(|it| ids.0.contains(&it.id()))));
+        merges
     }
 }
 

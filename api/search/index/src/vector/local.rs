@@ -15,6 +15,7 @@ use super::log::{Change, Content, Log};
 use super::quantized::{Candidate, Closest, QuantizedVectors};
 use super::{Stamp, VectorHit, VectorIndex, VectorStore};
 use super::{check_dimension, check_name, normalize, rank};
+use crate::reserve::{self, DiskWork};
 use crate::{IndexCipher, IndexError, Key, KeyFilter, Result, files};
 
 const LOG_FILE: &str = "vectors-1.log";
@@ -262,6 +263,7 @@ impl LocalIndex {
     /// Builds a log and graphs without tombstones beside the current ones, and switches to them.
     fn compact(&self, stop: &AtomicBool) -> Result<bool> {
         let old = read(&self.state).log.clone();
+        reserve::check(DiskWork::Merge, &self.dir, old.length())?;
         let path = self.dir.join(NEXT_LOG_FILE);
         let (log, table) = (old.create_like(&path)?, Table::new(self.dimension));
         let mut next = State { log, table, graphs: Vec::new() };
@@ -333,8 +335,14 @@ impl VectorIndex for LocalIndex {
             let table = &read(&self.state).table;
             4 * table.tombstones > table.owners.len()
         };
-        let changed =
-            if is_wasteful { self.compact(stop)? } else { self.build_graph(&self.state, stop) };
+        let changed = if is_wasteful {
+            let compacted = self.compact(stop);
+            // An unfinished copy would keep the space that the next attempt needs.
+            files::remove_file(&self.dir.join(NEXT_LOG_FILE))?;
+            compacted?
+        } else {
+            self.build_graph(&self.state, stop)
+        };
         if changed {
             let graphs = read(&self.state).graphs.clone();
             let graphs: Vec<&Graph> = graphs.iter().map(Arc::as_ref).collect();

@@ -6,6 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 
+use api_search_types::reserve::{self, DiskWork};
 use node_base::crypto::SEAL_OVERHEAD;
 
 use super::{PASSAGES_MAX, Stamp, normalize};
@@ -68,6 +69,7 @@ impl Change {
 #[derive(Clone)]
 pub(super) struct Log {
     file: Arc<File>,
+    dir: Arc<Path>,
     dimension: usize,
     length: u64,
     cipher: Option<IndexCipher>,
@@ -83,8 +85,9 @@ impl Log {
         mut apply: impl FnMut(&Change, u64),
     ) -> Result<Self> {
         let file = files::open(path)?;
+        let dir = path.parent().unwrap_or(path).into();
         let mut log =
-            Self { length: file.metadata()?.len(), file: Arc::new(file), dimension, cipher };
+            Self { length: file.metadata()?.len(), file: Arc::new(file), dir, dimension, cipher };
         let intact = log.replay(0, |change, offset| {
             apply(change, offset);
             Ok(())
@@ -202,6 +205,7 @@ impl Log {
                 start += size;
             }
         }
+        reserve::check(DiskWork::Indexing, &self.dir, bytes.len() as u64)?;
         self.file.write_all_at(&bytes, self.length)?;
         let offset = self.length + self.stored(HEADER_BYTES) as u64;
         self.length += bytes.len() as u64;

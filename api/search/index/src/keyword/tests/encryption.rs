@@ -3,10 +3,11 @@
 use std::io::Write;
 use std::path::Path;
 
-use tantivy::directory::{Directory, MmapDirectory, TerminatingWrite};
+use tantivy::directory::{Directory, TerminatingWrite};
 
 use super::{IndexError, KeywordIndex, TENANT, TempDir, check, fs, marked, plain, runner};
 use crate::IndexCipher;
+use crate::keyword::bounded::BoundedDirectory;
 use crate::keyword::encrypted::EncryptedDirectory;
 
 const MARKER: &str = "zqxjvkwmarker";
@@ -40,7 +41,7 @@ fn any_range_is_read_back_and_any_change_is_detected() {
     let cases = (1..4_usize, 0..3_usize, 0..20_000_usize, 0..20_000_usize);
     let verify = |(blocks, extra, a, b): (usize, usize, usize, usize)| {
         let (dir, name) = (TempDir::new().unwrap(), Path::new("a.store"));
-        let inner = MmapDirectory::open(dir.path()).unwrap();
+        let inner = BoundedDirectory::open(dir.path()).unwrap();
         let directory = EncryptedDirectory::new(inner, IndexCipher::for_tests(1).unwrap());
         let bytes: Vec<u8> = (1..blocks * 4_096 + extra).map(|at| (at % 251) as u8).collect();
         let mut file = directory.open_write(name).unwrap();

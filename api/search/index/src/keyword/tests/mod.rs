@@ -1,6 +1,7 @@
 #![expect(clippy::disallowed_methods, reason = "the tests damage the index's files")]
 
 mod encryption;
+mod full_drive;
 mod rules;
 mod upgrade;
 
