@@ -78,7 +78,7 @@ use crate::workload::PATIENCE;
 use facts::Facts;
 
 pub(crate) use raft::Watch;
-pub(crate) use redundancy::watch as watch_redundancy;
+pub(crate) use redundancy::{DESTROYED_CHUNK_BYTES, watch as watch_redundancy};
 pub(crate) use verdict::check as check_verdict;
 
 /// The trash is emptied after less, and no session lasts as long.

@@ -20,6 +20,9 @@ use crate::cluster::Cluster;
 use crate::fault::victim;
 use crate::run::Run;
 
+/// The backup workload destroys a chunk of this size on purpose.
+pub(crate) const DESTROYED_CHUNK_BYTES: u32 = 5_000;
+
 /// A shard's index, and the number of its node or drive.
 type Shard = (u8, u128);
 
@@ -87,8 +90,8 @@ async fn check(cluster: &Cluster, run: &Run, node: NodeId) -> Option<String> {
 }
 
 async fn committed(cluster: &Cluster, node: NodeId) -> Option<Vec<(ChunkKey, Chunk)>> {
-    let all =
-        |tables: &dyn Reader| chunk::some_sound(tables, None, usize::MAX, |it| it.references > 0);
+    let is_checked = |it: &Chunk| it.references > 0 && it.size != DESTROYED_CHUNK_BYTES;
+    let all = move |tables: &dyn Reader| chunk::some_sound(tables, None, usize::MAX, is_checked);
     let read =
         cluster.inspect(node, move |ops: Ops| async move { ops.read_linearizable(all).await });
     let chunks = Box::pin(read).await?.ok()?.chunks.into_iter();

@@ -13,6 +13,7 @@ use raft_meta::query::chunk;
 use serde_json::{Value, json};
 
 use super::{leader, poll, send};
+use crate::check::DESTROYED_CHUNK_BYTES;
 use crate::client::content::Piece;
 use crate::client::request::{Request, parts};
 use crate::workload::desk::Desk;
@@ -31,7 +32,7 @@ impl LostFile {
         let body = json!({"name": user.word("lost"), "share_type": "project", "owner_id": owner});
         let share = user.change(Method::POST, "/shares", &body).await.text("id")?;
         let items = json!([{"client_ref": "lost", "path": "lost.bin"}]);
-        let content = Piece { seed, size: 5_000 }.bytes();
+        let content = Piece { seed, size: DESTROYED_CHUNK_BYTES }.bytes();
         let chunk = (actor.client.person.tenant, sha256(&content));
         let fields = [
             ("items", "application/json", Bytes::from(items.to_string())),
@@ -43,8 +44,7 @@ impl LostFile {
         Some(Self { actor: actor.clone(), id, chunk })
     }
 
-    /// Deletes the chunk's shards from every node that responds. The loss is recorded first,
-    /// because the check of redundancy covers every chunk that is not recorded as lost.
+    /// Records the chunk as lost, and deletes its shards from every node that responds.
     pub(super) async fn destroy(&self) -> Option<()> {
         let (cluster, (tenant, hash)) = (&self.actor.client.cluster, self.chunk);
         let key = ChunkKey { tenant, hash, generation: self.state().await?.0 };
