@@ -7,7 +7,7 @@
 //! copy is taken up.
 //!
 //! Replaced shards stay in the trash while there is space. If a node is nearly full, re-encoding
-//! pauses until that node has freed them. Repair does not move shards that are about to be replaced.
+//! pauses until that node has freed them. Repair moves no shard that is about to be replaced.
 //!
 //! A node that is down stays in the layout until it is marked out. If its replacement joins in that
 //! time, the layout briefly asks for a wider profile. So while a node is down, a chunk is

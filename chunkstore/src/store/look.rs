@@ -91,8 +91,8 @@ impl Inner {
         looked
     }
 
-    /// Asks the other nodes about chunks with a shard that is not on its target. It skips nodes that
-    /// are away: where no shard belongs, silence means nothing.
+    /// Asks the other nodes about chunks with a shard that is not on its target. It skips nodes
+    /// that are away: where no shard belongs, silence means nothing.
     async fn look_further(self: &Arc<Self>, layout: &Layout, looked: &mut [Looked]) {
         let mut others = self.others();
         others.retain(|node| !self.is_away(*node));

@@ -3,6 +3,7 @@
 use api_http::error::ApiError;
 use api_http::extract::{bounds, invalid_query};
 use api_ops::meta::query::lost::{self, Cursor};
+use api_ops::problems::ProblemKind;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::lost_files::{LostFile, LostFileList, LostFilesQuery};
 use axum::Json;
@@ -28,7 +29,11 @@ pub(crate) async fn list(
             return Err(ApiError::new(ErrorCode::NotFound, message));
         }
     }
-    let is_check_pending = state.ops.losses().is_list_incomplete().await?;
+    // No loss is recorded while a node does not respond.
+    let kinds = [ProblemKind::ContentUnchecked, ProblemKind::ReportMissing];
+    let problems = Box::pin(state.ops.problems().of_cluster()).await?;
+    let is_check_pending = problems.iter().any(|problem| kinds.contains(&problem.kind))
+        || state.ops.losses().is_list_incomplete().await?;
     let totals = state.ops.cluster().cluster_summary().await?.collecting;
     let page = state.ops.losses().files(tenant, after, limit as usize).await?;
     Ok(Json(LostFileList {

@@ -27,7 +27,6 @@ use tokio::sync::Mutex;
 
 use crate::call::Ops;
 use crate::error::OpError;
-use crate::problems::ProblemKind;
 
 /// How long a failed read waits for its loss to be recorded. The background loop does the rest.
 const RECORD_WITHIN: Duration = Duration::from_secs(2);
@@ -124,7 +123,7 @@ impl LossOps<'_> {
             .await
     }
 
-    /// Returns whether content may be lost that [`Self::files`] does not list yet. Call it first,
+    /// Returns whether this node suspects a loss that [`Self::files`] does not list. Call it first,
     /// so that a list that counts as complete includes all that the checks have found.
     ///
     /// # Errors
@@ -135,12 +134,6 @@ impl LossOps<'_> {
             || !ops.store.failed_reads(1).is_empty()
             || ops.read_local(lost::pending_check).await?.is_some()
         {
-            return Ok(true);
-        }
-        // No loss is recorded while a node does not respond.
-        let kinds = [ProblemKind::ContentUnchecked, ProblemKind::ReportMissing];
-        let problems = Box::pin(ops.problems().of_cluster()).await?;
-        if problems.iter().any(|problem| kinds.contains(&problem.kind)) {
             return Ok(true);
         }
         let catch_up = Box::pin(ops.read_linearizable(lost::pending_check));

@@ -22,6 +22,7 @@ const STEPS: &[(&[Kind], &str)] = &[
     ),
     (&[Kind::KeyUnavailable], "Restore the key provider of {node}."),
     (&[Kind::NodeFull], "Add a drive to {node}, add a node, or delete files and empty the trash."),
+    (&[Kind::LowSpace], "Free space on {node}, or grow its drive. The work resumes by itself."),
     (&[Kind::DriveFailing], "Check the log of {node}, and replace the drive."),
     (
         &[Kind::DriveMissing],
