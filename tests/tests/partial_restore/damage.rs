@@ -310,3 +310,36 @@ fn a_backup_of_the_old_format_is_searched_extracted_and_used_for_a_repair() {
     let report = succeeded(&server.try_command(&["backup", "repair", "--from", &from, "--json"]));
     assert!(report["repaired_files"] != 0, "{report}");
 }
+
+/// P7.
+#[test]
+fn a_backup_from_before_a_rollback_revives_no_member() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let [early, late] = ["early", "late"].map(|it| home.path().join(it).display().to_string());
+    let server = Start::at(&home.path().join("old")).without_search().ready();
+    let users = USERS.map(|email| text(&Session::new(&server, email).get("/users/me")["id"]));
+    let admin = Session::new(&server, ADMIN);
+    let share = admin.runtime.block_on(admin.api.make_share());
+    for user in &users {
+        let member = json!({ "principal_type": "user", "principal_id": user, "role": "reader" });
+        admin.call("POST", &format!("/shares/{share}/members"), member);
+    }
+    server.command(&["backup", "--to", &early]);
+    // The restored cluster reuses the numbers of these audit events.
+    for number in 0..20 {
+        admin.call("POST", "/folders", json!({ "share_id": share, "name": number.to_string() }));
+    }
+    server.command(&["backup", "--to", &late]);
+    assert_eq!(server.stop(), Some(0));
+
+    let start = Start::at(&home.path().join("new")).without_search();
+    succeeded(&start.form(&["restore", "--from", &early]));
+    let server = start.ready();
+    let admin = Session::new(&server, ADMIN);
+    for suffix in [format!("/members/{}", users[2]).as_str(), "", "?permanent=true"] {
+        admin.call("DELETE", &format!("/shares/{share}{suffix}"), Value::Null);
+    }
+    let restore = server.try_command(&["backup", "restore", "Load", "--from", &late, "--json"]);
+    let share = text(&succeeded(&restore)["restored_share_id"]);
+    assert_eq!(admin.describe(&share, "0", &users)["masks"], json!([1, 1, 0]));
+}

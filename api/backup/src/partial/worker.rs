@@ -9,15 +9,16 @@ use api_ops::{ChunkHealth, OpError, Ops};
 use futures_util::future::BoxFuture;
 use node_base::plant::{self, Bug};
 use node_base::{Duration, Sha256, TenantId};
-use raft_meta::Refusal;
 use raft_meta::command::backup::PARTIAL_RESTORE_JOB;
 use raft_meta::command::partial_restore::{ACTIONS_MAX, Action, Batch, Origin, RestoreSource};
 use raft_meta::command::{JobReport, LeaseStatus, NewChunk};
 use raft_meta::outcome::Invalid;
 use raft_meta::query::partial_restore::{self as restores, plan, purged};
 use raft_meta::query::{self};
+use raft_meta::table::audit::Events;
 use raft_meta::table::item::ItemId;
 use raft_meta::table::partial_restore::{Cursor, Issue, Selection};
+use raft_meta::{Refusal, table};
 
 use super::tables::BackupTables;
 use crate::error::{RepositoryError, Result};
@@ -96,8 +97,7 @@ async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
     }
     let (selection, tenant) = (&state.selection, state.selection.tenant);
     let (mut number, mut cursor) = (state.batches, state.cursor);
-    let head = backup.query(|it| query::audit_log::head(it, tenant)).await?;
-    let mut history = purged::AccessHistory::new(head.count);
+    let mut history = Box::pin(access_history(ops, &mut backup, tenant)).await?;
     loop {
         let (mut batch, origins) = match cursor {
             None => (first_batch(ops, &mut backup, selection).await?, Vec::new()),
@@ -116,6 +116,18 @@ async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
             return Ok(());
         }
     }
+}
+
+async fn access_history(
+    ops: &Ops,
+    backup: &mut BackupTables,
+    tenant: TenantId,
+) -> Result<purged::AccessHistory> {
+    let count = backup.query(|it| query::audit_log::head(it, tenant)).await?.count;
+    let saved = backup.query(|it| table::get::<Events>(it, &(tenant, count))).await?;
+    let live = ops.read_linearizable(move |it| table::get::<Events>(it, &(tenant, count))).await?;
+    // A cluster that was restored from an earlier backup has other events under the same numbers.
+    Ok(purged::AccessHistory::new(if saved.is_some() && saved == live { count } else { 0 }))
 }
 
 /// Returns the ids of the purged originals. If there are any, it brings `history` up to date.
