@@ -32,11 +32,15 @@ struct Download {
 pub(super) fn measure(place: &Place<'_>) -> Result<Vec<Row>, Failure> {
     let file = place.scratch.join("large.bin");
     data::file(&file, place.sizes.large, 61)?;
-    place.medians(|place| compare(place, &file))
+    let other = place.scratch.join("other.bin");
+    data::file(&other, place.sizes.large, 62)?;
+    place.medians(|place| compare(place, &file, &other))
 }
 
-fn compare(place: &Place<'_>, file: &Path) -> Result<Vec<Row>, Failure> {
-    let (ours, on_disk) = measure_ours(place, file)?;
+fn compare(place: &Place<'_>, file: &Path, other: &Path) -> Result<Vec<Row>, Failure> {
+    let cluster = Cluster::form(place)?;
+    let (ours, on_disk) = measure_ours(place, &cluster, file)?;
+    let degraded = upload_without_one_node(cluster, other)?;
     let none = Figure::Unknown;
     let down = Download { took: none, anonymous: none, proportional: none };
     let unknown = Figures { up: none, down, again: none };
@@ -48,6 +52,7 @@ fn compare(place: &Place<'_>, file: &Path) -> Result<Vec<Row>, Failure> {
     let (down, peer_down) = (ours.down, peer.down);
     Ok(vec![
         Row::versus("cluster-upload", ours.up, peer.up, against, 3.0),
+        Row::reported("cluster-upload-degraded", degraded, "the same size with one node down"),
         Row::at_most(
             "cluster-download",
             down.took,
@@ -70,8 +75,11 @@ fn compare(place: &Place<'_>, file: &Path) -> Result<Vec<Row>, Failure> {
 }
 
 /// Also returns the bytes that the file takes on the drives.
-fn measure_ours(place: &Place<'_>, file: &Path) -> Result<(Figures, u64), Failure> {
-    let cluster = Cluster::form(place)?;
+fn measure_ours(
+    place: &Place<'_>,
+    cluster: &Cluster,
+    file: &Path,
+) -> Result<(Figures, u64), Failure> {
     let client = cluster.client("client");
     let remote = format!("{}:/large.bin", client.share()?);
     let before = cluster.bytes_on_disk()?;
@@ -88,6 +96,16 @@ fn measure_ours(place: &Place<'_>, file: &Path) -> Result<(Figures, u64), Failur
         time(|| cluster.connect(1)?[0].discard_by_curl(&path, place.sizes.large))
     })?;
     Ok((Figures { up, down, again }, on_disk))
+}
+
+/// The time includes the writer's detection of the failure.
+fn upload_without_one_node(mut cluster: Cluster, file: &Path) -> Result<Figure, Failure> {
+    drop(cluster.nodes.pop());
+    let client = cluster.client("degraded");
+    let remote = format!("{}:/other.bin", client.share()?);
+    data::warm(file)?;
+    let put = || client.transfer(&["put", &file.to_string_lossy(), &remote]);
+    Ok(observe("ours up, one node down", &cluster.pids(), put)?.took)
 }
 
 fn measure_garage(place: &Place<'_>, garage: &Garage, file: &Path) -> Result<Figures, Failure> {
