@@ -18,7 +18,7 @@ pub struct Settings {
     /// This node and the zone it is in, as its drives appear in the cluster map.
     pub node: NodeId,
     pub zone: String,
-    /// A pack file is closed at about this size, or at that of the reserve where that is less.
+    /// A pack file is closed at about this size, or at half of the reserve if that is less.
     pub pack_bytes: u64,
     /// What is kept free on each drive, so that deleting and compacting go on when it is full. At
     /// most a fiftieth of the drive is kept.
@@ -37,7 +37,7 @@ impl Default for Settings {
             node: NodeId(1),
             zone: "default".to_owned(),
             pack_bytes: 1 << 30,
-            reserve_bytes: 1 << 30,
+            reserve_bytes: node_world::Space::RESERVE_BYTES,
             in_flight_bytes: 64 << 20,
             care_interval: Duration::from_secs(60),
         }

@@ -373,8 +373,8 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
             cluster::join(&node.settings()?, &args, &node.typed(), node.json)
         }
         Command::JoinToken(args) => cluster::join_token(&args),
-        Command::Promote(args) => cluster::promote(&args),
-        Command::Demote(args) => cluster::demote(&args),
+        Command::Promote(args) => cluster::promote(args),
+        Command::Demote(args) => cluster::demote(args),
         Command::Encryption(command) => crate::encryption::run(command),
         Command::Certificate(command) => crate::acme::run(command),
         Command::Resume(args) => crate::resume::run(&args),

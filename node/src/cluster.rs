@@ -55,6 +55,9 @@ pub(crate) struct JoinTokenArgs {
 pub(crate) struct NodeArgs {
     /// The node's number, as `status` shows it
     node: u64,
+    /// Accept a lower failure tolerance without asking
+    #[arg(long)]
+    yes: bool,
     #[command(flatten)]
     at: At,
 }
@@ -278,14 +281,30 @@ fn done(at: &At, answer: &Value, text: &str) -> Result<(), Failure> {
     if at.json { print_json(answer) } else { print_line(text) }
 }
 
-pub(crate) fn promote(NodeArgs { node, at }: &NodeArgs) -> Result<(), Failure> {
-    let answer = set_seat(at, *node, NodeSeat::MayVote, false)?;
-    done(at, &answer, &format!("Node {node} stores data and is eligible to vote."))
+pub(crate) fn promote(args: NodeArgs) -> Result<(), Failure> {
+    let mut change = LayoutChange::default();
+    change.promote_nodes.push(args.node);
+    change_role(args, &change, NodeSeat::MayVote, "stores data and is eligible to vote")
 }
 
-pub(crate) fn demote(NodeArgs { node, at }: &NodeArgs) -> Result<(), Failure> {
-    let answer = set_seat(at, *node, NodeSeat::Learns, false)?;
-    done(at, &answer, &format!("Node {node} is a learner: it serves requests but does not vote."))
+pub(crate) fn demote(args: NodeArgs) -> Result<(), Failure> {
+    let mut change = LayoutChange::default();
+    change.demote_nodes.push(args.node);
+    let result = "is a learner: it serves requests but does not vote";
+    change_role(args, &change, NodeSeat::Learns, result)
+}
+
+fn change_role(
+    NodeArgs { node, yes, at }: NodeArgs,
+    change: &LayoutChange,
+    role: NodeSeat,
+    result: &str,
+) -> Result<(), Failure> {
+    // Both commands cancel a drain, which must also be possible on a full cluster.
+    let flags = ChangeFlags { no_wait: true, yes, force: true, at };
+    layout::confirm_role(change, &flags)?;
+    let answer = set_seat(&flags.at, node, role, false)?;
+    done(&flags.at, &answer, &format!("Node {node} {result}."))
 }
 
 pub(crate) fn remove(RemoveArgs { node, force, at }: &RemoveArgs) -> Result<(), Failure> {
@@ -297,12 +316,7 @@ pub(crate) fn drain(DrainArgs { node, flags }: &DrainArgs) -> Result<(), Failure
     let (at, node) = (&flags.at, *node);
     let mut change = LayoutChange::default();
     change.drain_nodes.push(node);
-    match at.ask(endpoints::PREVIEW_LAYOUT, &change) {
-        Ok(preview) => layout::confirm(&preview, flags, true)?,
-        Err(failure) if failure.is_passing() => return Err(failure),
-        // The node runs an older version, or refuses the drain with a better explanation.
-        Err(_) => {}
-    }
+    layout::confirm_role(&change, flags)?;
     let answer = set_seat(at, node, NodeSeat::Drains, flags.force)?;
     if flags.no_wait {
         let text = format!("Draining node {node}. Follow it with: scaidrived status{}", at.typed());

@@ -72,7 +72,7 @@ pub(crate) struct ChangeFlags {
     pub(crate) no_wait: bool,
     /// Accept a lower failure tolerance without asking
     #[arg(long)]
-    yes: bool,
+    pub(crate) yes: bool,
     /// Make the change even if it does not fit. Uploads may then fail
     #[arg(long)]
     pub(crate) force: bool,
@@ -163,7 +163,7 @@ fn is_possible(preview: &LayoutPreview, flags: &ChangeFlags) -> bool {
 
 /// Shows a preview, and asks before the tolerance falls. With `allows_scripts`, it only warns if
 /// there is no terminal: scripts call the released `drain` without `--yes`.
-pub(crate) fn confirm(
+fn confirm(
     preview: &LayoutPreview,
     flags: &ChangeFlags,
     allows_scripts: bool,
@@ -189,6 +189,16 @@ pub(crate) fn confirm(
         return Ok(());
     }
     Err(Failure::new(Exit::Usage, "the change was not confirmed").hint("repeat it with --yes"))
+}
+
+/// Like [`confirm`], for the commands that also work without a preview.
+pub(crate) fn confirm_role(change: &LayoutChange, flags: &ChangeFlags) -> Result<(), Failure> {
+    match flags.at.ask(endpoints::PREVIEW_LAYOUT, change) {
+        Ok(preview) => confirm(&preview, flags, true),
+        Err(failure) if failure.is_passing() => Err(failure),
+        // The node runs an older version, or refuses the command with a better explanation.
+        Err(_) => Ok(()),
+    }
 }
 
 /// Shows progress and obstacles until `left` returns `None`.

@@ -237,7 +237,7 @@ impl Group {
         matches!(reply, Ok(ControlReply::Address(Some(at))) if at == address)
     }
 
-    async fn call_member(
+    pub(crate) async fn call_member(
         &self,
         peer: &Peer,
         message: &Control<'_>,

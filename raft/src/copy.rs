@@ -18,8 +18,9 @@ use openraft::{CommittedLeaderId, StoredMembership};
 use raft_meta::{Reader, TableError, Writer};
 
 use crate::folder::{Folder, FolderError, Identity};
-use crate::handle::{Raft, open_tables};
+use crate::handle::Raft;
 use crate::log::{self, LogError};
+use crate::open::open_tables;
 use crate::read::{Consistency, ReadError};
 use crate::settings::Settings;
 use crate::snapshot::{Note, part};

@@ -19,6 +19,7 @@ use crate::propose::Waiting;
 use crate::read::Asking;
 use crate::server::Incoming;
 use crate::settings::Settings;
+use crate::space::SpaceMonitor;
 use crate::succession::Successor;
 use crate::types::{LogId, Types};
 
@@ -30,6 +31,7 @@ pub(crate) struct Group {
     pub(crate) raft: openraft::Raft<Types>,
     pub(crate) machine: Machine,
     pub(crate) log: LogStore,
+    pub(crate) space: SpaceMonitor,
     pub(crate) addresses: Arc<AddressBook>,
     pub(crate) delays: Delays,
     /// The cluster's number, which stands in every message.
@@ -128,8 +130,10 @@ impl Group {
         }
         let is_sending = !self.machine.behind().borrow().is_empty();
         let most = self.settings.log_bytes_max;
-        let is_full =
-            self.log.bytes() > if is_sending { most.saturating_mul(WHILE_SENDING) } else { most };
+        let most = if is_sending { most.saturating_mul(WHILE_SENDING) } else { most };
+        self.space.refresh().await;
+        let space_limit = self.space.log_bytes_max(self.settings.log_segment_bytes);
+        let is_full = self.log.bytes() > space_limit.map_or(most, |limit| limit.min(most));
         self.forget_behind(is_full);
         if is_full {
             let metrics = self.raft.metrics().borrow().clone();

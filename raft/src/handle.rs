@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 
@@ -18,57 +18,25 @@ use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use crate::folder::{Folder, FolderError};
 use crate::gather::Gatherer;
 use crate::group::Group;
-use crate::log::{LogError, LogStore};
-use crate::machine::{Machine, Rules};
+use crate::machine::Rules;
 use crate::network::Network;
 use crate::older::Acknowledged;
+use crate::open::{OpenError, RaftFiles, open_files};
 use crate::overload::{self, Delays};
 use crate::pacing::FollowerReads;
-use crate::proof::{self, ProofError};
 use crate::propose::{self, ProposeError};
 use crate::read::{self, Consistency, ReadError};
 use crate::server::{ConsensusHandler, ControlHandler};
-use crate::settings::{EngineKind, Settings};
+use crate::settings::Settings;
 use crate::snapshot::Note;
+use crate::space::SpaceLevel;
 use crate::succession::{self, Successor};
-use crate::tables::buffered::Buffered;
-use crate::tables::memory::Memory;
-use crate::tables::redb::Redb;
-use crate::tables::sled::Sled;
 use crate::tables::{Engine, Snapshot};
 use crate::types::{Entry, LogId, Types, encode_entry};
 use crate::voters::Voters;
 use crate::watch::Watch;
 use crate::wire::{Control, ControlReply, Raw, pack, unpack_reply};
-use crate::{alone, deposed, forward, members};
-
-/// What openraft says of it; for the log.
-type Cause = Box<dyn std::error::Error + Send + Sync>;
-
-/// Why the agreement cannot be taken up.
-#[derive(Debug, thiserror::Error)]
-pub enum OpenError {
-    #[error(transparent)]
-    Folder(#[from] FolderError),
-    #[error(transparent)]
-    Log(#[from] LogError),
-    #[error("cannot open the metadata store in {}", folder.display())]
-    Tables { folder: PathBuf, source: TableError },
-    /// Nothing was changed: another version can take it up.
-    #[error(transparent)]
-    Level(Misfit),
-    #[error("the [raft] settings are inconsistent")]
-    Settings(#[source] Cause),
-    #[error("cannot load this node's cluster certificate")]
-    Proof(#[from] ProofError),
-    #[error(
-        "node {node} is already running at {address}, so {} is a copy of its data; stop one of the \
-         two, or join this machine as a new node with an empty directory", folder.display()
-    )]
-    Twin { node: NodeId, address: String, folder: PathBuf },
-    #[error("cannot start Raft")]
-    Start(#[source] Cause),
-}
+use crate::{deposed, forward, members};
 
 /// Why a cluster cannot be founded.
 #[derive(Debug, thiserror::Error)]
@@ -283,8 +251,18 @@ impl Raft {
     pub async fn scratch_tables(&self) -> Result<crate::ScratchTables, TableError> {
         let path = self.group.folder.lock().await.as_ref().map(|folder| folder.path.clone());
         let path = path.ok_or_else(|| TableError::Engine("the node is stopping".into()))?;
-        let world = self.world();
-        self.group.world.blocking(move || crate::ScratchTables::create(&world, &path)).await
+        let (world, space) = (self.world(), self.group.space.clone());
+        self.group.world.blocking(move || crate::ScratchTables::create(&world, &path, space)).await
+    }
+
+    /// Returns how much space the log and the metadata store had at their last flush.
+    pub fn space_level(&self) -> SpaceLevel {
+        self.group.space.level()
+    }
+
+    /// Whether a node that the quorum needs is short of space for metadata.
+    pub fn must_not_grow(&self) -> bool {
+        self.group.space.must_not_grow()
     }
 
     pub(crate) fn world(&self) -> World {
@@ -527,46 +505,6 @@ fn box_value<T: Send + 'static>(result: Result<T, TableError>) -> Result<BoxedVa
     Ok(Box::new(result?))
 }
 
-/// What a node has of the agreement on its drive.
-struct Opened {
-    folder: Folder,
-    machine: Machine,
-    /// Ends when the tables are closed.
-    closed: oneshot::Receiver<()>,
-    log: LogStore,
-}
-
-async fn open_files(
-    world: &World,
-    node: NodeId,
-    path: &Path,
-    settings: &Settings,
-    rules: Rules,
-) -> Result<Opened, OpenError> {
-    let (inner, at) = (world.clone(), path.to_owned());
-    let folder = world.blocking(move || Folder::open_as(&inner, &at, node)).await?;
-    let (inner, tables, chosen) = (world.clone(), path.join("tables"), settings.clone());
-    let open = move || {
-        let failed = |source| match source {
-            TableError::Level(misfit) => OpenError::Level(misfit),
-            source => OpenError::Tables { folder: tables.clone(), source },
-        };
-        let engine = open_tables(&inner, &tables, &chosen).map_err(failed)?;
-        Machine::new(&inner, engine, rules).map_err(failed)
-    };
-    let (machine, closed) = world.blocking(open).await?;
-    let at = path.join("log");
-    let log = LogStore::open(world, node, &at, settings.log(), machine.durable()).await?;
-    machine.follow(log.durable());
-    proof::begin(world, path, folder.identity(), &machine).await?;
-    let cluster = folder.identity().and_then(|identity| identity.cluster);
-    let failed = |source| OpenError::Tables { folder: path.join("tables"), source };
-    if let Some(address) = alone::twin(world, node, cluster, &machine).await.map_err(failed)? {
-        return Err(OpenError::Twin { node, address, folder: path.to_owned() });
-    }
-    Ok(Opened { folder, machine, closed, log })
-}
-
 async fn start(
     world: World,
     node: NodeId,
@@ -575,8 +513,8 @@ async fn start(
     rules: Rules,
 ) -> Result<Raft, OpenError> {
     let config = Arc::new(settings.openraft().map_err(OpenError::Settings)?);
-    let opened = open_files(&world, node, &path, &settings, rules).await?;
-    let Opened { folder, machine, closed, log } = opened;
+    let files = open_files(&world, node, &path, &settings, rules).await?;
+    let RaftFiles { folder, machine, closed, log, space } = files;
     let (cluster, known_cluster) = watch::channel(folder.identity().and_then(|it| it.cluster));
     let (broken, (higher, votes)) = (watch::channel(None).0, mpsc::unbounded_channel());
     let (follower_reads, addresses) = (FollowerReads::default(), Arc::default());
@@ -610,6 +548,7 @@ async fn start(
         raft,
         machine,
         log,
+        space,
         addresses,
         delays,
         cluster,
@@ -631,18 +570,24 @@ async fn start(
         gossip_handler: std::sync::OnceLock::new(),
     });
     let weak = serve(&group);
-    let tasks = vec![
+    let mut tasks = vec![
         world.spawn(propose::run(weak.clone(), Gatherer::new(&world, proposed))),
         world.spawn(forward::run(weak.clone(), Gatherer::new(&world, forwarded))),
         world.spawn(read::run(weak.clone(), asked)),
         world.spawn(deposed::run(weak.clone(), votes)),
+    ];
+    tasks.extend(start_loops(&world, weak));
+    elect_the_only_voter(&group).await;
+    Ok(Raft { group, tasks, closed })
+}
+
+fn start_loops(world: &World, weak: std::sync::Weak<Group>) -> [Task<()>; 4] {
+    [
         world.spawn(members::run(weak.clone())),
         world.spawn(succession::run(weak.clone())),
         world.spawn(overload::guard_elections(weak.clone())),
         world.spawn(keep(world.clone(), weak)),
-    ];
-    elect_the_only_voter(&group).await;
-    Ok(Raft { group, tasks, closed })
+    ]
 }
 
 /// Starts handling the messages of other nodes, and returns the reference that tasks hold.
@@ -651,21 +596,6 @@ fn serve(group: &Arc<Group>) -> std::sync::Weak<Group> {
     net.serve(Class::Consensus, Arc::new(ConsensusHandler(weak.clone())));
     net.serve(Class::Control, Arc::new(ControlHandler(weak.clone())));
     weak
-}
-
-pub(crate) fn open_tables(
-    world: &World,
-    folder: &Path,
-    settings: &Settings,
-) -> Result<Arc<dyn Engine>, TableError> {
-    Ok(match settings.engine {
-        EngineKind::Redb => {
-            let redb = Redb::open(world, folder, settings.tables_cache_bytes)?;
-            Arc::new(Buffered::over(Arc::new(redb))?)
-        }
-        EngineKind::Sled => Arc::new(Sled::open(folder, settings.tables_cache_bytes)?),
-        EngineKind::Memory => Arc::new(Memory::default()),
-    })
 }
 
 /// A lone node need not wait for an election's time.
@@ -684,8 +614,8 @@ async fn elect_the_only_voter(group: &Group) {
 
 async fn keep(world: World, group: std::sync::Weak<Group>) {
     while let Some(group) = group.upgrade() {
-        let every = Duration::from_millis(group.settings.durable_every_ms.max(1));
         group.keep().await;
+        let every = group.space.flush_interval(group.settings.durable_every_ms);
         let mut flush_due = group.machine.flush_due();
         drop(group);
         let _ = world.within(every, flush_due.wait_for(|is_due| *is_due)).await;

@@ -77,6 +77,7 @@ pub(crate) async fn run(weak: Weak<Group>) {
             every = every.min(UNPROVED_PAUSE);
         }
         group.keep_members(&mut watch).await;
+        Box::pin(group.rely_on_other_voters()).await;
         drop(group);
         world.sleep(every).await;
     }

@@ -90,7 +90,7 @@ impl Group {
 
     /// Refuses what needs a level that not all nodes know. Apply judges so too, but it would be too
     /// late: a node that cannot read an entry of the log has to end.
-    async fn too_early(&self, needed: u32) -> Option<Refusal> {
+    pub(crate) async fn too_early(&self, needed: u32) -> Option<Refusal> {
         if needed <= self.known_level.load(Ordering::Relaxed) {
             return None;
         }
@@ -191,6 +191,10 @@ pub(crate) async fn run(group: Weak<Group>, mut proposals: Gatherer) {
         let Some(group) = group.upgrade() else { return };
         let batch = proposals.gather(first, 0).await;
         if batch.is_empty() {
+            continue;
+        }
+        if group.space.is_exhausted() {
+            refuse(batch, &Unanswered::NotLeader);
             continue;
         }
         let joined = join(batch.iter().map(|waiting| &waiting.proposal));

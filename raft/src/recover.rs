@@ -27,10 +27,10 @@ use raft_meta::table::cluster::{Authority, Clusters, JoinToken, Node, Nodes};
 use raft_meta::{Reader, TableError, Writer, table};
 
 use crate::folder::{Folder, FolderError, Half, Identity};
-use crate::handle::open_tables;
 use crate::join::{JoinError, JoinRequest, enter, keep};
 use crate::log::{self, LogError, LogStore};
 use crate::machine::{Machine, Rules};
+use crate::open::open_tables;
 use crate::settings::Settings;
 use crate::snapshot::Note;
 use crate::tables::Engine;

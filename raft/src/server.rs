@@ -11,9 +11,12 @@ use raft_meta::TableError;
 use crate::group::Group;
 use crate::join::Asked;
 use crate::snapshot::{Note, NoteShape, SnapshotData};
-use crate::tables::Replacement;
+use crate::space::SpaceLevel;
+use crate::tables::{Engine, Replacement};
 use crate::types::{Vote, decode_entry, encode};
 use crate::wire::{Consensus, ConsensusReply, Control, ControlReply, SnapshotPart, unpack};
+
+const NO_SPACE: &str = "the metadata drive of this node is full";
 
 /// A snapshot that another node is sending.
 pub(crate) struct Incoming {
@@ -63,6 +66,9 @@ impl Group {
             Consensus::Append { vote, previous, committed, entries } => {
                 let received_at = self.world.now();
                 self.heard.send_replace(received_at);
+                if !entries.is_empty() && self.space.is_exhausted() {
+                    return Err(refuse(NO_SPACE));
+                }
                 let entries = entries
                     .iter()
                     .map(|raw| decode_entry(request.slice_ref(raw.0)))
@@ -115,6 +121,23 @@ impl Group {
         refuse(error)
     }
 
+    /// Discards a snapshot that is about to fill the drive.
+    async fn require_space(&self, incoming: &mut Option<Incoming>) -> Result<(), Refusal> {
+        if self.space.refresh().await != SpaceLevel::Exhausted {
+            return Ok(());
+        }
+        if let Some(partial) = incoming.take() {
+            let space = self.space.clone();
+            let discard = move |tables: &dyn Engine| {
+                drop(partial);
+                // An empty replacement takes the place of its file.
+                tables.replacement().map(drop).inspect(|()| space.wait_for_more())
+            };
+            self.machine.on_tables(discard).await.map_err(refuse)?;
+        }
+        Err(refuse(NO_SPACE))
+    }
+
     /// Takes a piece of a snapshot, and installs the snapshot with the last one.
     async fn snapshot_part(
         &self,
@@ -127,6 +150,7 @@ impl Group {
             return Ok(ConsensusReply::SnapshotTaken(mine.into()));
         }
         let mut incoming = Arc::clone(&self.incoming).lock_owned().await;
+        self.require_space(&mut incoming).await?;
         if part.number == 0 {
             // It may have come before, and the answer too late.
             if self.machine.progress().borrow().entry >= Some(part.upto) {
@@ -157,7 +181,10 @@ impl Group {
             (state, put)
         };
         let (state, put): (Incoming, Result<(), TableError>) = self.world.blocking(put).await;
-        put.map_err(|error| self.no_room_for_tables(&error))?;
+        if let Err(error) = put {
+            self.require_space(&mut Some(state)).await?;
+            return Err(self.no_room_for_tables(&error));
+        }
         let Some(note) = part.note else {
             *incoming = Some(Incoming { next: part.number + 1, ..state });
             return Ok(ConsensusReply::PieceTaken);
@@ -227,6 +254,11 @@ impl Group {
                 ControlReply::AddressVerdict(Box::pin(self.check_announcement(from, address)).await)
             }
             Control::GetAddress => ControlReply::Address(self.addresses.own()),
+            Control::GetSpace => ControlReply::Space(self.space.level()),
+            Control::StopGrowth => {
+                self.space.stop_growth_for_peer();
+                ControlReply::Space(self.space.level())
+            }
             Control::Watch => self.watched(from).await,
             Control::Probe => ControlReply::Applied(self.machine.progress().borrow().entry),
             Control::Report => match self.report_handler.get() {

@@ -58,6 +58,9 @@ pub struct Settings {
     pub log_bytes_max: u64,
     /// How many entries stay after a purge, for nodes that are a little behind.
     pub kept_entries: u64,
+    /// A copy of the chunk store's setting. With zero, free space is not monitored.
+    #[serde(skip)]
+    pub reserve_bytes: u64,
 }
 
 impl Default for Settings {
@@ -77,6 +80,7 @@ impl Default for Settings {
             snapshot_entries: 20_000,
             log_bytes_max: 512 << 20,
             kept_entries: 100_000,
+            reserve_bytes: 0,
         }
     }
 }

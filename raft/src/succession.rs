@@ -162,7 +162,7 @@ impl Group {
         // A little later than the others may let it be elected.
         self.world.sleep(lease + STAGGER / 4 + stagger).await;
         let is_unheard = *self.heard.borrow() <= since;
-        if is_unheard && metrics.borrow().vote == vote {
+        if is_unheard && metrics.borrow().vote == vote && !self.space.is_exhausted() {
             tracing::info!(leader = %node, "the leader's process has ended; starting an election");
             self.elect().await;
         }

@@ -14,6 +14,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::address::AddressVerdict;
+use crate::space::SpaceLevel;
 use crate::types::{LogIdShape, VoteShape};
 
 const VERSION: u8 = 1;
@@ -150,6 +151,10 @@ pub(crate) enum Control<'a> {
     AnnounceAddress(&'a str),
     /// Asks for the address that the receiver advertises.
     GetAddress,
+    /// Asks how much space the receiver has for metadata, from feature level 5.
+    GetSpace,
+    /// No quorum has space for more metadata. Sent from feature level 5.
+    StopGrowth,
 }
 
 /// What came of a proposal.
@@ -195,6 +200,7 @@ pub(crate) enum ControlReply {
     JoinKey(Option<WrappedRoot>),
     AddressVerdict(AddressVerdict),
     Address(Option<String>),
+    Space(SpaceLevel),
 }
 
 /// A whole message.

@@ -11,6 +11,7 @@ use node_base::{Duration, LEVELS};
 use tracing::Level;
 
 use crate::options::{Options, Seed};
+use crate::plant::Injection;
 use crate::replay::{Replay, Seen};
 use crate::run::Run;
 use crate::scenario::{self, Story};
@@ -81,6 +82,9 @@ pub(crate) enum Command {
         /// Runs it with this bug in it, as `plant` did.
         #[arg(long, value_name = "BUG")]
         plant: Option<String>,
+        /// As for `plant`.
+        #[arg(long, requires = "plant")]
+        untailored: bool,
     },
     /// Finds the fewest faults and user actions that still violate a guarantee.
     Shrink {
@@ -129,6 +133,9 @@ pub(crate) enum Command {
         /// How many times each is hunted, from other seeds on.
         #[arg(long, default_value_t = 1)]
         hunts: u64,
+        /// Uses the options that each seed draws, instead of those that favour the bug.
+        #[arg(long)]
+        untailored: bool,
     },
 }
 
@@ -169,11 +176,22 @@ impl Command {
                 let jobs = jobs.unwrap_or_else(cores).max(1);
                 swarm(Swarm { from: from.0, amount, jobs, keep_going, nodes, level })
             }
-            Self::Replay { seed: text, trace, devices, until, log, html, faults, plant } => {
+            Self::Replay {
+                seed: text,
+                trace,
+                devices,
+                until,
+                log,
+                html,
+                faults,
+                plant,
+                untailored,
+            } => {
                 let until = until.map(Duration::try_from_secs_f64).transpose();
                 let until = until.map_err(|error| Failure::Called(error.to_string()))?;
                 let only = faults.map(|numbers| numbers.into_iter().collect());
                 let bug = plant.as_deref().map(bug).transpose()?;
+                let bug = bug.map(|bug| Injection { bug, is_untailored: untailored });
                 let trace = trace || until.is_some() && html.is_none();
                 let replay = Replay { trace, devices, until, only, log, bug, html: html.is_some() };
                 replay_seed(seed(&text)?, &replay, html)
@@ -185,9 +203,9 @@ impl Command {
                 tell(name.as_deref(), list, &replay, html)
             }
             Self::Determinism { seed: text, seeds, twice } => same(seed(&text)?, seeds, twice),
-            Self::Plant { bug, list, all, from, hunts } => {
+            Self::Plant { bug, list, all, from, hunts, untailored } => {
                 let from = seed(&from)?;
-                plant_bugs(bug.as_deref(), list, all, from, hunts)
+                plant_bugs(bug.as_deref(), list, all, from, hunts, untailored)
             }
         }
     }
@@ -233,8 +251,9 @@ fn again(seed: Seed, replay: &Replay) -> String {
         let only: Vec<String> = only.iter().map(ToString::to_string).collect();
         text.push_str(&format!(" --faults {}", only.join(",")));
     }
-    if let Some(bug) = replay.bug {
+    if let Some(Injection { bug, is_untailored }) = replay.bug {
         text.push_str(&format!(" --plant {}", plant::name(bug).0));
+        text.extend(is_untailored.then_some(" --untailored"));
     }
     text
 }
@@ -346,6 +365,7 @@ fn plant_bugs(
     all: bool,
     from: Seed,
     hunts: u64,
+    is_untailored: bool,
 ) -> Result<(), Failure> {
     let bugs: Vec<Bug> = match called {
         _ if all => Bug::ALL.to_vec(),
@@ -361,6 +381,7 @@ fn plant_bugs(
             say!("{name:<26} {what}");
         }
     }
+    let bugs: Vec<_> = bugs.into_iter().map(|bug| Injection { bug, is_untailored }).collect();
     let missed = hunt_all(&bugs, from, hunts);
     if missed.is_empty() {
         return Ok(());
@@ -372,12 +393,12 @@ fn plant_bugs(
 /// Hunts bugs, as many at once as there are cores, and tells of each; answers those that were not
 /// found.
 #[expect(clippy::disallowed_methods, reason = "hunts share nothing, so they get threads")]
-fn hunt_all(bugs: &[Bug], from: Seed, hunts: u64) -> Vec<&'static str> {
+fn hunt_all(bugs: &[Injection], from: Seed, hunts: u64) -> Vec<&'static str> {
     let next = AtomicUsize::new(0);
     let missed: Mutex<Vec<&str>> = Mutex::default();
     let hunt = || {
         while let Some(bug) = bugs.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let (name, _) = plant::name(*bug);
+            let (name, _) = plant::name(bug.bug);
             match hunt_often(*bug, from, hunts) {
                 Some(told) => say!("{name:<26} {told}"),
                 None => missed.lock().unwrap_or_else(PoisonError::into_inner).push(name),
@@ -393,7 +414,7 @@ fn hunt_all(bugs: &[Bug], from: Seed, hunts: u64) -> Vec<&'static str> {
 }
 
 /// How many seeds it took, by the median of some hunts, and what the first one found.
-fn hunt_often(bug: Bug, from: Seed, hunts: u64) -> Option<String> {
+fn hunt_often(bug: Injection, from: Seed, hunts: u64) -> Option<String> {
     let mut taken = Vec::new();
     let mut first = None;
     for hunt in 0..hunts.max(1) {

@@ -15,7 +15,7 @@ use crate::fault::Plan;
 use crate::sync::script::SyncOptions;
 
 /// How options are drawn from a seed.
-pub(crate) const VERSION: u32 = 17;
+pub(crate) const VERSION: u32 = 18;
 
 /// The share of seeds that start below the newest feature level.
 const OLD_LEVEL_SHARE: f64 = 0.3;
@@ -260,6 +260,9 @@ pub(crate) struct Workload {
     /// Whether a client uses a token for one folder while items move.
     #[serde(default)]
     pub(crate) folder_tokens: bool,
+    /// Whether an operator drains a drive and stages layout changes.
+    #[serde(default)]
+    pub(crate) layout: bool,
     /// A client rests up to this long between two operations.
     pub(crate) pause_ms_max: u64,
     /// The largest file that is uploaded.
@@ -275,6 +278,13 @@ impl Options {
         let (mut options, chance) =
             (Self::draw_at_newest_level(seed), Chance::new(seed.0, "level"));
         options.loses_packs = Chance::new(seed.0, "lost packs").happens(0.2);
+        let operator = Chance::new(seed.0, "operator");
+        options.workload.layout = options.nodes >= 3 && operator.happens(0.3);
+        if options.workload.backups && operator.happens(0.5) {
+            // A loss, a key change, a prune and a repair take several jobs in a row.
+            (options.workload.encryption, options.tuning.round_ms) = (true, 200);
+            options.length_ms = options.length_ms.max(30_000);
+        }
         if chance.happens(OLD_LEVEL_SHARE) {
             options.level = pick(&chance, &Vec::from_iter(LEVELS.oldest..LEVELS.newest));
             options.length_ms = options.length_ms.max(OLD_LEVEL_LENGTH_MS_MIN);
@@ -480,6 +490,7 @@ impl Workload {
             comments: jobs.happens(0.3),
             folder_tokens: jobs.happens(0.3),
             attributes: jobs.happens(0.3),
+            layout: false,
             pause_ms_max: pick(chance, &[800, 2_000, 4_000]),
             file_bytes_max: pick(chance, &[20_000, 300_000, 1_500_000]),
         }

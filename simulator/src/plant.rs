@@ -22,6 +22,7 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::StackShards => ("stack-shards", "a write is acknowledged without redundancy"),
         Bug::AssumeTolerance => ("assume-tolerance", "status ignores where the shards are"),
         Bug::PruneLastCopy => ("prune-last-copy", "pruning deletes a lost chunk's last copy"),
+        Bug::ForgetDrainedDrive => ("forget-drained-drive", "a layout change ends a drive's drain"),
         Bug::CountOnce => ("count-once", "a chunk of two versions is counted once"),
         Bug::ForgetOutcome => {
             ("forget-outcome", "what came of a request with an idempotency key is not kept")
@@ -97,9 +98,26 @@ const SYNC_BUGS: &[(Bug, SyncConditions)] = &[
     (Bug::CopyAcrossFolders, |it| (it.theme, it.contends) = (Some(Theme::Drags), false)),
 ];
 
+/// A bug, and whether its runs have the options that the seed draws, as in a swarm.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Injection {
+    pub(crate) bug: Bug,
+    pub(crate) is_untailored: bool,
+}
+
+impl Injection {
+    pub(crate) fn run(self, seed: Seed) -> Run {
+        let tailored = tailored_run(self.bug, seed);
+        match self.is_untailored {
+            true => Run { bug: Some(self.bug), ..Run::of(Options::draw(tailored.options.seed())) },
+            false => tailored,
+        }
+    }
+}
+
 /// A run with the bug in it. Some bugs can only bite under conditions that a seed may not draw:
 /// they are given to all.
-pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
+fn tailored_run(bug: Bug, seed: Seed) -> Run {
     if let Some((_, prepare)) = SYNC_BUGS.iter().find(|(known, _)| *known == bug) {
         let mut options = Options::draw(seed.to_sync());
         options.sync.iter_mut().for_each(prepare);
@@ -141,6 +159,10 @@ pub(crate) fn run(bug: Bug, seed: Seed) -> Run {
         }
         Bug::StackShards => options = with_full_drives(options, 3),
         Bug::AssumeTolerance => options = with_full_drives(options, 5),
+        Bug::ForgetDrainedDrive => {
+            options = Options { nodes: 3, drives: 2, length_ms: 8_000, ..quiet(options) };
+            options.workload.layout = true;
+        }
         Bug::ForgetOutcome => options.network.client_loss = 0.05,
         Bug::ReadWithoutIndex
         | Bug::ForgetUploadIntent
@@ -203,9 +225,12 @@ fn is_clean(options: &Options) -> bool {
 }
 
 /// The first seed from `from` on that finds the bug, and how many were run.
-pub(crate) fn hunt(bug: Bug, from: u64) -> Option<(u64, Run, Found)> {
+pub(crate) fn hunt(injection: Injection, from: u64) -> Option<(u64, Run, Found)> {
     (0..SEEDS_MAX).find_map(|number| {
-        let run = run(bug, Seed(from.wrapping_add(number)));
+        let seed = Seed(from.wrapping_add(number));
+        let run = injection.run(seed);
+        let needs_backups = tailored_run(injection.bug, seed).options.workload.backups;
+        (run.options.workload.backups || !needs_backups).then_some(())?;
         let found = run.run();
         // What breaks without the bug as well does not show that the bug is found.
         let is_found = !found.violations.is_empty() && is_clean(&run.options);

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use node_base::Duration;
-use node_base::plant::Bug;
 use tracing::Level;
 
 use crate::check::Violation;
@@ -23,7 +22,7 @@ pub(crate) struct Replay {
     /// These faults of the plan alone.
     pub(crate) only: Option<BTreeSet<usize>>,
     /// With this bug in it, as `plant` ran it.
-    pub(crate) bug: Option<Bug>,
+    pub(crate) bug: Option<plant::Injection>,
     pub(crate) html: bool,
     /// Down to which level what nodes log is in the trace.
     pub(crate) log: Option<Level>,
@@ -40,7 +39,7 @@ impl Replay {
     /// What is to be run, with its whole plan.
     pub(crate) fn planned(&self, seed: Seed) -> Run {
         match self.bug {
-            Some(bug) => plant::run(bug, seed),
+            Some(injection) => injection.run(seed),
             None => Run::of(Options::draw(seed)),
         }
     }

@@ -2,8 +2,9 @@
 
 usage: check_drives.py BINARIES
 
-One drive fills up, one is frozen and one is unmounted. No request to a ready node may fail, every
-file must be intact, and each preview must be within 10% of what happened. Needs root.
+One drive fills up, one is frozen, one is unmounted, and metadata uses up a reserve. No request to a
+ready node may fail, every file must be intact, and each preview must be within 10% of what
+happened. Needs root.
 """
 
 import hashlib
@@ -16,7 +17,7 @@ import threading
 import time
 import urllib.request
 from collections import Counter
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 
 from harness import HOST, Site, free_port, require, retry
 
@@ -150,6 +151,32 @@ class Cluster(Site):
         assert ratio <= 1.1 and error <= 0.1, pairs
         return f"wrote {ratio:.2f} x the stored bytes; the preview is off by {error:.1%}"
 
+    def fill(self, drive, free_bytes):
+        space = os.statvfs(self.home / drive)
+        self.run(f"fallocate -l {space.f_bavail * space.f_frsize - free_bytes} {drive}/filler")
+
+    def exhaust_reserve(self, node):
+        """Writes metadata until it has used up the reserve of a node whose first drive is full."""
+        process = self.take_out(node)
+        self.fill(f"{node}a", 5 << 20)
+        padding = "x" * 200
+        for _ in range(300):
+            for _ in range(50):
+                self.dav(1, os.urandom(8).hex() + padding, b"the same content")
+            assert process.poll() is None, f"node {node} has exited"
+            if f"node {node}: paused" in (verdict := self.verdict()):
+                break
+        assert "paused" in verdict, verdict
+        print(verdict)
+        self.upload(1, 2 << 20)
+        (self.home / f"{node}a/filler").unlink()
+        self.admin("status --wait")
+        self.verify(node, list(self.files)[-2:])
+        self.processes[node] = process
+
+    def verdict(self):
+        return self.run("sh -c 'scaidrived status --data-dir 1a || true'").splitlines()[0]
+
     def use_with(self, path, state):
         def is_listed():
             assert (path, state) in [(drive["path"], drive["state"]) for drive in self.drives()]
@@ -157,7 +184,7 @@ class Cluster(Site):
         for node in list(self.processes):
             self.upload(node, 2 << 20)
         retry(is_listed)
-        verdict = self.run("sh -c 'scaidrived status --data-dir 1a || true'").splitlines()[0]
+        verdict = self.verdict()
         assert verdict.startswith("DEGRADED") and f"drive {path}" in verdict, verdict
         print(verdict)
 
@@ -165,9 +192,7 @@ class Cluster(Site):
 def check(cluster):
     cluster.change("1 to 3 nodes", join=(2, 3))
 
-    with suppress(OSError), open(cluster.home / "2b/filler", "wb") as filler:
-        for _ in range(DRIVE_MIB[2][1]):
-            filler.write(bytes(1 << 20))
+    cluster.fill("2b", 64 << 10)
     cluster.use_with("2b", "full")
     (cluster.home / "2b/filler").unlink()
 
@@ -191,6 +216,7 @@ def check(cluster):
     cluster.admin("status --wait")
 
     cluster.change("5 to 3 nodes", drain=(4, 5))
+    cluster.exhaust_reserve(2)
 
 
 def main():

@@ -128,6 +128,11 @@ fn a_drained_node_can_be_removed_and_nothing_is_lost() {
     let early = servers[0].try_command(&["remove", "3"]);
     assert_eq!(early.code, Some(2));
     assert!(early.errors.contains("scaidrived drain 3"), "{}", early.errors);
+    let drives = servers[0].command(&["drive", "list"]);
+    assert!(drives.contains("node3") && drives.contains("Usable capacity"), "{drives}");
+    let preview = servers[0].command(&["layout", "show", "--drain-node", "3"]);
+    assert!(preview.contains("2+1 now, 1+1 afterwards"), "{preview}");
+    refused(&servers[0].try_command(&["layout", "apply", "--drain-node", "3"]), 2, "--yes");
     let drained = servers[0].command(&["drain", "3"]);
     assert!(drained.contains("may be removed"), "{drained}");
     servers[1].command(&["remove", "3"]);

@@ -165,6 +165,9 @@ impl Upkeeper {
         let deleted = self.delete_reaped().await;
         let settled = self.settle().await;
         let emptied = self.empty_trash().await.and(self.free_replaced().await);
+        if emptied.is_err() {
+            self.trash = TrashCursor::default();
+        }
         let judged = self.judge_lost().await.and(self.judge_uncommitted().await);
         let searched = self.search_orphans().await;
         deleted.and(settled).and(emptied).and(judged).and(searched)

@@ -217,11 +217,12 @@ impl ClusterOps<'_> {
     /// # Errors
     /// When the tables of this node cannot be read.
     pub async fn cluster_status(self) -> Result<ClusterStatus, OpError> {
-        let rows = self.ops.read_local(|tables| {
+        let read_coding = crate::recode::coding_query(self.ops);
+        let rows = self.ops.read_local(move |tables| {
             Ok::<_, TableError>((
                 table::all::<Nodes>(tables, &())?,
                 table::all::<Maps>(tables, &())?,
-                chunk::coding(tables)?,
+                read_coding(tables)?,
                 chunk::coded(tables)?,
                 chunk::collecting(tables, query::log_time(tables)?)?,
                 table::get::<RepairRates>(tables, &())?,

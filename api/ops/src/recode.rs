@@ -15,14 +15,14 @@
 
 use std::sync::OnceLock;
 
-use chunkstore::{ChunkKey, RecodeError, Reencoding, Told};
+use chunkstore::{ChunkKey, DriveCondition, RecodeError, Reencoding, Told};
 use futures_util::StreamExt;
 use node_base::{Duration, Generation, Profile, Sha256, TenantId};
 use raft_meta::command::{self, Recoded, Written};
 use raft_meta::query::chunk::{self, Coding};
 use raft_meta::table::chunk::Chunk;
 use raft_meta::table::cluster::Maps;
-use raft_meta::{Reader, table};
+use raft_meta::{Reader, TableError, table};
 
 use crate::call::Ops;
 use crate::error::OpError;
@@ -64,6 +64,7 @@ pub(crate) async fn run(ops: Ops, every: Duration, free_percent: u64) {
     let mut searched = None;
     let mut searched_at = ops.world.now();
     let (mut backlog, mut progressed_at) = ((None, 0), searched_at);
+    let mut had_room_at = searched_at;
     let monitor = LoopMonitor::new(&ops, "re-encoding");
     loop {
         ops.world.sleep(every).await;
@@ -73,7 +74,12 @@ pub(crate) async fn run(ops: Ops, every: Duration, free_percent: u64) {
             if backlog != (Some(coding), wrong) {
                 (backlog, progressed_at) = ((Some(coding), wrong), ops.world.now());
             }
-            let mut is_running = wrong > 0 && ops.world.now().since(progressed_at) < STUCK_AFTER;
+            // Deletions also shrink the backlog, while nothing is re-encoded.
+            if wrong == 0 || has_room(&ops).await? {
+                had_room_at = ops.world.now();
+            }
+            let waited = ops.world.now().since(progressed_at.min(had_room_at));
+            let mut is_running = wrong > 0 && waited < STUCK_AFTER;
             if searched != Some(coding) || (wrong > 0 && !rests) {
                 match search(&ops, coding).await? {
                     Some(done) => {
@@ -91,14 +97,27 @@ pub(crate) async fn run(ops: Ops, every: Duration, free_percent: u64) {
     }
 }
 
+/// Returns a query for the wanted coding. While a drive is missing, no chunk loses its parity: its
+/// other shards come back with that drive.
+pub(crate) fn coding_query(
+    ops: &Ops,
+) -> impl Fn(&dyn Reader) -> Result<Option<Coding>, TableError> + use<> {
+    let lacks_drive = !ops.store.missing_drives().is_empty();
+    move |tables| {
+        let is_short = |it: Coding| it.is_short || (lacks_drive && it.wanted.parity == 0);
+        Ok(chunk::coding(tables)?.map(|it| Coding { is_short: is_short(it), ..it }))
+    }
+}
+
 impl Ops {
     /// How chunks are to be coded, and how many are coded otherwise.
     ///
     /// # Errors
     /// When the tables of this node cannot be read.
     pub async fn coding(&self) -> Result<(Option<Coding>, u64), OpError> {
-        self.read_local(|tables| {
-            let Some(coding) = chunk::coding(tables)? else { return Ok((None, 0)) };
+        let read_coding = coding_query(self);
+        self.read_local(move |tables| {
+            let Some(coding) = read_coding(tables)? else { return Ok((None, 0)) };
             let coded = chunk::coded(tables)?.into_iter();
             let wrong = coded.filter(|(profile, _)| coding.is_wrong(*profile));
             let wrong: u64 = wrong.map(|(_, count)| count).sum();
@@ -155,6 +174,7 @@ async fn search(ops: &Ops, coding: Coding) -> Result<Option<usize>, OpError> {
         for (tenant, chunks) in by_tenant {
             for some in chunks.chunks(AGREED_TOGETHER) {
                 if !has_room(ops).await? {
+                    tracing::info!("re-encoding is paused: drives are nearly full");
                     return Ok(Some(done));
                 }
                 done += recode(ops, tenant, some).await?;
@@ -167,18 +187,21 @@ async fn search(ops: &Ops, coding: Coding) -> Result<Option<usize>, OpError> {
     }
 }
 
-/// Whether all responding nodes of the newest layout have space. One that drains needs none.
+/// Whether all responding nodes of the newest layout have space. One that drains needs none, and
+/// a single node needs it on two drives.
 async fn has_room(ops: &Ops) -> Result<bool, OpError> {
     let newest = ops.read_local(|tables| Ok(table::all::<Maps>(tables, &())?.pop())).await?;
     let drives = newest.map(|(_, layout)| layout.drives).unwrap_or_default();
+    let mut own = ops.store.drive_reports();
+    own.retain(|report| drives.iter().any(|it| Some(it.id) == report.id));
+    let writable = own.iter().filter(|it| it.condition != DriveCondition::Full).count();
+    if own.len() == drives.len() && writable < drives.len().min(2) {
+        return Ok(false);
+    }
     let told = ops.store.told().await;
     let mut nodes = told.into_iter().filter_map(|(node, told)| Some((node, told?)));
-    let full = nodes
-        .find(|(node, told)| drives.iter().any(|it| it.node == *node) && is_too_full(ops, told));
-    if let Some((node, _)) = full {
-        tracing::info!(%node, "re-encoding is paused: a node's drives are nearly full");
-    }
-    Ok(full.is_none())
+    Ok(!nodes
+        .any(|(node, told)| drives.iter().any(|it| it.node == node) && is_too_full(ops, &told)))
 }
 
 /// Codes some chunks of a tenant anew, and answers how many; works at most half of the time.

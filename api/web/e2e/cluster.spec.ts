@@ -90,6 +90,7 @@ test('nodes are added, watched, drained and removed', async ({ page, startNode, 
   };
   await drain('admin-layout-preview');
   await choose(page, 'Node 3', 'Cancel drain');
+  await page.getByRole('dialog').getByRole('button', { name: 'Cancel drain' }).click();
   await expect(card(3)).not.toContainText(/Draining|Drained/);
   await drain();
   await expect(card(3)).toContainText('Drained', { timeout: 60_000 });

@@ -124,7 +124,9 @@ impl Drive {
             (self.world.now(), held(&self.compacting), held(&self.index));
         let mut packs = index.closed_packs(open);
         packs.retain(|pack| !compaction.holds_back(pack.number, index.live_in(pack.number), now));
-        Ok(choose_compaction(&packs, space.free, space.free < space.total / SHORT_PARTS))
+        // The metadata may be on this drive, and must be able to grow during the copy.
+        let usable = space.free.saturating_sub(self.reserve_bytes() / 6);
+        Ok(choose_compaction(&packs, usable, space.free < space.total / SHORT_PARTS))
     }
 
     /// Copies what lives in a pack; whether nothing is left that could not be read.

@@ -349,8 +349,10 @@ impl Spread {
         let failures = tolerance(shape.needed(), &placement)?;
         let healthy = chunk.ranked.iter().filter(|it| self.is_healthy(it));
         let writable = count_domains(healthy.chain(chunk.durable.iter().map(|(_, it)| it)));
+        // A background write replaces an existing copy, so it can wait for a second domain.
+        let may_stay_alone = writable == 1 && self.class == Class::ShardForeground;
         let is_best_possible = count_shards(&placement) == shape.shards()
-            && (writable == 1 || !chunk.needs_redundancy());
+            && (may_stay_alone || !chunk.needs_redundancy());
         ((failures > 0 || is_best_possible) && chunk.is_reachable_with(writable))
             .then_some(failures)
     }

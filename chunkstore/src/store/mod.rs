@@ -209,11 +209,9 @@ fn open_drives(
     let mut failed = None;
     for folder in folders {
         let total = world.disk().create_folder(&folder).and_then(|()| world.disk().space(&folder));
-        let fiftieth = total.map(|space| space.total / 50);
-        let reserve_bytes = settings.reserve_bytes.min(fiftieth.unwrap_or(0));
-        // What lives in a pack has to fit into the reserve: else a full drive cannot copy it, and
-        // gives nothing back however much is deleted.
-        let pack_max = reserve_bytes.max(PACK_BYTES_MIN);
+        let reserve_bytes = total.map_or(0, |space| space.reserve(settings.reserve_bytes));
+        // Compaction on a full drive copies a pack into the reserve, which metadata also needs.
+        let pack_max = (reserve_bytes / 2).max(PACK_BYTES_MIN);
         let settings = DriveSettings {
             cluster: settings.cluster,
             mask: settings.mask.clone(),

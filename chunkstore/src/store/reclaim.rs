@@ -22,7 +22,18 @@ const UNFINISHED_EVERY: Duration = Duration::from_millis(100);
 
 /// How far a pass through each drive's trash has come.
 #[derive(Default)]
-pub struct TrashCursor(BTreeMap<DriveId, Print>);
+pub struct TrashCursor(BTreeMap<DriveId, TrashPass>);
+
+#[derive(Default)]
+struct TrashPass {
+    after: Option<Print>,
+    started: Option<Timestamp>,
+    /// When the last complete pass started.
+    previous: Option<Timestamp>,
+}
+
+/// A shard can reach the trash this long after the time that it is recorded with.
+const TRASH_DELAY: Duration = Duration::from_secs(120);
 
 impl From<AppendError> for DeleteError {
     fn from(error: AppendError) -> Self {
@@ -94,7 +105,7 @@ impl Store {
     }
 
     /// Advances by `limit` shards of each drive's trash, and returns the chunks among them that
-    /// were there by then. After a drive's last shard, the cursor returns to its first.
+    /// were there by then. The next pass skips old shards, because each costs a read.
     pub async fn next_trashed(
         &self,
         cursor: &mut TrashCursor,
@@ -103,12 +114,19 @@ impl Store {
     ) -> Vec<ChunkKey> {
         let mut keys = Vec::new();
         for drive in self.0.drives.iter().filter(|drive| !drive.is_hung()).cloned() {
-            let after = cursor.0.remove(&drive.id);
-            let page = drive.with_index(|index| index.trash_page(after, limit));
-            let Some((last, _)) = page.last() else { continue };
-            cursor.0.extend((page.len() == limit).then_some((drive.id, *last)));
+            let pass = cursor.0.entry(drive.id).or_default();
+            let (previous, started) = (pass.previous, *pass.started.get_or_insert(by));
+            let mut page = drive.with_index(|index| index.trash_page(pass.after, limit));
+            pass.after = page.last().filter(|_| page.len() == limit).map(|(print, _)| *print);
+            if pass.after.is_none() {
+                (pass.previous, pass.started) = (Some(started), None);
+            }
+            page.retain(|(_, at)| *at <= by && Some(at.after(TRASH_DELAY)) > previous);
+            if page.is_empty() {
+                continue;
+            }
             let read = move || {
-                let due = page.into_iter().filter(|(_, at)| *at <= by);
+                let due = page.into_iter();
                 let headers = due.filter_map(|(print, _)| drive.read(print, |_| None).ok());
                 headers.map(|header| header.key).collect::<Vec<_>>()
             };

@@ -110,7 +110,12 @@ impl Store {
         let payload = self.get_behind(key).await?.into();
         let chunk = NewChunk { tenant: key.tenant, generation, payload, expected: Some(key.hash) };
         let put = Arc::clone(&self.0).put_batch(vec![chunk], Class::ShardBackground, None, None);
-        let stored = put.await.pop().unwrap_or(Err(PutError::NotDurable { durable: 0 }))?;
+        let stored = put.await.pop().unwrap_or(Err(PutError::NotDurable { durable: 0 }));
+        if stored.is_err() {
+            // Retries would fill the drives. What this misses is collected when the lease ends.
+            let _ = Box::pin(self.withdraw(vec![ChunkKey { generation, ..*key }])).await;
+        }
+        let stored = stored?;
         stats::add(&self.0.counts.recoded_chunks, 1);
         Ok(stored)
     }

@@ -126,10 +126,10 @@ fn inspect(
     known.retain(|(_, path)| folders.contains(path));
     let mut absent = registered.to_vec();
     absent.retain(|id| !is_present(*id) && known.iter().all(|(other, _)| other != id));
-    let mut usable = Vec::new();
+    let (mut usable, mut absent) = (Vec::new(), absent.iter().cycle());
     for (at, (folder, held)) in folders.iter().zip(&found).enumerate() {
         if at > 0 && matches!(held, Ok(None)) && id_at(&known, folder).is_none() {
-            known.extend(absent.first().map(|id| (*id, folder.clone())));
+            known.extend(absent.next().map(|id| (*id, folder.clone())));
         }
         let is_other = match held {
             Ok(id) => id.is_none_or(|id| {

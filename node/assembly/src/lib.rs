@@ -242,9 +242,10 @@ impl Node {
         }
         let identity = first::identity(&world, settings, &addresses, &release).await?;
         let (folder, levels) = (home.join("raft"), release.levels);
+        let reserve_bytes = settings.chunks.reserve_bytes;
+        let options = raft::Settings { reserve_bytes, ..settings.raft.clone() };
         let raft =
-            Raft::open(&world, identity.node, folder, &settings.raft, &STATE_MACHINE, levels)
-                .await?;
+            Raft::open(&world, identity.node, folder, &options, &STATE_MACHINE, levels).await?;
         let raft = Arc::new(raft);
         let dead = raft.dead();
         let duplicate = Box::pin(raft.advertise(addresses.cluster.clone())).await?;

@@ -98,10 +98,12 @@ pub enum Bug {
     AssumeTolerance,
     /// Pruning deletes the only backup that holds a lost chunk.
     PruneLastCopy,
+    /// Applying staged changes puts drained drives back into use.
+    ForgetDrainedDrive,
 }
 
 impl Bug {
-    pub const ALL: [Self; 45] = [
+    pub const ALL: [Self; 46] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -147,6 +149,7 @@ impl Bug {
         Self::StackShards,
         Self::AssumeTolerance,
         Self::PruneLastCopy,
+        Self::ForgetDrainedDrive,
     ];
 }
 

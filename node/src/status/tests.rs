@@ -239,3 +239,10 @@ fn a_missing_field_is_an_error() {
     let failure = parse::<Status>(document).expect_err("it must not read as zero");
     assert!(failure.message().contains("lost_chunks"), "{}", failure.message());
 }
+
+#[test]
+fn one_of_two_nodes_cannot_know_what_the_other_stored_alone() {
+    let edits = r#"nodes/1/state="down" nodes/1/drives=null nodes/1/role="learner""#;
+    let summary = assess(&status(2, "1+1", edits), "").summary;
+    assert!(summary.contains("Files are readable, except"), "{summary}");
+}

@@ -86,6 +86,16 @@ pub struct Space {
     pub free: u64,
 }
 
+impl Space {
+    /// The default limit of a reserve.
+    pub const RESERVE_BYTES: u64 = 1 << 30;
+
+    /// Returns the bytes that stay free for metadata and compaction: 2%, and at most `max`.
+    pub fn reserve(self, max: u64) -> u64 {
+        max.min(self.total / 50)
+    }
+}
+
 /// The drives of a node.
 pub trait Disk: Send + Sync {
     /// Opens a file.

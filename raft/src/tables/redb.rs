@@ -20,6 +20,7 @@ use redb::{
 
 use super::{Engine, Replacement, Row, Snapshot, Work, engine};
 use crate::folder;
+use crate::space::{SpaceLevel, SpaceMonitor};
 
 const ROWS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("rows");
 const NOTES: TableDefinition<'_, u8, &[u8]> = TableDefinition::new("notes");
@@ -44,8 +45,14 @@ const RUN_MIN: usize = 8;
 /// A file of the world as redb wants it.
 struct Backend {
     file: Arc<dyn File>,
-    /// Bytes written since the last sync. `None` for a temporary file, which is never synced.
-    unsynced: Option<AtomicUsize>,
+    purpose: Purpose,
+}
+
+enum Purpose {
+    /// Counts the bytes written since the last sync.
+    Durable(AtomicUsize),
+    /// The file is never synced, and leaves the drive's reserve to the metadata.
+    Temporary(SpaceMonitor),
 }
 
 impl Debug for Backend {
@@ -68,14 +75,17 @@ impl StorageBackend for Backend {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        let Some(unsynced) = &self.unsynced else { return Ok(()) };
+        let Purpose::Durable(unsynced) = &self.purpose else { return Ok(()) };
         unsynced.store(0, Ordering::Relaxed);
         self.file.sync_data()
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+        if matches!(&self.purpose, Purpose::Temporary(it) if it.measure() >= SpaceLevel::Low) {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
         self.file.write_at(data, offset)?;
-        if let Some(unsynced) = &self.unsynced
+        if let Purpose::Durable(unsynced) = &self.purpose
             && unsynced.fetch_add(data.len(), Ordering::Relaxed) >= BYTES_PER_SYNC
         {
             self.sync_data()?;
@@ -144,7 +154,7 @@ impl Place {
         disk.sync_folder(&self.folder).map_err(engine)?;
         let database = Database::builder()
             .set_cache_size(self.cache_bytes)
-            .create_with_backend(Backend { file, unsynced: Some(AtomicUsize::new(0)) })
+            .create_with_backend(Backend { file, purpose: Purpose::Durable(AtomicUsize::new(0)) })
             .map_err(engine)?;
         let redb = Redb { database, place: self, unsynced: 0 };
         // Readers expect the tables to be there.
@@ -196,7 +206,11 @@ impl ScratchTables {
     const FILE: &str = "scratch.redb";
     const CACHE_BYTES: usize = 16 << 20;
 
-    pub(crate) fn create(world: &World, folder: &Path) -> Result<Self, TableError> {
+    pub(crate) fn create(
+        world: &World,
+        folder: &Path,
+        space: SpaceMonitor,
+    ) -> Result<Self, TableError> {
         let (disk, path) = (world.disk(), folder.join(Self::FILE));
         // A crash may have left the name. If it cannot be removed, creating the file fails.
         let _ = disk.remove(&path);
@@ -204,7 +218,7 @@ impl ScratchTables {
         disk.remove(&path).map_err(engine)?;
         let database = Database::builder()
             .set_cache_size(Self::CACHE_BYTES)
-            .create_with_backend(Backend { file, unsynced: None })
+            .create_with_backend(Backend { file, purpose: Purpose::Temporary(space) })
             .map_err(engine)?;
         Ok(Self(Arc::new(database)))
     }

@@ -10,7 +10,7 @@ use simulator_world::Sim;
 
 use super::cluster::{Cluster, agree, on, run};
 use super::{key, open_knowing};
-use crate::handle::OpenError;
+use crate::open::OpenError;
 use crate::types::encode;
 
 const NEXT: Levels = Levels { newest: LEVELS.newest + 1, ..LEVELS };

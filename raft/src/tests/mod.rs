@@ -7,6 +7,7 @@ mod levels;
 mod overload;
 mod recover;
 mod single;
+mod space;
 mod succession;
 mod suite;
 
@@ -18,8 +19,9 @@ use node_base::{LEVELS, Levels, NodeId, Release};
 use node_world::World;
 use raft_meta::{Reader, TableError, Writer};
 
-use crate::handle::{OpenError, Raft};
+use crate::handle::Raft;
 use crate::machine::Rules;
+use crate::open::OpenError;
 use crate::settings::Settings;
 use crate::tables::Row;
 

@@ -9,8 +9,8 @@ use simulator_world::Sim;
 use super::cluster::{Cluster, on, open_in, run, start};
 use super::{RULES, key, open, release, settings};
 use crate::folder::{FolderError, Half, Identity};
-use crate::handle::OpenError;
 use crate::join::JoinRequest;
+use crate::open::OpenError;
 use crate::recover::{
     FollowError, RecoverError, Recovered, Survey, follow, recover_with, survey_with,
 };

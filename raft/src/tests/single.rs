@@ -13,8 +13,9 @@ use simulator_world::{DiskFaults, Options, Sim, Simulation, run};
 
 use super::{KEY, PRODUCT, key, open, rows, settings};
 use crate::folder::FolderError;
-use crate::handle::{FoundError, OpenError, Raft};
+use crate::handle::{FoundError, Raft};
 use crate::machine::{Durable, Rules};
+use crate::open::OpenError;
 use crate::propose::ProposeError;
 use crate::read::Consistency;
 use crate::settings::Settings;

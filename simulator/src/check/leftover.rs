@@ -116,7 +116,8 @@ fn lacking(bytes: &Bytes) -> Vec<String> {
         let indexes: BTreeSet<u8> = shards.iter().map(|lying| lying.index).collect();
         let drives: BTreeSet<DriveId> = shards.iter().map(|lying| lying.drive).collect();
         let nodes: BTreeSet<NodeId> = shards.iter().map(|lying| lying.node).collect();
-        let wanted = first.shape.shards();
+        // Beside a missing drive, the last one keeps its chunks as they are.
+        let wanted = if bytes.drives == 1 { first.shape.needed() } else { first.shape.shards() };
         let is_apart =
             drives.len() >= wanted.min(bytes.drives) && nodes.len() >= wanted.min(bytes.nodes);
         if indexes.len() < wanted || !is_apart {

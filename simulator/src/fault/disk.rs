@@ -24,6 +24,8 @@ pub(crate) enum Trouble {
     Full { bytes: u64 },
     /// It has reached its reserve, so it refuses shards but not metadata.
     AtReserve,
+    /// So little of its reserve is left that the node pauses, if it holds the metadata.
+    Exhausted,
     /// Work takes up to so much longer.
     Slow { us: u64 },
     /// So many reads of a thousand fail, of chunks.
@@ -41,6 +43,7 @@ impl fmt::Display for Disk {
         match trouble {
             Trouble::Full { bytes } => write!(f, "holds no more than {bytes} bytes"),
             Trouble::AtReserve => write!(f, "has no space for shards"),
+            Trouble::Exhausted => write!(f, "has no space for metadata"),
             Trouble::Slow { us } => write!(f, "takes up to {us} µs longer"),
             Trouble::Unreadable { per_mille } => write!(f, "fails {per_mille} ‰ of its reads"),
             Trouble::Frozen => write!(f, "hangs"),
@@ -60,9 +63,10 @@ pub(super) fn draw(options: &Options) -> Vec<Span<Disk>> {
     let mut spans = super::draw(options, &full, rates.disk_full_ms, 8_000, |chance| {
         disk(chance, Trouble::Full { bytes: chance.range(0..8 << 20) })
     });
+    let depth = Chance::new(options.seed, "exhausted reserves");
     let reserve = Chance::new(options.seed, "drives at their reserve");
     spans.extend(super::draw(options, &reserve, rates.disk_at_reserve_ms, 15_000, |chance| {
-        disk(chance, Trouble::AtReserve)
+        disk(chance, if depth.happens(0.25) { Trouble::Exhausted } else { Trouble::AtReserve })
     }));
     let slow = Chance::new(options.seed, "slow drives");
     spans.extend(super::draw(options, &slow, rates.disk_slow_ms, 15_000, |chance| {
@@ -88,6 +92,7 @@ impl Disk {
         let change = |faults: &mut DiskFaults| match self.trouble {
             Trouble::Full { bytes } => faults.capacity = Some(bytes),
             Trouble::AtReserve => faults.free = Some(RESERVE_BYTES),
+            Trouble::Exhausted => faults.free = Some(RESERVE_BYTES / 10),
             Trouble::Slow { us } => faults.slow = Duration::from_micros(us),
             Trouble::Unreadable { per_mille } => faults.read_error = per_mille as f64 / 1_000.0,
             Trouble::Unsynced => faults.sync_error = true,
@@ -99,7 +104,7 @@ impl Disk {
     pub(super) fn end(&self, cluster: &Cluster) {
         let change = |faults: &mut DiskFaults| match self.trouble {
             Trouble::Full { .. } => faults.capacity = None,
-            Trouble::AtReserve => faults.free = None,
+            Trouble::AtReserve | Trouble::Exhausted => faults.free = None,
             Trouble::Slow { .. } => faults.slow = Duration::ZERO,
             Trouble::Unreadable { .. } => faults.read_error = 0.0,
             Trouble::Unsynced => faults.sync_error = false,

@@ -27,6 +27,7 @@
 //! | [`tenants`] | fills a tenant and deletes it while its user writes |
 //! | [`transfers`] | exports a tenant, deletes it and imports it again; runs with [`tenants`] |
 //! | [`encryption`] | turns encryption on, rotates keys, hides the key file |
+//! | [`layout`] | drains a drive; stages and applies layout changes |
 //! | [`steward`] | makes and changes users, groups, quotas, tenants, and looks |
 //!
 //! To add one: a file here with a `run`, a number of them in [`Workload`], and a line in [`Crew`].
@@ -46,6 +47,7 @@ pub(crate) mod ground;
 mod holds;
 mod host;
 mod jobs;
+mod layout;
 mod level;
 mod links;
 mod mingler;
@@ -320,6 +322,9 @@ impl Crew {
         }
         if workload.backups {
             workers.push(cluster.spawn(backups::run(self.actor(0))));
+        }
+        if workload.layout {
+            workers.push(self.spawn_at(level::LAYOUT, layout::run(self.actor(0))));
         }
         if workload.jobs {
             workers.push(cluster.spawn(jobs::transfer(Desk::new(self.actor(1)))));

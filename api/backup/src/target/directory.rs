@@ -5,9 +5,12 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use node_world::{Disk, OpenMode, World};
+use node_world::{Disk, OpenMode, Space, World};
 
 use super::{Fault, Object};
+
+/// Objects up to this size may use the reserve, so that a full target can be pruned.
+const SMALL_OBJECT_BYTES: u64 = 64 << 10;
 
 pub(super) struct Directory {
     pub(super) world: World,
@@ -32,6 +35,15 @@ fn missing_or_other(error: io::Error) -> Fault {
 fn sync_parent(disk: &dyn Disk, path: &Path) -> io::Result<()> {
     let parent = path.parent().filter(|parent| !parent.as_os_str().is_empty());
     disk.sync_folder(parent.unwrap_or(Path::new(".")))
+}
+
+/// A node's metadata may be on the same file system, and the node would exit if that filled up.
+fn require_space(disk: &dyn Disk, path: &Path, bytes: u64) -> io::Result<()> {
+    let is_short = |it: Space| it.total > 0 && it.free < bytes + it.reserve(Space::RESERVE_BYTES);
+    if bytes > SMALL_OBJECT_BYTES && disk.space(path.parent().unwrap_or(path)).is_ok_and(is_short) {
+        return Err(ErrorKind::StorageFull.into());
+    }
+    Ok(())
 }
 
 impl Directory {
@@ -76,6 +88,7 @@ impl Directory {
     pub(super) async fn put(&self, path: &str, bytes: Vec<u8>) -> Result<(), Fault> {
         let extension = format!("{:016x}.tmp", self.world.random() as u64);
         self.run(path, move |disk, path| {
+            require_space(disk, path, bytes.len() as u64)?;
             let temporary = path.with_added_extension(extension);
             let written = disk.open(&temporary, OpenMode::CreateNew).and_then(|file| {
                 file.write_uncached_at(&[&bytes], 0)?;

@@ -74,8 +74,11 @@ fn parse(change: &LayoutChange) -> Result<LayoutEdit, ApiError> {
         let invalid = |_| ApiError::invalid("body", &[field], "A drive id has 32 hex digits.");
         ids.collect::<Result<Vec<_>, _>>().map_err(invalid)
     };
+    let nodes = |ids: &[u64]| ids.iter().copied().map(NodeId).collect();
     Ok(LayoutEdit {
-        drain_nodes: change.drain_nodes.iter().copied().map(NodeId).collect(),
+        drain_nodes: nodes(&change.drain_nodes),
+        promote_nodes: nodes(&change.promote_nodes),
+        demote_nodes: nodes(&change.demote_nodes),
         drain_drives: ids("drain_drives", &change.drain_drives)?,
         resume_drives: ids("resume_drives", &change.resume_drives)?,
         applies_staged: change.apply_staged,

@@ -141,9 +141,13 @@ fn nodes(cluster: &ClusterLine) -> impl Iterator<Item = &Node> {
     cluster.nodes.iter().map(|line| &line.shown)
 }
 
+fn is_voter(node: &Node) -> bool {
+    matches!(node.role, NodeRole::Leader | NodeRole::Voter)
+}
+
 /// The number of voters, and of those that are up.
 fn voters(cluster: &ClusterLine) -> (u64, u64) {
-    let votes = |node: &&Node| matches!(node.role, NodeRole::Leader | NodeRole::Voter);
+    let votes = |node: &&Node| is_voter(node);
     let up = nodes(cluster).filter(votes).filter(|node| node.state == NodeState::Up);
     (nodes(cluster).filter(votes).count() as u64, up.count() as u64)
 }
@@ -197,6 +201,18 @@ fn spare_domains(cluster: &ClusterLine) -> Option<u64> {
     let spare = tolerated.checked_sub(domains(|node| node.drives.is_none()));
     let spare = cluster.placement.map_or(spare, |placement| spare.min(placement.tolerance_limit));
     spare.filter(|_| cluster.lost_chunks == 0)
+}
+
+/// With two failure domains, a write that one could not store is acknowledged without redundancy,
+/// and only the other one knows.
+fn has_one_domain_left(cluster: &ClusterLine) -> bool {
+    let holders: Vec<&Node> = nodes(cluster).filter(|node| node.is_needed).collect();
+    let zones = holders.iter().map(|node| &node.zone).collect::<BTreeSet<_>>().len();
+    (zones == 2 || holders.len() == 2) && nodes(cluster).any(is_absent_holder)
+}
+
+fn is_absent_holder(node: &Node) -> bool {
+    node.is_needed && node.drives.is_none()
 }
 
 /// Returns the next step for a dead node if another one has joined since.
@@ -415,6 +431,14 @@ impl Findings<'_> {
         }
     }
 
+    /// A voter that lacks space for metadata responds, but cannot be relied on for a quorum.
+    fn spare_voters(&self, cluster: &ClusterLine) -> u64 {
+        let full = self.problems.iter().filter(|it| kind_of(it) == ProblemKind::MetadataFull);
+        let full = full.filter_map(|it| nodes(cluster).find(|node| Some(node.id) == it.node));
+        let (voters, up) = voters(cluster);
+        up.saturating_sub(voters / 2 + 1 + full.filter(|node| is_voter(node)).count() as u64)
+    }
+
     fn messages(&self) -> Vec<String> {
         let named = self.problems.iter().take(SUMMARY_PROBLEMS_MAX);
         let rest = self.problems.len().saturating_sub(SUMMARY_PROBLEMS_MAX);
@@ -425,7 +449,11 @@ impl Findings<'_> {
     /// Lists each step once. Waiting is suggested only if there is nothing else to do.
     fn next_steps(&self) -> Vec<String> {
         if self.has(ProblemKind::NoLeader) {
-            return vec![self.problems[0].next_step.clone()];
+            // These causes make nodes look down although they run.
+            let causes = [ProblemKind::Clock, ProblemKind::MetadataFull];
+            let cause = self.problems.iter().find(|it| causes.contains(&kind_of(it)));
+            let cause = cause.map(|it| format!("Possible cause: {}. {}", it.message, it.next_step));
+            return cause.into_iter().chain([self.problems[0].next_step.clone()]).collect();
         }
         let manual =
             self.problems.iter().filter(|it| kind_of(it) != ProblemKind::RedundancyReduced);
@@ -455,6 +483,7 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
     found.explain_clocks(status);
     found.problems.sort_by_key(|problem| kind_of(problem).severity());
     let spare = spare_domains(cluster).filter(|_| !found.has(ProblemKind::ContentUnchecked));
+    let is_counted = cluster.placement.is_none_or(|placement| placement.is_counted);
     let (verdict, summary) = if found.has(ProblemKind::NoLeader) {
         let cause = &found.problems[0].message;
         (ClusterHealth::Unavailable, format!("{cause}. Reads and writes fail."))
@@ -464,6 +493,12 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
         let files = match (spare, cluster.lost_chunks) {
             (Some(_), _) if status.is_encrypted && !status.key_problems.is_empty() => {
                 "All files are intact, but a node serves none once its cached key expires."
+            }
+            (Some(_), _) if has_one_domain_left(cluster) => {
+                "Files are readable, except any that only the unreachable side could store."
+            }
+            (Some(_), _) if !is_counted && nodes(cluster).any(is_absent_holder) => {
+                "No file is known to be unreadable, but the check has not finished."
             }
             (Some(_), _) => "All files are readable.",
             (None, 0) => "Some files may be unreadable.",
@@ -477,9 +512,7 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
         cluster.storage.drives.iter().filter(|it| it.state == "hung" && it.usage != "drained");
     let hung: BTreeSet<_> = hung.map(|it| (it.node_id, is_single.then_some(&it.id))).collect();
     let spare = spare.saturating_sub(hung.len() as u64);
-    let (voters, voters_up) = voters(cluster);
-    let spare_voters = voters_up.saturating_sub(voters / 2 + 1);
-    let is_counted = cluster.placement.is_none_or(|placement| placement.is_counted);
+    let spare_voters = found.spare_voters(cluster);
     let is_scanning = sum(cluster, |drives| u64::from(drives.is_survey_wanted)) > 0;
     let is_tolerance_provisional = spare > 0
         && (is_single || spare_voters > 0)

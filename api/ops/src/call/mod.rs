@@ -1,5 +1,6 @@
 //! A call of one actor, and the two ways to carry it out: proposing a command, or querying.
 
+mod growth;
 mod passes;
 
 use std::any::Any;
@@ -363,6 +364,7 @@ impl Ops {
     }
 
     async fn submit(&self, proposal: &Proposal) -> Result<Answer, OpError> {
+        growth::require_space(&self.raft, &proposal.command)?;
         let mut outcome = self.raft.propose(proposal).await?;
         let mut older: Option<Box<Proposal>> = None;
         while matches!(outcome, Err(Refusal::LevelTooLow { .. }))

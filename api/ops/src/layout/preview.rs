@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chunkstore::{Shape, rank, tolerance};
 use node_base::limits::STRIPE_MIN;
-use node_base::{ClusterMap, DriveId, NodeId, Profile, Sha256, TenantId};
+use node_base::{ClusterMap, Drive, DriveId, NodeId, Profile, Sha256, TenantId};
 use raft_meta::Reader;
 use raft_meta::query::chunk::{self, Coding};
 use raft_meta::query::layout::{LayoutInputs, has_several_nodes};
@@ -127,11 +127,20 @@ impl Estimate {
         let drives = |at: usize| self.layouts[at].drives.iter().filter(move |it| it.node == node);
         let [bytes_before, bytes_after] =
             [0, 1].map(|at| drives(at).filter_map(|it| self.bytes[at].get(&it.id)).sum::<u64>());
-        let capacities = drives(1).map(|it| Some(shard_capacity(report.drive(it)?, free_percent)));
-        let capacity_bytes: Option<u64> = capacities.sum();
+        let capacity = |drive: &Drive| Some(shard_capacity(report.drive(drive)?, free_percent));
+        let bytes = |at: usize, drive: &Drive| self.bytes[at].get(&drive.id).copied().unwrap_or(0);
+        let mut capacity_bytes: Option<u64> = drives(1).map(capacity).sum();
         // Drives that do not grow always fit, so that a change can relieve a full cluster.
-        let held: u64 = drives(1).filter_map(|it| self.bytes[0].get(&it.id)).sum();
-        let fits = capacity_bytes.is_none_or(|it| bytes_after <= it.max(held));
+        let held: u64 = drives(1).map(|it| bytes(0, it)).sum();
+        let mut fits = capacity_bytes.is_none_or(|it| bytes_after <= it.max(held));
+        // The drives of a single node are its failure domains, so each must hold its own share.
+        for drive in drives(1).filter(|_| !has_several_nodes(&self.layouts[1].drives)) {
+            let share = bytes(1, drive);
+            if let Some(limit) = capacity(drive).filter(|it| share > bytes(0, drive).max(*it)) {
+                let usable = u128::from(bytes_after) * u128::from(limit) / u128::from(share);
+                (capacity_bytes, fits) = (capacity_bytes.min(Some(usable as u64)), false);
+            }
+        }
         NodeSpace { node, bytes_before, bytes_after, capacity_bytes, fits }
     }
 }

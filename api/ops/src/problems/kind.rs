@@ -48,6 +48,7 @@ kinds! {
     ChunksLost "chunks_lost" Critical,
     KeyUnavailable "key_unavailable" Critical,
     NodeFull "node_full" Critical,
+    MetadataFull "metadata_full" Critical,
     CertificateMissing "certificate_missing" Critical,
     NodeDown "node_down" Warning,
     NodeUnreachable "node_unreachable" Warning,
@@ -103,6 +104,7 @@ impl ProblemKind {
             Self::NoLeader
                 | Self::ChunksLost
                 | Self::KeyUnavailable
+                | Self::MetadataFull
                 | Self::NodeDown
                 | Self::NodeUnreachable
                 | Self::DriveFailing

@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use futures_util::future::join_all;
 use node_base::{Duration, NodeId};
 use node_world::{BoxFuture, Instant};
+use raft::SpaceLevel;
 use raft_meta::query::level;
 
 pub use self::kind::{ProblemKind, Severity};
@@ -67,6 +68,17 @@ fn limit(mut problems: Vec<Problem>) -> Vec<Problem> {
         problems.push(Problem::new(kind, message));
     }
     problems
+}
+
+fn space_problem(level: SpaceLevel) -> Option<Problem> {
+    let message = match level {
+        SpaceLevel::Enough | SpaceLevel::Low => return None,
+        SpaceLevel::Critical => "the first data directory is running out of space for metadata",
+        SpaceLevel::Exhausted => {
+            "paused, because the first data directory has no space for metadata"
+        }
+    };
+    Some(Problem::new(ProblemKind::MetadataFull, message))
 }
 
 /// A problem between nodes: the name of its kind, its message and its cause.
@@ -168,6 +180,7 @@ impl<'a> ProblemOps<'a> {
                 found.push(Problem::new(ProblemKind::DriveMissing, message));
             }
         }
+        found.extend(space_problem(self.ops.raft.space_level()));
         for path in self.ops.store.missing_drives() {
             let message = format!("the drive {} could not be opened", path.display());
             found.push(Problem::new(ProblemKind::DriveMissing, message));

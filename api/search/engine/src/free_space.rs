@@ -5,9 +5,7 @@ use std::path::Path;
 use api_ops::Ops;
 use api_ops::problems::{Problem, ProblemKind};
 use api_search_index::reserve::{self, DiskWork};
-
-/// As in the chunk store, a reserve is at most this part of its file system.
-const RESERVE_DIVISOR: u64 = 50;
+use node_world::Space;
 
 /// Applies the drives' reserve to every file system, because a temporary directory can share its
 /// space with a drive even if their device numbers differ.
@@ -19,7 +17,7 @@ pub(crate) fn protect_reserve(ops: &Ops) {
         let [total, free] =
             [space.f_blocks, space.f_bavail].map(|it| it.saturating_mul(space.f_frsize));
         // A file system without a size limit reports no blocks.
-        (total > 0).then(|| free.saturating_sub(reserve_max.min(total / RESERVE_DIVISOR)))
+        (total > 0).then(|| free.saturating_sub(Space { total, free }.reserve(reserve_max)))
     }));
 }
 

@@ -46,6 +46,10 @@ pub struct ClusterDriveList {
 #[serde(default, deny_unknown_fields)]
 pub struct LayoutChange {
     pub drain_nodes: Vec<u64>,
+    /// Nodes that are to store shards and may vote. This cancels their drain.
+    pub promote_nodes: Vec<u64>,
+    /// Nodes that are to store shards without a vote.
+    pub demote_nodes: Vec<u64>,
     pub drain_drives: Vec<String>,
     /// Drained drives that are to store shards again.
     pub resume_drives: Vec<String>,

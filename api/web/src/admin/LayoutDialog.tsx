@@ -65,7 +65,7 @@ function Preview({ preview }: { preview: Schemas['LayoutPreview'] }) {
 
 interface LayoutDialogProps {
   title: string;
-  message: string;
+  message?: string;
   submitLabel: string;
   change: Schemas['LayoutChange'];
   /** Makes the change through another route. */
@@ -94,11 +94,11 @@ export function LayoutDialog({ message, change, onSubmit, ...dialog }: LayoutDia
       {...dialog}
       size="wide"
       danger={query.data?.lowers_tolerance}
-      disabled={!query.data?.nodes.every((node) => node.fits)}
+      disabled={!query.data?.nodes.every((node) => node.fits || change.force)}
       refreshes={['cluster']}
       onSubmit={submit}
     >
-      <p className="wrap-anywhere">{message}</p>
+      {message && <p className="wrap-anywhere">{message}</p>}
       <Loaded query={query}>{(preview) => <Preview preview={preview} />}</Loaded>
     </EditDialog>
   );

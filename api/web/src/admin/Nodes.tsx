@@ -6,7 +6,7 @@ import { Dialog } from '../components/Dialog';
 import { Checkbox } from '../components/Field';
 import { formatDuration, formatNumber } from '../format';
 import { CopyField, NumberField } from '../forms/Fields';
-import { type Dialogs, EditDialog, Facts, RowMenu, runAction, Section } from '../forms/Forms';
+import { type Dialogs, EditDialog, Facts, RowMenu, Section } from '../forms/Forms';
 import { UsageMeter } from '../forms/Usage';
 import { formNumber } from '../forms/values';
 import { clusterText as text, formsText } from '../messages';
@@ -102,7 +102,17 @@ function NodeMenu({ node, isAlone, dialogs }: NodeProps) {
         onClose={onClose}
       />
     ));
-  const promote = () => void runAction(refreshes, api.POST(`${PATH}/promote`, { params }));
+  const promoteLabel = seat === 'drains' ? text.cancelDrain : text.promote;
+  const promote = () =>
+    dialogs.open((onClose) => (
+      <LayoutDialog
+        title={text.node(id)}
+        submitLabel={promoteLabel}
+        change={{ promote_nodes: [id], force: true }}
+        onSubmit={() => api.POST(`${PATH}/promote`, { params })}
+        onClose={onClose}
+      />
+    ));
   return (
     <RowMenu
       name={text.node(id)}
@@ -113,11 +123,7 @@ function NodeMenu({ node, isAlone, dialogs }: NodeProps) {
           onSelect: drain,
           disabledReason: isAlone ? text.onlyNode : undefined,
         },
-        seat !== 'may_vote' && {
-          label: seat === 'drains' ? text.cancelDrain : text.promote,
-          icon: Undo2,
-          onSelect: promote,
-        },
+        seat !== 'may_vote' && { label: promoteLabel, icon: Undo2, onSelect: promote },
         {
           label: formsText.remove,
           icon: Trash2,

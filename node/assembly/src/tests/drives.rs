@@ -61,6 +61,10 @@ impl Cluster {
         panic!("no {expected} in {response}")
     }
 
+    async fn share_of(&self, file: &str) -> String {
+        text(&self.ask(1, "GET", &format!("/files/{file}"), "").await, "share_id").to_owned()
+    }
+
     async fn assert_readable(&self, files: &[String]) {
         for (n, file) in (0..).zip(files) {
             assert!(self.content(1, file).await == long(FILE_BYTES, n));
@@ -99,6 +103,47 @@ fn an_empty_directory_replaces_a_known_drive_only_on_request() {
             cluster.assert_readable(&files).await;
         });
     }
+}
+
+#[test]
+fn drives_that_are_unmounted_at_the_upgrade_come_back_with_their_shards() {
+    for folders in [&["/data", "/b"][..], &["/data", "/b", "/c"]] {
+        run(40, async |sim| {
+            let (mut cluster, files) = Cluster::filled(&sim, 1, folders).await;
+            cluster.crash(1);
+            sim.lose(FIRST, Path::new("/data/drives")).unwrap();
+            for (from, to) in [("", "-away"), ("-away", "")] {
+                cluster.crash(1);
+                for folder in &folders[1..] {
+                    let [from, to] = [from, to].map(|it| PathBuf::from(format!("{folder}{it}")));
+                    sim.relocate(FIRST, &from, &to).unwrap();
+                }
+                cluster.restart_on(1, folders).await.unwrap();
+                sim.sleep(Duration::from_secs(20)).await;
+                assert_eq!(cluster.node(1).1.ops().store().stats().recoded_chunks, 0);
+            }
+            assert!(cluster.node(1).1.ops().store().missing_drives().is_empty());
+            cluster.until("/cluster/health", r#""tolerated_drive_failures":1"#).await;
+            cluster.assert_readable(&files).await;
+        });
+    }
+}
+
+#[test]
+fn a_drain_that_overfills_one_drive_is_refused_and_keeps_its_redundancy_if_forced() {
+    run(41, async |sim| {
+        let (mut cluster, files) = Cluster::filled(&sim, 1, &["/a", "/b", "/c"]).await;
+        let drives = cluster.node(1).1.ops().store().drive_reports();
+        limit(&sim, 1, "/a/chunks", drives[0].live_bytes * 3 / 2);
+        let change =
+            |force| format!(r#"{{"drain_drives":["{}"],"force":{force}}}"#, drives[2].id.unwrap());
+        let (_, error) = cluster.call(1, "POST", "/cluster/layout/apply", &change(false)).await;
+        assert!(error.contains("does not fit"), "{error}");
+        cluster.ask(1, "POST", "/cluster/layout/apply", &change(true)).await;
+        sim.sleep(Duration::from_secs(100)).await;
+        cluster.restart_on(1, &["/a", "/c"]).await.unwrap();
+        cluster.assert_readable(&files).await;
+    });
 }
 
 #[test]
@@ -197,5 +242,73 @@ fn a_full_drive_is_named_and_can_be_drained() {
         cluster.restart_on(2, &["/data"]).await.unwrap();
         cluster.crash(3);
         cluster.assert_readable(&files).await;
+    });
+}
+
+/// Leaves this part of the reserve that `restart_on` sets.
+async fn leave_reserve(sim: &Sim, node: NodeId, divisor: Option<u64>) {
+    let faults = DiskFaults { free: divisor.map(|it| (1 << 16) / it), ..DiskFaults::default() };
+    sim.set_disk_faults(node, faults);
+    sim.sleep(Duration::from_secs(10)).await;
+}
+
+#[test]
+fn the_last_space_of_a_quorum_is_kept_for_deletions() {
+    for (nodes, full) in [(1, 1..=1), (3, 2..=3)] {
+        run(37, async |sim| {
+            let (cluster, files) = Cluster::filled(&sim, nodes, &["/data"]).await;
+            let share = cluster.share_of(&files[0]).await;
+            let folder = format!(r#"{{"share_id":"{share}","name":"new"}}"#);
+            for node in full.clone() {
+                leave_reserve(&sim, NodeId(node), Some(3)).await;
+            }
+            let (status, error) = cluster.call(1, "POST", "/folders", &folder).await;
+            assert!(status == 503 && error.contains("drives are full"), "{error}");
+            cluster.until("/cluster/health", "metadata_full").await;
+            cluster.ask(1, "DELETE", &format!("/files/{}?permanent=true", files[7]), "").await;
+            leave_reserve(&sim, NodeId(*full.end()), Some(10)).await;
+            cluster.assert_readable(&files[..7]).await;
+            leave_reserve(&sim, NodeId(*full.end()), None).await;
+            cluster.ask(1, "POST", "/folders", &folder).await;
+        });
+    }
+}
+
+#[test]
+fn a_leader_without_space_pauses_and_catches_up_by_itself() {
+    run(38, async |sim| {
+        let (cluster, files) = Cluster::filled(&sim, 3, &["/data"]).await;
+        let raft = |number: usize| cluster.node(number).1.ops().raft().status();
+        let full = raft(1).leader.unwrap();
+        let (paused, other) = (full.0 as usize, full.0 as usize % 3 + 1);
+        let share = cluster.share_of(&files[0]).await;
+        leave_reserve(&sim, full, Some(3)).await;
+        let mut file = cluster.upload(paused, &share, "first", "the others have space").await;
+        leave_reserve(&sim, full, Some(10)).await;
+        let (log_bytes, term) = (raft(paused).log_bytes, raft(other).term);
+        // Enough entries to make a snapshot necessary.
+        for n in 0..100 {
+            file = cluster.upload(other, &share, &format!("more{n}"), "text").await;
+        }
+        sim.sleep(Duration::from_secs(10)).await;
+        assert_eq!((raft(paused).log_bytes, raft(other).term), (log_bytes, term));
+        let health = cluster.ask(other, "GET", "/cluster/health", "").await;
+        assert!(health.contains(&format!("node {full}: paused")), "{health}");
+        assert_eq!(number(&health, "tolerated_node_failures"), 0);
+        leave_reserve(&sim, full, None).await;
+        assert_eq!(cluster.content(paused, &file).await, "text");
+    });
+}
+
+#[test]
+fn a_demotion_and_its_reversal_have_previews() {
+    run(39, async |sim| {
+        let cluster = Cluster::of(sim, 3).await;
+        let demotion = r#"{"demote_nodes":[3],"accept_lower_tolerance":true}"#;
+        for (change, quorum) in [(demotion, [1, 0]), (r#"{"promote_nodes":[3]}"#, [0, 1])] {
+            let preview = cluster.ask(1, "POST", "/cluster/layout/apply", change).await;
+            let names = ["quorum_tolerance_before", "quorum_tolerance_after"];
+            assert_eq!(names.map(|name| number(&preview, name)), quorum);
+        }
     });
 }

@@ -1,6 +1,7 @@
 //! Derives the drive layout from the nodes and the operator's choices. The rule that commits a
 //! layout and the preview of a change both use it.
 
+use node_base::plant::{self, Bug};
 use node_base::{ClusterMap, Drive, DriveId};
 use raft_schema::outcome::{Invalid, Noun, Refusal};
 use raft_schema::table;
@@ -14,7 +15,7 @@ use super::level;
 
 /// From this feature level on, the layout follows a [`LayoutPolicy`].
 pub const POLICY_LEVEL: u32 = 5;
-/// The nodes and drives that one edit can name.
+/// The nodes and drives that one edit can name, and the drained drives that are remembered.
 const EDITS_MAX: usize = 1_000;
 
 /// Everything that the next layout depends on.
@@ -83,14 +84,14 @@ impl LayoutInputs {
     /// If a node or drive is unknown, or no voter or drive would remain.
     pub fn edit(&mut self, edit: &LayoutEdit) -> Result<(), Refusal> {
         let invalid = |field, rule: &str| Err(Refusal::invalid(field, Invalid::Rule(rule.into())));
-        let LayoutEdit { drain_nodes, drain_drives, resume_drives, applies_staged } = edit;
-        if drain_nodes.len() + drain_drives.len() + resume_drives.len() > EDITS_MAX {
+        let LayoutEdit { drain_drives, resume_drives, applies_staged, .. } = edit;
+        if edit.roles().count() + drain_drives.len() + resume_drives.len() > EDITS_MAX {
             let reason = Invalid::TooMany { max: EDITS_MAX as u64 };
             return Err(Refusal::invalid("drain_drives", reason));
         }
-        for id in drain_nodes {
-            let node = self.nodes.iter_mut().find(|node| node.id == *id);
-            node.ok_or(Refusal::NotFound(Noun::Node))?.seat = Seat::Drains;
+        for (id, role) in edit.roles() {
+            let node = self.nodes.iter_mut().find(|node| node.id == id);
+            node.ok_or(Refusal::NotFound(Noun::Node))?.seat = role;
         }
         if self.nodes.iter().all(|node| node.seat != Seat::MayVote) {
             return invalid("drain_nodes", "at least one voting node must remain");
@@ -101,12 +102,13 @@ impl LayoutInputs {
                 return invalid(field, &format!("no node has the drive {id}"));
             }
         }
-        let was_drained = |id: &DriveId| self.policy.drained.contains(id);
-        let is_drained = |id: &DriveId| {
-            drain_drives.contains(id) || (was_drained(id) && !resume_drives.contains(id))
-        };
-        self.policy.drained = known.into_iter().filter(is_drained).collect();
+        // A drained drive that is unmounted stays drained. Only the oldest entries are dropped.
+        let drained = &mut self.policy.drained;
+        drained.retain(|id| !resume_drives.contains(id) && !drain_drives.contains(id));
+        drained.extend(known.into_iter().filter(|id| drain_drives.contains(id)));
+        drained.drain(..drained.len().saturating_sub(EDITS_MAX));
         if *applies_staged {
+            self.policy.drained.retain(|_| !plant::on(Bug::ForgetDrainedDrive));
             (self.policy.staged_from, self.guards_zones) = (None, false);
         }
         if self.next().drives.iter().any(|drive| drain_drives.contains(&drive.id)) {

@@ -42,10 +42,21 @@ pub struct LayoutPolicy {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct LayoutEdit {
     pub drain_nodes: Vec<NodeId>,
+    pub promote_nodes: Vec<NodeId>,
+    pub demote_nodes: Vec<NodeId>,
     pub drain_drives: Vec<DriveId>,
     pub resume_drives: Vec<DriveId>,
     /// Includes the staged nodes, drives and zones, and ends staging.
     pub applies_staged: bool,
+}
+
+impl LayoutEdit {
+    /// Returns the nodes with their new roles. If a node occurs twice, the later role counts.
+    pub fn roles(&self) -> impl Iterator<Item = (NodeId, Seat)> {
+        let lists = [&self.promote_nodes, &self.demote_nodes, &self.drain_nodes].into_iter();
+        let roles = lists.zip([Seat::MayVote, Seat::Learns, Seat::Drains]);
+        roles.flat_map(|(nodes, role)| nodes.iter().map(move |node| (*node, role)))
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

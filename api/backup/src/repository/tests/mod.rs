@@ -16,7 +16,7 @@ use node_world::World;
 use proptest::prelude::{prop_assert, prop_assert_eq, proptest};
 use raft_meta::table::chunk::{Chunk, Chunks};
 use raft_meta::{MemoryTables, table};
-use simulator_world::{Options, Simulation, run};
+use simulator_world::{DiskFaults, Options, Simulation, run};
 
 use super::format::{DATA, FOLDERS, MANIFESTS, Name, SNAPSHOTS, parse_rows, push_row};
 use super::{
@@ -323,4 +323,17 @@ proptest! {
         prop_assert_eq!(Name::parse(&name.to_string()), Some(name));
         prop_assert_eq!(Name::parse(&format!("{name}-copy")), None);
     }
+}
+
+#[test]
+fn a_directory_target_keeps_the_reserve_of_its_file_system_free() {
+    Simulation::new(1, Options::default()).run(async |sim| {
+        let target = Target::directory(&sim.world(NodeId(1)), Path::new("/mnt/backup"));
+        target.create_folders(&[]).await.unwrap();
+        let faults = DiskFaults { free: Some(1 << 30), ..DiskFaults::default() };
+        sim.set_disk_faults(NodeId(1), faults);
+        let refused = target.put("pack", vec![0; 1 << 20]).await;
+        assert!(matches!(refused, Err(RepositoryError::Full { .. })), "{refused:?}");
+        target.put("manifest", vec![0; 100]).await.unwrap();
+    });
 }

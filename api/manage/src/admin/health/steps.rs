@@ -22,6 +22,10 @@ const STEPS: &[(&[Kind], &str)] = &[
     ),
     (&[Kind::KeyUnavailable], "Restore the key provider of {node}."),
     (&[Kind::NodeFull], "Add a drive to {node}, add a node, or delete files and empty the trash."),
+    (
+        &[Kind::MetadataFull],
+        "Grow the first drive of {node}, or free space on it. The node resumes by itself.",
+    ),
     (&[Kind::LowSpace], "Free space on {node}, or grow its drive. The work resumes by itself."),
     (&[Kind::DriveFailing], "Check the log of {node}, and replace the drive."),
     (

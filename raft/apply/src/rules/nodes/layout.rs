@@ -34,7 +34,7 @@ pub(super) fn stage(step: &mut Step<'_>) -> Result<Answer, Stop> {
 pub(super) fn edit(step: &mut Step<'_>, edit: &LayoutEdit) -> Result<Answer, Stop> {
     let mut inputs = LayoutInputs::read(step.reader())?;
     inputs.edit(edit)?;
-    for node in inputs.nodes.iter().filter(|node| edit.drain_nodes.contains(&node.id)) {
+    for node in inputs.nodes.iter().filter(|node| edit.roles().any(|(id, _)| id == node.id)) {
         table::put::<Nodes>(step.tables, &(node.id.0,), node)?;
     }
     table::put::<LayoutPolicies>(step.tables, &(), &inputs.policy)?;
@@ -49,6 +49,8 @@ pub(super) fn describe(edit: &LayoutEdit) -> Vec<(&'static str, String)> {
     }
     vec![
         ("drain_nodes", list(&edit.drain_nodes)),
+        ("promote_nodes", list(&edit.promote_nodes)),
+        ("demote_nodes", list(&edit.demote_nodes)),
         ("drain_drives", list(&edit.drain_drives)),
         ("resume_drives", list(&edit.resume_drives)),
         ("applies_staged", edit.applies_staged.to_string()),

@@ -361,6 +361,9 @@ fn staged_changes_make_one_layout_and_do_not_delay_a_failure() {
 fn a_drained_drive_stays_out_until_it_is_resumed() {
     let mut fixture = five();
     edit(&mut fixture, |it| it.drain_drives = vec![DriveId(2)]).unwrap();
+    // It is unmounted during another change.
+    state(&mut fixture, 2, &[20]).unwrap();
+    edit(&mut fixture, |it| it.applies_staged = true).unwrap();
     state(&mut fixture, 2, &[2]).unwrap();
     for refused in [vec![DriveId(9)], vec![DriveId(1), DriveId(3)]] {
         assert!(edit(&mut fixture, |it| it.drain_drives = refused).is_err());

@@ -1,0 +1,45 @@
+//! Refuses the commands that would use up the last space for metadata.
+
+use raft::{Raft, SpaceLevel};
+use raft_meta::Command;
+use raft_meta::command::comment::CommentCommand;
+use raft_meta::command::connector::ConnectorCommand;
+use raft_meta::command::partial_restore::PartialRestoreCommand as RestoreCommand;
+use raft_meta::command::transfer::TransferCommand;
+use raft_meta::command::{
+    ItemCommand, JobCommand, SubtreeOperation, SyncCommand, SyncEdit, UploadCommand,
+};
+
+use crate::error::OpError;
+
+pub(super) fn require_space(raft: &Raft, command: &Command) -> Result<(), OpError> {
+    if raft.must_not_grow() && (adds_items(command) || raft.space_level() == SpaceLevel::Exhausted)
+    {
+        return Err(OpError::DrivesFull);
+    }
+    Ok(())
+}
+
+/// Sign-ins, deletions and administration also write rows, but are needed to make space.
+fn adds_items(command: &Command) -> bool {
+    use ItemCommand::{CommitFile, CommitFiles, Copy, CreateFolder};
+    use RestoreCommand::{ApplyBatch, ApplyRestrictedBatch};
+
+    match command {
+        Command::Item(
+            CreateFolder { .. } | CommitFile { .. } | CommitFiles { .. } | Copy { .. },
+        )
+        | Command::Job(JobCommand::Subtree { operation: SubtreeOperation::Copy { .. }, .. })
+        | Command::Attribute(_)
+        | Command::Derived(_)
+        | Command::Comment(CommentCommand::AddComment { .. })
+        | Command::Connector(ConnectorCommand::ApplyChanges { .. })
+        | Command::PartialRestore(ApplyBatch { .. } | ApplyRestrictedBatch { .. })
+        | Command::Transfer(TransferCommand::ImportRows { .. }) => true,
+        Command::Upload(upload) => !matches!(upload, UploadCommand::Abort { .. }),
+        Command::Sync(SyncCommand::Apply { changes, .. }) => {
+            !changes.iter().any(|change| matches!(change.edit, SyncEdit::Delete { .. }))
+        }
+        _ => false,
+    }
+}
