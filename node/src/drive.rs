@@ -12,7 +12,7 @@ use serde_json::json;
 use crate::cluster::runtime;
 use crate::input::path_parser;
 use crate::layout::{ChangeFlags, apply};
-use crate::outcome::{Exit, Failure};
+use crate::outcome::{Exit, Failure, warn};
 use crate::output::{print_json, print_line, print_lines, size, table};
 use crate::socket::At;
 
@@ -110,6 +110,18 @@ fn replace(dir: &Path, at: &At) -> Result<(), Failure> {
     if let Some(entry) = entries.iter().find(|entry| !expected.contains(&&*entry.name)) {
         let message = format!("{shown} is not an empty drive: it contains {}", entry.name);
         return Err(Failure::new(Exit::Conflict, message));
+    }
+    let lock = world.disk().lock(&dir.join("chunks/lock"));
+    if lock.is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock) {
+        let failure = Failure::new(Exit::Conflict, format!("{shown} is a drive that is in use"));
+        return Err(failure.hint("stop the node, and mount the new drive there first"));
+    }
+    let total_bytes = |path| world.disk().space(path).map(|space| space.total).ok();
+    if total_bytes(dir) == total_bytes(Path::new("/")) {
+        warn(&format!(
+            "{shown} seems to be on the root file system. If a drive belongs there, delete \
+             {REPLACEMENT_MARK} from it, mount the drive, and repeat this command"
+        ));
     }
     world.disk().open(&dir.join(REPLACEMENT_MARK), OpenMode::Create).map_err(failed)?;
     world.disk().sync_folder(dir).map_err(failed)?;

@@ -154,6 +154,14 @@ fn describe(it: &LayoutPreview) -> Vec<String> {
         ]
     });
     lines.extend(table(&["NODE", "NOW", "AFTERWARDS", "SPACE", "FITS"], &rows.collect::<Vec<_>>()));
+    for node in it.nodes.iter().filter(|node| node.fits) {
+        if node.capacity_bytes.is_some_and(|space| space < node.bytes_after) {
+            lines.push(format!(
+                "Node {} does not grow, but stays nearly full. Re-encoding waits for more space.",
+                node.node_id
+            ));
+        }
+    }
     lines
 }
 

@@ -56,7 +56,9 @@ fn report(at: &At, result: &ScrubStep, seconds: f64) -> Result<(), Failure> {
         }
         if result.postponed_chunks > 0 {
             let chunks = count(result.postponed_chunks, "chunk");
-            print_line(&format!("{chunks} will be repaired later, once all nodes respond."))?;
+            print_line(&format!(
+                "{chunks} will be repaired later, once all nodes and drives are available."
+            ))?;
         }
     }
     if result.lost_chunks == 0 {

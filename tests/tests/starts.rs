@@ -219,3 +219,27 @@ fn a_node_that_was_removed_before_its_first_start_exits() {
     };
     assert!(code == Some(1) && log.contains("removed from the cluster"), "{log}");
 }
+
+#[test]
+fn drives_that_are_unmounted_are_neither_counted_nor_replaced() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let data_dirs = ["first", "second"].map(|name| home.path().join(name)).to_vec();
+    let start = Start { data_dirs, ..crate::cluster::node(home.path(), 1).without_search() };
+    let unmount = |at: usize| {
+        std::fs::rename(&start.data_dirs[at], home.path().join(at.to_string())).expect("movable");
+    };
+    let server = start.ready();
+    server.command(&["status", "--wait"]);
+    assert_eq!(server.status()["health"]["tolerated_drive_failures"], 1);
+    let replace = server.try_command(&["drive", "replace", &start.data_dirs[1].to_string_lossy()]);
+    assert!(replace.code == Some(5) && replace.errors.contains("in use"), "{replace:?}");
+    unmount(1);
+    let health = &server.status()["health"];
+    assert!(health["tolerated_drive_failures"] == 0 && health["is_settled"] == false, "{health}");
+    server.kill();
+
+    std::fs::rename(home.path().join("1"), &start.data_dirs[1]).expect("movable");
+    unmount(0);
+    let (_, log) = start.try_ready().err().expect("it does not start");
+    assert!(log.contains("has no metadata") && !log.contains("new cluster"), "{log}");
+}

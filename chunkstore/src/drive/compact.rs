@@ -116,6 +116,10 @@ impl Drive {
         Ok(true)
     }
 
+    pub(crate) fn is_short(&self) -> bool {
+        self.space().is_ok_and(|space| space.free < space.total / SHORT_PARTS)
+    }
+
     /// The closed pack that is most worth it; blocks.
     fn choose_pack(&self) -> io::Result<Option<u32>> {
         let open = held(&self.appender).pack;
@@ -126,7 +130,7 @@ impl Drive {
         packs.retain(|pack| !compaction.holds_back(pack.number, index.live_in(pack.number), now));
         // The metadata may be on this drive, and must be able to grow during the copy.
         let usable = space.free.saturating_sub(self.reserve_bytes() / 6);
-        Ok(choose_compaction(&packs, usable, space.free < space.total / SHORT_PARTS))
+        Ok(choose_compaction(&packs, usable, self.is_short()))
     }
 
     /// Copies what lives in a pack; whether nothing is left that could not be read.

@@ -49,6 +49,7 @@ impl Drive {
             suspect_until: Mutex::new(None),
             compaction_requests: tokio::sync::Notify::new(),
             running: Mutex::default(),
+            rejected_at: Mutex::default(),
             refused_bytes: 0.into(),
             lost_a_sync: AtomicBool::new(false),
             is_torn: found.is_torn,

@@ -46,6 +46,8 @@ use record::{Record, SHARD_PREFIX, Seal};
 
 /// A drive that failed is left alone for this long.
 const SUSPECT_FOR: Duration = Duration::from_secs(30);
+/// A drive whose file system refused a write counts as full for this long, or until one succeeds.
+const FULL_FOR: Duration = Duration::from_secs(300);
 /// Packs kept open for reading.
 const OPEN_FILES_MAX: usize = 128;
 
@@ -79,6 +81,8 @@ pub(crate) struct Drive {
     running: Mutex<deadline::RunningWrites>,
     /// The size of the last write that did not fit.
     refused_bytes: AtomicU64,
+    /// When the file system last refused a write despite free bytes, as it does without inodes.
+    rejected_at: Mutex<Option<Instant>>,
     lost_a_sync: AtomicBool,
     /// Something was written here that could not be read when the drive was opened.
     pub(crate) is_torn: bool,
@@ -152,6 +156,10 @@ impl Drive {
             return Err(AppendError::Full);
         }
         let result = self.append_now(records, len);
+        if !reserve {
+            let is_full = matches!(result, Err(AppendError::Full));
+            *held(&self.rejected_at) = is_full.then(|| self.world.now());
+        }
         if let Err(AppendError::Io(error)) = &result {
             tracing::warn!(drive = %self.id, %error, "a write to a drive failed");
             self.suspect();
@@ -386,6 +394,7 @@ impl Drive {
     pub(crate) fn is_full(&self, space: Space) -> bool {
         let reserve = self.reserve_bytes();
         space.free < reserve + self.refused_bytes.load(Ordering::Relaxed).max(reserve / 10)
+            || held(&self.rejected_at).is_some_and(|at| self.world.now().since(at) < FULL_FOR)
     }
 
     /// The numbers of its packs, rising; none where the drive does not answer.

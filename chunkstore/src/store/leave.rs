@@ -76,8 +76,12 @@ impl Inner {
         }
         let leave = Leave { inner: Arc::clone(self), name };
         let Some((on, at)) = self.shard_at(key, index, drive) else { return Ok(false) };
-        if self.drives[on].is_hung() || !self.is_kept(key, index, keeper).await {
+        if !self.is_kept(key, index, keeper).await {
             return Ok(false);
+        }
+        if self.drives[on].is_hung() {
+            // A drain needs only the copy.
+            return Ok(!self.layout().is_active(drive));
         }
         let drop_it = move |drive: &Drive| {
             let lies = drive.with_index(|index| index.get(at.print)) == Some(at.slot);

@@ -193,8 +193,10 @@ impl Inner {
         // A write may end after its shards were looked for where they were not yet.
         let was_unfinished = self.may_be_unfinished(&key);
         let Some(shards) = self.make(work).await? else {
-            let is_unfinished = was_unfinished || self.may_be_unfinished(&key);
-            return if is_unfinished { Err(MendError::Unfinished) } else { Ok(Mended::Lost) };
+            if was_unfinished || self.may_be_unfinished(&key) {
+                return Err(MendError::Unfinished);
+            }
+            return Box::pin(self.evacuate_remains(work)).await.map(|()| Mended::Lost);
         };
         // Who gets a shard may be the one now that is to make those that this node does not.
         let are_others_lacking = work.amiss.plan.writes.len() > shards.len();
@@ -218,6 +220,29 @@ impl Inner {
         }
     }
 
+    /// Copies what is left of an unreadable chunk off the drives that are being drained. The chunk
+    /// needs those shards when a missing drive returns.
+    async fn evacuate_remains(self: &Arc<Self>, work: &Work) -> Result<(), MendError> {
+        if !self.must_evacuate(&work.looked) {
+            return Ok(());
+        }
+        let moved = self.read_moved(work.looked.key, work.moves.clone()).await?;
+        let shards = [work.looked.intact(), self.bring(&moved, true).await].concat();
+        let layout = self.layout();
+        let stays = |index| shards.iter().any(|it| it.0 == index && layout.is_active(it.1));
+        let mut own = shards.iter().filter(|(_, drive)| self.drive(*drive).is_some());
+        own.all(|(index, _)| stays(*index)).then_some(()).ok_or(MendError::NotTaken)
+    }
+
+    /// Whether a rebuilt shard would join another of its chunk on a nearly full local drive. That
+    /// gains no tolerance, and takes the last space from uploads.
+    fn is_wasteful(&self, looked: &Looked, to: DriveId) -> bool {
+        looked.is_enough()
+            && looked.homes.len() < looked.shape.shards()
+            && looked.intact().iter().any(|(_, drive)| *drive == to)
+            && self.drive(to).is_some_and(|at| self.drives[at].is_short())
+    }
+
     /// Looks what there is to do about a chunk; nothing where it is in the trash.
     async fn work_on(self: &Arc<Self>, key: ChunkKey, shape: Shape) -> Option<Work> {
         let mut looked = self.look_up(&[(key, shape)]).await.pop()?;
@@ -238,7 +263,8 @@ impl Inner {
             }
         }
         let stay = moves.extract_if(.., |(.., to)| self.is_refusing(*to)).count();
-        let homeless: Vec<_> = anew.extract_if(.., |(_, to)| self.is_refusing(*to)).collect();
+        let is_unusable = |to| self.is_refusing(to) || self.is_wasteful(&looked, to);
+        let homeless: Vec<_> = anew.extract_if(.., |(_, to)| is_unusable(*to)).collect();
         let is_home_refusing = stay > 0 || !homeless.is_empty();
         for (index, _) in homeless {
             anew.extend(self.spare_for(&looked, &anew).map(|spare| (index, spare)));

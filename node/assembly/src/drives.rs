@@ -32,7 +32,9 @@ pub(crate) async fn check_order(
     let (inner, folders) = (world.clone(), settings.data_dirs.clone());
     let check = move || {
         let has = |folder: &Path, name| {
-            inner.disk().list(&folder.join(name)).is_ok_and(|entries| !entries.is_empty())
+            // Looking for the node's identity has already created the lock file.
+            let entries = inner.disk().list(&folder.join(name)).unwrap_or_default();
+            entries.iter().any(|entry| entry.name != "lock")
         };
         let Some(first) = folders.first().filter(|it| !has(it, "raft")) else { return Ok(()) };
         if let Some(path) = folders.iter().find(|folder| has(folder, "raft")) {

@@ -78,7 +78,8 @@ fn tolerance(health: &HealthReport) -> String {
     match (health.tolerated_node_failures, health.tolerated_drive_failures) {
         (_, Some(0)) => "Tolerates no drive or node failure.".to_owned(),
         (_, Some(drives)) => {
-            format!("Tolerates {}, but no node failure.", count(drives, "more drive failure"))
+            let failures = count(drives, "more drive failure");
+            format!("Tolerates {failures}, but not of the first drive, which holds the metadata.")
         }
         (0, None) => "Tolerates no further node failure.".to_owned(),
         (nodes, None) => format!("Tolerates {}.", count(nodes, "more node failure")),

@@ -93,8 +93,7 @@ async fn estimate(state: &ApiState, edit: &LayoutEdit) -> Result<LayoutPreview, 
     it.tolerance_unit = if estimate.counts_nodes { "node" } else { "drive" }.to_owned();
     [it.tolerance_before, it.tolerance_during, it.tolerance_after] = estimate.tolerances;
     [it.quorum_tolerance_before, it.quorum_tolerance_after] = estimate.quorum_tolerances;
-    it.lowers_tolerance = it.tolerance_during < it.tolerance_before
-        || it.quorum_tolerance_after < it.quorum_tolerance_before;
+    it.lowers_tolerance = estimate.lowers_tolerance;
     for space in estimate.nodes {
         let mut node = NodeSpacePreview::default();
         (node.node_id, node.fits) = (space.node.0, space.fits);

@@ -211,6 +211,14 @@ fn has_one_domain_left(cluster: &ClusterLine) -> bool {
     (zones == 2 || holders.len() == 2) && nodes(cluster).any(is_absent_holder)
 }
 
+/// Counts the nodes, or the drives of a single node, with shards on a drive in one of these states.
+fn domains_with(cluster: &ClusterLine, states: &[&str]) -> u64 {
+    let drives = cluster.storage.drives.iter().filter(|it| states.contains(&it.state.as_str()));
+    let used = drives.filter(|it| matches!(it.usage.as_str(), "active" | "draining"));
+    let domains = used.map(|it| (it.node_id, (cluster.nodes.len() == 1).then_some(&it.id)));
+    domains.collect::<BTreeSet<_>>().len() as u64
+}
+
 fn is_absent_holder(node: &Node) -> bool {
     node.is_needed && node.drives.is_none()
 }
@@ -324,11 +332,17 @@ impl Findings<'_> {
                 "full" if drive.usage == "active" => ProblemKind::DriveFull,
                 "failing" => ProblemKind::DriveFailing,
                 "hung" => ProblemKind::DriveHung,
-                // Its node reports a missing drive, also below feature level 5.
+                // Its node reports the drive itself. This is for the shards that it still holds.
+                "missing" if drive.usage == "active" => ProblemKind::RedundancyReduced,
                 _ => continue,
             };
             let (node, path) = (drive.node_id, drive.path.as_deref().unwrap_or_default());
             self.add(kind, Some(node), format!("node {node}: the drive {path} is {}", drive.state));
+        }
+        let limit = cluster.placement.and_then(|placement| placement.tolerance_limit);
+        if limit == Some(0) && self.problems.is_empty() {
+            let message = "some chunks survive no further failure".to_owned();
+            self.add(ProblemKind::RedundancyReduced, None, message);
         }
         if cluster.storage.is_staged {
             self.add(ProblemKind::LayoutStaged, None, "layout changes are staged".to_owned());
@@ -483,6 +497,7 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
     found.explain_clocks(status);
     found.problems.sort_by_key(|problem| kind_of(problem).severity());
     let spare = spare_domains(cluster).filter(|_| !found.has(ProblemKind::ContentUnchecked));
+    let spare = spare.filter(|spare| *spare >= domains_with(cluster, &["missing"]));
     let is_counted = cluster.placement.is_none_or(|placement| placement.is_counted);
     let (verdict, summary) = if found.has(ProblemKind::NoLeader) {
         let cause = &found.problems[0].message;
@@ -508,10 +523,7 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
     };
     let spare = spare.filter(|_| verdict != ClusterHealth::Unavailable).unwrap_or(0);
     let is_single = cluster.nodes.len() == 1;
-    let hung =
-        cluster.storage.drives.iter().filter(|it| it.state == "hung" && it.usage != "drained");
-    let hung: BTreeSet<_> = hung.map(|it| (it.node_id, is_single.then_some(&it.id))).collect();
-    let spare = spare.saturating_sub(hung.len() as u64);
+    let spare = spare.saturating_sub(domains_with(cluster, &["hung", "missing", "failing"]));
     let spare_voters = found.spare_voters(cluster);
     let is_scanning = sum(cluster, |drives| u64::from(drives.is_survey_wanted)) > 0;
     let is_tolerance_provisional = spare > 0

@@ -1,8 +1,8 @@
 //! Estimates the effect of a layout change, by placing the stored chunks under both layouts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use chunkstore::{Shape, rank, tolerance};
+use chunkstore::{DriveCondition, Shape, rank, tolerance};
 use node_base::limits::STRIPE_MIN;
 use node_base::{ClusterMap, Drive, DriveId, NodeId, Profile, Sha256, TenantId};
 use raft_meta::Reader;
@@ -11,7 +11,8 @@ use raft_meta::query::layout::{LayoutInputs, has_several_nodes};
 use raft_meta::table::chunk::Chunk;
 use raft_meta::table::cluster::{LayoutEdit, Seat};
 
-use super::{LayoutOps, StorageReport, shard_capacity};
+use super::{LayoutOps, StorageReport, domain, shard_capacity};
+use crate::cluster::ClusterStatus;
 use crate::error::OpError;
 use crate::recode;
 
@@ -41,6 +42,8 @@ pub struct ChangePreview {
     pub tolerances: [u64; 3],
     /// Before and after.
     pub quorum_tolerances: [u64; 2],
+    /// Also true if a tolerance is zero already, and will recover to less than it would have.
+    pub lowers_tolerance: bool,
     pub nodes: Vec<NodeSpace>,
 }
 
@@ -91,12 +94,26 @@ impl LayoutOps<'_> {
         let free_percent = if estimate.reencodes { recode::free_percent(self.ops) } else { 0 };
         let nodes = after.nodes.iter().map(|node| estimate.space(node.id, &report, free_percent));
         let counts_nodes = estimate.layouts.iter().any(|it| has_several_nodes(&it.drives));
+        let failed = estimate.layouts.each_ref().map(|it| failed_domains(it, &status, &report));
+        let stored = status.coded.iter().filter(|(_, chunks)| **chunks > 0).map(|(it, _)| *it);
+        let weakest = stored.min_by_key(|profile| profile.parity);
+        let [now, during, then] = tolerances(&estimate.layouts, weakest, counts_nodes);
+        let [old, new] = &estimate.layouts;
+        let [voters_before, voters_after] = [&before, &after].map(|it| count_voters(it, &status));
+        let quorum_tolerances = [voters_before, voters_after].map(quorum_tolerance);
         Ok(ChangePreview {
+            lowers_tolerance: during < now
+                || new.profile().parity < old.profile().parity
+                    && counts_nodes == has_several_nodes(&old.drives)
+                || quorum_tolerances[1] < quorum_tolerances[0]
+                || voters_after.0.div_ceil(2) < voters_before.0.div_ceil(2)
+                || (failed[1] > 0 && new.domains() < old.domains()),
             profiles: estimate.layouts.each_ref().map(ClusterMap::profile),
             bytes_to_write: estimate.bytes_to_write,
             counts_nodes,
-            tolerances: tolerances(&estimate.layouts, counts_nodes),
-            quorum_tolerances: [&before, &after].map(quorum_tolerance),
+            tolerances: [(now, failed[0]), (during, failed[0].max(failed[1])), (then, failed[1])]
+                .map(|(failures, failed)| failures.saturating_sub(failed)),
+            quorum_tolerances,
             nodes: nodes.collect(),
         })
     }
@@ -156,7 +173,21 @@ fn stored_len(chunk: &Chunk) -> usize {
     }
 }
 
-fn tolerances(layouts: &[ClusterMap; 2], counts_nodes: bool) -> [u64; 3] {
+/// Counts the failure domains with a node that does not respond, or a drive that does not work.
+fn failed_domains(layout: &ClusterMap, status: &ClusterStatus, report: &StorageReport) -> u64 {
+    let works = |it| matches!(it, DriveCondition::Healthy | DriveCondition::Full);
+    let failed = layout.drives.iter().filter(|drive| {
+        !responds(status, drive.node) || report.drive(drive).is_some_and(|it| !works(it.condition))
+    });
+    failed.map(|drive| domain(layout, drive)).collect::<BTreeSet<_>>().len() as u64
+}
+
+fn responds(status: &ClusterStatus, node: NodeId) -> bool {
+    status.nodes.iter().any(|it| it.row.id == node && it.drives.is_some())
+}
+
+/// Returns the tolerances if every drive works. `weakest` is the least redundant stored profile.
+fn tolerances(layouts: &[ClusterMap; 2], weakest: Option<Profile>, counts_nodes: bool) -> [u64; 3] {
     let survives = |profile: Profile, layout: &ClusterMap| {
         let is_one_domain = counts_nodes && !has_several_nodes(&layout.drives);
         let domains = (0..if is_one_domain { 1 } else { layout.domains() }).cycle();
@@ -164,12 +195,19 @@ fn tolerances(layouts: &[ClusterMap; 2], counts_nodes: bool) -> [u64; 3] {
         tolerance(profile.data.into(), &placement).unwrap_or(0) as u64
     };
     let [before, after] = layouts.each_ref().map(|layout| survives(layout.profile(), layout));
+    let before = weakest.map_or(before, |profile| before.min(survives(profile, &layouts[0])));
     // Shards may move before they are re-encoded, but repair keeps a tolerance of one.
     let moved = survives(layouts[0].profile(), &layouts[1]).max(1);
     [before, before.min(after).min(moved), after]
 }
 
-fn quorum_tolerance(inputs: &LayoutInputs) -> u64 {
+/// Returns how many nodes may vote, and how many of them do not respond.
+fn count_voters(inputs: &LayoutInputs, status: &ClusterStatus) -> (usize, usize) {
     let eligible = inputs.nodes.iter().filter(|node| node.seat == Seat::MayVote && !node.is_out);
-    eligible.count().min(VOTERS_MAX).saturating_sub(1) as u64 / 2
+    let down = eligible.clone().filter(|node| !responds(status, node.id));
+    (eligible.count().min(VOTERS_MAX), down.count())
+}
+
+fn quorum_tolerance((voters, down): (usize, usize)) -> u64 {
+    (voters.saturating_sub(1) / 2).saturating_sub(down) as u64
 }

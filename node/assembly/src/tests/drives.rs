@@ -245,6 +245,75 @@ fn a_full_drive_is_named_and_can_be_drained() {
     });
 }
 
+#[test]
+fn a_drain_keeps_the_shards_of_chunks_that_are_unreadable_for_now() {
+    run(42, async |sim| {
+        let folders = ["/a", "/b", "/c"];
+        let (mut cluster, files) = Cluster::filled(&sim, 1, &folders).await;
+        let first = cluster.node(1).1.ops().store().drive_reports()[0].id.unwrap();
+        cluster.crash(1);
+        sim.relocate(FIRST, Path::new("/b"), Path::new("/away")).unwrap();
+        sim.lose(FIRST, Path::new("/c")).unwrap();
+        cluster.restart_on(1, &["/a", "/b", "/c", "/d"]).await.unwrap();
+        let change = format!(r#"{{"drain_drives":["{first}"],"accept_lower_tolerance":true}}"#);
+        cluster.ask(1, "POST", "/cluster/layout/apply", &change).await;
+        cluster.until("/cluster/drives", r#""usage":"drained""#).await;
+        cluster.crash(1);
+        sim.lose(FIRST, Path::new("/a/chunks")).unwrap();
+        sim.relocate(FIRST, Path::new("/away"), Path::new("/b")).unwrap();
+        cluster.restart_on(1, &["/a", "/b", "/d"]).await.unwrap();
+        cluster.assert_readable(&files).await;
+    });
+}
+
+#[test]
+fn a_hung_drive_can_be_drained() {
+    for nodes in [1, 3] {
+        run(43, async |sim| {
+            let (mut cluster, files) = Cluster::filled(&sim, nodes, &["/data", "/x", "/y"]).await;
+            let id = cluster.node(1).1.ops().store().drive_reports()[2].id.unwrap();
+            let frozen = DiskFaults { is_frozen: true, ..DiskFaults::default() };
+            sim.set_disk_faults_below(FIRST, Path::new("/y"), frozen).unwrap();
+            cluster.until("/cluster/health", "/y is hung").await;
+            let change = format!(r#"{{"drain_drives":["{id}"]}}"#);
+            let preview = cluster.ask(1, "POST", "/cluster/layout/apply", &change).await;
+            assert_eq!(
+                ["tolerance_before", "tolerance_after"].map(|it| number(&preview, it)),
+                [0, 1]
+            );
+            cluster.until("/cluster/drives", r#""usage":"drained""#).await;
+            cluster.restart_on(1, &["/data"]).await.unwrap();
+            cluster.assert_readable(&files).await;
+        });
+    }
+}
+
+#[test]
+fn a_drive_that_refuses_writes_despite_free_bytes_is_full() {
+    run(44, async |sim| {
+        let (cluster, files) = Cluster::filled(&sim, 1, &["/data", "/x", "/y"]).await;
+        let write_error = Some(std::io::ErrorKind::StorageFull);
+        let no_inodes = DiskFaults { write_error, ..DiskFaults::default() };
+        sim.set_disk_faults_below(FIRST, Path::new("/x"), no_inodes).unwrap();
+        cluster.upload(1, &cluster.share_of(&files[0]).await, "new", &long(FILE_BYTES, 9)).await;
+        cluster.until("/cluster/health", "/x is full").await;
+    });
+}
+
+#[test]
+fn a_preview_counts_a_node_that_is_down_as_failed() {
+    run(45, async |sim| {
+        let mut cluster = Cluster::of(sim, 3).await;
+        cluster.crash(3);
+        let preview =
+            cluster.ask(1, "POST", "/cluster/layout/preview", r#"{"drain_nodes":[2]}"#).await;
+        for name in ["tolerance_before", "tolerance_after", "quorum_tolerance_before"] {
+            assert_eq!(number(&preview, name), 0, "{preview}");
+        }
+        assert!(preview.contains(r#""lowers_tolerance":true"#), "{preview}");
+    });
+}
+
 /// Leaves this part of the reserve that `restart_on` sets.
 async fn leave_reserve(sim: &Sim, node: NodeId, divisor: Option<u64>) {
     let faults = DiskFaults { free: divisor.map(|it| (1 << 16) / it), ..DiskFaults::default() };

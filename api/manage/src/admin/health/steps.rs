@@ -35,13 +35,14 @@ const STEPS: &[(&[Kind], &str)] = &[
     ),
     (
         &[Kind::DriveFull],
-        "Free space on the full drive of {node}, grow it, or drain it. Compare the drives: \
-         scaidrived drive list{flags}",
+        "Free space or inodes on the full drive of {node}, grow it, or drain it. Compare the \
+         drives: scaidrived drive list{flags}",
     ),
     (
         &[Kind::DriveHung],
-        "Check the hung drive and the kernel log of {node}. If it does not recover, remove it \
-         from the data directories and restart the node.",
+        "Check the hung drive and the kernel log of {node}. If it does not recover, drain it \
+         with `scaidrived drive drain`. The process cannot exit while a write hangs, so taking the \
+         drive out may need a reboot.",
     ),
     (
         &[Kind::LayoutStaged],

@@ -103,8 +103,11 @@ pub(super) fn forget(step: &mut Step<'_>, up_to: u64) -> Result<u32, Stop> {
         node.deleted_up_to = node.deleted_up_to.max(up_to);
         table::put::<Nodes>(step.tables, key, node)?;
     }
-    let is_in = nodes.iter().filter(|(_, node)| node.is_in());
-    let up_to = is_in.map(|(_, node)| node.deleted_up_to).min().unwrap_or(up_to);
+    // Otherwise a draining node would keep shards that were replaced, and report them as live.
+    let awaits_draining = step.level()? >= query::layout::POLICY_LEVEL;
+    let holders =
+        nodes.iter().filter(|(_, it)| it.is_in() || (awaits_draining && it.must_settle()));
+    let up_to = holders.map(|(_, node)| node.deleted_up_to).min().unwrap_or(up_to);
     let mut keys = Vec::new();
     table::scan::<Reaped>(step.reader(), &(), &mut |key, _| {
         if key.0 > up_to || keys.len() >= FORGOTTEN_MAX {
