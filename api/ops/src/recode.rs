@@ -71,6 +71,10 @@ pub(crate) async fn run(ops: Ops, every: Duration, free_percent: u64) {
         let rests = ops.world.now().since(searched_at) < REST;
         let round = async {
             let (Some(coding), wrong) = ops.coding().await? else { return Ok(()) };
+            // With the previous layout, this node would also rewrite the other nodes' chunks.
+            if ops.store.profile() != coding.wanted {
+                return Ok(());
+            }
             if backlog != (Some(coding), wrong) {
                 (backlog, progressed_at) = ((Some(coding), wrong), ops.world.now());
             }
@@ -173,6 +177,9 @@ async fn search(ops: &Ops, coding: Coding) -> Result<Option<usize>, OpError> {
         }
         for (tenant, chunks) in by_tenant {
             for some in chunks.chunks(AGREED_TOGETHER) {
+                if ops.store.profile() != coding.wanted {
+                    return Ok(Some(done));
+                }
                 if !has_room(ops).await? {
                     tracing::info!("re-encoding is paused: drives are nearly full");
                     return Ok(Some(done));

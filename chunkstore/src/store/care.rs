@@ -24,7 +24,7 @@ use crate::drive::{Drive, Held, ReadError};
 /// Shards looked at in one go.
 pub(super) const PAGE: usize = 256;
 /// Packs compacted in one go.
-const COMPACTIONS: usize = 16;
+const COMPACTIONS: usize = 32;
 /// Chunks that a survey keeps in mind before it mends them, and how many it mends at a time.
 const AMISS_MAX: usize = 100_000;
 const MENDED_TOGETHER: usize = 4;

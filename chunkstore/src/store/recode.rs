@@ -58,6 +58,11 @@ impl Store {
         }
     }
 
+    /// Returns the profile of new chunks. It follows the metadata with a short delay.
+    pub fn profile(&self) -> Profile {
+        self.0.layout().current().profile()
+    }
+
     /// The node whose drive is the first home of a chunk by the newest map: of all nodes it is the
     /// one to do what has to be done once.
     pub fn first_home(&self, tenant: TenantId, hash: Sha256) -> Option<NodeId> {

@@ -18,7 +18,8 @@ const RESERVE_BYTES: u64 = 1 << 20;
 
 /// Starts a node that would never purge its log by itself.
 async fn start(sim: &Sim) -> (World, Arc<Raft>) {
-    let (world, inner) = (sim.world(NODE), sim.world(NODE));
+    let world = sim.world(NODE);
+    let inner = world.clone();
     let settings = Settings { reserve_bytes: RESERVE_BYTES, kept_entries: 10_000, ..settings() };
     let open = async move { Raft::open_with(&inner, NODE, "/raft".into(), &settings, RULES).await };
     let raft = on(&world, open).await.unwrap();

@@ -107,7 +107,7 @@ fn an_empty_directory_replaces_a_known_drive_only_on_request() {
 
 #[test]
 fn drives_that_are_unmounted_at_the_upgrade_come_back_with_their_shards() {
-    for folders in [&["/data", "/b"][..], &["/data", "/b", "/c"]] {
+    for folders in [&["/data", "/x"][..], &["/data", "/x", "/y"]] {
         run(40, async |sim| {
             let (mut cluster, files) = Cluster::filled(&sim, 1, folders).await;
             cluster.crash(1);
@@ -132,16 +132,16 @@ fn drives_that_are_unmounted_at_the_upgrade_come_back_with_their_shards() {
 #[test]
 fn a_drain_that_overfills_one_drive_is_refused_and_keeps_its_redundancy_if_forced() {
     run(41, async |sim| {
-        let (mut cluster, files) = Cluster::filled(&sim, 1, &["/a", "/b", "/c"]).await;
+        let (mut cluster, files) = Cluster::filled(&sim, 1, &["/data", "/x", "/y"]).await;
         let drives = cluster.node(1).1.ops().store().drive_reports();
-        limit(&sim, 1, "/a/chunks", drives[0].live_bytes * 3 / 2);
+        limit(&sim, 1, "/data/chunks", drives[0].live_bytes * 3 / 2);
         let change =
             |force| format!(r#"{{"drain_drives":["{}"],"force":{force}}}"#, drives[2].id.unwrap());
         let (_, error) = cluster.call(1, "POST", "/cluster/layout/apply", &change(false)).await;
         assert!(error.contains("does not fit"), "{error}");
         cluster.ask(1, "POST", "/cluster/layout/apply", &change(true)).await;
         sim.sleep(Duration::from_secs(100)).await;
-        cluster.restart_on(1, &["/a", "/c"]).await.unwrap();
+        cluster.restart_on(1, &["/data", "/y"]).await.unwrap();
         cluster.assert_readable(&files).await;
     });
 }
@@ -248,20 +248,20 @@ fn a_full_drive_is_named_and_can_be_drained() {
 #[test]
 fn a_drain_keeps_the_shards_of_chunks_that_are_unreadable_for_now() {
     run(42, async |sim| {
-        let folders = ["/a", "/b", "/c"];
+        let folders = ["/data", "/x", "/y"];
         let (mut cluster, files) = Cluster::filled(&sim, 1, &folders).await;
         let first = cluster.node(1).1.ops().store().drive_reports()[0].id.unwrap();
         cluster.crash(1);
-        sim.relocate(FIRST, Path::new("/b"), Path::new("/away")).unwrap();
-        sim.lose(FIRST, Path::new("/c")).unwrap();
-        cluster.restart_on(1, &["/a", "/b", "/c", "/d"]).await.unwrap();
+        sim.relocate(FIRST, Path::new("/x"), Path::new("/away")).unwrap();
+        sim.lose(FIRST, Path::new("/y")).unwrap();
+        cluster.restart_on(1, &["/data", "/x", "/y", "/z"]).await.unwrap();
         let change = format!(r#"{{"drain_drives":["{first}"],"accept_lower_tolerance":true}}"#);
         cluster.ask(1, "POST", "/cluster/layout/apply", &change).await;
         cluster.until("/cluster/drives", r#""usage":"drained""#).await;
         cluster.crash(1);
-        sim.lose(FIRST, Path::new("/a/chunks")).unwrap();
-        sim.relocate(FIRST, Path::new("/away"), Path::new("/b")).unwrap();
-        cluster.restart_on(1, &["/a", "/b", "/d"]).await.unwrap();
+        sim.lose(FIRST, Path::new("/data/chunks")).unwrap();
+        sim.relocate(FIRST, Path::new("/away"), Path::new("/x")).unwrap();
+        cluster.restart_on(1, &["/data", "/x", "/z"]).await.unwrap();
         cluster.assert_readable(&files).await;
     });
 }
