@@ -153,14 +153,17 @@ class Cluster(Site):
 
     def fill(self, drive, free_bytes):
         space = os.statvfs(self.home / drive)
-        self.run(f"fallocate -l {space.f_bavail * space.f_frsize - free_bytes} {drive}/filler")
+        if (excess := space.f_bavail * space.f_frsize - free_bytes) > 0:
+            with open(self.home / drive / "filler", "ab") as filler:
+                os.posix_fallocate(filler.fileno(), filler.tell(), excess)
 
     def exhaust_reserve(self, node):
         """Writes metadata until it has used up the reserve of a node whose first drive is full."""
         process = self.take_out(node)
-        self.fill(f"{node}a", 5 << 20)
         padding = "x" * 200
-        for _ in range(300):
+        for _ in range(100):
+            # The node frees retired shards and its log first.
+            self.fill(f"{node}a", 3 << 20)
             for _ in range(50):
                 self.dav(1, os.urandom(8).hex() + padding, b"the same content")
             assert process.poll() is None, f"node {node} has exited"

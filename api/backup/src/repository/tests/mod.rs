@@ -329,7 +329,7 @@ proptest! {
 fn a_directory_target_keeps_the_reserve_of_its_file_system_free() {
     Simulation::new(1, Options::default()).run(async |sim| {
         let target = Target::directory(&sim.world(NodeId(1)), Path::new("/mnt/backup"));
-        target.create_folders(&[]).await.unwrap();
+        target.create_folders(&[DATA]).await.unwrap();
         let faults = DiskFaults { free: Some(1 << 30), ..DiskFaults::default() };
         sim.set_disk_faults(NodeId(1), faults);
         let refused = target.put("pack", vec![0; 1 << 20]).await;
