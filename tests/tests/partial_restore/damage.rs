@@ -332,7 +332,7 @@ fn a_backup_from_before_a_rollback_revives_no_member() {
     server.command(&["backup", "--to", &late]);
     assert_eq!(server.stop(), Some(0));
 
-    let start = Start::at(&home.path().join("new")).without_search();
+    let start = crate::cluster::node(home.path(), 1).without_search();
     succeeded(&start.form(&["restore", "--from", &early]));
     let server = start.ready();
     let admin = Session::new(&server, ADMIN);
