@@ -72,7 +72,10 @@ async fn check(cluster: &Cluster, run: &Run, node: NodeId) -> Option<String> {
     let drive_failures = report.tolerated_drive_failures.filter(|_| by_drive);
     let failures = drive_failures.unwrap_or(report.tolerated_node_failures);
     cluster.note(format_args!("status of {node} tolerates {failures}"));
-    if failures > 0 && status.cluster.placement.is_some() {
+    // A node that is stopping still serves its shards, but this check cannot reach its indexes.
+    let mut responding = status.cluster.nodes.iter().filter(|it| it.shown.drives.is_some());
+    let sees_all = responding.all(|it| cluster.ops(NodeId(it.node)).is_some());
+    if failures > 0 && sees_all && status.cluster.placement.is_some() {
         for ((key, row), before) in chunks.iter().zip(before) {
             // A fault or a repair may have happened while the nodes reported.
             let after = locate(cluster, key, row, by_drive, false);
