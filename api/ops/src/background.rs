@@ -392,6 +392,8 @@ impl Upkeeper {
 
     /// Looks at one page of what lies on the drives; a search goes on where the last round ended.
     async fn search_orphans(&mut self) -> Result<(), OpError> {
+        let suspects = lost::standings(&self.ops, self.ops.store.take_partly_trashed()).await?;
+        self.delete_orphaned(&suspects).await?;
         if self.search.is_none() && !self.due(self.searched_at, self.settings.orphan_seconds) {
             return Ok(());
         }

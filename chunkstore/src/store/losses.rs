@@ -28,6 +28,11 @@ pub(super) struct Lost(Mutex<BTreeMap<ChunkKey, bool>>);
 #[derive(Default)]
 pub(super) struct Uncommitted(Mutex<BTreeSet<ChunkKey>>);
 
+/// Chunks that are live here and in the trash elsewhere. Repair leaves such a shard behind if it
+/// arrives just after its chunk was deleted.
+#[derive(Default)]
+pub(super) struct PartlyTrashed(Mutex<BTreeSet<ChunkKey>>);
+
 /// The shards of some chunks, according to the drives' indexes.
 pub struct ShardCounts {
     /// For each chunk, its distinct shards that are not known to be corrupt.
@@ -73,6 +78,13 @@ impl Store {
             self.0.forget_lost(key);
             self.0.want_survey();
         }
+    }
+
+    /// Returns the chunks that repair has found in the trash of other drives since the last call,
+    /// and that are still live here. Only the metadata can say whether they are needed.
+    pub fn take_partly_trashed(&self) -> Vec<ChunkKey> {
+        let keys = std::mem::take(&mut *held(&self.0.partly_trashed.0));
+        keys.into_iter().filter(|key| self.0.is_here(key)).collect()
     }
 
     /// Counts the shards of these chunks on all nodes, without reading them.
@@ -134,6 +146,13 @@ impl Inner {
             self.want_survey();
         }
         is_new
+    }
+
+    pub(super) fn note_partly_trashed(&self, key: ChunkKey) {
+        let mut keys = held(&self.partly_trashed.0);
+        if keys.len() < LOST_MAX {
+            keys.insert(key);
+        }
     }
 
     pub(super) fn is_uncommitted(&self, key: &ChunkKey) -> bool {

@@ -169,6 +169,8 @@ fn what_is_in_the_trash_on_any_node_is_not_made_anew() {
             cluster.survey(node).await;
         }
         assert_eq!(cluster.places(key).await.len(), 2);
+        assert_eq!(cluster.store(1).take_partly_trashed(), []);
+        assert_eq!(cluster.store(3).take_partly_trashed(), [key]);
         cluster.on(3, trash).await.expect("noted");
         for node in [1, 3] {
             let due = cluster.on(node, |store| async move { store.trashed_by(at, 10).await }).await;
