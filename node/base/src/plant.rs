@@ -100,10 +100,14 @@ pub enum Bug {
     PruneLastCopy,
     /// Applying staged changes puts drained drives back into use.
     ForgetDrainedDrive,
+    /// A member's move to another share leaves only the current versions for the owner.
+    MoveTakesOldVersions,
+    /// A file that is moved into a guest's folder brings its history along.
+    MoveRevealsHistory,
 }
 
 impl Bug {
-    pub const ALL: [Self; 46] = [
+    pub const ALL: [Self; 48] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -150,6 +154,8 @@ impl Bug {
         Self::AssumeTolerance,
         Self::PruneLastCopy,
         Self::ForgetDrainedDrive,
+        Self::MoveTakesOldVersions,
+        Self::MoveRevealsHistory,
     ];
 }
 

@@ -10,7 +10,7 @@ use api_types::Time;
 use api_types::v1::PageQuery;
 use api_types::v1::shared_items::{SharedItem, SharedItemList};
 use api_types::v1::shares::NamePolicyName;
-use api_types::v1::versions::TrashList;
+use api_types::v1::versions::TrashPage;
 use axum::Json;
 use axum::extract::State;
 use node_base::{NamePolicy, TenantId, limits};
@@ -61,14 +61,14 @@ pub(super) async fn list_my_shared_items(
 /// Lists the deleted items that the caller can read in shares whose root the caller cannot read,
 /// most recent first. The contents of a deleted folder are not listed.
 #[route(get, path = "/users/me/shared-items/trash", tag = "trash", params(PageQuery),
-    responses((status = 200, description = "A page of deleted items.", body = TrashList)))]
+    responses((status = 200, description = "A page of deleted items.", body = TrashPage)))]
 async fn list_my_shared_trash(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(query): Query<PageQuery>,
-) -> Result<Json<TrashList>, ApiError> {
+) -> Result<Json<TrashPage>, ApiError> {
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let page = state.ops.files(&call).list_shared_trash(offset, limit).await?;
     let items = page.items.iter().filter_map(|it| super::trash::entry(call.tenant(), it)).collect();
-    Ok(Json(TrashList { items, total: page.total }))
+    Ok(Json(TrashPage::new(items, page.total)))
 }

@@ -7,10 +7,12 @@ use api_http::limits::Cost;
 use api_http::routing::{Routes, route, routes};
 use api_identity::caller::Authenticated;
 use api_ops::meta::outcome::{ItemView, Noun};
+use api_ops::meta::query::trash;
 use api_ops::meta::table::item::{ItemId, ItemState};
+use api_ops::meta::table::recovery::RemovalCause;
 use api_types::Time;
 use api_types::v1::Item;
-use api_types::v1::versions::{TrashEntry, TrashList, TrashQuery};
+use api_types::v1::versions::{Retained, TrashEntry, TrashItem, TrashPage, TrashQuery};
 use axum::Json;
 use axum::extract::{Path, State};
 use node_base::{TenantId, limits};
@@ -35,43 +37,58 @@ fn item_id(kind: &str, text: &str) -> Result<ItemId, ApiError> {
     }
 }
 
-pub(super) fn entry(tenant: TenantId, view: &ItemView) -> Option<TrashEntry> {
+pub(super) fn entry(tenant: TenantId, view: &ItemView) -> Option<TrashItem> {
     let trashed = match view.item.as_ref()?.state {
         ItemState::Trashed(trashed) => Some(trashed),
         _ => None,
     };
-    Some(TrashEntry {
-        item: item(tenant, view)?,
-        deleted_at: trashed.map(|trashed| Time(trashed.at)),
-        deleted_by: trashed.map(|trashed| trashed.by.to_string()),
-    })
+    Some(
+        TrashEntry {
+            item: item(tenant, view)?,
+            deleted_at: trashed.map(|trashed| Time(trashed.at)),
+            deleted_by: trashed.map(|trashed| trashed.by.to_string()),
+        }
+        .into(),
+    )
+}
+
+fn staged_entry(tenant: TenantId, found: &trash::TrashItem) -> Option<TrashItem> {
+    let mut entry = entry(tenant, &found.view)?;
+    entry.is_restricted = found.is_restricted;
+    entry.retained = found.cause.map(|cause| match cause {
+        RemovalCause::Purged => Retained::new("purged", None),
+        RemovalCause::Moved => Retained::new("moved", None),
+        RemovalCause::Version { number, .. } => Retained::new("version", Some(number)),
+    });
+    Some(entry)
 }
 
 /// List a share's trash
 ///
 /// Lists the items that were deleted directly, most recent first. The contents of a deleted folder
-/// are not listed.
+/// are not listed. The share's owner and admins also get what others have permanently deleted,
+/// trimmed or moved to another share.
 #[route(
     get, path = "/trash", operation_id = "list_trash", tag = "trash", params(TrashQuery),
-    responses((status = 200, description = "A page of deleted items.", body = TrashList)),
+    responses((status = 200, description = "A page of deleted items.", body = TrashPage)),
 )]
 async fn list(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(query): Query<TrashQuery>,
-) -> Result<Json<TrashList>, ApiError> {
+) -> Result<Json<TrashPage>, ApiError> {
     let share = id("query", "share_id", &query.share_id)?;
     let (offset, limit) = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
-    let page = state.ops.files(&call).list_trash(share, offset, limit).await?;
-    let items = page.items.iter().filter_map(|view| entry(call.tenant(), view)).collect();
-    Ok(Json(TrashList { items, total: page.total }))
+    let page = state.ops.files(&call).list_trash_entries(share, offset, limit).await?;
+    let items = page.items.iter().filter_map(|it| staged_entry(call.tenant(), it)).collect();
+    Ok(Json(TrashPage::new(items, page.total)))
 }
 
 /// Restore an item from the trash
 ///
 /// The item returns to its folder, or to the share's root if that folder is gone. For a caller who
 /// cannot read the root, it is the nearest folder above instead. If its name is taken, a suffix is
-/// added.
+/// added. A retained version returns to its file, which is then the response.
 #[route(
     post, path = "/trash/{type}/{id}/restore", operation_id = "restore_item", tag = "trash",
     params(("type" = api_types::v1::ItemType, Path), ("id" = String, Path)),
@@ -88,6 +105,8 @@ async fn restore(
 }
 
 /// Permanently delete an item from the trash
+///
+/// Unless the caller administers the share, its owner and admins can still restore the item.
 #[route(
     delete, path = "/trash/{type}/{id}", operation_id = "purge_item", tag = "trash",
     params(("type" = api_types::v1::ItemType, Path), ("id" = String, Path)),

@@ -13,7 +13,7 @@ use raft_meta::command::{ParentRef, SubtreeOperation};
 use raft_meta::outcome::{Filled, QuotaLevel};
 use raft_meta::query::{self, Denied, quota, visible_usage};
 use raft_meta::table::acl::Target;
-use raft_meta::table::item::{Body, Children, Item, ItemId, Items, Trash, Versions};
+use raft_meta::table::item::{Body, Children, Item, ItemId, Items, Versions};
 use raft_meta::table::people::{Principal, Tenants};
 use raft_meta::table::quota::QuotaTarget;
 use raft_meta::table::{self, guest};
@@ -142,7 +142,7 @@ impl Request {
     fn shortfall(self, tables: &dyn Reader, viewer: &Viewer) -> Result<Option<Shortfall>, Denied> {
         let Some((source, limits)) = self.plan(tables, viewer)? else { return Ok(None) };
         let mut count = Count { tables, viewer, is_move: self.is_move, bytes: 0, left: ITEMS_MAX };
-        if !count.add_tree(&source)? || (self.is_move && !count.add_trash(&source, self.item)?) {
+        if !count.add_tree(&source)? {
             return Ok(None);
         }
         let (needed_bytes, is_partial) = (count.bytes, count.left == 0);
@@ -212,25 +212,6 @@ impl Count<'_> {
                 if self.left == 0 {
                     break;
                 }
-            }
-        }
-        Ok(true)
-    }
-
-    /// Adds the deleted items below `top`, which a move takes along.
-    fn add_trash(&mut self, source: &Chain, top: ItemId) -> Result<bool, TableError> {
-        if matches!(top, ItemId::File(_)) {
-            return Ok(true);
-        }
-        let (tables, tenant, mut deleted) = (self.tables, self.viewer.tenant(), Vec::new());
-        table::scan::<Trash>(tables, &(tenant, source.share_id), &mut |(_, _, id), _| {
-            deleted.push(id);
-            self.spend()
-        })?;
-        for id in deleted {
-            let Some(chain) = Chain::of(tables, tenant, id)? else { continue };
-            if chain.items.iter().any(|(above, _)| *above == top) && !self.add_tree(&chain)? {
-                return Ok(false);
             }
         }
         Ok(true)

@@ -2,10 +2,11 @@
 
 use node_base::ShareId;
 use raft_meta::command::SubtreeOperation;
-use raft_meta::command::item::Restore;
+use raft_meta::command::item::{PrepareRecovery, Restore};
 use raft_meta::outcome::{ItemView, Noun};
 use raft_meta::query::page::Page;
 use raft_meta::table::item::{ItemId, ItemState, Items};
+use raft_meta::table::recovery::RetainedItems;
 use raft_meta::{Refusal, query, table};
 
 use super::{Files, Operation};
@@ -31,7 +32,24 @@ impl Files<'_> {
 
     /// Restores an item from the trash to its folder, or to the share's root if that is gone.
     pub async fn restore(&self, item: ItemId) -> Result<ItemView, OpError> {
-        self.run(Operation::Restore, self.ops.propose(self.call, Restore { item })).await
+        self.run(Operation::Restore, Box::pin(self.restore_in_steps(item))).await
+    }
+
+    /// A large folder in the second stage is locked until it has been prepared.
+    async fn restore_in_steps(&self, item: ItemId) -> Result<ItemView, OpError> {
+        let (result, key) =
+            (self.ops.propose(self.call, Restore { item }).await, (self.call.tenant(), item));
+        if !matches!(result, Err(OpError::Refused(Refusal::Locked)))
+            || !self
+                .ops
+                .read_linearizable(move |tables| table::has::<RetainedItems>(tables, &key))
+                .await?
+        {
+            return result;
+        }
+        let (call, rows) = (Call::new(self.call.actor.clone()), self.ops.jobs().job_step_rows());
+        while self.ops.propose(&call, PrepareRecovery { item, rows }).await? > 0 {}
+        self.ops.propose(self.call, Restore { item }).await
     }
 
     /// Deletes an item permanently, whether or not it is in the trash.
@@ -68,6 +86,19 @@ impl Files<'_> {
         self.run(Operation::ListTrash, page).await
     }
 
+    /// Like [`Self::list_trash`], with the stage that each item is in.
+    pub async fn list_trash_entries(
+        &self,
+        share: ShareId,
+        offset: u64,
+        limit: u32,
+    ) -> Result<Page<query::trash::TrashItem>, OpError> {
+        let page = self.ops.query(self.call, move |tables, viewer| {
+            query::trash::entries(tables, viewer, share, offset, limit)
+        });
+        self.run(Operation::ListTrash, page).await
+    }
+
     async fn remove(
         &self,
         call: &Call,
@@ -85,7 +116,7 @@ impl Files<'_> {
         });
         let revision = self.ops.query(self.call, move |tables, viewer| {
             let row = table::get::<Items>(tables, &(viewer.tenant(), item))?;
-            let trashed = row.filter(|row| matches!(row.state, ItemState::Trashed(_)));
+            let trashed = row.filter(|row| row.state != ItemState::Live);
             Ok(trashed.map(|row| row.revision))
         });
         let revision = revision.await?;

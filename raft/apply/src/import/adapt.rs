@@ -83,6 +83,7 @@ pub(super) fn check_values(
     require::<table::conflict::Conflicts>(tables, &|_, row| {
         row.name.iter().chain([&row.item_name]).all(is_name)
     })?;
+    require::<table::conflict::ConflictAttributes>(tables, &|_, row| row.check().is_ok())?;
     require::<Locks>(tables, &|key, row| (key.1, key.2, key.3) == (row.share, row.target, row.id))?;
     require::<table::identity::Passwords>(tables, &|_, row| is_affordable(&row.phc))?;
     require::<Links>(tables, &|_, row| row.settings.password.as_deref().is_none_or(is_affordable))?;

@@ -3,6 +3,7 @@
 mod adapt;
 mod content;
 mod continuity;
+mod recovery;
 #[cfg(test)]
 pub(crate) mod tests;
 mod tree;
@@ -88,6 +89,7 @@ pub(crate) fn prepare(
     let notes = adapt::to_destination(tables, destination)?;
     table::delete::<Tenants>(tables, &(tenant,))?;
     tree::rebuild(tables)?;
+    recovery::check(tables)?;
     content::rebuild(tables, tenant)?;
     recount(tables, tenant, destination.secret)?;
     table::delete::<AgreedLevels>(tables, &())?;

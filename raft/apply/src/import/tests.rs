@@ -23,7 +23,7 @@ use raft_schema::table::range::{self, RawRow};
 use raft_schema::table::sign_in::{TenantSignIn, TenantSignIns};
 use raft_schema::table::transfer::{ArchiveAccess, ImportOptions, Transfers, WrappedKey};
 use raft_schema::table::upload::{Writer as WriteId, Writers};
-use raft_schema::table::{self, Table};
+use raft_schema::table::{self, Table, recovery};
 use raft_schema::tables::{MemoryTables, Writer};
 use raft_schema::{Command, hidden, staging};
 
@@ -355,5 +355,71 @@ proptest! {
             cluster.maintain();
             assert_eq!(recount(&cluster.0.tables, other).unwrap(), []);
         }
+    }
+}
+
+/// Adds a retained version, and a retained folder whose parent is gone.
+fn source_with_retained_items() -> (Tree, FolderId, ItemId) {
+    let (mut tree, live) = source();
+    let Fixture { ann, bob, .. } = tree.fixture;
+    let file = tree.file(None, "edited", 3);
+    tree.commit(ann, FileDestination::Replace { file, base: None }, 4).unwrap();
+    tree.run(bob, ItemCommand::DeleteVersion { file, number: 1 }).unwrap();
+    let outer = tree.folder(None, "outer");
+    let inner = tree.folder(Some(outer), "inner");
+    tree.file(Some(inner), "c", 5);
+    for (user, folder) in [(bob, inner), (ann, outer)] {
+        tree.run(user, ItemCommand::Purge { item: ItemId::Folder(folder) }).unwrap();
+    }
+    tree.fixture.run_node(Command::Upkeep(Upkeep::Release { limit: 100 })).unwrap();
+    (tree, live, ItemId::Folder(inner))
+}
+
+/// P10.
+#[test]
+fn retained_items_are_imported_and_not_purged() {
+    let (tree, mut cluster) = (source_with_retained_items().0, Cluster::new());
+    let tenant = tree.fixture.tenant;
+    let prepared = prepare(&tree.fixture.tables, tenant).unwrap();
+    let lease = cluster.start(tenant, "moved").unwrap();
+    cluster.store(lease, &prepared).unwrap();
+    cluster.finish(lease, &prepared).unwrap();
+    assert_eq!(cluster.visible::<table::item::Purges>(), []);
+    assert_eq!(cluster.visible::<recovery::RetainedItems>().len(), 2);
+    assert_eq!(recount(&cluster.0.tables, tenant).unwrap(), []);
+}
+
+#[test]
+fn recovery_rows_that_contradict_the_items_are_refused() {
+    fn check<T: Table>(tree: &Tree, key: &T::Key, row: &T::Row) {
+        let mut tables = tree.fixture.tables.clone();
+        table::put::<T>(&mut tables, key, row).unwrap();
+        assert_refused(prepare(&tables, tree.fixture.tenant), &format!("{} contradicts", T::NAME));
+    }
+    let (mut tree, folder, retained) = source_with_retained_items();
+    let (file, live) = (tree.file(None, "live", 6), ItemId::Folder(folder));
+    let Fixture { tenant, share, bob, now, .. } = tree.fixture;
+    let row = table::get::<recovery::RetainedItems>(&tree.fixture.tables, &(tenant, retained));
+    check::<recovery::RetainedItems>(&tree, &(tenant, live), &row.unwrap().unwrap());
+    check::<recovery::RetainedByAge>(&tree, &(tenant, share, now, retained), &());
+    check::<recovery::RetainedVersions>(&tree, &(tenant, share, file, 1), &file);
+    let walk = vec![table::job::Frame { folder, copy: None, after: table::job::Position::Start }];
+    check::<recovery::RetentionWalks>(&tree, &(tenant, retained), &walk);
+    check::<recovery::RecoveryWalks>(&tree, &(tenant, retained), &walk);
+    let exemption = recovery::Exemption { user: bob, bytes: 0 };
+    check::<recovery::ExemptItems>(&tree, &(tenant, live), &exemption);
+    check::<recovery::MovedCopies>(&tree, &(tenant, share, retained, 1), &live);
+}
+
+#[test]
+fn a_version_above_the_current_one_needs_its_counter() {
+    let mut tree = Tree::new();
+    let (file, tenant) = (tree.file(None, "a", 1), tree.fixture.tenant);
+    tree.reject_edit(file, 2);
+    let tables = &mut tree.fixture.tables;
+    prepare(tables, tenant).unwrap();
+    for counter in [1, u32::MAX] {
+        table::put::<table::conflict::VersionCounters>(tables, &(tenant, file), &counter).unwrap();
+        assert_refused(prepare(tables, tenant), "version number is too high");
     }
 }

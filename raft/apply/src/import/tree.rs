@@ -8,11 +8,12 @@ use raft_schema::table::item::{
     VersionsByAge,
 };
 use raft_schema::table::range::RowCursor;
+use raft_schema::table::recovery::RetainedItems;
 use raft_schema::table::share::{PurgedShares, Shares};
 use raft_schema::tables::{Reader, Writer};
 
 use super::ensure;
-use crate::rules::item::index;
+use crate::rules::item::{commit, index};
 
 /// Leaves room to count further versions.
 const VERSION_NUMBER_MAX: u32 = 1 << 31;
@@ -30,16 +31,23 @@ pub(super) fn rebuild(tables: &mut dyn Writer) -> Result<(), ArchiveError> {
         let share = item.share;
         ensure(is_name(&item.name), "an item has an invalid name")?;
         ensure(table::has::<Shares>(tables, &(tenant, share))?, "an item's share is missing")?;
-        let is_purged = is_being_purged(tables, tenant, item.clone())?;
+        let is_purged = match removed_top(tables, tenant, id, item.clone())? {
+            Some(top) => !table::has::<RetainedItems>(tables, &(tenant, top))?,
+            None => false,
+        };
         match (id, &item.body) {
             (ItemId::Folder(folder), Body::Folder) if folder != 0.into() => {}
             (ItemId::File(id), Body::File(file)) if file.version < VERSION_NUMBER_MAX => {
                 let versions = table::all::<Versions>(tables, &(tenant, id))?;
-                let has_current = versions.last().map_or(is_purged, |((.., number), row)| {
-                    (*number, row.size, row.superseded_at) == (file.version, file.size, None)
+                let current = versions.iter().find(|(key, _)| key.2 == file.version);
+                let has_current = current.map_or(is_purged, |(_, row)| {
+                    (row.size, row.superseded_at) == (file.size, None)
                 });
                 ensure(has_current, "a file's current version is missing")?;
+                let next = commit::next_number(tables, tenant, id, file.version)?;
+                ensure(next <= VERSION_NUMBER_MAX, "a version number is too high")?;
                 for ((.., number), version) in versions {
+                    ensure(number < next, "a version number is too high")?;
                     if let Some(at) = version.superseded_at {
                         table::put::<VersionsByAge>(tables, &(tenant, share, at, id, number), &())?;
                     }
@@ -54,6 +62,7 @@ pub(super) fn rebuild(tables: &mut dyn Writer) -> Result<(), ArchiveError> {
                 table::put::<TrashByAge>(tables, &(tenant, share, trashed.at, id), &())?;
                 table::put::<TrashedChildren>(tables, &(tenant, share, item.parent, id), &())?;
             }
+            ItemState::Purging if !is_purged => {}
             ItemState::Purging => table::put::<Purges>(tables, &(tenant, id), &())?,
         }
     }
@@ -61,21 +70,24 @@ pub(super) fn rebuild(tables: &mut dyn Writer) -> Result<(), ArchiveError> {
     Ok(())
 }
 
-/// Follows an item's folders up to its share's root, or to one that is being purged.
-fn is_being_purged(
+/// Checks an item's folders up to its share's root. Returns the nearest of them, or the item, that
+/// is retained or being purged.
+pub(super) fn removed_top(
     tables: &dyn Reader,
     tenant: TenantId,
+    mut id: ItemId,
     mut item: Item,
-) -> Result<bool, ArchiveError> {
-    let mut is_purged = false;
+) -> Result<Option<ItemId>, ArchiveError> {
+    let mut top = None;
     for _ in 0..limits::PATH_MAX {
-        is_purged |= item.state == ItemState::Purging;
-        let Some(parent) = item.parent else { return Ok(is_purged) };
-        let parent = table::get::<Items>(tables, &(tenant, ItemId::Folder(parent)))?;
+        top = top.or((item.state == ItemState::Purging).then_some(id));
+        let Some(parent) = item.parent else { return Ok(top) };
+        id = ItemId::Folder(parent);
+        let parent = table::get::<Items>(tables, &(tenant, id))?;
         // The folder of a purged item may have been purged or moved first.
         let is_in_share = parent.as_ref().is_some_and(|parent| parent.share == item.share);
         ensure(is_in_share || item.state == ItemState::Purging, "an item's folder is missing")?;
-        let Some(parent) = parent else { return Ok(true) };
+        let Some(parent) = parent else { return Ok(top) };
         item = parent;
     }
     Err(ArchiveError::Invalid("a folder contains itself".to_owned()))

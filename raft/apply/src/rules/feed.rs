@@ -75,6 +75,7 @@ pub(crate) fn append(
     if change.kind != ChangeKind::Attributes {
         super::dav::stamp_ancestors(step, tenant, &change)?;
     }
+    super::history::after_change(step, (tenant, share), &change)?;
     if let Some(aspect) = turns(&change) {
         let key = (tenant, share, change.target);
         let mut turned = table::get::<Turns>(step.reader(), &key)?.unwrap_or_default();

@@ -87,3 +87,5 @@ fn raise(step: &mut Step<'_>) -> Result<(), TableError> {
 
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod upgrade_tests;

@@ -30,6 +30,7 @@ pub(crate) mod derived;
 mod editor;
 pub(crate) mod feed;
 pub(crate) mod guest;
+pub(crate) mod history;
 pub(crate) mod identity;
 pub(crate) mod item;
 pub(crate) mod job;
@@ -46,6 +47,7 @@ mod partial_restore;
 pub(crate) mod people;
 pub(crate) mod permission;
 pub(crate) mod quota;
+pub(crate) mod recovery;
 #[cfg(test)]
 mod released;
 #[cfg(test)]

@@ -172,7 +172,7 @@ mod tests {
 
         let ann = tree.fixture.ann;
         tree.commit(ann, FileDestination::Replace { file, base: None }, 5).unwrap();
-        assert_eq!(numbers(&tree, file), [4]);
+        assert_eq!(numbers(&tree, file), [1, 2, 4]);
         let subject = Target::Item(ItemId::File(file));
         let page = activity::page(&tree.fixture.tables, &tree.viewer(ann), subject, None, 9);
         let events = page.unwrap().events;

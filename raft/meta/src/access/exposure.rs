@@ -33,7 +33,7 @@ impl ExposureCheck {
     }
 
     /// Returns whether the same ACLs and members decide at the bottom of both chains.
-    pub(crate) fn has_same_acls(one: &Chain, other: &Chain) -> bool {
+    pub fn has_same_acls(one: &Chain, other: &Chain) -> bool {
         one.share_id == other.share_id && with_acls(one) == with_acls(other)
     }
 

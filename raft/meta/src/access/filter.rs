@@ -88,6 +88,7 @@ struct Handed {
     /// False while the walk is still above the root of a link or of a token's limit.
     in_reach: bool,
     contributors_can_share: bool,
+    is_trashed: bool,
 }
 
 impl Handed {
@@ -101,7 +102,7 @@ impl Handed {
         });
         let in_reach = lists.viewer.reaches(Target::Share(share_id));
         let contributors_can_share = share.contributors_can_share;
-        Ok(Self { footing, decisions, in_reach, contributors_can_share })
+        Ok(Self { footing, decisions, in_reach, contributors_can_share, is_trashed: false })
     }
 
     fn through(&self, lists: &Lists<'_>, id: ItemId, item: &Item) -> Result<Self, TableError> {
@@ -116,6 +117,7 @@ impl Handed {
             decisions,
             in_reach: self.reaches(lists, id),
             contributors_can_share: self.contributors_can_share,
+            is_trashed: self.is_trashed || item.state != ItemState::Live,
         })
     }
 
@@ -130,6 +132,13 @@ impl Handed {
     }
 
     fn verdict(&self, lists: &Lists<'_>, id: ItemId, item: &Item) -> Result<Verdict, TableError> {
+        if lists.viewer.hides_old_trash
+            && (self.is_trashed || item.state != ItemState::Live)
+            && lists.before.is_none()
+            && !super::history::shows_trashed(lists.tables, lists.viewer, id)?
+        {
+            return Ok(finish(lists.viewer, &self.footing, Decision::default(), false, false));
+        }
         let (entries, inherits) = lists.of_item(id, item)?;
         let is_owner = lists.owns(id, item);
         let own = decide(&entries, lists.viewer, &self.footing, Level::Own);
@@ -269,7 +278,7 @@ impl<'v> FolderFilter<'v> {
     pub fn fingerprint(&self) -> Result<[u8; 32], TableError> {
         let Self {
             viewer,
-            handed: Handed { footing, decisions, in_reach, contributors_can_share },
+            handed: Handed { footing, decisions, in_reach, contributors_can_share, is_trashed: _ },
         } = self;
         let Footing { share, memberships, is_public, manages, is_guest, withheld } = &**footing;
         let reach = (viewer.root(), viewer.link().is_some());
@@ -295,7 +304,7 @@ impl<'v> FolderFilter<'v> {
     /// Returns whether the viewer may READ the children that have this ACL of their own: those of
     /// other owners, and its own. The folder must be within the viewer's reach.
     pub(crate) fn may_read_with(&self, entries: &[Entry], inherits: bool) -> [bool; 2] {
-        let Handed { footing, decisions, in_reach, contributors_can_share } = &self.handed;
+        let Handed { footing, decisions, in_reach, contributors_can_share, .. } = &self.handed;
         let live: Vec<Entry> =
             entries.iter().filter(|entry| entry.is_live(self.viewer.now)).cloned().collect();
         let own = decide(&live, self.viewer, footing, Level::Own);

@@ -11,7 +11,8 @@
 //! them, so the roles cap them for a user whose membership was reduced ([`RoleLimits`]).
 //!
 //! A guest has only what names it: no allow entry for everyone or for an item's owner applies, nor
-//! does a public share, and it never has more than [`GUEST_PERMISSIONS`].
+//! does a public share, and it never has more than [`GUEST_PERMISSIONS`]. It has nothing on what
+//! was deleted before its [`history`] starts.
 //!
 //! A link's visitor and a token with a [`TokenLimit`] have a cap: a root outside of which every
 //! verdict is empty, and a mask. A narrowed token has no administrator's role.
@@ -24,6 +25,7 @@ mod decide;
 mod explain;
 mod exposure;
 mod filter;
+pub mod history;
 mod pass;
 #[cfg(test)]
 mod tests;
@@ -64,6 +66,8 @@ pub struct Viewer {
     groups: Vec<GroupId>,
     admin_role: Option<AdminRole>,
     is_guest: bool,
+    /// Whether deletions from before the viewer's history are hidden.
+    hides_old_trash: bool,
     /// Whether the root of the token's limit is in the trash or deleted.
     is_root_gone: bool,
     now: Timestamp,
@@ -101,6 +105,7 @@ impl Viewer {
             groups: groups.into_iter().map(|((_, _, group), ())| group).collect(),
             admin_role,
             is_guest,
+            hides_old_trash: is_guest,
             is_root_gone,
             now,
             passes: Passes::default(),
@@ -169,6 +174,13 @@ impl Viewer {
             (user.limit, user.delegation) = (None, None);
         }
         viewer
+    }
+
+    /// Returns the same viewer for a check of a folder's descendants, which trash that the viewer
+    /// cannot see must not fail.
+    #[must_use]
+    pub fn with_old_trash(self) -> Self {
+        Self { hides_old_trash: false, ..self }
     }
 
     pub fn tenant(&self) -> TenantId {
@@ -319,6 +331,20 @@ pub fn roles(
         roles.extend(live.map(|member| (principal, member.role)));
     }
     Ok(roles)
+}
+
+/// Returns whether the viewer is the owner or an admin of the chain's share, or an administrator of
+/// the tenant, with a token that is not narrowed. Only they can destroy what the share holds.
+pub fn administers_share(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    chain: &Chain,
+) -> Result<bool, TableError> {
+    if viewer.link().is_some() || viewer.actor.is_narrowed() {
+        return Ok(false);
+    }
+    Ok(viewer.passes_all()
+        || Footing::of(&Lists::now(tables, viewer), chain.share_id, &chain.share)?.manages)
 }
 
 /// Returns the permissions that no ACL in the chain's share can give the viewer.

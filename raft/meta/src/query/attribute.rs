@@ -1,17 +1,32 @@
 //! Reads the attributes of files and folders.
 
-use node_base::TenantId;
+use node_base::{ConflictId, TenantId};
 use raft_schema::actor::Actor;
 use raft_schema::table;
-use raft_schema::table::attribute::{Attributes, ItemAttributes};
+use raft_schema::table::attribute::{AttributePatch, Attributes, ItemAttributes};
+use raft_schema::table::conflict::ConflictAttributes;
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::tables::{Reader, TableError};
 
+use super::Denied;
 use crate::access::Viewer;
 
 /// Returns an item's attributes, which may be empty. The caller checks permissions.
 pub fn of(tables: &dyn Reader, tenant: TenantId, item: ItemId) -> Result<Attributes, TableError> {
     Ok(table::get::<ItemAttributes>(tables, &(tenant, item))?.unwrap_or_default())
+}
+
+/// Returns the patch that an open conflict keeps with its content, which may be empty.
+///
+/// # Errors
+/// If the viewer cannot read the conflict.
+pub fn of_conflict(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    id: ConflictId,
+) -> Result<AttributePatch, Denied> {
+    super::sync::conflict(tables, viewer, id)?;
+    Ok(table::get::<ConflictAttributes>(tables, &(viewer.tenant(), id))?.unwrap_or_default())
 }
 
 /// Returns whether any item of the tenant has attributes.

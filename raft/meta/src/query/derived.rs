@@ -27,7 +27,11 @@ pub fn source(
     }
 }
 
-fn leading_chunks(
+/// Like [`source`], for content that need not belong to a version.
+///
+/// # Errors
+/// Only if the metadata store fails.
+pub fn leading_chunks(
     tables: &dyn Reader,
     tenant: TenantId,
     content: &Content,

@@ -1,6 +1,6 @@
 //! Whom a file, folder or share is shared with, and who has asked for access.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use node_base::{Permission, PermissionSet, Role, ShareId, TenantId, Timestamp, UserId};
@@ -16,6 +16,7 @@ use raft_schema::table::{self, level};
 use raft_schema::tables::{Reader, TableError};
 
 use super::link::{self, LinkState, LinkStatus};
+use super::outside_access::{OutsideAccess, OutsideAccessCheck};
 use super::page::{Page, Pager};
 use super::{Denied, guest, item};
 use crate::access::{self, Viewer};
@@ -328,6 +329,100 @@ pub fn sharing(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Result<S
     })
 }
 
+/// The result of all grants to one user or group.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct EffectiveGrant {
+    pub principal: Principal,
+    /// A user's include groups and deny entries. A group's are the sum of its grants.
+    pub permissions: PermissionSet,
+    /// Whether it is a guest, or a group with a guest.
+    pub has_guests: bool,
+    /// Whether its grant on the target itself shows guests the history.
+    pub includes_history: bool,
+    /// The same for its grants above the target.
+    pub inherits_history: bool,
+}
+
+impl EffectiveGrant {
+    /// Returns the matching role. It ignores what a share's settings or owning the item add.
+    pub fn role(&self) -> Option<Role> {
+        let basic = self.permissions & Role::Contributor.permissions();
+        let mut roles = [Role::Admin, Role::Contributor, Role::Reader].into_iter();
+        roles.find(|role| [self.permissions, basic].contains(&role.permissions()))
+    }
+}
+
+/// What the grants of a [`Sharing`] amount to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SharingEffect {
+    pub grants: Vec<EffectiveGrant>,
+    pub outside: OutsideAccess,
+    pub is_restricted: bool,
+    /// Whether the viewer can give a recipient only what they have on the parent folder.
+    pub is_limited_to_existing_access: bool,
+    pub can_hide_history: bool,
+}
+
+/// Returns [`sharing`] with its effect. A viewer who does not manage the target learns only their
+/// own effective access, and that of their recipients.
+///
+/// # Errors
+/// As [`sharing`].
+pub fn sharing_with_effect(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    target: Target,
+) -> Result<(Sharing, SharingEffect), Denied> {
+    let (view, tenant) = (sharing(tables, viewer, target)?, viewer.tenant());
+    let chain = Chain::of_target(tables, tenant, target)?;
+    let chain = chain.ok_or(Refusal::NotFound(access::noun(target)))?;
+    let manages = viewer.mask(tables, &chain)?.contains(Permission::ManagePermissions);
+    let (mut check, mut grants) = (OutsideAccessCheck::new(tables, viewer)?, BTreeMap::new());
+    for GrantView { grant, inherited_from, .. } in &view.grants {
+        let principal = match grant.trustee {
+            Trustee::User(user) => Principal::User(user),
+            Trustee::Group(group) => Principal::Group(group),
+            Trustee::Everyone | Trustee::CreatorOwner => continue,
+        };
+        let is_shown = manages || viewer.is(principal) || grant.granted_by == Some(viewer.user());
+        if !is_shown || grant.expires_at.is_some_and(|end| end <= viewer.now()) {
+            continue;
+        }
+        let sum = grants.entry(grant.trustee).or_insert(EffectiveGrant {
+            principal,
+            permissions: PermissionSet::NONE,
+            has_guests: !check.guests_in(grant.trustee)?.is_empty(),
+            includes_history: false,
+            inherits_history: false,
+        });
+        sum.permissions = match principal {
+            Principal::User(user) => {
+                Viewer::of_user(tables, viewer.now(), tenant, user)?.verdict(tables, &chain)?.listed
+            }
+            Principal::Group(_) => sum.permissions | grant.permissions,
+        };
+        let at = inherited_from.unwrap_or(target);
+        if (sum.has_guests || matches!(principal, Principal::Group(_)))
+            && access::history::is_included(tables, tenant, at, principal)?
+        {
+            sum.includes_history |= at == target;
+            sum.inherits_history |= at != target;
+        }
+    }
+    let can_hide_history = level::agreed(tables)? >= table::history::HISTORY_LEVEL;
+    let effect = SharingEffect {
+        grants: grants.into_values().collect(),
+        outside: check.evaluate(&chain)?,
+        is_restricted: chain.item().is_some_and(|item| !item.inherits),
+        is_limited_to_existing_access: can_hide_history
+            && manages
+            && !chain.share.contributors_can_share
+            && is_limited(tables, viewer, &chain)?,
+        can_hide_history,
+    };
+    Ok((view, effect))
+}
+
 /// Grants, each with the folder or share that it is inherited from.
 type Reaching = Vec<(DirectGrant, Option<Target>)>;
 
@@ -410,6 +505,9 @@ pub fn inner(
     }
     viewer.note_verdict(target, verdict, Permission::ManagePermissions);
     let only = only.map(Trustee::from);
+    // A grant that is left in the trash would return with its item.
+    let has_trash =
+        only.is_some() && table::level::agreed(tables)? >= table::history::HISTORY_LEVEL;
     let candidates: Vec<Target> = if let Some(trustee) = only {
         let keys = table::some::<Named>(tables, &(tenant, trustee), INNER_MAX + 1)?;
         keys.into_iter().map(|key| key.2).collect()
@@ -427,7 +525,7 @@ pub fn inner(
         let is_inside = chain.items.iter().skip(1).any(|(id, _)| Target::Item(*id) == target)
             || target == Target::Share(chain.share_id);
         if is_inside
-            && !chain.is_trashed()
+            && (has_trash || !chain.is_trashed())
             && viewer.mask(tables, &chain)?.contains(Permission::ManagePermissions)
         {
             let mut grants = in_acl(tables, (tenant, viewer.now()), &chain, at)?;

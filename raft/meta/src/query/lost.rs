@@ -16,6 +16,7 @@ use raft_schema::table::conflict::{Conflict, Conflicts};
 use raft_schema::table::derived::DerivedResults;
 use raft_schema::table::item::{Body, ItemId, ItemState, Items, Version, Versions};
 use raft_schema::table::people::Tenants;
+use raft_schema::table::recovery::RetainedItems;
 use raft_schema::table::share::Shares;
 use raft_schema::tables::{Reader, TableError};
 
@@ -336,7 +337,8 @@ struct Location {
     is_trashed: bool,
 }
 
-/// Returns `None` if the item is gone or being purged.
+/// Returns `None` if the item is gone or being purged. The path of a retained item starts at the
+/// top of its subtree, whose folder may be gone or in another share.
 fn locate(
     tables: &dyn Reader,
     tenant: TenantId,
@@ -346,13 +348,17 @@ fn locate(
     // The bound only ends a cycle in damaged tables.
     for _ in 0..limits::PATH_MAX {
         let item = table::get::<Items>(tables, &(tenant, next))?;
-        let Some(item) = item.filter(|it| it.state != ItemState::Purging) else { return Ok(None) };
+        let Some(item) = item else { return Ok(None) };
+        let is_removed = item.state == ItemState::Purging;
+        if is_removed && !table::has::<RetainedItems>(tables, &(tenant, next))? {
+            return Ok(None);
+        }
         path = format!("/{}{path}", item.name.as_str());
         is_trashed |= item.state != ItemState::Live;
         if let Body::File(file) = &item.body {
             current = Some(file.version);
         }
-        match item.parent {
+        match item.parent.filter(|_| !is_removed) {
             Some(parent) => next = ItemId::Folder(parent),
             None => return Ok(Some(Location { share: item.share, path, current, is_trashed })),
         }

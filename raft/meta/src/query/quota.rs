@@ -146,6 +146,9 @@ fn trashed_files(
     show: &mut dyn FnMut(FileId) -> Result<(), TableError>,
 ) -> Result<(), TableError> {
     for ((_, _, item), _) in table::all::<Trash>(tables, &(tenant, share))? {
+        if super::recovery::is_exempt(tables, tenant, item)? {
+            continue;
+        }
         match item {
             ItemId::File(file) => show(file)?,
             ItemId::Folder(folder) => files_below(tables, (tenant, share), Some(folder), show)?,

@@ -18,7 +18,7 @@ use super::denied::Denied;
 use super::feed::{self, Since, Stream};
 use super::page::{Page, Pager};
 use super::{share, shared_item};
-use crate::access::{Memo, Verdict, Viewer};
+use crate::access::{Memo, Verdict, Viewer, history};
 
 /// Where a device stands in a share.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -212,11 +212,27 @@ fn verdict(
     viewer: &Viewer,
     row: &Conflict,
 ) -> Result<Option<Verdict>, TableError> {
+    if !is_in_history(tables, viewer, row)? {
+        return Ok(None);
+    }
     if let Some(verdict) = memo.verdict(tables, row.item)? {
         return Ok(Some(verdict));
     }
     let root = left_behind(tables, viewer, row)?;
     root.map(|root| viewer.verdict(tables, &root)).transpose()
+}
+
+/// Returns whether a conflict is the viewer's own, or arose within the viewer's history.
+pub fn is_in_history(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    row: &Conflict,
+) -> Result<bool, TableError> {
+    if !viewer.is_guest() || row.user == viewer.user() {
+        return Ok(true);
+    }
+    let Some(chain) = Chain::of(tables, viewer.tenant(), row.item)? else { return Ok(false) };
+    Ok(history::start(tables, viewer, &chain)?.shows(row.created_at, None))
 }
 
 /// One conflict, about what the viewer may READ.

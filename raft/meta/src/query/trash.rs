@@ -1,25 +1,32 @@
 //! What is in a share's trash.
 
-use std::ops::ControlFlow;
-
-use node_base::{Permission, ShareId};
+use node_base::{Name, NamePolicy, Permission, ShareId, UserId};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{ItemView, Noun, Refusal};
 use raft_schema::table;
 use raft_schema::table::acl::Target;
-use raft_schema::table::item::TrashByAge;
+use raft_schema::table::item::{Body, Checksum, File, Item, ItemId, Trash, TrashByAge};
+use raft_schema::table::recovery::{RECOVERY_LEVEL, RemovalCause, RetainedByAge, RetainedItems};
 use raft_schema::tables::{Reader, TableError};
 
-use super::denied::Denied;
 use super::feed::{Eyes, Sight};
-use super::item;
 use super::page::{Page, Pager};
-use crate::access::{Memo, Viewer};
+use super::{Denied, item, recovery};
+use crate::access::{self, Memo, Viewer};
 
-/// A page of what was itself deleted and the viewer may READ, the last deleted first.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TrashItem {
+    pub view: ItemView,
+    /// Present for an item in the second stage.
+    pub cause: Option<RemovalCause>,
+    /// The viewer can restore the item but not read it, so the view is a placeholder.
+    pub is_restricted: bool,
+}
+
+/// Like [`entries`], with only the views.
 ///
 /// # Errors
-/// Refused when the viewer sees nothing of the share.
+/// As [`entries`].
 pub fn list(
     tables: &dyn Reader,
     viewer: &Viewer,
@@ -27,32 +34,83 @@ pub fn list(
     offset: u64,
     limit: u32,
 ) -> Result<Page<ItemView>, Denied> {
+    let Page { items, total } = entries(tables, viewer, share, offset, limit)?;
+    Ok(Page { items: items.into_iter().map(|item| item.view).collect(), total })
+}
+
+/// Returns a page of what was itself deleted and the viewer may read, most recent first. The
+/// share's admins also get everything that other users have removed.
+///
+/// # Errors
+/// Refused when the viewer sees nothing of the share.
+pub fn entries(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    share: ShareId,
+    offset: u64,
+    limit: u32,
+) -> Result<Page<TrashItem>, Denied> {
     let tenant = viewer.tenant();
     let root = Chain::root(tables, tenant, share)?.ok_or(Refusal::NotFound(Noun::Share))?;
     if Eyes::new(tables, viewer).root(&root)?.sight == Sight::Nothing {
         return Err(Refusal::NotFound(Noun::Share).into());
     }
-    let mut ids = Vec::new();
-    table::scan_back::<TrashByAge>(tables, &(tenant, share), &mut |key, ()| {
-        ids.push(key.3);
-        ControlFlow::Continue(())
-    })?;
-    let mut memo = Memo::new(viewer);
+    let is_admin = access::administers_share(tables, viewer, &root)?
+        && table::level::agreed(tables)? >= RECOVERY_LEVEL;
+    let (mut memo, mut keys) = (Memo::new(viewer), Vec::new());
+    if is_admin {
+        keys = table::some::<RetainedByAge>(tables, &(tenant, share), usize::MAX)?;
+    }
+    let is_undoable = |id| -> Result<bool, TableError> {
+        let deletion = table::get::<Trash>(tables, &(tenant, share, id))?;
+        deletion.map_or(Ok(false), |it| recovery::is_undoable(tables, viewer, &root, it.by))
+    };
+    for key in table::some::<TrashByAge>(tables, &(tenant, share), usize::MAX)? {
+        if let Some(mask) = memo.mask(tables, key.3)?
+            && (mask.contains(Permission::Read) || (is_admin && is_undoable(key.3)?))
+        {
+            keys.push(key);
+        }
+    }
+    keys.sort_unstable();
     let mut pager = Pager::new(offset, limit);
-    for id in ids {
-        if memo.mask(tables, id)?.is_some_and(|mask| mask.contains(Permission::Read)) {
-            pager.push(id);
-        }
+    keys.into_iter().rev().for_each(|key| pager.push(key.3));
+    let Page { items, total } = pager.page();
+    let items = items.into_iter().map(|id| entry(tables, viewer, id)).collect::<Result<_, _>>()?;
+    Ok(Page { items, total })
+}
+
+fn entry(tables: &dyn Reader, viewer: &Viewer, id: ItemId) -> Result<TrashItem, TableError> {
+    let found = recovery::chain_as_trashed(tables, viewer, id)?;
+    let (chain, may_read) = found.ok_or(TableError::Invariant("a trashed item is missing"))?;
+    if viewer.passes_all() && viewer.verdict(tables, &chain)?.is_override(Permission::Read) {
+        viewer.note_below(Target::Share(chain.share_id));
     }
-    let page = pager.page();
-    let mut items = Vec::with_capacity(page.items.len());
-    for id in page.items {
-        let chain = Chain::of(tables, tenant, id)?;
-        let chain = chain.ok_or(TableError::Invariant("a trashed item is not there"))?;
-        if viewer.passes_all() && viewer.verdict(tables, &chain)?.is_override(Permission::Read) {
-            viewer.note_below(Target::Share(share));
-        }
-        items.push(item::view(tables, viewer, &chain)?);
-    }
-    Ok(Page { items, total: page.total })
+    let view = match may_read {
+        true => item::view(tables, viewer, &chain)?,
+        false => placeholder(id, &chain.items[0].1),
+    };
+    let cause = table::get::<RetainedItems>(tables, &(viewer.tenant(), id))?.map(|row| row.cause);
+    Ok(TrashItem { view, cause, is_restricted: !may_read })
+}
+
+/// Returns a view that says nothing about an item's name, folder, authors or content.
+fn placeholder(id: ItemId, row: &Item) -> ItemView {
+    let name = Name::new("Restricted item", NamePolicy::Any).expect("the name is valid");
+    let body = match id {
+        ItemId::Folder(_) => Body::Folder,
+        ItemId::File(_) => Body::File(File {
+            mime_type: "application/octet-stream".to_owned(),
+            version: 1,
+            version_id: 0.into(),
+            size: 0,
+            checksum: Checksum::Unknown,
+            client_modified_at: None,
+            executable: false,
+        }),
+    };
+    let (path, owner) = (vec![Some(name.as_str().to_owned())], UserId::from(0));
+    let item =
+        Item { parent: None, name, body, owner, created_by: owner, modified_by: owner, ..*row };
+    ItemView { item: Some(item), path, ..ItemView::id_only(id, true) }
 }

@@ -43,6 +43,7 @@ pub fn work_pending(tables: &dyn Reader, now: Timestamp) -> Result<Pending, Tabl
             || holds.iter().any(|(_, until)| *until <= now),
         release: first_key::<Dropped>(tables)?.is_some()
             || first_key::<Purges>(tables)?.is_some()
+            || first_key::<table::recovery::RetentionWalks>(tables)?.is_some()
             || first_key::<PurgedShares>(tables)?.is_some()
             || first_key::<LeftUsers>(tables)?.is_some()
             || is_spent_pending(tables)?,

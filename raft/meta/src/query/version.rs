@@ -17,7 +17,7 @@ use raft_schema::tables::{Reader, TableError};
 
 use super::denied::{self, Denied};
 use super::page::{Page, Pager};
-use crate::access::{FolderFilter, Viewer};
+use crate::access::{FolderFilter, Viewer, history};
 
 /// Which version is meant.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,7 +45,8 @@ pub struct ChunksPage {
     pub next: Option<u64>,
 }
 
-/// A page of a file's versions, the newest first: READ on the file.
+/// Returns a page of the versions within the viewer's history: the current one, then the others by
+/// descending number. Requires READ.
 ///
 /// # Errors
 /// Refused when the file is not there for the viewer, may not be read, or is in the trash.
@@ -59,8 +60,14 @@ pub fn list(
     let chain = denied::live(tables, viewer, ItemId::File(file))?;
     let file_name = chain.item().map(|item| item.name.as_str().to_owned()).unwrap_or_default();
     let mut pager = Pager::new(offset, limit);
+    let item = chain.item().ok_or(Refusal::NotFound(Noun::File))?;
+    let current = of_readable(tables, viewer, (file, item), Which::Current)?;
+    let (start, skipped) = (history::start(tables, viewer, &chain)?, current.number);
+    pager.push(current);
     table::scan_back::<Versions>(tables, &(viewer.tenant(), file), &mut |key, version| {
-        pager.push(Numbered { number: key.2, version, file_name: file_name.clone() });
+        if key.2 != skipped && start.shows_version(&version) {
+            pager.push(Numbered { number: key.2, version, file_name: file_name.clone() });
+        }
         ControlFlow::Continue(())
     })?;
     Ok(pager.page())
@@ -78,7 +85,13 @@ pub fn get(
 ) -> Result<Numbered, Denied> {
     let chain = denied::live(tables, viewer, ItemId::File(file))?;
     let item = chain.item().ok_or(Refusal::NotFound(Noun::File))?;
-    of_readable(tables, viewer, (file, item), which)
+    let found = of_readable(tables, viewer, (file, item), which)?;
+    if found.version.superseded_at.is_some()
+        && !history::start(tables, viewer, &chain)?.shows_version(&found.version)
+    {
+        return Err(Refusal::NotFound(Noun::Version).into());
+    }
+    Ok(found)
 }
 
 /// Looks up the current versions of many files, and evaluates the permissions of each folder once.

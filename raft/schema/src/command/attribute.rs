@@ -10,7 +10,7 @@ use crate::table::item::ItemId;
 
 commands! {
     /// All but the first run the released command of the same name, and then merge the patch into
-    /// the item that it wrote. Content that becomes a conflict leaves the attributes unchanged.
+    /// the item that it wrote. From level 5, a conflict keeps the patch until it is resolved.
     pub enum AttributeCommand in Command::Attribute {
         /// Requires WRITE. A precondition applies to the item's revision.
         SetAttributes { item: ItemId, patch: AttributePatch } -> ItemView, level 4, by User,

@@ -58,6 +58,10 @@ commands! {
             delegates Nothing, tenant Caller, guests Checked, tokens Checked;
         DeleteVersion { file: FileId, number: u32 } -> (), level 1, by User | Link,
             delegates Nothing, tenant Caller, guests Checked, tokens Checked;
+        /// Prepares up to `rows` rows of a retained folder for `Restore`. Returns 0 once it is
+        /// ready.
+        PrepareRecovery { item: ItemId, rows: u32 } -> u32, level 5, by User,
+            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
     }
 }
 

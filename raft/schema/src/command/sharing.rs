@@ -51,6 +51,9 @@ commands! {
         } -> (), level 4, by User, delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         DeclineRequest { target: Target, user: UserId } -> (), level 4, by User,
             delegates Nothing, tenant Caller, guests Checked, tokens Refused;
+        /// Sets whether guests see the history from before this grant to a guest or a group.
+        SetGrantHistory { target: Target, principal: Principal, is_included: bool } -> (), level 5,
+            by User, delegates Nothing, tenant Caller, guests Checked, tokens Refused;
     }
 }
 

@@ -1,11 +1,19 @@
 //! Conflicts: two changes that could not both be, kept until somebody or a strategy decides.
 
-use node_base::{ConflictId, DeviceId, Name, ShareId, TenantId, Timestamp, UserId, VersionId};
+use node_base::{
+    ConflictId, DeviceId, FileId, Name, ShareId, TenantId, Timestamp, UserId, VersionId,
+};
 use serde::{Deserialize, Serialize};
 
-use super::item::{ItemId, Version};
+use super::attribute::AttributePatch;
+use super::item::{ItemId, Items, Version};
 use super::share::{ConflictStrategy, Shares};
 use super::tables;
+
+/// The feature level from which a version keeps its number when a conflict is resolved.
+pub const STABLE_NUMBERS_LEVEL: u32 = 5;
+/// The feature level from which a conflict keeps the attributes that were sent with its content.
+pub const CONFLICT_ATTRIBUTES_LEVEL: u32 = 5;
 
 tables! {
     Conflicts(100, "conflicts"): (TenantId, ConflictId) => Conflict, owner Tenant, archive Carried;
@@ -15,6 +23,13 @@ tables! {
     ItemConflicts(102, "item_conflicts"): (TenantId, ItemId, ConflictId) => (),
         owner Tenant, archive Carried, on copy Nothing, move Run(Conflicts), restore Nothing,
         where child_of Conflicts[0, 2];
+    /// The highest version number that a file has used, if that is not its current version's.
+    VersionCounters(855, "version_counters"): (TenantId, FileId) => u32,
+        owner Tenant, archive Carried, on copy Nothing, move BuiltIn, restore BuiltIn,
+        where deleted_with Items[0, 1];
+    /// The attributes that were sent with the content of an open conflict.
+    ConflictAttributes(856, "conflict_attributes"): (TenantId, ConflictId) => AttributePatch,
+        owner Tenant, archive Carried, where child_of Conflicts[0, 1];
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -144,7 +144,7 @@ pub enum ItemState {
     Live,
     /// It was itself deleted. What lies below it is trashed by lying there.
     Trashed(Trashed),
-    /// It is being removed for good, and to every caller is gone already.
+    /// Gone for every caller. It is being released, or is [retained](super::recovery).
     Purging,
 }
 

@@ -7,7 +7,7 @@
 mod tests;
 
 use node_base::plant::{self, Bug};
-use node_base::{Permission, TenantId};
+use node_base::{ConflictId, Permission, TenantId};
 use raft_meta::query;
 use raft_schema::command::UploadCommand;
 use raft_schema::command::attribute::AttributeCommand;
@@ -15,6 +15,7 @@ use raft_schema::outcome::{Answer, ItemView};
 use raft_schema::table;
 use raft_schema::table::attribute::{ATTRIBUTES_LEVEL, AttributePatch, Attributes, ItemAttributes};
 use raft_schema::table::change::ChangeKind;
+use raft_schema::table::conflict::{CONFLICT_ATTRIBUTES_LEVEL, ConflictAttributes};
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::table::upload::{UploadState, Uploads};
 use raft_schema::tables::TableError;
@@ -56,7 +57,37 @@ pub(super) fn run(step: &mut Step<'_>, command: &AttributeCommand) -> Result<Ans
     {
         merge(step, view, patch)?;
     }
+    if let Answer::Conflicted { conflict, .. } = &answer {
+        keep_in_conflict(step, *conflict, patch)?;
+    }
     Ok(answer)
+}
+
+/// Stores the patch that was sent with the content of a new conflict.
+pub(crate) fn keep_in_conflict(
+    step: &mut Step<'_>,
+    conflict: ConflictId,
+    patch: &AttributePatch,
+) -> Result<(), Stop> {
+    if patch.is_empty() || step.level()? < CONFLICT_ATTRIBUTES_LEVEL {
+        return Ok(());
+    }
+    patch.check()?;
+    let key = (step.who()?.0, conflict);
+    Ok(table::put::<ConflictAttributes>(step.tables, &key, patch)?)
+}
+
+/// Removes the patch of a resolved conflict, and merges it into the file whose current version the
+/// conflict's content has become, if there is one.
+pub(crate) fn take_from_conflict(
+    step: &mut Step<'_>,
+    conflict: ConflictId,
+    file: Option<ItemView>,
+) -> Result<(), Stop> {
+    let key = (step.who()?.0, conflict);
+    let Some(patch) = table::get::<ConflictAttributes>(step.reader(), &key)? else { return Ok(()) };
+    table::delete::<ConflictAttributes>(step.tables, &key)?;
+    file.map_or(Ok(()), |mut view| merge(step, &mut view, &patch))
 }
 
 /// Merges a patch into an item that the caller may write or has just created, and updates its view.

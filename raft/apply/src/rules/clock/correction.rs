@@ -126,7 +126,10 @@ pub(super) fn advance(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
         return Ok(0);
     };
     // Access comes first: until its turn, a row from the wrong time is valid for too long.
-    let passes = [access::PASSES, schedules::PASSES, content::PASSES].concat();
+    let mut passes = [access::PASSES, schedules::PASSES, content::PASSES].concat();
+    if step.level()? >= table::history::HISTORY_LEVEL {
+        passes.extend(super::history::PASSES);
+    }
     let fix = Correction { from, to, now: step.now };
     let mut scan = Scan { step: &mut *step, fix, key, rows_left: limit as usize };
     while scan.rows_left > 0

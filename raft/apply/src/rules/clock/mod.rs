@@ -6,6 +6,7 @@
 mod access;
 mod content;
 mod correction;
+mod history;
 mod schedules;
 mod sharing;
 #[cfg(test)]

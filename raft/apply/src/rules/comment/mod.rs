@@ -9,7 +9,7 @@ use node_base::{CommentId, FileId, Permission, UserId};
 
 use self::store::CommentKey;
 pub(crate) use self::store::{expire, forget, restore};
-use raft_meta::query::comment::{may_moderate, view};
+use raft_meta::query::comment::{is_in_history, may_moderate, view};
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
 use raft_schema::command::comment::{CommentCommand, CommentContent, ERASED_MAX, WrittenComment};
@@ -73,7 +73,14 @@ fn load_undeleted(step: &Step<'_>, key: CommentKey) -> Result<Comment, Stop> {
 }
 
 /// Returns the first comment of the thread that a comment is in.
-fn load_thread(step: &Step<'_>, key: CommentKey) -> Result<(CommentKey, Comment), Stop> {
+fn load_thread(
+    step: &Step<'_>,
+    file: &Chain,
+    key: CommentKey,
+) -> Result<(CommentKey, Comment), Stop> {
+    if !is_in_history(step.reader(), &step.viewer()?, (key.1, file), key.2)? {
+        return Err(Refusal::NotFound(Noun::Comment).into());
+    }
     let key = (key.0, key.1, load(step, key)?.thread.unwrap_or(key.2));
     Ok((key, load(step, key)?))
 }
@@ -128,7 +135,7 @@ fn add(
     let (tenant, author) = step.who()?;
     let chain = open(step, file)?;
     check_text(&content.text)?;
-    let thread = reply_to.map(|id| load_thread(step, (tenant, file, id))).transpose()?;
+    let thread = reply_to.map(|id| load_thread(step, &chain, (tenant, file, id))).transpose()?;
     if store::summary(step, (tenant, file))?.count >= COMMENTS_MAX {
         let rule = format!("a file can have {COMMENTS_MAX} comments; delete some first");
         return Err(field::rule("text", &rule).into());
@@ -218,8 +225,8 @@ fn delete(step: &mut Step<'_>, key: CommentKey) -> Result<(), Stop> {
 }
 
 fn resolve(step: &mut Step<'_>, key: CommentKey, is_resolved: bool) -> Result<(), Stop> {
-    open(step, key.1)?;
-    let (key, first) = load_thread(step, key)?;
+    let chain = open(step, key.1)?;
+    let (key, first) = load_thread(step, &chain, key)?;
     if first.resolved.is_some() == is_resolved {
         return Ok(());
     }

@@ -260,6 +260,7 @@ fn a_guest_learns_only_of_the_people_on_the_file() {
     assert_eq!(offered(&tree, guest, "example.org"), []);
     let new = || AddComment { file, reply_to: None, content: content("@bob@example.org") };
     assert_eq!(run(&mut tree, guest, new()).unwrap().not_notified, ["bob@example.org"]);
+    tree.fixture.pass(node_base::Duration::from_secs(1));
     add(&mut tree, bob, (file, None), "hello");
     assert_eq!(offered(&tree, guest, "b"), [(bob, false)]);
     assert_eq!(run(&mut tree, guest, new()).unwrap().not_notified, [""; 0]);

@@ -18,6 +18,7 @@ use raft_schema::table::conflict::{Conflicts, ItemConflicts};
 use raft_schema::table::item::{
     Item, ItemId, Items, Parent, TrashByAge, Version, Versions, VersionsByAge,
 };
+use raft_schema::table::recovery::RetainedByAge;
 use raft_schema::table::{self, Part};
 use raft_schema::tables::{Reader, TableError};
 
@@ -106,7 +107,12 @@ fn search(
 ) -> Result<(Option<Refusal>, usize), TableError> {
     let (tenant, mut open, mut seen) = (coverage.tenant, vec![top], 1);
     while let Some(folder) = open.pop() {
-        for id in contents(step.reader(), tenant, share, folder, WALK_MAX - seen)? {
+        let mut ids = contents(step.reader(), tenant, share, folder, WALK_MAX - seen)?;
+        if folder.is_none() {
+            let retained = table::some::<RetainedByAge>(step.reader(), &(tenant, share), WALK_MAX)?;
+            ids.extend(retained.into_iter().map(|key| key.3));
+        }
+        for id in ids {
             seen += 1;
             if seen > WALK_MAX {
                 let rule = format!(
@@ -169,6 +175,7 @@ type Entry = (Timestamp, ItemId, u32);
 pub(crate) enum Expiring {
     Trash = 0,
     Versions = 1,
+    Retained = 2,
 }
 
 /// Returns the share's unprotected items or versions that are older than `kept`, and the number of
@@ -236,6 +243,11 @@ fn old_entries(
             table::scan_from::<TrashByAge>(tables, &prefix, &from, &mut |key, ()| {
                 offer((key.2, key.3, 0))
             })?
+        }
+        Expiring::Retained => {
+            table::scan_from::<RetainedByAge>(tables, &prefix, &from, &mut |key, ()| {
+                offer((key.2, key.3, 0))
+            })?;
         }
         Expiring::Versions => {
             table::scan_from::<VersionsByAge>(tables, &prefix, &from, &mut |key, ()| {

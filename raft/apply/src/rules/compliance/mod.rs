@@ -8,7 +8,7 @@ pub(crate) mod guard;
 mod hold;
 mod policy;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use node_base::TenantId;
 use raft_schema::command::compliance::ComplianceCommand as Command;

@@ -43,7 +43,7 @@ fn run(tree: &mut Tree, user: UserId, command: ComplianceCommand) -> Answer {
     tree.fixture.run(user, Command::Compliance(command)).expect("the user may")
 }
 
-fn hold(tree: &mut Tree, subject: Subject) -> LegalHoldId {
+pub(crate) fn hold(tree: &mut Tree, subject: Subject) -> LegalHoldId {
     let root = tree.fixture.root;
     let create = ComplianceCommand::CreateHold { name: "Case".into(), description: String::new() };
     let Answer::LegalHold(hold) = run(tree, root, create) else { panic!("no hold") };
@@ -63,7 +63,7 @@ fn chain(tree: &Tree, id: ItemId) -> Option<Chain> {
     Chain::of(&tree.fixture.tables, tree.fixture.tenant, id).expect("memory")
 }
 
-fn claim(tree: &mut Tree, job: JobId) -> JobLease {
+pub(crate) fn claim(tree: &mut Tree, job: JobId) -> JobLease {
     let caller = raft_schema::caller::Caller::Node(NodeId(1));
     match tree.fixture.run_as(caller, Command::Job(JobCommand::Claim { job, stalled_at: None })) {
         Ok(Answer::Lease(fence)) => JobLease { job, fence },
@@ -78,7 +78,7 @@ fn step(tree: &mut Tree, lease: JobLease) -> bool {
     status.expect("it holds the lease") == Answer::JobLease(LeaseStatus::Held)
 }
 
-fn finish(tree: &mut Tree, lease: JobLease) -> Job {
+pub(crate) fn finish(tree: &mut Tree, lease: JobLease) -> Job {
     while step(tree, lease) {}
     query::job::row(&tree.fixture.tables, lease.job).expect("memory").expect("the job exists")
 }

@@ -272,14 +272,14 @@ fn a_non_member_restores_within_what_was_shared() {
     let (parent, sub, file) = nested(&mut tree);
     let (top, hidden) = (ItemId::Folder(parent), ItemId::File(tree.file(None, "hidden", 1)));
     grant(&mut tree, top);
-    for (user, item) in [(ann, hidden), (cleo, file), (cleo, ItemId::Folder(sub)), (cleo, top)] {
+    for (user, item) in [(ann, hidden), (cleo, file), (cleo, ItemId::Folder(sub)), (ann, top)] {
         tree.run(user, ItemCommand::Delete { item }).unwrap();
     }
     let page = shared_item::trash(&tree.fixture.tables, &tree.viewer(cleo), 0, 10).unwrap();
     let listed: Vec<ItemId> = page.items.iter().map(|view| view.id).collect();
     assert_eq!((listed, page.total), (vec![top, ItemId::Folder(sub), file], 3));
     assert_eq!(tree.run(cleo, ItemCommand::Restore { item: file }), Err(Refusal::Trashed));
-    tree.run(cleo, ItemCommand::Restore { item: top }).unwrap();
+    tree.run(ann, ItemCommand::Restore { item: top }).unwrap();
     tree.run(cleo, ItemCommand::Restore { item: file }).unwrap();
     assert_eq!(target_at(&mut tree, "parent/a.txt"), Some(file));
     tree.run(ann, ItemCommand::Delete { item: top }).unwrap();

@@ -31,10 +31,14 @@ pub(crate) fn files(
     for (position, file) in files.iter().enumerate() {
         let committed = step.attempt(|step| {
             let (mut status, spare) = one(step, place, file)?;
-            if let BatchStatus::Created(view) | BatchStatus::Replaced(view) = &mut status
-                && let Some(patch) = patches.get(position)
-            {
-                attribute::merge(step, view, patch)?;
+            match (&mut status, patches.get(position)) {
+                (BatchStatus::Created(view) | BatchStatus::Replaced(view), Some(patch)) => {
+                    attribute::merge(step, view, patch)?;
+                }
+                (BatchStatus::Conflict(conflict, _), Some(patch)) => {
+                    attribute::keep_in_conflict(step, *conflict, patch)?;
+                }
+                (BatchStatus::Rejected(_), _) | (_, None) => {}
             }
             Ok((status, spare))
         });

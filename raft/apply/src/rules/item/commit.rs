@@ -12,13 +12,14 @@ use raft_schema::command::{FileDestination, NewContent, NewFile};
 use raft_schema::outcome::{Answer, Invalid, ItemView, Refusal};
 use raft_schema::table::change::ChangeKind;
 use raft_schema::table::conflict::{
-    Conflict, ConflictKind, Conflicts, ItemConflicts, ShareConflicts, Stated,
+    Conflict, ConflictKind, Conflicts, ItemConflicts, STABLE_NUMBERS_LEVEL, ShareConflicts, Stated,
+    VersionCounters,
 };
 use raft_schema::table::item::{
     Body, Checksum, ChunkRef, Content, File, Item, ItemId, Version, Versions,
 };
 use raft_schema::table::people::Tenants;
-use raft_schema::tables::TableError;
+use raft_schema::tables::{Reader, TableError};
 use raft_schema::{media_type, table};
 
 use super::place::{
@@ -204,6 +205,22 @@ pub(crate) fn replace(step: &mut Step<'_>, chain: &Chain, prepared: Prepared) ->
     record_change(step, "file.updated", chain, Vec::new())
 }
 
+/// Returns the number for a file's next version. The losing side of a conflict may have used a
+/// higher number than the `current` one.
+pub(crate) fn next_number(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    file: FileId,
+    current: u32,
+) -> Result<u32, TableError> {
+    // An empty range is cached, which spares most tenants a read for each file.
+    if table::some::<VersionCounters>(tables, &(tenant,), 1)?.is_empty() {
+        return Ok(current.saturating_add(1));
+    }
+    let highest = table::get::<VersionCounters>(tables, &(tenant, file))?.unwrap_or(current);
+    Ok(highest.max(current).saturating_add(1))
+}
+
 /// Puts a version on top of a file's others.
 pub(crate) fn supersede(
     step: &mut Step<'_>,
@@ -216,7 +233,11 @@ pub(crate) fn supersede(
     let Body::File(old) = &item.body else {
         return Err(TableError::Invariant("a folder has versions").into());
     };
-    let (number, old_number, old_size) = (old.version.saturating_add(1), old.version, old.size);
+    let (old_number, old_size) = (old.version, old.size);
+    let number = next_number(step.reader(), tenant, id, old_number)?;
+    if number > old_number.saturating_add(1) {
+        table::delete::<VersionCounters>(step.tables, &(tenant, id))?;
+    }
     let share = item.share;
     version::retire(step, tenant, share, id, old_number)?;
     let delta =
@@ -299,8 +320,9 @@ pub(crate) fn conflict(
     Ok((conflict, row))
 }
 
-/// Keeps a content as a version below the current one. Both get new numbers, and the one that the
-/// current version had stays empty: who still has it must not meet another content there.
+/// Stores the losing side of a conflict as an old version, under the next unused number.
+///
+/// Below [`STABLE_NUMBERS_LEVEL`], the current version then moves to the number after that.
 pub(crate) fn insert_below(
     step: &mut Step<'_>,
     chain: &Chain,
@@ -311,18 +333,21 @@ pub(crate) fn insert_below(
     let Body::File(file) = &mut item.body else {
         return Err(TableError::Invariant("a folder has versions").into());
     };
-    let number = file.version;
-    let (below, above) = (number.saturating_add(1), number.saturating_add(2));
-    file.version = above;
+    let number = next_number(step.reader(), tenant, id, file.version)?;
     let size = bytes(version.size);
     let delta = Delta { bytes: size, version_bytes: size, ..Delta::default() };
     quota::charge(step, tenant, item.share, item.owner, delta)?;
-    let top = table::get::<Versions>(step.reader(), &(tenant, id, number))?;
-    let top = top.ok_or(TableError::Invariant("a current version is not there"))?;
-    table::delete::<Versions>(step.tables, &(tenant, id, number))?;
-    version::put(step, (tenant, id, above), &top)?;
-    version::put(step, (tenant, id, below), &version)?;
-    version::retire(step, tenant, item.share, id, below)?;
+    if step.level()? >= STABLE_NUMBERS_LEVEL {
+        table::put::<VersionCounters>(step.tables, &(tenant, id), &number)?;
+    } else {
+        let top = table::get::<Versions>(step.reader(), &(tenant, id, file.version))?;
+        let top = top.ok_or(TableError::Invariant("a current version is not there"))?;
+        table::delete::<Versions>(step.tables, &(tenant, id, file.version))?;
+        file.version = number.saturating_add(1);
+        version::put(step, (tenant, id, file.version), &top)?;
+    }
+    version::put(step, (tenant, id, number), &version)?;
+    version::retire(step, tenant, item.share, id, number)?;
     save(step, tenant, ItemId::File(id), &mut item)?;
     if chain.is_trashed() {
         // Who follows was told that it went.
@@ -396,7 +421,7 @@ pub(crate) fn new_version(step: &mut Step<'_>, user: UserId, prepared: Prepared)
 const UNKNOWN_MIME: &str = "application/octet-stream";
 
 /// A file whose current version this is.
-pub(super) fn current(version: &Version, number: u32) -> File {
+pub(crate) fn current(version: &Version, number: u32) -> File {
     File {
         mime_type: version.mime_type.clone(),
         version: number,

@@ -10,7 +10,7 @@ use raft_schema::tables::TableError;
 use super::relocate::{Moving, move_conflicts};
 use crate::rules::{Step, Stop, attribute, dav};
 
-pub(super) fn on_copy(
+pub(crate) fn on_copy(
     step: &mut Step<'_>,
     tenant: TenantId,
     source: ItemId,

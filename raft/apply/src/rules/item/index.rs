@@ -32,7 +32,7 @@ pub(crate) fn put(
 }
 
 /// Writes the first row of an item with a new id, without looking for an earlier one.
-pub(super) fn insert(
+pub(crate) fn insert(
     step: &mut Step<'_>,
     tenant: TenantId,
     id: ItemId,

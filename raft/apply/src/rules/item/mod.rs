@@ -27,6 +27,7 @@ use raft_schema::table::item::ItemId;
 use raft_schema::tables::TableError;
 
 use super::{Step, Stop};
+use crate::rules::recovery;
 
 pub(crate) use change::Update;
 pub(crate) use commit::{Committed, Prepared, commit};
@@ -60,6 +61,9 @@ pub(crate) fn run(step: &mut Step<'_>, command: &ItemCommand) -> Result<Answer, 
         ItemCommand::Restore { item } => trash::restore(step, *item).map(Answer::Item),
         ItemCommand::Purge { item } => {
             purge::item(step, *item, subtree::Descendants::Check).map(|()| Answer::Done)
+        }
+        ItemCommand::PrepareRecovery { item, rows } => {
+            recovery::restore::prepare_command(step, *item, *rows).map(Answer::Worked)
         }
         ItemCommand::RestoreVersion { file, number } => {
             version::restore(step, *file, *number).map(Answer::Item)

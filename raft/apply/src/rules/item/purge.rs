@@ -15,6 +15,7 @@ use raft_schema::table::acl::Target;
 use raft_schema::table::change::Turns;
 use raft_schema::table::item::{Item, ItemId, ItemState, Items, Purges};
 use raft_schema::table::people::Tenants;
+use raft_schema::table::recovery::RemovalCause;
 use raft_schema::table::share::Shares;
 use raft_schema::tables::{Reader, TableError};
 
@@ -24,7 +25,7 @@ use super::sweep::{Sweep, sweep};
 use super::{trash, version};
 use crate::rules::compliance::guard::{self, Expiring};
 use crate::rules::quota::{self, Delta};
-use crate::rules::{Step, Stop, feed, people, permission};
+use crate::rules::{Step, Stop, feed, people, permission, recovery};
 
 /// Versions of a file that are removed with the command that removes the file.
 const AT_ONCE_MAX: usize = 64;
@@ -33,6 +34,7 @@ const AT_ONCE_MAX: usize = 64;
 pub(crate) fn plan(step: &mut Step<'_>, id: ItemId) -> Result<Chain, Stop> {
     let chain = permitted(step, id, Permission::Delete)?;
     super::require_revision(step, &chain)?;
+    trash::require_not_shared_item(step, &chain)?;
     if chain.item().is_some_and(|item| item.state == ItemState::Live) && chain.is_trashed() {
         return Err(Refusal::Trashed.into());
     }
@@ -40,8 +42,35 @@ pub(crate) fn plan(step: &mut Step<'_>, id: ItemId) -> Result<Chain, Stop> {
 }
 
 /// Deletes an item permanently, whether or not it is in the trash. Requires DELETE on it and on all
-/// its descendants.
+/// its descendants. Unless the caller administers the share, the item is retained.
 pub(crate) fn item(step: &mut Step<'_>, id: ItemId, descendants: Descendants) -> Result<(), Stop> {
+    if let Some(chain) = recovery::restore::open(step, id, Permission::Delete)? {
+        guard::require_purgeable(step, &chain, Descendants::Check)?;
+        let (tenant, _) = step.who()?;
+        recovery::destroy(step, (tenant, id))?;
+        return record(step, tenant, action(id), id, Vec::new());
+    }
+    execute(step, id, descendants, true)
+}
+
+/// Purges a temporary file whose content lives on in another file of the same share.
+pub(crate) fn temporary_file(step: &mut Step<'_>, id: ItemId) -> Result<(), Stop> {
+    execute(step, id, Descendants::Check, false)
+}
+
+fn action(id: ItemId) -> &'static str {
+    match id {
+        ItemId::Folder(_) => "folder.purged",
+        ItemId::File(_) => "file.purged",
+    }
+}
+
+fn execute(
+    step: &mut Step<'_>,
+    id: ItemId,
+    descendants: Descendants,
+    may_retain: bool,
+) -> Result<(), Stop> {
     let chain = plan(step, id)?;
     descendants.require(step, &chain, Permission::Delete)?;
     guard::require_purgeable(step, &chain, descendants)?;
@@ -54,11 +83,11 @@ pub(crate) fn item(step: &mut Step<'_>, id: ItemId, descendants: Descendants) ->
         feed::append(step, tenant, item.share, draft)?;
     }
     doom(step, tenant, id, item)?;
-    let action = match id {
-        ItemId::Folder(_) => "folder.purged",
-        ItemId::File(_) => "file.purged",
-    };
-    record(step, tenant, action, id, Vec::new())?;
+    record(step, tenant, action(id), id, Vec::new())?;
+    if may_retain && recovery::retains(step, &chain)? {
+        table::delete::<Purges>(step.tables, &(tenant, id))?;
+        return recovery::retain(step, id, &chain, RemovalCause::Purged);
+    }
     if matches!(id, ItemId::File(_)) {
         release(step, tenant, id, AT_ONCE_MAX)?;
     }
@@ -83,7 +112,7 @@ pub(crate) fn doom(
 }
 
 /// How long a share keeps what is in its trash: as its tenant says, or shorter.
-fn trash_kept(
+pub(crate) fn trash_kept(
     tables: &dyn Reader,
     tenant: TenantId,
     share: ShareId,
@@ -109,7 +138,8 @@ pub(crate) fn expire_trash(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop>
             doom(step, tenant, *id, item)?;
             record(step, tenant, "trash.expired", *id, Vec::new())?;
         }
-        Ok(examined)
+        Ok(examined
+            + recovery::expire(step, (tenant, share), kept, limit.saturating_sub(examined))?)
     })
 }
 
@@ -129,7 +159,7 @@ pub(crate) fn doom_root(
         doom(step, tenant, id, item)?;
         doomed += 1;
     }
-    Ok(doomed)
+    Ok(doomed + recovery::empty(step, (tenant, share), limit - doomed)?)
 }
 
 /// Removes what was marked, at most `limit` rows of items and versions; answers how many.
@@ -206,14 +236,19 @@ fn remove(
         ItemId::File(file) => {
             let dropped = version::drop_all(step, tenant, file, item, limit, &mut delta)?;
             if dropped == limit {
-                quota::charge(step, tenant, item.share, item.owner, delta)?;
+                recovery::usage::charge(step, (tenant, id), item, delta)?;
                 return Ok((forgotten + dropped, false));
             }
             rows += dropped;
             delta.files = -1;
         }
     }
-    quota::charge(step, tenant, item.share, item.owner, delta)?;
+    if raft_meta::query::recovery::is_exempt(step.reader(), tenant, id)? {
+        recovery::usage::put_exemption(step, (tenant, id), None)?;
+    } else {
+        quota::charge(step, tenant, item.share, item.owner, delta)?;
+    }
+    recovery::moved::unlink(step, (tenant, id))?;
     match item.state {
         ItemState::Live => unlist(step, tenant, id, item)?,
         ItemState::Trashed(trashed) => undiscard(step, tenant, id, item, trashed)?,

@@ -24,7 +24,7 @@ use super::place::{
 use super::subtree::{Descendants, too_many};
 use super::{hooks, trash, version};
 use crate::rules::quota::{self, Delta};
-use crate::rules::{Step, Stop, authorize, content, feed, lock, permission};
+use crate::rules::{Step, Stop, authorize, content, feed, history, lock, permission, recovery};
 
 /// Chunks whose counts one command moves to another share, and conflicts.
 const CHUNKS_MAX: usize = 100_000;
@@ -81,6 +81,10 @@ pub(crate) fn plan(
     require_free(step, &folder, &name, Some(id))?;
     require_room(step, &folder, &name, Some(id))?;
     permission::mirrored::check_move(step, &chain, &folder)?;
+    if folder.target() != chain.parent().target() {
+        trash::require_not_shared_item(step, &chain)?;
+        permission::own_end::check_move(step, &chain, &folder)?;
+    }
     Ok(Transfer { source: chain, target: folder, name })
 }
 
@@ -98,6 +102,7 @@ pub(crate) fn require_may_leave_share(step: &Step<'_>, chain: &Chain) -> Result<
 pub(crate) fn execute(step: &mut Step<'_>, transfer: &Transfer) -> Result<ItemView, Stop> {
     let (id, item) = bottom(&transfer.source)?;
     crate::rules::save::history::note_leaving(step, step.who()?.0, id, &item)?;
+    recovery::left_trash::before_move(step, transfer, usize::MAX)?;
     if transfer.target.share_id == item.share {
         within(step, transfer)?;
     } else {
@@ -149,6 +154,10 @@ fn across(step: &mut Step<'_>, transfer: &Transfer) -> Result<(), Stop> {
     let below = collect(step.reader(), tenant, id, &item)?;
     let deletion = trash::deletion(step.reader(), tenant, id, &item)?;
     let mut moving = Moving::new(tenant, transfer);
+    moving.leaves_copy = recovery::moved::leaves_copy(step, &transfer.source)?;
+    if moving.leaves_copy {
+        recovery::moved::begin(step, &transfer.source)?;
+    }
     let moved = moving.top(step)?;
     moving.all_versions(step, id, &item)?;
     for (id, item) in &below {
@@ -171,12 +180,18 @@ pub(crate) fn conclude(
     let (tenant, (from, to)) = (moving.tenant, moving.shares());
     for held in &moving.contents {
         content::hold(step, tenant, to, held)?;
-        content::release(step, tenant, from, held)?;
+        if !moving.leaves_copy {
+            content::release(step, tenant, from, held)?;
+        }
     }
     for (owner, sum) in moving.sums {
         quota::shift(step, tenant, (from, owner), (to, owner), sum)?;
     }
     lock::release_subtree(step, from, id)?;
+    history::set_barrier(step, tenant, table::acl::Target::Item(id))?;
+    if moving.leaves_copy {
+        recovery::moved::finish(step, &moving.transfer.source)?;
+    }
     feed::append(step, tenant, from, deletion)?;
     let mut draft = change(id, moved, ChangeKind::Created);
     draft.subtree = matches!(id, ItemId::Folder(_));
@@ -216,12 +231,21 @@ pub(crate) struct Moving<'a> {
     pub(crate) sums: BTreeMap<UserId, Delta>,
     /// The contents whose references the caller has to move to the new share.
     pub(crate) contents: Vec<Content>,
+    /// Whether the old share retains a copy, which keeps the references there.
+    pub(crate) leaves_copy: bool,
     chunks: usize,
 }
 
 impl<'a> Moving<'a> {
     pub(crate) fn new(tenant: TenantId, transfer: &'a Transfer) -> Self {
-        Self { tenant, transfer, sums: BTreeMap::new(), contents: Vec::new(), chunks: 0 }
+        Self {
+            tenant,
+            transfer,
+            sums: BTreeMap::new(),
+            contents: Vec::new(),
+            leaves_copy: false,
+            chunks: 0,
+        }
     }
 
     fn shares(&self) -> (ShareId, ShareId) {
@@ -260,6 +284,9 @@ impl<'a> Moving<'a> {
                 discard(step, tenant, id, &item, trashed)?;
             }
             ItemState::Live | ItemState::Purging => {
+                if self.leaves_copy {
+                    recovery::moved::copy_item(step, id, old)?;
+                }
                 unlist(step, tenant, id, old)?;
                 let place = (tenant, target.share_id, item.parent);
                 if children::find(step.reader(), place, &item.name, &target.share, None)?.is_some()
@@ -281,6 +308,9 @@ impl<'a> Moving<'a> {
         }
         if item.has_own_entries {
             item.has_own_entries = permission::spell_out(step, self.tenant, id, from)?;
+            if permission::item_owner::cannot_share(step, &self.transfer.target)? {
+                item.has_own_entries = permission::item_owner::drop_sharing(step, self.tenant, id)?;
+            }
         }
         if item.has_own_entries || !item.inherits {
             table::put::<Listed>(step.tables, &(self.tenant, to, id), &())?;
@@ -316,6 +346,14 @@ impl<'a> Moving<'a> {
                 sum.version_bytes = sum.version_bytes.saturating_add(bytes(row.size));
             }
             version::rehome(step, self.tenant, self.shares(), id, number, &row)?;
+            if self.leaves_copy {
+                recovery::moved::copy_version(
+                    step,
+                    (self.tenant, self.shares().0),
+                    (id, number),
+                    &row,
+                )?;
+            }
             self.take_content(row.content)?;
         }
         Ok(())
@@ -354,6 +392,9 @@ pub(crate) fn move_conflicts(
         moving.count(1)?;
         if let Some(version) = &row.content {
             moving.take_content(version.content.clone())?;
+            if moving.leaves_copy {
+                recovery::moved::copy_conflict(step, (tenant, from), id, version)?;
+            }
             let sum = moving.sums.entry(row.user).or_default();
             sum.bytes = sum.bytes.saturating_add(bytes(version.size));
         }

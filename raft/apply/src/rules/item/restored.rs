@@ -9,18 +9,19 @@ use raft_schema::command::partial_restore::{SavedItem, SavedVersion};
 use raft_schema::outcome::{Invalid, Noun, Refusal};
 use raft_schema::table;
 use raft_schema::table::change::ChangeKind;
+use raft_schema::table::conflict::{STABLE_NUMBERS_LEVEL, VersionCounters};
 use raft_schema::table::item::{
     Body, ChunkRef, Content, Item, ItemId, ItemState, Items, Manifest, ManifestPage, ManifestPages,
     Manifests, Version, Versions,
 };
 use raft_schema::table::partial_restore::IssueKind;
 
-use super::commit::{bytes, current};
+use super::commit::{bytes, current, file_of, next_number};
 use super::place::{change, list_new, record, require_room};
 use super::{depth, hooks, index, version};
 use crate::rules::permission::restored;
 use crate::rules::quota::{self, Delta};
-use crate::rules::{Step, Stop, content, feed};
+use crate::rules::{Step, Stop, content, feed, history};
 
 /// Creates an item together with its ACL. Returns its chain, and how its ACL differs.
 pub(crate) fn create(
@@ -59,6 +60,7 @@ pub(crate) fn create(
     let created = change(id, &item, ChangeKind::Created);
     chain.items.insert(0, (id, item));
     let issue = restored::store(step, tenant, &chain, &saved.entries, saved.inherited.as_deref())?;
+    history::hide_past(step, tenant, id)?;
     feed::append(step, tenant, share, created)?;
     record(step, tenant, action, id, vec![("source", "backup".to_owned())])?;
     Ok((chain, issue))
@@ -103,6 +105,13 @@ pub(crate) fn add_version(
     }
     let size = bytes(put_version(step, (tenant, share, file), saved, manifest)?.size);
     version::retire(step, tenant, share, file, saved.number)?;
+    if step.level()? >= STABLE_NUMBERS_LEVEL
+        && saved.number >= next_number(step.reader(), tenant, file, file_of(&chain)?.version)?
+    {
+        table::put::<VersionCounters>(step.tables, &(tenant, file), &saved.number)?;
+    }
+    // The version counts as replaced just now, which guests would otherwise see.
+    history::hide_past(step, tenant, id)?;
     let delta = Delta { bytes: size, version_bytes: size, ..Delta::default() };
     quota::charge(step, tenant, share, owner, delta)
 }

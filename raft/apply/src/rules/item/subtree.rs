@@ -43,7 +43,7 @@ impl Descendants {
                 // Only a device's batch of changes, which cannot become a job, gets this far with a
                 // large subtree.
                 let most = if step.level()? >= 2 { usize::MAX } else { ITEMS_MAX };
-                walk(step.reader(), &step.viewer()?, chain, permission, most)
+                walk(step.reader(), &step.viewer()?.with_old_trash(), chain, permission, most)
             }
         }
     }
@@ -65,7 +65,7 @@ pub(crate) fn needs_walk(
 /// when there are too many ACLs.
 fn shortcut(step: &Step<'_>, chain: &Chain, permission: Permission) -> Result<Option<bool>, Stop> {
     let (id, _) = bottom(chain)?;
-    let viewer = step.viewer()?;
+    let viewer = step.viewer()?.with_old_trash();
     let tables = step.reader();
     let is_empty = match id {
         ItemId::File(_) => true,

@@ -309,9 +309,10 @@ fn a_folder_moves_to_another_share_with_all_that_is_counted() {
     let to = ParentRef { share, parent: None };
     let item = ItemId::Folder(folder);
     act(&mut tree, ItemCommand::Move { item, to, name: None }).expect("moved");
-    assert_eq!(usage(&tree), Usage::default());
+    assert_eq!(usage(&tree), Usage { used_bytes: 4, file_count: 1, ..Usage::default() });
     assert_eq!(row(&tree, ItemId::File(file)).expect("it is there").share, share);
     act(&mut tree, ItemCommand::Restore { item: ItemId::File(trashed) }).expect("restored");
+    act(&mut tree, ItemCommand::Purge { item: ItemId::File(trashed) }).expect("purged");
     act(&mut tree, ItemCommand::Purge { item }).expect("purged");
     for _ in 0..10 {
         tree.fixture.run_node(Command::Upkeep(Upkeep::Release { limit: 1 })).expect("released");

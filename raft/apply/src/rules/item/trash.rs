@@ -1,13 +1,16 @@
 //! Into the trash and out of it: one item is touched, whatever lies below.
 
 use node_base::{Name, NamePolicy, Permission, TenantId};
+use raft_meta::access::administers_share;
+use raft_meta::query::recovery::is_undoable;
 use raft_meta::query::tree::{contents, holder};
 use raft_schema::chain::{self, Chain, policy};
 use raft_schema::outcome::{ItemView, Refusal};
 use raft_schema::table;
 use raft_schema::table::acl::{Lists, Target};
 use raft_schema::table::change::{ChangeKind, ListBefore};
-use raft_schema::table::item::{Item, ItemId, ItemState, Trashed, folder_of};
+use raft_schema::table::item::{Item, ItemId, ItemState, Items, Trashed, folder_of};
+use raft_schema::table::recovery::RECOVERY_LEVEL;
 use raft_schema::tables::{Reader, TableError};
 
 use super::place::{
@@ -17,7 +20,7 @@ use super::place::{
 use super::subtree::{Descendants, listed_below};
 use crate::rules::feed::{self, Draft};
 use crate::rules::permission::{self, Like};
-use crate::rules::{Step, Stop, authorize};
+use crate::rules::{Step, Stop, authorize, history, recovery};
 
 /// Names that are tried for something restored whose own is taken.
 const NAMES_TRIED: u32 = 1_000;
@@ -31,7 +34,25 @@ pub(crate) fn delete(step: &mut Step<'_>, id: ItemId) -> Result<(), Stop> {
 pub(crate) fn plan(step: &mut Step<'_>, id: ItemId) -> Result<Chain, Stop> {
     let chain = live(step, id, Permission::Delete)?;
     super::require_revision(step, &chain)?;
+    require_not_shared_item(step, &chain)?;
     Ok(chain)
+}
+
+/// Keeps a recipient from removing the very item that was shared with them, unless they own it.
+pub(super) fn require_not_shared_item(step: &Step<'_>, chain: &Chain) -> Result<(), Stop> {
+    let (_, user) = step.who()?;
+    if chain.item().is_none_or(|item| !item.has_own_entries || item.owner == user)
+        || step.user().is_err()
+        || !recovery::retains(step, chain)?
+    {
+        return Ok(());
+    }
+    let in_folder = step.viewer()?.without_limit().mask(step.reader(), &chain.parent())?;
+    if in_folder.contains(Permission::Read) {
+        Ok(())
+    } else {
+        Err(Refusal::PermissionDenied.into())
+    }
 }
 
 pub(crate) fn delete_with(
@@ -84,8 +105,22 @@ pub(crate) fn deletion(
 /// Out of the trash: to where it was, or to the share's root where that is gone or trashed. What is
 /// not in the trash stays as it is.
 pub(crate) fn restore(step: &mut Step<'_>, id: ItemId) -> Result<ItemView, Stop> {
-    let chain = permitted(step, id, Permission::Write)?;
-    super::require_revision(step, &chain)?;
+    let retained = recovery::restore::open(step, id, Permission::Write)?;
+    if let Some(chain) = &retained {
+        if let Some(file) = recovery::version::restore(step, chain)? {
+            return super::view(step, file);
+        }
+        // A larger folder needs `PrepareRecovery` first.
+        if !recovery::restore::to_trash(step, chain, &mut { recovery::restore::PREPARED_MAX })? {
+            return Err(Refusal::Locked.into());
+        }
+    }
+    let overrides_acl = overrides_acl(step, id, retained.is_some())?;
+    let needed = |usual| if overrides_acl { Permission::ManagePermissions } else { usual };
+    let chain = permitted(step, id, needed(Permission::Write))?;
+    if retained.is_none() {
+        super::require_revision(step, &chain)?;
+    }
     let (tenant, _) = step.who()?;
     let (_, mut item) = bottom(&chain)?;
     let ItemState::Trashed(trashed) = item.state else {
@@ -95,7 +130,7 @@ pub(crate) fn restore(step: &mut Step<'_>, id: ItemId) -> Result<ItemView, Stop>
             super::view(step, id)
         };
     };
-    let folder = home(step, &chain)?;
+    let folder = home(step, &chain, needed(Permission::Create))?;
     undiscard(step, tenant, id, &item, trashed)?;
     let old = (item.parent, item.name.clone());
     item.parent = chain::parent_of(&folder);
@@ -123,8 +158,32 @@ pub(crate) fn restore(step: &mut Step<'_>, id: ItemId) -> Result<ItemView, Stop>
     super::view(step, id)
 }
 
-/// The folder that something trashed comes back to: CREATE on it.
-fn home(step: &mut Step<'_>, chain: &Chain) -> Result<Chain, Stop> {
+/// Restores a file whose content is about to be replaced. The deleted content would otherwise be a
+/// recent version for a guest who came after the deletion.
+pub(crate) fn restore_to_replace(step: &mut Step<'_>, id: ItemId) -> Result<(), Stop> {
+    let (tenant, _) = step.who()?;
+    let state = table::get_part::<Items, _>(step.reader(), &(tenant, id), |item| item.state)?;
+    restore(step, id)?;
+    let Some(ItemState::Trashed(trashed)) = state else { return Ok(()) };
+    Ok(history::hide_past_if_shared_since(step, tenant, id, trashed.at)?)
+}
+
+/// Returns whether the caller administers the share, and an ACL would keep them from undoing
+/// another user's removal. That user may have set the ACL.
+fn overrides_acl(step: &Step<'_>, id: ItemId, was_retained: bool) -> Result<bool, Stop> {
+    let (tables, viewer) = (step.reader(), step.viewer()?);
+    let Some(chain) = Chain::of(tables, viewer.tenant(), id)? else { return Ok(false) };
+    let ItemState::Trashed(trashed) = bottom(&chain)?.1.state else { return Ok(false) };
+    let is_allowed = viewer.mask(tables, &chain)?.contains(Permission::Write)
+        && viewer.mask(tables, &chain.parent())?.contains(Permission::Create);
+    Ok(!is_allowed
+        && step.level()? >= RECOVERY_LEVEL
+        && administers_share(tables, &viewer, &chain)?
+        && (was_retained || is_undoable(tables, &viewer, &chain, trashed.by)?))
+}
+
+/// Returns the folder that a trashed item comes back to, and requires a permission on it.
+fn home(step: &mut Step<'_>, chain: &Chain, needed: Permission) -> Result<Chain, Stop> {
     if let Some(folder) = crate::rules::dav::shared_items::restore_folder(step, chain)? {
         return Ok(folder);
     }
@@ -138,7 +197,7 @@ fn home(step: &mut Step<'_>, chain: &Chain) -> Result<Chain, Stop> {
     if folder.is_trashed() {
         return Err(Refusal::Trashed.into());
     }
-    authorize::require(step, &folder, Permission::Create)?;
+    authorize::require(step, &folder, needed)?;
     Ok(folder)
 }
 

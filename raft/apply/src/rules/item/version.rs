@@ -2,7 +2,9 @@
 
 use std::ops::ControlFlow;
 
-use node_base::{Duration, FileId, Permission, ShareId, TenantId};
+use node_base::{Duration, FileId, Permission, ShareId, TenantId, Timestamp, UserId};
+use raft_meta::access::history;
+use raft_schema::chain::Chain;
 use raft_schema::outcome::{Invalid, ItemView, Noun, Refusal};
 use raft_schema::table;
 use raft_schema::table::change::ChangeKind;
@@ -10,6 +12,7 @@ use raft_schema::table::item::{
     Checksum, File, Item, ItemId, Items, Unverified, Version, Versions, VersionsByAge,
 };
 use raft_schema::table::people::Tenants;
+use raft_schema::table::recovery::{RECOVERY_LEVEL, TokenEdits};
 use raft_schema::table::share::Shares;
 use raft_schema::tables::{Reader, TableError};
 
@@ -17,11 +20,21 @@ use super::commit::{Prepared, bytes, file_item, new_version, supersede};
 use super::place::{live, record, record_change, save};
 use super::sweep::{Sweep, sweep};
 use crate::rules::compliance::guard::{self, Expiring};
-use crate::rules::quota::{self, Delta};
-use crate::rules::{Step, Stop, content};
+use crate::rules::quota::Delta;
+use crate::rules::{Step, Stop, content, recovery};
 
 /// Old versions that one commit lets go when there are too many.
 const LET_GO_MAX: usize = 16;
+
+/// Returns a version within the caller's history.
+fn load(step: &Step<'_>, chain: &Chain, key: (TenantId, FileId, u32)) -> Result<Version, Stop> {
+    let mut row = table::get::<Versions>(step.reader(), &key)?;
+    if step.level()? >= table::history::HISTORY_LEVEL {
+        let start = history::start(step.reader(), &step.viewer()?, chain)?;
+        row = row.filter(|row| start.shows_version(row));
+    }
+    Ok(row.ok_or(Refusal::NotFound(Noun::Version))?)
+}
 
 /// The content of version `number` becomes the newest version: WRITE.
 pub(crate) fn restore(step: &mut Step<'_>, file: FileId, number: u32) -> Result<ItemView, Stop> {
@@ -29,8 +42,7 @@ pub(crate) fn restore(step: &mut Step<'_>, file: FileId, number: u32) -> Result<
     super::require_revision(step, &chain)?;
     let (tenant, user) = step.who()?;
     let (id, item) = file_item(&chain)?;
-    let row = table::get::<Versions>(step.reader(), &(tenant, id, number))?;
-    let row = row.ok_or(Refusal::NotFound(Noun::Version))?;
+    let row = load(step, &chain, (tenant, id, number))?;
     if row.superseded_at.is_none() {
         return super::view(step, ItemId::File(id));
     }
@@ -56,8 +68,7 @@ pub(super) fn delete(step: &mut Step<'_>, file: FileId, number: u32) -> Result<(
     super::require_revision(step, &chain)?;
     let (tenant, _) = step.who()?;
     let (id, mut item) = file_item(&chain)?;
-    let row = table::get::<Versions>(step.reader(), &(tenant, id, number))?;
-    let row = row.ok_or(Refusal::NotFound(Noun::Version))?;
+    let row = load(step, &chain, (tenant, id, number))?;
     if row.superseded_at.is_none() {
         let rule = Invalid::Rule(
             "the current version cannot be deleted; restore another version or delete the file"
@@ -68,6 +79,9 @@ pub(super) fn delete(step: &mut Step<'_>, file: FileId, number: u32) -> Result<(
     if let Some(refusal) = guard::version_protection(step, tenant, (id, &item), &row)? {
         return Err(Refusal::Compliance(refusal).into());
     }
+    if recovery::retains(step, &chain)? {
+        recovery::version::retain(step, &chain, number, &row)?;
+    }
     drop_version(step, tenant, id, &item, number, &row)?;
     save(step, tenant, ItemId::File(id), &mut item)?;
     let payload = vec![("version", number.to_string())];
@@ -75,7 +89,7 @@ pub(super) fn delete(step: &mut Step<'_>, file: FileId, number: u32) -> Result<(
 }
 
 /// Puts a version under its number, and notes if its checksum is still to be looked into.
-pub(super) fn put(
+pub(crate) fn put(
     step: &mut Step<'_>,
     key: (TenantId, FileId, u32),
     version: &Version,
@@ -86,6 +100,32 @@ pub(super) fn put(
             table::put::<Unverified>(step.tables, &key, &())
         }
         Checksum::Verified(_) | Checksum::Mismatch(_) => Ok(()),
+    }
+}
+
+/// Like [`put`], for a version that may be an old one.
+pub(crate) fn insert(
+    step: &mut Step<'_>,
+    share: ShareId,
+    key @ (tenant, file, number): (TenantId, FileId, u32),
+    version: &Version,
+) -> Result<(), TableError> {
+    if let Some(at) = version.superseded_at {
+        table::put::<VersionsByAge>(step.tables, &(tenant, share, at, file, number), &())?;
+    }
+    put(step, key, version)
+}
+
+pub(crate) fn set_author(
+    step: &mut Step<'_>,
+    key: (TenantId, FileId, u32),
+    created_by: UserId,
+) -> Result<(), TableError> {
+    match table::get::<Versions>(step.reader(), &key)? {
+        Some(row) if row.created_by != created_by => {
+            table::put::<Versions>(step.tables, &key, &Version { created_by, ..row })
+        }
+        _ => Ok(()),
     }
 }
 
@@ -150,7 +190,7 @@ fn drop_version(
     content::release(step, tenant, item.share, &row.content)?;
     let size = -bytes(row.size);
     let delta = Delta { bytes: size, version_bytes: size, ..Delta::default() };
-    quota::charge(step, tenant, item.share, item.owner, delta)
+    recovery::usage::charge(step, (tenant, ItemId::File(id)), item, delta)
 }
 
 /// Removes versions of a file that goes for good, at most `limit`; answers how many, and takes
@@ -202,20 +242,50 @@ pub(super) fn keep_count(
     item: &Item,
 ) -> Result<(), Stop> {
     let Some(most) = settings(step.reader(), tenant, item.share)?.1 else { return Ok(()) };
+    let token_edit = track_token_edit(step, (tenant, id), item.share)?;
     // The user must be able to undo any number of an assistant's changes.
     if step.is_tool_call || raft_meta::query::restore::is_expiry_paused(step.reader())? {
         return Ok(());
     }
     let most = most as usize;
     let versions = oldest(step.reader(), tenant, id, most + LET_GO_MAX)?;
+    let user = step.who()?.1;
+    // Another user's versions may be what pushes these out.
+    let has_other_authors =
+        versions.iter().any(|(_, row)| row.created_by != user) && step.level()? >= RECOVERY_LEVEL;
     for (number, row) in versions.iter().take(versions.len().saturating_sub(most)) {
-        if row.superseded_at.is_some()
-            && guard::version_protection(step, tenant, (id, item), row)?.is_none()
+        if row.superseded_at <= token_edit
+            || guard::version_protection(step, tenant, (id, item), row)?.is_some()
         {
-            drop_version(step, tenant, id, item, *number, row)?;
+            continue;
         }
+        if let Some(chain) = Chain::of(step.reader(), tenant, ItemId::File(id))?
+            && (has_other_authors || recovery::retains(step, &chain)?)
+        {
+            recovery::version::retain(step, &chain, *number, row)?;
+        }
+        drop_version(step, tenant, id, item, *number, row)?;
     }
     Ok(())
+}
+
+/// Records a write by an assistant or a narrowed token. For any other write, returns the time of
+/// the last such write within the trash's retention period: what it replaced is not trimmed.
+fn track_token_edit(
+    step: &mut Step<'_>,
+    file: (TenantId, FileId),
+    share: ShareId,
+) -> Result<Option<Timestamp>, TableError> {
+    if step.level()? < RECOVERY_LEVEL {
+        return Ok(None);
+    }
+    if step.user().is_ok_and(|user| !user.is_narrowed()) {
+        let kept = super::purge::trash_kept(step.reader(), file.0, share)?;
+        let last = table::get::<TokenEdits>(step.reader(), &file)?;
+        return Ok(last.filter(|at| step.now.since(*at) <= kept));
+    }
+    table::put::<TokenEdits>(step.tables, &file, &step.now)?;
+    Ok(None)
 }
 
 /// Days and number of versions kept in a share: the tenant's, or tighter.

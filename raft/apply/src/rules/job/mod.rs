@@ -13,7 +13,7 @@ mod stage;
 mod subtree;
 #[cfg(test)]
 mod tests;
-mod walk;
+pub(crate) mod walk;
 
 use node_base::plant::{self, Bug};
 use node_base::{Duration, JobId, NodeId, TenantId, UserId, backoff, limits};

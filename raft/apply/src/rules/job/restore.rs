@@ -29,7 +29,7 @@ use raft_schema::tables::{Reader, TableError};
 
 use super::{create, fail, finish, nested, note_success, revert};
 use crate::rules::audit::{self, Draft};
-use crate::rules::{Step, Stop, authorize};
+use crate::rules::{Step, Stop, authorize, recovery};
 
 /// Restores that run in one tenant at the same time.
 const TENANT_JOBS_MAX: usize = 8;
@@ -160,7 +160,8 @@ fn work(
             return Ok(false);
         }
         RestorePhase::Plan(after) => {
-            let (tasks, last) = plan_some(step, id, state, after, rows * PLANNING_FACTOR)?;
+            let planned = plan_some(step, id, state, after, rows * PLANNING_FACTOR)?;
+            let Some((tasks, last)) = planned else { return Ok(false) };
             progress.total = Some(progress.total.unwrap_or(0) + tasks);
             state.phase = last.map_or(RestorePhase::Revert(None), |_| RestorePhase::Plan(last));
             return Ok(false);
@@ -223,15 +224,16 @@ fn read_feed(
     Ok(phase)
 }
 
-/// Writes the tasks for the next `rows` items. Returns their number and the last item examined.
+/// Writes the tasks for the next `rows` items. Returns their number and the last item examined,
+/// or `None` while retained items among them are being brought back.
 fn plan_some(
     step: &mut Step<'_>,
     id: JobId,
     state: &mut Restore,
     after: Option<ItemId>,
     rows: usize,
-) -> Result<(u64, Option<ItemId>), Stop> {
-    let tables = step.reader();
+) -> Result<Option<(u64, Option<ItemId>)>, Stop> {
+    let (tables, mut unavailable) = (step.reader(), 0);
     let mut targets: Vec<(ItemId, Option<ItemTarget>)> = Vec::new();
     match state.source {
         RestoreSource::PointInTime(at) => {
@@ -239,7 +241,7 @@ fn plan_some(
             let mut planner = Planner::new(tables, (state.caller.tenant, state.root), at, &history);
             for (item, past) in page::<RestoreHistories>(tables, id, after, rows)? {
                 let decision = planner.decide(item, &past)?;
-                state.counts.unavailable += decision.counts.unavailable;
+                unavailable += decision.counts.unavailable;
                 targets.push((item, decision.target));
             }
         }
@@ -251,6 +253,20 @@ fn plan_some(
             targets.extend(tasks.into_iter().map(|(item, task)| (item, task.replaced)));
         }
     }
+    let mut budget = rows / PLANNING_FACTOR;
+    for (item, target) in &targets {
+        if let Some(ItemTarget { location: Some(_), version }) = target
+            && !recovery::restore::for_rewind(
+                step,
+                (state.root.share, *item),
+                *version,
+                &mut budget,
+            )?
+        {
+            return Ok(None);
+        }
+    }
+    state.counts.unavailable += unavailable;
     let (last, mut count) = (targets.last().map(|(item, _)| *item), 0);
     for (item, target) in targets {
         if let Some(target) = target {
@@ -259,7 +275,7 @@ fn plan_some(
             count += 1;
         }
     }
-    Ok((count, last))
+    Ok(Some((count, last)))
 }
 
 /// Deletes up to `limit` rows of restores whose jobs have expired, and returns how many.

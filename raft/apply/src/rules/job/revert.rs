@@ -1,6 +1,6 @@
 //! Carries out the task of a [restore](super::restore) for one item.
 
-use node_base::{JobId, Name, Permission, ShareId, VersionId, limits};
+use node_base::{JobId, Name, Permission, ShareId, Timestamp, VersionId, limits};
 use raft_meta::access::ExposureCheck;
 use raft_meta::query;
 use raft_meta::query::tree::holder;
@@ -10,14 +10,14 @@ use raft_schema::outcome::{Noun, Refusal};
 use raft_schema::table;
 use raft_schema::table::change::ChangeKind;
 use raft_schema::table::compliance::{ItemTarget, RestoreCounts, RestoreTask, RestoreTasks};
-use raft_schema::table::item::{Body, ItemId, ItemState, Items, Parent};
+use raft_schema::table::item::{Body, ItemId, ItemState, Items, Parent, Versions};
 use raft_schema::tables::TableError;
 
 use crate::rules::item::place::{
     bottom, change, list, record_change, require_room, save, target, touch, undiscard, unlist,
 };
-use crate::rules::item::{relocate, trash, version};
-use crate::rules::{Step, Stop, authorize, feed};
+use crate::rules::item::{commit, relocate, trash, version};
+use crate::rules::{Step, Stop, authorize, feed, history};
 
 /// A restore's job and share.
 type Context = (JobId, ShareId);
@@ -160,9 +160,13 @@ fn revert_content(
     version: VersionId,
 ) -> Result<RestoreCounts, Stop> {
     let ItemId::File(file) = id else { return Ok(RestoreCounts::default()) };
-    prepare(step, context, id)?;
+    let current = commit::file_of(&prepare(step, context, id)?)?.version;
+    let current = table::get::<Versions>(step.reader(), &(step.who()?.0, file, current))?;
+    let written_at = current.map_or(Timestamp::MIN, |row| row.created_at);
     let number = query::version::number_of(step.reader(), &step.viewer()?, file, version)?;
     version::restore(step, file, number.ok_or(Refusal::NotFound(Noun::Version))?)?;
+    // The replaced content may have been in the trash for as long as a guest has had access.
+    history::hide_past_if_shared_since(step, step.who()?.0, id, written_at)?;
     Ok(RestoreCounts { reverted: 1, ..RestoreCounts::default() })
 }
 

@@ -16,6 +16,7 @@ use raft_schema::table::item::{
     Content, Item, ItemId, ItemState, Items, Version, Versions, folder_of,
 };
 use raft_schema::table::job::{LayerState, StagedReferences, Staging, StagingLayers, UsageDelta};
+use raft_schema::table::recovery::RECOVERY_LEVEL;
 use raft_schema::tables::{Reader, TableError};
 
 use super::{nested, walk};
@@ -24,7 +25,7 @@ use crate::rules::item::place::bottom;
 use crate::rules::item::relocate::{self, Moving};
 use crate::rules::item::{Transfer, trash};
 use crate::rules::quota::Delta;
-use crate::rules::{Step, Stop, content};
+use crate::rules::{Step, Stop, content, recovery};
 
 /// An item counts as this many rows: its own and its index entries.
 const ITEM_WEIGHT: usize = 2;
@@ -108,6 +109,8 @@ pub(super) fn begin(
         let placeholder = Item { parent: None, ..source };
         let key = (tenant, ItemId::Folder(copy));
         table::put::<Items>(&mut LayerWriter::new(step.tables, job), &key, &placeholder)?;
+    } else if recovery::moved::leaves_copy(step, &transfer.source)? {
+        staged(step, job, |step| recovery::moved::begin(step, &transfer.source))?;
     }
     let mut walk = Vec::new();
     walk::descend(&mut walk, top, copy);
@@ -173,7 +176,7 @@ fn move_some(
 ) -> Result<(u64, Vec<Content>), Stop> {
     let (tenant, _) = step.who()?;
     let source = (tenant, transfer.source.share_id);
-    let mut moving = resume(tenant, transfer, staging);
+    let mut moving = resume(step, transfer, staging)?;
     // Any number separates the target's earlier changes of a locked item from its later ones, as
     // long as it is above the former and not above the commit's.
     let feed = table::get::<ShareFeeds>(step.reader(), &(tenant, transfer.target.share_id))?;
@@ -188,6 +191,10 @@ fn move_some(
             staged(step, job, |step| moving.versions(step, file, &item, page))?;
             staging.versions = next.map(|number| (id, number));
         } else if let Some((id, item)) = walk::next(step.reader(), source, &mut staging.walk)? {
+            if item.state != ItemState::Live && step.level()? >= RECOVERY_LEVEL {
+                (items, sum) = (items + 1, sum + ITEM_WEIGHT);
+                continue;
+            }
             staged(step, job, |step| {
                 moving.descendant(step, id, &item)?;
                 Ok(table::put::<Arrivals>(step.tables, &(tenant, id), &arrival)?)
@@ -204,10 +211,15 @@ fn move_some(
     Ok((items, moving.contents))
 }
 
-fn resume<'a>(tenant: TenantId, transfer: &'a Transfer, staging: &Staging) -> Moving<'a> {
-    let mut moving = Moving::new(tenant, transfer);
+fn resume<'a>(
+    step: &Step<'_>,
+    transfer: &'a Transfer,
+    staging: &Staging,
+) -> Result<Moving<'a>, Stop> {
+    let mut moving = Moving::new(step.who()?.0, transfer);
     moving.sums = staging.usage.iter().map(|(owner, sum)| (*owner, (*sum).into())).collect();
-    moving
+    moving.leaves_copy = recovery::moved::leaves_copy(step, &transfer.source)?;
+    Ok(moving)
 }
 
 /// Makes the layer visible and puts the top item in its place. Returns the top item's id.
@@ -229,7 +241,7 @@ pub(super) fn commit(
     }
     let deletion = trash::deletion(step.reader(), tenant, top, &item)?;
     committed(step, job, |step| {
-        let mut moving = resume(tenant, transfer, staging);
+        let mut moving = resume(step, transfer, staging)?;
         let moved = moving.top(step)?;
         relocate::conclude(step, moving, (top, &moved), deletion, &[])
     })?;

@@ -22,6 +22,7 @@ use raft_schema::table::job::{
     Frame, Job, JobFailure, JobLimit, JobLimits, JobState, LayerState, Phase, Progress, RawKey,
     StagedReferences, StagingLayers, SubtreeJob, SubtreeJobs, SubtreeLocks, TenantJobs,
 };
+use raft_schema::table::recovery::RECOVERY_LEVEL;
 use raft_schema::tables::TableError;
 use raft_schema::{staging, table};
 
@@ -29,7 +30,8 @@ use super::{create, fail, finish, nested, note_success, stage, walk};
 use crate::rules::compliance::guard;
 use crate::rules::item::subtree::{Descendants, needs_walk};
 use crate::rules::item::{self, Transfer, copy, purge, relocate, trash};
-use crate::rules::{Step, Stop, content, outcomes};
+use crate::rules::permission::item_owner;
+use crate::rules::{Step, Stop, content, outcomes, recovery};
 
 /// Unfinished subtree jobs of one user, and of one tenant. Every write scans its tenant's locks.
 const USER_JOBS_MAX: usize = 8;
@@ -38,6 +40,8 @@ const TENANT_JOBS_MAX: usize = 256;
 const RESTARTS_MAX: u32 = 10;
 /// A single file needs a job only above this weight, however small the steps are.
 const FILE_INLINE_MIN: usize = 1_000;
+/// The trashed items that one step takes out of a moved folder.
+const LEFT_TRASH_MAX: usize = 1_000;
 
 /// What the checks of an operation found, leaving out those of the descendants.
 enum Plan {
@@ -113,6 +117,10 @@ impl Plan {
         let access = (inherited, principals, roles, viewer.passes_all(), source.share.is_public);
         let rules = match self {
             Self::Purge(source) => guard::purge_basis(step, source)?,
+            Self::MoveAcross(to) if step.level()? >= RECOVERY_LEVEL => vec![
+                recovery::moved::leaves_copy(step, source)?.into(),
+                item_owner::cannot_share(step, &to.target)?.into(),
+            ],
             _ => Vec::new(),
         };
         let bytes = postcard::to_extend(&(share, access, names, members), rules);
@@ -329,12 +337,21 @@ fn work(
                 progress.done += stage::advance(step, id, transfer, staging, rows)?;
                 return Ok(Outcome::Continue);
             }
+            // Not in the layer: the folder that keeps the trash is not locked.
+            if staging.copy.is_none()
+                && !recovery::left_trash::before_move(step, transfer, LEFT_TRASH_MAX)?
+            {
+                return Ok(Outcome::Continue);
+            }
             table::delete::<SubtreeLocks>(step.tables, &lock)?;
             // Once more, for its audit events.
             Plan::of(step, &state.operation)?;
             let top = stage::commit(step, id, transfer, staging)?;
-            // The items now own the references in the target share; a move still owes the source's.
-            state.references_share = staging.copy.is_none().then_some(transfer.source.share_id);
+            // The items now own the references in the target share; a move still owes the source's,
+            // unless it leaves a copy there.
+            let owes =
+                staging.copy.is_none() && !recovery::moved::leaves_copy(step, &transfer.source)?;
+            state.references_share = owes.then_some(transfer.source.share_id);
             return Ok(Outcome::Committed(Some(Box::new(item::view(step, top)?))));
         }
         (Phase::Stage(_) | Phase::Clean { .. }, _) => return Ok(Outcome::Restart),
@@ -345,7 +362,7 @@ fn work(
 /// Checks the caller's permissions on the next `rows` descendants, and returns how many there were.
 fn check(step: &Step<'_>, plan: &Plan, walk: &mut Vec<Frame>, rows: usize) -> Result<u64, Stop> {
     let tables = step.reader();
-    let viewer = step.viewer()?;
+    let viewer = step.viewer()?.with_old_trash();
     let share = plan.source().share_id;
     let (mut memo, required, mut count) = (Memo::new(&viewer), plan.required(), 0);
     let mut coverage = Coverage::of(tables, viewer.tenant())?;

@@ -468,7 +468,9 @@ fn a_job_finishes_in_a_cluster_restored_at_any_step() {
         lease = claim(&mut sample.tree, 1, lease.job).expect("the node has restarted");
     }
     assert_eq!(row(&sample.tree, lease.job).state, JobState::Succeeded);
-    assert!(sample.tree.items().iter().all(|(_, item)| item.share == sample.to.share));
+    let (ann, source) = (sample.tree.fixture.ann, sample.tree.fixture.share);
+    assert!(sample.tree.seen(ann, source).is_empty());
+    assert!(!sample.tree.seen(ann, sample.to.share).is_empty());
 }
 
 /// Cleo may delete only what she owns, so every descendant has to be looked at.

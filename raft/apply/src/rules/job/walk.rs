@@ -9,14 +9,14 @@ use raft_schema::table::job::{Frame, Position};
 use raft_schema::tables::{Reader, TableError};
 
 /// Makes the walk visit an item's children next, if it is a folder.
-pub(super) fn descend(walk: &mut Vec<Frame>, id: ItemId, copy: Option<FolderId>) {
+pub(crate) fn descend(walk: &mut Vec<Frame>, id: ItemId, copy: Option<FolderId>) {
     if let ItemId::Folder(folder) = id {
         walk.push(Frame { folder, copy, after: Position::Start });
     }
 }
 
 /// Returns the next item, live or trashed. Its parent is then the last frame of the walk.
-pub(super) fn next(
+pub(crate) fn next(
     tables: &dyn Reader,
     (tenant, share): (TenantId, ShareId),
     walk: &mut Vec<Frame>,

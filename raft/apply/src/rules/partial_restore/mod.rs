@@ -188,9 +188,13 @@ fn apply_action(
     match action {
         Action::Share(saved) => {
             let original = Chain::root(step.reader(), tenant, state.selection.share)?;
-            match original.filter(|_| origins.is_some()) {
-                Some(original) => create_restricted_share(step, state, saved, &original)?,
-                None => drop(create_share(step, state, saved)?),
+            if let Some(original) = original.filter(|_| origins.is_some()) {
+                create_restricted_share(step, state, saved, &original)?;
+            } else {
+                let mut saved = SavedShare::clone(saved);
+                let access = (&mut saved.entries, &mut saved.members);
+                restrict::drop_guests(step, tenant, access, "/", &mut state.report)?;
+                create_share(step, state, &saved)?;
             }
         }
         Action::Destination(folder) => state.destination = Some(*folder),
@@ -310,6 +314,10 @@ fn create_item(
     // An owner can change the ACL, so the copy must not return to a previous owner.
     let mut new = saved.clone();
     new.row.owner = original.as_ref().and_then(Chain::item).map_or(new.row.owner, |it| it.owner);
+    if original.is_none() {
+        let access = (&mut new.entries, &mut Vec::new());
+        restrict::drop_guests(step, tenant, access, &saved.path, &mut state.report)?;
+    }
     let created = step.attempt(|step| restored::create(step, tenant, folder, &new, manifest))?;
     let (chain, issue) = match created {
         Ok(created) => created,

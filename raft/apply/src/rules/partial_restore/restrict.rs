@@ -4,13 +4,15 @@ use std::collections::BTreeSet;
 
 use node_base::{Role, TenantId};
 use raft_meta::access::is_live;
+use raft_meta::query::guest;
 use raft_meta::query::partial_restore::plan::principal_name;
 use raft_meta::query::partial_restore::{exists, links};
 use raft_meta::query::tree::holder;
 use raft_schema::chain::Chain;
 use raft_schema::command::partial_restore::{Origin, SavedItem, SavedShare};
 use raft_schema::table;
-use raft_schema::table::acl::Trustee;
+use raft_schema::table::acl::{Effect, Entry, Trustee};
+use raft_schema::table::history::HISTORY_LEVEL;
 use raft_schema::table::item::{Body, Item};
 use raft_schema::table::partial_restore::{IssueKind, Report};
 use raft_schema::table::people::Principal;
@@ -154,6 +156,38 @@ pub(super) fn share(
         report.note(IssueKind::AccessReduced, "/", names(step, tenant, &reduced)?);
     }
     Ok(share)
+}
+
+/// Drops the guests from the ACL and the members of something whose original was purged. Their
+/// access to it could neither be removed nor expire while it was gone.
+pub(super) fn drop_guests(
+    step: &Step<'_>,
+    tenant: TenantId,
+    (entries, members): (&mut Vec<Entry>, &mut Vec<(Principal, Member)>),
+    path: &str,
+    report: &mut Report,
+) -> Result<(), TableError> {
+    if step.level()? < HISTORY_LEVEL {
+        return Ok(());
+    }
+    let guests = guest::among(step.reader(), tenant, entries)?;
+    // A copied membership follows the live one.
+    let grants = entries.extract_if(.., |it| {
+        it.effect == Effect::Allow && it.membership.is_none() && guests.contains(&it.trustee)
+    });
+    let mut dropped: BTreeSet<Trustee> = grants.map(|entry| entry.trustee).collect();
+    for (principal, _) in members.iter() {
+        if let Principal::User(user) = *principal
+            && table::guest::is_guest(step.reader(), tenant, user)?
+        {
+            dropped.insert(Trustee::User(user));
+        }
+    }
+    members.retain(|(principal, _)| !dropped.contains(&Trustee::from(*principal)));
+    if !dropped.is_empty() {
+        report.note(IssueKind::AccessReduced, path, names(step, tenant, &dropped)?);
+    }
+    Ok(())
 }
 
 fn names(

@@ -1,10 +1,12 @@
 //! Restores from a copy of the tables, one action per batch.
 
+mod history;
+
 use node_base::{Duration, GroupId, Permission, PermissionSet, Role, UserId};
 use raft_meta::access::Viewer;
 use raft_meta::query::partial_restore::browse::{self, Location};
 use raft_meta::query::partial_restore::find::{Pattern, describe, scan};
-use raft_meta::query::partial_restore::{self as restores, plan};
+use raft_meta::query::partial_restore::{self as restores, plan, purged};
 use raft_schema::chain::Chain;
 use raft_schema::command::partial_restore::{Action, ApplyRestrictedBatch, Batch, StartRestore};
 use raft_schema::command::permission::{
@@ -36,6 +38,8 @@ struct Scene {
     group: GroupId,
     /// The first byte of the hash of a chunk that the backup lacks.
     unreadable: Option<u8>,
+    /// Set if restrictions are recovered from the audit log.
+    access: Option<purged::AccessHistory>,
 }
 
 fn location(share: &str, path: &str) -> Location {
@@ -61,7 +65,7 @@ impl Scene {
         tree.file(inner, "d.txt", 3);
         tree.file(None, "e.txt", 4);
         let (backup, user) = (tree.fixture.tables.clone(), tree.fixture.cleo);
-        let mut scene = Self { tree, backup, group: 0.into(), unreadable: None };
+        let mut scene = Self { tree, backup, group: 0.into(), unreadable: None, access: None };
         scene.group =
             scene.admin(people::CreateGroup { name: "temps".into(), description: String::new() });
         scene.admin(people::AddToGroup { group: scene.group, user });
@@ -135,12 +139,19 @@ impl Scene {
             plan::first(backup, &selection, &destination).unwrap()
         };
         let item = cursor.filter(|_| matches!(action, Action::Item(_)));
-        let origins =
+        let origins: Vec<_> =
             item.iter().map(|it| plan::origin(backup, &selection, it.item).unwrap()).collect();
         let attributes =
             item.and_then(|it| plan::attributes(backup, &selection, it, &action).unwrap());
         let actions = std::iter::once(action).chain(attributes).collect();
-        let batch = Batch { number, actions, next, ..Batch::default() };
+        let mut batch = Batch { number, actions, next, ..Batch::default() };
+        if let Some(access) = &mut self.access {
+            let live = &self.tree.fixture.tables;
+            let gone = purged::ids(live, &selection, &origins).unwrap();
+            access.record(purged::events(live, tenant, access.position).unwrap());
+            let ended = access.ended_above(backup, &selection, &origins, &gone).unwrap();
+            access.restrict(&selection, (&mut batch, origins.as_slice()), &gone, &ended);
+        }
         let missing = restores::missing(self.live(), tenant, plan::principals(&batch)).unwrap();
         let mut batch = Box::new(plan::replace_missing(backup, tenant, batch, &missing).unwrap());
         for chunks in batch.actions.iter_mut().filter_map(Action::chunks_mut) {

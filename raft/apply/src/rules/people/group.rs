@@ -19,7 +19,7 @@ use raft_schema::{field, table};
 
 use crate::rules::audit::{self, Draft};
 use crate::rules::compliance::binding;
-use crate::rules::{Step, Stop, authorize, permission, quota, share};
+use crate::rules::{Step, Stop, authorize, history, permission, quota, share};
 
 /// Rows of the change log that deleting a group may write: one for each member and share.
 const DELETE_CHANGES_MAX: usize = 10_000;
@@ -184,6 +184,7 @@ pub(crate) fn join(
         return Err(Refusal::invalid("user_id", most).into());
     }
     binding::user_joins_group(step, (tenant, group))?;
+    history::groups_change(step, tenant, user)?;
     table::put::<GroupMembers>(step.tables, &(tenant, group, user), &())?;
     table::put::<UserGroups>(step.tables, &(tenant, user, group), &())?;
     let touched = touched_by(step.reader(), tenant, group)?;
@@ -221,6 +222,7 @@ pub(super) fn unlink(
     user: UserId,
 ) -> Result<(), TableError> {
     binding::user_leaves_group(step, (tenant, group), user)?;
+    history::groups_change(step, tenant, user)?;
     table::delete::<GroupMembers>(step.tables, &(tenant, group, user))?;
     table::delete::<UserGroups>(step.tables, &(tenant, user, group))
 }

@@ -20,7 +20,7 @@ use raft_schema::tables::{Reader, TableError};
 use super::expiry;
 use crate::rules::feed::{self, Draft};
 use crate::rules::item::index;
-use crate::rules::{Step, Stop};
+use crate::rules::{Step, Stop, history};
 
 /// A list and whether it goes on above.
 #[derive(Debug, Clone)]
@@ -59,19 +59,17 @@ pub(super) fn save(
 ) -> Result<(), TableError> {
     let target = chain.target();
     sort(&mut rights.entries);
-    name(step, tenant, target, &rights.entries)?;
+    put_entries(step, (tenant, target), &rights.entries)?;
     let has_own_entries = !rights.entries.is_empty();
-    if has_own_entries {
-        table::put::<Lists>(step.tables, &(tenant, target), &rights.entries)?;
-    } else {
-        table::delete::<Lists>(step.tables, &(tenant, target))?;
-    }
     let Some((id, item)) = chain.items.first() else {
         name_public(step, tenant, chain.share_id, chain.share.is_public)?;
         let mut share = chain.share.clone();
         share.revision = step.index;
         return table::put::<Shares>(step.tables, &(tenant, chain.share_id), &share);
     };
+    if rights.inherits && !item.inherits {
+        history::set_barrier(step, tenant, target)?;
+    }
     let mut item = item.clone();
     (item.has_own_entries, item.inherits) = (has_own_entries, rights.inherits);
     item.revision = step.index;
@@ -94,7 +92,11 @@ pub(crate) fn drop_trustee(
     trustee: Trustee,
 ) -> Result<(), TableError> {
     // What is being removed for good takes its list with it.
-    let Some(chain) = Chain::of_target(step.reader(), tenant, target)? else { return Ok(()) };
+    let chain = match target {
+        Target::Share(share) => Chain::root(step.reader(), tenant, share)?,
+        Target::Item(id) => raft_meta::query::recovery::chain(step.reader(), tenant, id)?,
+    };
+    let Some(chain) = chain else { return Ok(()) };
     let mut rights = rights(step.reader(), tenant, &chain)?;
     rights.entries.retain(|entry| entry.trustee != trustee);
     save(step, tenant, &chain, rights)
@@ -128,13 +130,22 @@ pub(crate) fn spell_out(
         }
     }
     sort(&mut entries);
-    name(step, tenant, target, &entries)?;
-    if entries.is_empty() {
-        table::delete::<Lists>(step.tables, &(tenant, target))?;
-    } else {
-        table::put::<Lists>(step.tables, &(tenant, target), &entries)?;
-    }
+    put_entries(step, (tenant, target), &entries)?;
     Ok(!entries.is_empty())
+}
+
+/// Writes sorted entries and their indexes. The caller updates the item's row.
+pub(super) fn put_entries(
+    step: &mut Step<'_>,
+    key: (TenantId, Target),
+    entries: &Vec<Entry>,
+) -> Result<(), TableError> {
+    name(step, key.0, key.1, entries)?;
+    if entries.is_empty() {
+        table::delete::<Lists>(step.tables, &key)
+    } else {
+        table::put::<Lists>(step.tables, &key, entries)
+    }
 }
 
 /// What a membership of this share gives at this time.
@@ -172,6 +183,7 @@ fn name(
         entries.iter().map(|entry| entry.trustee).collect()
     };
     expiry::reindex(step, (tenant, target), &stored, entries)?;
+    history::acl_changes(step, (tenant, target), &stored, entries)?;
     let (before, after) = (named(&stored), named(entries));
     for trustee in before.difference(&after) {
         table::delete::<Named>(step.tables, &(tenant, *trustee, target))?;

@@ -8,10 +8,12 @@ pub(crate) mod expiry;
 pub(crate) mod grant;
 mod import;
 mod intersect;
+pub(crate) mod item_owner;
 mod list;
 pub(crate) mod mirrored;
 pub(crate) mod own_end;
 pub(crate) mod owner;
+pub(crate) mod removed;
 pub(crate) mod restored;
 pub(crate) mod restrict;
 pub(crate) mod role_limit;
@@ -91,12 +93,23 @@ fn chain(tables: &dyn Reader, tenant: TenantId, target: Target) -> Result<Chain,
 
 /// The chain of something whose list the caller may change now.
 fn manageable(step: &mut Step<'_>, target: Target) -> Result<Chain, Stop> {
+    manageable_for(step, target, false)
+}
+
+/// Refuses to change an ACL in the trash, except to remove a grant that a restore would revive.
+pub(crate) fn check_trash(step: &Step<'_>, chain: &Chain, removes_grant: bool) -> Result<(), Stop> {
+    let is_allowed = !chain.is_trashed()
+        || (removes_grant
+            && chain.share.trashed.is_none()
+            && step.level()? >= table::history::HISTORY_LEVEL);
+    if is_allowed { Ok(()) } else { Err(Refusal::Trashed.into()) }
+}
+
+fn manageable_for(step: &mut Step<'_>, target: Target, removes_grant: bool) -> Result<Chain, Stop> {
     let (tenant, _) = step.who()?;
     let chain = chain(step.reader(), tenant, target)?;
     authorize::require(step, &chain, Permission::ManagePermissions)?;
-    if chain.is_trashed() {
-        return Err(Refusal::Trashed.into());
-    }
+    check_trash(step, &chain, removes_grant)?;
     let revision = chain.item().map_or(chain.share.revision, |item| item.revision);
     authorize::require_revision(step, revision)?;
     Ok(chain)
@@ -179,7 +192,7 @@ impl Wanted {
     }
 }
 
-fn trustee_text(trustee: Trustee) -> String {
+pub(crate) fn trustee_text(trustee: Trustee) -> String {
     match trustee {
         Trustee::User(user) => user.to_string(),
         Trustee::Group(group) => group.to_string(),
@@ -239,6 +252,9 @@ fn add_entry(step: &mut Step<'_>, target: Target, mut wanted: Wanted) -> Result<
         }
         _ => {}
     }
+    if wanted.effect == Effect::Allow {
+        item_owner::check_grant(step, &chain, wanted.trustee, wanted.permissions)?;
+    }
     let chain = expiry::remove_ended(step, tenant, chain, step.now)?;
     let mut rights = rights(step.reader(), tenant, &chain)?;
     let recipient = grant::prepare_entry(step, &chain, &rights.entries, &mut wanted)?;
@@ -262,7 +278,7 @@ fn add_entry(step: &mut Step<'_>, target: Target, mut wanted: Wanted) -> Result<
 }
 
 fn remove_entries(step: &mut Step<'_>, target: Target, which: EntryFilter) -> Result<Answer, Stop> {
-    let chain = manageable(step, target)?;
+    let chain = manageable_for(step, target, matches!(which, EntryFilter::Of(_, Effect::Allow)))?;
     mirrored::check_edit(step, &chain)?;
     let (tenant, _) = step.who()?;
     let mut rights = rights(step.reader(), tenant, &chain)?;
@@ -327,7 +343,8 @@ fn set_inheritance(
         let copies = access::copy::reaching(step.reader(), step.now, &chain, tenant)?;
         access::copy::adopt(&mut rights.entries, copies, || step.new_id())?;
     } else if !inherit && keep.caller {
-        grant::keep_access(step, &[&chain], user, PermissionSet::ALL, &mut rights.entries)?;
+        let kept = item_owner::kept_permissions(step, &chain)?;
+        grant::keep_access(step, &[&chain], user, kept, &mut rights.entries)?;
     }
     change(step, &chain, rights)?;
     let payload = vec![
@@ -449,7 +466,7 @@ fn change(step: &mut Step<'_>, chain: &Chain, rights: Rights) -> Result<(), Stop
     tell(step, tenant, chain, before)
 }
 
-fn record(
+pub(crate) fn record(
     step: &mut Step<'_>,
     tenant: TenantId,
     action: &'static str,

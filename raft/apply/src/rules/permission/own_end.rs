@@ -4,10 +4,14 @@ use node_base::{Permission, PermissionSet, Role, Timestamp};
 use raft_meta::access::{self, Viewer};
 use raft_schema::chain::Chain;
 use raft_schema::field;
+use raft_schema::table::item::ItemId;
 use raft_schema::table::sharing::GRANTS_LEVEL;
 
 use super::grant::ends;
 use crate::rules::{Step, Stop};
+
+/// The feature level from which a move cannot extend the access of the user who makes it.
+const MOVE_CHECK_LEVEL: u32 = 5;
 
 /// Permissions, and when they end.
 pub(crate) type Terms = (PermissionSet, Option<Timestamp>);
@@ -90,4 +94,30 @@ pub(crate) fn require_none(step: &Step<'_>, chain: &Chain, name: &str) -> Result
          ask the share's owner"
     );
     Err(field::rule(name, &rule).into())
+}
+
+/// Refuses to move an item to where the caller could read it after their access to it has ended.
+pub(crate) fn check_move(step: &Step<'_>, source: &Chain, folder: &Chain) -> Result<(), Stop> {
+    let Some((id, item)) = source.items.first() else { return Ok(()) };
+    let is_own_file = matches!(id, ItemId::File(_)) && item.owner == step.who()?.1;
+    if is_own_file
+        || access::ExposureCheck::has_same_acls(&source.parent(), folder)
+        || step.level()? < MOVE_CHECK_LEVEL
+    {
+        return Ok(());
+    }
+    let (tables, viewer, mut moved) = (step.reader(), step.viewer()?, folder.clone());
+    moved.items.insert(0, (*id, item.clone()));
+    for end in ends(step, &[source], &viewer)? {
+        let later = Viewer::of_user(tables, end, viewer.tenant(), viewer.user())?;
+        let gained = later.mask(tables, &moved)? & !later.mask(tables, source)?;
+        if gained.contains(Permission::Read) {
+            let rule = format!(
+                "would let you keep the item after your access ends, {end}; copy it instead, or \
+                 ask the share's owner to move it"
+            );
+            return Err(field::rule("parent_id", &rule).into());
+        }
+    }
+    Ok(())
 }

@@ -143,7 +143,7 @@ fn a_private_folder_is_cut_off_and_its_owner_is_not() {
     let item = folder(&mut fixture, bob, None, "private");
     let target = Target::Item(item);
     assert_eq!(run(&mut fixture, bob, cut(target, false, true)), Ok(Answer::Done));
-    assert_eq!(fixture.mask(bob, Some(item)), PermissionSet::ALL);
+    assert_eq!(fixture.mask(bob, Some(item)), Role::Contributor.permissions() | MANAGE.into());
     // Owner and administrators of the share may change the list, and see nothing else.
     assert_eq!(fixture.mask(ann, Some(item)), MANAGE.into());
     assert_eq!(fixture.mask(cleo, Some(item)), MANAGE.into());

@@ -62,7 +62,7 @@ impl Delta {
         }
     }
 
-    fn negated(self) -> Self {
+    pub(crate) fn negated(self) -> Self {
         Self {
             bytes: self.bytes.saturating_neg(),
             files: self.files.saturating_neg(),
@@ -97,6 +97,17 @@ pub(crate) fn charge_with_overdraft(
         changes.add(target, delta);
     }
     changes.count(step, tenant)
+}
+
+/// Like [`charge`], but no quota refuses it.
+pub(crate) fn charge_unchecked(
+    step: &mut Step<'_>,
+    (tenant, share): (TenantId, ShareId),
+    owner: UserId,
+    delta: Delta,
+) -> Result<(), Stop> {
+    let mut targets = targets(step.reader(), tenant, share, owner)?.into_iter();
+    targets.try_for_each(|target| count_one(step, tenant, target, delta, None))
 }
 
 /// Counts `delta` for another share or owner than before: levels that both have stay as they are.

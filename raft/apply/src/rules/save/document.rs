@@ -96,7 +96,7 @@ pub(super) fn bring_back(
     let document = vacancy.document;
     let aside = chain_of(step, document)?;
     if aside.is_trashed() {
-        trash::restore(step, document)?;
+        trash::restore_to_replace(step, document)?;
     }
     move_to(step, document, folder, name)?;
     if let Some(deletion) = &vacancy.deletion {

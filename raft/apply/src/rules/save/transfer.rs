@@ -155,10 +155,11 @@ impl ResolvedTransfer<'_> {
     /// is, unless a hold or a retention policy protects it.
     fn purge_or_trash(&self, step: &mut Step<'_>) -> Result<bool, Stop> {
         let id = self.command.item;
-        if self.is_temporary()?
-            && self.is_fresh(step)?
-            && step.attempt(|step| purge::item(step, id, Descendants::Check))?.is_ok()
-        {
+        let purge = |step: &mut Step<'_>| match self.source.share_id == self.folder.share_id {
+            true => purge::temporary_file(step, id),
+            false => purge::item(step, id, Descendants::Check),
+        };
+        if self.is_temporary()? && self.is_fresh(step)? && step.attempt(purge)?.is_ok() {
             return Ok(true);
         }
         trash::delete(step, id).map(|()| false)

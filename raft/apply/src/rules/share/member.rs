@@ -12,7 +12,7 @@ use raft_schema::tables::TableError;
 
 use super::{expiry, invitation, load, manageable, record};
 use crate::rules::permission::{self, own_end};
-use crate::rules::{Step, Stop, audit, authorize, guest, sharing};
+use crate::rules::{Step, Stop, audit, authorize, guest, history, sharing};
 
 /// Writes a membership and the row that finds it from the other side.
 pub(crate) fn put_member(
@@ -23,6 +23,7 @@ pub(crate) fn put_member(
     member: &Member,
 ) -> Result<(), TableError> {
     expiry::reindex(step, (tenant, share, principal), Some(member))?;
+    history::member_is_set(step, (tenant, share, principal))?;
     table::put::<Members>(step.tables, &(tenant, share, principal), member)?;
     table::put::<PrincipalShares>(step.tables, &(tenant, principal, share), &())
 }
@@ -35,6 +36,7 @@ pub(crate) fn drop_member_row(
     principal: Principal,
 ) -> Result<(), TableError> {
     expiry::reindex(step, (tenant, share, principal), None)?;
+    history::member_is_removed(step, (tenant, share, principal))?;
     table::delete::<Members>(step.tables, &(tenant, share, principal))?;
     table::delete::<PrincipalShares>(step.tables, &(tenant, principal, share))
 }

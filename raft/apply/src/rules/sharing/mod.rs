@@ -28,7 +28,7 @@ use raft_schema::{field, table};
 use super::permission::grant::{self, Edit};
 use super::permission::{self, expiry, own_end};
 use super::{Step, Stop, guest, notice, share};
-use crate::rules::authorize;
+use crate::rules::{authorize, history};
 
 pub(crate) fn run(step: &mut Step<'_>, command: &SharingCommand) -> Result<Answer, Stop> {
     match *command {
@@ -45,8 +45,11 @@ pub(crate) fn run(step: &mut Step<'_>, command: &SharingCommand) -> Result<Answe
             if principal == Principal::User(step.who()?.1) {
                 leave(step, target)?;
             } else {
-                Granter::of(step, target)?.remove(step, principal)?;
+                Granter::for_change(step, target, true)?.remove(step, principal)?;
             }
+        }
+        SharingCommand::SetGrantHistory { target, principal, is_included } => {
+            Granter::of(step, target)?.set_history(step, principal, is_included)?;
         }
         SharingCommand::SetContributorSharing { share, enabled, own_file_links } => {
             return share::set_contributor_sharing(step, share, enabled, own_file_links);
@@ -73,6 +76,7 @@ fn leave(step: &mut Step<'_>, target: Target) -> Result<(), Stop> {
     if !step.user()?.scopes.contains(Scope::FilesWrite) {
         return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
     }
+    permission::check_trash(step, &chain, true)?;
     let granter = Granter { chain: editable(step, chain)?, manages: true, is_limited: false };
     let principal = Principal::User(viewer.user());
     if granter.present(step, principal)?.is_none() {
@@ -86,9 +90,6 @@ fn leave(step: &mut Step<'_>, target: Target) -> Result<(), Stop> {
 /// Checks that the grants at the bottom of the chain can change, and removes those that have ended.
 fn editable(step: &mut Step<'_>, chain: Chain) -> Result<Chain, Stop> {
     let (tenant, _) = step.who()?;
-    if chain.is_trashed() {
-        return Err(Refusal::Trashed.into());
-    }
     if query::job::is_locked(step.reader(), tenant, &chain)? {
         return Err(Refusal::Locked.into());
     }
@@ -106,6 +107,10 @@ struct Granter {
 
 impl Granter {
     fn of(step: &mut Step<'_>, target: Target) -> Result<Self, Stop> {
+        Self::for_change(step, target, false)
+    }
+
+    fn for_change(step: &mut Step<'_>, target: Target, removes_grant: bool) -> Result<Self, Stop> {
         let viewer = step.viewer()?;
         let tenant = viewer.tenant();
         let chain = Chain::of_target(step.reader(), tenant, target)?;
@@ -115,6 +120,7 @@ impl Granter {
             held.contains(Permission::ManagePermissions) || !chain.share.contributors_can_share;
         let needed = if manages { Permission::ManagePermissions } else { Permission::Share };
         authorize::require(step, &chain, needed)?;
+        permission::check_trash(step, &chain, removes_grant)?;
         let is_limited = query::grant::is_limited(step.reader(), &viewer, &chain)?;
         Ok(Self { chain: editable(step, chain)?, manages, is_limited })
     }
@@ -196,6 +202,7 @@ impl Granter {
         self.present(step, principal)?;
         if self.is_limited {
             delegated::check_recipient(step, &self.chain, principal, permissions)?;
+            permission::item_owner::check_grant(step, &self.chain, principal.into(), permissions)?;
         }
         guest::check_permissions(step, principal, permissions)?;
         guest::check_grant(step, &self.chain, principal)?;
@@ -270,6 +277,23 @@ impl Granter {
             Some(role) => self.store(step, &[principal], role, end),
             None => grant::edit(step, &self.chain, &[(principal, Edit::SetEnd(end))]),
         }
+    }
+
+    fn set_history(
+        &self,
+        step: &mut Step<'_>,
+        principal: Principal,
+        is_included: bool,
+    ) -> Result<(), Stop> {
+        self.existing(step, principal)?;
+        if is_included && permission::item_owner::cannot_share(step, &self.chain)? {
+            return Err(Refusal::PermissionDenied.into());
+        }
+        let (tenant, target) = (step.who()?.0, self.chain.target());
+        history::set_included(step, (tenant, target, principal), is_included)?;
+        let principal = permission::trustee_text(principal.into());
+        let payload = vec![("principal", principal), ("include_history", is_included.to_string())];
+        permission::record(step, tenant, "permission.history_set", target, payload)
     }
 
     fn remove(&self, step: &mut Step<'_>, principal: Principal) -> Result<(), Stop> {

@@ -7,6 +7,7 @@
 use node_base::{
     ConflictId, DeviceId, Duration, Name, NamePolicy, Permission, Timestamp, UserId, VersionId,
 };
+use raft_meta::access;
 use raft_meta::query::sync::left_behind;
 use raft_schema::chain::{Chain, parent_of, policy};
 use raft_schema::command::ParentRef;
@@ -15,8 +16,10 @@ use raft_schema::table;
 use raft_schema::table::change::ChangeKind;
 use raft_schema::table::conflict::{Conflict, ConflictKind, Conflicts, Resolved};
 use raft_schema::table::device::Devices;
+use raft_schema::table::history::HISTORY_LEVEL;
 use raft_schema::table::item::{Item, ItemId, ItemState, Version, Versions, folder_of};
 use raft_schema::table::people::Users;
+use raft_schema::table::recovery::RECOVERY_LEVEL;
 use raft_schema::table::share::ConflictStrategy;
 use raft_schema::tables::TableError;
 
@@ -33,7 +36,7 @@ use crate::rules::permission::restrict::Age;
 use crate::rules::permission::{self, Like};
 use crate::rules::quota::{self, Delta};
 use crate::rules::save::successor;
-use crate::rules::{Step, Stop, authorize, content};
+use crate::rules::{Step, Stop, attribute, authorize, content, history};
 
 /// A client's timestamp that is further ahead than this counts as the time of its arrival.
 const AHEAD_MAX: Duration = Duration::from_secs(5 * 60);
@@ -209,6 +212,12 @@ pub(super) fn resolve(
         }
     };
     let chain = chain.ok_or(Refusal::NotFound(Noun::Conflict))?;
+    if step.level()? >= HISTORY_LEVEL {
+        let start = access::history::start(step.reader(), &step.viewer()?, &chain)?;
+        if !start.shows(row.created_at, Some(row.user)) {
+            return Err(Refusal::NotFound(Noun::Conflict).into());
+        }
+    }
     match authorize::require(step, &chain, Permission::Write) {
         Err(Stop::Refused(Refusal::NotFound(_))) => {
             return Err(Refusal::NotFound(Noun::Conflict).into());
@@ -229,7 +238,14 @@ pub(super) fn resolve(
         }
         None => {}
     }
-    decide(step, &mut row, strategy, &chain, None)?;
+    let (winner, had_content) = (pick_winner(step, &row, strategy, &chain)?, row.content.is_some());
+    let view = decide(step, &mut row, winner, &chain, None)?;
+    let current = view.filter(|it| winner != ConflictStrategy::ServerWins || it.id != row.item);
+    if had_content && current.is_none() {
+        // The losing version counts as replaced just now, but may be older than a guest's access.
+        history::hide_past_if_shared_since(step, tenant, row.item, row.created_at)?;
+    }
+    attribute::take_from_conflict(step, id, current)?;
     row.resolved = Some(Resolved { at: step.now, by: user, strategy });
     table::put::<Conflicts>(step.tables, &(tenant, id), &row)?;
     let payload = vec![("conflict", id.to_string())];
@@ -247,10 +263,7 @@ fn decide(
     chain: &Chain,
     place: Option<ParentRef>,
 ) -> Result<Option<ItemView>, Stop> {
-    let strategy = match strategy {
-        ConflictStrategy::LastWriterWins => last_writer(step, row, chain)?,
-        strategy => strategy,
-    };
+    let strategy = pick_winner(step, row, strategy, chain)?;
     if row.content.is_some() {
         return decide_content(step, row, strategy, chain, place);
     }
@@ -313,7 +326,7 @@ fn decide_content(
     chain: &Chain,
     place: Option<ParentRef>,
 ) -> Result<Option<ItemView>, Stop> {
-    let (tenant, user) = step.who()?;
+    let (tenant, _) = step.who()?;
     let server_wins = strategy == ConflictStrategy::ServerWins;
     let is_beside = match (row.item, chain.item()) {
         (ItemId::Folder(_), _) | (_, None) => true,
@@ -337,7 +350,6 @@ fn decide_content(
     }
     let chain = out_of_trash(step, row.item, chain)?;
     let (id, item) = file_item(&chain)?;
-    let version = Version { created_by: user, created_at: step.now, ..version };
     supersede(step, tenant, id, item, version, ChangeKind::Updated)?;
     if step.level()? >= 3 {
         item::place::record_change(step, "file.updated", &chain, Vec::new())?;
@@ -359,7 +371,7 @@ fn out_of_trash(step: &mut Step<'_>, item: ItemId, chain: &Chain) -> Result<Chai
     let is_itself = chain.item().is_some_and(|item| matches!(item.state, ItemState::Trashed(_)));
     // Of a folder that was deleted nothing comes back for one file in it.
     if is_itself && !chain.parent().is_trashed() {
-        trash::restore(step, item)?;
+        trash::restore_to_replace(step, item)?;
         chain = permitted(step, item, Permission::Write)?;
     }
     if chain.is_trashed() { Err(Refusal::Trashed.into()) } else { Ok(chain) }
@@ -386,6 +398,7 @@ fn keep_both(
     };
     let (tenant, _) = step.who()?;
     let copy = create(step, &folder, name, prepared)?;
+    item::version::set_author(step, (tenant, copy, 1), version.created_by)?;
     binding::hold_conflict_copy(step, tenant, chain, copy)?;
     let file = ItemId::File(copy);
     // Where a name was the matter, the item is another's, and this was to lie beside it.
@@ -417,7 +430,22 @@ fn take_content(step: &mut Step<'_>, row: &mut Conflict, chain: &Chain) -> Resul
         client_modified_at: version.client_modified_at,
         executable: version.executable,
     };
-    Ok(Version { id: version.id, ..new_version(step, user, prepared) })
+    // As its author, the user who resolves the conflict could destroy the content.
+    let author = if step.level()? >= RECOVERY_LEVEL { row.user } else { user };
+    Ok(Version { id: version.id, ..new_version(step, author, prepared) })
+}
+
+/// Replaces `LastWriterWins` with the strategy of the side that wins.
+fn pick_winner(
+    step: &Step<'_>,
+    row: &Conflict,
+    strategy: ConflictStrategy,
+    chain: &Chain,
+) -> Result<ConflictStrategy, Stop> {
+    match strategy {
+        ConflictStrategy::LastWriterWins => last_writer(step, row, chain),
+        strategy => Ok(strategy),
+    }
 }
 
 /// Picks the side with the later client timestamp. The client wins if they are equal or missing.

@@ -4,6 +4,8 @@ mod apply;
 mod conflict;
 mod device;
 #[cfg(test)]
+mod resolution_tests;
+#[cfg(test)]
 mod tests;
 
 pub(crate) use device::{forget_share, forget_user};

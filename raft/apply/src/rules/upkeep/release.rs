@@ -11,11 +11,12 @@ use raft_schema::table::{self, Key, Table};
 use raft_schema::tables::{Reader, TableError};
 
 use super::{count, shares, users};
-use crate::rules::{Step, Stop, content, item};
+use crate::rules::{Step, Stop, content, item, recovery};
 
 /// Releases rows until `limit` of them were touched; the last page may go beyond it.
 pub(super) fn run(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
     let mut worked = item::release_purges(step, limit)?;
+    worked += recovery::usage::continue_exempting(step, limit.saturating_sub(worked))?;
     worked += shares::release(step, limit.saturating_sub(worked))?;
     worked += users::release(step, limit.saturating_sub(worked))?;
     worked += manifests(step, limit.saturating_sub(worked))?;

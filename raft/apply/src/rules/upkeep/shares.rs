@@ -80,6 +80,7 @@ fn conflicts(step: &mut Step<'_>, key: (TenantId, ShareId), limit: u32) -> Resul
             quota::charge(step, tenant, share, row.user, delta)?;
         }
         table::delete::<Conflicts>(step.tables, &(tenant, at.2))?;
+        table::delete::<table::conflict::ConflictAttributes>(step.tables, &(tenant, at.2))?;
         table::delete::<ShareConflicts>(step.tables, at)?;
         table::delete::<ItemConflicts>(step.tables, &(tenant, row.item, at.2))?;
     }

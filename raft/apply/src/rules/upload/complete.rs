@@ -100,7 +100,7 @@ fn again(
     if let Some(Item { body: Body::File(body), .. }) = &mut view.item
         && body.version_id != version
     {
-        // It may have moved up to make room for the losing side of a conflict.
+        // Below feature level 5, the losing side of a conflict may have changed its number.
         let number = query::version::number_of(step.reader(), &viewer, file, version)?;
         let number = number.unwrap_or(first_number);
         let row = table::get::<Versions>(step.reader(), &(tenant, file, number))?;

@@ -6,6 +6,7 @@
 //! - A name from before the last permission change on the item or a folder above it may never have
 //!   been readable. Only the change's author and those who manage the permissions see it.
 //! - A token that is limited to a folder sees only what certainly happened inside that folder.
+//! - A guest sees only what happened within its history.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -20,7 +21,7 @@ use raft_schema::table::link::Sender;
 use raft_schema::tables::{Reader, TableError};
 
 use super::{Event, FolderPath};
-use crate::access::{FolderFilter, Verdict, Viewer};
+use crate::access::{FolderFilter, Verdict, Viewer, history};
 use crate::query::{feed, link};
 
 /// A folder of the share, or its root, as it is now.
@@ -85,6 +86,10 @@ impl<'a> Visibility<'a> {
         // Who joins a group is not part of a share's history.
         let is_of_group = change.before.as_ref().is_some_and(|before| before.grouping.is_some());
         if is_of_group || change.kind == ChangeKind::Attributes || !self.concerns_subject(change)? {
+            return Ok(None);
+        }
+        self.lookups += usize::from(self.viewer.is_guest());
+        if !history::shows_change(self.tables, self.viewer, self.subject.share_id, change)? {
             return Ok(None);
         }
         let Target::Item(id) = change.target else {

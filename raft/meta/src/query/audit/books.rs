@@ -81,6 +81,11 @@ pub enum Subject {
     GrantExpiry(node_base::Timestamp, Target),
     /// A CORS origin in the index that preflight requests read.
     CorsOrigin(String),
+    /// A retained item in the index by age.
+    Retained(ShareId, node_base::Timestamp, ItemId),
+    /// A visible item that counts against no quota.
+    Exemption(ItemId),
+    UsedAllowance(UserId),
     /// A row whose declared parent is gone, with its stored key in hexadecimal.
     Orphan {
         table: &'static str,

@@ -13,6 +13,7 @@ mod cors;
 mod listing;
 mod names;
 mod people;
+mod recovery;
 #[cfg(test)]
 mod tests;
 mod trees;
@@ -61,6 +62,7 @@ fn compare(tables: &dyn Reader, tenant: TenantId, mut books: Books) -> Result<Bo
     names::rows(tables, tenant, &mut books)?;
     comments::rows(tables, tenant, &mut books)?;
     cors::index(tables, tenant, &mut books)?;
+    recovery::rows(tables, tenant, &mut books)?;
     bytes::chunks(tables, tenant, &mut books)?;
     trees::usages(tables, tenant, &mut books)?;
     audit_chain(tables, tenant, &mut books)?;

@@ -19,6 +19,7 @@ use raft_schema::tables::{Reader, TableError};
 
 use super::books::{Books, Subject};
 use crate::query::children;
+use crate::query::recovery::is_exempt;
 
 /// What is counted for an item, a version or a conflict.
 struct Account {
@@ -57,21 +58,25 @@ pub(super) fn contents(
     let guests = table::all::<table::guest::Guests>(tables, &(tenant,))?;
     let sponsors = guests.into_iter().map(|((_, id), guest)| (id, guest.sponsor)).collect();
     let account = Account { tenant, owners, sponsors };
-    table::scan::<Items>(tables, &(tenant,), &mut |(_, id), item| {
+    let mut items = RowCursor::<Items>::new(&(tenant,));
+    while let Some(((_, id), item)) = items.next(tables)? {
         let mut usage = Usage::default();
         match (&item.body, id) {
             (Body::File(_), ItemId::File(_)) => usage.file_count = 1,
             _ => usage.folder_count = 1,
         }
-        account.count(books, item.share, item.owner, &usage);
-        ControlFlow::Continue(())
-    })?;
+        if !is_exempt(tables, tenant, id)? {
+            account.count(books, item.share, item.owner, &usage);
+        }
+    }
     let mut versions = RowCursor::<Versions>::new(&(tenant,));
     while let Some(((_, id, number), version)) = versions.next(tables)? {
         match table::get::<Items>(tables, &(tenant, ItemId::File(id)))? {
             Some(Item { body: Body::File(file), share, owner, .. }) => {
                 content(books, share, &version.content);
-                account.count(books, share, owner, &bytes(&version, number != file.version));
+                if !is_exempt(tables, tenant, ItemId::File(id))? {
+                    account.count(books, share, owner, &bytes(&version, number != file.version));
+                }
             }
             _ => books.stored(Subject::Version(id, number), 1),
         }

@@ -1,6 +1,7 @@
 //! Reads the positions of a folder's readable children: from the listing index or, until the
 //! backfill has covered the tenant, by sorting the whole folder. Both give the same order.
 
+use node_base::Permission;
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::item::{Child, Children, Item, ItemId, Items, TrashedChildren};
@@ -39,7 +40,8 @@ impl Source<'_> {
         };
         let (mut positions, mut total) = (Vec::new(), 0);
         for section in sections.iter().copied() {
-            if is_indexed {
+            // What a guest sees of the trash depends on times that the index does not have.
+            if is_indexed && !(section == Section::Trashed && self.viewer.is_guest()) {
                 let readable = self.count(section)?;
                 total += readable;
                 let count = count.min(usize::try_from(readable).unwrap_or(usize::MAX));
@@ -155,8 +157,7 @@ impl Source<'_> {
         if section == Section::Trashed {
             for ((.., id), ()) in table::all::<TrashedChildren>(self.tables, &prefix)? {
                 let row = self.item(id)?;
-                let own_permissions = row.has_own_entries || !row.inherits;
-                if self.filter.may_read(self.tables, &Child { item: id, own_permissions })? {
+                if self.filter.mask(self.tables, id, &row)?.contains(Permission::Read) {
                     positions.push(Position::of(sort, id, &row));
                 }
             }

@@ -8,7 +8,6 @@ use raft_schema::chain::Chain;
 use raft_schema::field::folded;
 use raft_schema::table;
 use raft_schema::table::acl::Target;
-use raft_schema::table::comment::Comments;
 use raft_schema::table::people::{Principal, User, Users};
 use raft_schema::table::range::RowCursor;
 use raft_schema::tables::{Reader, TableError};
@@ -65,7 +64,7 @@ impl<'a> Audience<'a> {
             let grant = grant::of(tables, tenant, target, Principal::User(author.user()))?;
             known.extend(grant.map(|grant| grant.granted_by));
         }
-        for (_, row) in table::all::<Comments>(tables, &(tenant, id))? {
+        for (_, row) in super::in_history(tables, author, (id, file))? {
             known.extend((!row.is_deleted).then_some(row.author));
             known.extend(row.resolved.map(|(_, by)| by));
             known.extend(row.mentions);

@@ -18,7 +18,7 @@ use raft_schema::table::people::Users;
 use raft_schema::tables::{Reader, TableError};
 
 use super::denied::{self, Denied};
-use crate::access::Viewer;
+use crate::access::{Viewer, history};
 
 /// The most characters in an excerpt.
 const EXCERPT_CHARS_MAX: usize = 200;
@@ -82,6 +82,23 @@ pub fn view(
     })
 }
 
+/// Returns the comments of the threads that began within the viewer's history, in order.
+fn in_history(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (file, chain): (FileId, &Chain),
+) -> Result<Vec<(CommentId, Comment)>, TableError> {
+    let (start, mut is_shown) = (history::start(tables, viewer, chain)?, false);
+    let mut rows = in_order(tables, (viewer.tenant(), file))?;
+    rows.retain(|(_, row)| {
+        if row.thread.is_none() {
+            is_shown = start.shows(row.created_at, Some(row.author));
+        }
+        is_shown
+    });
+    Ok(rows)
+}
+
 /// Returns a file's comments: the oldest thread first, and each reply after its thread's start.
 fn in_order(
     tables: &dyn Reader,
@@ -119,7 +136,7 @@ pub fn page(
 ) -> Result<CommentPage, Denied> {
     let (tenant, chain) = (viewer.tenant(), open(tables, viewer, file)?);
     let moderates = may_moderate(tables, viewer, &chain)?;
-    let (rows, mut comments) = (in_order(tables, (tenant, file))?, Vec::new());
+    let (rows, mut comments) = (in_history(tables, viewer, (file, &chain))?, Vec::new());
     for (id, row) in rows.iter().skip(offset as usize).take(limit as usize) {
         let text = table::get::<CommentTexts>(tables, &(tenant, file, *id))?;
         comments.push((view(tables, viewer, (*id, row), moderates)?, text.unwrap_or_default()));
@@ -127,6 +144,22 @@ pub fn page(
     let summary = table::get::<CommentedFiles>(tables, &(tenant, file))?.unwrap_or_default();
     let (total, revision) = (rows.len() as u64, summary.revision);
     Ok(CommentPage { comments, total, revision, may_comment: may_write(viewer) })
+}
+
+/// Returns whether a comment's thread began within the viewer's history.
+pub fn is_in_history(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (file, chain): (FileId, &Chain),
+    comment: CommentId,
+) -> Result<bool, TableError> {
+    if !viewer.is_guest() {
+        return Ok(true);
+    }
+    let load = |id| table::get::<Comments>(tables, &(viewer.tenant(), file, id));
+    let first = load(load(comment)?.and_then(|row| row.thread).unwrap_or(comment))?;
+    let start = history::start(tables, viewer, chain)?;
+    Ok(first.is_some_and(|row| start.shows(row.created_at, Some(row.author))))
 }
 
 /// Returns the start of a comment as one line, unless it is deleted or the viewer may not read it.
@@ -137,8 +170,8 @@ pub fn excerpt(
     comment: CommentId,
 ) -> Result<Option<String>, TableError> {
     match open(tables, viewer, file) {
-        Ok(_) => {}
-        Err(Denied::Refused(_)) => return Ok(None),
+        Ok(chain) if is_in_history(tables, viewer, (file, &chain), comment)? => {}
+        Ok(_) | Err(Denied::Refused(_)) => return Ok(None),
         Err(Denied::Failed(error)) => return Err(error),
     }
     let text = table::get::<CommentTexts>(tables, &(viewer.tenant(), file, comment))?;

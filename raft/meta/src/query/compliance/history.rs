@@ -11,10 +11,11 @@ use raft_schema::table::change::{
 };
 use raft_schema::table::compliance::{PastState, RestorePhase};
 use raft_schema::table::item::{ItemId, Items};
+use raft_schema::table::recovery::MovedCopies;
 use raft_schema::table::{self, level};
 use raft_schema::tables::{Reader, TableError};
 
-use crate::query::Denied;
+use crate::query::{Denied, recovery};
 
 /// Looks up what the changes that were read so far say about an item.
 pub(crate) type History<'a> = &'a dyn Fn(ItemId) -> Result<Option<PastState>, TableError>;
@@ -88,8 +89,27 @@ impl FeedReader<'_> {
             None if number > 0 => {
                 Err(field::rule("at", "is older than the kept history; choose a later time").into())
             }
-            change => Ok(change.filter(|change| change.at > self.at)),
+            Some(change) if change.at > self.at => self.with_copies(change, number).map(Some),
+            _ => Ok(None),
         }
+    }
+
+    /// Replaces the items that a change names with the copies that they have left in the share.
+    fn with_copies(&self, mut change: Change, number: u64) -> Result<Change, Denied> {
+        let share = (self.tenant, self.share);
+        if table::some::<MovedCopies>(self.tables, &share, 1)?.is_empty() {
+            return Ok(change);
+        }
+        let successor = |id| recovery::successor(self.tables, share, id, number);
+        if let Target::Item(id) = &mut change.target {
+            *id = successor(*id)?;
+        }
+        for parent in change.old.iter_mut().map(|old| &mut old.0).chain([&mut change.parent]) {
+            if let Some(folder) = *parent {
+                *parent = table::item::folder_of(successor(ItemId::Folder(folder))?);
+            }
+        }
+        Ok(change)
     }
 
     /// Returns whether a change removed an item that later arrived from another share.

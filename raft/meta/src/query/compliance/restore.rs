@@ -23,7 +23,7 @@ use raft_schema::tables::{Reader, TableError};
 
 use super::history::{FeedReader, History};
 use crate::access::{self, ExposureCheck, Memo, Viewer};
-use crate::query::{self, Denied};
+use crate::query::{self, Denied, recovery};
 
 /// Changes that a preview reads, and items that it lists. The job has no limit.
 const PREVIEW_CHANGES_MAX: usize = 250_000;
@@ -192,7 +192,7 @@ impl<'a> Planner<'a> {
         let Some(location) = past.location.clone().filter(|_| Some(id) != root) else {
             return Ok(decision);
         };
-        let chain = Chain::of(self.tables, self.tenant, id)?;
+        let chain = recovery::chain(self.tables, self.tenant, id)?;
         let chain = chain.filter(|chain| chain.share_id == self.root.share);
         let item = chain.as_ref().and_then(Chain::item);
         let is_live = item.is_none_or(|item| item.state == ItemState::Live);
@@ -219,7 +219,7 @@ impl<'a> Planner<'a> {
         }
         let mut version = None;
         if let (ItemId::File(file), true) = (id, past.is_updated && then.is_inside) {
-            match version_at(self.tables, (self.tenant, file), self.at)? {
+            match version_at(self.tables, (self.tenant, self.root.share), file, self.at)? {
                 None => decision.counts.unavailable = 1,
                 Some(old) if is_current(self.tables, (self.tenant, file), item, &old)? => {}
                 Some(old) => (decision.counts.reverted, version) = (1, Some(old.id)),
@@ -238,21 +238,27 @@ impl<'a> Planner<'a> {
     }
 }
 
-/// Returns the version that was current at `at`, unless it has been deleted.
+/// Returns the version that was current at `at`, unless it has been destroyed.
 fn version_at(
     tables: &dyn Reader,
-    file: (TenantId, FileId),
+    share: (TenantId, ShareId),
+    file: FileId,
     at: Timestamp,
 ) -> Result<Option<Version>, TableError> {
+    let was_current =
+        |it: &Version| it.created_at <= at && it.superseded_at.is_none_or(|end| at < end);
     let mut found = None;
-    table::scan_back::<Versions>(tables, &file, &mut |_, version| {
-        if version.created_at <= at && version.superseded_at.is_none_or(|end| at < end) {
+    table::scan_back::<Versions>(tables, &(share.0, file), &mut |_, version| {
+        if was_current(&version) {
             found = Some(version);
             return ControlFlow::Break(());
         }
         ControlFlow::Continue(())
     })?;
-    Ok(found)
+    if found.is_some() {
+        return Ok(found);
+    }
+    Ok(recovery::find_version(tables, share, file, was_current)?.map(|(_, version)| version))
 }
 
 /// Whether the file has this version's content already, as it does after an earlier restore.
@@ -292,16 +298,23 @@ pub fn preview(
         skip_exposing_moves(tables, viewer, &mut decisions)?;
     }
     let mut memo = Memo::new(viewer);
+    let is_admin = access::administers_share(tables, viewer, &chain)?;
+    let mut may_read = |id| -> Result<bool, TableError> {
+        Ok(match memo.mask(tables, id)? {
+            Some(mask) => mask.contains(Permission::Read),
+            None => {
+                is_admin && recovery::chain_as_trashed(tables, viewer, id)?.is_some_and(|it| it.1)
+            }
+        })
+    };
     for (id, decision) in decisions {
         // Hidden items are absent from the plan. The job reports those that it cannot restore.
-        if decision.target.is_some()
-            && !memo.mask(tables, id)?.is_some_and(|mask| mask.contains(Permission::Read))
-        {
+        if decision.target.is_some() && !may_read(id)? {
             continue;
         }
         counts.include(decision.counts);
         if let Some(planned) = decision.target.filter(|_| sample.len() < SAMPLE_MAX)
-            && let Some(chain) = Chain::of(tables, tenant, id)?
+            && let Some((chain, _)) = recovery::chain_as_trashed(tables, viewer, id)?
         {
             let verdict = viewer.verdict(tables, &chain)?;
             if verdict.is_override(Permission::Read) {

@@ -31,6 +31,7 @@ use raft_schema::table::item::{Body, Checksum, Item, ItemId, ItemState, Items, P
 use raft_schema::tables::TableError;
 
 use super::sight::{Eyes, Sight, View, plain};
+use crate::access::history;
 
 /// A change as one reader is told of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -89,6 +90,9 @@ pub(super) fn tell(
 ) -> Result<Option<FeedEntry>, TableError> {
     match how {
         Some(How::Plain { kind, subtree }) => {
+            if !history::shows_change(eyes.tables, eyes.viewer, row.share, row.change)? {
+                return without_past(eyes, row, kind, subtree).map(Some);
+            }
             let is_as_now = row.change.kind == ChangeKind::Permissions;
             plainly(eyes, row, kind, subtree, is_as_now).map(Some)
         }
@@ -115,6 +119,21 @@ pub(super) fn tell(
         }
         None => Ok(None),
     }
+}
+
+/// Reports a change from before a guest's history. A client may still need it, so it has the item's
+/// present state, and nothing of the change itself.
+fn without_past(
+    eyes: &mut Eyes<'_>,
+    row: Row<'_>,
+    kind: ChangeKind,
+    subtree: bool,
+) -> Result<FeedEntry, TableError> {
+    let entry = match kind {
+        ChangeKind::Deleted => masked(row, row.change.target, kind, subtree),
+        _ => plainly(eyes, row, kind, subtree, true)?,
+    };
+    Ok(FeedEntry { by: None, device: None, old_path: None, ..entry })
 }
 
 /// Returns how a change is reported by the permissions alone, if at all.
@@ -151,10 +170,15 @@ fn item(eyes: &mut Eyes<'_>, row: Row<'_>, id: ItemId) -> Result<Option<How>, Ta
             let Some(chain) = Chain::of(eyes.tables, eyes.viewer.tenant(), id)? else {
                 return Ok(None);
             };
-            match &row.change.before {
-                Some(before) => rights(eyes, row, &chain, before, now),
-                None => Ok(as_written(row, now, false)),
-            }
+            let how = match &row.change.before {
+                Some(before) => rights(eyes, row, &chain, before, now)?,
+                None => as_written(row, now, false),
+            };
+            // A grant can end in the trash. Reporting the item would make clients show it again.
+            let was_trashed = chain.items.iter().any(
+                |(_, item)| matches!(item.state, ItemState::Trashed(it) if it.at <= row.change.at),
+            );
+            Ok(how.filter(|how| !(was_trashed && matches!(how, How::Plain { .. }))))
         }
         ChangeKind::Moved => moved(eyes, row, (id, &item), now),
         // Where it went, or what it lies in is gone by now, nothing is seen of it.

@@ -17,13 +17,14 @@ fn old_versions_trash_and_conflicts_are_listed_in_pages() {
     tree.commit(ann, FileDestination::Replace { file, base: None }, 2).unwrap();
     tree.file(None, "intact", 2);
     tree.file(None, "live", 1);
-    for name in ["trashed", "purged"] {
+    for name in ["trashed", "purged", "retained"] {
         let folder = tree.folder(None, name);
         tree.file(Some(folder), "inner", 1);
         let item = ItemId::Folder(folder);
         tree.run(ann, ItemCommand::Delete { item }).unwrap();
-        if name == "purged" {
-            tree.run(ann, ItemCommand::Purge { item }).unwrap();
+        if name != "trashed" {
+            let user = if name == "purged" { ann } else { tree.fixture.bob };
+            tree.run(user, ItemCommand::Purge { item }).unwrap();
         }
     }
     let (tables, item) = (&mut tree.fixture.tables, ItemId::File(file));
@@ -58,11 +59,12 @@ fn old_versions_trash_and_conflicts_are_listed_in_pages() {
         "edited (old version 1)",
         "live (version 1)",
         "trashed/inner (version 1, in the trash)",
+        "retained/inner (version 1, in the trash)",
         "edited (unresolved conflict)",
     ];
     assert_eq!(paths, expected);
-    assert_eq!(summary(tables, damage, 1).unwrap().lines(), [listed[0].as_str(), "and 3 more"]);
-    assert_eq!(files(tables, damage, Some(tenant), None, 9).unwrap().files.len(), 4);
+    assert_eq!(summary(tables, damage, 1).unwrap().lines(), [listed[0].as_str(), "and 4 more"]);
+    assert_eq!(files(tables, damage, Some(tenant), None, 9).unwrap().files.len(), 5);
     assert_eq!(files(tables, damage, Some(other), None, 9).unwrap().files, []);
     assert_eq!(summary(tables, Damage::Recorded, 9).unwrap().total, 0);
 }

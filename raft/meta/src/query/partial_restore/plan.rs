@@ -140,7 +140,8 @@ pub fn at(
             }
         };
         version = Some(SavedVersion { number, row, chunks });
-        older = version_before(backup, (tenant, id, number))?;
+        let before = (tenant, id, cursor.version.unwrap_or(u32::MAX));
+        older = version_before(backup, before, file.version)?;
         if older.is_none() && records::is_commented(backup, (tenant, id))? {
             older = Some(COMMENTS);
         }
@@ -183,12 +184,14 @@ pub fn origin(
     Ok(Origin { item, links: links.into_keys().take(LINKS_MAX).collect() })
 }
 
+/// Returns the next lower number of an old version. The current one need not be the highest.
 fn version_before(
     backup: &dyn Reader,
     key: (TenantId, FileId, u32),
+    current: u32,
 ) -> Result<Option<u32>, TableError> {
-    let rows = table::range::read::<Versions>(backup, &(key.0, key.1), Some(&key), true, 2)?;
-    Ok(rows.iter().map(|(found, _)| found.2).find(|number| *number < key.2))
+    let rows = table::range::read::<Versions>(backup, &(key.0, key.1), Some(&key), true, 3)?;
+    Ok(rows.iter().map(|(found, _)| found.2).find(|number| *number < key.2 && *number != current))
 }
 
 fn first_child(

@@ -15,6 +15,7 @@ use raft_schema::table::partial_restore::{Issue, IssueKind, Selection};
 use raft_schema::table::people::Principal;
 use raft_schema::tables::{Reader, TableError};
 
+use super::plan::chain_of;
 use crate::access::id_text;
 
 const PAGE_EVENTS: usize = 2_000;
@@ -44,6 +45,10 @@ pub fn ids(
     Ok(purged)
 }
 
+/// For each purged original, the users and groups that were removed from its share or a folder
+/// above it. Their grants on it could not be removed with them if it was gone by then.
+pub type EndedAccess = BTreeMap<ItemId, BTreeSet<Trustee>>;
+
 /// The changes of access since a backup.
 #[derive(Debug)]
 pub struct AccessHistory {
@@ -60,6 +65,8 @@ struct AccessChanges {
     entries: Vec<Entry>,
     /// `None` for a removed member.
     roles: BTreeMap<Principal, Option<Role>>,
+    /// Includes members who were added again.
+    removed_members: BTreeSet<Trustee>,
     owner: Option<Principal>,
     stops_inheriting: bool,
     is_private: bool,
@@ -85,12 +92,32 @@ impl AccessHistory {
         is_full
     }
 
+    /// Returns whose access has ended above those of the originals that are in `purged`.
+    pub fn ended_above(
+        &self,
+        backup: &dyn Reader,
+        selection: &Selection,
+        origins: &[Origin],
+        purged: &BTreeSet<String>,
+    ) -> Result<EndedAccess, TableError> {
+        let mut ended = EndedAccess::new();
+        for origin in origins.iter().filter(|it| purged.contains(&id_text(Target::Item(it.item)))) {
+            let chain = chain_of(backup, (selection.tenant, selection.share), Some(origin.item))?;
+            let folders = chain.items.iter().skip(1).map(|(id, _)| Target::Item(*id));
+            let above = folders.chain([Target::Share(selection.share)]);
+            let changes = above.filter_map(|target| self.by_resource.get(&id_text(target)));
+            ended.insert(origin.item, changes.flat_map(AccessChanges::ended).collect());
+        }
+        Ok(ended)
+    }
+
     /// Restricts those of a batch's items that are in `purged`, and returns what to report.
     pub fn restrict(
         &mut self,
         selection: &Selection,
         (batch, origins): (&mut Batch, &[Origin]),
         purged: &BTreeSet<String>,
+        ended: &EndedAccess,
     ) -> Vec<Issue> {
         let (mut issues, mut origins) = (Vec::new(), origins.iter());
         let mut note = |kind, path: &str| {
@@ -118,7 +145,11 @@ impl AccessHistory {
             if !is_covered {
                 note(IssueKind::OriginalPurged, &saved.path);
             }
-            if self.by_resource.get(&id).is_some_and(|it| it.restrict_item(saved)) {
+            let has_lost_grants =
+                ended.get(&origin.item).is_some_and(|it| drop_grants(&mut saved.entries, it));
+            if self.by_resource.get(&id).is_some_and(|it| it.restrict_item(saved))
+                || has_lost_grants
+            {
                 note(IssueKind::RestrictionsRecovered, &saved.path);
             }
             if inherited && !saved.row.inherits {
@@ -169,7 +200,27 @@ fn is_same_rule(a: &Entry, b: &Entry) -> bool {
     (a.trustee, a.effect, a.applies_to) == (b.trustee, b.effect, b.applies_to)
 }
 
+/// Returns whether any grant was dropped. A copied membership stays, and follows the live one.
+fn drop_grants(entries: &mut Vec<Entry>, ended: &BTreeSet<Trustee>) -> bool {
+    let count = entries.len();
+    entries.retain(|it| {
+        it.effect == Effect::Deny || it.membership.is_some() || !ended.contains(&it.trustee)
+    });
+    entries.len() < count
+}
+
 impl AccessChanges {
+    /// Returns the users and groups whose membership or grant was removed.
+    fn ended(&self) -> BTreeSet<Trustee> {
+        let grants = |are_removed: bool| -> BTreeSet<Trustee> {
+            let entries = self.entries.iter().filter(|it| {
+                it.effect == Effect::Allow && it.permissions.is_empty() == are_removed
+            });
+            entries.filter_map(super::principal_of).map(Trustee::from).collect()
+        };
+        grants(true).difference(&grants(false)).chain(&self.removed_members).copied().collect()
+    }
+
     /// Returns `None` for an event that does not change access.
     fn record(&mut self, event: &Event) -> Option<()> {
         match event.action.as_str() {
@@ -182,7 +233,9 @@ impl AccessChanges {
                 self.stops_inheriting = field(event, "inherit_from_parent")? == "false";
             }
             "share.member_removed" | "share.member_expired" => {
-                self.roles.insert(principal(field(event, "principal_id")?)?, None);
+                let member = principal(field(event, "principal_id")?)?;
+                self.roles.insert(member, None);
+                self.removed_members.insert(member.into());
             }
             "share.member_added" | "share.member_updated" => {
                 let role = Role::ALL.into_iter().find(|it| Some(it.name()) == field(event, "role"));

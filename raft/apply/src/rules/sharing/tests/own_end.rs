@@ -42,6 +42,10 @@ fn a_member_does_not_outlive_the_end_in_a_folder_of_their_own() {
         if is_private {
             scene.run(cleo, inherit(target, false)).unwrap();
         }
+        let (share, own_file_links) = (scene.tree.fixture.share, None);
+        scene
+            .run(scene.ann, SetContributorSharing { share, enabled: true, own_file_links })
+            .unwrap();
         let granted = scene.run(cleo, with(target, dan, Role::Contributor, None)).unwrap();
         assert!(granted[0].expires_at.is_some());
         for trustee in [Trustee::User(cleo), Trustee::User(eve), Trustee::Everyone] {

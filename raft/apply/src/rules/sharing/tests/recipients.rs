@@ -114,3 +114,26 @@ fn the_owner_lists_the_grants_inside_also_of_a_removed_member() {
     scene.run(ann, Delete { item: file }).unwrap();
     assert_eq!(inner(&scene, ann, folder(plans), None), Some(Vec::new()));
 }
+
+/// P11.
+#[test]
+fn grants_in_the_trash_are_removed_with_the_others_and_do_not_return() {
+    use raft_schema::command::{EntryFilter, item, permission};
+
+    let mut scene = Scene::new();
+    let Scene { ann, bob, plans, file, .. } = scene;
+    let (share, principal) = (scene.tree.fixture.share, Principal::User(bob));
+    let targets = vec![folder(plans), Target::Item(file)];
+    for target in &targets {
+        scene.run(ann, with(*target, bob, Role::Reader, None)).unwrap();
+    }
+    scene.run(ann, Delete { item: ItemId::Folder(plans) }).unwrap();
+    scene.run(ann, RemoveMember { share, principal }).unwrap();
+    assert_eq!(inner(&scene, ann, Target::Share(share), Some(bob)), Some(sorted(targets)));
+    scene.run(ann, RemoveGrant { target: folder(plans), principal }).unwrap();
+    let which = EntryFilter::Of(Trustee::User(bob), Effect::Allow);
+    scene.run(ann, permission::RemoveEntries { target: Target::Item(file), which }).unwrap();
+    assert_eq!(scene.run(ann, with(folder(plans), bob, Role::Reader, None)), Err(Refusal::Trashed));
+    scene.run(ann, item::Restore { item: ItemId::Folder(plans) }).unwrap();
+    assert_eq!(scene.tree.fixture.mask(bob, Some(file)), NONE);
+}

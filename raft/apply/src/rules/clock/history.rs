@@ -1,0 +1,46 @@
+//! Corrects the starts of guests' history, and the second stage of the trash.
+
+use node_base::TenantId;
+use raft_schema::table;
+use raft_schema::table::history::{AccessStarts, GuestGroupChanges, HistoryBarriers};
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::table::recovery::{
+    RemovalCause, RetainedByAge, RetainedItems, Retention, TokenEdits,
+};
+
+use super::correction::{Correction, Pass};
+use crate::rules::{Step, Stop};
+
+/// They run after the content's passes, so that a version is never dated after a start that it
+/// preceded.
+pub(super) const PASSES: &[Pass] = &[
+    |scan| {
+        scan.edit::<AccessStarts>(|fix, row| {
+            fix.clamp(&mut row.at) | fix.clamp_some(&mut row.history_included_at)
+        })
+    },
+    |scan| scan.edit::<HistoryBarriers>(Correction::clamp),
+    |scan| scan.edit::<GuestGroupChanges>(Correction::clamp),
+    |scan| scan.edit::<TokenEdits>(Correction::clamp),
+    |scan| scan.visit::<RetainedItems>(correct_retention),
+];
+
+fn correct_retention(
+    step: &mut Step<'_>,
+    fix: Correction,
+    (tenant, id): (TenantId, ItemId),
+    mut row: Retention,
+) -> Result<(), Stop> {
+    let old = row.removal.at;
+    if fix.clamp(&mut row.removal.at)
+        && let Some(item) = table::get::<Items>(step.reader(), &(tenant, id))?
+    {
+        if let RemovalCause::Version { superseded_at, .. } = &mut row.cause {
+            fix.clamp(superseded_at);
+        }
+        table::delete::<RetainedByAge>(step.tables, &(tenant, item.share, old, id))?;
+        table::put::<RetainedByAge>(step.tables, &(tenant, item.share, row.removal.at, id), &())?;
+        table::put::<RetainedItems>(step.tables, &(tenant, id), &row)?;
+    }
+    Ok(())
+}

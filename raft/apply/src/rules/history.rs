@@ -1,0 +1,240 @@
+//! Records when guests may have gained access, for [`raft_meta::access::history`].
+//!
+//! A tenant without guests records nothing: a guest's grants and groups are younger than the guest.
+
+use std::collections::BTreeSet;
+
+use node_base::plant::{self, Bug};
+use node_base::{Permission, ShareId, TenantId, Timestamp, UserId};
+use raft_meta::access::{self, ExposureCheck};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{AppliesTo, Effect, Entry, Lists, Named, Target, Trustee};
+use raft_schema::table::change::Change;
+use raft_schema::table::guest::{Guests, is_guest};
+use raft_schema::table::history::{
+    AccessStart, AccessStarts, GuestGroupChanges, HISTORY_LEVEL, HistoryBarriers,
+};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::people::Principal;
+use raft_schema::table::share::Members;
+use raft_schema::tables::TableError;
+
+use super::Step;
+
+type GrantKey = (TenantId, Target, Principal);
+
+fn is_recorded(step: &Step<'_>, tenant: TenantId) -> Result<bool, TableError> {
+    Ok(!table::some::<Guests>(step.reader(), &(tenant,), 1)?.is_empty()
+        && step.level()? >= HISTORY_LEVEL)
+}
+
+fn can_be_guest(step: &Step<'_>, tenant: TenantId, trustee: Trustee) -> Result<bool, TableError> {
+    match trustee {
+        Trustee::User(user) => is_guest(step.reader(), tenant, user),
+        Trustee::Group(_) | Trustee::Everyone | Trustee::CreatorOwner => Ok(true),
+    }
+}
+
+fn restart(step: &mut Step<'_>, key: GrantKey) -> Result<(), TableError> {
+    let row = AccessStart { at: step.now, history_included_at: None };
+    table::put::<AccessStarts>(step.tables, &key, &row)
+}
+
+/// What one ACL says about READ for guests.
+#[derive(Default)]
+struct GuestEntries {
+    /// With whether a deny entry comes first.
+    allowed: BTreeSet<(Principal, AppliesTo, bool)>,
+    denied: BTreeSet<(Trustee, AppliesTo)>,
+}
+
+impl GuestEntries {
+    fn of(step: &Step<'_>, tenant: TenantId, entries: &[Entry]) -> Result<Self, TableError> {
+        let mut found = Self::default();
+        for entry in entries.iter().filter(|entry| entry.is_live(step.now)) {
+            let reads = entry.membership.is_some() || entry.permissions.contains(Permission::Read);
+            if !reads || !can_be_guest(step, tenant, entry.trustee)? {
+                continue;
+            }
+            if entry.effect == Effect::Deny {
+                found.denied.insert((entry.trustee, entry.applies_to));
+            } else if let Some(principal) = principal_of(entry.trustee) {
+                found.allowed.insert((principal, entry.applies_to, !found.denied.is_empty()));
+            }
+        }
+        Ok(found)
+    }
+}
+
+fn principal_of(trustee: Trustee) -> Option<Principal> {
+    match trustee {
+        Trustee::User(user) => Some(Principal::User(user)),
+        Trustee::Group(group) => Some(Principal::Group(group)),
+        Trustee::Everyone | Trustee::CreatorOwner => None,
+    }
+}
+
+/// Starts the history of each grant that a new ACL adds or unblocks.
+pub(crate) fn acl_changes(
+    step: &mut Step<'_>,
+    (tenant, target): (TenantId, Target),
+    old: &[Entry],
+    new: &[Entry],
+) -> Result<(), TableError> {
+    let removed = old.iter().filter(|entry| new.iter().all(|it| it.trustee != entry.trustee));
+    for key in removed.filter_map(|entry| Some((tenant, target, principal_of(entry.trustee)?))) {
+        if matches!(target, Target::Item(_)) && table::has::<AccessStarts>(step.reader(), &key)? {
+            table::delete::<AccessStarts>(step.tables, &key)?;
+        }
+    }
+    if !is_recorded(step, tenant)? {
+        return Ok(());
+    }
+    let (old, new) = (GuestEntries::of(step, tenant, old)?, GuestEntries::of(step, tenant, new)?);
+    let lifts_denial = !old.denied.is_subset(&new.denied);
+    if lifts_denial {
+        set_barrier(step, tenant, target)?;
+    }
+    for (principal, applies_to, is_behind_denial) in new.allowed {
+        let had =
+            |was_behind_denial| old.allowed.contains(&(principal, applies_to, was_behind_denial));
+        if !(had(false) || (had(true) && is_behind_denial && !lifts_denial)) {
+            restart(step, (tenant, target, principal))?;
+        }
+    }
+    Ok(())
+}
+
+/// Starts a new member's history. Call it before the membership is written.
+pub(crate) fn member_is_set(
+    step: &mut Step<'_>,
+    key @ (tenant, share, principal): (TenantId, ShareId, Principal),
+) -> Result<(), TableError> {
+    if can_be_guest(step, tenant, principal.into())?
+        && is_recorded(step, tenant)?
+        && !table::get::<Members>(step.reader(), &key)?
+            .is_some_and(|it| access::is_live(&it, step.now))
+    {
+        restart(step, (tenant, Target::Share(share), principal))?;
+    }
+    Ok(())
+}
+
+/// A membership has one row together with the principal's entries on the share's root.
+pub(crate) fn member_is_removed(
+    step: &mut Step<'_>,
+    (tenant, share, principal): (TenantId, ShareId, Principal),
+) -> Result<(), TableError> {
+    let key = (tenant, Target::Share(share), principal);
+    if table::has::<AccessStarts>(step.reader(), &key)?
+        && !table::has::<Named>(step.reader(), &(tenant, principal.into(), key.1))?
+    {
+        table::delete::<AccessStarts>(step.tables, &key)?;
+    }
+    Ok(())
+}
+
+pub(crate) fn groups_change(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    user: UserId,
+) -> Result<(), TableError> {
+    if is_guest(step.reader(), tenant, user)? && step.level()? >= HISTORY_LEVEL {
+        table::put::<GuestGroupChanges>(step.tables, &(tenant, user), &step.now)?;
+    }
+    Ok(())
+}
+
+/// Hides the past of an item and its descendants from the grants above it.
+pub(crate) fn set_barrier(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    target: Target,
+) -> Result<(), TableError> {
+    if is_recorded(step, tenant)? {
+        table::put::<HistoryBarriers>(step.tables, &(tenant, target), &step.now)?;
+    }
+    Ok(())
+}
+
+/// Like [`set_barrier`], also for the item's own grants.
+pub(crate) fn hide_past(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    id: ItemId,
+) -> Result<(), TableError> {
+    if !is_recorded(step, tenant)? {
+        return Ok(());
+    }
+    let key = (tenant, Target::Item(id));
+    let entries = table::get::<Lists>(step.reader(), &key)?.unwrap_or_default();
+    acl_changes(step, key, &[], &entries)?;
+    set_barrier(step, tenant, key.1)
+}
+
+/// Calls [`hide_past`] if a guest may have gained access to the item since a time. It is for content
+/// from that time which only now becomes an old version.
+pub(crate) fn hide_past_if_shared_since(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    id: ItemId,
+    since: Timestamp,
+) -> Result<(), TableError> {
+    if !is_recorded(step, tenant)? {
+        return Ok(());
+    }
+    let tables = step.reader();
+    let Some(chain) = Chain::of(tables, tenant, id)? else { return Ok(()) };
+    let regrouped = table::all::<GuestGroupChanges>(tables, &(tenant,))?;
+    let mut latest = regrouped.into_iter().map(|(_, at)| at).max();
+    let items = chain.items.iter().map(|(id, _)| Target::Item(*id));
+    for target in items.chain([Target::Share(chain.share_id)]) {
+        let starts = table::all::<AccessStarts>(tables, &(tenant, target))?;
+        latest = latest.max(starts.into_iter().map(|(_, row)| row.at).max());
+        latest = latest.max(table::get::<HistoryBarriers>(tables, &(tenant, target))?);
+    }
+    if latest >= Some(since) { hide_past(step, tenant, id) } else { Ok(()) }
+}
+
+/// Sets a barrier on an item that has moved under other ACLs. Under the same ACLs, it keeps the
+/// barriers of the folders that it has left.
+pub(crate) fn after_change(
+    step: &mut Step<'_>,
+    (tenant, share): (TenantId, ShareId),
+    change: &Change,
+) -> Result<(), TableError> {
+    let Some((old, _)) = change.old.as_ref().filter(|old| old.0 != change.parent) else {
+        return Ok(());
+    };
+    if !is_recorded(step, tenant)? || plant::on(Bug::MoveRevealsHistory) {
+        return Ok(());
+    }
+    let [from, to] = [*old, change.parent].map(|parent| match parent {
+        Some(folder) => Chain::of(step.reader(), tenant, ItemId::Folder(folder)),
+        None => Chain::root(step.reader(), tenant, share),
+    });
+    let same = from?.zip(to?).filter(|(from, to)| ExposureCheck::has_same_acls(from, to));
+    let Some((from, to)) = same else { return set_barrier(step, tenant, change.target) };
+    let left = from.items.iter().take_while(|(id, _)| to.items.iter().all(|it| it.0 != *id));
+    let mut latest = None;
+    for target in left.map(|(id, _)| Target::Item(*id)).chain([change.target]) {
+        latest = latest.max(table::get::<HistoryBarriers>(step.reader(), &(tenant, target))?);
+    }
+    let key = (tenant, change.target);
+    latest.map_or(Ok(()), |at| table::put::<HistoryBarriers>(step.tables, &key, &at))
+}
+
+/// Includes the history in a grant, or takes it out. A grant without a recorded start begins now.
+pub(crate) fn set_included(
+    step: &mut Step<'_>,
+    key: GrantKey,
+    is_included: bool,
+) -> Result<(), TableError> {
+    if !can_be_guest(step, key.0, key.2.into())? {
+        return Ok(());
+    }
+    let at = table::get::<AccessStarts>(step.reader(), &key)?.map_or(step.now, |row| row.at);
+    let row = AccessStart { at, history_included_at: is_included.then_some(step.now) };
+    table::put::<AccessStarts>(step.tables, &key, &row)
+}
