@@ -3,11 +3,14 @@
 //! Each request is sent under one restriction after the other, and finally without any. Because it
 //! succeeds then, each earlier refusal was caused by its restriction.
 
+mod history;
 mod keys;
 mod narrowed;
 mod outsiders;
 mod probes;
+mod recovery;
 mod routes;
+mod scenarios;
 mod scene;
 mod table;
 

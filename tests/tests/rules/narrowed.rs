@@ -15,7 +15,7 @@ use super::scene::{Reply, Scene, Stage};
 use super::table::{Row, Table};
 
 /// The caller that sends the narrowed token.
-const HOLDER: &str = "holder";
+pub(super) const HOLDER: &str = "holder";
 /// Part of the message with which a route refuses every narrowed token.
 const REFUSAL: &str = "A narrowed token cannot make this request";
 /// What lies above and beside the folder.
@@ -31,23 +31,25 @@ struct Trial<'a> {
 }
 
 /// Returns the node, the table, and a request for each route of `exempt.txt`.
-fn start() -> (Stage, Table, Vec<Probe>) {
+pub(super) fn start() -> (Stage, Table, Vec<Probe>) {
     let (mut stage, outsiders) = start_tenant();
-    let mut table = Table::read("narrowed.txt");
-    assert!(table.variables.keys().all(|name| !stage.table.variables.contains_key(name)));
-    stage.table.variables.append(&mut table.variables);
+    let table = stage.add_table("narrowed.txt");
     let probes = probes(&stage, &outsiders);
     (stage, table, probes)
 }
 
-fn request(caller: &str, (method, url): (&str, &str), attributes: &[(&str, &str)]) -> Row {
+pub(super) fn request(
+    caller: &str,
+    (method, url): (&str, &str),
+    attributes: &[(&str, &str)],
+) -> Row {
     let attributes = attributes.iter().map(|&(key, text)| (key.to_owned(), text.to_owned()));
     Row::new(("narrowed.rs", 0), (method, url), attributes.collect()).sent_by(caller)
 }
 
 /// Sends a request that must succeed.
 #[track_caller]
-fn call(scene: &mut Scene<'_>, caller: &str, target: (&str, &str), body: &str) -> Value {
+pub(super) fn call(scene: &mut Scene<'_>, caller: &str, target: (&str, &str), body: &str) -> Value {
     let reply = scene.send(&request(caller, target, &[("body", body)]), "setup");
     assert!(reply.status < 300, "{target:?}: {reply}");
     reply.json()
@@ -63,11 +65,24 @@ fn is_refusal(reply: &Reply) -> bool {
 }
 
 /// Returns a row for a WebDAV root that is the folder itself.
-fn rooted(row: &Row) -> Row {
+pub(super) fn rooted(row: &Row) -> Row {
     row.rewritten(|text| {
         let text = text.replace("/{name}/payroll/", "/").replace("/dav/{name}", "/dav");
         text.replace("/files/me/{name}", "/files/me")
     })
+}
+
+/// Exchanges a credential for the holder's token. `limit` holds further fields of the form.
+pub(super) fn narrow(stage: &Stage, scene: &mut Scene<'_>, source: &str, limit: &str) -> String {
+    let form = format!(
+        "grant_type=urn:ietf:params:oauth:grant-type:token-exchange&subject_token={source}\
+         &subject_token_type=urn:ietf:params:oauth:token-type:access_token&{limit}"
+    );
+    let header = ("header", "content-type: application/x-www-form-urlencoded");
+    let row = request("visitor", ("POST", "auth/token"), &[header, ("body", &form)]);
+    let token = scene.send(&row, "setup").take("/access_token");
+    stage.set_token(HOLDER, &token);
+    token
 }
 
 impl<'a> Trial<'a> {
@@ -87,21 +102,9 @@ impl<'a> Trial<'a> {
         scene
     }
 
-    /// Exchanges a credential for the holder's token. `limit` holds further fields of the form.
-    fn narrow(&self, scene: &mut Scene<'_>, source: &str, limit: &str) -> String {
-        let form = format!(
-            "grant_type=urn:ietf:params:oauth:grant-type:token-exchange&subject_token={source}\
-             &subject_token_type=urn:ietf:params:oauth:token-type:access_token&{limit}"
-        );
-        let header = ("header", "content-type: application/x-www-form-urlencoded");
-        let row = request("visitor", ("POST", "auth/token"), &[header, ("body", &form)]);
-        let token = scene.send(&row, "setup").take("/access_token");
-        self.stage.set_token(HOLDER, &token);
-        token
-    }
-
     fn narrow_to(&self, scene: &mut Scene<'_>, user: &str, resource: &str) -> String {
-        self.narrow(scene, self.stage.token(user), &format!("resource=urn:scaidrive:{resource}"))
+        let limit = format!("resource=urn:scaidrive:{resource}");
+        narrow(self.stage, scene, self.stage.token(user), &limit)
     }
 
     fn rows(&self, kind: &'a str) -> impl Iterator<Item = &'a Row> + use<'a> {
@@ -292,7 +295,7 @@ fn a_token_without_a_folder_lists_shares_but_cannot_use_the_account() {
     let (stage, table, probes) = start();
     let mut trial = Trial::new(&stage, &table);
     let mut scene = trial.scene("{link_number} {root_member} {editor}");
-    trial.narrow(&mut scene, stage.token("root"), "permissions=READ");
+    narrow(&stage, &mut scene, stage.token("root"), "permissions=READ");
     (scene.caller, scene.is_lenient) = (HOLDER, true);
     trial.call_other_routes(&mut scene, &probes, "");
     for row in stage.table.cases.iter().filter(|row| takes_token(row)) {

@@ -14,7 +14,7 @@ use super::probes::{Probe, probes};
 use super::scene::{Reply, Scene, Stage};
 use super::table::{Row, Rule, Table};
 
-const GUEST: (&str, &str) = ("gus", "gus@example.net");
+pub(super) const GUEST: (&str, &str) = ("gus", "gus@example.net");
 const NON_MEMBER: (&str, &str) = ("nina", "nina@example.com");
 
 struct Outsider<'a> {
@@ -39,7 +39,6 @@ impl<'a> Outsider<'a> {
     fn closed_scene(&self) -> Scene<'a> {
         let mut scene = self.stage.scene(0);
         scene.set("name", "Okapi");
-        scene.set("outsider", self.email);
         // Its request would end the scene for all later rows.
         scene.set("trashed_share", "");
         scene.expand("{surroundings}");
@@ -51,12 +50,9 @@ impl<'a> Outsider<'a> {
     fn granted_scene(&self) -> Scene<'a> {
         let mut scene = self.closed_scene();
         scene.is_lenient = false;
-        scene.expand("{folder_grant}");
         // Its legal hold would keep the outsider from deleting anything.
         scene.set("export", "none");
-        scene.set("name", "Shared%20with%20me");
-        (scene.caller, scene.is_lenient) = (self.name, true);
-        scene.suffix = scene.expand("{suffix}").replace(' ', "%20");
+        grant_folder(&mut scene, (self.name, self.email));
         scene
     }
 
@@ -230,6 +226,15 @@ impl<'a> Outsider<'a> {
     }
 }
 
+/// Shares the scene's folder with an outsider, who becomes the caller.
+pub(super) fn grant_folder(scene: &mut Scene<'_>, (name, email): (&'static str, &str)) {
+    scene.set("outsider", email);
+    scene.expand("{folder_grant}");
+    scene.set("name", "Shared%20with%20me");
+    (scene.caller, scene.is_lenient) = (name, true);
+    scene.suffix = scene.expand("{suffix}").replace(' ', "%20");
+}
+
 fn is_same(one: &Row, other: &Row) -> bool {
     one.method == other.method && one.url == other.url
 }
@@ -239,7 +244,7 @@ pub(super) fn has_word(text: &str, word: &str) -> bool {
 }
 
 /// Returns whether a request leaves an item where later ones do not find it.
-fn displaces(row: &Row) -> bool {
+pub(super) fn displaces(row: &Row) -> bool {
     ["DELETE", "MOVE", "PATCH"].contains(&row.method.as_str())
         || row.sends("/move")
         || row.sends("renamed")
@@ -285,9 +290,8 @@ fn counts(reply: &Reply, varying: &[&str]) -> BTreeMap<String, u64> {
 
 /// Returns a node with the people and the variables of `outsiders.txt`, and that table's rows.
 pub(super) fn start_tenant() -> (Stage, Table) {
-    let (mut stage, mut table) = (Stage::start(), Table::read("outsiders.txt"));
-    assert!(table.variables.keys().all(|name| !stage.table.variables.contains_key(name)));
-    stage.table.variables.append(&mut table.variables);
+    let mut stage = Stage::start();
+    let table = stage.add_table("outsiders.txt");
     stage.add_constants("{tenant_setup}");
     (stage, table)
 }

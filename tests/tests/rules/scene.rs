@@ -106,6 +106,14 @@ impl Stage {
         stage
     }
 
+    /// Reads another table, and makes its variables available to all scenes.
+    pub(super) fn add_table(&mut self, file: &'static str) -> Table {
+        let mut table = Table::read(file);
+        assert!(table.variables.keys().all(|name| !self.table.variables.contains_key(name)));
+        self.table.variables.append(&mut table.variables);
+        table
+    }
+
     /// Sets variables once for all scenes.
     pub(super) fn add_constants(&mut self, names: &str) {
         let mut scene = self.scene(0);

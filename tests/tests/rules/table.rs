@@ -1,4 +1,4 @@
-//! Reads `surfaces.txt`, `outsiders.txt` and `narrowed.txt`, which describe their own formats.
+//! Reads the tables in this folder, which describe their own formats.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,11 +13,13 @@ pub(super) enum Rule {
     Units,
     Holds,
     Audit,
+    Recovery,
+    History,
 }
 
 const KINDS: &str = "lists previews reads changes stores destroys \
     names contents blocked people addresses varies value works open users directory closed \
-    overview differs inside leaves outside";
+    overview differs inside leaves outside removes marker reveals revives tries";
 const ATTRIBUTES: &str =
     "as audit body degrades except field file header job needs request route shows take";
 
@@ -81,7 +83,7 @@ impl Row {
 
     pub(super) fn is_subject_to(&self, rule: Rule) -> bool {
         let applies = match rule {
-            Rule::Hidden => true,
+            Rule::Hidden | Rule::Recovery | Rule::History => true,
             Rule::Scopes | Rule::Units => self.one("as") != "visitor",
             Rule::Quotas => self.kind == "stores",
             Rule::Egress => self.kind == "reads",

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 
 use tests::{PATIENCE, wait};
 
-use super::{HOLDER, SURROUNDINGS, Trial, call, request, rooted, start, takes_token};
+use super::{HOLDER, SURROUNDINGS, Trial, call, narrow, request, rooted, start, takes_token};
 use crate::rules::outsiders::{has_word, wait_for_index};
 use crate::rules::scene::{Scene, Stage};
 use crate::rules::table::Row;
@@ -87,7 +87,7 @@ fn feeds_show_only_the_folder_and_end_with_the_token() {
     let password = ("POST", "users/me/app-passwords");
     let source = call(&mut scene, "bob", password, r#"{"name": "Source"}"#);
     let secret = source["secret"].as_str().expect("a secret");
-    let token = trial.narrow(&mut scene, secret, "resource=urn:scaidrive:{folder}");
+    let token = narrow(&stage, &mut scene, secret, "resource=urn:scaidrive:{folder}");
     (scene.caller, scene.is_lenient) = (HOLDER, true);
     let mut streams = follow(&stage, &token, &scene.expand("{share}"));
     scene.expand("{latest}");
@@ -125,7 +125,7 @@ fn feeds_show_only_the_folder_and_end_with_the_token() {
     let end = call(&mut scene, "bob", ("GET", "sync/changes?cursor=latest"), "");
     let url = format!("sync/changes?wait=60&cursor={}", end["cursor"].as_str().expect("a cursor"));
     let limit = "resource=urn:scaidrive:{folder}&expires_in=1";
-    let token = trial.narrow(&mut scene, stage.token("bob"), limit);
+    let token = narrow(&stage, &mut scene, stage.token("bob"), limit);
     let mut poll = open(&stage, &token, &url, "connection: close");
     let me = request(HOLDER, ("GET", "users/me"), &[]);
     wait("the token expires", || scene.send(&me, "narrowed").status == 401);
