@@ -44,7 +44,7 @@ pub struct VersionText {
 #[derive(Debug, Clone)]
 pub struct ItemHit {
     pub found: Visible,
-    /// That of the excerpts, or else the current one. `None` for a folder or a deleted version.
+    /// The current version, which the excerpts are from. `None` for a folder.
     pub version: Option<SourceVersion>,
     pub score: f32,
     pub highlight: Option<Highlight>,
@@ -68,7 +68,7 @@ pub struct ItemHits {
 #[derive(Debug, Clone)]
 pub struct PassageHit {
     pub found: Visible,
-    /// `None` if the version has been deleted.
+    /// The current version, which the text is from.
     pub version: Option<SourceVersion>,
     pub text: String,
     /// The byte offset in the file's extracted text.

@@ -16,7 +16,8 @@ async fn rendered_previews_follow_the_rules_of_their_link() {
     let files = [
         ("d/a.csv", &*table),
         ("d/a.eml", &message),
-        ("d/a.rtf", r"{\rtf1 Annual plan}"),
+        ("d/a.rtf", r"{\rtf1 Annual {\v secret }plan}"),
+        ("d/a.numbers", "Costs"),
         ("d/cards.csv", "card,4111 1111 1111 1111"),
         ("d/broken.docx", "PK\x03\x04"),
         ("d/scan.tif", &tiff()),
@@ -26,6 +27,7 @@ async fn rendered_previews_follow_the_rules_of_their_link() {
     viewer.get("?file=a.csv&sheet=9").await.shows(200, "<td>name</td><td>sum</td>");
     viewer.get("?file=a.eml").await.shows(200, "<h2>&quot;'&gt;&lt;img");
     viewer.get("?file=a.rtf").await.shows(200, "<p>Annual plan</p>");
+    viewer.get("?file=a.numbers").await.shows(200, "This file has no preview");
     viewer.get("/content?path=a.rtf").await.shows(403, "allows no downloads");
     viewer.get("?file=scan.tif").await.shows(200, "Page 1 of 1");
     assert_eq!(header(&viewer.get(PAGE).await.headers, "content-type"), "image/jpeg");

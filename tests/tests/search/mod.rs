@@ -11,6 +11,7 @@ pub(crate) mod provider;
 mod queries;
 mod recovery;
 mod refused_passages;
+mod renamed;
 mod scans;
 mod text;
 mod upgrade;

@@ -9,7 +9,7 @@ use tests::Ran;
 
 use super::{ADMIN, User, each, pause, search_node};
 
-fn workbook() -> Vec<u8> {
+pub(super) fn workbook() -> Vec<u8> {
     const TYPES: &str = "http://schemas.openxmlformats.org/officeDocument/2006/relationships";
     let cells = [("00000", 1067.0), ("[h]:mm", 1.5625), ("DD.MM.YYYY", 46450.0), ("0.00", 1234.5)];
     let (mut codes, mut styles, mut row) = (String::new(), String::new(), String::new());

@@ -100,6 +100,8 @@ async fn tesseract_on_one_node_reads_earlier_scans_for_all() {
         assert_eq!(link_status(&admin, &share, file).await, 403);
         let after = admin.get(&format!("/files/{file}/text")).await;
         assert!(after["status"] == "complete" && after.to_string().contains("harvest"), "{after}");
+        admin.ok("PATCH", &format!("/files/{file}"), Some(json!({ "name": file }))).await;
+        assert_eq!(link_status(&admin, &share, file).await, 403, "after a rename");
     }
 }
 

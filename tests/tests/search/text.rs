@@ -64,20 +64,22 @@ async fn text_is_returned_by_page_and_version_with_what_it_lacks() {
     assert!(printed.output == long, "the command printed {} bytes", printed.output.len());
 }
 
-/// Checks that each text, "edition N", is labelled with version N. Returns how many there are.
+/// Checks that each text, "edition N", is the current version N. Returns how many there are.
 fn check_versions(results: &Value, field: &str, ids: &[String]) -> usize {
     let results = results.as_array().expect("a list");
     for result in results {
         let edition = text(&result[field]).replace(|it: char| !it.is_ascii_digit(), "");
         let edition: usize = edition.parse().expect("a number");
+        assert_eq!(edition, ids.len(), "{result}");
         assert_eq!(result["version_number"], edition, "{result}");
         assert_eq!(result["version_id"], ids[edition - 1], "{result}");
     }
     results.len()
 }
 
+/// P11: the attributes and permissions of a file never apply to a text that it has replaced.
 #[tokio::test]
-async fn a_passage_names_its_own_version_while_the_index_lags() {
+async fn no_search_returns_replaced_text_while_the_index_lags() {
     let (home, provider) = (tempfile::tempdir().expect("a temporary folder"), Provider::start());
     let server = search_node(home.path(), 1).ready();
     let admin = User::at(&server, ADMIN);
@@ -92,11 +94,14 @@ async fn a_passage_names_its_own_version_while_the_index_lags() {
             admin.indexed().await;
         } else {
             replace(&admin, &file, format!("edition {edition}").into_bytes()).await;
+            let former = format!("%22edition {}%22", edition - 1);
+            assert_eq!(admin.find(&former).await, [""; 0]);
         }
         let mut ids = each(&admin.get(&format!("/files/{file}/versions")).await["versions"], "id");
         ids.reverse();
         for (route, list, field) in [
             ("/search", "results", "highlight"),
+            ("/search/hybrid", "results", "highlight"),
             ("/search/context", "context", "text"),
             ("/search/semantic", "semantic_results", "chunk_content"),
         ] {

@@ -5,8 +5,9 @@ use api_ops::OpenContent;
 use api_ops::links::Visit;
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::table::item::ItemId;
-use api_ops::meta::table::link::Action;
+use api_ops::meta::table::link::{Action, LinkKind};
 use api_search::SearchError;
+use api_search::preview::PreviewKind;
 use api_types::v1::renditions::Rendition;
 use axum::response::Response;
 use http::Method;
@@ -46,6 +47,13 @@ pub async fn rendition(
     path: &str,
 ) -> Result<Option<Rendition>, ApiError> {
     let (visit, open) = Box::pin(open(state, visitor, key, path)).await?;
+    // The parsers of these formats cannot tell hidden cells and deleted text from the rest.
+    let kind = PreviewKind::of(&open.numbered.file_name);
+    if visit.state.link.kind == LinkKind::View
+        && matches!(kind, Some((_, "numbers" | "pages" | "one")))
+    {
+        return Ok(None);
+    }
     let rendition = match state.search.preview(&open, CONVERSION_WAIT).await {
         Ok(preview) => rendition::rendition(preview),
         Err(SearchError::Op(error)) => return Err(visitor_error(state, error)),

@@ -132,12 +132,21 @@ impl FileContent {
         &self,
         tables: &dyn Reader,
     ) -> Result<Vec<DerivedResult>, TableError> {
+        self.results(tables, &self.ocr_kind_prefix())
+    }
+
+    /// Returns the complete results whose kind starts with `prefix`, newest first.
+    pub(crate) fn results(
+        &self,
+        tables: &dyn Reader,
+        prefix: &str,
+    ) -> Result<Vec<DerivedResult>, TableError> {
         let Ok(source) = &self.source else { return Ok(Vec::new()) };
         let mut rows = Vec::new();
         for ((.., kind), row) in
             table::all::<DerivedResults>(tables, &(self.tenant, source_id(source)))?
         {
-            if row.status == DerivedStatus::Complete && kind.starts_with(&self.ocr_kind_prefix()) {
+            if row.status == DerivedStatus::Complete && kind.starts_with(prefix) {
                 // This leaves out a result that has lost a chunk. Only failures depend on the time.
                 let target = DerivedTarget { source: source.clone(), kind };
                 rows.extend(derived::result(tables, self.tenant, &target, Timestamp::default())?);
@@ -158,9 +167,14 @@ impl FileContent {
 }
 
 /// Returns whether this or an earlier release gives that stamp to a version in this format.
-pub(crate) fn is_stamp_of(version: VersionId, format: Format, indexed: u64) -> bool {
+fn is_stamp_of(version: VersionId, format: Format, indexed: u64) -> bool {
     let has = |text_version: u32| indexed == stamp(&(version, format, text_version, TERMS_VERSION));
     (2..=VERSION).any(has) || indexed == stamp(&(version, format, 1_u32))
+}
+
+/// The same for any format, because a rename may have changed it.
+pub(crate) fn is_stamp_of_version(version: VersionId, indexed: u64) -> bool {
+    Format::ALL.into_iter().any(|format| is_stamp_of(version, format, indexed))
 }
 
 fn is_sidecar(name: &str) -> bool {
@@ -260,7 +274,7 @@ impl Contents {
     }
 
     /// Returns a file's text from its stored result, or else extracts it without storing it.
-    async fn text_without_ocr(
+    pub(crate) async fn text_without_ocr(
         &self,
         content: &FileContent,
     ) -> Result<Outcome<Document>, SearchError> {

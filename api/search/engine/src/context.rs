@@ -13,6 +13,7 @@ use api_search_index::{Hit, Matches, TextMatch};
 use crate::engine::Engine;
 use crate::query::{QueryVector, Scope, again};
 use crate::shorten::shorten;
+use crate::text_version::current_version;
 
 /// The tokens of a typical passage. The budget divided by it gives the number of candidates.
 const PASSAGE_TOKENS: usize = 100;
@@ -90,7 +91,7 @@ impl Scope<'_> {
             matches.highlight(hit.key)?.map_or_else(BTreeSet::new, |it| {
                 it.ranges.iter().map(|range| it.text[range.clone()].to_lowercase()).collect()
             });
-        let (parts, version) = self.indexed_text(hit.key, found)?;
+        let (parts, version) = (self.indexed_text(hit.key, found)?, current_version(found));
         let (mut windows, mut start) = (Vec::new(), 0);
         for part in &parts {
             let mut rest = part.text.as_str();

@@ -57,7 +57,8 @@ impl Scope<'_> {
         let (tenant, keys) = (Arc::clone(&self.tenant), Arc::clone(&self.keys));
         let viewer = &self.viewer.without_override();
         let (engine, tables, conditions) = (self.engine, self.tables, Vec::new());
-        let ordinary = Scope { engine, tables, viewer, tenant, keys, conditions };
+        let superseded = self.superseded.clone();
+        let ordinary = Scope { engine, tables, viewer, tenant, keys, superseded, conditions };
         let unreadable = ordinary.unreadable(query)?;
         if is_partial {
             stats.failed = stats.failed.min(unreadable.total);

@@ -20,6 +20,7 @@ use roaring::RoaringBitmap;
 use crate::engine::Engine;
 use crate::storage::index_tenant;
 use crate::tenant::Tenant;
+use crate::text_version::{current_version, item_hit};
 
 /// The files of each ranking that hybrid search fuses, unless the page lies deeper.
 const FUSION_DEPTH: usize = 100;
@@ -35,6 +36,9 @@ pub(crate) struct Scope<'a> {
     pub(crate) viewer: &'a Viewer,
     pub(crate) tenant: Arc<Tenant>,
     pub(crate) keys: Arc<RoaringBitmap>,
+    /// Files whose indexed text is from another version. No words or vectors match them, so that
+    /// text affects neither results nor totals and suggestions.
+    pub(crate) superseded: RoaringBitmap,
     /// The filter's conditions on attributes, which each result is checked against again.
     pub(crate) conditions: Vec<Condition>,
 }
@@ -87,9 +91,10 @@ impl Engine {
         state.deferral.queried_at = Some(self.shared.contents.ops.world.now());
         self.catch_up(tables, &tenant, &mut state)?;
         let Some(readable) = state.catalog.readable(tables, viewer)? else { return Ok(None) };
+        let superseded = state.superseded.clone();
         let keys = state.downgrade().catalog.narrow(tables, viewer, filter, readable)?;
         let conditions = filter.attributes.clone();
-        Ok(Some(Scope { engine: self, tables, viewer, tenant, keys, conditions }))
+        Ok(Some(Scope { engine: self, tables, viewer, tenant, keys, superseded, conditions }))
     }
 
     pub(crate) async fn keyword(
@@ -215,7 +220,8 @@ pub(crate) fn again(call: &Call) -> Call {
 impl Scope<'_> {
     pub(crate) fn matches(&self, text: &str) -> Result<Matches, SearchError> {
         let tenant = index_tenant(self.tenant.id);
-        Ok(self.engine.keywords.search(tenant, text, &|key| self.keys.contains(key))?)
+        let is_searched = |key| self.keys.contains(key) && !self.superseded.contains(key);
+        Ok(self.engine.keywords.search(tenant, text, &is_searched)?)
     }
 
     /// Returns the best matches. Equal scores are ordered by item id, as on every other node.
@@ -245,7 +251,7 @@ impl Scope<'_> {
         vectors: &[QueryVector],
         limit: usize,
     ) -> Result<Vec<Neighbour>, SearchError> {
-        let (mut remaining, mut found) = ((*self.keys).clone(), Vec::new());
+        let (mut remaining, mut found) = (&*self.keys - &self.superseded, Vec::new());
         for QueryVector { space, vector } in vectors {
             let state = self.tenant.state.blocking_read();
             let Some(collection) = state.vectors.collections.get(space) else { continue };
@@ -278,20 +284,15 @@ impl Scope<'_> {
         let (mut files, mut hits) = (BTreeMap::new(), Vec::new());
         for (neighbour, found) in neighbours.iter().zip(self.visible(&keys)?) {
             let Some(found) = found else { continue };
-            let (text, passages, version): &(String, Vec<Passage>, _) =
-                match files.entry(neighbour.key) {
-                    Entry::Occupied(known) => known.into_mut(),
-                    Entry::Vacant(unknown) => {
-                        let (parts, version) = self.indexed_text(neighbour.key, &found)?;
-                        let record = neighbour.index.record(neighbour.key).unwrap_or_default();
-                        let text = parts.into_iter().map(|part| part.text).collect();
-                        unknown.insert((
-                            text,
-                            postcard::from_bytes(&record).unwrap_or_default(),
-                            version,
-                        ))
-                    }
-                };
+            let (text, passages): &(String, Vec<Passage>) = match files.entry(neighbour.key) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(unknown) => {
+                    let parts = self.indexed_text(neighbour.key, &found)?;
+                    let record = neighbour.index.record(neighbour.key).unwrap_or_default();
+                    let text = parts.into_iter().map(|part| part.text).collect();
+                    unknown.insert((text, postcard::from_bytes(&record).unwrap_or_default()))
+                }
+            };
             // Either is missing if the file has just changed.
             let Some(passage) = passages.get(neighbour.passage as usize) else { continue };
             // The vectors may be those of an earlier extraction.
@@ -299,8 +300,8 @@ impl Scope<'_> {
                 text.floor_char_boundary(passage.start)..text.floor_char_boundary(passage.end);
             let Some(text) = text.get(range).filter(|it| !it.is_empty()) else { continue };
             hits.push(PassageHit {
+                version: current_version(&found),
                 found,
-                version: *version,
                 text: text.to_owned(),
                 start: passage.start,
                 index: neighbour.passage,
@@ -347,7 +348,8 @@ impl Scope<'_> {
         let (mut best, mut seen) = (nearest.unwrap_or_default(), BTreeSet::new());
         best.retain(|neighbour| seen.insert(neighbour.key));
         best.truncate(FUSION_DEPTH);
-        let total = matches.total() + best.iter().filter(|it| !matches.contains(it.key)).count();
+        let mut total =
+            matches.total() + best.iter().filter(|it| !matches.contains(it.key)).count();
         let ranked = if best.is_empty() {
             self.top(&matches, end)
         } else {
@@ -365,7 +367,10 @@ impl Scope<'_> {
         for (hit, found) in page.into_iter().zip(self.visible(&keys)?) {
             let Some(found) = found else { continue };
             let passage = passages.remove(&found.id);
-            hits.push(self.item_hit(&matches, hit, found, passage)?);
+            match item_hit(&matches, hit, found, passage)? {
+                Some(hit) => hits.push(hit),
+                None => total -= 1,
+            }
         }
         let suggestion = matches.suggestion::<SearchError>(|key| {
             Ok(self.visible(&[key])?.pop().flatten().map(|it| it.item.name.as_str().to_owned()))

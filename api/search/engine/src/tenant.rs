@@ -17,7 +17,7 @@ use roaring::RoaringBitmap;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, RwLock};
 
-use crate::content::stamp;
+use crate::content::{is_stamp_of_version, stamp};
 use crate::failures::Failures;
 use crate::ocr::Ocr;
 use crate::pacing::CatalogDeferral;
@@ -67,6 +67,12 @@ fn is_current(entry: Option<Entry>, indexed: Option<Indexed>) -> bool {
         }
         _ => false,
     }
+}
+
+/// Returns whether a stamp of content belongs to another version than a file's entry.
+fn is_other_version(entry: Option<Entry>, content: u64) -> bool {
+    let file = entry.and_then(|entry| entry.file);
+    file.is_some_and(|file| !is_stamp_of_version(file.version, content))
 }
 
 /// Changes with an item's name and version.
@@ -125,6 +131,8 @@ pub(crate) struct TenantState {
     pub(crate) reread: RoaringBitmap,
     /// The keys whose committed records differ from the catalog.
     pub(crate) pending: RoaringBitmap,
+    /// The files whose committed text may be from another version than the catalog's.
+    pub(crate) superseded: RoaringBitmap,
     /// For a key that is pending here or in `vectors`: the number in the tenant's feed of the
     /// change that made it so. A key that was found at startup has none.
     pub(crate) pending_since: PagedMap<Key, u64>,
@@ -165,6 +173,7 @@ impl Tenant {
             visited_scans: RoaringBitmap::new(),
             reread: RoaringBitmap::new(),
             pending: RoaringBitmap::new(),
+            superseded: RoaringBitmap::new(),
             pending_since: PagedMap::new(cache),
             retried: RoaringBitmap::new(),
             stalled: RoaringBitmap::new(),
@@ -217,6 +226,10 @@ impl TenantState {
         self.reread.extend(details.is_reread.then_some(key));
         let digest = digest.unwrap_or_default();
         let indexed = self.indexed.get(key).unwrap_or_default();
+        // A lane may be ahead of the catalog, and the former text stays until the next commit.
+        if indexed.digest.is_some() && is_other_version(self.catalog.entries().get(key), content) {
+            self.superseded.insert(key);
+        }
         if indexed.digest != digest && !details.is_reread {
             for collection in self.vectors.collections.values_mut() {
                 collection.ready.remove(key);
@@ -251,6 +264,16 @@ impl TenantState {
         keys.iter().filter(|key| !is_current(entry(*key), indexed(*key))).collect()
     }
 
+    /// Returns the keys that have the text of another version than the catalog's.
+    fn find_superseded(&self, keys: &RoaringBitmap) -> RoaringBitmap {
+        let (mut entry, mut indexed) = (self.catalog.entries().cursor(), self.indexed.cursor());
+        let is_superseded = |key: &Key| {
+            let text = indexed(*key).filter(|it| it.digest.is_some());
+            text.is_some_and(|text| is_other_version(entry(*key), text.content))
+        };
+        keys.iter().filter(is_superseded).collect()
+    }
+
     /// Brings the catalog up to this snapshot and queues what changed. Returns how many items did.
     pub(crate) fn catch_up(
         &mut self,
@@ -264,6 +287,7 @@ impl TenantState {
             let keys: RoaringBitmap = self.indexed.range(0, Key::MAX).map(|(key, _)| key).collect();
             self.backlog = self.outdated(&(keys | changes.items));
             self.pending |= &self.backlog;
+            self.superseded = self.find_superseded(&self.backlog);
             return Ok(self.backlog.len());
         }
         for &(key, sequence) in &changes.sequences {
@@ -271,6 +295,8 @@ impl TenantState {
                 self.pending_since.insert(key, sequence);
             }
         }
+        let superseded = self.find_superseded(&changes.items);
+        self.superseded |= superseded;
         self.pending |= &changes.items;
         self.queue |= &changes.items;
         // A policy may select by share or path.
@@ -305,6 +331,7 @@ impl TenantState {
     pub(crate) fn settle(&mut self) {
         let written = std::mem::take(&mut self.written);
         let outdated = self.outdated(&written);
+        self.superseded = (&self.superseded - &written) | self.find_superseded(&outdated);
         let current = written - &outdated;
         self.pending -= &current;
         self.pending |= &outdated;

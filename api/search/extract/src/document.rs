@@ -20,17 +20,39 @@ const NESTED_FILES_MAX: usize = 10_000;
 /// The most bytes that one file decompresses to, at all levels together.
 pub(crate) const EXPANDED_BYTES_MAX: u64 = 2 << 30;
 
+/// How much of a file's text is read.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Coverage {
+    /// For previews: no hidden content, tracked deletions, comments, speaker notes or embedded
+    /// objects. A workbook gives no text, because its preview has a reader of its own.
+    Shown,
+    /// For search: everything except tracked deletions and Word's hidden text.
+    #[default]
+    Indexed,
+    /// For content rules.
+    All,
+}
+
 /// Collects a [`Document`]. Text beyond the limit is dropped.
 #[derive(Default)]
 pub(crate) struct DocumentBuilder {
     document: Document,
     pub(crate) ocr: Recogniser,
+    pub(crate) coverage: Coverage,
     depth: u32,
     nested_files: usize,
     expanded_bytes: u64,
 }
 
 impl DocumentBuilder {
+    pub(crate) fn covering(coverage: Coverage) -> Self {
+        Self { coverage, ..Self::default() }
+    }
+
+    pub(crate) fn is_preview(&self) -> bool {
+        self.coverage == Coverage::Shown
+    }
+
     pub(crate) fn is_full(&self) -> bool {
         self.document.is_truncated
     }

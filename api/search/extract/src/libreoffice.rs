@@ -10,8 +10,11 @@ use std::time::Duration;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_encode};
 
 use crate::error::{ExtractError, unavailable};
+use crate::format::{DOCUMENT_BYTES_MAX, Format};
 use crate::parse::COMPOUND_FILE;
+use crate::parse::hidden::PrintRisk;
 use crate::pool::Extractor;
+use crate::protocol::{Output, Task};
 use crate::sandbox;
 use crate::scratch::{ScratchDirectory, check_space};
 
@@ -21,6 +24,10 @@ const PDF_BYTES_MAX: u64 = 64 << 20;
 const EXIT_RESTART: i32 = 81;
 /// LibreOffice would show any other bytes as text.
 const SIGNATURES: [&[u8]; 4] = [b"PK\x03\x04", COMPOUND_FILE, b"{\\rt", b"<"];
+const FLAT_COPY: &str = "flat/document.fodt";
+/// The start of the setting in a flat OpenDocument text that shows tracked changes.
+const SHOW_CHANGES: &str =
+    r#"<config:config-item config:name="ShowRedlineChanges" config:type="boolean">"#;
 const URL_ESCAPES: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.');
 
 /// An installation of LibreOffice.
@@ -67,7 +74,8 @@ impl LibreOffice {
         self.installation.join("program/soffice.bin")
     }
 
-    /// Returns a document as a PDF. Dropping the future ends the conversion.
+    /// Returns a document as a PDF, without its tracked deletions. Dropping the future ends the
+    /// conversion.
     ///
     /// # Errors
     /// If the file cannot be converted within the limits. The error is transient if LibreOffice
@@ -83,17 +91,40 @@ impl LibreOffice {
         if !SIGNATURES.iter().any(|signature| start.starts_with(signature)) {
             return Err(ExtractError::Unsupported);
         }
+        let risk = extractor.run_interactive(Format::Office, Task::PrintRisk, content.clone());
+        let has_deletions = match risk.await? {
+            Output::PrintRisk(PrintRisk::None) => false,
+            Output::PrintRisk(PrintRisk::Deletions) => true,
+            _ => return Err(ExtractError::Limit("its pages would show hidden text".to_owned())),
+        };
         let scratch = self.scratch.clone();
         let prepared =
             tokio::task::spawn_blocking(move || prepare(&scratch, extension, &content)).await;
         let directory = prepared.map_err(unavailable)?.map_err(unavailable)?;
-        let run = || self.run(extractor, directory.path(), extension);
+        let run = |input: String, format| self.run(extractor, directory.path(), input, format);
         let runs = async {
-            let status = run().await?;
+            // Only a setting in the document itself keeps deletions off the pages.
+            let first = || {
+                run(
+                    format!("document.{extension}"),
+                    if has_deletions { "fodt\n--outdir\nflat" } else { "pdf" },
+                )
+            };
+            let mut status = first().await?;
             if status.signal() == Some(libc::SIGABRT) {
                 return Err(io::Error::other("it aborted while it set up its profile"));
             }
-            if status.code() == Some(EXIT_RESTART) { run().await } else { Ok(status) }
+            if status.code() == Some(EXIT_RESTART) {
+                status = first().await?;
+            }
+            let path = directory.path().to_owned();
+            if has_deletions
+                && status.success()
+                && tokio::task::spawn_blocking(move || hide_changes(&path)).await??
+            {
+                status = run(FLAT_COPY.to_owned(), "pdf").await?;
+            }
+            Ok(status)
         };
         let status = tokio::time::timeout(self.timeout, Box::pin(runs)).await;
         let status = status.map_err(|_| ExtractError::Timeout)?.map_err(unavailable)?;
@@ -105,12 +136,13 @@ impl LibreOffice {
         &self,
         extractor: &Extractor,
         directory: &Path,
-        extension: &str,
+        input: String,
+        format: &str,
     ) -> io::Result<ExitStatus> {
         let url = percent_encode(directory.as_os_str().as_encoded_bytes(), URL_ESCAPES);
         let command = format!(
             "{}\n-env:UserInstallation=file://{url}/profile\n--headless\n--norestore\n\
-             --nolockcheck\n--convert-to\npdf\ndocument.{extension}",
+             --nolockcheck\n--convert-to\n{format}\n{input}",
             self.program().display()
         );
         sandbox::run(extractor, directory, &self.installation, command).await
@@ -126,6 +158,25 @@ fn prepare(scratch: &Path, extension: &str, content: &[u8]) -> io::Result<Scratc
     fs::write(profile.join("registrymodifications.xcu"), include_str!("libreoffice.xcu"))?;
     fs::write(directory.path().join(format!("document.{extension}")), content)?;
     Ok(directory)
+}
+
+/// Turns off the display of tracked changes in the flat copy. Returns `false` if LibreOffice has
+/// not written a usable one, which leaves the document without a PDF.
+#[expect(clippy::disallowed_methods, reason = "conversions exist only outside the simulator")]
+fn hide_changes(directory: &Path) -> io::Result<bool> {
+    let path = directory.join(FLAT_COPY);
+    if !fs::metadata(&path).is_ok_and(|it| it.len() <= DOCUMENT_BYTES_MAX) {
+        return Ok(false);
+    }
+    let Ok(mut text) = String::from_utf8(fs::read(&path)?) else { return Ok(false) };
+    let Some(value) = text.find(SHOW_CHANGES).map(|at| at + SHOW_CHANGES.len()) else {
+        return Ok(false);
+    };
+    if text[value..].starts_with("true") {
+        text.replace_range(value..value + "true".len(), "false");
+        fs::write(path, text)?;
+    }
+    Ok(true)
 }
 
 #[expect(clippy::disallowed_methods, reason = "conversions exist only outside the simulator")]

@@ -102,6 +102,21 @@ impl Extractor {
         }
     }
 
+    /// Returns the text of a file, including hidden text and tracked deletions.
+    ///
+    /// # Errors
+    /// If the file cannot be read within the limits.
+    pub async fn extract_all(
+        &self,
+        format: Format,
+        content: Vec<u8>,
+    ) -> Result<Document, ExtractError> {
+        match Box::pin(self.text.run(format, Task::AllText, content)).await? {
+            Output::Text(document) if document.is_valid() => Ok(document),
+            _ => Err(ExtractError::Crashed),
+        }
+    }
+
     /// Returns the text of a file, including what Tesseract reads on its scanned pages.
     ///
     /// # Errors

@@ -14,6 +14,7 @@ use crate::document::Document;
 use crate::error::ExtractError;
 use crate::format::Format;
 use crate::ocr::OcrOptions;
+use crate::parse::hidden::PrintRisk;
 use crate::thumbnail::Thumbnail;
 
 /// Distinguishes a worker that could not start from one that crashed on a file.
@@ -39,6 +40,9 @@ pub(crate) enum Task {
     /// The text, including that of scanned pages.
     Recognise(OcrOptions),
     Preview(PreviewKind),
+    /// The text, including hidden text and tracked deletions.
+    AllText,
+    PrintRisk,
     /// The thumbnail of a picture that a decoder has rotated, whatever its EXIF data still says.
     UprightThumbnail {
         size: u32,
@@ -50,6 +54,7 @@ pub(crate) enum Output {
     Text(Document),
     Thumbnail(Thumbnail),
     Preview(Preview),
+    PrintRisk(PrintRisk),
 }
 
 pub(crate) type Response = Result<Output, ExtractError>;

@@ -7,8 +7,9 @@ use std::sync::mpsc;
 use image::metadata::Orientation;
 use rustix::process::{Resource, Rlimit, setpriority_process, setrlimit};
 
+use crate::document::Coverage;
 use crate::error::ExtractError;
-use crate::parse::{extract_unconfined, scan};
+use crate::parse::{extract_covering, extract_unconfined, hidden, scan};
 use crate::protocol::{GREETING, Output, Request, Response, Task, frame_header};
 use crate::rlimits::{cpu_seconds_used, limit};
 use crate::thumbnail;
@@ -66,8 +67,11 @@ fn respond(response: &Response) -> io::Result<()> {
 fn serve(request: Request, content: &[u8]) -> Response {
     let Request { format, task, cpu_seconds, memory_bytes } = request;
     // On Linux this applies to the calling thread and the threads that it starts.
-    let nice =
-        if matches!(task, Task::Text | Task::Recognise(_)) { NICE_TEXT } else { NICE_THUMBNAIL };
+    let nice = if matches!(task, Task::Text | Task::AllText | Task::Recognise(_)) {
+        NICE_TEXT
+    } else {
+        NICE_THUMBNAIL
+    };
     let _ = setpriority_process(None, nice);
     limit(Resource::Data, memory_bytes);
     if let Some(used) = cpu_seconds_used() {
@@ -75,6 +79,8 @@ fn serve(request: Request, content: &[u8]) -> Response {
     }
     let work = || match task {
         Task::Text => extract_unconfined(format, content).map(Output::Text),
+        Task::AllText => extract_covering(format, content, Coverage::All).map(Output::Text),
+        Task::PrintRisk => hidden::print_risk(content).map(Output::PrintRisk),
         Task::Recognise(options) => scan::recognise(format, content, options).map(Output::Text),
         Task::Preview(kind) => crate::preview::build(format, kind, content).map(Output::Preview),
         Task::UprightThumbnail { size } => {

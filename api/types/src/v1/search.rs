@@ -151,8 +151,7 @@ pub struct SearchResult {
     pub highlight: Option<String>,
     /// The page of the excerpt, from 1, in documents that have pages.
     pub page: Option<u32>,
-    /// The version that the excerpt is from, or the current one if there is no excerpt. It is an
-    /// earlier version while the index lags. Null for a folder, or if the version is deleted.
+    /// The current version, which the excerpt is from. Null for a folder.
     #[serde(default)]
     pub version_id: Option<String>,
     /// The number of that version.
@@ -320,8 +319,7 @@ pub struct SemanticResult {
     pub page: Option<u32>,
     /// The heading, sheet or slide that the passage belongs to.
     pub section: Option<String>,
-    /// The version that the passage is from. It is an earlier version while the index lags. Null if
-    /// the version is deleted.
+    /// The current version, which the passage is from.
     #[serde(default)]
     pub version_id: Option<String>,
     /// The number of that version.
@@ -389,8 +387,7 @@ pub struct ContextPassage {
     pub attributes: Attributes,
     pub page: Option<u32>,
     pub section: Option<String>,
-    /// The version that the passage is from. It is an earlier version while the index lags. Null if
-    /// the version is deleted.
+    /// The current version, which the passage is from.
     #[serde(default)]
     pub version_id: Option<String>,
     /// The number of that version.

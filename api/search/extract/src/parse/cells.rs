@@ -83,7 +83,9 @@ impl CellReader {
         workbook: &xlsx::XlsxDocument,
         sheet: &xlsx::Worksheet,
     ) -> impl Iterator<Item = ShownCell> {
-        sheet.rows.iter().flat_map(|row| &row.cells).map(move |cell| {
+        // The library places a cell without a reference one row too low.
+        let cells = sheet.rows.iter().flat_map(|row| row.cells.iter().map(|it| (row.index, it)));
+        cells.map(move |(row, cell)| {
             let style = cell.style_index.unwrap_or(0) as usize;
             let (text, spellings) = match &cell.value {
                 xlsx::CellValue::Number(value) => self.number(style, *value),
@@ -99,7 +101,7 @@ impl CellReader {
                 }
                 _ => (workbook.format_cell_value(cell), Vec::new()),
             };
-            let (row, column) = (cell.reference.row as usize, cell.reference.col as usize);
+            let (row, column) = (row.saturating_sub(1) as usize, cell.reference.col as usize);
             ShownCell { row, column, text, spellings }
         })
     }

@@ -88,6 +88,9 @@ impl<'a> Compound<'a> {
             let name = ["1table", "0table"].into_iter().find(|name| has(name)).unwrap_or(main);
             let records = self.stream(&storage, name)?.unwrap_or_default();
             microsoft::read_binary(format, self.rooted_at(index), &records, out)?;
+            if out.is_preview() {
+                return Ok(());
+            }
             if let Some(stream) = self.stream(&storage, "worddocument")? {
                 out.push_paragraph(&ruby::doc_paragraphs(&stream));
             }

@@ -2,7 +2,8 @@
 
 use html5gum::{DefaultEmitter, Token, Tokenizer};
 
-use crate::document::DocumentBuilder;
+use super::hidden::html::HiddenElements;
+use crate::document::{Coverage, DocumentBuilder};
 
 /// Elements whose content is not shown.
 const HIDDEN: [&str; 5] = ["script", "style", "template", "iframe", "noframes"];
@@ -21,10 +22,18 @@ pub(crate) fn to_text(html: &str) -> String {
     out.finish().text
 }
 
+/// The same without hidden elements.
+pub(crate) fn shown_text(html: &str) -> String {
+    let mut out = DocumentBuilder::covering(Coverage::Shown);
+    read(html, &mut out);
+    out.finish().text
+}
+
 pub(crate) fn read(html: &str, out: &mut DocumentBuilder) {
     let mut emitter = DefaultEmitter::<()>::default();
     // In XHTML, `<script/>` and `<title/>` are empty. HTML rules would hide all text behind them.
     emitter.naively_switch_states(!html.trim_start().starts_with("<?xml"));
+    let mut hidden = out.is_preview().then(HiddenElements::default);
     let mut reader =
         HtmlReader { out, hidden: None, heading: None, is_reading: false, readings: String::new() };
     for token in Tokenizer::new_with_emitter(html, emitter).flatten() {
@@ -36,14 +45,29 @@ pub(crate) fn read(html: &str, out: &mut DocumentBuilder) {
                     let found = tag.attributes.iter().find(|(key, _)| key.as_slice() == wanted);
                     found.map(|(_, value)| String::from_utf8_lossy(&value.value))
                 };
+                let attribute = |name: &str| get(name.as_bytes()).map(String::from);
+                if hidden.as_mut().is_some_and(|it| it.start(&name, tag.self_closing, &attribute)) {
+                    continue;
+                }
                 let is_field = name == "input"
                     && !UNSHOWN_INPUTS.contains(&&*get(b"type").unwrap_or_default().to_lowercase());
                 for text in get(b"alt").into_iter().chain(get(b"value").filter(|_| is_field)) {
                     reader.text(&format!(" {text} "));
                 }
             }
-            Token::EndTag(tag) => reader.end(&String::from_utf8_lossy(&tag.name)),
-            Token::String(text) => reader.text(&String::from_utf8_lossy(&text.value)),
+            Token::EndTag(tag) => {
+                let name = String::from_utf8_lossy(&tag.name);
+                if let Some(hidden) = &mut hidden {
+                    hidden.end(&name);
+                }
+                reader.end(&name);
+            }
+            Token::String(text) => {
+                let text = String::from_utf8_lossy(&text.value);
+                if hidden.as_mut().is_none_or(|hidden| hidden.shows_text(&text)) {
+                    reader.text(&text);
+                }
+            }
             _ => {}
         }
         if reader.out.is_full() {

@@ -7,6 +7,7 @@ use std::io::Cursor;
 
 use office_oxide::doc::DocError;
 use office_oxide::ir::{Element, Section};
+use office_oxide::options::ParseOptions;
 use office_oxide::ppt::PptError;
 use office_oxide::xls::{XlsDocument, XlsError};
 use office_oxide::xlsx::XlsxDocument;
@@ -14,10 +15,11 @@ use office_oxide::{DocumentFormat, DocumentIR, OfficeError};
 
 use super::archive::Archive;
 use super::cells::{CellReader, Spellings};
+use super::hidden::elements::shown_slide;
 use super::office_parts::{Part, PartReader, listed, related};
 use super::supplement::Supplement;
 use super::{office_records, xps};
-use crate::document::DocumentBuilder;
+use crate::document::{Coverage, DocumentBuilder};
 use crate::error::ExtractError;
 
 const FOLDERS: [(&str, DocumentFormat); 3] = [
@@ -49,7 +51,17 @@ pub(super) fn read_package(
         Some(main) => units = listed(archive, &main.name).unwrap_or_default(),
         None => out.skip(incomplete()),
     }
-    let document = open(format, archive.edited(edits)?)?;
+    if out.is_preview() && format == DocumentFormat::Pptx {
+        for (_, slide) in &units {
+            let shown = archive.required_text(&slide.name).and_then(|xml| shown_slide(&xml));
+            edits.push((slide.name.clone(), shown.ok()));
+        }
+    }
+    let document = open(format, archive.edited(edits)?, out.coverage)?;
+    if out.is_preview() {
+        read_shown(&document, out);
+        return Ok(());
+    }
     let mut parts = PartReader::new(archive, out);
     let mut spellings = Spellings::default();
     // The generic representation needs far more memory for a large workbook.
@@ -113,7 +125,11 @@ pub(super) fn read_binary(
     records: &[u8],
     out: &mut DocumentBuilder,
 ) -> Result<(), ExtractError> {
-    let document = open(format, content)?;
+    let document = open(format, content, out.coverage)?;
+    if out.is_preview() {
+        read_shown(&document, out);
+        return Ok(());
+    }
     let mut supplement = Supplement::new(out);
     let mut spellings = Spellings::default();
     if let Some(workbook) = document.as_xls() {
@@ -162,8 +178,16 @@ fn read_xls(
     }
 }
 
-fn open(format: DocumentFormat, content: Vec<u8>) -> Result<office_oxide::Document, ExtractError> {
-    office_oxide::Document::from_reader(Cursor::new(content), format).map_err(|error| match error {
+fn open(
+    format: DocumentFormat,
+    content: Vec<u8>,
+    coverage: Coverage,
+) -> Result<office_oxide::Document, ExtractError> {
+    let mut options = ParseOptions::default();
+    options.include_hidden_text = coverage == Coverage::All;
+    options.include_deleted_text = coverage == Coverage::All;
+    let opened = office_oxide::Document::from_reader_with(Cursor::new(content), format, &options);
+    opened.map_err(|error| match error {
         OfficeError::Doc(DocError::Encrypted)
         | OfficeError::Xls(XlsError::Encrypted)
         | OfficeError::Ppt(PptError::Encrypted) => ExtractError::Encrypted,
@@ -204,6 +228,19 @@ fn read_sheets(
     }
 }
 
+/// Reads only through the library, because the second pass cannot tell what a style hides.
+fn read_shown(document: &office_oxide::Document, out: &mut DocumentBuilder) {
+    if document.as_xlsx().is_none() && document.as_xls().is_none() {
+        read_sections(document, out, |_, _| {});
+    }
+}
+
+/// The library returns comments as endnotes. Those of Word are labelled.
+fn is_comment(element: &Element, is_word: bool) -> bool {
+    let Element::Endnote(note) = element else { return false };
+    !is_word || note.marker.as_ref().is_some_and(|it| it.to_lowercase().starts_with("comment"))
+}
+
 /// Calls `complete` with the number of each slide, after its text.
 fn read_sections(
     document: &office_oxide::Document,
@@ -214,8 +251,16 @@ fn read_sections(
     if metadata.text_truncated {
         out.skip(incomplete());
     }
-    for (index, section) in sections.into_iter().enumerate() {
-        if matches!(document.format(), DocumentFormat::Docx | DocumentFormat::Doc) {
+    let is_word = matches!(document.format(), DocumentFormat::Docx | DocumentFormat::Doc);
+    for (index, mut section) in sections.into_iter().enumerate() {
+        if out.is_preview() {
+            if section.hidden {
+                continue;
+            }
+            section.speaker_notes = None;
+            section.elements.retain(|element| !is_comment(element, is_word));
+        }
+        if is_word {
             read_chapters(section, out);
             continue;
         }

@@ -5,8 +5,10 @@ mod binary;
 mod bundle;
 pub(crate) mod cells;
 mod compound;
+mod detect;
 pub(crate) mod email;
 mod epub;
+pub(crate) mod hidden;
 pub(crate) mod html;
 mod iwork;
 mod markdown;
@@ -25,17 +27,18 @@ mod supplement;
 pub(crate) mod xml;
 mod xps;
 
-use crate::document::{Document, DocumentBuilder};
+use crate::document::{Coverage, Document, DocumentBuilder};
 use crate::encoding;
 use crate::error::ExtractError;
 use crate::format::Format;
 
 use archive::Archive;
+pub use detect::{DETECTION_BYTES, detect_format};
 pub(crate) use nested::read_nested;
 
 /// The largest file that is read without a worker process.
 const INLINE_BYTES_MAX: usize = 256 << 10;
-const ZIP_FILE: &[u8] = b"PK\x03\x04";
+pub(crate) const ZIP_FILE: &[u8] = b"PK\x03\x04";
 /// The signature of a compound file, the container of the older Microsoft formats.
 pub(crate) const COMPOUND_FILE: &[u8] = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1";
 
@@ -56,7 +59,15 @@ pub fn extract_inline(format: Format, content: &[u8]) -> Option<Document> {
 /// # Errors
 /// If the file cannot be read as its format.
 pub fn extract_unconfined(format: Format, content: &[u8]) -> Result<Document, ExtractError> {
-    let mut out = DocumentBuilder::default();
+    extract_covering(format, content, Coverage::Indexed)
+}
+
+pub(crate) fn extract_covering(
+    format: Format,
+    content: &[u8],
+    coverage: Coverage,
+) -> Result<Document, ExtractError> {
+    let mut out = DocumentBuilder::covering(coverage);
     read(format, content, &mut out)?;
     Ok(out.finish())
 }
@@ -116,8 +127,8 @@ fn read_office(content: &[u8], out: &mut DocumentBuilder) -> Result<(), ExtractE
     if !text.trim_start().starts_with('<') {
         out.push(&text);
     } else if text.contains("<office:document") {
-        open_document::read_xml(&text, out)?;
-    } else {
+        open_document::read_xml(&text, "", out)?;
+    } else if !(out.is_preview() && hidden::cells::is_xml_workbook(&text)) {
         html::read(&text, out);
     }
     Ok(())

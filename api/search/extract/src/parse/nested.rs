@@ -42,7 +42,7 @@ pub(super) fn read_file(
     Ok(())
 }
 
-fn detect(content: &[u8]) -> Option<Format> {
+pub(super) fn detect(content: &[u8]) -> Option<Format> {
     if content.starts_with(b"%PDF-") {
         Some(Format::Pdf)
     } else if content.starts_with(COMPOUND_FILE) || content.starts_with(b"{\\rtf") {

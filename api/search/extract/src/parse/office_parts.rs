@@ -27,7 +27,7 @@ const SKIPPED: [&str; 5] = ["moveFrom", "del", "rPh", "numCache", "numLit"];
 
 #[derive(Clone)]
 pub(super) struct Part {
-    id: String,
+    pub(super) id: String,
     /// The last segment of the relationship's type.
     pub(super) kind: String,
     pub(super) name: String,

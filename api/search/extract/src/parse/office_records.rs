@@ -60,7 +60,7 @@ pub(super) fn xls_texts(stream: &[u8]) -> BTreeMap<String, String> {
         };
         let text = match kind {
             BOUND_SHEET => {
-                starts.extend(data.int(4).zip(data.take(2).and_then(|_| string(&mut data, 1))));
+                starts.extend(xls_sheet(stream, data.0));
                 None
             }
             CHART_DATA | END_OF_FILE => {
@@ -85,6 +85,12 @@ pub(super) fn xls_texts(stream: &[u8]) -> BTreeMap<String, String> {
             texts.entry(sheet.clone()).or_default().push_str(&text);
         }
     }
+}
+
+/// Returns the offset and the name in the record that lists a sheet.
+pub(super) fn xls_sheet(stream: &[u8], record: &[u8]) -> Option<(usize, String)> {
+    let mut data = Fields(record);
+    data.int(4).zip(data.take(2).and_then(|_| xls_string(&mut data, 1, is_unicode(stream))))
 }
 
 /// The number formats of an xls workbook.

@@ -5,9 +5,10 @@ use quick_xml::events::BytesStart;
 use super::archive::{Archive, resolve};
 use super::cells::{Spellings, stored_value};
 use super::compound;
+use super::hidden::elements::shown_open_document;
 use super::supplement::Supplement;
 use super::xml::{self, XmlEvent};
-use crate::document::DocumentBuilder;
+use crate::document::{Coverage, DocumentBuilder};
 use crate::error::ExtractError;
 
 /// Elements whose text is not part of the document: deleted text, images and note numbers.
@@ -39,13 +40,13 @@ fn read_folder(
 ) -> Result<(), ExtractError> {
     let mut supplement = Supplement::new(out);
     let content = archive.required_text(&format!("{folder}content.xml"))?;
-    let mut objects = read_xml(&content, out)?;
     // Page headers and footers are among the styles.
     let styles = archive.text(&format!("{folder}styles.xml"))?.unwrap_or_default();
+    let mut objects = read_xml(&content, &styles, out)?;
     if content.contains("<office:text") {
         out.begin_section("");
-        objects.extend(read_xml(&styles, out)?);
-    } else {
+        objects.extend(read_xml(&styles, "", out)?);
+    } else if !out.is_preview() {
         out.end_segment();
         out.attempt(|out| master_text(&styles).map(|text| supplement.add(&text, out)));
     }
@@ -86,8 +87,14 @@ fn master_text(styles: &str) -> Result<String, ExtractError> {
     Ok(text)
 }
 
-/// Returns the references to embedded objects.
-pub(super) fn read_xml(text: &str, out: &mut DocumentBuilder) -> Result<Vec<String>, ExtractError> {
+/// Returns the references to embedded objects. `styles` has the styles of another part.
+pub(super) fn read_xml(
+    text: &str,
+    styles: &str,
+    out: &mut DocumentBuilder,
+) -> Result<Vec<String>, ExtractError> {
+    let shown = out.is_preview().then(|| shown_open_document(text, styles)).transpose()?;
+    let text = shown.as_deref().unwrap_or(text);
     let mut reader = OdfReader {
         out,
         is_spreadsheet: false,
@@ -133,7 +140,9 @@ struct OdfReader<'a> {
 impl OdfReader<'_> {
     fn start(&mut self, name: &str, tag: &BytesStart<'_>) {
         // A date field in a paragraph is content, unlike the date of a comment.
-        if self.skipped_depth > 0 || (SKIPPED.contains(&name) && tag.name().0 != "text:date") {
+        let is_read = tag.name().0 == "text:date"
+            || (name == "tracked-changes" && self.out.coverage == Coverage::All);
+        if self.skipped_depth > 0 || (SKIPPED.contains(&name) && !is_read) {
             self.skipped_depth += 1;
             return;
         }

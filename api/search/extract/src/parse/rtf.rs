@@ -6,7 +6,7 @@ use encoding_rs::{Encoding, WINDOWS_1252};
 
 use super::binary::Fields;
 use super::{compound, ruby};
-use crate::document::DocumentBuilder;
+use crate::document::{Coverage, DocumentBuilder};
 use crate::error::ExtractError;
 
 /// The deepest nesting of groups.
@@ -21,6 +21,7 @@ struct Group {
     is_skipped: bool,
     /// The group is in a comment, note or text box, which can start in the middle of a word.
     is_aside: bool,
+    is_hidden: bool,
     is_object: bool,
     is_field_code: bool,
     font: Option<i32>,
@@ -30,6 +31,7 @@ struct Group {
 
 struct RtfReader<'a> {
     rest: &'a [u8],
+    coverage: Coverage,
     group: Group,
     outer: Vec<Group>,
     code_page: &'static Encoding,
@@ -52,8 +54,11 @@ struct RtfReader<'a> {
 }
 
 pub(super) fn read(content: &[u8], out: &mut DocumentBuilder) -> Result<(), ExtractError> {
-    let reader = parse(content)?;
+    let reader = parse(content, out.coverage)?;
     out.push_paragraph(&String::from_utf16_lossy(&reader.units));
+    if out.is_preview() {
+        return Ok(());
+    }
     for object in &reader.objects {
         let data =
             native_data(object).ok_or_else(|| ExtractError::corrupt("an object is incomplete"));
@@ -64,7 +69,7 @@ pub(super) fn read(content: &[u8], out: &mut DocumentBuilder) -> Result<(), Extr
 
 /// Returns the text without embedded objects.
 pub(super) fn to_text(content: &[u8]) -> Result<String, ExtractError> {
-    Ok(String::from_utf16_lossy(&parse(content)?.units))
+    Ok(String::from_utf16_lossy(&parse(content, Coverage::Indexed)?.units))
 }
 
 /// Returns the data of an `EmbeddedObject` ([MS-OLEDS]). A link has none.
@@ -77,12 +82,14 @@ fn native_data(object: &[u8]) -> Option<&[u8]> {
     (0..4).try_fold(object, |_, _| fields.sized(4))
 }
 
-fn parse(content: &[u8]) -> Result<RtfReader<'_>, ExtractError> {
+fn parse(content: &[u8], coverage: Coverage) -> Result<RtfReader<'_>, ExtractError> {
     let mut reader = RtfReader {
         rest: content,
+        coverage,
         group: Group {
             is_skipped: false,
             is_aside: false,
+            is_hidden: false,
             is_object: false,
             is_field_code: false,
             font: None,
@@ -167,11 +174,12 @@ impl<'a> RtfReader<'a> {
 
     fn control(&mut self, word: &str, number: Option<i32>) {
         let count = number.and_then(|number| usize::try_from(number).ok());
+        let is_preview = self.coverage == Coverage::Shown;
         match word {
             "u" => {
                 // Values above 32,767 are written as negative numbers.
                 let unit = u16::try_from(number.unwrap_or(0).rem_euclid(1 << 16)).unwrap_or(0);
-                if !self.group.is_skipped {
+                if self.is_read() {
                     self.target().push(unit);
                 }
                 self.fallback_left = self.group.fallback_length;
@@ -191,7 +199,13 @@ impl<'a> RtfReader<'a> {
             "mac" => self.code_page = encoding_rs::MACINTOSH,
             "deff" => self.default_font = number,
             "f" => self.group.font = number,
-            "plain" => self.group.font = None,
+            "plain" => (self.group.font, self.group.is_hidden) = (None, false),
+            "v" if is_preview => self.group.is_hidden = number != Some(0),
+            "mvf" | "deleted" if is_preview && number != Some(0) => {
+                (self.group.is_skipped, self.group.is_hidden) = (true, true);
+            }
+            "annotation" if is_preview => self.group.is_skipped = true,
+            "shptxt" | "footnote" if self.group.is_hidden => self.group.is_skipped = true,
             "fcharset" => {
                 let encoding = number.and_then(of_charset);
                 self.font_encodings.extend(encoding.map(|encoding| (self.group.font, encoding)));
@@ -205,10 +219,14 @@ impl<'a> RtfReader<'a> {
                 self.units.append(&mut self.aside);
                 self.push_str("\n");
             }
-            "deleted" if number == Some(0) => {}
+            "deleted" if number == Some(0) || self.coverage == Coverage::All => {}
             _ if SKIPPED.split(' ').any(|skipped| skipped == word) => self.group.is_skipped = true,
             _ => self.push_str(symbol(word)),
         }
+    }
+
+    fn is_read(&self) -> bool {
+        !self.group.is_skipped && !self.group.is_hidden
     }
 
     fn begin_aside(&mut self) {
@@ -247,13 +265,13 @@ impl<'a> RtfReader<'a> {
             }
         } else if self.fallback_left > 0 {
             self.fallback_left -= 1;
-        } else if !self.group.is_skipped {
+        } else if self.is_read() {
             self.bytes.push(byte);
         }
     }
 
     fn push_str(&mut self, text: &str) {
-        if !self.group.is_skipped {
+        if self.is_read() {
             self.target().extend(text.encode_utf16());
         }
     }

@@ -55,6 +55,6 @@ pub(super) fn attributes(
     Ok(values)
 }
 
-fn local(name: &str) -> &str {
+pub(super) fn local(name: &str) -> &str {
     name.split_once(':').map_or(name, |(_, local)| local)
 }

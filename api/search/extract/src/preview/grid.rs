@@ -2,6 +2,8 @@
 
 use api_search_types::preview::{Preview, Sheet};
 
+use crate::parse::hidden::cells::HiddenCells;
+
 pub(super) const ROWS_MAX: usize = 2_000;
 pub(super) const COLUMNS_MAX: usize = 100;
 const SHEETS_MAX: usize = 100;
@@ -29,6 +31,21 @@ impl Grid {
         if self.columns.is_some() {
             let name = name[..name.floor_char_boundary(CELL_BYTES_MAX)].to_owned();
             self.preview.sheets.push(Sheet { name, rows: Vec::new() });
+        }
+    }
+
+    /// Sets cells by row and column. Hidden rows and columns leave no gap.
+    pub(super) fn fill(
+        &mut self,
+        cells: impl IntoIterator<Item = (usize, usize, String)>,
+        hidden: &HiddenCells,
+    ) {
+        for (row, column, text) in cells {
+            if let Some((row, column)) = hidden.place(row, column)
+                && !self.set(row, column, &text)
+            {
+                break;
+            }
         }
     }
 

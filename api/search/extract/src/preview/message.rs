@@ -64,7 +64,7 @@ fn body_text<'a>(
 ) -> String {
     let texts = parts.filter_map(|part| match &part.body {
         PartType::Text(text) => Some(email::repair(message, part, text)),
-        PartType::Html(text) => Some(html::to_text(&email::repair(message, part, text))),
+        PartType::Html(text) => Some(html::shown_text(&email::repair(message, part, text))),
         _ => None,
     });
     texts.collect::<Vec<_>>().join("\n\n")

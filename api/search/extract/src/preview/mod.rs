@@ -5,15 +5,17 @@ mod delimited;
 mod grid;
 mod message;
 mod workbook;
+mod xml_workbook;
 
 use api_search_types::preview::{Preview, PreviewKind};
 
+use crate::document::Coverage;
 use crate::error::ExtractError;
 use crate::format::Format;
-use crate::parse::extract_unconfined;
+use crate::parse::{COMPOUND_FILE, ZIP_FILE, extract_covering};
 
 /// Identifies the behaviour of previews. Raise it when stored results should be replaced.
-pub const PREVIEW_VERSION: u32 = 2;
+pub const PREVIEW_VERSION: u32 = 3;
 
 pub(crate) fn build(
     format: Format,
@@ -29,5 +31,17 @@ pub(crate) fn build(
         PreviewKind::Message => message::read(content),
         PreviewKind::Document | PreviewKind::Image | PreviewKind::Text => None,
     };
-    preview.map_or_else(|| Ok(blocks::of(&extract_unconfined(format, content)?)), Ok)
+    if let Some(preview) = preview {
+        return Ok(preview);
+    }
+    let document = extract_covering(format, content, Coverage::Shown)?;
+    // It may be a workbook under another name.
+    if document.text.is_empty()
+        && format == Format::Office
+        && kind != PreviewKind::Workbook
+        && (content.starts_with(ZIP_FILE) || content.starts_with(COMPOUND_FILE))
+    {
+        return Ok(workbook::read(content)?.unwrap_or_default());
+    }
+    Ok(blocks::of(&document))
 }

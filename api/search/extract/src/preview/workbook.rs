@@ -1,4 +1,4 @@
-//! The visible sheets of Excel and OpenDocument workbooks. Formulas show their stored results.
+//! The visible cells of Excel and OpenDocument workbooks. Formulas show their stored results.
 
 use std::collections::BTreeSet;
 use std::io::Cursor;
@@ -9,12 +9,13 @@ use office_oxide::xls::XlsDocument;
 use office_oxide::xlsx::{SheetState, XlsxDocument};
 use quick_xml::events::BytesStart;
 
-use super::delimited;
 use super::grid::{COLUMNS_MAX, Grid, ROWS_MAX};
+use super::{delimited, xml_workbook};
 use crate::error::ExtractError;
 use crate::parse::COMPOUND_FILE;
 use crate::parse::archive::Archive;
 use crate::parse::cells::{CellReader, stored_value};
+use crate::parse::hidden::cells::{HiddenCells, HiddenLines, is_xml_workbook};
 use crate::parse::xml::{self, XmlEvent};
 
 /// Returns `None` if the content is not a readable workbook. Text extraction then finds out why.
@@ -29,6 +30,7 @@ pub(super) fn read(content: &[u8]) -> Result<Option<Preview>, ExtractError> {
     } else {
         // Many programs export CSV or HTML as `.xls`.
         api_charset::decode(content, None).and_then(|text| match text.trim_start() {
+            start if is_xml_workbook(start) => xml_workbook::read(start),
             start if start.starts_with('<') => read_open_document(&text),
             start if start.starts_with("MIME-Version:") => None,
             _ => Some(delimited::read(&text)),
@@ -41,16 +43,19 @@ fn read_xlsx(content: &[u8]) -> Option<Preview> {
     let mut workbook = XlsxDocument::from_reader(Cursor::new(content)).ok()?;
     workbook.ensure_styles();
     let (mut grid, reader) = (Grid::default(), CellReader::of_xlsx(&workbook));
-    for sheet in &workbook.worksheets {
-        grid.begin_sheet(&sheet.name, matches!(sheet.state, SheetState::Visible));
-        for cell in reader.xlsx_cells(&workbook, sheet) {
-            if !grid.set(cell.row, cell.column, &cell.text) {
-                break;
-            }
+    let (mut archive, mut has_gap) = (Archive::open(content).ok()?, false);
+    for sheet in workbook.worksheets.iter().filter(|it| matches!(it.state, SheetState::Visible)) {
+        grid.begin_sheet(&sheet.name, true);
+        let entry = workbook.workbook.sheets.iter().find(|entry| entry.name == sheet.name);
+        let cells = reader.xlsx_cells(&workbook, sheet).map(|it| (it.row, it.column, it.text));
+        match entry.map(|entry| HiddenCells::of_part(&mut archive, &entry.rel_id)) {
+            Some(Ok(hidden)) => grid.fill(cells, &hidden),
+            _ => has_gap |= !sheet.rows.is_empty(),
         }
     }
     let mut preview = grid.finish();
-    preview.is_truncated |= !workbook.unreadable_sheets.is_empty()
+    preview.is_truncated |= has_gap
+        || !workbook.unreadable_sheets.is_empty()
         || workbook.worksheets.iter().any(|sheet| sheet.damage.is_some());
     Some(preview)
 }
@@ -60,16 +65,19 @@ fn read_xls(content: &[u8]) -> Option<Preview> {
     let mut file = CfbReader::new(Cursor::new(content)).ok()?;
     let stream = file.open_stream("Workbook").or_else(|_| file.open_stream("Book")).ok()?;
     let (mut grid, reader) = (Grid::default(), CellReader::of_xls(&stream));
-    for sheet in &workbook.sheets {
+    let (hidden, mut has_gap) = (HiddenCells::of_xls(&stream), false);
+    for (index, sheet) in workbook.sheets.iter().enumerate() {
         grid.begin_sheet(&sheet.name, !sheet.hidden);
-        for cell in reader.xls_cells(sheet) {
-            if !grid.set(cell.row, cell.column, &cell.text) {
-                break;
-            }
+        // Before Excel 97, a name is in a code page, which the library may decode differently.
+        let by_position = hidden.get(index).filter(|_| hidden.len() == workbook.sheets.len());
+        let cells = reader.xls_cells(sheet).map(|it| (it.row, it.column, it.text));
+        match hidden.iter().find(|(name, _)| *name == sheet.name).or(by_position) {
+            Some((_, hidden)) => grid.fill(cells, hidden),
+            None => has_gap |= !sheet.rows.is_empty(),
         }
     }
     let mut preview = grid.finish();
-    preview.is_truncated |= workbook.truncated();
+    preview.is_truncated |= has_gap || workbook.truncated();
     Some(preview)
 }
 
@@ -89,10 +97,11 @@ struct OdsReader {
     is_spreadsheet: bool,
     style: String,
     hidden_styles: BTreeSet<String>,
+    hidden_columns: HiddenLines,
     /// The depth inside comments and drawings.
     skipped_depth: u32,
     is_in_paragraph: bool,
-    /// The rows and columns that the open cell is repeated in.
+    /// The rows and columns that the open cell is repeated in. Hidden rows are not counted.
     rows: std::ops::Range<usize>,
     columns: std::ops::Range<usize>,
     text: String,
@@ -110,6 +119,7 @@ impl OdsReader {
             self.skipped_depth += 1;
             return;
         }
+        let is_hidden = || matches!(&*attribute("visibility"), "collapse" | "filter");
         match name {
             "spreadsheet" => self.is_spreadsheet = true,
             "style" => self.style = attribute("name"),
@@ -119,8 +129,15 @@ impl OdsReader {
             "table" if self.is_spreadsheet => {
                 let is_hidden = self.hidden_styles.contains(&attribute("style-name"));
                 self.grid.begin_sheet(&attribute("name"), !is_hidden);
-                self.rows = 0..0;
+                (self.rows, self.columns, self.hidden_columns) = Default::default();
             }
+            "table-column" => {
+                self.columns = next(self.columns.end, "number-columns-repeated");
+                if is_hidden() {
+                    self.hidden_columns.push(self.columns.clone());
+                }
+            }
+            "table-row" if is_hidden() => self.skipped_depth = 1,
             "table-row" => {
                 (self.rows, self.columns) = (next(self.rows.end, "number-rows-repeated"), 0..0);
             }
@@ -154,7 +171,10 @@ impl OdsReader {
             }
             // One cell beyond each limit lets the grid notice that it is incomplete.
             "table-cell" if !self.text.trim().is_empty() => {
-                let columns = self.columns.clone().take(COLUMNS_MAX + 1 - self.cells.len());
+                let columns = self
+                    .hidden_columns
+                    .shown(&self.columns)
+                    .take(COLUMNS_MAX + 1 - self.cells.len());
                 self.cells.extend(columns.map(|column| (column, self.text.trim().to_owned())));
             }
             "table-row" if !self.cells.is_empty() => {

@@ -14,7 +14,7 @@ use crate::documents::{extractor, microsoft};
 use crate::previews::preview;
 
 /// Returns the text of the PDF that LibreOffice makes of a file.
-async fn converted_text(extension: &'static str, content: Vec<u8>) -> String {
+pub(crate) async fn converted_text(extension: &'static str, content: Vec<u8>) -> String {
     let (office, extractor) = (LibreOffice::find(), extractor(Limits::default()));
     let office = office.expect("LibreOffice is installed");
     let pdf = office.convert(&extractor, extension, content).await.unwrap();

@@ -8,6 +8,8 @@ mod documents;
 #[cfg(test)]
 mod formats;
 #[cfg(test)]
+mod hidden;
+#[cfg(test)]
 #[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "tests real processes")]
 mod media;
 #[cfg(test)]

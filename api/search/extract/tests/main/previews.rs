@@ -13,7 +13,7 @@ pub(crate) async fn preview(extractor: &Extractor, name: &str, content: &[u8]) -
     extractor.preview(format, kind, content.to_vec()).await.expect(name)
 }
 
-fn cells(preview: &Preview) -> String {
+pub(crate) fn cells(preview: &Preview) -> String {
     let rows = preview.sheets.iter().flat_map(|sheet| &sheet.rows);
     rows.map(|row| row.join("|")).collect::<Vec<_>>().join("/")
 }
