@@ -352,16 +352,21 @@ fn a_released_account_folder_keeps_its_choices_and_follows_the_server() {
     }
 }
 
-/// The node's clock is set to the time at which the release wrote the archive.
+/// Sets the node's clock to when the release wrote the archive. Also returns its credentials.
+fn start_at_release_time(home: &TempDir) -> (Server, Value) {
+    let stored = fs::read(home.path().join("credentials.json")).expect("a file");
+    let stored: Value = serde_json::from_slice(&stored).expect("JSON");
+    let now = UNIX_EPOCH.elapsed().expect("a time after 1970").as_secs() as i64;
+    let offset = stored["written_at"].as_i64().expect("seconds") - now;
+    let server = crate::clock::start_at(&home.path().join("data"), &format!("{offset:+}"));
+    (server, stored)
+}
+
 #[test]
 fn released_guests_notices_sessions_and_narrowed_tokens_continue() {
     for release in releases_since("0.4.0") {
         let (home, _) = unpack(release);
-        let stored = fs::read(home.path().join("credentials.json")).expect("a file");
-        let stored: Value = serde_json::from_slice(&stored).expect("JSON");
-        let now = UNIX_EPOCH.elapsed().expect("a time after 1970").as_secs() as i64;
-        let offset = stored["written_at"].as_i64().expect("seconds") - now;
-        let server = crate::clock::start_at(&home.path().join("data"), &format!("{offset:+}"));
+        let (server, stored) = start_at_release_time(&home);
         let recording = Recording::load(&home.path().join("expiring.ndjson"));
         let runtime = tokio::runtime::Runtime::new().expect("a runtime");
         assert!(runtime.block_on(recording.compare(&server, |_| true)) > 5);
@@ -382,4 +387,38 @@ fn released_guests_notices_sessions_and_narrowed_tokens_continue() {
             call(&server, &token, "POST /auth/token", &request, renewal);
         }
     }
+}
+
+/// P10 and P11. Release 0.4.0 gave every guest the history.
+#[test]
+fn released_guests_gain_no_access_and_the_trash_is_restorable() {
+    let (home, _) = unpack("0.4.0");
+    let (server, stored) = start_at_release_time(&home);
+    let newest = u64::from(node_base::LEVELS.newest);
+    wait("the level has risen", || server.status()["cluster"]["level"] == newest);
+    let [ann, bob] = ["ann@example.com", "bob@example.com"].map(|it| Client::new(&server, it));
+    let (email, notes) = ("gus@example.net", ann.json(&["stat", "Sample:/notes.txt"]));
+    let (gus, share, notes) = (server.token(email), text(&notes["share_id"]), text(&notes["id"]));
+    let [offer, plan] = ["inside", "outside"].map(|name| text(&stored["narrowed"][name]));
+    for (file, status) in [(&plan, 200), (&offer, 404), (&notes, 404)] {
+        get(&server, &gus, &format!("/files/{file}/versions"), status);
+    }
+    let guest_id = get(&server, &gus, "/users/me", 200)["id"].take();
+    let includes_history = |owner: &Client, target: &str| {
+        let sharing = get(&server, owner.token(), &format!("/sharing/{target}"), 200);
+        let mut grants = sharing["effective_grants"].as_array().expect("a list").iter();
+        let grant = grants.find(|it| it["principal_id"] == guest_id).expect("the guest's grant");
+        grant["includes_history"].clone()
+    };
+    assert_eq!(includes_history(&bob, &format!("file/{plan}")), true);
+
+    ann.run(&["sharing", "add", "Sample", email, "--role", "contributor"]);
+    assert_eq!(includes_history(&ann, &format!("share/{share}")), false);
+    let lists = [format!("/files/{notes}/versions"), format!("/trash?share_id={share}")];
+    let totals =
+        |token: &str| lists.each_ref().map(|it| get(&server, token, it, 200)["total"].take());
+    assert_eq!(totals(&gus), [1, 0]);
+    assert_eq!(totals(ann.token()), [3, 1]);
+    ann.run(&["restore", "Sample:/deleted.txt"]);
+    assert_eq!(ann.run(&["cat", "Sample:/deleted.txt"]).output, "in the trash\n");
 }

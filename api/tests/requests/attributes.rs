@@ -159,3 +159,53 @@ fn who_may_only_create_sets_them_only_on_creation() {
         assert_eq!(desk.fixture.get(&ann, &file).await.json()["attributes"], wanted);
     });
 }
+
+/// P11.
+#[test]
+fn a_conflict_keeps_them_on_every_way_to_write() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let (first, share) = (desk.file("a", b"first").await, &desk.share);
+        let (id, base) = (text(&first["id"]), text(&first["version_id"]));
+        let file = format!("/files/{id}");
+        let path = format!("{file}/content?{}", query(&json!({"approved": true})));
+        desk.send("PUT", &path, BYTES, Bytes::from("second")).await.expect(200);
+        let sent = |way: &str| json!({"approved": null, "way": way});
+
+        let path = format!("{file}/content?base_version_id={base}&{}", query(&sent("put")));
+        desk.send("PUT", &path, BYTES, Bytes::from("put")).await.expect(409);
+        let items = json!([{
+            "client_ref": "a", "path": "a", "replace_file_id": id, "base_version_id": base,
+            "attributes": sent("batch"),
+        }]);
+        let (path, body) = (format!("/files/batch?share_id={share}"), form("b", &items, ["batch"]));
+        desk.send("POST", &path, FORM, body.into()).await.expect(200);
+        let new = json!({
+            "share_id": share, "file_name": "", "file_size": 0, "chunks": [],
+            "replace_file_id": id, "base_version_id": base,
+        });
+        let session = text(&desk.post("/uploads", new).await.expect(201).json()["session_id"]);
+        let complete = format!("/uploads/{session}/complete");
+        for way in ["session", "repeated"] {
+            desk.post(&complete, json!({"attributes": sent(way)})).await.expect(409);
+        }
+
+        let open = desk.get("/sync/conflicts").await.expect(200).json();
+        let (outsider, mut ways) = (desk.fixture.token(desk.fixture.bob).await, Vec::new());
+        for conflict in open["conflicts"].as_array().expect("a list") {
+            let conflict = format!("/sync/conflicts/{}", text(&conflict["id"]));
+            let kept = format!("{conflict}/attributes");
+            desk.fixture.get(&outsider, &kept).await.expect(404);
+            let found = desk.get(&kept).await.expect(200).json();
+            let way = text(&found["attributes"]["way"]);
+            assert_eq!(found["attributes"], sent(&way));
+            let resolve = format!("{conflict}/resolve?resolution=CLIENT_WINS");
+            desk.fixture.call("POST", &desk.token, &resolve, None).await.expect(200);
+            assert_eq!(desk.get(&file).await.json()["attributes"], json!({"way": way}));
+            assert_eq!(desk.get(&kept).await.json(), json!({"attributes": {}}));
+            ways.push(way);
+        }
+        ways.sort();
+        assert_eq!(ways, ["batch", "put", "session"]);
+    });
+}

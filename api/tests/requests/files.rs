@@ -359,14 +359,13 @@ fn old_versions_come_back_and_the_trash_gives_back() {
         assert_eq!(versions["total"], 3);
         let restore = format!("{list}/1/restore");
         let restored = desk.fixture.call("POST", &desk.token, &restore, None).await.expect(200);
-        // The number that the second content had stays empty.
-        assert_eq!(restored.json()["version"], 5);
+        assert_eq!(restored.json()["version"], 4);
         let content = format!("/files/{file}/content");
         assert_eq!(desk.get(&content).await.expect(200).body, "one");
         let prune = |n: u64| format!("{list}/{n}");
-        desk.fixture.call("DELETE", &desk.token, &prune(2), None).await.expect(404);
+        desk.fixture.call("DELETE", &desk.token, &prune(5), None).await.expect(404);
         desk.fixture.call("DELETE", &desk.token, &prune(3), None).await.expect(204);
-        desk.fixture.call("DELETE", &desk.token, &prune(5), None).await.expect(422);
+        desk.fixture.call("DELETE", &desk.token, &prune(4), None).await.expect(422);
         let delete =
             async |path: String| desk.fixture.call("DELETE", &desk.token, &path, None).await;
         delete(format!("/trash/file/{file}")).await.expect(404);

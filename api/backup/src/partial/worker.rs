@@ -16,6 +16,7 @@ use raft_meta::outcome::Invalid;
 use raft_meta::query::partial_restore::{self as restores, plan, purged};
 use raft_meta::query::{self};
 use raft_meta::table::audit::Events;
+use raft_meta::table::conflict::{STABLE_NUMBERS_LEVEL, VersionCounters};
 use raft_meta::table::item::ItemId;
 use raft_meta::table::partial_restore::{Cursor, Issue, Selection};
 use raft_meta::{Refusal, table};
@@ -96,6 +97,15 @@ async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
         return Err(refusal("target", "was changed during the restore"));
     }
     let (selection, tenant) = (&state.selection, state.selection.tenant);
+    // An older node would overwrite a version whose number is above the current one.
+    if ops.read_linearizable(query::level::agreed).await? < STABLE_NUMBERS_LEVEL
+        && !backup.query(|it| table::some::<VersionCounters>(it, &(tenant,), 1)).await?.is_empty()
+    {
+        return Err(refusal(
+            "target",
+            "has a backup from a newer release; upgrade all nodes first",
+        ));
+    }
     let (mut number, mut cursor) = (state.batches, state.cursor);
     let mut history = Box::pin(access_history(ops, &mut backup, tenant)).await?;
     loop {
@@ -106,7 +116,9 @@ async fn run(backups: &Backups, job: &HeldJob) -> Result<()> {
         batch.number = number;
         (number, cursor) = (number + 1, batch.next);
         let purged = Box::pin(find_purged(ops, &mut history, selection, origins.clone())).await?;
-        let issues = history.restrict(selection, (&mut batch, origins.as_slice()), &purged);
+        let ended =
+            backup.query(|it| history.ended_above(it, selection, &origins, &purged)).await?;
+        let issues = history.restrict(selection, (&mut batch, origins.as_slice()), &purged, &ended);
         let named = plan::principals(&batch);
         let missing = ops.read_linearizable(move |it| restores::missing(it, tenant, named)).await?;
         let batch =

@@ -8,6 +8,11 @@ pub fn attributes(row: stored::Attributes) -> Attributes {
     Attributes(row.0.into_iter().map(|(key, stored)| (key, value(stored))).collect())
 }
 
+/// Returns a stored patch as JSON.
+pub fn patch(row: stored::AttributePatch) -> AttributePatch {
+    AttributePatch(row.0.into_iter().map(|(key, stored)| (key, stored.map(value))).collect())
+}
+
 fn value(row: stored::AttributeValue) -> AttributeValue {
     match row {
         stored::AttributeValue::Text(text) => AttributeValue::Text(text),

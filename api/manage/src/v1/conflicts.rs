@@ -7,10 +7,13 @@ use api_http::limits::Cost;
 use api_http::routing::{Routes, route, routes};
 use api_identity::caller::Authenticated;
 use api_ops::meta::outcome::Noun;
+use api_ops::meta::query::attribute;
 use api_ops::meta::query::sync::{self, ConflictFilter};
 use api_ops::meta::table::conflict::Conflicts;
 use api_ops::meta::{command, table};
-use api_types::v1::conflicts::{Conflict, ConflictList, ConflictsQuery, ResolveQuery};
+use api_types::v1::conflicts::{
+    Conflict, ConflictAttributes, ConflictList, ConflictsQuery, ResolveQuery,
+};
 use api_types::v1::download::DispositionQuery;
 use axum::Json;
 use axum::extract::{Path, State};
@@ -26,6 +29,7 @@ pub(crate) fn routes() -> Routes<ApiState> {
     Routes::default()
         .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list)))
         .routes(Cost::CONTENT.for_narrowed_tokens().of_api(routes!(content)))
+        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(attributes)))
         .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(resolve)))
 }
 
@@ -81,6 +85,26 @@ async fn content(
 ) -> Result<Response, ApiError> {
     let open = state.ops.files(&call).open_conflict(path_id(&text, Noun::Conflict)?).await?;
     api_http::download::serve(&state, &open, &method, &headers, disposition).await
+}
+
+/// Get the attributes of the client's side of a conflict
+///
+/// Returns the changes that were sent with the content. They are applied if that content wins or
+/// becomes a copy. The object is empty if none were sent, and after the conflict is resolved.
+#[route(
+    get, path = "/sync/conflicts/{id}/attributes", operation_id = "get_conflict_attributes",
+    tag = "sync", params(("id" = String, Path)),
+    responses((status = 200, description = "The attributes.", body = ConflictAttributes)),
+)]
+async fn attributes(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Path(text): Path<String>,
+) -> Result<Json<ConflictAttributes>, ApiError> {
+    let id: ConflictId = path_id(&text, Noun::Conflict)?;
+    let patch =
+        state.ops.query(&call, move |tables, viewer| attribute::of_conflict(tables, viewer, id));
+    Ok(Json(ConflictAttributes::new(present::attribute::patch(patch.await?))))
 }
 
 /// Resolve a conflict

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use super::ItemType;
+use super::attribute::AttributePatch;
 use crate::Time;
 
 /// The kind of conflict between a client's change and the server's state.
@@ -59,6 +60,19 @@ pub struct Conflict {
     pub resolved_by: Option<String>,
     pub created_at: Time,
     pub resolved_at: Option<Time>,
+}
+
+/// The attributes that were sent with the content of an open conflict.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ConflictAttributes {
+    pub attributes: AttributePatch,
+}
+
+impl ConflictAttributes {
+    pub fn new(attributes: AttributePatch) -> Self {
+        Self { attributes }
+    }
 }
 
 /// Filters and paging for the list of conflicts.

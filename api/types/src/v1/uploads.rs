@@ -195,7 +195,8 @@ pub struct CompleteUploadWithAttributes {
     /// SHA-256 of the entire file, if it was not known when the session started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checksum_sha256: Option<Hash>,
-    /// Merged into the file's attributes in the same commit, unless it results in a conflict.
+    /// Merged into the file's attributes in the same commit. A conflict keeps them with its
+    /// content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attributes: Option<AttributePatch>,
 }
