@@ -15,7 +15,7 @@ use crate::fault::Plan;
 use crate::sync::script::SyncOptions;
 
 /// How options are drawn from a seed.
-pub(crate) const VERSION: u32 = 18;
+pub(crate) const VERSION: u32 = 19;
 
 /// The share of seeds that start below the newest feature level.
 const OLD_LEVEL_SHARE: f64 = 0.3;
@@ -263,6 +263,12 @@ pub(crate) struct Workload {
     /// Whether an operator drains a drive and stages layout changes.
     #[serde(default)]
     pub(crate) layout: bool,
+    /// Whether others remove items from a share, and its owner restores them.
+    #[serde(default)]
+    pub(crate) recovery: bool,
+    /// Whether a guest and a link's visitor ask for the past of shared items.
+    #[serde(default)]
+    pub(crate) outsiders: bool,
     /// A client rests up to this long between two operations.
     pub(crate) pause_ms_max: u64,
     /// The largest file that is uploaded.
@@ -491,6 +497,8 @@ impl Workload {
             folder_tokens: jobs.happens(0.3),
             attributes: jobs.happens(0.3),
             layout: false,
+            recovery: jobs.happens(0.4),
+            outsiders: jobs.happens(0.4),
             pause_ms_max: pick(chance, &[800, 2_000, 4_000]),
             file_bytes_max: pick(chance, &[20_000, 300_000, 1_500_000]),
         }

@@ -73,6 +73,8 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::ForgetMountNames => ("forget-mount-names", "shares' WebDAV paths are not stored"),
         Bug::DropCommitAttributes => ("drop-attributes", "a commit ignores its attributes"),
         Bug::StaleJobHolder => ("stale-job-holder", "a job step is accepted under a lost lease"),
+        Bug::MoveTakesOldVersions => ("move-takes-versions", "a move leaves no old version behind"),
+        Bug::MoveRevealsHistory => ("move-reveals-history", "a guest sees a moved file's past"),
         Bug::MovedItemStaysInReach => ("moved-in-reach", "a folder token reaches what moved out"),
     }
 }
@@ -140,6 +142,8 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         Bug::UncheckedLinkCap | Bug::MergeDroppedFolders => options.workload.links = true,
         Bug::DropCommitAttributes => options.workload.attributes = true,
         Bug::MovedItemStaysInReach => options.workload.folder_tokens = true,
+        Bug::MoveTakesOldVersions => options.workload.recovery = true,
+        Bug::MoveRevealsHistory => options.workload.outsiders = true,
         Bug::PruneHeldVersion => options.workload.holds = true,
         Bug::DropRepliesWithComment => options.workload.comments = true,
         Bug::OpenBackup | Bug::IgnoreLock | Bug::ForgetMountNames => options.workload.saves = true,
@@ -196,6 +200,8 @@ fn quiet(drawn: Options) -> Options {
         accounts: false,
         comments: false,
         folder_tokens: false,
+        recovery: false,
+        outsiders: false,
         pause_ms_max: 800,
         file_bytes_max: 1_500_000,
         ..drawn.workload

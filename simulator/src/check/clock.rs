@@ -7,6 +7,7 @@ use raft_meta::query::clock::ClockProblem;
 use raft_meta::query::{audit, level};
 use raft_meta::table;
 use raft_meta::table::item::TrashByAge;
+use raft_meta::table::recovery::RetainedByAge;
 
 use super::Violation;
 use crate::cluster::Cluster;
@@ -51,11 +52,14 @@ async fn jump_twice(cluster: &Cluster, tenant: TenantId, span: Duration) -> Resu
     retry(cluster, |ops| async move { ops.clock().confirm().await }).await
 }
 
-/// Runs expiry, and returns the clock's problem and the number of items in the trash.
+/// Runs expiry, and returns the clock's problem and the item count of both stages of the trash.
 async fn expire(ops: Ops, tenant: TenantId) -> Result<(Option<ClockProblem>, usize), OpError> {
     ops.propose_as_node(Expire { limit: 1_000 }).await?;
-    let trash = ops.read_linearizable(move |tables| table::all::<TrashByAge>(tables, &(tenant,)));
-    let trashed = trash.await?.len();
+    let trash = ops.read_linearizable(move |tables| {
+        let retained = table::all::<RetainedByAge>(tables, &(tenant,))?.len();
+        Ok(table::all::<TrashByAge>(tables, &(tenant,))?.len() + retained)
+    });
+    let trashed = trash.await?;
     Ok((ops.clock().problem().await?, trashed))
 }
 

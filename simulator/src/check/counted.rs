@@ -33,7 +33,7 @@ fn used(facts: &Facts, share: node_base::ShareId) -> u64 {
         let item = raft_meta::table::item::ItemId::File(stored.file);
         facts.items.get(&item).is_some_and(|fact| fact.share == share)
     });
-    here.map(|stored| stored.stuff.size).sum()
+    here.map(|stored| stored.stuff.size).chain(facts.retained_bytes.get(&share).copied()).sum()
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! What the tables say when all is over: what the checks compare a history with.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use node_base::{ConflictId, FileId, Sha256, ShareId, TenantId, UploadId, UserId, VersionId};
@@ -10,17 +10,22 @@ use raft_meta::table::item::{
     Body, Checksum, Content as Chunks, ItemId, ItemState, Items, ManifestPages, Parent, Version,
     Versions,
 };
+use raft_meta::table::recovery::{ExemptItems, RetainedItems};
 use raft_meta::table::upload::{UploadState, Uploads};
 use raft_meta::{Reader, TableError, table};
 
 use crate::client::content::Content;
 use crate::workload::replica::{Known, Tree};
 
-/// One moment of a tenant's tables.
+/// One moment of a tenant's tables. Items in the second stage of the trash count as gone.
 #[derive(Debug, Default)]
 pub(crate) struct Facts {
     pub(crate) items: BTreeMap<ItemId, Fact>,
     pub(crate) versions: BTreeMap<VersionId, Stored>,
+    /// The restored copy of a moved file has the same version ids as that file.
+    pub(crate) file_versions: BTreeSet<(FileId, VersionId)>,
+    /// The bytes in the second stage of each share's trash that still count against quotas.
+    pub(crate) retained_bytes: BTreeMap<ShareId, u64>,
     /// The contents that conflicts keep.
     pub(crate) conflicts: BTreeMap<ConflictId, Option<Stuff>>,
     pub(crate) drift: Vec<Drift>,
@@ -94,7 +99,20 @@ impl Facts {
             facts.items.insert(item, fact);
             ControlFlow::Continue(())
         })?;
+        let retained = facts.remove_retained(tables, tenant)?;
         for ((_, file, number), row) in table::all::<Versions>(tables, &(tenant,))? {
+            if let Some(share) = retained.get(&ItemId::File(file)) {
+                if !table::has::<ExemptItems>(tables, &(tenant, ItemId::File(file)))? {
+                    *facts.retained_bytes.entry(*share).or_default() += row.size;
+                }
+                continue;
+            }
+            facts.file_versions.insert((file, row.id));
+            // A copy that a job is building or discarding must not replace its original.
+            if facts.versions.contains_key(&row.id) && facts.standing(ItemId::File(file)).is_none()
+            {
+                continue;
+            }
             let stuff = stuff(tables, tenant, &row)?;
             facts.versions.insert(row.id, Stored { file, number, stuff });
         }
@@ -110,6 +128,23 @@ impl Facts {
             ControlFlow::Continue(())
         })?;
         Ok(facts)
+    }
+
+    /// Removes the retained subtrees from the items, and returns the share of each removed item.
+    fn remove_retained(
+        &mut self,
+        tables: &dyn Reader,
+        tenant: TenantId,
+    ) -> Result<BTreeMap<ItemId, ShareId>, TableError> {
+        let rows = table::all::<RetainedItems>(tables, &(tenant,))?;
+        let tops: BTreeSet<ItemId> = rows.into_iter().map(|((_, item), _)| item).collect();
+        let parent = |item: &ItemId| self.items.get(item)?.parent.map(ItemId::Folder);
+        let is_retained =
+            |item: ItemId| std::iter::successors(Some(item), parent).any(|at| tops.contains(&at));
+        let retained = self.items.iter().filter(|(item, _)| is_retained(**item));
+        let retained = BTreeMap::from_iter(retained.map(|(item, fact)| (*item, fact.share)));
+        self.items.retain(|item, _| !retained.contains_key(item));
+        Ok(retained)
     }
 
     /// How something stands, by all that is above it; nothing when it is not there.

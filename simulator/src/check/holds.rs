@@ -13,7 +13,7 @@ const PROMISED_IN: &str = "deploy/manual/admin/legal-holds.md";
 
 pub(super) fn check(held: &[HeldVersion], facts: &Facts) -> Vec<Violation> {
     let is_lost = |held: &&HeldVersion| {
-        !facts.versions.contains_key(&held.version)
+        !facts.file_versions.contains(&(held.file, held.version))
             || facts.standing(ItemId::File(held.file)).is_none()
     };
     let violation = |HeldVersion { file, version }: &HeldVersion| Violation {
@@ -31,7 +31,7 @@ mod tests {
     use raft_meta::table::item::ItemId;
 
     use super::check;
-    use crate::check::facts::{Fact, Facts, Standing, Stored, Stuff};
+    use crate::check::facts::{Fact, Facts, Standing};
     use crate::history::HeldVersion;
 
     #[test]
@@ -42,10 +42,7 @@ mod tests {
             let (share, name) = (ShareId::from(3), "a".to_owned());
             let fact = Fact { share, parent: None, name, version: None, state };
             facts.items.insert(ItemId::File(file), fact);
-            let stuff = Stuff { size: 0, checksum: None, chunks: Vec::new() };
-            facts
-                .versions
-                .extend(has_version.then_some((version, Stored { file, number: 1, stuff })));
+            facts.file_versions.extend(has_version.then_some((file, version)));
             check(&[HeldVersion { file, version }], &facts).len()
         };
         assert_eq!(violations(Standing::Trashed, true), 0);

@@ -11,6 +11,7 @@ use raft_meta::query::chunk::{self, Standing};
 use raft_meta::query::level;
 use raft_meta::table::chunk::Chunks;
 use raft_meta::table::item::{Item, ItemState, Items};
+use raft_meta::table::recovery::RetainedByAge;
 use raft_meta::table::upload::{UploadState, Uploads};
 use raft_meta::{Reader, TableError, table};
 
@@ -105,14 +106,15 @@ fn judge_level(agreed: u32, known: &[u32]) -> Option<Violation> {
 }
 
 /// Waits until no upload session is open any more, and nothing in the trash of the shares that
-/// everybody worked in, once the time of both is over.
+/// everybody worked in, once the time of both is over. This includes the second stage.
 pub(super) async fn expired(
     cluster: &Cluster,
     tenant: TenantId,
     history: &History,
 ) -> Option<Violation> {
     let end = cluster.now() + AGREED_WITHIN;
-    let shares: BTreeSet<ShareId> = history.sites.iter().map(|site| site.share).collect();
+    let mut shares: BTreeSet<ShareId> = history.sites.iter().map(|site| site.share).collect();
+    shares.extend(history.recoveries.iter().filter_map(|it| it.share.parse::<ShareId>().ok()));
     loop {
         let shares = shares.clone();
         let open = move |tables: &dyn Reader| {
@@ -121,7 +123,9 @@ pub(super) async fn expired(
             let items = table::all::<Items>(tables, &(tenant,))?.into_iter();
             let is_trashed = |row: &Item| matches!(row.state, ItemState::Trashed(_));
             let left = items.filter(|(_, row)| shares.contains(&row.share) && is_trashed(row));
-            Ok((open, left.count()))
+            let retained = table::all::<RetainedByAge>(tables, &(tenant,))?;
+            let retained = retained.iter().filter(|((_, share, ..), ())| shares.contains(share));
+            Ok((open, left.count() + retained.count()))
         };
         let asked = |ops: Ops| async move { ops.read_linearizable(open).await };
         let found = Box::pin(cluster.inspect(*cluster.nodes().first()?, asked)).await;

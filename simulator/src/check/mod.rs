@@ -1,6 +1,6 @@
 //! What must hold: one file for each promise.
 //!
-//! Where: P1 to P9 are promised in ARCHITECTURE.md, as is liveness; those of
+//! Where: P1 to P11 are promised in ARCHITECTURE.md, as is liveness; those of
 //! Raft in Ongaro and Ousterhout's figure 3.
 //!
 //! | promise | how it is checked |
@@ -19,6 +19,8 @@
 //! | P8 [`order`] | a search for an order, for each share |
 //! | P8 [`set`] | what was set of people, groups, rules and devices is what is told |
 //! | P9 [`redundancy`] | the shards that remain without one node, or as many as `status` allows |
+//! | P10 [`recovery`] | the versions that a share held, against those that its owner restored |
+//! | P11 [`outsiders`] | the markers in responses to guests and link visitors |
 //! | jobs [`jobs`] | commits against later claims; item counts during a copy or move |
 //! | links [`links`] | downloads against their limit; what visitors were shown |
 //! | holds [`holds`] | versions under a legal hold against the tables, also after expiry |
@@ -53,7 +55,9 @@ mod leftover;
 mod links;
 mod live;
 mod order;
+mod outsiders;
 mod raft;
+mod recovery;
 mod redundancy;
 mod saves;
 mod set;
@@ -156,6 +160,7 @@ pub(crate) async fn after(
     violations.extend(links::check(&history.links));
     violations.extend(accounts::check(&history.accounts));
     violations.extend(comments::check(&history.comments));
+    violations.extend(outsiders::check(&history.visits));
     violations.extend(saves::check(&history.saves));
     violations.extend(live::pending(history, options.may_lose_bytes()));
     let Some(admin) = &history.admin else { return Judged { violations, ..Judged::default() } };
@@ -175,6 +180,7 @@ pub(crate) async fn after(
     violations.extend(kept::check(history, &facts, &contents, options.may_lose_bytes()));
     be_patient();
     violations.extend(Box::pin(told::check(history, &facts, client)).await);
+    violations.extend(Box::pin(recovery::check(&reader, &history.recoveries)).await);
     violations.extend(both::check(history, &facts));
     violations.extend(counted::check(history, &facts));
     violations.extend(whole::check(history, &facts));

@@ -5,6 +5,7 @@
 
 pub(crate) mod record;
 pub(crate) mod setting;
+pub(crate) mod sharing;
 pub(crate) mod token;
 
 use api_types::v1::conflicts::Strategy;
@@ -48,6 +49,8 @@ pub(crate) struct History {
     pub(crate) accounts: Vec<AccountCount>,
     /// Each with the id of its file.
     pub(crate) comments: Vec<(String, CommentEvent)>,
+    pub(crate) recoveries: Vec<sharing::RecoveryRound>,
+    pub(crate) visits: Vec<sharing::Visit>,
     pub(crate) upgrade: UpgradeProgress,
 }
 

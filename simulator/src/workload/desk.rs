@@ -35,6 +35,10 @@ impl Outcome {
         self.status.is_some_and(|status| status < 300)
     }
 
+    pub(crate) const fn is_doubtful(&self) -> bool {
+        self.is_doubtful
+    }
+
     /// A text of the answer, where it was done.
     pub(crate) fn text(&self, field: &str) -> Option<String> {
         let text = self.body.get(field).and_then(Value::as_str).filter(|_| self.is_done());

@@ -126,7 +126,7 @@ async fn create_items(owner: &Desk, share: &str) -> Option<BTreeMap<ItemName, St
     Some(ids)
 }
 
-async fn exchange(owner: &Desk, secret: &str, folder: &str) -> Option<String> {
+pub(super) async fn exchange(owner: &Desk, secret: &str, folder: &str) -> Option<String> {
     let fields = format!(
         "grant_type=urn:ietf:params:oauth:grant-type:token-exchange&subject_token={secret}\
          &subject_token_type=urn:ietf:params:oauth:token-type:access_token\

@@ -13,6 +13,7 @@ use raft_meta::table::item::{ItemId, Parent};
 use crate::client::content::{Content, Piece};
 use crate::client::{Client, Patience};
 use crate::history::record::Recorder;
+use crate::history::sharing::{RecoveryRound, Visit};
 use crate::history::token::TokenRound;
 use crate::history::{
     AccountCount, Answer, Ask, CommentEvent, HeldVersion, JobEvent, LinkEvent, SaveEvent, Seen,
@@ -81,6 +82,8 @@ pub(crate) struct Ground {
     saves: Mutex<Vec<(String, SaveEvent)>>,
     accounts: Mutex<Vec<AccountCount>>,
     comments: Mutex<Vec<(String, CommentEvent)>>,
+    recoveries: Mutex<Vec<RecoveryRound>>,
+    visits: Mutex<Vec<Visit>>,
     upgrade: Mutex<UpgradeProgress>,
 }
 
@@ -159,6 +162,22 @@ impl Ground {
 
     pub(crate) fn take_comments(&self) -> Vec<(String, CommentEvent)> {
         std::mem::take(&mut self.comments.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    pub(crate) fn note_recovery(&self, round: RecoveryRound) {
+        self.recoveries.lock().unwrap_or_else(PoisonError::into_inner).push(round);
+    }
+
+    pub(crate) fn take_recoveries(&self) -> Vec<RecoveryRound> {
+        std::mem::take(&mut self.recoveries.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    pub(crate) fn note_visit(&self, visit: Visit) {
+        self.visits.lock().unwrap_or_else(PoisonError::into_inner).push(visit);
+    }
+
+    pub(crate) fn take_visits(&self) -> Vec<Visit> {
+        std::mem::take(&mut self.visits.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     pub(crate) fn note_held(&self, version: HeldVersion) {

@@ -86,7 +86,7 @@ async fn count_items(desk: &Desk, share: &str, allowed: Vec<usize>) -> Option<()
     Some(())
 }
 
-async fn create_share(desk: &Desk) -> Option<String> {
+pub(super) async fn create_share(desk: &Desk) -> Option<String> {
     let owner = desk.actor().client.person.user.to_string();
     let body = json!({"name": desk.word("jobs"), "share_type": "project", "owner_id": owner});
     desk.change(Method::POST, "/shares", &body).await.text("id")

@@ -17,6 +17,8 @@
 //! | [`saves`] | saves a restricted document over WebDAV; writes to a locked file |
 //! | [`attributes`] | writes versions with attributes, tags, copies and purges |
 //! | [`comments`] | two users comment, edit and delete, until one loses access |
+//! | [`recovery`] | a member, a guest and a token remove what they can; the owner restores |
+//! | [`outsiders`] | a guest and a link come and go, and ask for the past of changing items |
 //! | [`visitor`] | devices, favorites, and every list of one's own |
 //! | [`signer`] | signs in with passwords and codes, renews tokens and gives them back |
 //! | [`saver`] | makes backups, restores them elsewhere, and has them checked |
@@ -52,7 +54,9 @@ mod level;
 mod links;
 mod mingler;
 mod mover;
+mod outsiders;
 mod permitter;
+mod recovery;
 pub(crate) mod replica;
 mod sample;
 mod saver;
@@ -133,6 +137,8 @@ impl Running {
             saves,
             accounts: self.ground.take_accounts(),
             comments: self.ground.take_comments(),
+            recoveries: self.ground.take_recoveries(),
+            visits: self.ground.take_visits(),
             upgrade: *self.ground.upgrade(),
         }
     }
@@ -359,6 +365,13 @@ impl Crew {
         if workload.comments {
             let [owner, reader] = [1, 0].map(|person| Desk::new(self.actor(person)));
             workers.push(self.spawn_at(level::COMMENTS, comments::run(owner, reader)));
+        }
+        if workload.recovery {
+            let [owner, member] = [0, 1].map(|person| Desk::new(self.actor(person)));
+            workers.push(self.spawn_at(level::RECOVERY, recovery::run(owner, member)));
+        }
+        if workload.outsiders {
+            workers.push(self.spawn_at(level::HISTORY, outsiders::run(Desk::new(self.actor(0)))));
         }
         if workload.hosts > 0 {
             let guest = self.people[0].clone();

@@ -11,7 +11,7 @@ mod model;
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_types::v1::error::ErrorCode;
-use node_base::{FileId, ShareId, VersionId};
+use node_base::{FileId, ShareId, UserId, VersionId};
 use raft_meta::table::item::ItemId;
 use simulator_order::{Verdict, search};
 
@@ -96,6 +96,7 @@ struct Unexplained {
 /// Operations on their way to be events.
 struct Events<'a> {
     share: ShareId,
+    owner: UserId,
     facts: &'a Facts,
     names: BTreeMap<&'a str, Name>,
     /// Items and versions that somebody was told they made.
@@ -121,6 +122,7 @@ impl<'a> Events<'a> {
         let operations: Vec<&Operation> = history.operations.iter().filter(counts).collect();
         let mut events = Self {
             share: site.share,
+            owner: site.owner,
             facts,
             names: BTreeMap::new(),
             made: BTreeSet::new(),
@@ -185,9 +187,9 @@ impl<'a> Events<'a> {
     /// Takes an operation with its answer, where that says something about the share's state.
     fn answered(&mut self, op: &'a Operation) {
         let step = match &op.answer {
-            Answer::Done(told) => self.done(&op.ask, told),
+            Answer::Done(told) => self.done(op, told),
             Answer::Refused(refused) if op.lost == 0 || op.ask.is_read() => {
-                why(refused).and_then(|no| self.refused(&op.ask, no))
+                why(refused).and_then(|no| self.refused(op, no))
             }
             Answer::Refused(_) | Answer::Unknown => None,
         };
@@ -196,7 +198,8 @@ impl<'a> Events<'a> {
         }
     }
 
-    fn done(&mut self, ask: &'a Ask, told: &'a Told) -> Option<Step> {
+    fn done(&mut self, op: &'a Operation, told: &'a Told) -> Option<Step> {
+        let (ask, is_owner) = (&op.ask, op.user == self.owner);
         Some(match (ask, told) {
             (Ask::Folder { parent, name } | Ask::File { parent, name, .. }, Told::Item(seen)) => {
                 let told = Ok((seen.item, seen.version));
@@ -214,10 +217,12 @@ impl<'a> Events<'a> {
                 Step::Relocate { item: *item, to: *to, name, told }
             }
             (Ask::Restore { item }, Told::Item(seen)) => {
-                Step::Restore { item: *item, told: Ok(Some(self.place(seen))) }
+                Step::Restore { item: *item, is_owner, told: Ok(Some(self.place(seen))) }
             }
             (Ask::Trash { item }, Told::Nothing) => Step::Trash { item: *item, told: Ok(()) },
-            (Ask::Purge { item }, Told::Nothing) => Step::Purge { item: *item, told: Ok(()) },
+            (Ask::Purge { item }, Told::Nothing) => {
+                Step::Purge { item: *item, is_owner, told: Ok(()) }
+            }
             (Ask::Stat { item }, Told::Item(seen)) => {
                 Step::Stat { item: *item, told: Ok(self.place(seen)) }
             }
@@ -236,7 +241,8 @@ impl<'a> Events<'a> {
         })
     }
 
-    fn refused(&mut self, ask: &'a Ask, no: No) -> Option<Step> {
+    fn refused(&mut self, op: &'a Operation, no: No) -> Option<Step> {
+        let (ask, is_owner) = (&op.ask, op.user == self.owner);
         Some(match ask {
             // What is gone may be the session.
             Ask::File { way: Way::Session(_), .. } | Ask::Replace { .. } if no == No::Gone => {
@@ -255,9 +261,9 @@ impl<'a> Events<'a> {
                 let name = name.as_deref().map(|name| self.name(name));
                 Step::Relocate { item: *item, to: *to, name, told: Err(no) }
             }
-            Ask::Restore { item } => Step::Restore { item: *item, told: Err(no) },
+            Ask::Restore { item } => Step::Restore { item: *item, is_owner, told: Err(no) },
             Ask::Trash { item } => Step::Trash { item: *item, told: Err(no) },
-            Ask::Purge { item } => Step::Purge { item: *item, told: Err(no) },
+            Ask::Purge { item } => Step::Purge { item: *item, is_owner, told: Err(no) },
             Ask::Stat { item } => Step::Stat { item: *item, told: Err(no) },
             Ask::List { folder } => Step::List { folder: *folder, told: Err(no) },
             Ask::Read { file, number: None } => Step::Current { file: *file, told: Err(no) },
@@ -275,6 +281,7 @@ impl<'a> Events<'a> {
 
     /// Takes an operation that may have happened as one that may.
     fn doubtful(&mut self, op: &'a Operation) {
+        let is_owner = op.user == self.owner;
         let step = match &op.ask {
             Ask::Folder { parent, name } => self.unclaimed_folder(name).map(|item| {
                 let told = Ok((item, None));
@@ -317,8 +324,8 @@ impl<'a> Events<'a> {
                 Some(Step::Relocate { item: *item, to: *to, name, told: Ok(None) })
             }
             Ask::Trash { item } => Some(Step::Trash { item: *item, told: Ok(()) }),
-            Ask::Restore { item } => Some(Step::Restore { item: *item, told: Ok(None) }),
-            Ask::Purge { item } => Some(Step::Purge { item: *item, told: Ok(()) }),
+            Ask::Restore { item } => Some(Step::Restore { item: *item, is_owner, told: Ok(None) }),
+            Ask::Purge { item } => Some(Step::Purge { item: *item, is_owner, told: Ok(()) }),
             _ => None,
         };
         if let Some(step) = step {

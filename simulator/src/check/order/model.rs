@@ -31,6 +31,9 @@ pub(super) struct Place {
 struct Node {
     place: Place,
     is_trashed: bool,
+    /// A member purged it, so it is gone unless the owner restores it. Below level 5 or beyond the
+    /// member's allowance it is destroyed, so the owner may not find it either.
+    is_retained: bool,
 }
 
 /// Why something was refused, as far as it tells of the share's state.
@@ -77,10 +80,12 @@ pub(super) enum Step {
     },
     Restore {
         item: ItemId,
+        is_owner: bool,
         told: Result<Option<Place>, No>,
     },
     Purge {
         item: ItemId,
+        is_owner: bool,
         told: Result<(), No>,
     },
     Stat {
@@ -142,7 +147,8 @@ fn node_hash(item: ItemId, node: &Node) -> u64 {
         .place
         .version
         .map_or(2, |(id, number)| halves(u128::from_be_bytes(id.to_bytes())) ^ u64::from(number));
-    let rest = u64::from(node.place.name) << 1 | u64::from(node.is_trashed);
+    let state = u64::from(node.is_retained) << 1 | u64::from(node.is_trashed);
+    let rest = u64::from(node.place.name) << 2 | state;
     mix(mix(mix(item_hash(item)) ^ parent).wrapping_add(version)).wrapping_mul(3) ^ mix(rest + 7)
 }
 
@@ -163,8 +169,8 @@ impl simulator_order::Model for Model {
                 self.relocate(*item, *to, *name, *told, undo)
             }
             Step::Trash { item, told } => self.trash(*item, *told, undo),
-            Step::Restore { item, told } => self.restore(*item, *told, undo),
-            Step::Purge { item, told } => self.purge(*item, *told, undo),
+            Step::Restore { item, is_owner, told } => self.restore(*item, *is_owner, *told, undo),
+            Step::Purge { item, is_owner, told } => self.purge(*item, *is_owner, *told, undo),
             Step::Stat { item, told } => self.looks_at(*item, told.map(Some)),
             Step::Current { file, told } => self.is_current(*file, *told),
             Step::List { folder, told: Err(no) } => self.is_why(*no, &[self.standing_of(*folder)]),
@@ -215,13 +221,19 @@ impl Model {
     fn standing(&self, item: ItemId) -> Standing {
         let (mut at, mut standing) = (Some(item), Standing::Live);
         while let Some(item) = at {
-            let Some(node) = self.nodes.get(&item) else { return Standing::Gone };
+            let Some(node) = self.nodes.get(&item).filter(|node| !node.is_retained) else {
+                return Standing::Gone;
+            };
             if node.is_trashed {
                 standing = Standing::Trashed;
             }
             at = node.place.parent.map(ItemId::Folder);
         }
         standing
+    }
+
+    fn is_retained(&self, item: ItemId) -> bool {
+        self.nodes.get(&item).is_some_and(|node| node.is_retained)
     }
 
     fn standing_of(&self, parent: Parent) -> Standing {
@@ -262,7 +274,7 @@ impl Model {
                     return false;
                 }
                 let place = Place { parent, name, version };
-                self.set(item, Some(Node { place, is_trashed: false }), undo);
+                self.set(item, Some(Node { place, is_trashed: false, is_retained: false }), undo);
                 self.hold((parent, name), Some(item), undo);
                 true
             }
@@ -374,12 +386,14 @@ impl Model {
     fn restore(
         &mut self,
         item: ItemId,
+        is_owner: bool,
         told: Result<Option<Place>, No>,
         undo: &mut Vec<Undo>,
     ) -> bool {
         let standing = self.standing(item);
-        let (Some(node), true) = (self.nodes.get(&item).copied(), standing != Standing::Gone)
-        else {
+        let is_there =
+            standing != Standing::Gone || is_owner && told.is_ok() && self.is_retained(item);
+        let Some(node) = self.nodes.get(&item).copied().filter(|_| is_there) else {
             return told == Err(No::Gone);
         };
         if !node.is_trashed {
@@ -403,18 +417,25 @@ impl Model {
             && told.is_none_or(|told| told == place);
         if is_right {
             self.hold((parent, name), Some(item), undo);
-            self.set(item, Some(Node { place, is_trashed: false }), undo);
+            self.set(item, Some(Node { place, is_trashed: false, is_retained: false }), undo);
         }
         is_right
     }
 
     /// Only what was itself deleted can be deleted for good.
-    fn purge(&mut self, item: ItemId, told: Result<(), No>, undo: &mut Vec<Undo>) -> bool {
-        let node = self.nodes.get(&item).filter(|node| node.is_trashed);
+    fn purge(
+        &mut self,
+        item: ItemId,
+        is_owner: bool,
+        told: Result<(), No>,
+        undo: &mut Vec<Undo>,
+    ) -> bool {
+        let node = self.nodes.get(&item).copied().filter(|node| node.is_trashed);
         let is_there = node.is_some() && self.standing(item) != Standing::Gone;
         match told {
-            Ok(()) if is_there => {
-                self.set(item, None, undo);
+            Ok(()) if is_there || is_owner && self.is_retained(item) => {
+                let retained = node.map(|node| Node { is_retained: true, ..node });
+                self.set(item, retained.filter(|_| !is_owner), undo);
                 true
             }
             Ok(()) => false,

@@ -1,5 +1,5 @@
 use api_types::v1::error::ErrorCode;
-use node_base::{FileId, VersionId};
+use node_base::{FileId, UserId, VersionId};
 use raft_meta::table::item::ItemId;
 
 use super::check;
@@ -53,6 +53,24 @@ fn a_life_in_order_is_in_order() {
     example.purge(b);
     refused(&mut example, Ask::Stat { item: b.item }, ErrorCode::NotFound);
     assert_eq!(judged(&example), (0, 0));
+}
+
+#[test]
+fn only_the_owner_restores_a_purged_item_and_only_after_a_members_purge() {
+    let (owner, member) = (Example::default().history.sites[0].owner, UserId::from(9));
+    for (purger, restorer, violations) in
+        [(member, owner, 0), (member, member, 1), (owner, owner, 1)]
+    {
+        let mut example = Example::default();
+        let file = example.file("a", 1);
+        example.trash(file);
+        example.purge(file);
+        example.last().user = purger;
+        let restored = example.seen(file.item, "a", Some((file.version, 1)));
+        example.done(Ask::Restore { item: file.item }, Told::Item(restored));
+        example.last().user = restorer;
+        assert_eq!(judged(&example), (violations, 0));
+    }
 }
 
 #[test]
