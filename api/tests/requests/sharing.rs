@@ -40,7 +40,7 @@ fn a_file_is_shared_listed_changed_and_unshared() {
         assert_eq!([&eve["is_guest"], &eve["is_new"], &created["has_mail"]], [true, true, false]);
         let marks = desk.post("/sharing-marks", json!({"ids": [file, "x"]})).await.expect(200);
         let mark = json!({"id": file, "has_people": true, "has_guests": true, "has_links": false});
-        assert_eq!(marks.json(), json!({"marks": [mark]}));
+        assert_eq!(marks.json()["marks"], json!([mark]));
         let seen = fixture.get(&bob, &path).await.expect(200).json();
         assert_eq!([&seen["grants"], &seen["grantable_roles"]], [&json!([]); 2]);
 
@@ -183,5 +183,85 @@ fn an_invitation_creates_a_guest_or_says_that_an_account_is_needed() {
         desk.fixture.call("PATCH", &root, "/admin/tenant", Some(off)).await.expect(200);
         let other = desk.post(&path, invite("fay@example.net", "reader")).await.expect(201).json();
         assert_eq!(other["needs_account"], true, "{other}");
+    });
+}
+
+/// Returns whether guests, an open link and a restricted link reach the share and the file.
+async fn outside(desk: &Desk, file: &str, token: &str) -> [[bool; 3]; 2] {
+    let ids = [desk.share.as_str(), file];
+    let reply = desk.fixture.call("POST", token, "/sharing-marks", Some(json!({"ids": ids}))).await;
+    let found = reply.expect(200).json();
+    let keys = ["has_guests", "has_open_link", "has_restricted_link"];
+    ids.map(|id| keys.map(|key| found["outside_access"][id][key] == true))
+}
+
+#[test]
+fn every_member_learns_that_guests_and_links_above_reach_a_file() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let (fixture, (file, path)) = (&desk.fixture, create_file(&desk).await);
+        let (bob, share) = (fixture.token(fixture.bob).await, desk.share.as_str());
+        let members = format!("/sharing/share/{share}/grants");
+        let new = json!({"recipients": [{"email": "eve@example.net"}], "role": "reader"});
+        let created = desk.post(&members, new).await.expect(200).json();
+        let eve = text(&created["recipients"][0]["principal_id"]);
+        let guest = fixture.token(eve.parse().expect("an id")).await;
+        for token in [&bob, &guest] {
+            assert_eq!(outside(&desk, &file, token).await, [[false; 3]; 2]);
+        }
+        desk.post(&members, for_bob("reader", None)).await.expect(200);
+        for (kind, networks, expected) in [
+            ("UPLOAD", json!([]), [true, false, false]),
+            ("DOWNLOAD", json!(["192.0.2.0/24"]), [true, false, true]),
+            ("VIEW", json!([]), [true, true, true]),
+        ] {
+            let new = json!({"resource_type": "share", "resource_id": share, "share_id": share,
+                "link_type": kind, "allowed_ips": networks});
+            let link = desk.post("/external/links", new).await.expect(201).json();
+            assert_eq!(outside(&desk, &file, &bob).await, [expected; 2], "{kind}");
+            let seen = fixture.get(&bob, &path).await.expect(200).text();
+            assert!(!seen.contains(&text(&link["token"])), "{seen}");
+        }
+        let deny = json!({"principal_type": "user", "principal_id": eve, "ace_type": "deny",
+            "permissions": ["READ"]});
+        let denied = desk.post(&format!("/permissions/acl/file/{file}"), deny).await;
+        assert!(denied.status.is_success());
+        assert_eq!(outside(&desk, &file, &bob).await, [[true; 3], [false, true, true]]);
+    });
+}
+
+/// Returns a principal's effective role, and whether its grant includes the history.
+async fn effective(desk: &Desk, path: &str, id: &str) -> Value {
+    let view = desk.get(path).await.expect(200).json();
+    let all = view["effective_grants"].as_array().expect("a list");
+    let one = all.iter().find(|one| one["principal_id"] == id).expect("an entry");
+    json!([one["role"], one["includes_history"]])
+}
+
+#[test]
+fn the_sharing_view_has_effective_roles_and_the_history_setting() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let (fixture, (_, path)) = (&desk.fixture, create_file(&desk).await);
+        let members = format!("/sharing/share/{}/grants", desk.share);
+        desk.post(&members, for_bob("contributor", None)).await.expect(200);
+        let recipients = json!([{"email": "eve@example.net"}, {"email": "bob@example.com"}]);
+        let new = json!({"recipients": recipients, "role": "reader", "include_history": true});
+        let created = desk.post(&format!("{path}/grants"), new).await.expect(200).json();
+        let eve = text(&created["recipients"][0]["principal_id"]);
+        assert_eq!(
+            effective(&desk, &path, &fixture.bob.to_string()).await,
+            json!(["contributor", false])
+        );
+        assert_eq!(effective(&desk, &path, &eve).await, json!(["reader", true]));
+        let grant = format!("{path}/grants/{eve}");
+        for (patch, expected) in [
+            (json!({"role": "contributor"}), json!(["contributor", true])),
+            (json!({"include_history": false}), json!(["contributor", false])),
+            (json!({"role": "reader", "include_history": true}), json!(["reader", true])),
+        ] {
+            fixture.call("PATCH", &desk.token, &grant, Some(patch)).await.expect(204);
+            assert_eq!(effective(&desk, &path, &eve).await, expected);
+        }
     });
 }

@@ -23,7 +23,7 @@ test('who has access, and who would gain it', async ({ page, createUser }) => {
   const entry = dialog(page, 'Add entry');
   await pick(entry, 'User or group', partner.name);
   const changes = page.getByRole('region', { name: 'Changes in access' });
-  await expect(changes).toHaveText(/Project Partner.*Gains: Read$/);
+  await expect(changes).toHaveText(/Project Partner.*Gains: Reader$/);
   await checkScreen(page, 'access-entry');
   await submit(entry, 'Save');
 
@@ -48,6 +48,6 @@ test('who has access, and who would gain it', async ({ page, createUser }) => {
 
   await page.goto('/account');
   await button(page, 'Access report').click();
-  await expect(row(dialog(page, 'Your access'), 'Projects')).toContainText('Full control');
+  await expect(row(dialog(page, 'Your access'), 'Projects')).toContainText('Admin');
   await checkScreen(page, 'access-user');
 });

@@ -35,7 +35,7 @@ test('a link from creation to revocation', async ({
   };
   await context.grantPermissions(['clipboard-read', 'clipboard-write']);
   await user.signIn(page, `/files/${user.shareId}/${folder.id}`);
-  const sharing = await openSharing(page, 'Links');
+  const sharing = await openSharing(page);
   const form = dialog(page, 'Create link');
   const expand = async () => {
     await button(sharing, 'Create link').click();

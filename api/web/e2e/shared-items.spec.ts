@@ -39,19 +39,18 @@ test('a non-member edits, moves, finds and restores shared items', async ({
   await button(page.getByRole('dialog'), 'Upload a new version').click();
   await expect.poll(plan).toBe('dropped');
 
-  await act(page, 'plan.txt', 'Delete');
-  await expect(page.getByRole('dialog')).toContainText('everyone else lose it too');
-  await checkScreen(page, 'shared-delete');
-  await button(page, 'Delete for everyone').click();
-  await expectNames(page, ['Docs']);
-  await expect
-    .poll(async () => (await user.api<{ total: number }>('GET', '/users/me/shared-items')).total)
-    .toBe(1);
+  await item(page, 'plan.txt').click({ button: 'right' });
+  await expect(page.getByRole('menuitem', { name: 'Rename' })).toBeVisible();
+  await expect(page.getByRole('menuitem', { name: /^(Delete|Move)/ })).toHaveCount(0);
+  await page.keyboard.press('Escape');
+  await item(page, 'Docs').getByRole('link').click();
+  await act(page, 'zebra.txt', 'Delete');
+  await expect(page.getByText('Moved “zebra.txt” to the trash.')).toBeVisible();
   await goTo(page, 'Trash');
   await page.getByRole('link', { name: 'Show deleted items that were shared with you' }).click();
-  await act(page, 'plan.txt', 'Restore');
-  await expect(page.getByText('Restored “plan.txt”')).toBeVisible();
-  expect(await plan()).toBe('dropped');
+  await act(page, 'zebra.txt', 'Restore');
+  await expect(page.getByText('Restored “zebra.txt”')).toBeVisible();
+  expect(String(await owner.read('/Private/Docs/zebra.txt'))).toBe('first');
 
   await page.goto('/search?q=zebra');
   const results = page.locator('.search-result');
@@ -89,12 +88,15 @@ test('grants inside a share end when the recipient leaves or the owner says so',
   await grant(`folder/${docs.id}`);
   await grant(`file/${plan.id}`);
   await user.signIn(page, '/shared');
-  await act(page, 'plan.txt', 'Move');
+  await item(page, 'Docs').getByRole('link').click();
+  await act(page, 'a.txt', 'Move');
   const picker = page.getByRole('dialog');
+  await button(picker, 'Back').click();
   await expect(picker).toContainText('cannot move to another share');
   await expect(button(picker, 'Docs')).toBeVisible();
   await expect(button(picker, 'My files')).toHaveCount(0);
   await button(picker, 'Cancel').click();
+  await goTo(page, 'Shared with me');
   await act(page, 'plan.txt', 'Remove from my list');
   await expectNames(page, ['Docs']);
   expect(String(await owner.read('/plan.txt'))).toBe('first');
@@ -102,7 +104,7 @@ test('grants inside a share end when the recipient leaves or the owner says so',
   await grant(`share/${docs.share_id}`);
   const other = await newPage();
   await owner.signIn(other, `/files/${docs.share_id}`);
-  const sharing = await forms.openSharing(other, 'People');
+  const sharing = await forms.openSharing(other);
   const inside = sharing.getByRole('region', { name: 'Shared inside' });
   await expect(inside).toContainText('/Docs · Contributor');
   await forms.choose(sharing, user.name, 'Remove');

@@ -25,7 +25,7 @@ test('members, invitations and the settings of a share', async ({ page, createUs
     return members.find(({ principal_id }) => principal_id === member.id);
   };
   await owner.signIn(page, `/files/${share.id}`);
-  const sharing = await openSharing(page, 'People');
+  const sharing = await openSharing(page);
 
   await pick(sharing, ADD, member.name);
   await page.keyboard.press('Tab');
@@ -50,7 +50,7 @@ test('members, invitations and the settings of a share', async ({ page, createUs
     await owner.api('POST', `/shares/${share.id}/invitations`, invitation);
   }
   await page.reload();
-  await openSharing(page, 'People');
+  await openSharing(page);
   await choose(sharing, 'mistake@example.com', 'Revoke');
   await expect(sharing).not.toContainText('mistake@example.com');
   await choose(sharing, guest.email, 'Send again');
@@ -68,7 +68,7 @@ test('members, invitations and the settings of a share', async ({ page, createUs
   await choose(guestPage, 'Design', 'Members');
   await expect(dialog(guestPage, 'Design')).toContainText('Only the owner and admins');
   await expect(dialog(guestPage, 'Design').getByRole('listitem')).toHaveCount(3);
-  await expect(guestPage.getByRole('tab')).toHaveText(['People', 'Links', 'Effective access']);
+  await expect(guestPage.getByRole('tab')).toHaveCount(0);
 
   await fill(sharing, { 'Everyone in the organization can read this share': true });
   await review(page, 'Save');
@@ -77,8 +77,8 @@ test('members, invitations and the settings of a share', async ({ page, createUs
     .poll(() => owner.api('GET', `/shares/${share.id}`))
     .toMatchObject({ is_public: true });
   await page.reload();
-  await openSharing(page, 'People');
-  await sharing.getByRole('tab', { name: 'People' }).press('End');
+  await openSharing(page, 'Permissions');
+  await sharing.getByRole('tab', { name: 'Permissions' }).press('End');
   await fill(sharing, {
     Name: 'Design 2',
     'Keep trash (days)': '7',
@@ -128,8 +128,10 @@ test('a folder is shared with a colleague and a guest, and others ask for access
   const address = await sharing.getByRole('textbox', { name: 'Address', exact: true }).inputValue();
   await checkScreen(page, 'sharing-added');
   await page.keyboard.press('Escape');
-  await expect(row(page, 'Offers').getByRole('img', { name: /^Shared with/ })).toHaveCount(2);
-  await expect(row(page, 'Private').getByRole('img', { name: /^Shared/ })).toHaveCount(0);
+  await expect(row(page, 'Offers').getByRole('img', { name: /^(Shared with|Guests)/ })).toHaveCount(
+    2,
+  );
+  await expect(row(page, 'Private').getByRole('img', { name: /^(Shared|Guests)/ })).toHaveCount(0);
   await checkScreen(page, 'sharing-marks');
 
   const other = await newPage();
@@ -180,7 +182,7 @@ test('permission entries, inheritance, effective access and owner', async ({
       .permissions;
   };
   await owner.signIn(page, `/files/${share.id}/${folder.id}`);
-  const sharing = await openSharing(page, 'People');
+  const sharing = await openSharing(page);
   const openTab = (name: string) => sharing.getByRole('tab', { name }).click();
 
   await pick(sharing, ADD, auditor.name);
@@ -188,7 +190,7 @@ test('permission entries, inheritance, effective access and owner', async ({
   await expect(sharing.getByLabel('Role of External Auditor')).toHaveValue('reader');
   await checkScreen(page, 'sharing-folder');
 
-  await openTab('Permissions');
+  await button(sharing, 'Advanced').click();
   await button(sharing, 'Add entry').click();
   const entry = dialog(page, 'Add entry');
   await pick(entry, 'User or group', clerk.name);
@@ -203,7 +205,7 @@ test('permission entries, inheritance, effective access and owner', async ({
       .getByRole('cell')
       .nth(3),
   ).toHaveText('Payroll');
-  await expect(row(sharing, /Allow.*Payroll Clerk/)).toContainText(/Modify.*Share membership/);
+  await expect(row(sharing, /Allow.*Payroll Clerk/)).toContainText(/Contributor.*Share membership/);
   await checkScreen(page, 'permissions');
 
   // A second entry of the same kind is merged into the first.
@@ -227,15 +229,15 @@ test('permission entries, inheritance, effective access and owner', async ({
   await checkScreen(page, 'permissions-effective');
 
   await openTab('Permissions');
-  const inheritance = dialog(page, 'Disable inheritance');
-  await button(sharing, 'Disable inheritance').click();
+  const inheritance = dialog(page, 'Restrict this folder');
+  await button(sharing, 'Restrict this folder').click();
   await checkScreen(page, 'permissions-inheritance');
-  await submit(inheritance, 'Disable inheritance', { 'Remove them': true });
+  await submit(inheritance, 'Restrict');
   expect(await permissionsOf(clerk)).toEqual([]);
-  await button(sharing, 'Enable inheritance').click();
-  await review(page, 'Enable inheritance');
-  await button(sharing, 'Disable inheritance').click();
-  await submit(inheritance, 'Disable inheritance');
+  await button(sharing, 'Remove restriction').click();
+  await review(page, 'Remove restriction');
+  await button(sharing, 'Restrict this folder').click();
+  await submit(inheritance, 'Restrict', { 'Everyone who has access now': true });
   await expect(row(sharing, 'None (copied)')).toHaveCount(3);
   expect(await permissionsOf(clerk)).toEqual(['READ', 'CREATE']);
 
@@ -260,6 +262,6 @@ test('a restriction that was carried over names its origin', async ({ page, crea
   const sharing = await openSharing(page, 'Permissions');
   await expect(sharing).toContainText('Restrictions were carried over from “Minutes”');
   await checkScreen(page, 'permissions-origin');
-  await button(sharing, 'Enable inheritance').click();
+  await button(sharing, 'Remove restriction').click();
   await expect(sharing).not.toContainText('carried over');
 });

@@ -117,7 +117,7 @@ test('every preview offers sharing, details and versions', async ({ page, user, 
     await page.getByRole('link', { name: 'plan.txt' }).click();
     await button(preview, 'Share').click();
     await expect(
-      dialog(page, 'Share “plan.txt”').getByRole('tab', { name: 'Links' }),
+      dialog(page, 'Share “plan.txt”').getByRole('region', { name: 'Links' }),
     ).toBeVisible();
     await button(dialog(page, 'Share “plan.txt”'), 'Close').click();
     await button(preview, 'Versions').click();

@@ -115,7 +115,7 @@ fn a_certificate_is_trusted_only_from_its_file_and_is_saved_with_the_sign_in() {
 }
 
 #[test]
-fn sizes_count_readable_current_files_and_only_an_unrestricted_link_is_reused() {
+fn sizes_count_readable_current_files_and_an_existing_link_is_reused() {
     let it = Setup::new();
     let (share, bob) = (it.share("Team"), Client::new(&it.server, "bob@example.com"));
     for (path, content) in [("a/x", "1"), ("a/b/y", "22"), ("a/pay/z", "4444"), ("top", "old")] {
@@ -142,6 +142,8 @@ fn sizes_count_readable_current_files_and_only_an_unrestricted_link_is_reused() 
     let limited = it.client.json(&["link", "create", "Team:/top", "--max-downloads", "1"]);
     let file = text(&limited["resource_id"]);
     assert_eq!(link(false), format!("{}/open/file/{file}", it.server.url));
+    assert_eq!(limited["url"], link(true), "no link is more open than the one that exists");
+    it.client.run(&["link", "revoke", &link(true)]);
     let public = link(true);
     assert!(limited["url"] != public && link(true) == public);
     it.client.run(&["link", "revoke", &public]);

@@ -76,13 +76,12 @@ pub(super) struct LinkRequest {
 
 pub(super) async fn link(app: AppState, id: Path<String>, Body(body): Body<LinkRequest>) -> Reply {
     let (session, root_id, path) = app.remote_location(&id, &body.path).await?;
-    let (url, expires_ms, warnings) = if body.public {
-        let link = app.observe(session.public_link(&root_id, &path).await)?;
-        (link.url, link.expires_ms, link.warnings)
-    } else {
-        (app.observe(session.web_url(&root_id, &path).await)?, None, Vec::new())
-    };
-    Ok(Json(json!({"url": url, "expires_ms": expires_ms, "warnings": warnings})))
+    if body.public {
+        let link = app.observe(Box::pin(session.public_link(&root_id, &path)).await)?;
+        return Ok(Json(json!(link)));
+    }
+    let url = app.observe(session.web_url(&root_id, &path).await)?;
+    Ok(Json(json!({"url": url, "expires_ms": null, "warnings": [], "is_restricted": false})))
 }
 
 pub(super) async fn local_folders(app: AppState, query: Query) -> Reply<LocalListing> {

@@ -2,26 +2,54 @@
 
 use api_ops::meta::command::sharing::Granted;
 use api_ops::meta::query::grant::{self as rows, GrantView, Identity, RequestView};
+use api_ops::meta::query::outside_access;
 use api_types::Time;
-use api_types::v1::sharing::{AccessGrant, AccessRequest, GrantedRecipient, InnerGrant, Sharing};
+use api_types::v1::sharing::{
+    AccessGrant, AccessRequest, EffectiveGrant, GrantedRecipient, InnerGrant, OutsideAccess,
+    SharingDetails,
+};
 
 use super::people::principal_id;
 use super::permission::{permissions, target, trustee};
 use super::share::{member_type, role};
 
-pub fn sharing(view: rows::Sharing) -> Sharing {
-    Sharing {
-        share_id: view.share.to_string(),
-        name: view.name,
-        grantable_roles: view.roles.into_iter().map(role).collect(),
-        contributors_can_share: view.contributors_can_share,
-        own_file_links: view.own_file_links,
-        can_link: view.can_link,
-        has_denials: view.has_denials,
-        awaits_upgrade: view.awaits_upgrade,
-        grants: view.grants.into_iter().map(grant).collect(),
-        requests: view.requests.into_iter().map(request).collect(),
-    }
+pub fn sharing((view, effect): (rows::Sharing, rows::SharingEffect)) -> SharingDetails {
+    let mut shown = SharingDetails::default();
+    shown.share_id = view.share.to_string();
+    shown.name = view.name;
+    shown.grantable_roles = view.roles.into_iter().map(role).collect();
+    shown.contributors_can_share = view.contributors_can_share;
+    shown.own_file_links = view.own_file_links;
+    shown.can_link = view.can_link;
+    shown.has_denials = view.has_denials;
+    shown.awaits_upgrade = view.awaits_upgrade;
+    shown.grants = view.grants.into_iter().map(grant).collect();
+    shown.requests = view.requests.into_iter().map(request).collect();
+    shown.effective_grants = effect.grants.into_iter().map(effective_grant).collect();
+    shown.outside_access = outside(effect.outside);
+    shown.is_restricted = effect.is_restricted;
+    shown.is_limited_to_existing_access = effect.is_limited_to_existing_access;
+    shown.can_hide_history = effect.can_hide_history;
+    shown
+}
+
+pub fn outside(access: outside_access::OutsideAccess) -> OutsideAccess {
+    let mut shown = OutsideAccess::default();
+    shown.has_guests = access.guests;
+    shown.has_open_link = access.open_link;
+    shown.has_restricted_link = access.restricted_link;
+    shown
+}
+
+fn effective_grant(grant: rows::EffectiveGrant) -> EffectiveGrant {
+    let mut shown = EffectiveGrant::default();
+    shown.principal_id = principal_id(grant.principal);
+    shown.role = grant.role().map(role);
+    shown.permissions = permissions(grant.permissions);
+    shown.has_guests = grant.has_guests;
+    shown.includes_history = grant.includes_history;
+    shown.inherits_history = grant.inherits_history;
+    shown
 }
 
 fn grant(view: GrantView) -> AccessGrant {

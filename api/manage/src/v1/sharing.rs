@@ -9,17 +9,18 @@ use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::Refusal;
 use api_ops::meta::command::sharing::{self as command, RECIPIENTS_MAX, Recipient};
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::query::{grant, mail};
+use api_ops::meta::query::{grant, level, mail, outside_access};
 use api_ops::meta::table::acl::Target;
+use api_ops::meta::table::history::HISTORY_LEVEL;
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::people::Principal;
 use api_ops::{Call, OpError};
 use api_types::v1::PageQuery;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::sharing::{
-    AccessRequestList, ApproveAccessRequest, CreateAccessRequest, CreateGrants, CreatedGrants,
-    GrantRecipient, InnerGrantList, InnerGrantsQuery, PatchGrant, Sharing, SharingMark,
-    SharingMarks, SharingMarksRequest, SharingSettings,
+    AccessRequestList, ApproveAccessRequest, CreateAccessRequest, CreatedGrants, GrantRecipient,
+    GrantUpdate, GrantsRequest, InnerGrantList, InnerGrantsQuery, SharingDetails, SharingMark,
+    SharingMarkList, SharingMarksRequest, SharingSettings,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -57,14 +58,17 @@ fn principal(id: &str) -> Option<Principal> {
 /// `resource_type` is `file`, `folder` or `share`. Without `MANAGE_PERMISSIONS`, the caller sees
 /// the grants that they gave and, as a member, the share's members. Guests are refused.
 #[route(get, path = "/sharing/{resource_type}/{resource_id}", tag = "permissions",
-    responses((status = 200, description = "The grants and open requests.", body = Sharing)))]
+    responses((status = 200, description = "The grants and open requests.",
+        body = SharingDetails)))]
 async fn get_sharing(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
     Authenticated(call): Authenticated,
-) -> Result<Json<Sharing>, ApiError> {
+) -> Result<Json<SharingDetails>, ApiError> {
     let target = target_in_path(&kind, &id)?;
-    let view = state.ops.query(&call, move |tables, viewer| grant::sharing(tables, viewer, target));
+    let view = state
+        .ops
+        .query(&call, move |tables, viewer| grant::sharing_with_effect(tables, viewer, target));
     Ok(Json(present::sharing::sharing(view.await?)))
 }
 
@@ -154,21 +158,37 @@ async fn name_recipient(
     named.because(*ApiError::from(error).reason)
 }
 
+/// Returns the history setting to propose. Below its feature level every grant includes the
+/// history, so a request to exclude it fails before anything is shared.
+async fn history_to_set(
+    state: &ApiState,
+    call: &Call,
+    wanted: Option<bool>,
+) -> Result<Option<bool>, ApiError> {
+    let Some(is_included) = wanted else { return Ok(None) };
+    let agreed = state.ops.query(call, |tables, _| Ok(level::agreed(tables)?)).await?;
+    if agreed < HISTORY_LEVEL && !is_included {
+        return Err(OpError::Refused(Refusal::LevelTooLow { needed: HISTORY_LEVEL, agreed }).into());
+    }
+    Ok((agreed >= HISTORY_LEVEL).then_some(is_included))
+}
+
 /// Share a resource with users, groups and e-mail addresses
 ///
 /// Gives all recipients the role and notifies them, or changes nothing. On a share, they become
 /// members. A grant that a recipient already has on the resource is replaced. Requires
 /// `MANAGE_PERMISSIONS`, or `SHARE` in a share whose contributors can share.
 #[route(post, path = "/sharing/{resource_type}/{resource_id}/grants", tag = "permissions",
-    request_body = CreateGrants,
+    request_body = GrantsRequest,
     responses((status = 200, description = "The recipients.", body = CreatedGrants)))]
 async fn create_grants(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
-    AuthenticatedJson(call, new): AuthenticatedJson<CreateGrants>,
+    AuthenticatedJson(mut call, new): AuthenticatedJson<GrantsRequest>,
 ) -> Result<Json<CreatedGrants>, ApiError> {
     let (target, recipients) = (target_in_path(&kind, &id)?, recipients(new.recipients)?);
     let warnings = check_content(&state, &call, target, &recipients).await?;
+    let history = history_to_set(&state, &call, new.include_history).await?;
     let command = command::ShareWith {
         target,
         recipients: recipients.clone(),
@@ -180,6 +200,18 @@ async fn create_grants(
         Ok(granted) => granted,
         Err(error) => return Err(Box::pin(name_recipient(&state, &call, &recipients, error)).await),
     };
+    if let Some(is_included) = history {
+        // An idempotency key stands for one command.
+        let key = call.remember.take();
+        for one in &granted {
+            if one.is_guest || matches!(one.principal, Principal::Group(_)) {
+                let command =
+                    command::SetGrantHistory { target, principal: one.principal, is_included };
+                state.ops.propose(&call, command).await?;
+            }
+        }
+        call.remember = key;
+    }
     let created = state.ops.query(&call, move |tables, viewer| {
         let mut recipients = Vec::new();
         for one in granted {
@@ -191,22 +223,30 @@ async fn create_grants(
     Ok(Json(created.await?))
 }
 
-/// Change the role or end date of a grant
+/// Change the role, end date or history setting of a grant
 #[route(patch, path = "/sharing/{resource_type}/{resource_id}/grants/{principal_id}",
-    tag = "permissions", request_body = PatchGrant,
+    tag = "permissions", request_body = GrantUpdate,
     responses((status = 204, description = "The grant was changed.")))]
 async fn update_grant(
     State(state): State<ApiState>,
     Path((kind, id, principal_id)): Path<(String, String, String)>,
-    AuthenticatedJson(call, patch): AuthenticatedJson<PatchGrant>,
+    AuthenticatedJson(mut call, patch): AuthenticatedJson<GrantUpdate>,
 ) -> Result<Done, ApiError> {
-    let command = command::ChangeGrant {
-        target: target_in_path(&kind, &id)?,
-        principal: principal(&principal_id).ok_or_else(|| ApiError::not_found(Noun::Entry))?,
-        role: patch.role.map(role_row),
-        expires_at: patch.expires_at.into_option().map(|end| end.map(Into::into)),
-    };
-    state.ops.propose(&call, command).await?;
+    let target = target_in_path(&kind, &id)?;
+    let principal = principal(&principal_id).ok_or_else(|| ApiError::not_found(Noun::Entry))?;
+    let history = history_to_set(&state, &call, patch.include_history).await?;
+    if history.is_none() || patch.role.is_some() || !patch.expires_at.is_absent() {
+        let role = patch.role.map(role_row);
+        let expires_at = patch.expires_at.into_option().map(|end| end.map(Into::into));
+        let command = command::ChangeGrant { target, principal, role, expires_at };
+        state.ops.propose(&call, command).await?;
+        // An idempotency key stands for one command.
+        call.remember = None;
+    }
+    if let Some(is_included) = history {
+        let command = command::SetGrantHistory { target, principal, is_included };
+        state.ops.propose(&call, command).await?;
+    }
     Ok(Done)
 }
 
@@ -324,15 +364,18 @@ async fn list_access_requests(
 
 /// Find out which files and folders are shared
 ///
-/// Only the grants and links that the caller can list count. Unknown ids are left out.
+/// `marks` counts only the grants and links that the caller can list. `outside_access` counts all
+/// guests and links, for every caller with a permission on the item except guests, and also accepts
+/// the ids of shares. Unknown ids are left out.
 #[route(post, path = "/sharing-marks", tag = "permissions",
     request_body = SharingMarksRequest,
-    responses((status = 200, description = "The items that are shared.", body = SharingMarks)))]
+    responses((status = 200, description = "The items that are shared.",
+        body = SharingMarkList)))]
 async fn get_sharing_marks(
     State(state): State<ApiState>,
     Authenticated(mut call): Authenticated,
     JsonBody(request): JsonBody<SharingMarksRequest>,
-) -> Result<Json<SharingMarks>, ApiError> {
+) -> Result<Json<SharingMarkList>, ApiError> {
     if request.ids.len() > MARKS_MAX {
         let message = format!("must have at most {MARKS_MAX} ids");
         return Err(ApiError::invalid("body", &["ids"], message));
@@ -341,13 +384,23 @@ async fn get_sharing_marks(
     let parse =
         |id: &String| id.parse().map(ItemId::File).or_else(|_| id.parse().map(ItemId::Folder));
     let items: Vec<ItemId> = request.ids.iter().flat_map(parse).collect();
-    let found =
-        state.ops.query(&call, move |tables, viewer| Ok(grant::marks(tables, viewer, &items)?));
-    let marks = found.await?.into_iter().map(|(id, marks)| SharingMark {
+    let shares = request.ids.iter().flat_map(|id| id.parse().map(Target::Share));
+    let targets: Vec<Target> = items.iter().copied().map(Target::Item).chain(shares).collect();
+    let found = state.ops.query(&call, move |tables, viewer| {
+        Ok((grant::marks(tables, viewer, &items)?, outside_access::list(tables, viewer, &targets)?))
+    });
+    let (marks, outside) = found.await?;
+    let marks = marks.into_iter().map(|(id, marks)| SharingMark {
         id: present::item::item_id(id),
         has_people: marks.people,
         has_guests: marks.guests,
         has_links: marks.links,
     });
-    Ok(Json(SharingMarks { marks: marks.collect() }))
+    let mut list = SharingMarkList::default();
+    list.marks = marks.collect();
+    for (target, access) in outside {
+        let id = present::permission::target(target).1;
+        list.outside_access.insert(id, present::sharing::outside(access));
+    }
+    Ok(Json(list))
 }

@@ -1,30 +1,32 @@
 //! The addresses that users copy for an item.
 
 use api_types::v1::links::{CreateLink, Link, LinkStatus, LinkType, LinksQuery, PatchLink};
+use api_types::v1::sharing::OutsideAccess;
 use api_types::v1::{Item, ResourceType};
 use serde::Serialize;
 
 use crate::account::session::Session;
 use crate::failure::Failure;
 
-/// A link with which anyone can download an item.
+/// A link to an item for people without an account.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct PublicLink {
     pub url: String,
     pub expires_ms: Option<i64>,
     /// The content rules that the file matches. Only a new link has them.
     pub warnings: Vec<String>,
+    /// Whether the item already has a link with restrictions, so that no open one was created.
+    pub is_restricted: bool,
 }
 
-/// Whether a link works for everyone, and was not made for a particular recipient.
-fn is_reusable(link: &Link) -> bool {
+/// Whether anyone can download through a link.
+fn is_open(link: &Link) -> bool {
     let is_restricted = link.password_required
         || link.require_email
         || link.max_downloads.or(link.max_views).is_some()
         || !link.allowed_ips.is_empty()
         || !link.allowed_emails.is_empty();
-    let is_personal = link.custom_name.is_some() || link.custom_message.is_some();
-    link.link_type == LinkType::Download && !link.url.is_empty() && !is_restricted && !is_personal
+    link.link_type == LinkType::Download && !is_restricted
 }
 
 impl Session {
@@ -40,7 +42,8 @@ impl Session {
         })
     }
 
-    /// Returns the user's unrestricted download link for an item, and creates it if there is none.
+    /// Returns an item's link, and creates a download link if it has none. If a restricted link
+    /// that the user cannot copy covers the item, returns its address in the web app.
     ///
     /// # Errors
     /// As [`Session::web_url`], or if permissions or the tenant's policy forbid such a link.
@@ -52,18 +55,32 @@ impl Session {
         };
         let (resource_id, status) = (Some(id.clone()), Some(LinkStatus::Active));
         let filter = LinksQuery { resource_id, status, ..LinksQuery::default() };
-        let existing = self.client.links(&filter).await?.into_iter().find(|link| {
-            link.resource_id == id && link.created_by == self.identity.user_id && is_reusable(link)
+        let mut links = self.client.links(&filter).await?;
+        links.retain(|it| {
+            it.resource_id == id && it.link_type != LinkType::Upload && !it.url.is_empty()
+        });
+        let existing = links.into_iter().min_by_key(|link| {
+            let is_personal = link.custom_name.is_some() || link.custom_message.is_some();
+            (!is_open(link), is_personal, link.created_by != self.identity.user_id)
         });
         let link = match existing {
             Some(link) => link,
             None => {
+                let outside = match self.client.sharing_details(kind, &id).await {
+                    Err(error) if error.is_unknown_route() => OutsideAccess::default(),
+                    result => result?.outside_access,
+                };
+                if outside.has_restricted_link && !outside.has_open_link {
+                    let (url, warnings) = (self.web_url(root_id, path).await?, Vec::new());
+                    return Ok(PublicLink { url, expires_ms: None, warnings, is_restricted: true });
+                }
                 let options = PatchLink::default();
                 let request = CreateLink::new((kind, id), share_id, LinkType::Download, options);
                 self.client.create_link(&request).await?
             }
         };
         let expires_ms = link.expires_at.map(|time| time.0.millis());
-        Ok(PublicLink { url: link.url, expires_ms, warnings: link.content_warnings })
+        let is_restricted = !is_open(&link);
+        Ok(PublicLink { url: link.url, expires_ms, warnings: link.content_warnings, is_restricted })
     }
 }

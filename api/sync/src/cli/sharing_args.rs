@@ -26,7 +26,7 @@ An address without an account gets a guest account.")]
         #[arg(long)]
         all: bool,
     },
-    /// Change the role or the end date of a user or group
+    /// Change the role, end date or history setting of a user or group
     #[command(after_help = "\
 Example:
   scaidrive sharing change Team:/reports bob@example.com --role reader --no-end")]
@@ -117,6 +117,9 @@ pub(crate) struct NewGrants {
     /// Last day of access in UTC, or the time at which it ends
     #[arg(long, value_name = "DATE", value_parser = end)]
     pub(crate) until: Option<Time>,
+    /// Let guests see earlier versions, comments and deleted items
+    #[arg(long)]
+    pub(crate) include_history: bool,
 }
 
 #[derive(Debug, Args)]
@@ -128,7 +131,8 @@ pub(crate) struct GrantChange {
     #[arg(value_name = "WHO")]
     pub(crate) who: String,
     /// New role
-    #[arg(long, value_enum, required_unless_present_any = ["until", "no_end"])]
+    #[arg(long, value_enum)]
+    #[arg(required_unless_present_any = ["until", "no_end", "include_history", "no_history"])]
     pub(crate) role: Option<RoleArgument>,
     /// Last day of access in UTC, or the time at which it ends
     #[arg(long, value_name = "DATE", value_parser = end)]
@@ -136,6 +140,12 @@ pub(crate) struct GrantChange {
     /// Remove the end date
     #[arg(long, conflicts_with = "until")]
     pub(crate) no_end: bool,
+    /// Let guests see earlier versions, comments and deleted items
+    #[arg(long)]
+    pub(crate) include_history: bool,
+    /// Hide earlier versions, comments and deleted items from guests
+    #[arg(long, conflicts_with = "include_history")]
+    pub(crate) no_history: bool,
 }
 
 #[derive(Debug, Args)]

@@ -1,5 +1,7 @@
 //! Sharing a file, folder or share with people, and requests for access.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -234,4 +236,136 @@ pub struct SharingMark {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SharingMarks {
     pub marks: Vec<SharingMark>,
+}
+
+// The next four types extend released ones and keep their schema names for generated clients. They
+// repeat the fields, because `serde(flatten)` would lose the path of an invalid one.
+
+/// A request to share a resource.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+#[schema(as = CreateGrants)]
+pub struct GrantsRequest {
+    #[schema(min_items = 1, max_items = 100)]
+    pub recipients: Vec<GrantRecipient>,
+    pub role: RoleName,
+    /// Plain text for the recipients' notices, of at most 4,096 bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// When access ends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_at: Option<Time>,
+    /// Whether guests also see the versions, comments, activity and deleted items from before
+    /// their access began. It applies to guests and groups. Default: false for a new grant.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub include_history: Option<bool>,
+}
+
+impl From<CreateGrants> for GrantsRequest {
+    fn from(CreateGrants { recipients, role, message, expires_at }: CreateGrants) -> Self {
+        Self { recipients, role, message, expires_at, include_history: None }
+    }
+}
+
+/// Changes to a grant. Omitted fields are unchanged.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+#[schema(as = PatchGrant)]
+pub struct GrantUpdate {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<RoleName>,
+    /// Null removes the end date.
+    #[serde(default, skip_serializing_if = "Patch::is_absent")]
+    #[schema(value_type = Option<Time>)]
+    pub expires_at: Patch<Time>,
+    /// Whether guests also see the versions, comments, activity and deleted items from before
+    /// their access began. It applies to guests and groups.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub include_history: Option<bool>,
+}
+
+/// Whom a resource is shared with, as far as the caller may know.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+#[schema(as = Sharing)]
+#[allow(clippy::struct_excessive_bools, reason = "independent facts of the JSON object")]
+pub struct SharingDetails {
+    pub share_id: String,
+    /// Null if the caller can neither read nor share the resource.
+    pub name: Option<String>,
+    /// The roles that the caller can give. Empty if the caller cannot share the resource.
+    #[serde(deserialize_with = "crate::unknown::omit")]
+    pub grantable_roles: Vec<RoleName>,
+    pub contributors_can_share: bool,
+    /// Whether the share's members can create links to their own files.
+    #[serde(default)]
+    pub own_file_links: bool,
+    /// Whether the caller's permissions allow a link to the resource.
+    #[serde(default)]
+    pub can_link: bool,
+    /// Whether deny entries apply as well. Always false without `MANAGE_PERMISSIONS`.
+    pub has_denials: bool,
+    /// The resource's own grants first.
+    pub grants: Vec<AccessGrant>,
+    /// The requests that the caller can answer.
+    pub requests: Vec<AccessRequest>,
+    /// True until every node is upgraded. Meanwhile, only the routes for members and ACL entries
+    /// change access.
+    pub awaits_upgrade: bool,
+    /// One entry for each user and group with a current grant. Without `MANAGE_PERMISSIONS`, only
+    /// for the caller, their groups and their recipients.
+    #[serde(default)]
+    pub effective_grants: Vec<EffectiveGrant>,
+    #[serde(default)]
+    pub outside_access: OutsideAccess,
+    /// Whether the resource inherits no access from the folder or share above it.
+    #[serde(default)]
+    pub is_restricted: bool,
+    /// Whether the caller can give recipients only the access that they have to the parent folder.
+    #[serde(default)]
+    pub is_limited_to_existing_access: bool,
+    /// False until every node is upgraded. Meanwhile, every grant includes the history.
+    #[serde(default)]
+    pub can_hide_history: bool,
+}
+
+/// The marks of those items that have any.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+#[schema(as = SharingMarks)]
+pub struct SharingMarkList {
+    pub marks: Vec<SharingMark>,
+    /// The files, folders and shares that outsiders can read, by id. Absent if there are none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub outside_access: BTreeMap<String, OutsideAccess>,
+}
+
+/// Which outsiders can read a resource, including through groups and the folders above it.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct OutsideAccess {
+    pub has_guests: bool,
+    /// Anyone who has an active link can read it. Drop zones do not count.
+    pub has_open_link: bool,
+    /// An active link requires a password, a listed e-mail address or a listed network.
+    pub has_restricted_link: bool,
+}
+
+/// The result of all grants to one user or group.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct EffectiveGrant {
+    pub principal_id: String,
+    /// Null if no role matches the permissions. The share's owner counts as an admin.
+    #[serde(default, deserialize_with = "crate::unknown::none")]
+    pub role: Option<RoleName>,
+    /// A user's include groups and deny entries. A group's are the sum of its grants.
+    #[serde(deserialize_with = "crate::unknown::omit")]
+    pub permissions: Vec<PermissionName>,
+    /// Whether it is a guest, or a group with a guest.
+    pub has_guests: bool,
+    /// Whether its grant on the resource itself shows guests the history from before that grant.
+    pub includes_history: bool,
+    /// The same for its grants on the folders and the share above.
+    pub inherits_history: bool,
 }

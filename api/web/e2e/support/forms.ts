@@ -58,10 +58,13 @@ export async function choose(scope: Page | Locator, name: string, item: string):
   await entry.press('Enter');
 }
 
-/** Opens the sharing dialog of the folder or share that the page shows. */
-export async function openSharing(page: Page, tab: string): Promise<Locator> {
+/** Opens the sharing dialog of the page's folder or share, or a tab under Advanced. */
+export async function openSharing(page: Page, tab?: string): Promise<Locator> {
   await button(page, 'Share folder').click();
   const sharing = dialog(page, /^Share “/);
-  await sharing.getByRole('tab', { name: tab }).click();
+  if (tab) {
+    await button(sharing, 'Advanced').click();
+    await sharing.getByRole('tab', { name: tab }).click();
+  }
   return sharing;
 }

@@ -3,9 +3,10 @@ import { Dialog } from '../components/Dialog';
 import { accessText as text, commonText } from '../messages';
 import { AccessPreview } from './AccessPreview';
 import type { Question } from './confirm';
+import { DestinationNotice } from './DestinationNotice';
 
 export default function ReviewDialog(props: Question) {
-  const { changes, preview, submitLabel, description, resolve } = props;
+  const { changes, preview, submitLabel, description, destination, resolve } = props;
   const footer = (
     <>
       <Button data-autofocus onClick={() => resolve(false)}>
@@ -18,7 +19,10 @@ export default function ReviewDialog(props: Question) {
   );
   return (
     <Dialog title={text.review} footer={footer} onClose={() => resolve(false)}>
-      {description && <p>{description}</p>}
+      <div className="choices">
+        {description && <p>{description}</p>}
+        {destination && <DestinationNotice {...destination} />}
+      </div>
       <AccessPreview changes={changes} known={preview} />
     </Dialog>
   );

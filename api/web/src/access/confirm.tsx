@@ -3,7 +3,11 @@
 import { lazy, Suspense, useEffect, useId } from 'react';
 
 import { ApiError } from '../api/errors';
+import type { Place } from '../files/items';
+import { resourceOf } from '../files/queries';
+import { mayHaveOutsideReaders } from '../sharing/SharingMarks';
 import { createStore, useStore } from '../store';
+import type { Destination } from './DestinationNotice';
 import {
   type Change,
   changeOf,
@@ -22,31 +26,47 @@ export interface Question {
   submitLabel: string;
   /** Says what is about to happen. */
   description?: string;
+  destination?: Destination;
   resolve: (isConfirmed: boolean) => void;
 }
 
 const question = createStore<Question | undefined>(undefined);
 const hosts = createStore<string[]>([]);
 
-/** Returns whether to go on with the changes. It asks only if they alter access. */
+/** Returns whether to go on with the changes. By default, it asks only if they alter access. */
 export async function confirmChanges(
   changes: Change[],
   submitLabel: string,
-  description?: string,
+  {
+    alwaysAsks,
+    ...shown
+  }: Pick<Question, 'description' | 'destination'> & { alwaysAsks?: boolean } = {},
 ): Promise<boolean> {
   if (changes.length === 0) return true;
   let preview: Preview | undefined;
   try {
     preview = await fetchPreview(changes);
-    if (!needsReview(preview)) return true;
+    if (!alwaysAsks && !needsReview(preview)) return true;
   } catch (error) {
     // The change itself is refused for the same reason, and reports that.
     if (error instanceof ApiError && error.status < 500 && !error.isTransient) return true;
   }
+  return ask({ changes, preview, submitLabel, ...shown });
+}
+
+function ask(asked: Omit<Question, 'resolve'>): Promise<boolean> {
   question.get()?.resolve(false);
-  return new Promise((resolve) =>
-    question.set({ changes, preview, submitLabel, description, resolve }),
-  );
+  return new Promise((resolve) => question.set({ ...asked, resolve }));
+}
+
+/** Returns whether to go on with a copy or an upload. It asks if outsiders can open the folder. */
+export async function confirmDestination(
+  place: Place,
+  submitLabel: string,
+  description: string,
+): Promise<boolean> {
+  if (!(await mayHaveOutsideReaders(resourceOf(place).id))) return true;
+  return ask({ changes: [], submitLabel, description, destination: { place } });
 }
 
 export function confirmAccessChange(

@@ -6,7 +6,8 @@ import { api, randomId, type Schemas, unwrap } from '../api/client';
 import { errorMessage, UserError } from '../api/errors';
 import { Button } from '../components/Button';
 import { toast } from '../components/Toast';
-import { commentsText, commonText } from '../messages';
+import { commentsText, commonText, outsideText } from '../messages';
+import { OutsideNotice } from '../sharing/SharingMarks';
 import { hasModifier } from '../shell/keys';
 import { mentionAt, splitAtMentions } from './mentions';
 import { type Comment, refreshComments } from './queries';
@@ -192,6 +193,7 @@ export function Composer(props: ComposerProps) {
           ))}
         </div>
       )}
+      <OutsideNotice id={file} guestHint={outsideText.comments} />
       {sending.isError && (
         <p className="notice notice-danger" role="alert">
           {errorMessage(sending.error)}

@@ -43,7 +43,7 @@ export function LinkDialog({ folder, path, onClose }: LinkProps & { path: string
           <CopyField
             label={text.label}
             value={link.data.url}
-            hint={isPublic ? text.anyone : text.members}
+            hint={link.data.is_restricted ? text.restricted : isPublic ? text.anyone : text.members}
           />
         ) : (
           <fieldset className="choices" disabled={link.isPending}>

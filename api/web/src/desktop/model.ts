@@ -199,6 +199,7 @@ export interface Sizes {
 
 export interface Link {
   url: string;
+  is_restricted: boolean;
   expires_ms: number | null;
   warnings: string[];
 }

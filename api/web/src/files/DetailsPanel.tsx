@@ -12,6 +12,7 @@ import { Tabs } from '../components/Tabs';
 import { toast } from '../components/Toast';
 import { formatBytes, formatDateTime } from '../format';
 import { commentsText, commonText, detailsText, filesText, linkActionsText } from '../messages';
+import { OutsideNotice } from '../sharing/SharingMarks';
 import { LastAuthor, Visitor } from '../sharing/Visitor';
 import { useSetParams } from '../shell/params';
 import { Activity } from './Activity';
@@ -86,6 +87,7 @@ function Access({ item }: { item: Item }) {
     <Loaded query={useQuery(permissionsQuery(item))}>
       {(may) => (
         <div className="stack">
+          <OutsideNotice id={item.id} />
           <h3>{detailsText.yourAccess}</h3>
           <ul className="plain-list access-list">
             {may.explain

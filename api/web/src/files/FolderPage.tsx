@@ -32,6 +32,7 @@ import {
   shellText,
 } from '../messages';
 import { AskToEdit, ItemError } from '../sharing/AskForAccess';
+import { OutsideNotice, useOutsideReaders } from '../sharing/SharingMarks';
 import { hasModifier, useGlobalKeys } from '../shell/keys';
 import { useStore } from '../store';
 import { chooseFiles } from '../upload/pick';
@@ -117,7 +118,9 @@ function Folder({ place }: { place: Place }) {
   const writable = may?.can_create ? place : undefined;
   const isOwn = useOwnShareId() === place.shareId;
   const [dialog, setDialog] = useState<'folder' | 'text' | 'markdown' | 'share' | 'restore'>();
-  const drop = useDropTarget(writable, name);
+  const drop = useDropTarget(writable, name, { showsReaders: true });
+  const readers = useOutsideReaders(resourceOf(place).id);
+  const dropHint = [filesText.dropHint(name), readers].filter(Boolean).join(' · ');
   const paste = usePaste(writable, name);
   useTitle(name);
   useGlobalKeys((event) => {
@@ -178,7 +181,7 @@ function Folder({ place }: { place: Place }) {
   const onClose = () => setDialog(undefined);
 
   return (
-    <div className="page page-fill folder-page" data-drop-hint={filesText.dropHint(name)} {...drop}>
+    <div className="page page-fill folder-page" data-drop-hint={dropHint} {...drop}>
       <div className="row">
         <Breadcrumbs trail={trail} origin={origin} />
         {may && !may.can_create && !may.can_write && (
@@ -211,6 +214,7 @@ function Folder({ place }: { place: Place }) {
           </Button>
         )}
       </div>
+      <OutsideNotice id={resourceOf(place).id} />
       <Browser
         label={name}
         source={source}

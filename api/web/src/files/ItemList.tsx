@@ -91,7 +91,15 @@ function Header({ source, selection, columns, sorting }: ItemListProps) {
         </label>
       </div>
       {header(filesText.name, 'item-name', 'name')}
-      {columns.map((column) => header(column.header, `item-cell item-${column.kind}`, column.sort))}
+      {columns.map((column) =>
+        column.kind === 'action' ? (
+          <div key={column.header} role="columnheader" className="item-cell item-action">
+            <span className="visually-hidden">{column.header}</span>
+          </div>
+        ) : (
+          header(column.header, `item-cell item-${column.kind}`, column.sort)
+        ),
+      )}
       <div role="columnheader" className="item-menu-header">
         <span className="visually-hidden">{filesText.actions}</span>
       </div>

@@ -1,5 +1,5 @@
 import { Ellipsis, Star } from 'lucide-react';
-import type { DragEvent, MouseEvent } from 'react';
+import type { DragEvent, MouseEvent, ReactNode } from 'react';
 
 import { IconButton } from '../components/Button';
 import { commonText, filesText } from '../messages';
@@ -86,7 +86,7 @@ function Check({ index, item, selection }: ItemProps) {
   );
 }
 
-function Name({ item, isFavorite, onOpen }: ItemProps) {
+function Name({ item, isFavorite, onOpen, note }: ItemProps & { note?: ReactNode }) {
   return (
     <>
       <FileIcon item={item} />
@@ -101,9 +101,12 @@ function Name({ item, isFavorite, onOpen }: ItemProps) {
           {item.name}
         </a>
       ) : (
-        <span className="truncate" title={item.name}>
-          {item.name}
-        </span>
+        <div className="item-lines">
+          <span className="truncate" title={item.name}>
+            {item.name}
+          </span>
+          {note}
+        </div>
       )}
       {onOpen && <SharingMarks id={item.id} />}
       <LockMark item={item} />
@@ -144,7 +147,7 @@ export function ItemRow(props: ItemProps & { columns: ItemColumn[]; top: number 
         <Check {...props} />
       </div>
       <div role="gridcell" className="item-name">
-        <Name {...props} />
+        <Name {...props} note={columns.find((column) => column.note)?.note?.(item)} />
       </div>
       {columns.map((column) => (
         <div key={column.header} role="gridcell" className={`item-cell item-${column.kind}`}>

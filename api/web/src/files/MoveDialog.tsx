@@ -3,6 +3,7 @@ import { FolderPlus } from 'lucide-react';
 import { useState } from 'react';
 
 import { MovePreview } from '../access/AccessPreview';
+import { DestinationNotice } from '../access/DestinationNotice';
 import { Button, IconButton } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { commonText, filesText, sharedItemsText } from '../messages';
@@ -12,7 +13,7 @@ import { type Item, placeOf, ROOT } from './items';
 import { NameDialog } from './NameDialog';
 import { canMoveTo, copyItems, createFolder, moveItems } from './operations';
 import { permissionsQuery, refreshFiles, resourceOf } from './queries';
-import { confiningShares, useSharedItems } from './sharedItems';
+import { confiningShares } from './sharedItems';
 
 interface MoveDialogProps {
   mode: 'move' | 'copy';
@@ -27,7 +28,6 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
   const [isNaming, setNaming] = useState(false);
   const here = trail.at(-1);
   const place = here ?? { shareId: '', folderId: ROOT };
-  const sharedItems = useSharedItems().data;
   const canCreate = useQuery({ ...permissionsQuery(resourceOf(place)), enabled: !!here }).data
     ?.can_create;
   const confining =
@@ -52,7 +52,8 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
             variant="primary"
             disabled={!canCreate || !isUseful || !isOffered(place.shareId)}
             onClick={() => {
-              if (here && mode === 'copy') void copyItems(items, here, here.name);
+              if (here && mode === 'copy')
+                void copyItems(items, here, here.name, { isPreviewed: true });
               else if (here) void moveItems(items, here, here.name, { isPreviewed: true });
               onClose();
             }}
@@ -77,12 +78,14 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
           )
         }
       >
-        {mode === 'move' && sharedItems?.some(({ id }) => moving.has(id)) && (
-          <p className="notice notice-warning">{sharedItemsText.moveWarning}</p>
-        )}
         {isConfined && <p className="notice">{sharedItemsText.staysInShare}</p>}
         {canCreate === false && <p className="notice notice-warning">{filesText.cannotAddHere}</p>}
       </FolderBrowser>
+      {here && canCreate && (
+        <div className="choices picker-notices">
+          <DestinationNotice place={here} moved={mode === 'move' ? items : undefined} />
+        </div>
+      )}
       {mode === 'move' && here && canCreate && (
         <MovePreview items={items.filter((item) => canMoveTo(item, here))} place={here} />
       )}

@@ -4,8 +4,9 @@ import { useState } from 'react';
 import { Link, useSearchParams } from 'wouter';
 
 import { api, type Schemas, unwrap } from '../api/client';
+import { useName } from '../api/names';
 import { useMe } from '../api/queries';
-import { Button } from '../components/Button';
+import { Button, IconButton } from '../components/Button';
 import { FormDialog } from '../components/Dialog';
 import { Select } from '../components/Field';
 import type { MenuEntry } from '../components/Menu';
@@ -13,7 +14,7 @@ import { Page } from '../components/Page';
 import { Person } from '../components/Person';
 import { EmptyState, Loaded } from '../components/States';
 import { Time } from '../components/Time';
-import { filesText, sharedItemsText, shellText, trashText } from '../messages';
+import { filesText, retainedText, sharedItemsText, shellText, trashText } from '../messages';
 import { useSetParams } from '../shell/params';
 import { type ItemColumn, locationColumn, sizeColumn } from './columns';
 import { ItemList } from './ItemList';
@@ -25,19 +26,53 @@ import { useSharedItems } from './sharedItems';
 import { useItemSource } from './source';
 import { Toolbar } from './Toolbar';
 
+type Entry = Schemas['TrashEntry'];
+
+/** Says how an entry that only the share's admins see left the share. */
+function RetainedNote({ entry: { retained, deleted_by } }: { entry: Entry }) {
+  const person = useName(deleted_by) ?? retainedText.somebody;
+  const text =
+    retained?.cause === 'version'
+      ? retainedText.version(retained.version ?? 0, person)
+      : retained?.cause === 'moved'
+        ? retainedText.moved(person)
+        : retainedText.purged(person);
+  return (
+    <span className="item-note muted truncate" title={text}>
+      {text}
+    </span>
+  );
+}
+
 const COLUMNS: ItemColumn[] = [
   { ...locationColumn, header: trashText.originalLocation },
   {
     header: trashText.deleted,
     kind: 'time',
-    cell: (item: Schemas['TrashEntry']) => item.deleted_at && <Time value={item.deleted_at} />,
+    cell: (item: Entry) => item.deleted_at && <Time value={item.deleted_at} />,
   },
   {
     header: trashText.deletedBy,
     kind: 'person',
-    cell: (item: Schemas['TrashEntry']) => <Person id={item.deleted_by} />,
+    cell: (item: Entry) => <Person id={item.deleted_by} />,
+    note: (item: Entry) => item.retained && <RetainedNote entry={item} />,
   },
   sizeColumn,
+  {
+    header: trashText.restore,
+    kind: 'action',
+    cell: (item) => (
+      <IconButton
+        icon={ArchiveRestore}
+        label={retainedText.restore(item.name)}
+        tabIndex={-1}
+        onClick={({ detail }) => {
+          // The second half of a double click would restore the next row.
+          if (detail < 2) void restoreItems([item]);
+        }}
+      />
+    ),
+  },
 ];
 
 /** Stands for all shares of which the user can read only what was shared. */
@@ -50,7 +85,7 @@ function fetchTrash(id: string, limit: number, offset: number) {
     : unwrap(api.GET('/api/v1/trash', { params: { query: { share_id: id, ...query } } }));
 }
 
-function Trash({ id, mayEmpty }: { id: string; mayEmpty: boolean }) {
+function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdmin: boolean }) {
   const source = useItemSource({
     key: ['trash', id],
     pageSize: 100,
@@ -60,6 +95,8 @@ function Trash({ id, mayEmpty }: { id: string; mayEmpty: boolean }) {
   const [doomed, setDoomed] = useState<Item[] | 'all'>();
   const { items } = selection;
   const total = source.total ?? 0;
+  const hasRetained = source.loaded.some((item?: Entry) => item?.retained);
+  const hint = hasRetained ? retainedText.hint : trashText.hint;
   const restore = () => {
     selection.clear();
     void restoreItems(items);
@@ -82,7 +119,7 @@ function Trash({ id, mayEmpty }: { id: string; mayEmpty: boolean }) {
           mayEmpty && <Button onClick={() => setDoomed('all')}>{trashText.emptyTrash}</Button>
         }
       >
-        <p className="small muted">{id === SHARED ? sharedItemsText.trashHint : trashText.hint}</p>
+        <p className="small muted">{id === SHARED ? sharedItemsText.trashHint : hint}</p>
       </Toolbar>
       <ItemList
         label={shellText.trash}
@@ -111,7 +148,12 @@ function Trash({ id, mayEmpty }: { id: string; mayEmpty: boolean }) {
             void purgeItems(chosen);
           }}
         >
-          <p>{trashText.purgeWarning(subject)}</p>
+          <p>
+            {isAdmin
+              ? trashText.purgeWarning(subject)
+              : `${retainedText.purgeWarning(subject)} ${retainedText.adminsCanRestore}`}
+          </p>
+          {doomed === 'all' && hasRetained && <p>{retainedText.emptyWarning}</p>}
         </FormDialog>
       )}
     </>
@@ -119,7 +161,8 @@ function Trash({ id, mayEmpty }: { id: string; mayEmpty: boolean }) {
 }
 
 export default function TrashPage() {
-  const shares = useMyShares(useMe().id);
+  const me = useMe();
+  const shares = useMyShares(me.id);
   const [params] = useSearchParams();
   const setParams = useSetParams();
   const sharedTotal = useQuery({
@@ -132,9 +175,15 @@ export default function TrashPage() {
     id,
     name,
     mayEmpty: role !== 'reader',
+    isAdmin: me.is_admin || role === 'owner' || role === 'admin',
   }));
   if (hasShared || params.get('share') === SHARED)
-    choices.push({ id: SHARED, name: shellText.sharedWithMe, mayEmpty: false });
+    choices.push({
+      id: SHARED,
+      name: shellText.sharedWithMe,
+      mayEmpty: false,
+      isAdmin: me.is_admin,
+    });
   const share = choices.find(({ id }) => id === params.get('share')) ?? choices[0];
   const picker = choices.length > 1 && (
     <Select
@@ -155,7 +204,7 @@ export default function TrashPage() {
       <Loaded query={shares}>
         {() =>
           share ? (
-            <Trash key={share.id} id={share.id} mayEmpty={share.mayEmpty} />
+            <Trash key={share.id} {...share} />
           ) : (
             <EmptyState icon={Trash2} title={trashText.empty} />
           )

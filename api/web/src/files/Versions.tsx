@@ -10,13 +10,13 @@ import { ErrorState, Loading } from '../components/States';
 import { Time } from '../components/Time';
 import { toast, toastError } from '../components/Toast';
 import { formatBytes } from '../format';
-import { commonText, detailsText, filesText } from '../messages';
+import { commonText, detailsText, filesText, retainedText } from '../messages';
 import { Author } from '../sharing/Visitor';
 import { useSetParams } from '../shell/params';
 import type { FileItem } from './items';
 import { download } from './operations';
 import { contentUrl } from './paths';
-import { permissionsQuery, refreshFiles } from './queries';
+import { permissionsQuery, refreshFiles, useMayRestore } from './queries';
 
 const PAGE = 50;
 
@@ -24,6 +24,7 @@ export function Versions({ file }: { file: FileItem }) {
   const { id } = file;
   const setParams = useSetParams();
   const may = useQuery(permissionsQuery(file)).data;
+  const isAdmin = useMayRestore(file.share_id, may?.can_manage_permissions);
   const [doomed, setDoomed] = useState<number>();
   const versions = useInfiniteQuery({
     queryKey: ['files', 'versions', id],
@@ -119,7 +120,7 @@ export function Versions({ file }: { file: FileItem }) {
           onSubmit={() => remove(doomed)}
           onClose={() => setDoomed(undefined)}
         >
-          <p>{detailsText.deleteVersionWarning}</p>
+          <p>{isAdmin ? detailsText.deleteVersionWarning : retainedText.adminsCanRestore}</p>
         </FormDialog>
       )}
     </div>

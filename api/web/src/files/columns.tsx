@@ -14,9 +14,11 @@ import { useMyShares } from './queries';
 export interface ItemColumn {
   header: string;
   cell: (item: Item) => ReactNode;
+  /** A second line under the name of an item that cannot be opened. It shows at every width. */
+  note?: (item: Item) => ReactNode;
   sort?: Order['sort'];
   /** Sets the width, and at which width of the list the column is dropped. */
-  kind: 'time' | 'size' | 'person' | 'location';
+  kind: 'time' | 'size' | 'person' | 'location' | 'action';
 }
 
 export function useShareName(shareId: string): string {

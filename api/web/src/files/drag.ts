@@ -1,6 +1,8 @@
 import { type DragEvent, useState } from 'react';
 
+import { confirmDestination } from '../access/confirm';
 import { toastError } from '../components/Toast';
+import { filesText } from '../messages';
 import { createStore } from '../store';
 import { readDrop } from '../upload/pick';
 import { uploads } from '../upload/uploads';
@@ -25,7 +27,11 @@ export function startDrag(event: DragEvent, items: Item[], label: string): void 
 }
 
 /** Returns the props of an element that takes dragged items, and files from the computer. */
-export function useDropTarget(place: Place | undefined, name: string) {
+export function useDropTarget(
+  place: Place | undefined,
+  name: string,
+  { showsReaders = false } = {},
+) {
   const [isOver, setOver] = useState(false);
   if (!place) return {};
   const hasFiles = (event: DragEvent) => event.dataTransfer.types.includes('Files');
@@ -53,7 +59,11 @@ export function useDropTarget(place: Place | undefined, name: string) {
       if (event.defaultPrevented || !accepts(event)) return;
       event.preventDefault();
       if (hasFiles(event)) {
-        readDrop(event.dataTransfer).then((picked) => uploads.add(place, picked), toastError);
+        readDrop(event.dataTransfer).then(async (picked) => {
+          const what = `${filesText.subject(picked.length, picked[0]?.path ?? '')} → ${name}`;
+          if (showsReaders || (await confirmDestination(place, filesText.upload, what)))
+            uploads.add(place, picked);
+        }, toastError);
       } else {
         void (isCopy(event) ? copyItems : moveItems)(dragged.get(), place, name);
       }

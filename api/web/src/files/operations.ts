@@ -1,14 +1,22 @@
 // Changes to items. Each shows its result at once, and takes it back if the server refuses.
-import { confirmChanges } from '../access/confirm';
+import { confirmChanges, confirmDestination } from '../access/confirm';
 import { movesOf } from '../access/preview';
-import { api, unwrap } from '../api/client';
+import { api, type Schemas, unwrap } from '../api/client';
 import { ApiError, errorMessage } from '../api/errors';
 import { queryClient } from '../api/queries';
 import { toast, toastError } from '../components/Toast';
 import { filesText, sharedItemsText } from '../messages';
+import { mayHaveOutsideReaders } from '../sharing/SharingMarks';
 import { isSamePlace, type Item, numberedName, parentOf, type Place, ROOT } from './items';
 import { contentUrl, zipUrl } from './paths';
-import { favoritesQuery, type ItemPage, LISTS, refreshFiles, type Resource } from './queries';
+import {
+  favoritesQuery,
+  type ItemPage,
+  LISTS,
+  refreshFiles,
+  type Resource,
+  resourceOf,
+} from './queries';
 import { confiningShares } from './sharedItems';
 import { confirmRemoval } from './SourceWarning';
 import { offerUndo } from './undo';
@@ -44,6 +52,7 @@ async function applyToEach<T>(
   items: Item[],
   change: (item: Item) => Promise<T>,
   hideFrom?: readonly unknown[],
+  concurrency = CONCURRENT_REQUESTS,
 ): Promise<T[]> {
   const restore = hideFrom && hide(items, hideFrom);
   const results: T[] = [];
@@ -62,7 +71,7 @@ async function applyToEach<T>(
       }
     }
   };
-  await Promise.all(Array.from({ length: CONCURRENT_REQUESTS }, work));
+  await Promise.all(Array.from({ length: concurrency }, work));
   clearTimeout(slow);
   dismiss();
   if (failures[0]) {
@@ -85,10 +94,18 @@ export async function trashItems(items: Item[]): Promise<void> {
     offerUndo(filesText.trashed(subject(trashed)), () => restoreItems(trashed));
 }
 
-export async function restoreItems(items: Item[]): Promise<void> {
+export async function restoreItems(items: Schemas['TrashEntry'][]): Promise<void> {
   const restore = ({ type, id }: Item) =>
     unwrap(api.POST('/api/v1/trash/{type}/{id}/restore', { params: { path: { type, id } } }));
-  const restored = await applyToEach(items, restore, [...LISTS, 'trash']);
+  // A retained item needs its folder, and a retained version its file, to be restored first.
+  const isVersion = (item: Schemas['TrashEntry']) => Number(item.retained?.cause === 'version');
+  const ordered = items.toSorted(
+    (one, other) =>
+      isVersion(one) - isVersion(other) ||
+      (other.deleted_at ?? '').localeCompare(one.deleted_at ?? ''),
+  );
+  const concurrency = items.some((item) => item.retained) ? 1 : CONCURRENT_REQUESTS;
+  const restored = await applyToEach(ordered, restore, [...LISTS, 'trash'], concurrency);
   if (restored.length > 0) toast(filesText.restored(subject(restored)));
 }
 
@@ -115,6 +132,17 @@ export function canMoveTo(item: Item, place: Place): boolean {
   return item.id !== place.folderId && !isSamePlace(parentOf(item), place);
 }
 
+async function confirmMove(moved: Item[], place: Place, placeName: string): Promise<boolean> {
+  const folders = [place, ...moved.map(parentOf)].map((folder) => resourceOf(folder).id);
+  const [isOpen, ...wereOpen] = await Promise.all([...new Set(folders)].map(mayHaveOutsideReaders));
+  return confirmChanges(movesOf(moved, place), filesText.pickerSubmit.move, {
+    description: `${subject(moved)} → ${placeName}`,
+    destination: { place, moved },
+    alwaysAsks:
+      (isOpen && wereOpen.includes(false)) || moved.some((item) => item.share_id !== place.shareId),
+  });
+}
+
 /** Asks first if the move changes access, unless the user has seen that already. */
 export async function moveItems(
   items: Item[],
@@ -128,9 +156,7 @@ export async function moveItems(
     toast(sharedItemsText.staysInShare);
     return;
   }
-  const what = `${subject(movable)} → ${placeName}`;
-  const ask = () => confirmChanges(movesOf(movable, place), filesText.pickerSubmit.move, what);
-  if (!isPreviewed && !(await ask())) return;
+  if (!isPreviewed && !(await confirmMove(movable, place, placeName))) return;
   if (!(await confirmRemoval(movable, place))) return;
   const moved = await applyToEach(movable, (item) => moveItem(item, place), [...LISTS, 'folder']);
   const [first] = moved;
@@ -141,7 +167,15 @@ export async function moveItems(
   });
 }
 
-export async function copyItems(items: Item[], place: Place, placeName: string): Promise<void> {
+/** Asks first if outsiders can open the destination, unless the user has seen that already. */
+export async function copyItems(
+  items: Item[],
+  place: Place,
+  placeName: string,
+  { isPreviewed = false } = {},
+): Promise<void> {
+  const what = `${subject(items)} → ${placeName}`;
+  if (!isPreviewed && !(await confirmDestination(place, filesText.pickerSubmit.copy, what))) return;
   const copies = await applyToEach(items, async (item) => {
     for (let number = isSamePlace(parentOf(item), place) ? 2 : 1; ; number++) {
       const name = number === 1 ? item.name : numberedName(item.name, number, item.type);

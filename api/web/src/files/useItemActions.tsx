@@ -36,9 +36,9 @@ import { download, downloadItems, renameItem, setFavorite, trashItems } from './
 import { openUrl, revealUrl, zipUrl } from './paths';
 import { canRead, permissionsQuery, resourceOf, useFavoriteIds, useMayRestore } from './queries';
 import type { Selection } from './selection';
+import { sharedItemsQuery } from './sharedItems';
 import { useLeaveAction } from './useLeaveAction';
 import { useLockActions } from './useLockActions';
-import { useSharedDeletion } from './useSharedDeletion';
 
 const MoveDialog = lazy(() => import('./MoveDialog'));
 export const RestoreDialog = lazy(() => import('./RestoreDialog'));
@@ -88,10 +88,14 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
 
   const open = (item: Item) =>
     isFile(item) ? setParams({ preview: item.id }) : navigate(openUrl(item));
-  const { remove: trash, dialog: deletionDialog } = useSharedDeletion(!!folder, (chosen) => {
+  // A recipient cannot delete or move the shared item itself. No folder's listing has such an item.
+  const shared = useQuery({ ...sharedItemsQuery, enabled: !folder && items.length > 0 }).data;
+  const isReceived = !folder && !!shared?.some((item) => selection.has(item));
+  const canDelete = !isReceived && may?.can_delete;
+  const trash = (chosen: Item[]) => {
     selection.clear();
     void trashItems(chosen);
-  });
+  };
   const reveal = async (item: Item) => {
     const isReadable = await canRead(resourceOf(parentOf(item))).catch(() => true);
     if (isReadable) navigate(revealUrl(item));
@@ -112,12 +116,12 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
         ? download(zipUrl(folder))
         : downloadItems(items, folder),
   };
-  const move: MenuEntry = may?.can_delete && {
+  const move: MenuEntry = canDelete && {
     label: filesText.moveTo,
     icon: FolderInput,
     onSelect: () => setDialog({ kind: 'move', items }),
   };
-  const remove: MenuEntry = may?.can_delete && {
+  const remove: MenuEntry = canDelete && {
     label: filesText.delete,
     icon: Trash2,
     shortcut: filesText.deleteKey,
@@ -200,9 +204,8 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
     else if (items.length === 0) return false;
     else if (key === 'F2' && one && may?.can_write !== false)
       setDialog({ kind: 'rename', item: one });
-    else if ((key === 'Delete' || key === 'Ctrl+Backspace') && may?.can_delete !== false)
-      trash(items);
-    else if (key === 'Ctrl+x' || key === 'Ctrl+c') {
+    else if ((key === 'Delete' || key === 'Ctrl+Backspace') && canDelete !== false) trash(items);
+    else if ((key === 'Ctrl+x' && !isReceived) || key === 'Ctrl+c') {
       const mode = key === 'Ctrl+x' ? 'move' : 'copy';
       clipboard.set({ mode, items });
       toast(filesText.onClipboard[mode](filesText.subject(items.length, items[0]?.name ?? '')));
@@ -236,7 +239,6 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
       )}
       {locking.dialog}
       {linking.dialog}
-      {deletionDialog}
       <VersionQuestion />
     </Suspense>
   );

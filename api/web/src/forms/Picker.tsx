@@ -19,6 +19,7 @@ export interface Choice {
   id: string;
   name: string;
   detail?: string | null;
+  isGuest?: boolean;
 }
 
 const CHOICES_MAX = 8;
@@ -58,8 +59,14 @@ async function find(q: string, only: Kind | undefined): Promise<Choice[]> {
   const query = { q, principal_type: only, limit: CHOICES_MAX };
   const found = await unwrap(api.GET('/api/v1/shares/search/principals', { params: { query } }));
   return [
-    ...found.users.map(({ id, display_name, email }): Choice => {
-      return { type: 'user', id, name: display_name ?? email ?? '', detail: email };
+    ...found.users.map(({ id, display_name, email, is_guest }): Choice => {
+      return {
+        type: 'user',
+        id,
+        name: display_name ?? email ?? '',
+        detail: email,
+        isGuest: is_guest,
+      };
     }),
     ...found.groups.map((group): Choice => ({ type: 'group', ...group, detail: formsText.group })),
   ];

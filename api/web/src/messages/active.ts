@@ -13,6 +13,12 @@ export async function activateLanguage(): Promise<void> {
   document.documentElement.lang = translation ? locale : 'en';
 }
 
+/** Adds the messages that only the console uses. Must finish before the console is imported. */
+export async function activateConsoleMessages(): Promise<void> {
+  if (translation)
+    Object.assign(translation, await loadTranslation(locale, 'console').catch(() => ({})));
+}
+
 /** Translates one export of the English catalogue in place. */
 export function translate(name: string, english: object): void {
   const messages = locale === PSEUDO ? pseudo(english) : overlay(english, translation?.[name]);

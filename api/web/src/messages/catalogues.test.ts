@@ -14,9 +14,25 @@ const sources = import.meta.glob<string>('./*/*.ts', {
 // Compiling a catalogue on a busy machine can exceed the default timeout.
 test.each(Object.keys(LANGUAGES).filter((tag) => tag !== 'en'))(
   '%s has the English keys and placeholders',
-  async (tag) => expect(compare(english, await loadTranslation(tag), tag)).toEqual([]),
+  async (tag) => {
+    const translation = {
+      ...(await loadTranslation(tag)),
+      ...(await loadTranslation(tag, 'console')),
+    };
+    expect(compare(english, translation, tag)).toEqual([]);
+  },
   300_000,
 );
+
+test('only the console uses the messages that load with it', async () => {
+  const names = new RegExp(Object.keys(await loadTranslation('de', 'console')).join('|'));
+  const others = import.meta.glob<string>(['../*/**/*.{ts,tsx}', '!../{admin,messages}/**'], {
+    query: '?raw',
+    import: 'default',
+    eager: true,
+  });
+  expect(Object.keys(others).filter((path) => names.test(others[path] ?? ''))).toEqual([]);
+}, 300_000);
 
 test('translations are marked, and import only their plural rule', () => {
   const files = Object.entries(sources).filter(([path]) => !/^\.\/en\/|plural/.test(path));

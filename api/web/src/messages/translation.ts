@@ -6,9 +6,16 @@ const folders = import.meta.glob<Record<string, Messages>>(['./*/index.ts', '!./
   import: 'default',
 });
 
-/** Returns the exports of a language's files, which the build joins into one chunk. */
-export async function loadTranslation(language: string): Promise<Messages> {
-  const files = (await folders[`./${language}/index.ts`]?.()) ?? {};
+const consoles = import.meta.glob<Record<string, Messages>>('./*/console.ts', {
+  import: 'default',
+});
+
+/** Returns the exports of one part of a language, which the build joins into one chunk. */
+export async function loadTranslation(
+  language: string,
+  part: 'index' | 'console' = 'index',
+): Promise<Messages> {
+  const files = (await { ...folders, ...consoles }[`./${language}/${part}.ts`]?.()) ?? {};
   return Object.assign({}, ...Object.values(files)) as Messages;
 }
 

@@ -1,19 +1,19 @@
 import { useMutation } from '@tanstack/react-query';
 import { X } from 'lucide-react';
-import { useState } from 'react';
+import { useEffect, useRef, useState } from 'react';
 
 import { GuestLink } from '../account/GuestLink';
 import type { Schemas } from '../api/client';
 import { errorMessage } from '../api/errors';
 import { Button, IconButton } from '../components/Button';
-import { Select, TextArea, TextField } from '../components/Field';
+import { Checkbox, Select, TextArea, TextField } from '../components/Field';
 import { toast } from '../components/Toast';
 import { itemUrl } from '../files/paths';
 import { formatDate } from '../format';
 import { refresh } from '../forms/Forms';
 import { type Choice, MultiPicker } from '../forms/Picker';
 import { formDeadline, formOptional, toDateField } from '../forms/values';
-import { grantsText as text, sharingText } from '../messages';
+import { grantsText as text, peopleText, sharingText } from '../messages';
 import { type Role, roleOptions } from './entries';
 import { grantsOf } from './grants';
 import { ACCESS_KEYS, type Target } from './target';
@@ -58,6 +58,9 @@ function FollowUp({ target, created, requestedEnd }: Outcome & { target: Target 
 export function AddPeople({ target, sharing }: { target: Target; sharing: Schemas['Sharing'] }) {
   const [chosen, setChosen] = useState<Choice[]>([]);
   const [role, setRole] = useState<Role>('reader');
+  const element = useRef<HTMLFormElement>(null);
+  // The form loads after the dialog has placed the focus.
+  useEffect(() => element.current?.querySelector('input')?.focus(), []);
   const adding = useMutation({
     mutationFn: async (form: FormData): Promise<Outcome> => {
       const recipients = chosen.map(({ type, id }) =>
@@ -72,6 +75,7 @@ export function AddPeople({ target, sharing }: { target: Target; sharing: Schema
         role,
         message,
         expires_at,
+        include_history: form.has('include_history') || undefined,
       });
       await refresh(ACCESS_KEYS);
       toast(created?.has_mail ? text.sharedAndMailed : text.shared);
@@ -85,6 +89,7 @@ export function AddPeople({ target, sharing }: { target: Target; sharing: Schema
     ]);
   return (
     <form
+      ref={element}
       className="choices"
       onSubmit={(event) => {
         event.preventDefault();
@@ -102,6 +107,7 @@ export function AddPeople({ target, sharing }: { target: Target; sharing: Schema
         />
       </div>
       <p className="small muted">{sharingText.roleHints[role]}</p>
+      {sharing.is_limited_to_existing_access && <p className="notice">{peopleText.onlyExisting}</p>}
       {chosen.length > 0 && (
         <div className="stack">
           <ul className="plain-list recipients" aria-label={text.recipients}>
@@ -116,8 +122,16 @@ export function AddPeople({ target, sharing }: { target: Target; sharing: Schema
               </li>
             ))}
           </ul>
-          {chosen.some(({ type }) => type === 'invitation') && (
-            <p className="notice">{text.guestHint}</p>
+          {chosen.some(({ type, isGuest }) => type === 'invitation' || isGuest) && (
+            <div className="notice choices">
+              <p className="small">
+                {peopleText.guestAccount}{' '}
+                {sharing.can_hide_history ? peopleText.guestsSee : peopleText.guestsSeeHistory}
+              </p>
+              {sharing.can_hide_history && (
+                <Checkbox name="include_history" label={peopleText.includeHistory} />
+              )}
+            </div>
           )}
           <div className="columns">
             <TextArea name="message" label={sharingText.message} rows={2} maxLength={1000} />

@@ -50,7 +50,7 @@ function PermissionBoxes(props: { value: Permission[]; onChange: (next: Permissi
     <fieldset className="choices">
       <legend>{text.permissions}</legend>
       <Checkbox
-        label={text.fullControl}
+        label={text.allPermissions}
         checked={value.length === PERMISSIONS.length}
         onChange={(event) => onChange(event.target.checked ? PERMISSIONS : [])}
       />

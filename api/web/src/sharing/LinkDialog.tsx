@@ -265,11 +265,14 @@ interface CreateProps {
   /** The types that the user may create, at least one. */
   types: LinkType[];
   policy: Policy;
+  /** Says why the user is asked. */
+  notice?: string;
   onCreated: (link: Link) => void;
   onClose: () => void;
 }
 
-export function CreateLinkDialog({ target, types, policy, onCreated, onClose }: CreateProps) {
+export function CreateLinkDialog(props: CreateProps) {
+  const { target, types, policy, notice, onCreated, onClose } = props;
   const [type, setType] = useState(types[0] ?? 'DOWNLOAD');
   const create = async (form: FormData) => {
     const password = formText(form, 'password') || null;
@@ -284,6 +287,7 @@ export function CreateLinkDialog({ target, types, policy, onCreated, onClose }: 
       onSubmit={create}
       onClose={onClose}
     >
+      {notice && <p className="notice notice-warning">{notice}</p>}
       <TypeSelect types={types} type={type} onChange={setType} />
       <Options type={type} policy={policy} />
     </EditDialog>

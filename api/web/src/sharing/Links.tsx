@@ -9,21 +9,30 @@ import { api, type Schemas, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import { Button, IconButton } from '../components/Button';
 import { Dialog } from '../components/Dialog';
-import { EmptyState, Loaded } from '../components/States';
+import { Loaded } from '../components/States';
 import type { Column } from '../components/Table';
 import { Time } from '../components/Time';
 import { itemUrl } from '../files/paths';
 import { formatNumber } from '../format';
 import { CopyField, copyText } from '../forms/Fields';
-import { actionsColumn, type Dialogs, RowMenu, runAction, useDialogs } from '../forms/Forms';
+import {
+  actionsColumn,
+  type Dialogs,
+  RowMenu,
+  runAction,
+  Section,
+  useDialogs,
+} from '../forms/Forms';
 import { Name } from '../forms/Identity';
 import { PagedTable } from '../forms/PagedTable';
-import { formsText, linksText as text, overrideText } from '../messages';
+import { formsText, linksText as text, overrideText, peopleText } from '../messages';
 import { sharingQuery } from './grants';
 import { CreateLinkDialog, EditLinkDialog } from './LinkDialog';
 import { LinkLog } from './LinkLog';
+import { describeLinks } from './SharingMarks';
 import type { Target } from './target';
 import { useAdminOverride } from './useAdminOverride';
+import { useLinkActions } from './useLinkActions';
 
 type Link = Schemas['Link'];
 type Policy = Schemas['LinkPolicy'];
@@ -209,6 +218,20 @@ export function LinkTable({ filter, policy, dialogs, empty }: LinkTableProps) {
   );
 }
 
+/** Says whether any link opens the item, including those that the table cannot list. */
+function LinkReach({ target }: { target: Target }) {
+  // Under `links`, so that a change to a link refreshes it.
+  const query = useQuery({ ...sharingQuery(target), queryKey: ['links', 'reach', target.id] });
+  const readers = describeLinks(query.data?.outside_access);
+  return (
+    readers && (
+      <p className="notice notice-warning small">
+        {readers} {peopleText.otherLinks}
+      </p>
+    )
+  );
+}
+
 /** The links of one share, folder or file. */
 export function ItemLinks({ target, mine }: { target: Target; mine: Schemas['Effective'] }) {
   const dialogs = useDialogs();
@@ -216,10 +239,9 @@ export function ItemLinks({ target, mine }: { target: Target; mine: Schemas['Eff
   const types: Link['link_type'][] = mine.can_read ? ['DOWNLOAD', 'VIEW'] : [];
   if (mine.can_create && target.type !== 'file') types.push('UPLOAD');
   // The owner of a file may be able to link to it without the Share permission.
-  const sharing = useQuery({ ...sharingQuery(target), enabled: !mine.can_share });
-  if (sharing.isLoading) return null;
-  if (!(mine.can_share || sharing.data?.can_link) || types.length === 0)
-    return <p className="notice">{text.notAllowed}</p>;
+  const sharing = useQuery({ ...sharingQuery(target), refetchOnMount: false }).data;
+  const canLink = (mine.can_share || sharing?.can_link) && types.length > 0;
+  const { copy, dialog } = useLinkActions(target, mine, { isInShareDialog: true });
   const onCreated = (link: Link) => showAddress(dialogs, text.created, link);
   const create = (policy: Policy) =>
     dialogs.open((onClose) => (
@@ -228,28 +250,39 @@ export function ItemLinks({ target, mine }: { target: Target; mine: Schemas['Eff
   return (
     <Loaded query={policyQuery}>
       {(policy) => (
-        <div className="stack">
-          {policy.enabled ? (
-            <div className="row wrap">
-              <p className="section-title muted">{text.description}</p>
-              <Button variant="primary" icon={Plus} onClick={() => create(policy)}>
-                {text.create}
-              </Button>
-            </div>
-          ) : (
-            <p className="notice notice-warning">{text.turnedOff}</p>
+        <Section
+          title={text.title}
+          description={
+            !policy.enabled ? text.turnedOff : canLink ? text.description : text.notAllowed
+          }
+          level={3}
+          actions={
+            policy.enabled &&
+            canLink && (
+              <div className="row wrap">
+                <Button icon={Plus} onClick={() => create(policy)}>
+                  {text.create}
+                </Button>
+                {copy && mine.can_read && (
+                  <Button icon={Link2} onClick={copy.onSelect}>
+                    {copy.label}
+                  </Button>
+                )}
+              </div>
+            )
+          }
+        >
+          <LinkReach target={target} />
+          {canLink && (
+            <LinkTable
+              filter={{ share_id: target.shareId, resource_id: target.id }}
+              empty={null}
+              {...{ policy, dialogs }}
+            />
           )}
-          <LinkTable
-            filter={{ share_id: target.shareId, resource_id: target.id }}
-            empty={
-              policy.enabled && (
-                <EmptyState icon={Link2} title={text.empty} hint={text.emptyItemHint} />
-              )
-            }
-            {...{ policy, dialogs }}
-          />
           {dialogs.element}
-        </div>
+          {dialog}
+        </Section>
       )}
     </Loaded>
   );

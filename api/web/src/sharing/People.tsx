@@ -1,5 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
-import { CalendarClock, UserMinus } from 'lucide-react';
+import { CalendarClock, History, UserMinus } from 'lucide-react';
+import type { ReactNode } from 'react';
 
 import { confirmAccessChange } from '../access/confirm';
 import { BASE } from '../api/base';
@@ -27,14 +28,18 @@ import {
   formsText,
   grantsText,
   linkActionsText,
+  outsideText,
+  peopleText,
   permissionsText,
+  restrictionText,
   sharingText as text,
 } from '../messages';
 import { AddPeople } from './AddPeople';
-import { describeAccess, type Role, roleOptions } from './entries';
+import { describeAccess, type Role, roleOptions, ROLES } from './entries';
 import { type Grant, grantsOf, nameOf, SHARING_PATH, sharingQuery } from './grants';
 import { InnerGrants, offerToRemoveInner } from './InnerGrants';
 import RequestDialog from './RequestDialog';
+import { RestrictButton, restrictToRole } from './Restriction';
 import { ShareInvitations } from './ShareInvitations';
 import { ACCESS_KEYS, patchShare, resourceParams, shareQuery, type Target } from './target';
 
@@ -45,10 +50,12 @@ interface Props {
 
 interface RowProps extends Props {
   grant: Grant;
+  effective?: Schemas['EffectiveGrant'];
+  canRestrict: boolean;
   onRemoved: (principalId: string) => Promise<void>;
 }
 
-function GrantIdentity({ grant }: { grant: Grant }) {
+function GrantIdentity({ grant, effective }: RowProps) {
   const { principal_type, email, expires_at, granted_by_name, granted_at } = grant;
   const inherited_from = grant.role === 'owner' ? undefined : grant.inherited_from;
   const name = nameOf(grant);
@@ -62,6 +69,9 @@ function GrantIdentity({ grant }: { grant: Grant }) {
       granted_by_name &&
       granted_at &&
       grantsText.sharedBy(granted_by_name, formatDate(granted_at)),
+    effective?.has_guests &&
+      (effective.includes_history || effective.inherits_history) &&
+      peopleText.seesHistory,
     inherited_from && text.inheritedFrom,
   ];
   const detail = (
@@ -93,11 +103,14 @@ function RoleSelect({ target, sharing, grant, role }: Props & { grant: Grant; ro
   );
 }
 
-function GrantMenu({ target, sharing, grant, onRemoved }: RowProps) {
+function GrantMenu({ target, sharing, grant, effective, onRemoved }: RowProps) {
   const dialogs = useDialogs();
   const grants = grantsOf(target, sharing);
   const { role, expires_at } = grant;
   const [name, principal_id] = [nameOf(grant), grant.principal_id ?? ''];
+  const hasHistory = effective?.includes_history;
+  const toggleHistory = () =>
+    void runAction(ACCESS_KEYS, grants.change(principal_id, { include_history: !hasHistory }));
   const remove = async () => {
     const change = { remove_grant: principal_id };
     if (!sharing.awaits_upgrade && !(await confirmAccessChange(target, change, formsText.remove)))
@@ -106,7 +119,12 @@ function GrantMenu({ target, sharing, grant, onRemoved }: RowProps) {
     const restore = (old: Schemas['RoleName']) => () =>
       void runAction(
         ACCESS_KEYS,
-        grants.create({ recipients: [{ principal_id }], role: old, expires_at }),
+        grants.create({
+          recipients: [{ principal_id }],
+          role: old,
+          expires_at,
+          include_history: hasHistory || undefined,
+        }),
       );
     toast(text.removed(name), {
       action: role ? { label: commonText.undo, onSelect: restore(role) } : undefined,
@@ -141,6 +159,12 @@ function GrantMenu({ target, sharing, grant, onRemoved }: RowProps) {
         name={name}
         items={[
           { label: text.setEnd, icon: CalendarClock, onSelect: setEnd },
+          effective?.has_guests &&
+            sharing.can_hide_history && {
+              label: hasHistory ? peopleText.hideHistory : peopleText.showHistory,
+              icon: History,
+              onSelect: toggleHistory,
+            },
           { label: formsText.remove, icon: UserMinus, danger: true, onSelect: onRemove },
         ]}
       />
@@ -149,39 +173,89 @@ function GrantMenu({ target, sharing, grant, onRemoved }: RowProps) {
   );
 }
 
-function GrantRow(props: RowProps) {
-  const { role, can_change, permissions } = props.grant;
+const rankOf = (role: Grant['role']) => ROLES.findIndex((one) => one === role);
+
+/** Says that a grant gives less than its holder has anyway, and offers to change that. */
+function IneffectiveRole({ target, sharing, grant, canRestrict, role }: RowProps & { role: Role }) {
+  const restrict = () =>
+    void runAction(ACCESS_KEYS, restrictToRole(target, grantsOf(target, sharing), grant));
   return (
-    <li className={can_change ? 'editable-grant' : undefined}>
-      <GrantIdentity grant={props.grant} />
-      {can_change && role && role !== 'owner' ? (
-        <RoleSelect {...props} role={role} />
-      ) : (
-        <span className={can_change ? 'muted' : 'muted fixed-role'}>
-          {role ? text.roles[role] : describeAccess(permissions)}
-        </span>
+    <div className="notice small row wrap grant-note">
+      <p className="section-title">{peopleText.noEffect(text.roles[role], nameOf(grant))}</p>
+      {canRestrict && !sharing.is_restricted && !sharing.awaits_upgrade && (
+        <Button onClick={restrict}>{restrictionText.toRole(text.roles[role])}</Button>
       )}
-      {can_change && <GrantMenu {...props} />}
+    </div>
+  );
+}
+
+function GrantRow(props: RowProps) {
+  const { grant, effective = grant } = props;
+  const given = grant.can_change ? ROLES[rankOf(grant.role)] : undefined;
+  const actual = ROLES[rankOf(effective.role)];
+  const isHigher = rankOf(actual) > rankOf(given);
+  const role = grant.role === 'owner' ? grant.role : effective.role;
+  const access = role ? text.roles[role] : describeAccess(effective.permissions);
+  return (
+    <li className={grant.can_change ? 'editable-grant' : undefined}>
+      <GrantIdentity {...props} />
+      {given ? (
+        <RoleSelect {...props} role={actual && isHigher ? actual : given} />
+      ) : (
+        <span className={grant.can_change ? 'muted' : 'muted fixed-role'}>{access}</span>
+      )}
+      {grant.can_change && <GrantMenu {...props} />}
+      {given && isHigher && <IneffectiveRole {...props} role={given} />}
+      {given && !isHigher && actual !== given && (
+        <p className="notice small grant-note">{peopleText.effective(access)}</p>
+      )}
     </li>
   );
 }
 
-function GrantList({ target, sharing, onRemoved }: Omit<RowProps, 'grant'>) {
-  const order = (one: Grant, other: Grant) =>
-    Number(!!one.inherited_from) - Number(!!other.inherited_from) ||
-    Number(other.role === 'owner') - Number(one.role === 'owner') ||
-    nameOf(one).localeCompare(nameOf(other));
-  const keyOf = (grant: Grant) =>
-    [grant.principal_id ?? grant.principal_type, grant.inherited_from, grant.can_change].join();
-  if (sharing.grants.length === 0 && !sharing.has_denials) return null;
+const keyOf = (grant: Grant) => grant.principal_id ?? grant.principal_type;
+
+/** Returns one grant for each principal: the one that can be changed here, else the highest. */
+function rowsOf(grants: Grant[]): Grant[] {
+  const isOwner = (grant: Grant) => Number(grant.role === 'owner');
+  const preferredLast = grants.toSorted(
+    (one, other) =>
+      isOwner(one) - isOwner(other) ||
+      Number(one.can_change) - Number(other.can_change) ||
+      one.permissions.length - other.permissions.length,
+  );
+  return [...new Map(preferredLast.map((grant) => [keyOf(grant), grant])).values()].sort(
+    (one, other) =>
+      Number(!!one.inherited_from) - Number(!!other.inherited_from) ||
+      isOwner(other) - isOwner(one) ||
+      nameOf(one).localeCompare(nameOf(other)),
+  );
+}
+
+function GrantList(props: Omit<RowProps, 'grant'>) {
+  const { target, sharing, canRestrict } = props;
+  const effective = new Map(sharing.effective_grants?.map((one) => [one.principal_id, one]));
+  if (sharing.grants.length === 0 && !sharing.has_denials && !canRestrict) return null;
   return (
-    <Section title={target.type === 'share' ? text.members : text.peopleWithAccess} level={3}>
+    <Section
+      title={target.type === 'share' ? text.members : text.peopleWithAccess}
+      actions={
+        canRestrict && <RestrictButton target={target} isRestricted={sharing.is_restricted} />
+      }
+      level={3}
+    >
+      {sharing.is_restricted && <p className="notice small">{restrictionText.isRestricted}</p>}
       <ul className="plain-list rows">
-        {sharing.grants.toSorted(order).map((grant) => (
-          <GrantRow key={keyOf(grant)} {...{ target, sharing, grant, onRemoved }} />
+        {rowsOf(sharing.grants).map((grant) => (
+          <GrantRow
+            key={keyOf(grant)}
+            {...props}
+            grant={grant}
+            effective={effective.get(keyOf(grant))}
+          />
         ))}
       </ul>
-      {sharing.has_denials && <p className="notice">{text.hasOtherEntries}</p>}
+      {sharing.has_denials && <p className="notice">{peopleText.hasDenials}</p>}
     </Section>
   );
 }
@@ -272,8 +346,16 @@ function CannotShare({ target, mine }: { target: Target; mine: Schemas['Effectiv
   );
 }
 
+interface PeopleProps {
+  target: Target;
+  mine: Schemas['Effective'];
+  /** The section for links. */
+  children: ReactNode;
+}
+
 /** Whom a share, folder or file is shared with. */
-export function People({ target, mine }: { target: Target; mine: Schemas['Effective'] }) {
+export function People({ target, mine, children }: PeopleProps) {
+  const canRestrict = mine.can_manage_permissions && target.type !== 'share';
   const isGuest = !!useMe().is_guest;
   const managesShare = mine.can_manage_permissions && target.type === 'share';
   const query = useQuery({ ...sharingQuery(target), enabled: !isGuest });
@@ -300,12 +382,16 @@ export function People({ target, mine }: { target: Target; mine: Schemas['Effect
               </ul>
             </Section>
           )}
-          <GrantList {...{ target, sharing, onRemoved }} />
+          <GrantList {...{ target, sharing, canRestrict, onRemoved }} />
+          {sharing.outside_access?.has_guests && !sharing.grants.some((one) => one.is_guest) && (
+            <p className="notice notice-warning small">{outsideText.guests}</p>
+          )}
           {mine.can_manage_permissions && target.type !== 'file' && <InnerGrants target={target} />}
           {managesShare && <ShareInvitations shareId={target.id} />}
           {managesShare && share && (
             <ShareSwitches {...{ target, sharing }} isPublic={share.is_public} />
           )}
+          {children}
           <CopyField label={grantsText.address} value={address} hint={grantsText.addressHint} />
           {dialogs.element}
         </div>

@@ -2,13 +2,10 @@ import { useQuery } from '@tanstack/react-query';
 import { Pencil, Plus, ShieldOff, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 
-import { WithPreview } from '../access/AccessPreview';
 import { AccessQuestion, confirmAccessChange } from '../access/confirm';
-import { changeOf } from '../access/preview';
-import { api, type Schemas, unwrap } from '../api/client';
+import { api, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import { Button } from '../components/Button';
-import { Checkbox } from '../components/Field';
 import { EmptyState, Loaded } from '../components/States';
 import { type Column, Table } from '../components/Table';
 import {
@@ -16,22 +13,23 @@ import {
   type Dialogs,
   EditDialog,
   RowMenu,
-  runAction,
   Section,
   useDialogs,
 } from '../forms/Forms';
 import { Identity, Name } from '../forms/Identity';
 import { type Choice, Picker, requireChoice } from '../forms/Picker';
-import { formsText, permissionsText as text } from '../messages';
+import { formsText, permissionsText as text, restrictionText } from '../messages';
 import {
   describeAccess,
   type Entry,
   isExplicit,
   isMembership,
+  listPermissions,
   principalName,
   removeEntry,
 } from './entries';
 import { EntryDialog } from './EntryDialog';
+import { RestrictButton } from './Restriction';
 import {
   ACCESS_KEYS,
   ACL_PATH,
@@ -102,46 +100,6 @@ function Owner({ target, dialogs }: { target: Target; dialogs: Dialogs }) {
   );
 }
 
-function setInheritance(target: Target, body: Schemas['SetInheritance']) {
-  return api.PUT(`${ACL_PATH}/inheritance`, { params: resourceParams(target), body });
-}
-
-function InheritanceDialog({ target, count, onClose }: DialogProps & { count: number }) {
-  const [copies, setCopies] = useState(true);
-  const body = { inherit_from_parent: false, copy_inherited: copies, keep_caller: !copies };
-  const radio = (value: boolean) => ({
-    type: 'radio',
-    name: 'inherited',
-    checked: copies === value,
-    onChange: () => setCopies(value),
-  });
-  return (
-    <EditDialog
-      title={text.disableInheritance}
-      submitLabel={text.disableInheritance}
-      refreshes={ACCESS_KEYS}
-      onSubmit={() => setInheritance(target, body)}
-      onClose={onClose}
-      size="wide"
-    >
-      <WithPreview changes={[changeOf(target, { set_inheritance: body })]}>
-        <fieldset className="choices">
-          <legend>{text.inheritedQuestion(count)}</legend>
-          <Checkbox {...radio(true)} label={text.convert} hint={text.convertHint} />
-          <Checkbox {...radio(false)} label={text.discard} hint={text.discardHint} />
-        </fieldset>
-      </WithPreview>
-    </EditDialog>
-  );
-}
-
-async function enableInheritance(target: Target): Promise<void> {
-  const body = { inherit_from_parent: true };
-  if (await confirmAccessChange(target, { set_inheritance: body }, text.enableInheritance)) {
-    await runAction(ACCESS_KEYS, setInheritance(target, body));
-  }
-}
-
 async function reviewRemoval(target: Target, entry: Entry): Promise<void> {
   if (await confirmAccessChange(target, { remove_entries: { id: entry.id } }, formsText.remove)) {
     removeEntry(target, entry);
@@ -184,7 +142,11 @@ function entryColumns(target: Target, edit: (entry: Entry) => void): Column<Entr
         />
       ),
     },
-    { header: text.access, cell: (entry) => describeAccess(entry.permissions) },
+    {
+      header: text.access,
+      cell: ({ ace_type, permissions }) =>
+        ace_type === 'deny' ? listPermissions(permissions) : describeAccess(permissions),
+    },
     { header: text.inheritedFrom, hideOnPhone: true, cell: (entry) => <Source entry={entry} /> },
     { header: text.appliesTo, hideOnPhone: true, cell: (entry) => scopeOf(target, entry) },
     {
@@ -223,14 +185,6 @@ export function Permissions({ target }: { target: Target }) {
   const dialogs = useDialogs();
   const edit = (entry?: Entry) =>
     dialogs.open((onClose) => <EntryDialog {...{ target, entry, onClose }} />);
-  const toggleInheritance = ({ inherit_from_parent, entries }: Schemas['Acl']) => {
-    const count = entries.filter((entry) => entry.inherited_from).length;
-    if (inherit_from_parent) {
-      dialogs.open((onClose) => <InheritanceDialog {...{ target, count, onClose }} />);
-    } else {
-      void enableInheritance(target);
-    }
-  };
   const hasParent = target.type !== 'share';
   return (
     <div className="stack">
@@ -239,7 +193,11 @@ export function Permissions({ target }: { target: Target }) {
         {(list) => (
           <Section title={text.entries} description={text.entriesHint} level={3}>
             {list.entries.length === 0 ? (
-              <EmptyState icon={ShieldOff} title={text.noEntries} hint={text.noEntriesHint} />
+              <EmptyState
+                icon={ShieldOff}
+                title={text.noEntries}
+                hint={restrictionText.noEntriesHint}
+              />
             ) : (
               <Table
                 label={text.entries}
@@ -250,16 +208,14 @@ export function Permissions({ target }: { target: Target }) {
             )}
             {hasParent && <RestrictionOrigin target={target} />}
             {hasParent && !list.inherit_from_parent && (
-              <p className="notice">{text.inheritanceOff}</p>
+              <p className="notice">{restrictionText.isRestricted}</p>
             )}
             <div className="row wrap">
               <Button variant="primary" icon={Plus} onClick={() => edit()}>
                 {text.addEntry}
               </Button>
               {hasParent && (
-                <Button onClick={() => toggleInheritance(list)}>
-                  {list.inherit_from_parent ? text.disableInheritance : text.enableInheritance}
-                </Button>
+                <RestrictButton target={target} isRestricted={!list.inherit_from_parent} />
               )}
             </div>
           </Section>

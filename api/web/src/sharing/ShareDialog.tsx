@@ -1,16 +1,17 @@
 import './sharing.css';
 
 import { useQuery } from '@tanstack/react-query';
+import { ArrowLeft, SlidersHorizontal } from 'lucide-react';
 import { useEffect, useState } from 'react';
 
 import { AccessQuestion } from '../access/confirm';
 import { ItemAccess } from '../access/ItemAccess';
-import type { Schemas } from '../api/client';
 import { invalidate } from '../api/queries';
+import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { Loaded } from '../components/States';
 import { Tabs } from '../components/Tabs';
-import { accessText, sharingText } from '../messages';
+import { accessText, filesText, peopleText, sharingText } from '../messages';
 import { EffectiveAccess } from './EffectiveAccess';
 import { ItemLinks } from './Links';
 import { People } from './People';
@@ -24,47 +25,65 @@ type Tab = keyof typeof LABELS;
 
 export interface ShareDialogProps {
   target: Target;
-  tab?: Tab;
+  /** `people` is the main page. The others are tabs of the advanced page. */
+  tab?: Tab | 'people';
   onClose: () => void;
 }
 
-function Content(props: ShareDialogProps & { mine: Schemas['Effective'] }) {
-  const { target, onClose, mine } = props;
-  const [chosen, setChosen] = useState(props.tab ?? 'people');
-  const canManage = mine.can_manage_permissions;
-  const isShare = target.type === 'share';
-  const isOffered: Record<Tab, boolean> = {
-    people: true,
-    links: true,
-    access: canManage,
-    permissions: canManage,
-    effective: true,
-    settings: canManage && isShare,
-  };
-  const tab = isOffered[chosen] ? chosen : 'people';
-  const tabs = (Object.keys(isOffered) as Tab[])
-    .filter((value) => isOffered[value])
-    .map((value) => ({ value, label: LABELS[value] }));
+interface AdvancedProps extends ShareDialogProps {
+  canManage: boolean;
+  onChange: (tab: Tab) => void;
+}
+
+function Advanced({ target, tab: chosen, canManage, onChange, onClose }: AdvancedProps) {
+  const offered: Tab[] = ['permissions', 'access', 'effective'];
+  if (target.type === 'share') offered.push('settings');
+  if (!canManage) return <EffectiveAccess target={target} canManage={false} />;
+  const tab = offered.find((one) => one === chosen) ?? 'permissions';
+  const tabs = offered.map((value) => ({ value, label: LABELS[value] }));
   return (
-    <Tabs label={sharingText.tabsLabel} tabs={tabs} value={tab} onChange={setChosen}>
-      {tab === 'people' && <People target={target} mine={mine} />}
-      {tab === 'access' && <ItemAccess target={target} />}
-      {tab === 'links' && <ItemLinks target={target} mine={mine} />}
+    <Tabs label={sharingText.tabsLabel} tabs={tabs} value={tab} onChange={onChange}>
       {tab === 'permissions' && <Permissions target={target} />}
-      {tab === 'effective' && <EffectiveAccess target={target} canManage={canManage} />}
+      {tab === 'access' && <ItemAccess target={target} />}
+      {tab === 'effective' && <EffectiveAccess target={target} canManage />}
       {tab === 'settings' && <ShareSettings shareId={target.id} onDeleted={onClose} />}
     </Tabs>
   );
 }
 
-export default function ShareDialog(props: ShareDialogProps) {
-  const mine = useQuery(effectiveQuery(props.target));
+export default function ShareDialog({ target, tab: first = 'people', onClose }: ShareDialogProps) {
+  const effective = useQuery(effectiveQuery(target));
+  const [tab, setTab] = useState(first);
+  const isMain = tab === 'people';
   // Links are not in the change feed.
   useEffect(() => () => void invalidate(MARKS_KEY), []);
+  const footer = (
+    <Button
+      variant="ghost"
+      icon={isMain ? SlidersHorizontal : ArrowLeft}
+      onClick={() => setTab(isMain ? 'permissions' : 'people')}
+    >
+      {isMain ? peopleText.advanced : filesText.back}
+    </Button>
+  );
   return (
-    <Dialog title={sharingText.title(props.target.name)} size="wide" onClose={props.onClose}>
+    <Dialog title={sharingText.title(target.name)} size="wide" footer={footer} onClose={onClose}>
       <div className="share-dialog">
-        <Loaded query={mine}>{(effective) => <Content {...props} mine={effective} />}</Loaded>
+        <Loaded query={effective}>
+          {(mine) =>
+            isMain ? (
+              <People {...{ target, mine }}>
+                <ItemLinks {...{ target, mine }} />
+              </People>
+            ) : (
+              <Advanced
+                {...{ target, tab, onClose }}
+                canManage={mine.can_manage_permissions}
+                onChange={setTab}
+              />
+            )
+          }
+        </Loaded>
       </div>
       <AccessQuestion />
     </Dialog>

@@ -1,39 +1,81 @@
-import { useQuery } from '@tanstack/react-query';
+import { queryOptions, useQuery } from '@tanstack/react-query';
 import { Globe, Link2, Users } from 'lucide-react';
 
 import { batched } from '../api/batch';
-import { api, unwrap } from '../api/client';
-import { useMe } from '../api/queries';
-import { grantsText as text } from '../messages';
+import { api, type Schemas, unwrap } from '../api/client';
+import { meQuery, queryClient, useMe } from '../api/queries';
+import { grantsText, outsideText as text } from '../messages';
 
 export const MARKS_KEY = ['files', 'marks'];
 
+type OutsideAccess = Schemas['OutsideAccess'];
+
 const fetchMarks = batched((ids) => unwrap(api.POST('/api/v1/sharing-marks', { body: { ids } })));
 
-const MARKS = [
-  ['has_people', Users],
-  ['has_guests', Globe],
-  ['has_links', Link2],
-] as const;
-
-/** The icons beside the name of an item that is shared. */
-export function SharingMarks({ id }: { id: string }) {
-  const { data: marks } = useQuery({
+function marksQuery(id: string) {
+  return queryOptions({
     queryKey: [...MARKS_KEY, id],
-    queryFn: async () => (await fetchMarks(id)).marks.find((one) => one.id === id) ?? null,
-    enabled: !useMe().is_guest,
+    queryFn: async () => {
+      const { marks, outside_access } = await fetchMarks(id);
+      return { own: marks.find((one) => one.id === id), outside: outside_access?.[id] };
+    },
     // Scrolling through a large folder must not keep a query for every row.
     gcTime: 10_000,
   });
-  return MARKS.filter(([mark]) => marks?.[mark]).map(([mark, Icon]) => (
-    <span
-      key={mark}
-      className="item-shared"
-      role="img"
-      aria-label={text.marks[mark]}
-      title={text.marks[mark]}
-    >
-      <Icon size={14} aria-hidden />
-    </span>
-  ));
+}
+
+function useMarks(id: string) {
+  return useQuery({ ...marksQuery(id), enabled: !useMe().is_guest }).data;
+}
+
+export function describeLinks(outside?: OutsideAccess) {
+  return outside?.has_open_link
+    ? text.openLink
+    : outside?.has_restricted_link && text.restrictedLink;
+}
+
+/** Says which outsiders can open a file, folder or share. Empty if there are none. */
+export function useOutsideReaders(id: string, guests = text.guests): string {
+  const outside = useMarks(id)?.outside;
+  return [outside?.has_guests && guests, describeLinks(outside)].filter(Boolean).join(' ');
+}
+
+/** Asks the server, because links are not in the change feed. A failure counts as true. */
+export async function mayHaveOutsideReaders(id: string): Promise<boolean> {
+  if (queryClient.getQueryData(meQuery.queryKey)?.is_guest) return false;
+  return queryClient.fetchQuery({ ...marksQuery(id), staleTime: 0 }).then(
+    ({ outside }) => !!outside,
+    () => true,
+  );
+}
+
+/** Tells a member that guests or a link can open a file, folder or share. */
+export function OutsideNotice({ id, guestHint }: { id: string; guestHint?: string }) {
+  const readers = useOutsideReaders(id, guestHint);
+  if (!readers) return null;
+  return (
+    <p className="notice notice-warning small outside-notice" role="note">
+      <Globe size={16} aria-hidden />
+      <span>{readers}</span>
+    </p>
+  );
+}
+
+/** The icons beside the name of an item that is shared. */
+export function SharingMarks({ id }: { id: string }) {
+  const { own, outside } = useMarks(id) ?? {};
+  const { marks } = grantsText;
+  const shown = [
+    [Users, own?.has_people && marks.has_people],
+    [Globe, outside?.has_guests ? text.guests : own?.has_guests && marks.has_guests],
+    [Link2, describeLinks(outside) || (own?.has_links && marks.has_links)],
+  ] as const;
+  return shown.map(
+    ([Icon, label]) =>
+      label && (
+        <span key={label} className="item-shared" role="img" aria-label={label} title={label}>
+          <Icon size={14} aria-hidden />
+        </span>
+      ),
+  );
 }

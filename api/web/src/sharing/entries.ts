@@ -28,11 +28,14 @@ export function roleOf(permissions: Permission[]): Role | undefined {
   );
 }
 
-/** Names a set of permissions as Windows does, or lists it. */
+/** Names a set of permissions by its role, or lists it. */
 export function describeAccess(permissions: Permission[]): string {
   const role = roleOf(permissions);
-  if (role === 'admin') return text.fullControl;
-  if (role === 'contributor') return text.modify;
+  return role ? sharingText.roles[role] : listPermissions(permissions);
+}
+
+export function listPermissions(permissions: Permission[]): string {
+  if (roleOf(permissions) === 'admin') return text.allPermissions;
   const names = PERMISSIONS.filter((one) => permissions.includes(one));
   return names.map((one) => text.names[one]).join(', ') || text.none;
 }

@@ -1,7 +1,7 @@
 import type { ReactNode } from 'react';
 
 import { BASE } from '../api/base';
-import { api, type Schemas, unwrap } from '../api/client';
+import { api, fetchAll, type Schemas } from '../api/client';
 import { invalidate, queryClient } from '../api/queries';
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
@@ -10,12 +10,12 @@ import { itemUrl } from '../files/paths';
 import { formatDateTime } from '../format';
 import { CopyField, writeClipboard } from '../forms/Fields';
 import { refresh } from '../forms/Forms';
-import { formsText, linkActionsText as text, linksText } from '../messages';
+import { formsText, linkActionsText as text, linksText, peopleText } from '../messages';
 import { sharingQuery } from './grants';
 import { createLink, CreateLinkDialog } from './LinkDialog';
 import { linkPolicyQuery } from './Links';
 import ShareDialog from './ShareDialog';
-import { MARKS_KEY } from './SharingMarks';
+import { describeLinks, MARKS_KEY } from './SharingMarks';
 import type { Target } from './target';
 
 type Link = Schemas['Link'];
@@ -24,6 +24,7 @@ type LinkType = Link['link_type'];
 interface Request {
   target: Target;
   me: Schemas['Me'];
+  isInShareDialog: boolean;
   /** Replaces the dialog. */
   show: (dialog: ReactNode | ((current: ReactNode) => ReactNode)) => void;
 }
@@ -32,8 +33,7 @@ interface Address {
   url: string;
   /** Says who can open the address. */
   audience: string;
-  /** Where that is changed, if the user may. */
-  tab?: 'links' | 'people';
+  canChange: boolean;
 }
 
 /** An earlier message must not seem to describe the link that was copied last. */
@@ -45,39 +45,46 @@ function open({ show }: Request, render: (onClose: () => void) => ReactNode): vo
   show(dialog);
 }
 
-/** A link with limits, recipients or a message was made for someone else, and is not reused. */
+/** A link with limits, recipients or a message was made for someone in particular. */
 function isGeneral(link: Link): boolean {
   const limit = link.max_views ?? link.max_downloads ?? link.max_files;
   const recipients = link.allowed_emails.length + link.allowed_ips.length;
   return limit == null && recipients === 0 && !link.custom_message;
 }
 
-async function findLink({ target, me }: Request, types: LinkType[]): Promise<Link | undefined> {
-  const query = { resource_id: target.id, status: 'active', limit: 100 } as const;
-  const { links } = await unwrap(api.GET('/api/v1/external/links', { params: { query } }));
-  return links.find(
-    (link) => link.created_by === me.id && types.includes(link.link_type) && isGeneral(link),
+/** Returns the item's links of these types that are not revoked, newest first. */
+async function fetchLinks({ id }: Target, types: LinkType[]): Promise<Link[]> {
+  const links = await fetchAll(
+    (range) =>
+      api.GET('/api/v1/external/links', { params: { query: { resource_id: id, ...range } } }),
+    (page) => page.links,
   );
+  return links.filter((link) => types.includes(link.link_type) && link.status !== 'revoked');
 }
 
 function addressOf(link: Link): Address {
   const sentences = [
-    text.audiences[link.link_type],
+    link.allowed_emails.length + link.allowed_ips.length > 0
+      ? peopleText.onlyFor([...link.allowed_emails, ...link.allowed_ips].join(', '))
+      : text.audiences[link.link_type],
+    (link.max_views ?? link.max_downloads) != null && peopleText.hasLimit,
     link.password_required && text.needsPassword,
     link.require_email && text.needsEmail,
     link.expires_at && text.expires(formatDateTime(link.expires_at)),
   ];
-  return { url: link.url, audience: sentences.filter(Boolean).join(' '), tab: 'links' };
+  return { url: link.url, audience: sentences.filter(Boolean).join(' '), canChange: true };
 }
 
 /** Copies an address. A dialog shows it if that fails, or if `title` is given. */
-async function deliver(request: Request, { url, audience, tab }: Address, title?: string) {
+async function deliver(request: Request, address: Address, title?: string) {
   const { target } = request;
-  const change = () => open(request, (onClose) => <ShareDialog {...{ target, tab, onClose }} />);
+  const { url, audience } = address;
+  const canChange = address.canChange && !request.isInShareDialog;
+  const change = () => open(request, (onClose) => <ShareDialog {...{ target, onClose }} />);
   const isCopied = await writeClipboard(url);
   dismissMessage?.();
   if (isCopied && !title) {
-    const action = tab && { label: text.change, onSelect: change };
+    const action = canChange ? { label: text.change, onSelect: change } : undefined;
     dismissMessage = toast(`${text.copied} ${audience}`, { action });
     return;
   }
@@ -87,7 +94,7 @@ async function deliver(request: Request, { url, audience, tab }: Address, title?
       onClose={onClose}
       footer={
         <>
-          {tab && <Button onClick={change}>{text.change}</Button>}
+          {canChange && <Button onClick={change}>{text.change}</Button>}
           <Button variant="primary" onClick={onClose}>
             {formsText.done}
           </Button>
@@ -106,10 +113,22 @@ async function deliver(request: Request, { url, audience, tab }: Address, title?
   ));
 }
 
-/** Copies the user's link of one of these types, or a new one of the first type. */
-async function provide(request: Request, types: [LinkType, ...LinkType[]], title?: string) {
-  const { target } = request;
-  const existing = await findLink(request, types);
+/**
+ * Copies a link of one of these types. It creates one without asking only if no other link covers
+ * the item, because the new one could be more open.
+ */
+async function provide(
+  request: Request,
+  types: [LinkType, ...LinkType[]],
+  { title, isCovered }: { title?: string; isCovered?: boolean },
+) {
+  const { target, me } = request;
+  const links = await fetchLinks(target, types);
+  const usable = links.filter((link) => link.status === 'active' && link.url);
+  const own = usable.filter((link) => link.created_by === me.id);
+  // Another drop zone would notify the wrong person, or use up a particular sender's limit.
+  const existing =
+    own.find(isGeneral) ?? (types[0] === 'UPLOAD' ? undefined : (own[0] ?? usable[0]));
   if (existing) return deliver(request, addressOf(existing), title);
   const policy = await queryClient.fetchQuery(linkPolicyQuery);
   const onCreated = (link: Link) => {
@@ -117,8 +136,9 @@ async function provide(request: Request, types: [LinkType, ...LinkType[]], title
     void invalidate(MARKS_KEY);
     void deliver(request, addressOf(link), title);
   };
-  if (policy.password_required) {
-    const props = { target, types, policy, onCreated };
+  const notice = isCovered || links.length > 0 ? peopleText.linkExists : undefined;
+  if (policy.password_required || notice) {
+    const props = { target, types, policy, notice, onCreated };
     return open(request, (onClose) => <CreateLinkDialog {...props} onClose={onClose} />);
   }
   // The server gives the link the longest lifetime that the policy allows.
@@ -133,20 +153,21 @@ async function linkRights({ target, me }: Request) {
     queryClient.fetchQuery(sharingQuery(target)),
   ]);
   const canShare = sharing.grantable_roles.length > 0;
-  return { isEnabled: policy.enabled, canLink: sharing.can_link, canShare };
+  const isCovered = !!describeLinks(sharing.outside_access);
+  return { isEnabled: policy.enabled, canLink: sharing.can_link, canShare, isCovered };
 }
 
 /** A user who may not create a link gets the item's address in the app. */
 export async function copyLink(request: Request): Promise<void> {
-  const { isEnabled, canLink, canShare } = await linkRights(request);
-  if (isEnabled && canLink) return provide(request, ['DOWNLOAD', 'VIEW']);
+  const { isEnabled, canLink, canShare, isCovered } = await linkRights(request);
+  if (isEnabled && canLink) return provide(request, ['DOWNLOAD', 'VIEW'], { isCovered });
   const url = location.origin + BASE + itemUrl(request.target.type, request.target.id);
-  return deliver(request, { url, audience: text.internal, tab: canShare ? 'people' : undefined });
+  return deliver(request, { url, audience: text.internal, canChange: canShare });
 }
 
 export async function requestFiles(request: Request): Promise<void> {
   const { isEnabled, canLink } = await linkRights(request);
   if (isEnabled && canLink)
-    return provide(request, ['UPLOAD'], text.requestIn(request.target.name));
+    return provide(request, ['UPLOAD'], { title: text.requestIn(request.target.name) });
   toast(isEnabled ? linksText.notAllowed : linksText.turnedOff, { isError: true });
 }

@@ -11,7 +11,7 @@ export interface Target {
 }
 
 /** The queries that a change of access makes stale. */
-export const ACCESS_KEYS = ['access', 'shares', 'files', 'quota'];
+export const ACCESS_KEYS = ['access', 'shares', 'files', 'quota', 'links'];
 
 export const ACL_PATH = '/api/v1/permissions/acl/{resource_type}/{resource_id}';
 

@@ -3,13 +3,17 @@ import { type ReactNode, useRef, useState } from 'react';
 
 import type { Schemas } from '../api/client';
 import { useMe } from '../api/queries';
-import type { MenuEntry } from '../components/Menu';
+import type { MenuAction, MenuEntry } from '../components/Menu';
 import { toastError } from '../components/Toast';
 import { linkActionsText as text } from '../messages';
 import type { Target } from './target';
 
 /** Returns "Copy link" and "Request files" for one item, and the dialog that they may open. */
-export function useLinkActions(target: Target | undefined, may?: Schemas['Effective']) {
+export function useLinkActions(
+  target: Target | undefined,
+  may?: Schemas['Effective'],
+  { isInShareDialog = false } = {},
+) {
   const me = useMe();
   const [dialog, show] = useState<ReactNode>();
   // A double click must not create two links.
@@ -18,11 +22,11 @@ export function useLinkActions(target: Target | undefined, may?: Schemas['Effect
     if (isBusy.current) return;
     isBusy.current = true;
     import('./quickLink')
-      .then((module) => module[action]({ target, me, show }))
+      .then((module) => module[action]({ target, me, show, isInShareDialog }))
       .catch(toastError)
       .finally(() => (isBusy.current = false));
   };
-  const copy: MenuEntry = target && {
+  const copy: MenuAction | undefined = target && {
     label: text.copy,
     icon: Link2,
     isMinor: true,

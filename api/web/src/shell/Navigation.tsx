@@ -21,9 +21,12 @@ import { useOwnShareId } from '../files/FolderPage';
 import { useMyShares } from '../files/queries';
 import { formatBytes } from '../format';
 import { shellText } from '../messages';
+import { activateConsoleMessages } from '../messages/active';
 import { ErrorBoundary } from './ErrorBoundary';
 
-const AdminNavigation = lazy(() => import('../admin/AdminNavigation'));
+const AdminNavigation = lazy(() =>
+  activateConsoleMessages().then(() => import('../admin/AdminNavigation')),
+);
 
 function Storage() {
   const { data } = useQuery(myQuotaQuery);
@@ -91,7 +94,11 @@ function MainNavigation({ className }: { className: string }) {
         shellText.conflicts,
         !!conflicts && <span className="badge badge-warning">{conflicts}</span>,
       )}
-      {link('/trash', Trash2, shellText.trash)}
+      {link(
+        isMember && shareId !== ownId ? `/trash?share=${shareId}` : '/trash',
+        Trash2,
+        shellText.trash,
+      )}
       {me.is_admin && <hr />}
       {me.is_admin && link('/admin', Settings, shellText.administration)}
       {!me.is_guest && <Storage />}

@@ -8,6 +8,7 @@ import { EmptyState } from '../components/States';
 import { FolderPage, HomePage } from '../files/FolderPage';
 import { OpenPage } from '../files/OpenPage';
 import { shellText } from '../messages';
+import { activateConsoleMessages } from '../messages/active';
 
 const lists = () => import('../files/ListPages');
 const SharedPage = lazy(async () => ({ default: (await lists()).SharedPage }));
@@ -21,7 +22,7 @@ const LinksPage = lazy(() => import('../sharing/LinksPage'));
 const NoticesPage = lazy(() => import('../notices/NoticesPage'));
 const AccountPage = lazy(() => import('../account/AccountPage'));
 const ConnectPage = lazy(() => import('../account/ConnectPage'));
-const AdminPage = lazy(() => import('../admin/AdminPage'));
+const AdminPage = lazy(() => activateConsoleMessages().then(() => import('../admin/AdminPage')));
 
 export function NotFound() {
   const home = useMe().is_guest ? shellText.sharedWithMe : shellText.myFiles;

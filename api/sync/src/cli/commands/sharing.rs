@@ -9,7 +9,7 @@ use api_types::v1::permissions::PrincipalType;
 use api_types::v1::shares::RoleName;
 use api_types::v1::sharing::{
     AccessGrant, AccessRequest, ApproveAccessRequest, CreateAccessRequest, CreateGrants,
-    GrantRecipient, GrantedRecipient, PatchGrant, SharingSettings,
+    GrantRecipient, GrantUpdate, GrantedRecipient, GrantsRequest, SharingDetails, SharingSettings,
 };
 use api_types::v1::{Item, ResourceType};
 
@@ -137,7 +137,9 @@ async fn add(desk: &Desk, client: &Client, new: NewGrants) -> Result<(), Failure
     }
     let role = role_name(new.role);
     let request = CreateGrants { recipients, role, message: new.message, expires_at: new.until };
-    let created = client.create_grants(resource.kind, &resource.id, &request).await?;
+    let mut request = GrantsRequest::from(request);
+    request.include_history = new.include_history.then_some(true);
+    let created = client.create_grants_with(resource.kind, &resource.id, &request).await?;
     desk.output.show(&created, || {
         let line = |one: &GrantedRecipient| {
             let name = one.email.as_ref().or(one.name.as_ref()).unwrap_or(&one.principal_id);
@@ -197,7 +199,7 @@ fn name_of(grant: &AccessGrant) -> String {
 
 async fn list(desk: &Desk, client: &Client, text: &str) -> Result<(), Failure> {
     let resource = Resource::find(client, text).await?;
-    let sharing = client.sharing(resource.kind, &resource.id).await?;
+    let sharing = client.sharing_details(resource.kind, &resource.id).await?;
     if desk.output.json {
         return desk.output.document(&sharing);
     }
@@ -221,7 +223,35 @@ async fn list(desk: &Desk, client: &Client, text: &str) -> Result<(), Failure> {
     if sharing.has_denials {
         desk.output.note("Deny entries also apply: see scaidrive acl list.")?;
     }
-    Ok(())
+    describe_effect(&sharing).iter().try_for_each(|line| desk.output.note(line))
+}
+
+/// Returns what the table of grants does not show.
+fn describe_effect(sharing: &SharingDetails) -> Vec<String> {
+    let mut lines = Vec::new();
+    for effective in &sharing.effective_grants {
+        let id = Some(&effective.principal_id);
+        let nearest = sharing.grants.iter().find(|grant| grant.principal_id.as_ref() == id);
+        let Some(grant) = nearest else { continue };
+        let who = name_of(grant);
+        if let Some(role) = effective.role
+            && grant.role.is_some_and(|given| given != role && given != RoleName::Owner)
+        {
+            lines.push(format!("The effective role of {who} is {}.", role_text(role)));
+        }
+        if effective.has_guests && (effective.includes_history || effective.inherits_history) {
+            lines.push(format!("{who} also sees earlier versions, comments and deleted items."));
+        }
+    }
+    let outside = &sharing.outside_access;
+    for (applies, who) in [
+        (outside.has_guests, "Guests"),
+        (outside.has_open_link, "Anyone with the link"),
+        (outside.has_restricted_link, "People with a restricted link"),
+    ] {
+        lines.extend(applies.then(|| format!("{who} can open this.")));
+    }
+    lines
 }
 
 const INCOMPLETE: &str = "warning: there are too many ACLs or grants to list them all";
@@ -230,7 +260,7 @@ const INCOMPLETE: &str = "warning: there are too many ACLs or grants to list the
 async fn list_all(desk: &Desk, client: &Client, text: &str) -> Result<(), Failure> {
     let resource = Resource::find(client, text).await?;
     let inner = client.inner_grants(resource.kind, &resource.id, None).await?;
-    let sharing = client.sharing(resource.kind, &resource.id).await?;
+    let sharing = client.sharing_details(resource.kind, &resource.id).await?;
     if desk.output.json {
         return desk.output.document(&serde_json::json!({"sharing": sharing, "inner": inner}));
     }
@@ -332,8 +362,18 @@ async fn change(desk: &Desk, client: &Client, new: GrantChange) -> Result<(), Fa
         None if new.no_end => Patch::Clear,
         None => Patch::Absent,
     };
-    let patch = PatchGrant { role: new.role.map(role_name), expires_at };
-    client.update_grant(resource.kind, &resource.id, &id, &patch).await?;
+    // An older server would ignore the field and report success.
+    if new.no_history
+        && !client.sharing_details(resource.kind, &resource.id).await?.can_hide_history
+    {
+        return Err(Failure::new(Exit::Failed, "this server cannot hide the history from guests")
+            .hint("ask its administrator to upgrade it"));
+    }
+    let mut patch = GrantUpdate::default();
+    patch.role = new.role.map(role_name);
+    patch.expires_at = expires_at;
+    patch.include_history = (new.include_history || new.no_history).then_some(new.include_history);
+    client.update_grant_with(resource.kind, &resource.id, &id, &patch).await?;
     desk.output
         .show(&patch, || vec![format!("changed the access of {} to {}", new.who, resource.shown)])
 }

@@ -154,6 +154,9 @@ export const desktopText = {
     members: 'Personen, die schon Zugriff haben',
     membersHint: 'Zum Öffnen ist eine Anmeldung nötig.',
     anyone: 'Alle mit dem Link',
+    restricted:
+      'Dieser Link ist eingeschränkt, weil das Element bereits einen eingeschränkten Link ' +
+      'hat. Ändern Sie das in der Web-App.',
     anyoneHint: 'Erlaubt Ansehen und Herunterladen. Sie können den Link in der Web-App widerrufen.',
   },
   activity: {

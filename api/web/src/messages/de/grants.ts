@@ -2,7 +2,6 @@
 export const grantsText = {
   addPeople: 'Personen, Gruppen oder E-Mail-Adressen hinzufügen',
   recipients: 'Empfänger',
-  guestHint: 'Eine Adresse ohne Konto erhält ein Gastkonto. Gäste sehen nur, was geteilt wird.',
   share: 'Teilen',
   shared: 'Geteilt. Die Empfänger werden in der App benachrichtigt.',
   sharedAndMailed: 'Geteilt. Die Empfänger werden benachrichtigt.',

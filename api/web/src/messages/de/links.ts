@@ -8,7 +8,6 @@ export const linksText = {
   emptyHint:
     'Wählen Sie bei einer Datei oder einem Ordner „Teilen“ und erstellen Sie dort einen ' + 'Link.',
   emptyFilteredHint: 'Kein Link hat diesen Status.',
-  emptyItemHint: 'Erstellen Sie einen Link, um dieses Element mit Personen ohne Konto zu teilen.',
   turnedOff: 'Ihre Organisation hat externe Links deaktiviert.',
   notAllowed:
     'Für Links brauchen Sie die Berechtigung „Teilen“. Fragen Sie den Eigentümer oder ' +

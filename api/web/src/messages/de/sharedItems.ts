@@ -5,15 +5,6 @@ export const sharedItemsText = {
   ownerPrefix: 'Eigentümer:',
   mountName: 'Name auf Ihren Geräten',
   onlyShares: 'Öffnen Sie oben einen Bereich, um seine Dateien zu sehen',
-  deleteTitle: 'Für alle löschen?',
-  deleteSubmit: 'Für alle löschen',
-  deleteWarning: (subject: string) =>
-    `Damit entfernen Sie ${subject} nicht nur aus Ihrer Liste. Die Löschung gilt auch für ` +
-    'den Eigentümer und alle anderen.',
-  deleteHint: 'Die Wiederherstellung ist im Papierkorb unter „Mit mir geteilt“ möglich.',
-  moveWarning:
-    'Damit verschieben Sie das Original für alle, nicht nur in Ihrer Liste. Für eine ' +
-    'eigene Kopie wählen Sie „Kopieren“.',
   leave: 'Aus meiner Liste entfernen',
   left: (name: string) =>
     `„${name}“ wurde aus Ihrer Liste entfernt. Sie haben keinen Zugriff mehr.`,

@@ -1,12 +1,8 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
-import { plural } from './plural';
-
 export const sharingText = {
   title: (name: string) => `„${name}“ teilen`,
   tabsLabel: 'Teilen',
   tabs: {
-    people: 'Personen',
-    links: 'Links',
     permissions: 'Berechtigungen',
     effective: 'Effektiver Zugriff',
     settings: 'Einstellungen',
@@ -25,7 +21,6 @@ export const sharingText = {
   removeNamed: (name: string) => `${name} entfernen`,
   removed: (name: string) => `${name} wurde entfernt.`,
   cannotManage: 'Nur der Eigentümer und Admins können den Zugriff ändern.',
-  hasOtherEntries: 'Hier gelten auch Verweigern-Einträge. Siehe Tab „Berechtigungen“.',
   accessEnds: (date: string) => `Zugriff endet: ${date}`,
   accessEnded: 'Zugriff beendet',
   setEnd: 'Enddatum festlegen',
@@ -95,8 +90,7 @@ export const permissionsText = {
     SHARE: 'Externe Links erstellen',
     MANAGE_PERMISSIONS: 'Diese Einträge bearbeiten',
   },
-  fullControl: 'Vollzugriff',
-  modify: 'Ändern',
+  allPermissions: 'Alle Berechtigungen',
   special: 'Speziell',
   principals: { everyone: 'Jeder', creator_owner: 'Ersteller-Besitzer' },
   principalKinds: {
@@ -123,8 +117,6 @@ export const permissionsText = {
   entries: 'Berechtigungseinträge',
   entriesHint: 'Pro Berechtigung entscheidet der erste passende Eintrag von oben.',
   noEntries: 'Keine Einträge',
-  noEntriesHint:
-    'Niemand hat Zugriff. Fügen Sie einen Eintrag hinzu oder aktivieren Sie die Vererbung.',
   type: 'Typ',
   principal: 'Prinzipal',
   userOrGroup: 'Benutzer oder Gruppe',
@@ -144,20 +136,9 @@ export const permissionsText = {
     'Ein Verweigern-Eintrag hat Vorrang vor Zulassen-Einträgen desselben Elements und vor ' +
     'geerbten.',
   removed: (name: string) => `Eintrag für ${name} entfernt.`,
-  disableInheritance: 'Vererbung deaktivieren',
-  enableInheritance: 'Vererbung aktivieren',
-  inheritanceOff:
-    'Die Vererbung ist deaktiviert: Übergeordnete Einträge und Mitgliederrollen gelten ' + 'nicht.',
   carriedOver: (name?: string | null) =>
     `Einschränkungen wurden von ${name ? `„${name}“` : 'einem früheren Element'} übernommen, ` +
     'da dieses Element offenbar daher stammt. Sie können sie ändern oder entfernen.',
-  inheritedQuestion: (count: number) =>
-    `Was soll mit ${plural(count, 'geerbten Eintrag', 'geerbten Einträgen')} geschehen?`,
-  convert: 'In explizite Einträge umwandeln',
-  convertHint: 'Der Zugriff bleibt für alle gleich, und Sie können die Einträge hier bearbeiten.',
-  discard: 'Entfernen',
-  discardHint:
-    'Mitglieder verlieren den Zugriff auf dieses Element. Sie selbst behalten Vollzugriff.',
   effectiveFor: 'Zugriff anzeigen für',
   effectiveOf: (name: string) => `Effektiver Zugriff von ${name}`,
   permission: 'Berechtigung',

@@ -146,6 +146,9 @@ export const desktopText = {
     members: 'People who already have access',
     membersHint: 'They sign in to open it.',
     anyone: 'Anyone with the link',
+    restricted:
+      'This link has restrictions, because the item already has a restricted link. Change ' +
+      'that in the web app.',
     anyoneHint: 'They can view and download it. You can revoke the link in the web app.',
   },
 

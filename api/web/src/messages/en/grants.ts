@@ -1,7 +1,6 @@
 export const grantsText = {
   addPeople: 'Add people, groups or e-mail addresses',
   recipients: 'Recipients',
-  guestHint: 'An address without an account gets a guest account. Guests see only what is shared.',
   share: 'Share',
   shared: 'Shared. The recipients get a notice in the app.',
   sharedAndMailed: 'Shared. The recipients are notified.',

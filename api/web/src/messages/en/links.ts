@@ -6,7 +6,6 @@ export const linksText = {
   empty: 'No links',
   emptyHint: 'Select a file or folder, choose Share, and create a link there.',
   emptyFilteredHint: 'No link has this status.',
-  emptyItemHint: 'Create a link to share this with people who have no account.',
   turnedOff: 'Your organization has turned external links off.',
   notAllowed: 'You need the Share permission to create a link. Ask the owner or an admin.',
   create: 'Create link',

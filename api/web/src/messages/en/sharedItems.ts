@@ -4,15 +4,6 @@ export const sharedItemsText = {
   ownerPrefix: 'Owner:',
   mountName: 'Name on your devices',
   onlyShares: 'Open a share above to see its files',
-  deleteTitle: 'Delete for everyone?',
-  deleteSubmit: 'Delete for everyone',
-  deleteWarning: (subject: string) =>
-    `This does not just remove ${subject} from your list. The owner and everyone else ` +
-    'lose it too.',
-  deleteHint: 'You can restore it from the trash, under Shared with me.',
-  moveWarning:
-    'This moves the original for everyone, not just in your list. To keep a copy, use ' +
-    'Copy instead.',
   leave: 'Remove from my list',
   left: (name: string) => `Removed “${name}” from your list. You no longer have access.`,
   cannotLeave: (name: string) =>

@@ -1,11 +1,7 @@
-import { plural } from './plural';
-
 export const sharingText = {
   title: (name: string) => `Share “${name}”`,
   tabsLabel: 'Sharing',
   tabs: {
-    people: 'People',
-    links: 'Links',
     permissions: 'Permissions',
     effective: 'Effective access',
     settings: 'Settings',
@@ -24,7 +20,6 @@ export const sharingText = {
   removeNamed: (name: string) => `Remove ${name}`,
   removed: (name: string) => `Removed ${name}.`,
   cannotManage: 'Only the owner and admins can change who has access.',
-  hasOtherEntries: 'Deny entries also apply here. See the Permissions tab.',
   accessEnds: (date: string) => `Access ends ${date}`,
   accessEnded: 'Access has ended',
   setEnd: 'Set end date',
@@ -94,8 +89,7 @@ export const permissionsText = {
     SHARE: 'Create external links',
     MANAGE_PERMISSIONS: 'Edit these entries',
   },
-  fullControl: 'Full control',
-  modify: 'Modify',
+  allPermissions: 'All permissions',
   special: 'Special',
   principals: { everyone: 'Everyone', creator_owner: 'Creator owner' },
   principalKinds: {
@@ -120,7 +114,6 @@ export const permissionsText = {
   entries: 'Permission entries',
   entriesHint: 'For each permission, the first matching entry from the top decides.',
   noEntries: 'No entries',
-  noEntriesHint: 'Nobody has access. Add an entry or enable inheritance.',
   type: 'Type',
   principal: 'Principal',
   userOrGroup: 'User or group',
@@ -138,18 +131,9 @@ export const permissionsText = {
   pickOne: 'Select at least one permission.',
   denyHint: 'A deny entry overrides allow entries on the same item and inherited ones.',
   removed: (name: string) => `Removed the entry for ${name}.`,
-  disableInheritance: 'Disable inheritance',
-  enableInheritance: 'Enable inheritance',
-  inheritanceOff: 'Inheritance is disabled: entries and member roles from above do not apply.',
   carriedOver: (name?: string | null) =>
     `Restrictions were carried over from ${name ? `“${name}”` : 'an earlier item'}, ` +
     'which this item appears to come from. You can change or remove them.',
-  inheritedQuestion: (count: number) =>
-    `What should happen to the ${plural(count, 'inherited entry', 'inherited entries')}?`,
-  convert: 'Convert them into explicit entries',
-  convertHint: 'Nobody’s access changes, and you can then edit the entries here.',
-  discard: 'Remove them',
-  discardHint: 'Members lose access to this item. You keep full control.',
 
   effectiveFor: 'Show access for',
   effectiveOf: (name: string) => `Effective access of ${name}`,

@@ -155,6 +155,9 @@ export const desktopText = {
     members: 'Quienes ya tienen acceso',
     membersHint: 'Deben iniciar sesión para abrirlo.',
     anyone: 'Cualquiera con el enlace',
+    restricted:
+      'Este enlace tiene restricciones porque el elemento ya tiene un enlace restringido. ' +
+      'Cámbialo en la aplicación web.',
     anyoneHint: 'Podrá verlo y descargarlo. Puedes revocar el enlace en la app web.',
   },
 

@@ -2,7 +2,6 @@
 export const grantsText = {
   addPeople: 'Añadir personas, grupos o direcciones de correo',
   recipients: 'Destinatarios',
-  guestHint: 'Una dirección sin cuenta recibe una cuenta de invitado, que solo ve lo compartido.',
   share: 'Compartir',
   shared: 'Compartido. Los destinatarios reciben un aviso en la aplicación.',
   sharedAndMailed: 'Compartido. Se avisa a los destinatarios.',

@@ -7,7 +7,6 @@ export const linksText = {
   empty: 'No hay enlaces',
   emptyHint: 'Selecciona un archivo o una carpeta, elige Compartir y crea un enlace.',
   emptyFilteredHint: 'Ningún enlace tiene este estado.',
-  emptyItemHint: 'Crea un enlace para compartir con personas sin cuenta.',
   turnedOff: 'Tu organización desactivó los enlaces externos.',
   notAllowed:
     'Necesitas el permiso Compartir para crear un enlace. Pídelo al propietario o a un ' +

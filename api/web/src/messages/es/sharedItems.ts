@@ -5,15 +5,6 @@ export const sharedItemsText = {
   ownerPrefix: 'Propietario:',
   mountName: 'Nombre en tus dispositivos',
   onlyShares: 'Abre uno de los espacios de arriba para ver sus archivos',
-  deleteTitle: '¿Eliminar para todos?',
-  deleteSubmit: 'Eliminar para todos',
-  deleteWarning: (subject: string) =>
-    `Esto no solo quita ${subject} de tu lista. La eliminación también afecta al ` +
-    'propietario y a todos los demás.',
-  deleteHint: 'La restauración es posible desde la papelera, en Compartido conmigo.',
-  moveWarning:
-    'Esto mueve el original para todos, no solo en tu lista. Para conservar una copia, ' +
-    'elige Copiar.',
   leave: 'Quitar de mi lista',
   left: (name: string) => `Se quitó «${name}» de tu lista. Ya no tienes acceso.`,
   cannotLeave: (name: string) =>

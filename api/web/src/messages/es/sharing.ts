@@ -1,12 +1,8 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
-import { plural } from './plural';
-
 export const sharingText = {
   title: (name: string) => `Compartir «${name}»`,
   tabsLabel: 'Uso compartido',
   tabs: {
-    people: 'Personas',
-    links: 'Enlaces',
     permissions: 'Permisos',
     effective: 'Acceso efectivo',
     settings: 'Ajustes',
@@ -30,7 +26,6 @@ export const sharingText = {
   removeNamed: (name: string) => `Quitar a ${name}`,
   removed: (name: string) => `Se quitó a ${name}.`,
   cannotManage: 'Solo el propietario y los administradores pueden cambiar quién tiene acceso.',
-  hasOtherEntries: 'También se aplican entradas de denegación. Consulta la pestaña Permisos.',
   accessEnds: (date: string) => `Acceso hasta el ${date}`,
   accessEnded: 'Acceso finalizado',
   setEnd: 'Fijar fecha de fin',
@@ -102,8 +97,7 @@ export const permissionsText = {
     SHARE: 'Crear enlaces externos',
     MANAGE_PERMISSIONS: 'Editar estas entradas',
   },
-  fullControl: 'Control total',
-  modify: 'Modificar',
+  allPermissions: 'Todos los permisos',
   special: 'Especial',
   principals: { everyone: 'Todos', creator_owner: 'Creador propietario' },
   principalKinds: {
@@ -131,7 +125,6 @@ export const permissionsText = {
   entries: 'Entradas de permiso',
   entriesHint: 'Para cada permiso decide la primera entrada aplicable, desde arriba.',
   noEntries: 'No hay entradas',
-  noEntriesHint: 'Nadie tiene acceso. Añade una entrada o activa la herencia.',
   type: 'Tipo',
   principal: 'Entidad',
   userOrGroup: 'Usuario o grupo',
@@ -149,19 +142,9 @@ export const permissionsText = {
   pickOne: 'Selecciona al menos un permiso.',
   denyHint: 'Una denegación prevalece sobre los permisos del mismo elemento y los heredados.',
   removed: (name: string) => `Se quitó la entrada de ${name}.`,
-  disableInheritance: 'Desactivar herencia',
-  enableInheritance: 'Activar herencia',
-  inheritanceOff:
-    'Herencia desactivada: no se aplican las entradas ni los roles de niveles superiores.',
   carriedOver: (name?: string | null) =>
     `Se trasladaron las restricciones de ${name ? `«${name}»` : 'un elemento anterior'}, ` +
     'de donde parece provenir este elemento. Puedes cambiarlas o quitarlas.',
-  inheritedQuestion: (count: number) =>
-    `¿Qué quieres hacer con ${plural(count, 'entrada heredada', 'entradas heredadas')}?`,
-  convert: 'Convertir en entradas explícitas',
-  convertHint: 'Ningún acceso cambia y podrás editar las entradas aquí.',
-  discard: 'Quitar las entradas',
-  discardHint: 'Los miembros pierden el acceso a este elemento. Tú conservas el control total.',
 
   effectiveFor: 'Ver el acceso de',
   effectiveOf: (name: string) => `Acceso efectivo de ${name}`,

@@ -161,6 +161,9 @@ export const desktopText = {
     members: 'Les personnes ayant déjà accès',
     membersHint: 'Elles se connectent pour l’ouvrir.',
     anyone: 'Toute personne ayant le lien',
+    restricted:
+      'Ce lien est restreint, car l’élément a déjà un lien restreint. Modifiez cela dans ' +
+      'l’application web.',
     anyoneHint:
       'Elle peut consulter et télécharger l’élément. Vous pouvez révoquer le lien dans ' +
       'l’application web.',

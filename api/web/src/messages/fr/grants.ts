@@ -2,7 +2,6 @@
 export const grantsText = {
   addPeople: 'Ajouter des personnes, groupes ou adresses e-mail',
   recipients: 'Destinataires',
-  guestHint: 'Une adresse sans compte reçoit un compte invité, limité à ce qui est partagé.',
   share: 'Partager',
   shared: 'Partagé. Les destinataires sont avertis dans l’application.',
   sharedAndMailed: 'Partagé. Les destinataires sont avertis.',

@@ -7,7 +7,6 @@ export const linksText = {
   empty: 'Aucun lien',
   emptyHint: 'Sélectionnez un fichier ou un dossier, choisissez Partager, puis créez un lien.',
   emptyFilteredHint: 'Aucun lien n’a cet état.',
-  emptyItemHint: 'Créez un lien pour partager avec des personnes sans compte.',
   turnedOff: 'Votre organisation a désactivé les liens externes.',
   notAllowed:
     'Il faut l’autorisation Partage pour créer un lien. Contactez le propriétaire ou un ' +

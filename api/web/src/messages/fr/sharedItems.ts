@@ -5,15 +5,6 @@ export const sharedItemsText = {
   ownerPrefix: 'Propriétaire\u00a0:',
   mountName: 'Nom sur vos appareils',
   onlyShares: 'Ouvrez un espace ci-dessus pour voir ses fichiers',
-  deleteTitle: 'Supprimer pour tout le monde\u00a0?',
-  deleteSubmit: 'Supprimer pour tout le monde',
-  deleteWarning: (subject: string) =>
-    `Cela ne retire pas seulement ${subject} de votre liste. La suppression vaut aussi ` +
-    'pour le propriétaire et tous les autres.',
-  deleteHint: 'La restauration est possible depuis la corbeille, sous Partagés avec moi.',
-  moveWarning:
-    'Cela déplace l’original pour tout le monde, pas seulement dans votre liste. Pour ' +
-    'garder une copie, choisissez Copier.',
   leave: 'Retirer de ma liste',
   left: (name: string) =>
     `«\u00a0${name}\u00a0» a été retiré de votre liste. Vous n’y avez plus accès.`,

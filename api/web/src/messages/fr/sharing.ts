@@ -1,12 +1,8 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
-import { plural } from './plural';
-
 export const sharingText = {
   title: (name: string) => `Partager «\u00a0${name}\u00a0»`,
   tabsLabel: 'Partage',
   tabs: {
-    people: 'Personnes',
-    links: 'Liens',
     permissions: 'Autorisations',
     effective: 'Accès effectif',
     settings: 'Paramètres',
@@ -25,7 +21,6 @@ export const sharingText = {
   removeNamed: (name: string) => `Retirer ${name}`,
   removed: (name: string) => `Vous avez retiré ${name}.`,
   cannotManage: 'Seuls le propriétaire et les admins peuvent modifier les accès.',
-  hasOtherEntries: 'Des entrées de refus s’appliquent aussi. Voir l’onglet Autorisations.',
   accessEnds: (date: string) => `Accès jusqu’au ${date}`,
   accessEnded: 'Accès expiré',
   setEnd: 'Fixer une date de fin',
@@ -98,8 +93,7 @@ export const permissionsText = {
     SHARE: 'Créer des liens externes',
     MANAGE_PERMISSIONS: 'Modifier ces entrées',
   },
-  fullControl: 'Contrôle total',
-  modify: 'Modification',
+  allPermissions: 'Toutes les autorisations',
   special: 'Spécial',
   principals: { everyone: 'Tout le monde', creator_owner: 'Créateur propriétaire' },
   principalKinds: {
@@ -127,7 +121,6 @@ export const permissionsText = {
   entriesHint:
     'Pour chaque autorisation, la première entrée applicable en partant du haut l’emporte.',
   noEntries: 'Aucune entrée',
-  noEntriesHint: 'Personne n’a accès. Ajoutez une entrée ou activez l’héritage.',
   type: 'Type',
   principal: 'Principal',
   userOrGroup: 'Utilisateur ou groupe',
@@ -145,21 +138,10 @@ export const permissionsText = {
   pickOne: 'Sélectionnez au moins une autorisation.',
   denyHint: 'Un refus prime sur les autorisations du même élément et sur celles héritées.',
   removed: (name: string) => `Entrée retirée pour ${name}.`,
-  disableInheritance: 'Désactiver l’héritage',
-  enableInheritance: 'Activer l’héritage',
-  inheritanceOff:
-    'Héritage désactivé\u00a0: les entrées et rôles des niveaux supérieurs ne s’appliquent ' +
-    'pas.',
   carriedOver: (name?: string | null) =>
     'Des restrictions ont été reprises depuis ' +
     `${name ? `«\u00a0${name}\u00a0»` : 'un élément antérieur'}, dont cet élément semble ` +
     'provenir. Vous pouvez les modifier ou les retirer.',
-  inheritedQuestion: (count: number) =>
-    `Que faire de ${plural(count, 'entrée héritée', 'entrées héritées')}\u00a0?`,
-  convert: 'Convertir en entrées explicites',
-  convertHint: 'Aucun accès ne change et vous pourrez modifier les entrées ici.',
-  discard: 'Retirer ces entrées',
-  discardHint: 'Les membres perdent l’accès à cet élément. Vous gardez le contrôle total.',
 
   effectiveFor: 'Voir l’accès de',
   effectiveOf: (name: string) => `Accès effectif de ${name}`,

@@ -147,6 +147,9 @@ export const desktopText = {
     members: 'Mensen die al toegang hebben',
     membersHint: 'Ze loggen in om de link te openen.',
     anyone: 'Iedereen met de link',
+    restricted:
+      'Deze link is beperkt, omdat het item al een beperkte link heeft. Wijzig dat in de ' +
+      'webapp.',
     anyoneHint:
       'Ze kunnen het item bekijken en downloaden. Je kunt de link intrekken in de webapp.',
   },

@@ -2,7 +2,6 @@
 export const grantsText = {
   addPeople: 'Mensen, groepen of e-mailadressen toevoegen',
   recipients: 'Ontvangers',
-  guestHint: 'Een adres zonder account krijgt een gastaccount. Gasten zien alleen wat is gedeeld.',
   share: 'Delen',
   shared: 'Gedeeld. De ontvangers krijgen een melding in de app.',
   sharedAndMailed: 'Gedeeld. De ontvangers krijgen bericht.',

@@ -7,7 +7,6 @@ export const linksText = {
   empty: 'Geen links',
   emptyHint: 'Selecteer een bestand of map, kies Delen en maak daar een link.',
   emptyFilteredHint: 'Geen enkele link heeft deze status.',
-  emptyItemHint: 'Maak een link om dit te delen met mensen zonder account.',
   turnedOff: 'Je organisatie heeft externe links uitgezet.',
   notAllowed: 'Voor een link heb je het recht Delen nodig. Vraag het de eigenaar of een beheerder.',
   create: 'Link maken',

@@ -5,15 +5,6 @@ export const sharedItemsText = {
   ownerPrefix: 'Eigenaar:',
   mountName: 'Naam op je apparaten',
   onlyShares: 'Open hierboven een ruimte om de bestanden te zien',
-  deleteTitle: 'Voor iedereen verwijderen?',
-  deleteSubmit: 'Voor iedereen verwijderen',
-  deleteWarning: (subject: string) =>
-    `Hiermee haal je ${subject} niet alleen uit je eigen lijst. De verwijdering geldt ook ` +
-    'voor de eigenaar en alle anderen.',
-  deleteHint: 'Herstellen kan vanuit de prullenbak, onder Gedeeld met mij.',
-  moveWarning:
-    'Hiermee verplaats je het origineel voor iedereen, niet alleen in je eigen lijst. ' +
-    'Kies Kopiëren voor een eigen kopie.',
   leave: 'Uit mijn lijst verwijderen',
   left: (name: string) => `‘${name}’ is uit je lijst verwijderd. Je hebt geen toegang meer.`,
   cannotLeave: (name: string) =>

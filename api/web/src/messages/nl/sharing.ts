@@ -1,12 +1,8 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
-import { plural } from './plural';
-
 export const sharingText = {
   title: (name: string) => `‘${name}’ delen`,
   tabsLabel: 'Delen',
   tabs: {
-    people: 'Mensen',
-    links: 'Links',
     permissions: 'Rechten',
     effective: 'Effectieve toegang',
     settings: 'Instellingen',
@@ -25,7 +21,6 @@ export const sharingText = {
   removeNamed: (name: string) => `${name} verwijderen`,
   removed: (name: string) => `${name} is verwijderd.`,
   cannotManage: 'Alleen de eigenaar en beheerders kunnen de toegang wijzigen.',
-  hasOtherEntries: 'Hier gelden ook weigerregels. Zie het tabblad Rechten.',
   accessEnds: (date: string) => `Toegang eindigt ${date}`,
   accessEnded: 'Toegang is beëindigd',
   setEnd: 'Einddatum instellen',
@@ -96,8 +91,7 @@ export const permissionsText = {
     SHARE: 'Externe links maken',
     MANAGE_PERMISSIONS: 'Deze regels bewerken',
   },
-  fullControl: 'Volledig beheer',
-  modify: 'Wijzigen',
+  allPermissions: 'Alle rechten',
   special: 'Speciaal',
   principals: { everyone: 'Iedereen', creator_owner: 'Maker-eigenaar' },
   principalKinds: {
@@ -124,7 +118,6 @@ export const permissionsText = {
   entries: 'Rechtenregels',
   entriesHint: 'Per recht beslist de bovenste regel die van toepassing is.',
   noEntries: 'Geen regels',
-  noEntriesHint: 'Niemand heeft toegang. Voeg een regel toe of zet overname aan.',
   type: 'Type',
   principal: 'Wie',
   userOrGroup: 'Gebruiker of groep',
@@ -142,18 +135,9 @@ export const permissionsText = {
   pickOne: 'Selecteer minstens één recht.',
   denyHint: 'Een weigerregel gaat voor regels die iets toestaan, op hetzelfde item of overgenomen.',
   removed: (name: string) => `De regel voor ${name} is verwijderd.`,
-  disableInheritance: 'Overname uitzetten',
-  enableInheritance: 'Overname aanzetten',
-  inheritanceOff: 'Overname staat uit: bovenliggende regels en rollen van leden gelden niet.',
   carriedOver: (name?: string | null) =>
     `Er zijn beperkingen meegenomen van ${name ? `‘${name}’` : 'een eerder item'}, ` +
     'waar dit item vandaan lijkt te komen. Je kunt ze wijzigen of verwijderen.',
-  inheritedQuestion: (count: number) =>
-    `Wat moet er gebeuren met ${plural(count, 'overgenomen regel', 'overgenomen regels')}?`,
-  convert: 'Omzetten in expliciete regels',
-  convertHint: 'De toegang blijft voor iedereen gelijk en je kunt de regels daarna hier bewerken.',
-  discard: 'Verwijderen',
-  discardHint: 'Leden verliezen de toegang tot dit item. Jij houdt volledig beheer.',
   effectiveFor: 'Toegang tonen voor',
   effectiveOf: (name: string) => `Effectieve toegang van ${name}`,
   permission: 'Recht',

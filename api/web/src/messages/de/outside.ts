@@ -1,0 +1,8 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const outsideText = {
+  guests: 'Gäste können dies öffnen.',
+  openLink: 'Jeder mit dem Link kann dies öffnen.',
+  restrictedLink: 'Personen mit einem eingeschränkten Link können dies öffnen.',
+  comments: 'Gäste können neue Kommentare lesen.',
+  versionsMove: 'Dies ist ein anderer Bereich. Seine Mitglieder sehen dann auch frühere Versionen.',
+};

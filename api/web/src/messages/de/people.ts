@@ -1,0 +1,51 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const peopleText = {
+  advanced: 'Erweitert',
+  guestAccount: 'Eine Adresse ohne Konto erhält ein Gastkonto.',
+  guestsSee:
+    'Gäste sehen die aktuellen Dateien mit Tags und Attributen sowie alle künftigen ' +
+    'Versionen, Kommentare und Löschungen.',
+  guestsSeeHistory:
+    'Gäste sehen auch Tags, Attribute, frühere Versionen, Kommentare und gelöschte ' + 'Elemente.',
+  includeHistory: 'Frühere Versionen, Kommentare und gelöschte Elemente einschließen',
+  seesHistory: 'Sieht frühere Versionen, Kommentare und gelöschte Elemente',
+  showHistory: 'Früheren Verlauf einschließen',
+  hideHistory: 'Früheren Verlauf verbergen',
+  onlyExisting:
+    'Sie können Personen nur den Zugriff geben, den sie auf den übergeordneten Ordner ' +
+    'haben. Für mehr fragen Sie einen Admin des Bereichs.',
+  noEffect: (role: string, name: string) =>
+    `Die Rolle ${role} wirkt nicht: ${name} hat auf anderem Weg mehr Zugriff, etwa über den` +
+    ' Bereich oder eine Gruppe.',
+  effective: (access: string) => `Effektiver Zugriff: ${access}`,
+  hasDenials: 'Hier gelten auch Verweigern-Einträge. Siehe „Erweitert“.',
+  otherLinks: 'Links anderer Personen und Links auf übergeordnete Ordner zählen mit.',
+  linkExists:
+    'Dieses Element oder ein übergeordneter Ordner hat bereits einen Link. Dessen ' +
+    'Einschränkungen gelten nicht für einen neuen.',
+  onlyFor: (list: string) => `Er funktioniert nur für ${list}.`,
+  hasLimit: 'Er ist nur begrenzt oft nutzbar.',
+};
+
+export const restrictionText = {
+  folder: 'Diesen Ordner einschränken',
+  file: 'Diese Datei einschränken',
+  submit: 'Einschränken',
+  remove: 'Einschränkung aufheben',
+  toRole: (role: string) => `Auf ${role} einschränken`,
+  question: 'Wer behält den Zugriff?',
+  onlyAdded: 'Nur Sie und hier hinzugefügte Personen',
+  onlyAddedHint:
+    'Eigentümer und Admins des Bereichs können das weiterhin ändern. Ihre eigenen Links ' +
+    'funktionieren weiter.',
+  everyone: 'Alle, die jetzt Zugriff haben',
+  everyoneHint: 'Danach können Sie hier Personen entfernen oder Rollen herabstufen.',
+  lowerHint:
+    'Andere Personen und Gruppen behalten ihre Rollen. Wer später zum Bereich hinzugefügt ' +
+    'wird, erhält hier keinen Zugriff.',
+  isRestricted:
+    'Eingeschränkt: Rollen im Bereich und in übergeordneten Ordnern geben hier keinen ' +
+    'Zugriff.',
+  noEntriesHint:
+    'Niemand hat Zugriff. Fügen Sie einen Eintrag hinzu oder heben Sie die Einschränkung ' + 'auf.',
+};

@@ -1,0 +1,45 @@
+export const peopleText = {
+  advanced: 'Advanced',
+  guestAccount: 'An address without an account gets a guest account.',
+  guestsSee:
+    'Guests see the current files with their tags and attributes, and all versions, ' +
+    'comments and deletions from now on.',
+  guestsSeeHistory:
+    'Guests also see tags, attributes, earlier versions, comments and deleted items.',
+  includeHistory: 'Include earlier versions, comments and deleted items',
+  seesHistory: 'Sees earlier versions, comments and deleted items',
+  showHistory: 'Include earlier history',
+  hideHistory: 'Hide earlier history',
+  onlyExisting:
+    'You can give people only the access that they have to the folder above. Ask an admin ' +
+    'of the share for more.',
+  noEffect: (role: string, name: string) =>
+    `The role ${role} has no effect: ${name} has more access in another way, such as ` +
+    'through the share or a group.',
+  effective: (access: string) => `Effective access: ${access}`,
+  hasDenials: 'Deny entries also apply here. See Advanced.',
+  otherLinks: 'Other people’s links and links to folders above count too.',
+  linkExists:
+    'This item or a folder above it already has a link. Its restrictions do not apply to a ' +
+    'new one.',
+  onlyFor: (list: string) => `It works only for ${list}.`,
+  hasLimit: 'It works a limited number of times.',
+};
+
+export const restrictionText = {
+  folder: 'Restrict this folder',
+  file: 'Restrict this file',
+  submit: 'Restrict',
+  remove: 'Remove restriction',
+  toRole: (role: string) => `Restrict to ${role}`,
+  question: 'Who keeps access?',
+  onlyAdded: 'Only you and the people added here',
+  onlyAddedHint: 'The share’s owner and admins can still change this. Your links keep working.',
+  everyone: 'Everyone who has access now',
+  everyoneHint: 'You can then remove people or lower their roles here.',
+  lowerHint:
+    'Other people and groups keep their roles. People who are added to the share later get ' +
+    'no access here.',
+  isRestricted: 'Restricted: roles in the share and the folders above give no access here.',
+  noEntriesHint: 'Nobody has access. Add an entry or remove the restriction.',
+};

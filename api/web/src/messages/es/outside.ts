@@ -1,0 +1,8 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const outsideText = {
+  guests: 'Hay invitados que pueden abrirlo.',
+  openLink: 'Cualquiera con el enlace puede abrirlo.',
+  restrictedLink: 'Se puede abrir con un enlace restringido.',
+  comments: 'Los invitados pueden leer los comentarios nuevos.',
+  versionsMove: 'Este es otro espacio. Sus miembros verán también las versiones anteriores.',
+};

@@ -1,0 +1,50 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const peopleText = {
+  advanced: 'Avanzado',
+  guestAccount: 'Una dirección sin cuenta recibe una cuenta de invitado.',
+  guestsSee:
+    'Los invitados ven los archivos actuales con sus etiquetas y atributos, y las ' +
+    'versiones, comentarios y eliminaciones a partir de ahora.',
+  guestsSeeHistory:
+    'Los invitados ven también etiquetas, atributos, versiones anteriores, comentarios y ' +
+    'elementos eliminados.',
+  includeHistory: 'Incluir versiones anteriores, comentarios y elementos eliminados',
+  seesHistory: 'Ve versiones anteriores, comentarios y elementos eliminados',
+  showHistory: 'Incluir el historial anterior',
+  hideHistory: 'Ocultar el historial anterior',
+  onlyExisting:
+    'Solo puedes dar a las personas el acceso que tienen a la carpeta superior. Para más, ' +
+    'pídelo a un administrador del espacio.',
+  noEffect: (role: string, name: string) =>
+    `El rol ${role} no tiene efecto: ${name} tiene más acceso por otra vía, como el espacio` +
+    ' o un grupo.',
+  effective: (access: string) => `Acceso efectivo: ${access}`,
+  hasDenials: 'También se aplican entradas de denegación. Consulta Avanzado.',
+  otherLinks: 'También cuentan los enlaces de otras personas y los de carpetas superiores.',
+  linkExists:
+    'Este elemento o una carpeta superior ya tiene un enlace. Sus restricciones no se ' +
+    'aplican a uno nuevo.',
+  onlyFor: (list: string) => `Solo funciona para ${list}.`,
+  hasLimit: 'Su número de usos es limitado.',
+};
+
+export const restrictionText = {
+  folder: 'Restringir esta carpeta',
+  file: 'Restringir este archivo',
+  submit: 'Restringir',
+  remove: 'Quitar la restricción',
+  toRole: (role: string) => `Restringir a ${role}`,
+  question: '¿Quién conserva el acceso?',
+  onlyAdded: 'Solo tú y las personas añadidas aquí',
+  onlyAddedHint:
+    'El propietario y los administradores del espacio aún pueden cambiarlo. Tus enlaces ' +
+    'siguen funcionando.',
+  everyone: 'Todos los que tienen acceso ahora',
+  everyoneHint: 'Después podrás quitar personas o reducir su rol aquí.',
+  lowerHint:
+    'Las demás personas y grupos conservan su rol. Quien se añada después al espacio no ' +
+    'tendrá acceso aquí.',
+  isRestricted:
+    'Restringido: los roles del espacio y de las carpetas superiores no dan acceso aquí.',
+  noEntriesHint: 'Nadie tiene acceso. Añade una entrada o quita la restricción.',
+};

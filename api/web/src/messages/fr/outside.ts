@@ -1,0 +1,8 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const outsideText = {
+  guests: 'Des invités y ont accès.',
+  openLink: 'Toute personne ayant le lien y a accès.',
+  restrictedLink: 'Des personnes y ont accès par un lien restreint.',
+  comments: 'Les invités peuvent lire les nouveaux commentaires.',
+  versionsMove: 'C’est un autre espace. Ses membres verront aussi les versions antérieures.',
+};

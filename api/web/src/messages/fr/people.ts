@@ -1,0 +1,51 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const peopleText = {
+  advanced: 'Avancé',
+  guestAccount: 'Une adresse sans compte reçoit un compte invité.',
+  guestsSee:
+    'Les invités voient les fichiers actuels, leurs étiquettes et attributs, ainsi que les ' +
+    'versions, commentaires et suppressions à venir.',
+  guestsSeeHistory:
+    'Les invités voient aussi les étiquettes, attributs, versions antérieures, commentaires' +
+    ' et éléments supprimés.',
+  includeHistory: 'Inclure les versions antérieures, commentaires et éléments supprimés',
+  seesHistory: 'Voit les versions antérieures, commentaires et éléments supprimés',
+  showHistory: 'Inclure l’historique antérieur',
+  hideHistory: 'Masquer l’historique antérieur',
+  onlyExisting:
+    'Vous ne pouvez donner aux personnes que l’accès qu’elles ont au dossier parent. Pour ' +
+    'plus, demandez à un admin de l’espace.',
+  noEffect: (role: string, name: string) =>
+    `Le rôle ${role} est sans effet\u00a0: ${name} a un accès plus large, par exemple par ` +
+    'l’espace ou un groupe.',
+  effective: (access: string) => `Accès effectif\u00a0: ${access}`,
+  hasDenials: 'Des entrées de refus s’appliquent aussi. Voir Avancé.',
+  otherLinks: 'Les liens d’autres personnes et ceux des dossiers parents comptent aussi.',
+  linkExists:
+    'Cet élément ou un dossier parent a déjà un lien. Ses restrictions ne s’appliquent pas ' +
+    'à un nouveau lien.',
+  onlyFor: (list: string) => `Il ne fonctionne que pour ${list}.`,
+  hasLimit: 'Son nombre d’utilisations est limité.',
+};
+
+export const restrictionText = {
+  folder: 'Restreindre ce dossier',
+  file: 'Restreindre ce fichier',
+  submit: 'Restreindre',
+  remove: 'Lever la restriction',
+  toRole: (role: string) => `Restreindre à ${role}`,
+  question: 'Qui garde l’accès\u00a0?',
+  onlyAdded: 'Seulement vous et les personnes ajoutées ici',
+  onlyAddedHint:
+    'Le propriétaire et les admins de l’espace peuvent toujours changer cela. Vos liens ' +
+    'restent actifs.',
+  everyone: 'Tous ceux qui y ont accès actuellement',
+  everyoneHint: 'Vous pourrez ensuite retirer des personnes ou réduire leur rôle ici.',
+  lowerHint:
+    'Les autres personnes et groupes gardent leur rôle. Les personnes ajoutées plus tard à ' +
+    'l’espace n’auront pas accès ici.',
+  isRestricted:
+    'Restreint\u00a0: les rôles dans l’espace et les dossiers parents ne donnent pas accès ' +
+    'ici.',
+  noEntriesHint: 'Personne n’a accès. Ajoutez une entrée ou levez la restriction.',
+};

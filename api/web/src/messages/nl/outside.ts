@@ -1,0 +1,8 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const outsideText = {
+  guests: 'Gasten kunnen dit openen.',
+  openLink: 'Iedereen met de link kan dit openen.',
+  restrictedLink: 'Mensen met een beperkte link kunnen dit openen.',
+  comments: 'Gasten kunnen nieuwe opmerkingen lezen.',
+  versionsMove: 'Dit is een andere ruimte. De leden zien dan ook eerdere versies.',
+};

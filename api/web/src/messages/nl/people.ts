@@ -1,0 +1,48 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const peopleText = {
+  advanced: 'Geavanceerd',
+  guestAccount: 'Een adres zonder account krijgt een gastaccount.',
+  guestsSee:
+    'Gasten zien de huidige bestanden met tags en kenmerken, en alle versies, opmerkingen ' +
+    'en verwijderingen vanaf nu.',
+  guestsSeeHistory:
+    'Gasten zien ook tags, kenmerken, eerdere versies, opmerkingen en verwijderde items.',
+  includeHistory: 'Eerdere versies, opmerkingen en verwijderde items meenemen',
+  seesHistory: 'Ziet eerdere versies, opmerkingen en verwijderde items',
+  showHistory: 'Eerdere geschiedenis tonen',
+  hideHistory: 'Eerdere geschiedenis verbergen',
+  onlyExisting:
+    'Je kunt mensen alleen de toegang geven die ze tot de bovenliggende map hebben. Vraag ' +
+    'een beheerder van de ruimte om meer.',
+  noEffect: (role: string, name: string) =>
+    `De rol ${role} heeft geen effect: ${name} heeft op een andere manier meer toegang, ` +
+    'zoals via de ruimte of een groep.',
+  effective: (access: string) => `Effectieve toegang: ${access}`,
+  hasDenials: 'Hier gelden ook weigerregels. Zie Geavanceerd.',
+  otherLinks: 'Links van anderen en links naar bovenliggende mappen tellen ook mee.',
+  linkExists:
+    'Dit item of een bovenliggende map heeft al een link. De beperkingen daarvan gelden ' +
+    'niet voor een nieuwe.',
+  onlyFor: (list: string) => `Hij werkt alleen voor ${list}.`,
+  hasLimit: 'Hij werkt een beperkt aantal keer.',
+};
+
+export const restrictionText = {
+  folder: 'Deze map beperken',
+  file: 'Dit bestand beperken',
+  submit: 'Beperken',
+  remove: 'Beperking opheffen',
+  toRole: (role: string) => `Beperken tot ${role}`,
+  question: 'Wie houdt toegang?',
+  onlyAdded: 'Alleen jij en de mensen die hier zijn toegevoegd',
+  onlyAddedHint:
+    'De eigenaar en beheerders van de ruimte kunnen dit nog wijzigen. Je links blijven ' +
+    'werken.',
+  everyone: 'Iedereen die nu toegang heeft',
+  everyoneHint: 'Daarna kun je hier mensen verwijderen of hun rol verlagen.',
+  lowerHint:
+    'Andere mensen en groepen houden hun rol. Wie later aan de ruimte wordt toegevoegd, ' +
+    'krijgt hier geen toegang.',
+  isRestricted: 'Beperkt: rollen in de ruimte en bovenliggende mappen geven hier geen toegang.',
+  noEntriesHint: 'Niemand heeft toegang. Voeg een regel toe of hef de beperking op.',
+};
