@@ -96,6 +96,38 @@ fn permissions_are_set_explained_and_removed() {
 }
 
 #[test]
+fn the_owner_takes_access_to_a_restricted_folder_by_its_id() {
+    let (_home, server, ann) = team();
+    let bob = Client::new(&server, "bob@example.com");
+    ann.run(&words("share add Team bob@example.com --role contributor"));
+    bob.run(&words("mkdir Team:/b"));
+    bob.run(&words("acl inherit Team:/b off"));
+    let listed = ann.run(&words("sharing list Team --all")).output;
+    let row = listed.lines().find(|row| row.contains("\trestricted\t")).expect("a restricted row");
+    let id = row.rsplit('\t').next().expect("an id");
+    ann.run(&["acl", "remove", id, "bob@example.com"]);
+    prints(&ann, "sharing list Team --all", row);
+    ann.run(&["acl", "inherit", id, "on"]);
+    for scope in ["this-and-children", "children-only"] {
+        assert!(!ann.run(&words("sharing list Team --all")).output.contains(id));
+        ann.run(&["acl", "set", id, "everyone", "read", "--deny", "--applies-to", scope]);
+        prints(&ann, "sharing list Team --all", id);
+        ann.run(&["acl", "remove", id, "everyone"]);
+    }
+}
+
+#[test]
+fn restricting_a_folder_warns_about_a_link_above_it() {
+    let (_home, _server, ann) = team();
+    ann.run(&words("mkdir -p Team:/Acme/sub"));
+    ann.run(&words("link create Team:/Acme"));
+    let warning = ann.run(&words("acl inherit Team:/Acme/sub off")).errors;
+    assert!(warning.contains("to end the link on Acme"), "{warning}");
+    let notices = ann.run(&words("sharing list Team:/Acme/sub")).errors;
+    assert!(notices.contains("Anyone with the link can open this."), "{notices}");
+}
+
+#[test]
 fn a_full_quota_is_explained_and_freed_by_purging_the_trash() {
     let (_home, server, ann) = team();
     for name in ["q1", "q2"] {

@@ -205,3 +205,47 @@ test('Copy link creates no link that is more open', async ({ page, context, user
   await expect(dialog(page, 'Create link')).toContainText('already has a link');
   expect(await user.api('GET', '/external/links')).toMatchObject({ total: 1 });
 });
+
+test('the owner takes access to a folder that a member closed', async ({
+  page,
+  user,
+  createUser,
+}) => {
+  const owner = await createUser({ name: 'Olga Owner' });
+  const { share } = await createTeam(owner, user);
+  await user.putFiles({ 'Closed/plan.txt': 'plan' }, share.id);
+  const acl = `/permissions/acl/folder/${(await user.item('/Closed', share.id)).id}`;
+  await user.api('PUT', `${acl}/inheritance`, {
+    inherit_from_parent: false,
+    copy_inherited: false,
+    keep_caller: true,
+  });
+  await user.api('POST', acl, {
+    principal_type: 'user',
+    principal_id: owner.id,
+    ace_type: 'deny',
+    permissions: ['READ'],
+  });
+  await owner.signIn(page, `/files/${share.id}`);
+  const inside = (await openSharing(page)).getByRole('region', { name: 'Shared inside' });
+  await expect(inside).toContainText('Restricted folder');
+  await button(inside, 'Take access').click();
+  await submit(
+    page.getByRole('dialog').filter({ hasText: 'deny entries that keep' }).last(),
+    'Take access',
+  );
+  await expect(inside).toContainText('/Closed · Admin');
+  await expect(inside).not.toContainText('Restricted folder');
+});
+
+test('restricting a folder offers to revoke a link above it', async ({ page, user }) => {
+  await user.putFiles({ 'Acme/sub/quote.txt': 'price' });
+  const url = await createLink(user, '/Acme', 'DOWNLOAD');
+  await user.signIn(page, `/files/${user.shareId}/${(await user.item('/Acme/sub')).id}`);
+  await button(await openSharing(page), 'Restrict this folder').click();
+  const question = dialog(page, 'Restrict this folder');
+  await expect(question).toContainText('on a folder above it still opens it');
+  await question.getByRole('checkbox', { name: 'Revoke the link on “Acme”' }).check();
+  await submit(question, 'Restrict');
+  expect((await page.request.get(url)).status()).toBe(404);
+});

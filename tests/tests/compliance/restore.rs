@@ -176,7 +176,13 @@ fn a_restore_stays_in_its_folder_and_reports_what_it_cannot_do() {
     admin.call(201, "POST", &format!("/shares/{team}/members"), member);
     bob.call(403, "POST", "/restores", point(&at));
 
-    admin.assert_fails(&format!("rewind Team:/docs --to {at}"), "could not be restored: 1");
+    let ran = admin.cli.try_run(&["rewind", "Team:/docs", "--to", &at]);
+    assert_ne!(ran.code, Some(0));
+    for expected in ["could not be restored: 1", "in a restricted folder"] {
+        assert!(ran.errors.contains(expected), "{}", ran.errors);
+    }
+    let has_undeleted = !ran.output.contains(" 0 out of the trash");
+    assert_eq!(ran.errors.contains("come back without links"), has_undeleted);
     assert_eq!(admin.cli.run(&["cat", "Team:/docs/a"]).output, "docs/a");
     assert_eq!(admin.cli.run(&["cat", "Team:/c"]).output, "new");
 }

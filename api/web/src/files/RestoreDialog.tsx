@@ -51,7 +51,8 @@ function Latest({ restore, onUndo }: { restore: Restore; onUndo: () => void }) {
     <div className={`notice notice-${tone} row`} role="status">
       <p className="grow">
         {hasSucceeded ? success : (job.error?.message ?? text.stopped)}{' '}
-        {left > 0 && text.incompleteResult(left)}
+        {left > 0 && text.incompleteResult(left)} {counts.skipped > 0 && text.skippedHint}{' '}
+        {counts.undeleted > 0 && text.undeletedHint}
       </p>
       {at && <Button onClick={onUndo}>{commonText.undo}</Button>}
     </div>

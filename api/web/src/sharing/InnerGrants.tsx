@@ -14,6 +14,7 @@ import { Identity } from '../forms/Identity';
 import { commonText, grantsText, sharingText as text } from '../messages';
 import { describeAccess } from './entries';
 import { nameOf, SHARING_PATH } from './grants';
+import { RestrictedRow } from './TakeAccess';
 import { ACCESS_KEYS, ACL_PATH, resourceParams, type Target } from './target';
 
 type InnerGrant = Schemas['InnerGrant'];
@@ -81,11 +82,15 @@ export function InnerGrants({ target }: { target: Target }) {
   return (
     <Section title={grantsText.inside} level={3}>
       <ul className="plain-list rows">
-        {grants.map((inner) => (
-          <Row key={keyOf(inner)} inner={inner}>
-            {inner.grant.can_change && <RemoveButton inner={inner} />}
-          </Row>
-        ))}
+        {grants.map((inner) =>
+          inner.grant.permissions.length === 0 ? (
+            <RestrictedRow key={inner.resource_id} inner={inner} shareId={target.shareId} />
+          ) : (
+            <Row key={keyOf(inner)} inner={inner}>
+              {inner.grant.can_change && <RemoveButton inner={inner} />}
+            </Row>
+          ),
+        )}
       </ul>
       {hasNextPage && <Button onClick={() => void fetchNextPage()}>{commonText.showMore}</Button>}
       {isIncomplete && <p className="notice">{grantsText.insideIncomplete}</p>}

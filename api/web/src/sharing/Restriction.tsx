@@ -13,6 +13,7 @@ import { EditDialog, runAction, useDialogs } from '../forms/Forms';
 import { restrictionText as text } from '../messages';
 import type { Grants } from './grants';
 import { ACCESS_KEYS, ACL_PATH, resourceParams, type Target } from './target';
+import { useLinksAbove } from './useLinksAbove';
 
 const titleOf = ({ type }: Target) => (type === 'file' ? text.file : text.folder);
 
@@ -23,6 +24,7 @@ function setInheritance(target: Target, body: Schemas['SetInheritance']) {
 function RestrictDialog({ target, onClose }: { target: Target; onClose: () => void }) {
   const [copies, setCopies] = useState(false);
   const body = { inherit_from_parent: false, copy_inherited: copies, keep_caller: !copies };
+  const links = useLinksAbove(target);
   const radio = (value: boolean) => ({
     type: 'radio',
     name: 'inherited',
@@ -34,7 +36,7 @@ function RestrictDialog({ target, onClose }: { target: Target; onClose: () => vo
       title={titleOf(target)}
       submitLabel={text.submit}
       refreshes={ACCESS_KEYS}
-      onSubmit={() => setInheritance(target, body)}
+      onSubmit={() => setInheritance(target, body).then(links.revoke)}
       onClose={onClose}
       size="wide"
     >
@@ -44,6 +46,7 @@ function RestrictDialog({ target, onClose }: { target: Target; onClose: () => vo
           <Checkbox {...radio(false)} label={text.onlyAdded} hint={text.onlyAddedHint} />
           <Checkbox {...radio(true)} label={text.everyone} hint={text.everyoneHint} />
         </fieldset>
+        {links.warning}
       </WithPreview>
     </EditDialog>
   );

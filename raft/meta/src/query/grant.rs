@@ -1,5 +1,7 @@
 //! Whom a file, folder or share is shared with, and who has asked for access.
 
+mod restricted;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
@@ -120,6 +122,17 @@ pub struct DirectGrant {
 }
 
 impl DirectGrant {
+    fn implied(trustee: Trustee, permissions: PermissionSet) -> Self {
+        Self {
+            trustee,
+            permissions,
+            member_role: None,
+            granted_by: None,
+            granted_at: None,
+            expires_at: None,
+        }
+    }
+
     fn of_member(principal: Principal, member: &Member) -> Self {
         Self {
             trustee: principal.into(),
@@ -456,14 +469,7 @@ fn reaching(
         }
     }
     if chain.share.is_public && !chain.items.is_empty() {
-        let public = DirectGrant {
-            trustee: Trustee::Everyone,
-            permissions: PermissionSet::READ,
-            member_role: None,
-            granted_by: None,
-            granted_at: None,
-            expires_at: None,
-        };
+        let public = DirectGrant::implied(Trustee::Everyone, PermissionSet::READ);
         found.push((public, Some(root)));
     }
     Ok((found, has_denials))
@@ -480,7 +486,8 @@ pub struct InnerGrant {
 
 /// Returns a page of the grants on the items below a target that the viewer manages, and whether
 /// all of them were found. The grants of one principal include its entries on a share's root, which
-/// stay when its membership is removed.
+/// stay when its membership is removed. The list for all principals starts with a row for each
+/// topmost item that the viewer cannot read, which names the viewer and has no permissions.
 ///
 /// # Errors
 /// The viewer must manage the target.
@@ -530,9 +537,14 @@ pub fn inner(
         {
             let mut grants = in_acl(tables, (tenant, viewer.now()), &chain, at)?;
             grants.retain(|grant| only.is_none_or(|trustee| trustee == grant.trustee));
+            if only.is_none() && restricted::is_topmost(tables, viewer, &chain)? {
+                let me = Trustee::User(viewer.user());
+                grants.push(DirectGrant::implied(me, PermissionSet::default()));
+            }
             found.extend(grants.into_iter().map(|grant| (at, grant)));
         }
     }
+    found.sort_by_key(|(_, grant)| !grant.permissions.is_empty());
     let mut pager = Pager::new(offset, limit);
     found.into_iter().for_each(|one| pager.push(one));
     let Page { items: found, total } = pager.page();
@@ -558,6 +570,7 @@ fn inner_view(
         granted_by_name: author.transpose()?.and_then(|author| author.name),
         inherited_from: None,
         can_change: !chain.items.is_empty()
+            && !grant.permissions.is_empty()
             && matches!(grant.trustee, Trustee::User(_) | Trustee::Group(_)),
     };
     Ok(Some(InnerGrant { target, path: item::path(tables, viewer, &chain)?, view }))

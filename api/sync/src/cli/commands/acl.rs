@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use api_client::Client;
 use api_types::v1::folders::FolderQuery;
+use api_types::v1::links::{LinkStatus, LinkType, LinksQuery};
 use api_types::v1::permissions::{
     AceType, AclEntry, AddAclEntry, AppliesTo, EffectiveQuery, Explained, PermissionName,
     PrincipalType, Reason, RemoveAclEntry, SetInheritance,
@@ -13,6 +14,7 @@ use api_types::v1::{Item, ResourceType};
 
 use crate::cli::acl_args::{AclCommand, AppliesToArgument, NewEntry, PermissionArgument, Switch};
 use crate::cli::commands::Desk;
+use crate::cli::commands::sharing::stated_id;
 use crate::cli::principal::{Names, Principal};
 use crate::cli::table::Table;
 use crate::failure::Failure;
@@ -31,37 +33,59 @@ pub(super) const MEMBERSHIP: &str = "member:";
 
 /// A share, folder or file.
 pub(super) struct Resource {
-    place: Place,
+    /// `None` for an item that the caller cannot read.
+    place: Option<Place>,
+    share_id: String,
     pub(super) kind: ResourceType,
     pub(super) id: String,
 }
 
 impl Resource {
     pub(super) async fn find(client: &Client, text: &str) -> Result<Self, Failure> {
+        let failure = match Box::pin(Self::find_readable(client, text)).await {
+            Ok(resource) => return Ok(resource),
+            Err(failure) => failure,
+        };
+        // Managing an item's permissions does not require reading it.
+        let Some((kind, id)) = stated_id(text.trim_end_matches([':', '/'])) else {
+            return Err(failure);
+        };
+        let Ok(sharing) = client.sharing_details(kind, id).await else { return Err(failure) };
+        Ok(Self { place: None, share_id: sharing.share_id, kind, id: id.to_owned() })
+    }
+
+    fn shown(&self) -> String {
+        self.place.as_ref().map_or_else(|| self.id.clone(), Place::shown)
+    }
+
+    async fn find_readable(client: &Client, text: &str) -> Result<Self, Failure> {
         let place = Place::read(client, text).await?;
         let (kind, id) = match place.find(client).await? {
             Found::Root => (ResourceType::Share, place.share.id.clone()),
             Found::Item(Item::Folder(folder)) => (ResourceType::Folder, folder.id),
             Found::Item(Item::File(file)) => (ResourceType::File, file.id),
         };
-        Ok(Self { place, kind, id })
+        Ok(Self { share_id: place.share.id.clone(), place: Some(place), kind, id })
     }
 
     /// Returns the paths of this resource or its ancestors. An unreadable one keeps its id.
     async fn paths<'a>(&self, client: &Client, ids: Vec<&'a str>) -> BTreeMap<&'a str, String> {
+        let Some(place) = &self.place else {
+            return ids.into_iter().map(|id| (id, id.to_owned())).collect();
+        };
         let mut paths = BTreeMap::new();
         for id in ids {
             if paths.contains_key(id) {
                 continue;
             }
-            let share = &self.place.share;
+            let share = &place.share;
             let path = if id == self.id {
-                self.place.shown()
-            } else if id == share.id && self.place.start_item().is_none() {
+                place.shown()
+            } else if id == share.id && place.start_item().is_none() {
                 format!("{}:/", share.name)
             } else {
                 let folder = client.folder(id, &FolderQuery::default()).await;
-                let path = folder.ok().and_then(|at| self.place.written_path(&at.path));
+                let path = folder.ok().and_then(|at| place.written_path(&at.path));
                 path.map_or_else(|| id.to_owned(), |path| format!("{}:{path}", share.name))
             };
             paths.insert(id, path);
@@ -171,7 +195,7 @@ async fn set(desk: &Desk, client: &Client, new: NewEntry) -> Result<(), Failure>
     desk.output.show(&entry, || {
         let verb = if new.deny { "denied" } else { "allowed" };
         let permissions = permission_list(&entry.permissions);
-        vec![format!("{verb} {permissions} for {} on {}", trustee.name, resource.place.shown())]
+        vec![format!("{verb} {permissions} for {} on {}", trustee.name, resource.shown())]
     })
 }
 
@@ -203,7 +227,7 @@ async fn remove(
             && entry.inherited_from.is_none()
             && !entry.id.starts_with(MEMBERSHIP)
     });
-    let (name, path) = (&trustee.name, resource.place.shown());
+    let (name, path) = (&trustee.name, resource.shown());
     if entries.is_empty() {
         return Err(Failure::not_found(format!("{path} has no such entry of its own for {name}"))
             .hint(
@@ -251,7 +275,7 @@ async fn explain(
     let holders = rows.iter().filter_map(|row| row.resource_id.as_deref()).collect();
     let paths = resource.paths(client, holders).await;
     let ids = rows.iter().filter_map(|row| row.principal_id.as_deref()).collect();
-    let names = Names::load(client, &resource.place.share.id, ids).await;
+    let names = Names::load(client, &resource.share_id, ids).await;
     let mut table = Table::new(&["PERMISSION", "RESULT", "REASON"]);
     for row in rows {
         let result = if row.allowed { "allowed" } else { "denied" };
@@ -294,15 +318,52 @@ async fn inherit(
         return Err(Failure::usage("--copy applies only when inheritance is turned off"));
     }
     let resource = Resource::find(client, text).await?;
-    let path = resource.place.shown();
+    let path = resource.shown();
     if resource.kind == ResourceType::Share {
         return Err(Failure::usage(format!("{path} is a share and has no parent to inherit from")));
     }
     let change =
         SetInheritance { inherit_from_parent: on, copy_inherited: copy, keep_caller: true };
     let change = client.set_inheritance(resource.kind, &resource.id, &change).await?;
+    if !on {
+        Box::pin(warn_about_links(desk, client, &resource)).await;
+    }
     let state = if on { "on" } else { "off" };
     desk.output.show(&change, || vec![format!("inheritance is {state} for {path}")])
+}
+
+/// Warns that links still open a restricted item, and names those that the caller manages.
+async fn warn_about_links(desk: &Desk, client: &Client, resource: &Resource) {
+    let Ok(sharing) = client.sharing_details(resource.kind, &resource.id).await else { return };
+    if !(sharing.outside_access.has_open_link || sharing.outside_access.has_restricted_link) {
+        return;
+    }
+    let path = resource.shown();
+    desk.output
+        .message(&format!("warning: a link on {path} or on a folder above it still opens it"));
+    let mut ids = vec![resource.share_id.clone(), resource.id.clone()];
+    let mut next = Some(resource.id.clone());
+    if let Some(place) = &resource.place
+        && let Ok(Found::Item(Item::File(file))) = place.find(client).await
+    {
+        next = file.folder_id;
+    }
+    while let Some(id) = next {
+        let folder = client.folder(&id, &FolderQuery::default()).await;
+        next = folder.ok().and_then(|folder| folder.parent_id);
+        ids.push(id);
+    }
+    let filter = LinksQuery {
+        share_id: Some(resource.share_id.clone()),
+        status: Some(LinkStatus::Active),
+        ..LinksQuery::default()
+    };
+    for link in client.links(&filter).await.unwrap_or_default() {
+        if link.link_type != LinkType::Upload && ids.contains(&link.resource_id) {
+            let (name, id) = (link.resource_name.unwrap_or(link.resource_id), link.id);
+            desk.output.message(&format!("to end the link on {name}: scaidrive link revoke {id}"));
+        }
+    }
 }
 
 fn trustee_name(kind: PrincipalType, name: &str) -> String {

@@ -11,6 +11,12 @@ use crate::cli::source_warning::warn_about_contents;
 use crate::failure::{Exit, Failure};
 use crate::place::is_place;
 
+const LEFT_HINT: &str = "they are no longer kept, locked, not writable or in a restricted folder; \
+                         find such folders with scaidrive sharing list SHARE --all, take access \
+                         with scaidrive acl set ID YOUR_EMAIL all, and rewind again";
+const UNDELETED: &str = "items that had been purged or moved to another share come back without \
+                         links and outside grants, and moved ones as a copy without comments";
+
 pub(crate) async fn run(desk: &Desk, arguments: RewindArguments) -> Result<(), Failure> {
     let client = desk.client()?;
     let restore = match (arguments.undo, arguments.place, arguments.to) {
@@ -31,13 +37,14 @@ pub(crate) async fn run(desk: &Desk, arguments: RewindArguments) -> Result<(), F
     jobs::wait(desk, &client, restore.job).await?;
     let restore = client.restore_status(&restore.id).await?;
     desk.output.show(&restore, || vec![summary(restore.counts), undo])?;
+    if restore.counts.undeleted > 0 {
+        desk.output.message(UNDELETED);
+    }
     match restore.counts.unavailable + restore.counts.skipped {
         0 => Ok(()),
         left => {
             Err(Failure::new(Exit::Failed, format!("items that could not be restored: {left}"))
-                .hint(
-                    "they were permanently deleted, moved to another share, locked or not writable",
-                ))
+                .hint(LEFT_HINT))
         }
     }
 }

@@ -57,7 +57,7 @@ impl Resource {
     }
 }
 
-fn stated_id(text: &str) -> Option<(ResourceType, &str)> {
+pub(super) fn stated_id(text: &str) -> Option<(ResourceType, &str)> {
     let text = text.trim();
     let is_url = text.starts_with("https://") || text.starts_with("http://");
     let kind = |part: &str| match part {
@@ -221,9 +221,12 @@ async fn list(desk: &Desk, client: &Client, text: &str) -> Result<(), Failure> {
     }
     desk.output.table(&table, "No grants that you can see.")?;
     if sharing.has_denials {
-        desk.output.note("Deny entries also apply: see scaidrive acl list.")?;
+        desk.output.message("Deny entries also apply: see scaidrive acl list.");
     }
-    describe_effect(&sharing).iter().try_for_each(|line| desk.output.note(line))
+    for line in describe_effect(&sharing) {
+        desk.output.message(&line);
+    }
+    Ok(())
 }
 
 /// Returns what the table of grants does not show.
@@ -254,6 +257,8 @@ fn describe_effect(sharing: &SharingDetails) -> Vec<String> {
     lines
 }
 
+const TAKE_ACCESS: &str = "to take access to a restricted item: scaidrive acl set ID YOUR_EMAIL \
+                           all; scaidrive acl list ID shows any deny entries to remove";
 const INCOMPLETE: &str = "warning: there are too many ACLs or grants to list them all";
 
 /// Lists the grants that reach a resource, and those on the items in it.
@@ -268,6 +273,10 @@ async fn list_all(desk: &Desk, client: &Client, text: &str) -> Result<(), Failur
     let own = sharing.grants.iter().map(|grant| (&resource.shown, &resource.id, grant));
     let below = inner.grants.iter().map(|it| (&it.path, &it.resource_id, &it.grant));
     for (path, id, grant) in own.chain(below) {
+        if grant.permissions.is_empty() {
+            table.row(&[path, "-", "restricted", "-", "-", id]);
+            continue;
+        }
         table.row(&[
             path,
             &name_of(grant),
@@ -280,7 +289,14 @@ async fn list_all(desk: &Desk, client: &Client, text: &str) -> Result<(), Failur
     if !inner.is_complete {
         desk.output.message(INCOMPLETE);
     }
-    desk.output.table(&table, "No grants.")
+    desk.output.table(&table, "No grants.")?;
+    if inner.grants.iter().any(|one| one.grant.permissions.is_empty()) {
+        desk.output.message(TAKE_ACCESS);
+    }
+    for line in describe_effect(&sharing) {
+        desk.output.message(&line);
+    }
+    Ok(())
 }
 
 /// Names the grants that a user or group has on the items in a resource. With `all`, removes them.
@@ -417,7 +433,8 @@ async fn inner_holder(
 ) -> Result<Option<String>, Failure> {
     let inner = client.inner_grants(resource.kind, &resource.id, None).await?;
     let named = inner.grants.into_iter().map(|one| one.grant).filter(|it| {
-        is_called(who, [it.principal_id.as_ref(), it.email.as_ref(), it.name.as_ref()])
+        !it.permissions.is_empty()
+            && is_called(who, [it.principal_id.as_ref(), it.email.as_ref(), it.name.as_ref()])
     });
     let mut ids: BTreeSet<String> = named.filter_map(|grant| grant.principal_id).collect();
     Ok(ids.pop_first().filter(|_| ids.is_empty()))

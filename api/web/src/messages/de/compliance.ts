@@ -144,6 +144,13 @@ export const restoreText = {
   restored: (time: string) => `Wiederhergestellter Stand: ${time}.`,
   undone: 'Die letzte Wiederherstellung wurde rückgängig gemacht.',
   stopped: 'Die letzte Wiederherstellung wurde vorzeitig beendet.',
+  skippedHint:
+    'Übersprungene Elemente liegen möglicherweise in einem eingeschränkten Ordner: Wählen Sie ' +
+    'im Dialog zum Teilen unter „Darin geteilt“ die Option „Zugriff übernehmen“ und ' +
+    'wiederholen Sie die Wiederherstellung.',
+  undeletedHint:
+    'Endgültig gelöschte oder in einen anderen Bereich verschobene Elemente kehren ohne Links ' +
+    'und externen Zugriff zurück, verschobene als Kopie ohne Kommentare.',
   incompleteResult: (count: number) =>
     `${plural(count, 'Element konnte', 'Elemente konnten')} nicht wiederhergestellt werden.`,
 };

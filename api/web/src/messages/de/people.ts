@@ -40,6 +40,16 @@ export const restrictionText = {
     'funktionieren weiter.',
   everyone: 'Alle, die jetzt Zugriff haben',
   everyoneHint: 'Danach können Sie hier Personen entfernen oder Rollen herabstufen.',
+  restrictedFolder: 'Eingeschränkter Ordner',
+  restrictedFile: 'Eingeschränkte Datei',
+  takeAccess: 'Zugriff übernehmen',
+  removesDenials:
+    'Die Einträge, die Ihnen das Lesen verweigern, werden entfernt, auch für andere ' +
+    'Betroffene.',
+  linkAbove:
+    'Ein Link auf dieses Element oder einen übergeordneten Ordner öffnet es weiterhin für ' +
+    'Besucher, solange sein Ersteller Zugriff behält.',
+  revokeLink: (name: string) => `Link auf „${name}“ widerrufen`,
   lowerHint:
     'Andere Personen und Gruppen behalten ihre Rollen. Wer später zum Bereich hinzugefügt ' +
     'wird, erhält hier keinen Zugriff.',

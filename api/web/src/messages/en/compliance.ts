@@ -130,5 +130,11 @@ export const restoreText = {
   restored: (time: string) => `Restored to ${time}.`,
   undone: 'The last restore was undone.',
   stopped: 'The last restore was stopped before it finished.',
+  skippedHint:
+    'Skipped items may be in a restricted folder: in the share dialog, choose “Take access” ' +
+    'under “Shared inside”, then restore again.',
+  undeletedHint:
+    'Items that had been permanently deleted or moved to another share come back without ' +
+    'links and outside access, and moved ones as a copy without comments.',
   incompleteResult: (count: number) => `${plural(count, 'item')} could not be restored.`,
 };

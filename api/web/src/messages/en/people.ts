@@ -37,6 +37,16 @@ export const restrictionText = {
   onlyAddedHint: 'The share’s owner and admins can still change this. Your links keep working.',
   everyone: 'Everyone who has access now',
   everyoneHint: 'You can then remove people or lower their roles here.',
+  restrictedFolder: 'Restricted folder',
+  restrictedFile: 'Restricted file',
+  takeAccess: 'Take access',
+  removesDenials:
+    'This removes the deny entries that keep you from reading the item, also for others to ' +
+    'whom they apply.',
+  linkAbove:
+    'A link on this item or on a folder above it still opens it for visitors, as long as the ' +
+    'link’s creator keeps access.',
+  revokeLink: (name: string) => `Revoke the link on “${name}”`,
   lowerHint:
     'Other people and groups keep their roles. People who are added to the share later get ' +
     'no access here.',

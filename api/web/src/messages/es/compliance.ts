@@ -141,6 +141,12 @@ export const restoreText = {
   restored: (time: string) => `Se restauró el estado del ${time}.`,
   undone: 'Se deshizo la última restauración.',
   stopped: 'La última restauración se detuvo antes de terminar.',
+  skippedHint:
+    'Los elementos omitidos pueden estar en una carpeta restringida: en el diálogo de ' +
+    'compartir, elige «Obtener acceso» en «Compartido dentro» y restaura de nuevo.',
+  undeletedHint:
+    'Los elementos eliminados definitivamente o movidos a otro espacio vuelven sin enlaces ni ' +
+    'acceso externo, y los movidos, como copia sin comentarios.',
   incompleteResult: (count: number) =>
     `No fue posible restaurar ${plural(count, 'elemento', 'elementos')}.`,
 };

@@ -41,6 +41,16 @@ export const restrictionText = {
     'siguen funcionando.',
   everyone: 'Todos los que tienen acceso ahora',
   everyoneHint: 'Después podrás quitar personas o reducir su rol aquí.',
+  restrictedFolder: 'Carpeta restringida',
+  restrictedFile: 'Archivo restringido',
+  takeAccess: 'Obtener acceso',
+  removesDenials:
+    'Se quitan las entradas que te deniegan la lectura, también para las demás personas ' +
+    'afectadas.',
+  linkAbove:
+    'Un enlace a este elemento o a una carpeta superior sigue abriéndolo a los visitantes ' +
+    'mientras su creador conserve el acceso.',
+  revokeLink: (name: string) => `Revocar el enlace a «${name}»`,
   lowerHint:
     'Las demás personas y grupos conservan su rol. Quien se añada después al espacio no ' +
     'tendrá acceso aquí.',

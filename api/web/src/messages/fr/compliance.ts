@@ -145,6 +145,13 @@ export const restoreText = {
   restored: (time: string) => `État du ${time} restauré.`,
   undone: 'La dernière restauration a été annulée.',
   stopped: 'La dernière restauration a été interrompue.',
+  skippedHint:
+    'Les éléments ignorés sont peut-être dans un dossier restreint. Dans la fenêtre de ' +
+    'partage, choisissez «\u00a0Prendre l’accès\u00a0» sous «\u00a0Partagé à ' +
+    'l’intérieur\u00a0», puis relancez la restauration.',
+  undeletedHint:
+    'Les éléments supprimés définitivement ou déplacés vers un autre espace reviennent sans ' +
+    'liens ni accès externe, et ceux déplacés sous forme de copie sans commentaires.',
   incompleteResult: (count: number) =>
     `Impossible de restaurer ${plural(count, 'élément', 'éléments')}.`,
 };

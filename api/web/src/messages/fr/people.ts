@@ -41,6 +41,16 @@ export const restrictionText = {
     'restent actifs.',
   everyone: 'Tous ceux qui y ont accès actuellement',
   everyoneHint: 'Vous pourrez ensuite retirer des personnes ou réduire leur rôle ici.',
+  restrictedFolder: 'Dossier restreint',
+  restrictedFile: 'Fichier restreint',
+  takeAccess: 'Prendre l’accès',
+  removesDenials:
+    'Les entrées qui vous refusent la lecture sont supprimées, y compris pour les autres ' +
+    'personnes concernées.',
+  linkAbove:
+    'Un lien vers cet élément ou un dossier parent permet toujours aux visiteurs de l’ouvrir, ' +
+    'tant que son créateur garde l’accès.',
+  revokeLink: (name: string) => `Révoquer le lien vers «\u00a0${name}\u00a0»`,
   lowerHint:
     'Les autres personnes et groupes gardent leur rôle. Les personnes ajoutées plus tard à ' +
     'l’espace n’auront pas accès ici.',

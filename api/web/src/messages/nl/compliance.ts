@@ -141,6 +141,12 @@ export const restoreText = {
   restored: (time: string) => `Hersteld naar ${time}.`,
   undone: 'Het laatste herstel is ongedaan gemaakt.',
   stopped: 'Het laatste herstel is voortijdig gestopt.',
+  skippedHint:
+    'Overgeslagen items staan mogelijk in een beperkte map: kies in het venster voor delen ' +
+    '‘Toegang nemen’ onder ‘Hierin gedeeld’ en herstel opnieuw.',
+  undeletedHint:
+    'Items die definitief waren verwijderd of naar een andere ruimte verplaatst, komen terug ' +
+    'zonder links en externe toegang, en verplaatste items als kopie zonder opmerkingen.',
   incompleteResult: (count: number) =>
     `${plural(count, 'item kon', 'items konden')} niet worden hersteld.`,
 };

@@ -40,6 +40,16 @@ export const restrictionText = {
     'werken.',
   everyone: 'Iedereen die nu toegang heeft',
   everyoneHint: 'Daarna kun je hier mensen verwijderen of hun rol verlagen.',
+  restrictedFolder: 'Beperkte map',
+  restrictedFile: 'Beperkt bestand',
+  takeAccess: 'Toegang nemen',
+  removesDenials:
+    'De regels die jou het lezen weigeren worden verwijderd, ook voor anderen voor wie ze ' +
+    'gelden.',
+  linkAbove:
+    'Een link naar dit item of een bovenliggende map opent het nog steeds voor bezoekers, ' +
+    'zolang de maker van de link toegang houdt.',
+  revokeLink: (name: string) => `Link naar ‘${name}’ intrekken`,
   lowerHint:
     'Andere mensen en groepen houden hun rol. Wie later aan de ruimte wordt toegevoegd, ' +
     'krijgt hier geen toegang.',
