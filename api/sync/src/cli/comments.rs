@@ -129,8 +129,8 @@ fn confirm(output: Output, verb: &str, id: &str) -> Result<(), Failure> {
 fn report(output: Output, written: &WrittenComment) -> Result<(), Failure> {
     for who in &written.not_notified {
         output.message(&format!(
-            "warning: {who} was not mentioned; they cannot read the file, or you are a guest and \
-             they do not appear on it or in its comments"
+            "warning: {who} was not mentioned; they cannot see this thread, or you are a guest and \
+             they do not appear on the file or in its comments"
         ));
     }
     output.show(written, || vec![written.comment.id.clone()])

@@ -238,3 +238,39 @@ pub(crate) fn set_included(
     let row = AccessStart { at, history_included_at: is_included.then_some(step.now) };
     table::put::<AccessStarts>(step.tables, &key, &row)
 }
+
+/// Returns the starts that keep these guests' history when their grants are copied to an item.
+pub(crate) fn present_starts(
+    step: &Step<'_>,
+    tenant: TenantId,
+    chain: &Chain,
+    trustees: impl Iterator<Item = Trustee>,
+) -> Result<Vec<(GrantKey, AccessStart)>, TableError> {
+    let (tables, mut starts) = (step.reader(), Vec::new());
+    for trustee in trustees {
+        if let Trustee::User(user) = trustee
+            && is_guest(tables, tenant, user)?
+            && is_recorded(step, tenant)?
+        {
+            let viewer = access::Viewer::of_user(tables, step.now, tenant, user)?;
+            let at = access::history::start(tables, &viewer, chain)?.at;
+            let row = match at == Timestamp::MIN {
+                // Earlier than every barrier, so that those below still apply.
+                true => AccessStart {
+                    at: step.now,
+                    history_included_at: Some(Timestamp::from_millis(0)),
+                },
+                false => AccessStart { at: at.min(step.now), history_included_at: None },
+            };
+            starts.push(((tenant, chain.target(), Principal::User(user)), row));
+        }
+    }
+    Ok(starts)
+}
+
+pub(crate) fn keep_starts(
+    step: &mut Step<'_>,
+    starts: &[(GrantKey, AccessStart)],
+) -> Result<(), TableError> {
+    starts.iter().try_for_each(|(key, row)| table::put::<AccessStarts>(step.tables, key, row))
+}

@@ -20,7 +20,7 @@ use super::{Footing, Viewer};
 /// The log time after which a viewer sees what happened to an item.
 #[derive(Debug, Clone, Copy)]
 pub struct HistoryStart {
-    at: Timestamp,
+    pub at: Timestamp,
     viewer: UserId,
 }
 

@@ -24,8 +24,8 @@ export const commentsText = {
   linkCopied: 'The link was copied.',
   suggestions: 'People to mention',
   notNotified: (names: string) =>
-    `Not mentioned: ${names}. They cannot open this file, or you are a guest and ` +
-    'they do not appear on it or in its comments.',
+    `Not mentioned: ${names}. They cannot see this file or thread, or you are a guest and ` +
+    'they do not appear on the file or in its comments.',
   missing: 'The comment that this link leads to was deleted.',
   tooLong: 'The comment is too long. Split it into several.',
 };

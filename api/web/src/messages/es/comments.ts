@@ -25,8 +25,8 @@ export const commentsText = {
   linkCopied: 'Se ha copiado el enlace.',
   suggestions: 'Personas que mencionar',
   notNotified: (names: string) =>
-    `Sin mencionar: ${names}. La persona no puede abrir este archivo, o eres invitado y ` +
-    'no aparece en él ni en sus comentarios.',
+    `Sin mencionar: ${names}. La persona no puede ver este hilo, o eres invitado y ` +
+    'no aparece en el archivo ni en sus comentarios.',
   missing: 'El comentario al que lleva este enlace se ha eliminado.',
   tooLong: 'El comentario es demasiado largo. Divídalo en varios.',
 };

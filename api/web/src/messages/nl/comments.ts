@@ -26,7 +26,7 @@ export const commentsText = {
   linkCopied: 'De link is gekopieerd.',
   suggestions: 'Personen om te vermelden',
   notNotified: (names: string) =>
-    `Niet vermeld: ${names}. Deze persoon kan het bestand niet openen, of je bent gast en ` +
+    `Niet vermeld: ${names}. Deze persoon kan dit gesprek niet zien, of je bent gast en ` +
     'de persoon komt niet voor bij het bestand of in de opmerkingen.',
   missing: 'De opmerking waar deze link naar verwijst, is verwijderd.',
   tooLong: 'De opmerking is te lang. Splits deze op.',

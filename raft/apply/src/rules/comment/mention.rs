@@ -3,8 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use node_base::{FileId, UserId};
+use node_base::{CommentId, FileId, UserId};
+use raft_meta::access::Viewer;
 use raft_meta::query::comment::audience::{self, Audience};
+use raft_meta::query::comment::is_in_history;
 use raft_schema::chain::Chain;
 use raft_schema::command::comment::CommentContent;
 use raft_schema::outcome::{Invalid, Refusal};
@@ -52,6 +54,7 @@ pub(super) fn addresses(text: &str) -> Vec<&str> {
 pub(super) fn resolve(
     step: &Step<'_>,
     (file, chain): (FileId, &Chain),
+    thread: Option<CommentId>,
     content: &CommentContent,
     earlier: &[UserId],
 ) -> Result<Mentions, Stop> {
@@ -71,10 +74,18 @@ pub(super) fn resolve(
         named.push((address.to_owned(), table::get::<UsersByEmail>(tables, &key)?));
     }
     let audience = Audience::of(tables, &viewer, (file, chain))?;
+    let sees_thread = |user| -> Result<bool, Stop> {
+        let Some(thread) = thread else { return Ok(true) };
+        let reader = Viewer::of_user(tables, step.now, viewer.tenant(), user)?;
+        Ok(is_in_history(tables, &reader, (file, chain), thread)?)
+    };
     for (given, user) in named {
         match user {
             Some(user) if mentions.users.contains(&user) => {}
-            Some(user) if earlier.contains(&user) || audience.includes(tables, user)? => {
+            Some(user)
+                if earlier.contains(&user)
+                    || (audience.includes(tables, user)? && sees_thread(user)?) =>
+            {
                 mentions.users.push(user);
             }
             _ => mentions.rejected.push(given),

@@ -141,7 +141,7 @@ fn add(
         return Err(field::rule("text", &rule).into());
     }
     count_write(step)?;
-    let mentions = mention::resolve(step, (file, &chain), content, &[])?;
+    let mentions = mention::resolve(step, (file, &chain), reply_to, content, &[])?;
     if let Some((key, first)) = &thread
         && first.resolved.is_some()
     {
@@ -180,7 +180,7 @@ fn edit(
     }
     check_text(&content.text)?;
     count_write(step)?;
-    let mentions = mention::resolve(step, (key.1, &chain), content, &old.mentions)?;
+    let mentions = mention::resolve(step, (key.1, &chain), Some(key.2), content, &old.mentions)?;
     let text = table::get::<CommentTexts>(step.reader(), &key)?;
     if text.as_ref() == Some(&content.text) && mentions.users == old.mentions {
         return written(step, key, &old, mentions.rejected);

@@ -307,10 +307,8 @@ impl<'a> Moving<'a> {
             table::delete::<Listed>(step.tables, &(self.tenant, from, id))?;
         }
         if item.has_own_entries {
-            item.has_own_entries = permission::spell_out(step, self.tenant, id, from)?;
-            if permission::item_owner::cannot_share(step, &self.transfer.target)? {
-                item.has_own_entries = permission::item_owner::drop_sharing(step, self.tenant, id)?;
-            }
+            item.has_own_entries = permission::spell_out(step, self.tenant, id, from)?
+                && permission::item_owner::limit_moved_acl(step, self.transfer, id)?;
         }
         if item.has_own_entries || !item.inherits {
             table::put::<Listed>(step.tables, &(self.tenant, to, id), &())?;

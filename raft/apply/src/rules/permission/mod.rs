@@ -36,6 +36,7 @@ use raft_schema::tables::Reader;
 use raft_schema::{field, table};
 
 use super::audit::{self, Draft};
+use super::history;
 use super::{Step, Stop};
 use crate::rules::authorize;
 
@@ -339,14 +340,19 @@ fn set_inheritance(
         mirrored::check_restriction(step, &chain)?;
     }
     rights.inherits = inherit;
+    let mut starts = Vec::new();
     if !inherit && keep.inherited {
         let copies = access::copy::reaching(step.reader(), step.now, &chain, tenant)?;
+        let copied = copies.iter().map(|copy| copy.entry.trustee);
+        let new = copied.filter(|trustee| rights.entries.iter().all(|it| it.trustee != *trustee));
+        starts = history::present_starts(step, tenant, &chain, new)?;
         access::copy::adopt(&mut rights.entries, copies, || step.new_id())?;
     } else if !inherit && keep.caller {
         let kept = item_owner::kept_permissions(step, &chain)?;
         grant::keep_access(step, &[&chain], user, kept, &mut rights.entries)?;
     }
     change(step, &chain, rights)?;
+    history::keep_starts(step, &starts)?;
     let payload = vec![
         ("inherit_from_parent", inherit.to_string()),
         ("copy_inherited", keep.inherited.to_string()),

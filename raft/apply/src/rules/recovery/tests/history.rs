@@ -18,6 +18,7 @@ use raft_schema::command::people::{AddToGroup, CreateGroup, RemoveFromGroup};
 use raft_schema::command::permission::{AddEntry, RemoveEntries, SetInheritance};
 use raft_schema::command::sharing::{Recipient, RemoveGrant, SetGrantHistory, ShareWith};
 use raft_schema::command::{CommandOutput, EntryFilter};
+use raft_schema::outcome::Answer;
 use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
 use raft_schema::table::item::{Body, ItemId};
 use raft_schema::table::people::Principal;
@@ -200,6 +201,12 @@ fn a_guest_sees_its_own_time_and_the_past_only_if_it_is_included() {
     let note = ItemId::File(scene.tree.file(Some(folder), "note", 2));
     scene.overwrite(ann, file, 3).unwrap();
     scene.run(ann, Delete { item: note }).unwrap();
+    let comment = |reply_to| AddComment {
+        file,
+        reply_to,
+        content: CommentContent { text: "price".to_owned(), mentions: vec![guest] },
+    };
+    let Ok(Answer::Comment(old)) = scene.run(ann, comment(None)) else { panic!("no comment") };
     scene.run(ann, grant(ItemId::Folder(folder), guest)).unwrap();
     scene.overwrite(ann, file, 4).unwrap();
     // Sharing again does not restart the history.
@@ -216,5 +223,16 @@ fn a_guest_sees_its_own_time_and_the_past_only_if_it_is_included() {
     for (is_included, expected) in [(true, (3, 1)), (false, (2, 0))] {
         scene.run(ann, SetGrantHistory { target, principal, is_included }).unwrap();
         assert_eq!(visible(&scene), expected);
+    }
+    let (target, inherit) = (Target::Item(ItemId::File(file)), false);
+    scene
+        .run(ann, SetInheritance { target, inherit, copy_inherited: true, keep_caller: true })
+        .unwrap();
+    assert_eq!(visible(&scene), (2, 0));
+    for thread in [Some(old.view.id), None] {
+        let Ok(Answer::Comment(new)) = scene.run(ann, comment(thread)) else {
+            panic!("no comment")
+        };
+        assert_eq!(new.not_notified.is_empty(), thread.is_none());
     }
 }

@@ -173,3 +173,23 @@ fn a_later_hold_covers_a_retained_item_whose_folder_is_gone() {
     scene.run(ann, Restore { item }).unwrap();
     assert_eq!(scene.tree.fixture.mask(scene.bob, Some(item)), PermissionSet::NONE);
 }
+
+#[test]
+fn a_moved_folder_brings_no_access_that_its_mover_could_not_give() {
+    let mut scene = Scene::new();
+    let (ann, bob, cleo) = (scene.ann, scene.bob, scene.tree.fixture.cleo);
+    let item = ItemId::Folder(scene.client);
+    scene.move_to(bob, item, scene.bobs, 99).unwrap();
+    assert_eq!(scene.tree.fixture.mask(scene.guest, Some(item)), PermissionSet::NONE);
+    let (target, expires_at) =
+        (Target::Share(scene.share), Some(scene.tree.fixture.now.after(DAY)));
+    scene.run(ann, ShareWith { target, expires_at, ..grant(item, bob) }).unwrap();
+    for user in [bob, cleo] {
+        scene.run(bob, grant(item, user)).unwrap();
+    }
+    scene.move_to(bob, item, scene.tree.place(None), 99).unwrap();
+    assert_eq!(scene.tree.fixture.mask(cleo, Some(item)), PermissionSet::NONE);
+    scene.tree.fixture.pass(DAY);
+    assert_eq!(scene.tree.fixture.mask(bob, Some(item)), PermissionSet::NONE);
+    scene.tree.check();
+}
