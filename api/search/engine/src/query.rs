@@ -14,13 +14,13 @@ use api_ops::meta::query::{Denied, vectorization};
 use api_ops::{Call, Consistency, OpError};
 use api_search::{Embedder, ItemHits, PassageHit, Query, SearchError};
 use api_search_embed::{Passage, estimate_tokens};
-use api_search_index::{Hit, Key, Matches, VectorIndex, fuse, key_filter};
+use api_search_index::{Hit, Key, Matches, TextPart, VectorIndex, fuse, key_filter};
 use roaring::RoaringBitmap;
 
 use crate::engine::Engine;
 use crate::storage::index_tenant;
 use crate::tenant::Tenant;
-use crate::text_version::{current_version, item_hit};
+use crate::text_version::{current_version, is_current, item_hit};
 
 /// The files of each ranking that hybrid search fuses, unless the page lies deeper.
 const FUSION_DEPTH: usize = 100;
@@ -218,6 +218,16 @@ pub(crate) fn again(call: &Call) -> Call {
 }
 
 impl Scope<'_> {
+    /// Returns the indexed text of an item, which is empty unless it is from the current version.
+    pub(crate) fn indexed_text(
+        &self,
+        key: Key,
+        found: &Visible,
+    ) -> Result<Vec<TextPart>, SearchError> {
+        let text = self.engine.keywords.text(key)?;
+        Ok(text.filter(|(_, record)| is_current(found, record)).unwrap_or_default().0)
+    }
+
     pub(crate) fn matches(&self, text: &str) -> Result<Matches, SearchError> {
         let tenant = index_tenant(self.tenant.id);
         let is_searched = |key| self.keys.contains(key) && !self.superseded.contains(key);

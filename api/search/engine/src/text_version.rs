@@ -4,10 +4,9 @@
 use api_ops::meta::query::catalog::Visible;
 use api_ops::meta::table::item::Body;
 use api_search::{ItemHit, PassageHit, SearchError, SourceVersion};
-use api_search_index::{Hit, Key, Matches, TextPart};
+use api_search_index::{Hit, Matches};
 
 use crate::content::is_stamp_of_version;
-use crate::query::Scope;
 use crate::text_record::TextRecord;
 
 pub(crate) fn current_version(found: &Visible) -> Option<SourceVersion> {
@@ -17,23 +16,11 @@ pub(crate) fn current_version(found: &Visible) -> Option<SourceVersion> {
     }
 }
 
-/// A text of an earlier release has no record. [`Scope::superseded`] alone covers it, because it
+/// A text of an earlier release has no record. `Scope::superseded` alone covers it, because it
 /// cannot be newer than the snapshot.
-fn is_current(found: &Visible, record: &[u8]) -> bool {
+pub(crate) fn is_current(found: &Visible, record: &[u8]) -> bool {
     let Ok(record) = TextRecord::decode(record) else { return true };
     current_version(found).is_some_and(|current| is_stamp_of_version(current.id, record.content))
-}
-
-impl Scope<'_> {
-    /// Returns the indexed text of an item, which is empty unless it is from the current version.
-    pub(crate) fn indexed_text(
-        &self,
-        key: Key,
-        found: &Visible,
-    ) -> Result<Vec<TextPart>, SearchError> {
-        let text = self.engine.keywords.text(key)?;
-        Ok(text.filter(|(_, record)| is_current(found, record)).unwrap_or_default().0)
-    }
 }
 
 /// Adds the excerpts to a match. Returns `None` if it is in the text of another version.

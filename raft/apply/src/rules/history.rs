@@ -173,8 +173,8 @@ pub(crate) fn hide_past(
     set_barrier(step, tenant, key.1)
 }
 
-/// Calls [`hide_past`] if a guest may have gained access to the item since a time. It is for content
-/// from that time which only now becomes an old version.
+/// Calls [`hide_past`] if a guest may have gained access to the item since a time. It is for
+/// content from that time which only now becomes an old version.
 pub(crate) fn hide_past_if_shared_since(
     step: &mut Step<'_>,
     tenant: TenantId,

@@ -160,7 +160,9 @@ impl Model {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 60, rng_seed: RngSeed::Fixed(1), ..Default::default() })]
+    #![proptest_config(ProptestConfig {
+        cases: 60, rng_seed: RngSeed::Fixed(1), ..Default::default()
+    })]
 
     #[test]
     fn no_response_has_a_marker_from_before_the_access(actions in vec(any::<Action>(), 1..60)) {

@@ -109,7 +109,9 @@ impl Scene {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 60, rng_seed: RngSeed::Fixed(1), ..Default::default() })]
+    #![proptest_config(ProptestConfig {
+        cases: 60, rng_seed: RngSeed::Fixed(1), ..Default::default()
+    })]
 
     #[test]
     fn the_trash_gives_back_every_version(actions in vec(any::<Action>(), 1..50)) {
