@@ -144,11 +144,11 @@ fn a_transfer_that_cannot_fit_starts_no_job_and_states_its_size() {
         let _runner = runner(&fixture, Vec::new());
         let desk = Desk::new(fixture).await;
         let top = folder(&desk).await;
-        // A move takes this deleted file along, and a copy does not.
+        // Neither a move nor a copy takes this deleted file along.
         let file = format!("/files/{}", text(&desk.file("old", b"old").await["id"]));
         desk.post(&format!("{file}/move"), json!({"target_folder_id": top})).await.expect(200);
         desk.fixture.call("DELETE", &desk.token, &file, None).await;
-        for (action, needed, status, jobs) in [("copy", 5, 201, 0), ("move", 8, 200, 1)] {
+        for (action, needed, status, jobs) in [("copy", 5, 201, 0), ("move", 5, 200, 1)] {
             let other = desk.share(action).await;
             let (path, body) =
                 (format!("/folders/{top}/{action}"), json!({"target_share_id": other}));
