@@ -53,7 +53,7 @@ pub(crate) enum Command {
         /// Skips the seeds of clusters that start at another feature level.
         #[arg(long, value_parser = clap::value_parser!(u32).range(LEVEL_RANGE))]
         level: Option<u32>,
-        /// Runs sync seeds, which have three real sync clients.
+        /// Runs sync seeds, which have real sync clients.
         #[arg(long)]
         sync: bool,
     },

@@ -15,7 +15,7 @@ use crate::fault::Plan;
 use crate::sync::script::SyncOptions;
 
 /// How options are drawn from a seed.
-pub(crate) const VERSION: u32 = 19;
+pub(crate) const VERSION: u32 = 20;
 
 /// The share of seeds that start below the newest feature level.
 const OLD_LEVEL_SHARE: f64 = 0.3;
@@ -327,7 +327,8 @@ impl Options {
             (Self::draw_at_newest_level(seed), Chance::new(seed.0, "sync cluster"));
         let Rates { crash_ms, pause_ms, partition_ms, bad_network_ms, disk_slow_ms, .. } =
             drawn.faults;
-        Self {
+        let sync = SyncOptions::draw(seed);
+        let mut options = Self {
             nodes: if chance.happens(0.1) { 3 } else { 1 },
             drives: 1,
             members: Members::default(),
@@ -359,9 +360,13 @@ impl Options {
             damages: Damages::Promised,
             workload: Workload::default(),
             expires: false,
-            sync: Some(SyncOptions::draw(seed)),
+            sync: Some(sync),
             ..drawn
+        };
+        if sync.script.is_some() {
+            (options.nodes, options.faults) = (1, Rates::default());
         }
+        options
     }
 
     pub(crate) const fn starts_at_old_level(&self) -> bool {

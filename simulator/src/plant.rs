@@ -7,7 +7,7 @@ use node_base::plant::Bug;
 
 use crate::options::{Options, Seed, Workload};
 use crate::run::{Found, Run};
-use crate::sync::script::{Obstacle, SyncOptions, Theme};
+use crate::sync::script::{Obstacle, Script, SyncOptions, Theme};
 
 /// What people call a bug, and what it is.
 pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
@@ -97,7 +97,7 @@ const SYNC_BUGS: &[(Bug, SyncConditions)] = &[
     (Bug::ForgetExcludedBase, |it| (it.theme, it.contends) = (Some(Theme::Exclusions), false)),
     (Bug::ReplaceOpenFile, |it| (it.theme, it.contends) = (Some(Theme::OpenFiles), true)),
     (Bug::WaitForTransfers, |it| it.obstacle = Some(Obstacle::SlowUpload)),
-    (Bug::CopyAcrossFolders, |it| (it.theme, it.contends) = (Some(Theme::Drags), false)),
+    (Bug::CopyAcrossFolders, |it| it.script = Some(Script::Comparison)),
 ];
 
 /// A bug, and whether its runs have the options that the seed draws, as in a swarm.
@@ -122,7 +122,10 @@ impl Injection {
 fn tailored_run(bug: Bug, seed: Seed) -> Run {
     if let Some((_, prepare)) = SYNC_BUGS.iter().find(|(known, _)| *known == bug) {
         let mut options = Options::draw(seed.to_sync());
-        options.sync.iter_mut().for_each(prepare);
+        if let Some(sync) = &mut options.sync {
+            sync.script = None;
+            prepare(sync);
+        }
         return Run { bug: Some(bug), ..Run::of(options) };
     }
     let mut options = Options::draw_at_newest_level(seed);

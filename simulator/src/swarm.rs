@@ -12,6 +12,7 @@ use node_base::{Duration, LEVELS};
 use crate::options::{Options, Seed};
 use crate::report;
 use crate::run::{Found, Run};
+use crate::sync::script::Script;
 
 /// Which seeds, and how many at once.
 #[derive(Clone, Copy, Debug)]
@@ -43,6 +44,8 @@ pub(crate) struct Tally {
     pub(crate) undecided: u64,
     /// By seed.
     pub(crate) violated: BTreeMap<u64, Found>,
+    /// The sync seeds that checked C7.
+    comparisons: u64,
     levels: BTreeMap<u32, LevelTally>,
 }
 
@@ -125,10 +128,11 @@ impl Work {
 
     fn run_seeds(&self) {
         while let Some((seed, options)) = self.take() {
-            let level = options.level;
+            let (level, script) = (options.level, options.sync.and_then(|it| it.script));
             let found = Run::of(options).run();
             let mut tally = self.tally();
             tally.seeds += 1;
+            tally.comparisons += u64::from(script == Some(Script::Comparison));
             tally.simulated += found.took;
             tally.events += found.events;
             tally.undecided += found.undecided;
@@ -187,6 +191,9 @@ impl Swarm {
         say!("{}", work.line());
         for (level, tally) in &work.tally().levels {
             say!("{}", tally.line(*level));
+        }
+        if Seed(self.from).is_sync() {
+            say!("{} seeds compared one share with several", work.tally().comparisons);
         }
         match work.tally().undecided {
             0 => {}

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use simulator_machine::MachineOptions;
 
 use super::files::brief;
-use super::ledger::{Change, Ledger, Role, item_of};
+use super::ledger::{Change, Item, Ledger, Role, item_of};
 use super::server::{ServerView, UNKNOWN_CONTENT};
-use super::{Tree, split};
+use super::{CONFLICT_MARK, Tree, split};
 use crate::check::Violation;
 
 pub(super) const CONVERGENCE: &str = "C1 Convergence";
@@ -17,6 +17,7 @@ pub(super) const NO_INVENTION: &str = "C3 No invention";
 pub(super) const IDENTITY: &str = "C4 Identity";
 pub(super) const TRUE_STATUS: &str = "C5 True status";
 pub(super) const PROGRESS: &str = "C6 Progress";
+pub(super) const ONE_TREE: &str = "C7 One tree";
 
 /// How many findings a violation lists.
 const LISTED_MAX: usize = 8;
@@ -103,6 +104,33 @@ pub(super) fn uncontended_files(ledger: &Ledger, server: &ServerView) -> Option<
     violation(NO_INVENTION, "the server has a change that no user made", &findings)
 }
 
+/// C3 for the files for which users did contend: only a conflict copy may double one.
+pub(super) fn doubled_files(
+    ledger: &Ledger,
+    server: &ServerView,
+    machines: &[MachineOptions],
+) -> Option<Violation> {
+    let mut findings = Vec::new();
+    for (number, item) in ledger.items.iter().enumerate() {
+        let is_recognizable = item.changes_by_user.iter().all(|(user, changes)| {
+            Item { changes: changes.clone(), ..item.clone() }.is_recognizable(&machines[*user])
+        });
+        // While it is outside, a colleague's edit restores the original.
+        if !is_recognizable || item.has_kept_copy || item.changes.contains(&Change::Left) {
+            continue;
+        }
+        let mut copies = server.tree.iter().filter(|(path, content)| {
+            content.as_deref().and_then(item_of) == Some(number)
+                && !split(path).1.contains(CONFLICT_MARK)
+        });
+        if let (Some((first, _)), Some((second, _))) = (copies.next(), copies.next()) {
+            let what = format!("is also at {second} after {:?}", item.changes_by_user);
+            findings.push((first.clone(), what));
+        }
+    }
+    violation(NO_INVENTION, "a file is doubled", &findings)
+}
+
 /// C4 for users who work on different items. `machines` has each user's machine.
 pub(super) fn identity(
     ledger: &Ledger,
@@ -135,7 +163,7 @@ pub(super) fn identity(
 mod tests {
     use simulator_machine::MachineOptions;
 
-    use super::{exact_result, no_loss, uncontended_files};
+    use super::{doubled_files, exact_result, no_loss, uncontended_files};
     use crate::sync::ledger::{Change, Item, Ledger};
     use crate::sync::server::ServerView;
 
@@ -169,6 +197,18 @@ mod tests {
         assert!(uncontended_files(&ledger, &view).is_some());
         ledger.record_change(0, 1, Change::Edited);
         assert_eq!(uncontended_files(&ledger, &view), None);
+    }
+
+    #[test]
+    fn only_a_conflict_copy_may_double_a_contended_file() {
+        for (name, is_doubled) in [("b.txt", true), ("a (conflict of bob 1).txt", false)] {
+            let (mut ledger, mut view) = synced();
+            ledger.record_change(0, 0, Change::Saved);
+            ledger.record_change(0, 1, Change::Crossed);
+            view.tree.insert(name.to_owned(), view.tree["a.txt"].clone());
+            let found = doubled_files(&ledger, &view, &[MachineOptions::default(); 2]);
+            assert_eq!(found.is_some(), is_doubled, "{name}");
+        }
     }
 
     #[test]

@@ -1,16 +1,16 @@
-//! A simulated computer that runs the real sync engine on two folders, and starts it again
+//! A simulated computer that runs the real sync engine on its folders, and starts it again
 //! whenever it ends.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use api_sync_engine::Host;
 use api_sync_engine::folder::{
-    Action, Config, FilterChange, Folder, RemoteFolder, Report, SyncedFolder,
+    Action, Config, FilterChange, Folder, RemoteFolder, Report, SyncedFolder, stop_syncing, wipe,
 };
-use api_sync_engine::host::{Directories, HostConfig, Platform};
+use api_sync_engine::host::{Directories, HostConfig};
 use node_base::{Duration, NodeId, ShareId};
 use node_world::World;
 use raft_meta::table::item::ItemId;
@@ -18,15 +18,16 @@ use simulator_machine::{MachineOptions, Operation, Process, SimMachine, WatchFau
 use simulator_world::Chance;
 use tokio::sync::Notify;
 
-use super::script::{DeviceFault, Ending, Trigger};
+use super::script::{DeviceFault, Ending, Script, Trigger};
 use super::user::Users;
-use super::{HOME, NAMES, SYNCED, Tree, absolute, link, split};
+use super::{HOME, NAMES, SYNCED, Tree, absolute, link};
 use crate::client::Person;
 use crate::cluster::Cluster;
+use crate::options::Options;
 
 /// Each device's tasks belong to a simulated node, numbered from here.
 const FIRST_NODE: u64 = 2_001;
-/// How often a user looks for deletions to confirm.
+/// How often a user looks for deletions and moves to confirm.
 const CONFIRM_EVERY: Duration = Duration::from_secs(1);
 
 /// Returns the name of the device that runs as this node.
@@ -34,13 +35,23 @@ pub(crate) fn device_name(node: NodeId) -> Option<&'static str> {
     NAMES.get(node.0.checked_sub(FIRST_NODE)? as usize).copied()
 }
 
-/// A synced folder, which is at the top of [`SYNCED`].
+/// A synced folder, which is at the top of [`SYNCED`]. Without a name, it is that folder itself.
 #[derive(Clone, Copy)]
 pub(super) struct Root {
     pub(super) name: &'static str,
     pub(super) share: ShareId,
-    /// The shared folder that it holds instead of the share.
+    /// The shared item that it holds instead of the share.
     pub(super) item: Option<ItemId>,
+}
+
+/// Why a root is not running.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Closure {
+    Paused,
+    /// The user chose "Stop syncing".
+    Stopped,
+    /// The app has removed the files of a share that the user lost.
+    Removed,
 }
 
 pub(super) struct Device {
@@ -63,12 +74,18 @@ pub(super) struct DeviceState {
     pub(super) roots: Vec<Root>,
     /// Of the roots that have been set up.
     pub(super) folder_ids: Vec<String>,
-    folders: Vec<Folder>,
+    /// Of the roots that are running.
+    pub(super) folders: BTreeMap<usize, Folder>,
+    closures: BTreeMap<usize, Closure>,
+    /// The roots that must be added again before they run.
+    detached: BTreeSet<usize>,
+    /// The client is not started again.
+    is_retired: bool,
     /// The current faults, by their number in the plan.
     pub(super) faults: BTreeMap<usize, DeviceFault>,
     /// How the process is ending, and for how many milliseconds it stays down.
     ending: Option<(Ending, u64)>,
-    /// The excluded folder, which is at the top of the first share.
+    /// The excluded folder, which is in the first root.
     pub(super) excluded: Option<String>,
     /// Whether the next transfer is the obstacle of the progress check.
     pub(super) stalls_next_transfer: bool,
@@ -80,9 +97,13 @@ pub(super) struct DeviceState {
 }
 
 impl Device {
-    pub(super) fn new(cluster: &Cluster, seed: u64, index: usize, person: Person) -> Self {
-        let chance = Chance::new(seed, NAMES[index]);
-        let options = MachineOptions::draw(&chance);
+    pub(super) fn new(cluster: &Cluster, run: &Options, index: usize, person: Person) -> Self {
+        let chance = Chance::new(run.seed, NAMES[index]);
+        let mut options = MachineOptions::draw(&chance);
+        if run.sync.is_some_and(|it| it.script == Some(Script::Comparison)) {
+            // The result would depend on which numbers the client's own files have taken.
+            options.reuses_inodes &= !options.lacks_birth_times;
+        }
         let device = Self {
             index,
             cluster: cluster.clone(),
@@ -99,7 +120,7 @@ impl Device {
     }
 
     pub(super) fn make_folder(&self, name: &str) {
-        self.machine.user().create_folders(absolute(name)).expect("the disk is empty");
+        self.machine.user().create_folders(absolute(name)).expect("no file has that name");
     }
 
     /// Syncs one more folder, as soon as the client can set it up.
@@ -128,13 +149,26 @@ impl Device {
     /// Returns a root's report, unless its folder is not running.
     pub(super) fn report(&self, root: usize) -> Option<Report> {
         let state = self.state();
-        let folder = state.folders.get(root).filter(|_| state.ending.is_none())?;
+        let folder = state.folders.get(&root).filter(|_| state.ending.is_none())?;
         Some(folder.reports().borrow().clone())
     }
 
     pub(super) fn exclude(&self, path: Option<String>) {
         self.state().excluded = path;
         self.changed.notify_one();
+    }
+
+    pub(super) fn close(&self, root: usize, closure: Closure) {
+        self.note(format_args!("closes root {root}: {closure:?}"));
+        self.state().closures.insert(root, closure);
+        self.changed.notify_one();
+    }
+
+    pub(super) fn resume(&self, root: usize) {
+        if self.state().closures.remove(&root).is_some() {
+            self.note(format_args!("resumes root {root}"));
+            self.changed.notify_one();
+        }
     }
 
     pub(super) fn has_fault(&self, fault: DeviceFault) -> bool {
@@ -178,13 +212,14 @@ impl Device {
 
     /// Kills the client, which saves the time of closing its databases at the end of a run.
     pub(super) fn kill(&self) {
+        self.state().is_retired = true;
         let process = self.state().process.take();
         process.iter().for_each(Process::kill);
     }
 
     pub(super) async fn keep_running(self: Arc<Self>, users: Weak<Users>) {
         let (node, index) = (NodeId(FIRST_NODE + self.index as u64), self.index);
-        loop {
+        while !self.state().is_retired {
             let (process, world) = (self.machine.start(), self.cluster.sim().world(node));
             let (sim, (died, death)) =
                 (self.cluster.sim().clone(), tokio::sync::oneshot::channel());
@@ -206,7 +241,7 @@ impl Device {
             self.cluster.sim().kill(node);
             let down_ms = {
                 let mut state = self.state();
-                (state.process, state.folders) = (None, Vec::new());
+                (state.process, state.folders) = (None, BTreeMap::new());
                 state.ending.take().map_or(0, |(_, down_ms)| down_ms)
             };
             self.cluster.sleep(Duration::from_millis(down_ms)).await;
@@ -238,37 +273,80 @@ impl Device {
     async fn run(self: Arc<Self>, world: World, process: Process) {
         let host = Host::new(Arc::new(process.clone()), self.host_config());
         let mut excluded = self.state().excluded.clone();
-        let mut folders = Vec::new();
         while self.state().ending.is_none() {
             Box::pin(self.register(&world, &host)).await;
-            let new = folders.len()..self.state().folder_ids.len();
-            folders.extend(new.map(|root| self.start_folder(&world, &host, root)));
-            self.state().folders.clone_from(&folders);
-            let _ = world.within(CONFIRM_EVERY, self.changed.notified()).await;
             if self.state().excluded != excluded {
-                self.state().folders.clear();
-                folders[0].stop().await;
+                self.stop_folder(0).await;
                 excluded.clone_from(&self.state().excluded);
-                folders[0] = self.start_folder(&world, &host, 0);
             }
-            for folder in &folders {
-                let Some(held) = folder.reports().borrow().held.clone() else { continue };
-                let name = NAMES[self.index];
-                self.cluster.note(format_args!("user {name} confirms deleting {:?}", held.paths));
-                // If the list has changed, the user sees the new one next time.
-                drop(folder.act(Action::ApplyDeletions { id: held.id }).await);
+            let count = self.state().folder_ids.len();
+            for root in 0..count {
+                Box::pin(self.supervise(&world, &host, root)).await;
+            }
+            let _ = world.within(CONFIRM_EVERY, self.changed.notified()).await;
+            let folders = self.state().folders.clone();
+            for folder in folders.values() {
+                Box::pin(self.confirm(folder)).await;
             }
         }
-        futures_util::future::join_all(folders.iter().map(Folder::stop)).await;
+        let folders = self.state().folders.clone();
+        futures_util::future::join_all(folders.values().map(Folder::stop)).await;
         process.kill();
     }
 
-    fn host_config(&self) -> HostConfig {
+    /// Agrees to what a folder asks. If a list has changed, the user sees the new one next time.
+    async fn confirm(&self, folder: &Folder) {
+        let (name, report) = (NAMES[self.index], folder.reports().borrow().clone());
+        if let Some(held) = report.held {
+            self.cluster.note(format_args!("user {name} confirms deleting {:?}", held.paths));
+            drop(folder.act(Action::ApplyDeletions { id: held.id }).await);
+        }
+        for question in report.questions {
+            self.cluster.note(format_args!("user {name} confirms moving {:?}", question.paths));
+            drop(folder.act(Action::AnswerMove { id: question.id, allow: true }).await);
+        }
+    }
+
+    /// Starts or stops a root, as the desktop app does.
+    async fn supervise(self: &Arc<Self>, world: &World, host: &Host, root: usize) {
+        let closure = self.state().closures.get(&root).copied();
+        if let Some(closure) = closure {
+            self.stop_folder(root).await;
+            if closure == Closure::Paused || !self.state().detached.insert(root) {
+                return;
+            }
+            let id = self.state().folder_ids[root].clone();
+            let result = match closure {
+                Closure::Removed => wipe::lost::remove(host, &id, world.wall()).map(drop),
+                _ => stop_syncing(host, &id),
+            };
+            if let Err(failure) = result {
+                self.note(format_args!("cannot close root {root}: {}", failure.line()));
+                self.state().detached.remove(&root);
+            }
+        } else if self.state().detached.contains(&root) {
+            let Some(id) = Box::pin(self.open(world, host, root)).await else { return };
+            self.state().folder_ids[root] = id;
+            self.state().detached.remove(&root);
+            self.changed.notify_one();
+        } else if !self.state().folders.contains_key(&root) {
+            let folder = self.start_folder(world, host, root);
+            self.state().folders.insert(root, folder);
+        }
+    }
+
+    async fn stop_folder(&self, root: usize) {
+        let Some(folder) = self.state().folders.get(&root).cloned() else { return };
+        folder.stop().await;
+        self.state().folders.remove(&root);
+    }
+
+    pub(super) fn host_config(&self) -> HostConfig {
         let home = Path::new(HOME);
         let (config, state) = (home.join("config"), home.join("state"));
         HostConfig {
             device: NAMES[self.index].to_owned(),
-            platform: if self.options.is_windows { Platform::Windows } else { Platform::Linux },
+            platform: self.options.platform(),
             directories: Some(Directories { home: home.into(), config, state }),
         }
     }
@@ -277,18 +355,26 @@ impl Device {
     async fn register(self: &Arc<Self>, world: &World, host: &Host) {
         loop {
             let known = self.state().folder_ids.len();
-            let Some(root) = self.state().roots.get(known).copied() else { return };
-            let remote = RemoteFolder {
-                servers: link::addresses(self),
-                share_id: root.share.to_string(),
-                folder_id: root.item.map(|item| crate::check::text(&item)),
-            };
-            let (client, path) = (link::connect(self, world, host), absolute(root.name));
-            match SyncedFolder::open(world, host, &client, &path, &remote).await {
-                Ok(folder) => self.state().folder_ids.push(folder.id().to_owned()),
-                Err(failure) => {
-                    return self.note(format_args!("cannot add {}: {}", root.name, failure.line()));
-                }
+            let Some(id) = Box::pin(self.open(world, host, known)).await else { return };
+            self.state().folder_ids.push(id);
+        }
+    }
+
+    /// Adds a root to the client, and returns its id.
+    async fn open(self: &Arc<Self>, world: &World, host: &Host, root: usize) -> Option<String> {
+        let root = self.state().roots.get(root).copied()?;
+        let remote = RemoteFolder {
+            servers: link::addresses(self),
+            share_id: root.share.to_string(),
+            folder_id: root.item.map(|item| crate::check::text(&item)),
+        };
+        self.make_folder(root.name);
+        let (client, path) = (link::connect(self, world, host), absolute(root.name));
+        match SyncedFolder::open(world, host, &client, &path, &remote).await {
+            Ok(folder) => Some(folder.id().to_owned()),
+            Err(failure) => {
+                self.note(format_args!("cannot add {}: {}", root.name, failure.line()));
+                None
             }
         }
     }
@@ -296,7 +382,9 @@ impl Device {
     fn start_folder(self: &Arc<Self>, world: &World, host: &Host, root: usize) -> Folder {
         let name = self.state().roots[root].name;
         let excluded = self.state().excluded.clone().filter(|_| root == 0);
-        let excluded = Vec::from_iter(excluded.map(|path| split(&path).1.to_owned()));
+        let excluded = Vec::from_iter(
+            excluded.map(|path| path[name.len()..].trim_start_matches('/').to_owned()),
+        );
         let (client, device) = (link::connect(self, world, host), Arc::clone(self));
         let config = Config {
             id: self.state().folder_ids[root].clone(),
@@ -338,6 +426,7 @@ pub(super) fn status(report: &Report) -> String {
     let mut parts = vec![format!("{:?}", report.state)];
     parts.extend(report.message.as_deref().map(str::to_owned));
     parts.extend(report.held.iter().map(|held| format!("holds {:?}", held.paths)));
+    parts.extend(report.questions.iter().map(|it| format!("asks about {:?}", it.paths)));
     parts.extend(report.skipped.iter().map(|it| format!("skips {}: {}", it.path, it.message)));
     parts.join("; ")
 }

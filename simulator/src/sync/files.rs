@@ -6,7 +6,7 @@ use simulator_machine::HeldFile;
 
 use super::device::Device;
 use super::ledger::{Change, Item, Ledger, Role, item_of};
-use super::{NAMES, SYNCED, absolute, is_within, share_of, split};
+use super::{CONFLICT_MARK, NAMES, SYNCED, absolute, is_within, share_of, split};
 
 pub(super) struct Files<'a> {
     pub(super) device: &'a Device,
@@ -77,6 +77,8 @@ impl Files<'_> {
         }
         disk.rename(absolute(from), absolute(to)).ok()?;
         self.ledger.place(*items.first()?, to);
+        let [was_copy, is_copy] = [from, to].map(|it| split(it).1.contains(CONFLICT_MARK));
+        self.ledger.items[items[0]].has_kept_copy |= was_copy && !is_copy;
         for (index, item) in items.into_iter().enumerate() {
             let change = match index {
                 _ if share_of(from) != share_of(to) => Change::Crossed,

@@ -11,7 +11,7 @@ use simulator_machine::MachineOptions;
 
 use super::{Tree, split};
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Ledger {
     pub(super) items: Vec<Item>,
     /// The item of each folder name, including former names, which a device may still have.
@@ -39,6 +39,9 @@ pub(super) struct Item {
     pub(super) changed_by: BTreeSet<usize>,
     pub(super) deleted_by: BTreeSet<usize>,
     pub(super) changes: BTreeSet<Change>,
+    pub(super) changes_by_user: BTreeMap<usize, BTreeSet<Change>>,
+    /// A user has given one of its conflict copies an ordinary name.
+    pub(super) has_kept_copy: bool,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
@@ -136,6 +139,23 @@ impl Ledger {
     pub(super) fn record_change(&mut self, item: usize, user: usize, change: Change) {
         self.items[item].changed_by.insert(user);
         self.items[item].changes.insert(change);
+        self.items[item].changes_by_user.entry(user).or_default().insert(change);
+    }
+
+    /// Takes the ids from a server that has all changes, and forgets those changes.
+    pub(super) fn record_synced(&mut self, ids: &BTreeMap<String, ItemId>) {
+        for number in 0..self.items.len() {
+            let id = self.path(number).and_then(|it| ids.get(&it).copied());
+            let item = &mut self.items[number];
+            item.id = id;
+            (item.changed_by, item.changes, item.changes_by_user) = Default::default();
+        }
+    }
+
+    /// Returns whether `item` is `top` or lies below it.
+    pub(super) fn is_within(&self, item: usize, top: usize) -> bool {
+        let ancestors = std::iter::successors(Some(item), |it| self.items[*it].parent);
+        ancestors.take(self.items.len()).any(|it| it == top)
     }
 
     /// Records that a user overwrote or deleted this content.

@@ -23,7 +23,8 @@ const DELAY_MS_MAX: u64 = 4_000;
 /// How much of a body the trace shows.
 const SHOWN_BYTES: usize = 500;
 /// The POST requests that change no item.
-const READS: [&str; 4] = ["/sync/devices", "/sync/cursor", "/sync/predecessors", "/download"];
+const READS: [&str; 5] =
+    ["/sync/devices", "/sync/cursor", "/sync/predecessors", "/download", "/check/batch"];
 
 /// Returns the nodes' addresses, in a different order for each device. The port is the node.
 pub(super) fn addresses(device: &Device) -> Vec<String> {

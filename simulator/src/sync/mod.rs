@@ -1,8 +1,10 @@
 //! The workload of sync seeds: three users, each with the real sync engine on a simulated machine,
-//! work in two shares. It checks the guarantees C1 to C6 of ARCHITECTURE.md.
+//! work in two shares. It checks the guarantees C1 to C6 of ARCHITECTURE.md. The seeds of
+//! [`account`] have one device instead, and also check C7.
 //!
 //! Paths start with the share's name, as in `team/home-ann/f0003.txt`.
 
+mod account;
 mod checks;
 mod device;
 mod files;
@@ -37,6 +39,9 @@ pub(crate) use device::device_name;
 
 /// The users, and their devices.
 pub(crate) const NAMES: [&str; 3] = ["ann", "bob", "cat"];
+/// In a script, this user owns the shares and changes them through the API.
+const COLLEAGUE: usize = 1;
+const CONFLICT_MARK: &str = " (conflict of ";
 const SHARES: [&str; 2] = ["team", "archive"];
 const HOME: &str = "/user";
 /// Has a synced folder for each share.
@@ -61,22 +66,26 @@ struct Office {
 
 /// Runs a sync seed on a cluster that is up.
 pub(crate) async fn run(cluster: &Cluster, run: &Run, options: SyncOptions) -> Vec<Violation> {
-    let server = Box::pin(Server::set_up(cluster, options)).await;
+    if options.script.is_some() {
+        return Box::pin(account::run(cluster, run, options)).await;
+    }
+    let server = Box::pin(Server::set_up(cluster, options, &SHARES)).await;
     let devices = server.people.iter().cloned().enumerate().map(|(index, person)| {
-        let device = Device::new(cluster, run.options.seed, index, person);
+        let device = Device::new(cluster, &run.options, index, person);
         if options.shares_folders() && index == sharing::OUTSIDER {
             sharing::FOLDERS.iter().for_each(|name| device.make_folder(name));
         } else {
-            for (name, share) in SHARES.into_iter().zip(&server.shares) {
+            for &(name, share) in &server.shares {
                 device.make_folder(name);
-                device.add_root(Root { name, share: *share, item: None });
+                device.add_root(Root { name, share, item: None });
             }
         }
         Arc::new(device)
     });
     let users = Arc::new(Users::new(devices.collect(), options.contends));
     let office = Office { cluster: cluster.clone(), server, users };
-    let mut violations = Box::pin(office.set_up(options)).await;
+    office.users.with_files(0, |files| populate(files, options)).expect("the disk is empty");
+    let mut violations = Box::pin(office.set_up()).await;
     if violations.is_empty() && options.shares_folders() {
         violations = Box::pin(office.share_subfolder()).await;
     }
@@ -93,19 +102,14 @@ pub(crate) async fn run(cluster: &Cluster, run: &Run, options: SyncOptions) -> V
 
 impl Office {
     /// Syncs the first items to all devices, and records their ids.
-    async fn set_up(&self, options: SyncOptions) -> Vec<Violation> {
-        self.users.with_files(0, |files| populate(files, options)).expect("the disk is empty");
+    async fn set_up(&self) -> Vec<Violation> {
         for device in &self.users.devices {
             drop(self.cluster.spawn(Arc::clone(device).keep_running(Arc::downgrade(&self.users))));
         }
         let (view, violations) = self.settle(Duration::ZERO).await;
         let restricted = {
             let ledger = &mut self.users.state().ledger;
-            for number in 0..ledger.items.len() {
-                ledger.items[number].id =
-                    ledger.path(number).and_then(|it| view.ids.get(&it).copied());
-                ledger.items[number].changed_by.clear();
-            }
+            ledger.record_synced(&view.ids);
             ledger.items.iter().find(|item| item.role == Role::Restricted).and_then(|item| item.id)
         };
         if let Some(folder) = restricted {
@@ -166,10 +170,11 @@ impl Office {
         }));
         let summary = "a device wrote before its user had changed anything";
         violations.extend(checks::violation(checks::NO_INVENTION, summary, &idle_writes));
+        let machines = Vec::from_iter(devices.iter().map(|device| device.options));
         if has_settled && self.users.contends {
             violations.extend(checks::uncontended_files(ledger, view));
+            violations.extend(checks::doubled_files(ledger, view, &machines));
         } else if has_settled {
-            let machines = Vec::from_iter(devices.iter().map(|device| device.options));
             let inexact = checks::exact_result(ledger, view);
             violations.extend(inexact.or_else(|| checks::identity(ledger, view, &machines)));
         }
@@ -211,7 +216,7 @@ fn home_folder(user: usize) -> String {
 }
 
 fn absolute(path: &str) -> PathBuf {
-    Path::new(SYNCED).join(path)
+    Path::new(SYNCED).join(path).components().collect()
 }
 
 /// Returns a path's folder and name.
@@ -223,7 +228,8 @@ fn share_of(path: &str) -> &str {
     path.split_once('/').map_or(path, |(share, _)| share)
 }
 
-/// Returns whether `path` is `top` or lies below it.
+/// Returns whether `path` is `top` or lies below it. Everything lies below the empty path.
 fn is_within(path: &str, top: &str) -> bool {
-    path.strip_prefix(top).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    top.is_empty()
+        || path.strip_prefix(top).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }

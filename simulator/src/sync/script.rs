@@ -8,7 +8,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use simulator_world::Chance;
 
-use super::NAMES;
+use super::{COLLEAGUE, NAMES};
 use crate::fault::Span;
 use crate::options::{Options, Seed, pick};
 
@@ -22,6 +22,18 @@ pub(crate) struct SyncOptions {
     pub(crate) has_full_folder: bool,
     pub(crate) obstacle: Option<Obstacle>,
     pub(crate) theme: Option<Theme>,
+    /// Whether the second share has one more reader, so that the client asks before a drag.
+    pub(crate) has_extra_reader: bool,
+    /// Present if one device runs batches of changes, instead of three that work at once.
+    pub(crate) script: Option<Script>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum Script {
+    /// Runs once, with device faults and with shares that come and go.
+    Account,
+    /// Runs in one share and in several, which checks C7.
+    Comparison,
 }
 
 /// Limits a run to a few actions and faults, which rarely coincide in a general mix.
@@ -33,6 +45,8 @@ pub(crate) enum Theme {
     Exclusions,
     OpenFiles,
     Drags,
+    /// Users pause a share, or stop syncing it and add it again.
+    Pauses,
     /// The last user is no member, and syncs two folders that are shared, moved and revoked.
     Sharing,
 }
@@ -46,7 +60,24 @@ impl Theme {
             Self::Deletions => &[Kind::Edit, Kind::Edit, Kind::Edit, Kind::DeleteFolder],
             Self::Exclusions => &[Kind::Exclude { is_permanent: false }, Kind::Edit, Kind::Rename],
             Self::OpenFiles => &[Kind::HoldAndAppend, Kind::Edit],
-            Self::Drags => &[Kind::DragToOtherShare, Kind::Edit],
+            Self::Drags => &[
+                Kind::DragToOtherShare,
+                Kind::DragToOtherShare,
+                Kind::DragSharedFolder,
+                Kind::SaveAndDrag,
+                Kind::Create,
+                Kind::Edit,
+                Kind::Edit,
+            ],
+            // No deletions, because those in a stopped folder are undone.
+            Self::Pauses => &[
+                Kind::Pause,
+                Kind::StopSyncing,
+                Kind::DragToOtherShare,
+                Kind::Create,
+                Kind::Edit,
+                Kind::Rename,
+            ],
             Self::Sharing => &[
                 Kind::Create,
                 Kind::Edit,
@@ -69,7 +100,9 @@ impl Theme {
             // A restart would hide an edit that the client has forgotten.
             Self::Deletions if chance.happens(0.8) => return DeviceFault::SlowTransfers,
             Self::Deletions => Trigger::AfterWrite,
-            Self::Exclusions | Self::OpenFiles | Self::Drags | Self::Sharing => return fault,
+            Self::Exclusions | Self::OpenFiles | Self::Drags | Self::Pauses | Self::Sharing => {
+                return fault;
+            }
         };
         DeviceFault::Stop { how: Ending::Kill, when, down_ms: chance.range(1_000..5_000) }
     }
@@ -89,26 +122,37 @@ impl SyncOptions {
         let obstacles = [Obstacle::SlowUpload, Obstacle::SlowDownload, Obstacle::BusyProgram];
         let contends = seed.number() % 2 == 1;
         let themes: &[Theme] = match contends {
-            true => &[Theme::Deletions, Theme::Deletions, Theme::Renames, Theme::OpenFiles],
-            false => &[Theme::Saves, Theme::Renames, Theme::Exclusions, Theme::Drags],
+            true => &[
+                Theme::Deletions,
+                Theme::Deletions,
+                Theme::Renames,
+                Theme::OpenFiles,
+                Theme::Drags,
+            ],
+            false => {
+                &[Theme::Saves, Theme::Renames, Theme::Exclusions, Theme::Drags, Theme::Pauses]
+            }
         };
         let drawn = Self {
             contends,
             has_idle_user: chance.happens(0.4),
             has_full_folder: chance.happens(0.05),
             obstacle: chance.happens(0.3).then(|| pick(&chance, &obstacles)),
-            theme: seed.number().is_multiple_of(5).then(|| pick(&chance, themes)),
+            theme: chance.happens(0.3).then(|| pick(&chance, themes)),
+            has_extra_reader: chance.happens(0.5),
+            script: None,
         };
-        match drawn.theme {
-            None if seed.number() % 6 == 2 => {
-                Self { theme: Some(Theme::Sharing), has_idle_user: false, ..drawn }
-            }
+        let scripted = |script| Self { script: Some(script), theme: None, obstacle: None, ..drawn };
+        match seed.number() % 12 {
+            0 | 3 | 6 | 9 => scripted(Script::Comparison),
+            4 | 7 => scripted(Script::Account),
+            2 => Self { theme: Some(Theme::Sharing), has_idle_user: false, ..drawn },
             _ => drawn,
         }
     }
 
     pub(super) fn shares_folders(self) -> bool {
-        self.theme == Some(Theme::Sharing)
+        self.theme == Some(Theme::Sharing) && self.script.is_none()
     }
 }
 
@@ -164,10 +208,21 @@ pub(crate) enum ActionKind {
     DeleteFolder,
     EmptyFolder,
     DragToOtherShare,
+    SaveAndDrag,
+    /// The folder in which all users work goes to the other share.
+    DragSharedFolder,
+    Pause,
+    StopSyncing,
+    /// Creates a file with a time that some file systems refuse.
+    CreateWithExtremeTime,
+    /// Turns a file into an unreadable placeholder for a while.
+    Evict,
     DragOutAndBack,
     HoldAndAppend,
     RunBusyProgram,
-    Exclude { is_permanent: bool },
+    Exclude {
+        is_permanent: bool,
+    },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -205,8 +260,43 @@ pub(crate) enum Trigger {
 
 pub(crate) fn draw(options: &Options) -> Vec<Span<Step>> {
     let Some(sync) = options.sync else { return Vec::new() };
-    let mut spans = draw_actions(options, sync);
-    spans.extend(draw_faults(options, sync));
+    let mut spans = match sync.script {
+        Some(_) => draw_batches(options),
+        None => draw_actions(options, sync),
+    };
+    if sync.script != Some(Script::Comparison) {
+        spans.extend(draw_faults(options, sync));
+    }
+    spans
+}
+
+/// Draws a script's actions. Their times only order them and divide them into batches.
+fn draw_batches(options: &Options) -> Vec<Span<Step>> {
+    use ActionKind as Kind;
+    let chance = Chance::new(options.seed, "batches");
+    let frequent = [Kind::Edit, Kind::DragToOtherShare];
+    let others = [
+        Kind::Create,
+        Kind::MakeFolder,
+        Kind::Save,
+        Kind::SaveAndDrag,
+        Kind::SaveAndDrag,
+        Kind::Rename,
+        Kind::RenameFolder,
+        Kind::Swap,
+        Kind::Move,
+        Kind::MoveFolder,
+        Kind::Delete,
+        Kind::DeleteFolder,
+    ];
+    let (mut spans, mut at_ms) = (Vec::new(), 0);
+    while at_ms < options.length_ms {
+        let kind = pick(&chance, if chance.happens(0.45) { &frequent[..] } else { &others[..] });
+        let action = Action { kind, seed: chance.range(0..u64::MAX), timing: Timing::Now };
+        let device = if chance.happens(0.4) { COLLEAGUE } else { 0 };
+        spans.push(Span { at_ms, for_ms: 1, fault: Step::User { device, action } });
+        at_ms += chance.range(1..1_400);
+    }
     spans
 }
 
@@ -226,6 +316,10 @@ fn draw_actions(options: &Options, sync: SyncOptions) -> Vec<Span<Step>> {
         Kind::MoveFolder,
         Kind::DeleteFolder,
         Kind::DragToOtherShare,
+        Kind::SaveAndDrag,
+        Kind::Pause,
+        Kind::CreateWithExtremeTime,
+        Kind::Evict,
         Kind::DragOutAndBack,
         Kind::HoldAndAppend,
         Kind::Exclude { is_permanent: chance.happens(0.2) },
@@ -242,14 +336,18 @@ fn draw_actions(options: &Options, sync: SyncOptions) -> Vec<Span<Step>> {
         let timings =
             [Timing::BeforeOperation(chance.range(0..20)), Timing::BeforeChange, Timing::Now];
         let (timing, for_ms) = match kind {
-            Kind::DragOutAndBack | Kind::HoldAndAppend | Kind::Exclude { .. } => {
-                (Timing::Now, chance.range(100..7_000))
-            }
+            Kind::DragOutAndBack
+            | Kind::HoldAndAppend
+            | Kind::Evict
+            | Kind::Pause
+            | Kind::StopSyncing
+            | Kind::Exclude { .. } => (Timing::Now, chance.range(100..7_000)),
             Kind::RunBusyProgram => (Timing::Now, chance.range(500..2_000)),
             _ if chance.happens(0.5) => (Timing::Now, 1),
             _ => (pick(&chance, &timings), 3_000),
         };
-        let spares_last = sync.has_idle_user && !matches!(kind, Kind::Exclude { .. });
+        let spares_last = sync.has_idle_user
+            && !matches!(kind, Kind::Exclude { .. } | Kind::Pause | Kind::StopSyncing);
         let device = chance.range(0..NAMES.len() as u64 - u64::from(spares_last)) as usize;
         let action = Action { kind, seed: chance.range(0..u64::MAX), timing };
         spans.push(Span { at_ms, for_ms, fault: Step::User { device, action } });
@@ -282,6 +380,7 @@ fn draw_faults(options: &Options, sync: SyncOptions) -> Vec<Span<Step>> {
         ];
         let fault = if chance.happens(0.45) { stop } else { pick(chance, &others) };
         let fault = sync.theme.map_or(fault, |theme| theme.aim(fault, chance));
-        Step::Fault { device: chance.range(0..NAMES.len() as u64) as usize, fault }
+        let devices = if sync.script.is_some() { 1 } else { NAMES.len() as u64 };
+        Step::Fault { device: chance.range(0..devices) as usize, fault }
     })
 }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::ledger::Ledger;
 use super::script::SyncOptions;
 use super::sharing::OUTSIDER;
-use super::{NAMES, SHARES, Tree};
+use super::{COLLEAGUE, NAMES, Tree};
 use crate::check::facts::{Facts, Standing, Stuff};
 use crate::client::request::Request;
 use crate::client::{Client, Patience, Person, sign_in};
@@ -22,8 +22,9 @@ pub(super) const UNKNOWN_CONTENT: &str = "content that no user wrote";
 
 pub(super) struct Server {
     pub(super) people: Vec<Person>,
-    pub(super) shares: Vec<ShareId>,
-    /// The first user's client. That user owns the shares.
+    /// With the name of its folder, which is empty for a share that holds all folders.
+    pub(super) shares: Vec<(&'static str, ShareId)>,
+    /// The client of the user who owns the shares.
     owner: Client,
 }
 
@@ -32,35 +33,57 @@ pub(super) struct Server {
 pub(super) struct ServerView {
     pub(super) tree: Tree,
     pub(super) ids: BTreeMap<String, ItemId>,
-    /// The content of each version, including those in the trash.
+    /// The content of each version, oldest first, including those in the trash.
     pub(super) versions: Vec<(ItemId, String)>,
     /// The paths that each user may not read.
     pub(super) denied: [BTreeSet<String>; NAMES.len()],
 }
 
 impl Server {
-    pub(super) async fn set_up(cluster: &Cluster, options: SyncOptions) -> Self {
+    pub(super) async fn set_up(
+        cluster: &Cluster,
+        options: SyncOptions,
+        shares: &[&'static str],
+    ) -> Self {
         let mut people = Vec::new();
         for name in NAMES {
             people.push(Box::pin(sign_in(cluster, &format!("{name}@example.com"))).await);
         }
-        let owner = Client::new(cluster, &people[0], &Recorder::default(), &Patience::default());
-        let mut server = Self { people, shares: Vec::new(), owner };
-        for name in SHARES {
-            let owner = server.people[0].user.to_string();
-            let share = json!({"name": name, "share_type": "project", "owner_id": owner});
-            let created = server.post("/shares".to_owned(), &share).await;
-            let id = created["id"].as_str().and_then(|id| id.parse().ok());
-            let id: ShareId = id.expect("a share has an id");
-            let members = if options.shares_folders() { OUTSIDER } else { NAMES.len() };
-            for person in &server.people[1..members] {
-                let (user, role) = (person.user.to_string(), "contributor");
-                let member = json!({"principal_type": "user", "principal_id": user, "role": role});
-                server.post(format!("/shares/{id}/members"), &member).await;
+        // An admin's moves between shares need no more rights than those within one.
+        let (owner, role) =
+            if options.script.is_some() { (COLLEAGUE, "admin") } else { (0, "contributor") };
+        let client =
+            Client::new(cluster, &people[owner], &Recorder::default(), &Patience::default());
+        let mut server = Self { people, shares: Vec::new(), owner: client };
+        for name in shares {
+            let share = server.create_share(name).await;
+            server.add_member(share, &server.people[1 - owner], role).await;
+            if !options.shares_folders() {
+                server.add_member(share, &server.people[OUTSIDER], "contributor").await;
             }
-            server.shares.push(id);
+        }
+        if let Some((_, share)) = server.shares.get(1).filter(|_| options.has_extra_reader) {
+            let reader = Box::pin(sign_in(cluster, "dan@example.com")).await;
+            server.add_member(*share, &reader, "reader").await;
         }
         server
+    }
+
+    pub(super) async fn create_share(&mut self, folder: &'static str) -> ShareId {
+        let name = if folder.is_empty() { "everything" } else { folder };
+        let owner = self.owner.person.user.to_string();
+        let share = json!({"name": name, "share_type": "project", "owner_id": owner});
+        let created = self.post("/shares".to_owned(), &share).await;
+        let id = created["id"].as_str().and_then(|id| id.parse().ok());
+        let id: ShareId = id.expect("a share has an id");
+        self.shares.push((folder, id));
+        id
+    }
+
+    pub(super) async fn add_member(&self, share: ShareId, person: &Person, role: &str) {
+        let user = person.user.to_string();
+        let member = json!({"principal_type": "user", "principal_id": user, "role": role});
+        self.post(format!("/shares/{share}/members"), &member).await;
     }
 
     pub(super) async fn post(&self, path: String, body: &Value) -> Value {
@@ -68,9 +91,13 @@ impl Server {
     }
 
     pub(super) async fn send(&self, method: Method, path: String, body: &Value) -> Value {
-        let is_deletion = method == Method::DELETE;
+        Box::pin(self.request(Request::json(method, path, body))).await
+    }
+
+    pub(super) async fn request(&self, request: Request) -> Value {
+        let is_deletion = request.method == Method::DELETE;
         let key = format!("setup-{}", self.owner.cluster.draw().range(0..u64::MAX));
-        let request = Request::json(method, path, body).with_key(key);
+        let request = request.with_key(key);
         let reply = Box::pin(self.owner.send(&request)).await.reply.expect("it never gives up");
         // An earlier attempt may have lost its response.
         let is_done = reply.status < 300 || (is_deletion && reply.status == 404);
@@ -90,7 +117,7 @@ impl Server {
     /// Returns a user's listings of all shares, as text.
     pub(super) async fn listing(&self, user: usize) -> String {
         let (client, mut listing) = (self.owner.of(&self.people[user]), String::new());
-        for share in &self.shares {
+        for (_, share) in &self.shares {
             let request = Request::get(format!("/sync/snapshot?share_id={share}"));
             let reply = Box::pin(client.send(&request)).await.reply.expect("it never gives up");
             listing.push_str(&String::from_utf8_lossy(&reply.body));
@@ -111,7 +138,8 @@ impl Server {
             known.map_or(UNKNOWN_CONTENT, String::as_str).to_owned()
         };
         let mut view = ServerView::default();
-        view.tree.extend(SHARES.map(|name| (name.to_owned(), None)));
+        let named = self.shares.iter().filter(|it| !it.0.is_empty());
+        view.tree.extend(named.map(|it| (it.0.to_owned(), None)));
         for (id, fact) in &facts.items {
             let Some(path) = self.live_path(facts, *id) else { continue };
             for (user, _) in listings.iter().filter(|it| !it.1.contains(&crate::check::text(id))) {
@@ -120,17 +148,26 @@ impl Server {
             view.ids.insert(path.clone(), *id);
             view.tree.insert(path, fact.version.map(|it| content(&facts.versions[&it].stuff)));
         }
-        let versions = facts.versions.values();
-        view.versions.extend(versions.map(|it| (ItemId::File(it.file), content(&it.stuff))));
+        let mut versions = Vec::from_iter(facts.file_versions.iter().filter_map(|(file, id)| {
+            let file = ItemId::File(*file);
+            self.folder_of(facts.items.get(&file)?.share)?;
+            Some((file, facts.versions.get(id)?))
+        }));
+        versions.sort_by_key(|(_, version)| version.number);
+        view.versions.extend(versions.into_iter().map(|(file, it)| (file, content(&it.stuff))));
         view
+    }
+
+    fn folder_of(&self, share: ShareId) -> Option<&'static str> {
+        self.shares.iter().find(|it| it.1 == share).map(|it| it.0)
     }
 
     fn live_path(&self, facts: &Facts, id: ItemId) -> Option<String> {
         let fact = facts.items.get(&id).filter(|fact| fact.state == Standing::Live)?;
         let folder = match fact.parent {
             Some(parent) => self.live_path(facts, ItemId::Folder(parent))?,
-            None => SHARES[self.shares.iter().position(|it| *it == fact.share)?].to_owned(),
+            None => self.folder_of(fact.share)?.to_owned(),
         };
-        Some(format!("{folder}/{}", fact.name))
+        Some(format!("{folder}/{}", fact.name).trim_start_matches('/').to_owned())
     }
 }

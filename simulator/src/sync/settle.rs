@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use api_sync_engine::folder::{Report, SyncState};
 use node_base::Duration;
+use raft_meta::table::item::ItemId;
 
 use super::checks::{CONVERGENCE, Finding, TRUE_STATUS, differences, violation};
 use super::device::{Device, Root, status};
 use super::server::ServerView;
-use super::{NAMES, Office, SHARES, SYNCED, Tree, is_within, share_of};
+use super::{NAMES, Office, SYNCED, Tree, is_within, share_of};
 use crate::check::{Violation, facts_of};
 
 pub(super) const LOOK_EVERY: Duration = Duration::from_millis(500);
@@ -23,18 +24,22 @@ impl Office {
     pub(super) async fn settle(&self, quiet: Duration) -> (ServerView, Vec<Violation>) {
         let start = self.cluster.now();
         let mut settled_since = None;
-        let mut watches: [[StatusWatch; SHARES.len()]; NAMES.len()] = Default::default();
+        let mut watches: BTreeMap<(usize, usize), StatusWatch> = BTreeMap::new();
         loop {
             let pause = LOOK_EVERY + (self.cluster.now() - start) / 4;
             self.cluster.sleep(if settled_since.is_some() { quiet } else { pause }).await;
             let (view, now) = (Box::pin(self.view()).await, self.cluster.now());
             let (mut unsettled, mut untrue) = (Vec::new(), Vec::new());
-            for (device, at) in self.users.devices.iter().flat_map(|it| [(it, 0), (it, 1)]) {
-                let Some(root) = device.state().roots.get(at).copied() else { continue };
+            let roots = self.users.devices.iter().flat_map(|device| {
+                let roots = device.state().roots.clone();
+                roots.into_iter().enumerate().map(move |(at, root)| (device, at, root))
+            });
+            for (device, at, root) in roots {
                 let (name, report) = (NAMES[device.index], device.report(at));
                 let mut findings = compare(device, root, &view);
                 let shown = report.as_ref().map_or("not running".to_owned(), status);
-                let hidden = watches[device.index][at].observe(report.as_ref(), &findings, now);
+                let watch = watches.entry((device.index, at)).or_default();
+                let hidden = watch.observe(report.as_ref(), &findings, now);
                 let summary = format!("device {name} reports {shown}, but on its disk");
                 untrue.extend(violation(TRUE_STATUS, &summary, hidden));
                 if report.is_none_or(|it| it.state != SyncState::UpToDate) {
@@ -53,7 +58,7 @@ impl Office {
         }
     }
 
-    async fn view(&self) -> ServerView {
+    pub(super) async fn view(&self) -> ServerView {
         loop {
             let has_private = self.users.devices.iter().any(|it| it.state().has_private_items);
             let mut listings = BTreeMap::new();
@@ -83,8 +88,9 @@ fn compare(device: &Device, root: Root, view: &ServerView) -> Vec<Finding> {
         tree
     };
     let path_of = |root: &Root| match root.item {
+        // A single file is alone in a share that has the name of its synced folder.
+        None | Some(ItemId::File(_)) => Some(root.name),
         Some(item) => view.ids.iter().find(|it| *it.1 == item).map(|it| it.0.as_str()),
-        None => Some(root.name),
     };
     let Some(top) = path_of(&root) else {
         return vec![(root.name.to_owned(), "is gone from the server".to_owned())];

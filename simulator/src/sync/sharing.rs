@@ -70,7 +70,7 @@ impl Office {
 
     async fn share(&self, name: &'static str) {
         self.set_access(name, true).await;
-        let root = Root { name, share: self.server.shares[0], item: Some(self.folder_id(name)) };
+        let root = Root { name, share: self.server.shares[0].1, item: Some(self.folder_id(name)) };
         self.users.devices[OUTSIDER].add_root(root);
     }
 
@@ -119,7 +119,7 @@ impl Office {
     }
 
     async fn move_to_archive(&self, name: &str) {
-        let target = json!({"target_share_id": self.server.shares[1].to_string(), "name": MOVED});
+        let target = json!({"target_share_id": self.server.shares[1].1.to_string(), "name": MOVED});
         let path = format!("/folders/{}/move", text(&self.folder_id(name)));
         Box::pin(self.server.post(path, &target)).await;
         let ledger = &mut self.users.state().ledger;

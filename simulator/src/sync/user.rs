@@ -7,7 +7,7 @@ use node_base::Duration;
 use simulator_machine::HeldFile;
 use simulator_world::Chance;
 
-use super::device::Device;
+use super::device::{Closure, Device};
 use super::files::Files;
 use super::ledger::{Change, Ledger, Role};
 use super::script::{Action, ActionKind, Step, Timing};
@@ -38,6 +38,8 @@ enum Ongoing {
     Busy { path: String },
     Outside { path: String, outside: String, items: Vec<usize> },
     Excluded,
+    Evicted,
+    Closed { root: usize },
 }
 
 impl Users {
@@ -106,7 +108,11 @@ impl Users {
                 Some(file.path()?.strip_prefix(SYNCED).ok()?.to_str()?.to_owned())
             }
             Ongoing::Busy { path } => Some(path.clone()),
-            Ongoing::Waiting(_) | Ongoing::Outside { .. } | Ongoing::Excluded => None,
+            Ongoing::Waiting(_)
+            | Ongoing::Outside { .. }
+            | Ongoing::Excluded
+            | Ongoing::Evicted
+            | Ongoing::Closed { .. } => None,
         });
         let device = &self.devices[index];
         let mut turn = Turn {
@@ -133,6 +139,8 @@ impl Users {
             Some(Ongoing::Outside { path, outside, items }) => {
                 self.with_files(index, |files| drag_back(files, path, &outside, &items));
             }
+            Some(Ongoing::Closed { root }) => device.resume(root),
+            Some(Ongoing::Evicted) => device.machine.user().materialize_all(),
             Some(Ongoing::Excluded) => {
                 device.cluster.note(format_args!("user {} includes everything", NAMES[index]));
                 device.exclude(None);
@@ -290,6 +298,16 @@ impl Turn<'_> {
                 let from = self.pick_movable(is_folder)?;
                 self.move_away(&from, true)
             }
+            Kind::SaveAndDrag => {
+                let from = self.pick_movable(false)?;
+                self.files.write(&from, Change::Saved)?;
+                self.move_away(&from, true)
+            }
+            Kind::DragSharedFolder => self.drag_shared_folder(),
+            Kind::Pause => return self.close(Closure::Paused),
+            Kind::StopSyncing => return self.close(Closure::Stopped),
+            Kind::CreateWithExtremeTime => self.create_with_extreme_time(),
+            Kind::Evict => return self.evict(),
             Kind::Swap => self.swap(),
             Kind::EmptyFolder => self.empty_fullest_folder(),
             Kind::DragOutAndBack => return self.drag_out(),
@@ -298,6 +316,38 @@ impl Turn<'_> {
             Kind::Exclude { is_permanent } => return self.exclude().filter(|_| !is_permanent),
         };
         None
+    }
+
+    fn drag_shared_folder(&mut self) -> Option<()> {
+        // The checks could not tell what becomes of the others' items in an unrecognized folder.
+        (!self.files.device.options.lacks_birth_times).then_some(())?;
+        let from = self.pick(|it| it.is_free && it.role == Role::Shared)?;
+        let share = SHARES.into_iter().find(|it| *it != share_of(&from))?;
+        self.rename(&from, format!("{share}/{}", split(&from).1))
+    }
+
+    fn close(&self, closure: Closure) -> Option<Ongoing> {
+        let (device, root) =
+            (self.files.device, self.chance.range(0..SHARES.len() as u64) as usize);
+        // After a stop, the old path of an unrecognized move is downloaded again.
+        device
+            .close(root, if device.options.lacks_birth_times { Closure::Paused } else { closure });
+        Some(Ongoing::Closed { root })
+    }
+
+    fn create_with_extreme_time(&mut self) -> Option<()> {
+        let folder = self.pick(|it| it.is_folder)?;
+        self.create(&folder, false)?;
+        let nanos = crate::options::pick(&self.chance, &[i64::MIN, -1, 0, i64::MAX]);
+        self.files.note(format_args!("sets the time of {} to {nanos}", self.focus));
+        self.files.device.machine.user().set_modified(absolute(self.focus), nanos).ok()
+    }
+
+    fn evict(&mut self) -> Option<Ongoing> {
+        let (path, device) = (self.pick_movable(false)?, self.files.device);
+        device.machine.user().evict(absolute(&path)).ok()?;
+        device.note(format_args!("makes {path} a placeholder"));
+        Some(Ongoing::Evicted)
     }
 
     fn swap(&mut self) -> Option<()> {

@@ -2,6 +2,7 @@
 
 mod calls;
 mod determinism;
+mod one_tree;
 mod upgrades;
 
 use std::process::Output;
