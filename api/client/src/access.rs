@@ -3,7 +3,7 @@
 use api_types::v1::ResourceType;
 use api_types::v1::access::{
     AccessPreview, AccessPreviewRequest, AccessReportFormat, AccessReportQuery, ItemAccessReport,
-    UserAccessReport,
+    ReaderComparison, ReaderComparisonQuery, UserAccessReport,
 };
 
 use crate::call::Call;
@@ -56,6 +56,16 @@ impl Client {
     /// Starts an export of [`Client::user_access`] as CSV.
     pub async fn export_user_access(&self, id: &str) -> Result<Download, CallError> {
         Ok(Download::new(self, self.send(user_call(id, &CSV)).await?))
+    }
+
+    /// Compares who can read the contents of two folders. A share's id stands for its root.
+    pub async fn compare_readers(
+        &self,
+        from: &str,
+        to: &str,
+    ) -> Result<ReaderComparison, CallError> {
+        let query = ReaderComparisonQuery::new(from, to);
+        self.ask(Call::get(&["permissions", "compare"]).query(&query)).await
     }
 
     /// Returns who would gain or lose access through the changes, without making them.

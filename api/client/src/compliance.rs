@@ -7,7 +7,7 @@ use api_types::v1::compliance::{
     RetentionPolicy, RetentionPolicyList, RetentionPreview,
 };
 use api_types::v1::jobs::Job;
-use api_types::v1::restores::{Restore, RestorePoint, RestorePreview};
+use api_types::v1::restores::{LostAccessList, Restore, RestorePoint, RestorePreview};
 
 use crate::call::Call;
 use crate::error::CallError;
@@ -102,6 +102,12 @@ impl Client {
     /// Returns the restore whose job has this id.
     pub async fn restore_status(&self, id: &str) -> Result<Restore, CallError> {
         self.ask(Call::get(&["restores", id])).await
+    }
+
+    /// Returns the grants and links that did not come back. `id` names a restore's job, or an item
+    /// that was restored from the trash.
+    pub async fn lost_access(&self, id: &str) -> Result<LostAccessList, CallError> {
+        self.ask(Call::get(&["restores", id, "lost-access"])).await
     }
 
     pub async fn undo_restore(&self, id: &str) -> Result<Restore, CallError> {

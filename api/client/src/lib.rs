@@ -268,6 +268,11 @@ impl Client {
         Traffic { sent: load(&self.0.counters.sent), received: load(&self.0.counters.received) }
     }
 
+    /// Returns the token that the next request carries.
+    pub fn access_token(&self) -> Option<String> {
+        self.credentials().access_token
+    }
+
     fn credentials(&self) -> Credentials {
         // A poisoned lock still holds whole credentials: they are replaced in one assignment.
         self.0.credentials.read().unwrap_or_else(PoisonError::into_inner).clone()

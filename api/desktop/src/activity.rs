@@ -3,15 +3,18 @@
 use std::collections::VecDeque;
 
 use api_sync::folder::{Author, ChangeKind, SyncedChange, Undo};
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Serialize, Serializer};
 
 const ENTRIES_MAX: usize = 100;
 /// How long after an item's arrival in one folder its deletion in another is the same move.
 const MOVE_MS: i64 = 60_000;
+/// More new files than this in one folder become one entry, unless they are this far apart.
+const SINGLE_FILES_MAX: usize = 10;
+const GROUP_MS: i64 = 600_000;
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Activity {
-    /// Unique within this run of the app.
+    /// Unique within the list.
     pub(crate) id: u64,
     pub(crate) time_ms: i64,
     pub(crate) folder_id: String,
@@ -23,9 +26,11 @@ pub(crate) struct Activity {
     pub(crate) is_own: bool,
     /// The id of another user who made it.
     pub(crate) author_id: Option<String>,
-    #[serde(serialize_with = "undo_name")]
+    #[serde(serialize_with = "undo_name", skip_deserializing)]
     pub(crate) undo: Option<Undo>,
     pub(crate) is_undone: bool,
+    /// It stands for many new files in the folder at `path`.
+    pub(crate) is_group: bool,
 }
 
 fn undo_name<S: Serializer>(undo: &Option<Undo>, serializer: S) -> Result<S::Ok, S::Error> {
@@ -67,6 +72,51 @@ fn merge_move(list: &mut VecDeque<Activity>, new: &mut Activity) -> bool {
     true
 }
 
+/// A removed folder is reported again for each item in it.
+fn merge_removal(list: &mut VecDeque<Activity>, new: &mut Activity) {
+    let is_same = |old: &Activity| old.folder_id == new.folder_id && old.path == new.path;
+    let is_repeated = |index: &usize| {
+        let old = &list[*index];
+        old.kind == new.kind && old.item_id == new.item_id && !old.is_undone
+    };
+    let index = list.iter().position(is_same).filter(is_repeated);
+    if let Some(old) = index.and_then(|index| list.remove(index)) {
+        new.id = old.id;
+    }
+}
+
+/// Replaces many new files below one folder by the innermost folder that has them all.
+fn merge_new_files(list: &mut VecDeque<Activity>, new: &mut Activity) {
+    let Some((mut folder, _)) = new.path.rsplit_once('/') else { return };
+    let is_in = |old: &Activity, folder: &str| {
+        let rest = old.path.strip_prefix(folder);
+        rest.is_some_and(|rest| rest.starts_with('/') || (rest.is_empty() && old.is_group))
+    };
+    let top = folder.split('/').next().unwrap_or_default();
+    let is_related = |old: &Activity| {
+        (old.kind, &old.folder_id) == (new.kind, &new.folder_id)
+            && old.undo.is_none()
+            && !old.is_undone
+            && new.time_ms - old.time_ms < GROUP_MS
+            && is_in(old, top)
+    };
+    let related = Vec::from_iter(list.iter().filter(|old| is_related(old)));
+    if related.len() < SINGLE_FILES_MAX && !related.iter().any(|old| old.is_group) {
+        return;
+    }
+    while !related.iter().all(|old| is_in(old, folder)) {
+        folder = folder.rsplit_once('/').map_or(top, |(above, _)| above);
+    }
+    let has_one_author =
+        related.iter().all(|old| (old.is_own, &old.author_id) == (new.is_own, &new.author_id));
+    let (id, path) = (related[0].id, folder.to_owned());
+    list.retain(|old| !is_related(old));
+    (new.id, new.path, new.item_id, new.is_group) = (id, path, None, true);
+    if !has_one_author {
+        (new.is_own, new.author_id) = (false, None);
+    }
+}
+
 /// Adds a change at the front. `id` must not have been used before.
 pub(crate) fn record(
     list: &mut VecDeque<Activity>,
@@ -93,9 +143,45 @@ pub(crate) fn record(
         author_id,
         undo,
         is_undone,
+        is_group: false,
     };
-    if merge_move(list, &mut new) {
-        list.push_front(new);
-        list.truncate(ENTRIES_MAX);
+    if kind == ChangeKind::DeletedLocally {
+        merge_removal(list, &mut new);
+    }
+    if !merge_move(list, &mut new) {
+        return;
+    }
+    if matches!(kind, ChangeKind::Uploaded | ChangeKind::Downloaded) && new.undo.is_none() {
+        merge_new_files(list, &mut new);
+    }
+    list.push_front(new);
+    while list.len() > ENTRIES_MAX {
+        // In the older half, the entries with an undo go last.
+        let plain = list.iter().rposition(|old| old.undo.is_none());
+        list.remove(plain.filter(|index| *index >= ENTRIES_MAX / 2).unwrap_or(ENTRIES_MAX));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Author, ChangeKind, ENTRIES_MAX, SyncedChange, Undo, VecDeque, record};
+
+    #[test]
+    fn many_new_files_do_not_displace_an_undo() {
+        for (folder, rows, newest) in [("", ENTRIES_MAX, "999"), ("a/b/", 2, "a/b")] {
+            let mut list = VecDeque::new();
+            for id in 0..1_000 {
+                let change = SyncedChange {
+                    kind: if id == 0 { ChangeKind::Moved } else { ChangeKind::Downloaded },
+                    path: format!("{folder}{id}"),
+                    item_id: Some(id.to_string()),
+                    author: Author::Unknown,
+                    undo: (id == 0).then(|| Undo::MoveBack { from: "old".to_owned() }),
+                };
+                record(&mut list, (id, 0), "folder", None, change);
+            }
+            assert_eq!((list.len(), list[0].path.as_str()), (rows, newest));
+            assert!(list[rows - 1].undo.is_some());
+        }
     }
 }

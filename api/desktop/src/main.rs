@@ -16,6 +16,7 @@ mod language;
 mod log;
 mod memory;
 mod model;
+mod notices;
 mod opener;
 mod paths;
 mod problem;

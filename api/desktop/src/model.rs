@@ -7,7 +7,7 @@ pub(crate) mod account_folder;
 
 use api_language::{Language, Message};
 use api_sync::account::Popup;
-use api_sync::folder::SkipCause;
+use api_sync::folder::{MoveQuestion, SkipCause};
 use serde::{Deserialize, Serialize};
 
 use crate::activity::Activity;
@@ -38,7 +38,7 @@ pub(crate) struct Snapshot {
     /// Newest first.
     pub(crate) activity: Vec<Activity>,
     pub(crate) alerts: Vec<Alert>,
-    /// Messages that stay until the user dismisses them.
+    /// Messages that stay until their cause ends or the user dismisses them.
     pub(crate) notices: Vec<String>,
     /// The latest inbox entries, oldest first.
     pub(crate) inbox: Vec<Popup>,
@@ -172,6 +172,8 @@ pub(crate) struct Folder {
     pub(crate) rescans: u64,
     pub(crate) conflicts: Vec<Conflict>,
     pub(crate) held_deletions: Option<HeldDeletions>,
+    /// A question that two folders report is listed in only one of them.
+    pub(crate) questions: Vec<MoveQuestion>,
     /// The first items of each cause.
     pub(crate) skipped: Vec<Skipped>,
     pub(crate) skipped_groups: Vec<SkippedGroup>,

@@ -68,7 +68,7 @@ pub(crate) struct FolderSettings {
     /// It was adopted paused, and only resuming this very folder starts it.
     #[serde(default)]
     pub(crate) unconfirmed: bool,
-    /// `scaidrive sync` set it up, and may still need its state after it is removed here.
+    /// `scaidrive sync` set it up, and may sync it again after it is removed here.
     pub(crate) adopted: bool,
     /// A selection that has not reached the sync state yet.
     pub(crate) pending: Selection,

@@ -1,6 +1,7 @@
 //! Derives what the page and the tray show from the process's state.
 
 mod account_folder;
+mod questions;
 
 use api_language::Message;
 use api_sync::folder::{KnownFolder, Report, SkipCause, SkipReason, SyncState, excluded_paths};
@@ -20,10 +21,13 @@ pub(crate) fn snapshot(state: &State, proxy_warning: Option<Message>) -> Snapsho
     let mut folders: Vec<Folder> =
         state.folders().map(|(known, settings)| folder(state, known, settings)).collect();
     folders.sort_by(|a, b| a.path.cmp(&b.path));
+    questions::keep_answerable(&mut folders);
     let (mut alerts, layout) = (alerts(state, &folders), account_folder::layout(state));
     alerts.extend(account_folder::alerts(state, &layout));
+    alerts.extend(questions::alerts(&folders, language));
     for folder in &mut folders {
         folder.needs_attention = alerts.iter().any(|alert| alert.key.starts_with(&folder.id));
+        folder.needs_attention |= !folder.questions.is_empty();
     }
     Snapshot {
         version: env!("CARGO_PKG_VERSION"),
@@ -43,7 +47,7 @@ pub(crate) fn snapshot(state: &State, proxy_warning: Option<Message>) -> Snapsho
         settings: state.settings.preferences.clone(),
         activity: state.activity.iter().cloned().collect(),
         alerts,
-        notices: state.notices.iter().map(|notice| language.translate(notice)).collect(),
+        notices: state.notices.texts().map(|notice| language.translate(notice)).collect(),
         inbox: state.inbox.clone(),
         update: Update::of(state),
         preset_server: preset::current().server.clone(),
@@ -145,6 +149,7 @@ fn folder(state: &State, known: &KnownFolder, settings: &FolderSettings) -> Fold
             files: held.files,
             disk_missing: held.disk_missing,
         }),
+        questions: report.questions.clone(),
         skipped: skipped.collect(),
         skipped_groups: report.skipped_counts.iter().map(skipped_group).collect(),
     }
@@ -206,7 +211,7 @@ fn alerts(state: &State, folders: &[Folder]) -> Vec<Alert> {
             add(format!("{id}/skipped"), &title, &text);
         }
     }
-    for notice in &state.notices {
+    for notice in state.notices.texts() {
         let title = language.tr("Check your synced folders");
         add(format!("notice/{notice}"), title, &language.translate(notice));
     }

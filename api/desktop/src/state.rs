@@ -1,19 +1,21 @@
 //! What the process knows, and the rules for which folders run.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::path::PathBuf;
 
 use api_language::{Language, Message};
-use api_sync::account::{Popup, Session};
-use api_sync::folder::{Event, KnownFolder, Report, SyncState};
+use api_sync::account::{Identity, Popup, Session};
+use api_sync::folder::{Event, KnownFolder, Report, SyncState, WarningCause};
 
 use crate::activity::{self, Activity};
 use crate::model::account_folder::Unsynced;
 use crate::model::{FolderStatus, Problem, SignIn};
+use crate::notices::{NoticeCause, Notices};
 use crate::problem::sentence;
 use crate::settings::account_folder::AccountFolder;
 use crate::settings::{FolderSettings, Settings};
 
-const NOTICES_MAX: usize = 20;
+const NEWS_MAX: usize = 20;
 
 /// Folders are keyed by their id.
 #[derive(Default)]
@@ -30,9 +32,11 @@ pub(crate) struct State {
     /// The folders that a `scaidrive sync` command has asked for.
     pub(crate) borrowed: BTreeSet<String>,
     pub(crate) activity: VecDeque<Activity>,
-    /// How many changes were added to `activity`.
+    /// Whose activity it is, also after a sign-out.
+    pub(crate) activity_account: Option<Identity>,
+    /// The last id that was used in `activity`.
     pub(crate) changes: u64,
-    pub(crate) notices: VecDeque<Message>,
+    pub(crate) notices: Notices,
     /// The latest inbox entries that have not been opened, oldest first.
     pub(crate) inbox: Vec<Popup>,
     pub(crate) newer_server: Option<NewerServer>,
@@ -127,6 +131,7 @@ impl State {
             report.skipped_counts = old.skipped_counts;
             (report.held, report.last_sync_ms) = (old.held, old.last_sync_ms);
         }
+        self.notices.remove(|cause| cause.is_ended_by(id, &report));
         self.reports.insert(id.to_owned(), report);
     }
 
@@ -139,18 +144,51 @@ impl State {
                 activity::record(&mut self.activity, (self.changes, time_ms), id, user_id, change);
                 false
             }
-            Event::Warning(text) => {
-                self.add_notice(&text);
+            Event::Warning(text, WarningCause::Past) => {
+                self.add_news(sentence(&text));
+                true
+            }
+            Event::Warning(text, cause) => {
+                let cause = NoticeCause::Folder { id: id.to_owned(), cause, since_ms: time_ms };
+                self.notices.add(&text, cause);
                 true
             }
         }
     }
 
+    /// Adds a notice that stays until the user dismisses it.
     pub(crate) fn add_notice(&mut self, text: &Message) {
-        let text = sentence(text);
-        if !self.notices.contains(&text) {
-            self.notices.push_front(text);
-            self.notices.truncate(NOTICES_MAX);
+        self.notices.add(text, NoticeCause::Unknown);
+    }
+
+    /// Adds a message that needs no action.
+    pub(crate) fn add_news(&mut self, text: Message) {
+        self.layout.news.retain(|old| *old != text);
+        self.layout.news.push_front(text);
+        self.layout.news.truncate(NEWS_MAX);
+    }
+
+    /// `gone` has local items that no longer exist. Returns whether any notice has ended.
+    pub(crate) fn end_notices(&mut self, gone: &BTreeSet<PathBuf>) -> bool {
+        self.notices.remove(|cause| match cause {
+            _ if cause.item().is_some_and(|item| gone.contains(item)) => true,
+            NoticeCause::Pause => !self.settings.paused,
+            NoticeCause::Folder { id, .. } if !self.settings.folders.contains_key(id) => true,
+            NoticeCause::Folder { cause: WarningCause::SyncedAt(path), .. } => {
+                self.known.values().all(|known| known.path != *path)
+            }
+            _ => false,
+        })
+    }
+
+    /// Forgets the names of another account's files after a sign-in.
+    pub(crate) fn follow_account(&mut self) {
+        let Some(session) = &self.session else { return };
+        let former = self.activity_account.replace(session.identity.clone());
+        if former.is_some_and(|former| !former.is_same(&session.identity)) {
+            self.activity.clear();
+            self.layout.news.clear();
+            self.notices.remove(|cause| matches!(cause, NoticeCause::Folder { .. }));
         }
     }
 }

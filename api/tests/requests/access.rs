@@ -198,3 +198,52 @@ fn a_preview_lists_the_changes_for_a_manager_and_stores_nothing() {
         desk.post("/permissions/preview", json!({"changes": []})).await.expect(422);
     });
 }
+
+#[test]
+fn a_comparison_of_readers_says_only_what_the_caller_may_know() {
+    run(|fixture| async move {
+        let scene = Scene::new(fixture).await;
+        let Scene { desk, bob, hr, inner, open, .. } = &scene;
+        let (fixture, ann, twin) = (&desk.fixture, &desk.token, desk.share("twin").await);
+        let compare = |token: &str, from: &str, to: &str, status| {
+            let (token, url) =
+                (token.to_owned(), format!("/permissions/compare?from={from}&to={to}"));
+            async move { fixture.get(&token, &url).await.expect(status).json() }
+        };
+        for to in [open, &desk.share, &twin] {
+            assert_eq!(compare(ann, hr, to, 200).await["is_equal"], true, "{to}");
+        }
+        let found = compare(ann, hr, inner, 200).await;
+        assert_eq!(found["gaining"]["names"], json!(["bob"]));
+        assert_eq!(found["losing"]["has_users"], false);
+        assert_eq!(compare(ann, inner, &twin, 200).await["losing"]["user_count"], 1);
+        compare(bob, inner, hr, 404).await;
+        compare(bob, &desk.share, inner, 404).await;
+        compare(ann, hr, "nonsense", 422).await;
+
+        let id = fixture.bob.to_string();
+        let member = json!({"principal_type": "user", "principal_id": id, "role": "contributor"});
+        desk.post(&format!("/shares/{}/members", desk.share), member).await.expect(201);
+        assert_eq!(compare(bob, hr, inner, 200).await["is_equal"], true);
+        scene.link(open).await;
+        assert_eq!(compare(bob, hr, open, 200).await["gaining"]["has_links"], true);
+        let own = json!({"name": "own", "share_type": "project", "owner_id": id});
+        let own = fixture.call("POST", bob, "/shares", Some(own)).await.expect(201).json();
+        let found = compare(bob, hr, &text(&own["id"]), 200).await;
+        let unnamed = json!({
+            "has_users": true, "has_guests": false, "has_links": false, "user_count": null,
+            "names": [],
+        });
+        assert_eq!((&found["losing"], &found["changes_owner"]), (&unnamed, &json!(true)));
+
+        let eve = json!({"recipients": [{"email": "eve@example.net"}], "role": "contributor"});
+        let created = desk.post(&format!("/sharing/folder/{hr}/grants"), eve).await.expect(200);
+        let eve = text(&created.json()["recipients"][0]["principal_id"]);
+        let guest = fixture.token(eve.parse().expect("an id")).await;
+        assert_eq!(compare(bob, open, hr, 200).await["gaining"]["has_guests"], true);
+        assert_eq!(compare(&guest, hr, inner, 200).await["is_equal"], true);
+        scene.link(inner).await;
+        let found = compare(&guest, hr, inner, 200).await;
+        assert!(!found.to_string().contains("true"), "{found}");
+    });
+}

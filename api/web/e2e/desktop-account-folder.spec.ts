@@ -60,8 +60,10 @@ test('one folder holds all shares, asks about large ones, and can be moved', asy
   await button(tab, 'Sign in').click();
 
   await test.step('setup shows the total against the free space', async () => {
-    await expect(page.locator('.share-total')).toContainText(/1 KiB selected · .* free/);
+    await expect(page.locator('.share-total')).toContainText(/3 KiB selected · .* free/);
     await tab.close();
+    await expect(checkbox(page, 'Select all')).toBeChecked();
+    await checkbox(page, 'Select all').uncheck();
     await checkbox(page, 'Select all').check();
     await expect(page.locator('.share-total')).toContainText('3 KiB selected');
     const smallDisk = { exists: true, is_empty: true, free_bytes: 2048 };

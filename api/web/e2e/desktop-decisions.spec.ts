@@ -1,5 +1,5 @@
 // What the desktop page shows so that a user can decide: conflicts, undo, skipped items, pauses.
-import { symlink } from 'node:fs/promises';
+import { rename, symlink } from 'node:fs/promises';
 
 import type { Page } from '@playwright/test';
 
@@ -158,4 +158,36 @@ test('the page gives the facts and the controls for each decision', async ({
     await expect(page.getByRole('region', { name: 'Sync status' })).toContainText('Paused until');
     await checkScreen(page, 'desktop-timed-pause');
   });
+});
+
+test('a drag that changes access waits for an answer', async ({ page, desktop, createUser }) => {
+  const user = await createUser();
+  const colleague = await createUser({ name: 'Outside Reader' });
+  const share = (await user.createShare('Team')).id;
+  const [other, pay] = await user.putFiles({ 'Open/other.txt': 'other', 'pay.txt': 'pay' }, share);
+  await user.api('POST', `/permissions/acl/folder/${other?.folder_id}`, {
+    principal_type: 'user',
+    principal_id: colleague.id,
+    ace_type: 'allow',
+    permissions: ['READ'],
+  });
+  await startSync(page, desktop, user, share);
+  await goTo(page, 'Needs attention');
+  const drag = () => rename(desktop.path('Team/pay.txt'), desktop.path('Team/Open/pay.txt'));
+  const title = page.getByRole('heading', { name: 'Move “pay.txt” to “~/Team/Open”?' });
+  await drag();
+  await expect(title).toBeVisible();
+  await expect(page.getByRole('list', { name: 'Would gain access' })).toHaveText('Outside Reader');
+  await checkScreen(page, 'desktop-move-question');
+  await button(page, 'Move back').click();
+  await desktop.expectFile('Team/pay.txt').toBe('pay');
+  await expect(title).toBeHidden();
+  await expect
+    .poll(async () => (await desktop.api<Snapshot>('GET', '/state')).status)
+    .toBe('up_to_date');
+  await drag();
+  await button(page, 'Move anyway').click();
+  await expect
+    .poll(async () => (await user.api<{ folder_id: string }>('GET', `/files/${pay?.id}`)).folder_id)
+    .toBe(other?.folder_id);
 });

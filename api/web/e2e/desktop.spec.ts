@@ -113,7 +113,8 @@ test('the first run leads to a folder with the chosen files', async ({
 
   await test.step('a location and a selection', async () => {
     await expect(checkbox(page, 'My files 402 KiB')).toBeChecked();
-    await expect(checkbox(page, 'Marketing')).not.toBeChecked();
+    await expect(checkbox(page, 'Marketing')).toBeChecked();
+    await checkbox(page, 'Marketing').uncheck();
     await checkScreen(page, 'desktop-shares');
     await checkbox(page, 'Keep everything in one folder').uncheck();
     await button(page, 'Change location').click();

@@ -111,6 +111,16 @@ for (const width of [1280, 390]) {
       await expect(page.getByText('Restored “quote.txt”')).toBeVisible();
     });
     expect(String(await owner.read('/Acme/quote.txt', share.id))).toBe('price');
+
+    await expect(page.getByText('Access that was not restored')).toBeHidden();
+    const costs = await owner.item('/costs.txt', share.id);
+    await grant(owner, `file/${costs.id}`, guest);
+    await user.api('DELETE', `/files/${costs.id}?permanent=true`);
+    await page.reload();
+    await button(page, 'Restore costs.txt').click();
+    const lost = page.getByRole('table', { name: 'Access that was not restored: 1' });
+    await expect(lost.getByRole('row', { name: '/costs.txt' })).toContainText(guest);
+    await checkScreen(page, `outsiders-lost-access-${width}`);
   });
 }
 

@@ -8,6 +8,7 @@ pub(crate) struct Attributes {
     pub(crate) changed: i64,
     pub(crate) executable: bool,
     pub(crate) read_only: bool,
+    pub(crate) is_placeholder: bool,
 }
 
 /// What one change overwrote.

@@ -96,6 +96,7 @@ impl FileSystem for Process {
     fn copy(&self, from: &Path, to: &Path) -> io::Result<()> {
         let (kernel, item) = self.enter_at(Operation::read("copy", from).to(to))?;
         fail_if(kernel.tree[item].is_folder, ErrorKind::InvalidInput)?;
+        fail_if(kernel.tree[item].stat().is_placeholder, ErrorKind::Deadlock)?;
         let bytes = kernel.tree[item].content.bytes().to_vec();
         drop(kernel);
         let copy = self.open(to, OpenMode::Write { private: false, must_be_new: false })?;
@@ -128,7 +129,8 @@ impl FileSystem for Process {
     }
 
     fn set_modified(&self, path: &Path, millis: i64) -> io::Result<()> {
-        self.set_attributes("set_modified", path, |it| it.modified = nanos(millis))
+        let (mut kernel, item) = self.enter_at(Operation::change("set_modified", path))?;
+        kernel.set_modified(item, millis)
     }
 
     fn set_executable(&self, path: &Path, executable: bool) -> io::Result<()> {
@@ -141,6 +143,15 @@ impl FileSystem for Process {
         self.set_attributes("make_private", path, reset)
     }
 
+    fn is_read_only(&self, path: &Path) -> io::Result<bool> {
+        let (kernel, item) = self.enter_at(Operation::read("is_read_only", path))?;
+        Ok(kernel.tree[item].content.attributes.read_only)
+    }
+
+    fn set_read_only(&self, path: &Path, read_only: bool) -> io::Result<()> {
+        self.set_attributes("set_read_only", path, |it| it.read_only = read_only)
+    }
+
     fn clear_read_only(&self, path: &Path) -> io::Result<()> {
         fail_if(!self.machine.kernel().options.is_windows, ErrorKind::Unsupported)?;
         self.set_attributes("clear_read_only", path, |it| it.read_only = false)
@@ -148,7 +159,7 @@ impl FileSystem for Process {
 
     fn sync_folder(&self, path: &Path) -> io::Result<()> {
         let (mut kernel, item) = self.enter_at(Operation::change("sync_folder", path))?;
-        kernel.tree.sync(item);
+        kernel.flush(item);
         Ok(())
     }
 
@@ -165,13 +176,14 @@ impl FileSystem for Process {
         found.is_ok_and(|(kernel, item)| kernel.has_writer(item))
     }
 
+    fn has_known_writer(&self, path: &Path) -> bool {
+        let found = self.enter_at(Operation::read("has_known_writer", path));
+        found.is_ok_and(|(mut kernel, item)| kernel.has_known_writer(item))
+    }
+
     fn events(&self) -> io::Result<Box<dyn EventSource>> {
         Ok(Box::new(SimEventSource::open(self)?))
     }
-}
-
-fn nanos(millis: i64) -> i64 {
-    millis.saturating_mul(1_000_000)
 }
 
 struct SimFile {
@@ -213,6 +225,7 @@ impl OpenFile for SimFile {
         let kernel = self.enter_access(Operation::read("read_at", &self.path))?;
         let item = &kernel.tree[self.item];
         fail_if(item.is_folder, ErrorKind::IsADirectory)?;
+        fail_if(item.content.attributes.is_placeholder, ErrorKind::Deadlock)?;
         io::Read::read(&mut item.content.bytes().get(offset as usize..).unwrap_or_default(), buffer)
     }
 
@@ -230,9 +243,7 @@ impl OpenFile for SimFile {
     }
 
     fn set_modified(&self, millis: i64) -> io::Result<()> {
-        let mut kernel = self.enter_change("set_modified")?;
-        kernel.set_attributes(self.item, |it| it.modified = nanos(millis));
-        Ok(())
+        self.enter_change("set_modified")?.set_modified(self.item, millis)
     }
 
     fn copy_permissions(&self, _path: &Path, like: &Path) -> io::Result<()> {
@@ -244,13 +255,21 @@ impl OpenFile for SimFile {
     }
 
     fn sync(&self) -> io::Result<()> {
-        self.enter_change("sync")?.tree.sync(self.item);
+        self.enter_change("sync")?.flush(self.item);
         Ok(())
+    }
+
+    fn write_back(&self) -> io::Result<Option<u64>> {
+        if !self.process.machine.kernel().options.is_macos {
+            return Ok(None);
+        }
+        self.enter_change("write_back")?.written_back.push(self.item);
+        Ok(Some(VOLUME))
     }
 
     fn sync_volume(&self, synced: &mut BTreeSet<u64>) -> io::Result<bool> {
         let mut kernel = self.enter_change("sync_volume")?;
-        let is_supported = !kernel.options.is_windows;
+        let is_supported = !kernel.options.is_windows && !kernel.options.is_macos;
         if is_supported && synced.insert(VOLUME) {
             kernel.tree.sync_all();
         }

@@ -34,6 +34,10 @@ pub(crate) struct Kernel {
     pub(crate) events: Events,
     pub(crate) processes: BTreeMap<ProcessId, ProcessState>,
     pub(crate) capacity: Option<u64>,
+    /// The items that are in the drive's cache.
+    pub(crate) written_back: Vec<ItemId>,
+    /// The second in which the items with writers were last listed, and those items.
+    writer_list: Option<(i64, Vec<ItemId>)>,
     handles: BTreeMap<HandleId, Handle>,
     clock: World,
     chance: Chance,
@@ -53,6 +57,8 @@ impl Kernel {
             events: Events::new(clock.clone(), seed, options.event_delay_max),
             processes: BTreeMap::new(),
             capacity: None,
+            written_back: Vec::new(),
+            writer_list: None,
             handles: BTreeMap::new(),
             clock,
             chance: Chance::new(seed, "power loss"),
@@ -93,6 +99,7 @@ impl Kernel {
     pub(crate) fn lose_power(&mut self) -> BTreeMap<ProcessId, ProcessState> {
         self.events.queues.clear();
         self.handles.clear();
+        self.written_back.clear();
         self.tree.lose_power(&self.chance);
         std::mem::take(&mut self.processes)
     }
@@ -142,6 +149,8 @@ impl Kernel {
     /// Never waits: on one thread, the holder could not release its lock meanwhile.
     pub(crate) fn lock(&mut self, id: HandleId, mode: LockMode) -> io::Result<()> {
         let own = self.handle(id)?;
+        let lacks_locks = self.options.lacks_locks && self.tree.is_on_synced_volume(own.item);
+        fail_if(lacks_locks, ErrorKind::Unsupported)?;
         let others = self.handles.iter().filter(|(at, it)| **at != id && it.item == own.item);
         let conflicts = |held| held != LockMode::TryShared || mode != LockMode::TryShared;
         fail_if(others.filter_map(|(_, it)| it.lock).any(conflicts), ErrorKind::WouldBlock)?;
@@ -151,6 +160,26 @@ impl Kernel {
 
     pub(crate) fn has_writer(&self, item: ItemId) -> bool {
         self.handles.values().any(|handle| handle.item == item && handle.is_writer)
+    }
+
+    pub(crate) fn has_known_writer(&mut self, item: ItemId) -> bool {
+        let second = self.clock.wall().millis() / 1_000;
+        self.writer_list.take_if(|(listed, _)| *listed != second || !self.options.is_macos);
+        let writers = self.handles.values().filter(|it| it.is_writer).map(|it| it.item);
+        let (_, known) = self.writer_list.get_or_insert_with(|| (second, writers.collect()));
+        known.contains(&item) && self.has_writer(item)
+    }
+
+    /// Makes an item durable, and all that were written back before.
+    pub(crate) fn flush(&mut self, item: ItemId) {
+        self.written_back.drain(..).chain([item]).for_each(|item| self.tree.sync(item));
+    }
+
+    pub(crate) fn set_modified(&mut self, item: ItemId, millis: i64) -> io::Result<()> {
+        let is_refused = !self.options.time_limits.allows(millis);
+        fail_if(is_refused && self.tree.is_on_synced_volume(item), ErrorKind::InvalidInput)?;
+        self.set_attributes(item, |it| it.modified = millis.saturating_mul(1_000_000));
+        Ok(())
     }
 
     /// On Windows, a file that a user's program holds is locked, with the folders above it.
@@ -168,6 +197,7 @@ impl Kernel {
         let now = self.file_time();
         change(&mut self.tree[item].content);
         self.tree[item].content.touch(now);
+        self.tree[item].content.attributes.is_placeholder = false;
         self.events.raise(&self.tree, item, WatchEventKind::Written);
     }
 

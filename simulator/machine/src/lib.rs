@@ -3,7 +3,8 @@
 //! A [`SimMachine`] has one journalling file system. The sync engine reaches it through a
 //! [`Process`], which can die before any operation, and a test through a [`User`], whose actions
 //! are durable at once. A seed decides what a power loss keeps and which events are late or lost.
-//! Links, mounts and owners are not modelled.
+//! Links, mounts and owners are not modelled, but all below a folder named `sync` has the limits of
+//! a *synced volume*, such as a memory stick or a network drive.
 //!
 //! Never here: sync logic, real time, real files.
 
@@ -18,6 +19,7 @@ mod user;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use api_sync_engine::host::Platform;
 use node_world::World;
 use simulator_world::Chance;
 
@@ -26,10 +28,42 @@ use crate::kernel::Kernel;
 pub use crate::process::{Operation, Process};
 pub use crate::user::{HeldFile, User};
 
+/// The modification times that a process can set. Others fail with `InvalidInput`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum TimeLimits {
+    #[default]
+    None,
+    /// After the start of 1601.
+    Ntfs,
+    /// From 1980 to 2107.
+    Fat,
+}
+
+impl TimeLimits {
+    pub fn allows(self, millis: i64) -> bool {
+        match self {
+            Self::None => true,
+            Self::Ntfs => millis > -11_644_473_600_000,
+            Self::Fat => (315_532_800_000..4_354_819_200_000).contains(&millis),
+        }
+    }
+}
+
 /// The kind of machine. The default is Linux with exact times and unique inode numbers.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MachineOptions {
     pub folds_case: bool,
+    /// With `folds_case`, `Straße` and `Strasse` are one name too, as on APFS.
+    pub folds_fully: bool,
+    /// Those of the synced volume.
+    pub time_limits: TimeLimits,
+    /// On the synced volume, locking a file fails with `Unsupported`.
+    pub lacks_locks: bool,
+    /// [`User::evict`] works.
+    pub has_placeholders: bool,
+    /// There is no sync of a volume, but one flush covers all files that were written back. The
+    /// quick test for writers can be a second old.
+    pub is_macos: bool,
     /// A new item gets the lowest free inode number, as on ext4.
     pub reuses_inodes: bool,
     pub lacks_birth_times: bool,
@@ -45,6 +79,41 @@ pub struct MachineOptions {
 impl MachineOptions {
     /// Draws a machine that resembles Linux, macOS or Windows.
     pub fn draw(chance: &Chance) -> Self {
+        let system = Self::draw_system(chance);
+        let is_macos = system.folds_case && !system.is_windows;
+        let time_limits = match (system.is_windows, chance.happens(0.4)) {
+            (false, _) => TimeLimits::None,
+            (true, false) => TimeLimits::Ntfs,
+            (true, true) => TimeLimits::Fat,
+        };
+        Self {
+            is_macos,
+            folds_fully: is_macos && chance.happens(0.8),
+            time_limits,
+            lacks_locks: chance.happens(0.2),
+            has_placeholders: system.folds_case && chance.happens(0.5),
+            ..system
+        }
+    }
+
+    pub fn platform(&self) -> Platform {
+        match (self.is_windows, self.is_macos) {
+            (true, _) => Platform::Windows,
+            (false, true) => Platform::MacOs,
+            (false, false) => Platform::Linux,
+        }
+    }
+
+    /// Returns what two names or paths have in common if this machine treats them as one.
+    pub fn name_key(&self, name: &str) -> String {
+        match (self.folds_case, self.folds_fully) {
+            (false, _) => name.to_owned(),
+            (true, false) => name.to_lowercase(),
+            (true, true) => name.to_lowercase().to_uppercase().to_lowercase(),
+        }
+    }
+
+    fn draw_system(chance: &Chance) -> Self {
         let time_step = Duration::from_millis([0, 4, 16, 1_000][chance.range(0..4) as usize]);
         let plain = Self { time_step, ..Self::default() };
         if chance.happens(0.5) {

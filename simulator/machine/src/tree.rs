@@ -53,6 +53,7 @@ impl Item {
             changed: Some(attributes.changed),
             links: self.link.is_some().into(),
             executable: attributes.executable,
+            is_placeholder: attributes.is_placeholder,
         }
     }
 }
@@ -118,8 +119,18 @@ impl Tree {
         linked.map(|item| item.content.bytes().len() as u64).sum()
     }
 
+    pub(crate) fn placeholders(&self) -> Vec<ItemId> {
+        (0..self.items.len()).filter(|&id| self[id].content.attributes.is_placeholder).collect()
+    }
+
+    pub(crate) fn is_on_synced_volume(&self, id: ItemId) -> bool {
+        let is_below = |name: &str| self.ancestors(id).any(|above| self[above].name() == name);
+        // The client keeps its databases in `state/sync`.
+        is_below("sync") && !is_below("state")
+    }
+
     fn key(&self, name: &str) -> String {
-        if self.options.folds_case { name.to_lowercase() } else { name.to_owned() }
+        self.options.name_key(name)
     }
 
     fn child(&self, folder: ItemId, name: &str) -> io::Result<Option<ItemId>> {

@@ -74,6 +74,28 @@ impl User {
         self.set_attributes(path.as_ref(), |it| it.modified = nanos)
     }
 
+    /// Turns a file into a placeholder, as iCloud and OneDrive do. Only its change time differs,
+    /// but no process can read it until it is written or materialized. [`Self::read`] still can.
+    /// Fails on a machine without placeholders, for a folder, and for a file with a writer.
+    pub fn evict(&self, path: impl AsRef<Path>) -> io::Result<()> {
+        let kernel = self.0.kernel();
+        let item = kernel.tree.find(path.as_ref())?;
+        fail_if(!kernel.options.has_placeholders, ErrorKind::Unsupported)?;
+        fail_if(kernel.tree[item].is_folder, ErrorKind::IsADirectory)?;
+        fail_if(kernel.has_writer(item), ErrorKind::ResourceBusy)?;
+        drop(kernel);
+        self.set_attributes(path.as_ref(), |it| it.is_placeholder = true)
+    }
+
+    /// Makes every placeholder readable again.
+    pub fn materialize_all(&self) {
+        let mut kernel = self.0.kernel();
+        for item in kernel.tree.placeholders() {
+            kernel.set_attributes(item, |it| it.is_placeholder = false);
+            kernel.tree.sync(item);
+        }
+    }
+
     fn set_attributes(&self, path: &Path, change: impl FnOnce(&mut Attributes)) -> io::Result<()> {
         self.act(|kernel| {
             let item = kernel.tree.find(path)?;

@@ -181,8 +181,49 @@ fn a_restore_stays_in_its_folder_and_reports_what_it_cannot_do() {
     for expected in ["could not be restored: 1", "in a restricted folder"] {
         assert!(ran.errors.contains(expected), "{}", ran.errors);
     }
-    let has_undeleted = !ran.output.contains(" 0 out of the trash");
-    assert_eq!(ran.errors.contains("come back without links"), has_undeleted);
     assert_eq!(admin.cli.run(&["cat", "Team:/docs/a"]).output, "docs/a");
     assert_eq!(admin.cli.run(&["cat", "Team:/c"]).output, "new");
+}
+
+#[test]
+fn restores_name_the_lost_access_and_a_returned_file_keeps_its_link() {
+    let (_home, server, admin) = start(1_000);
+    let [bob, eve] = ["bob@example.org", "eve@example.org"].map(|it| User::new(&server, it));
+    let (team, own) = (admin.share("Team"), bob.share("Own"));
+    let member = json!({"principal_type": "user", "principal_id": bob.id, "role": "contributor"});
+    admin.call(201, "POST", &format!("/shares/{team}/members"), member);
+    let [plain, purged, moved, returned] =
+        ["plain", "purged", "moved", "returned"].map(|name| admin.upload(&team, name).0);
+    let links = [&purged, &moved, &returned].map(|id| {
+        let link = json!({
+            "resource_type": "file", "resource_id": id, "share_id": team, "link_type": "DOWNLOAD",
+        });
+        text(&admin.call(201, "POST", "/external/links", link)["id"])
+    });
+    let grant = json!({"recipients": [{"email": "eve@example.org"}], "role": "reader"});
+    admin.call(200, "POST", &format!("/sharing/file/{purged}/grants"), grant);
+    let at = moment(&admin);
+    for id in [&plain, &purged] {
+        bob.delete(&format!("/files/{id}?permanent=true"));
+    }
+    for (id, share) in [(&moved, &own), (&returned, &own), (&returned, &team)] {
+        bob.call(200, "POST", &format!("/files/{id}/move"), json!({"target_share_id": share}));
+    }
+
+    assert_eq!(admin.cli.run(&["restore", "Team:/plain"]).errors, "");
+    let errors = admin.cli.run(&["restore", "Team:/purged"]).errors;
+    for line in ["not restored: 2", "/purged: user eve", &format!("/purged: link {}", links[0])] {
+        assert!(errors.contains(line), "{errors}");
+    }
+    let route = format!("/restores/{purged}/lost-access");
+    assert_eq!(admin.get(&route)["items"][0]["holder_id"], eve.id);
+    bob.call(404, "GET", &route, Value::Null);
+    admin.call(404, "GET", "/restores/nonsense/lost-access", Value::Null);
+
+    let errors = admin.cli.run(&["rewind", "Team:", "--to", &at]).errors;
+    assert!(errors.contains(&format!("restored: 1\n  /moved: link {}", links[1])), "{errors}");
+    let items = tree(&admin, &team);
+    assert!(items.len() == 4 && items.contains_key(&returned), "{items:?}");
+    let link = admin.get(&format!("/external/links/{}", links[2]));
+    assert!(text(&link["status"]).eq_ignore_ascii_case("active"), "{link}");
 }

@@ -12,31 +12,31 @@ use tests::{Api, Client, PATIENCE, wait};
 use crate::desktop::harness::{APP_FOLDER, Desktop, Setup, text};
 
 /// A user with the app, and a colleague who owns shares.
-struct Team {
-    setup: Setup,
-    owner: Client,
-    me: String,
+pub(super) struct Team {
+    pub(super) setup: Setup,
+    pub(super) owner: Client,
+    pub(super) me: String,
 }
 
 impl Team {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let setup = Setup::shared();
         let me = text(&setup.client.json(&["status"])["user"]["email"]);
         let owner = Client::new(&setup.server, &format!("colleague-of-{me}"));
         Self { setup, owner, me }
     }
 
-    fn home(&self) -> &Path {
+    pub(super) fn home(&self) -> &Path {
         self.setup.client.home()
     }
 
-    fn put(&self, place: &str, content: &str) {
+    pub(super) fn put(&self, place: &str, content: &str) {
         fs::write(self.owner.path("upload"), content).expect("written");
         self.owner.run(&["put", "upload", place]);
     }
 
     /// Shares `a.txt` and `docs/b.txt`, which contain `content`. Returns the share's id.
-    fn share(&self, name: &str, content: &str) -> String {
+    pub(super) fn share(&self, name: &str, content: &str) -> String {
         let id = text(&self.owner.json(&["share", "create", name])["id"]);
         self.put(&format!("{id}:/a.txt"), content);
         self.put(&format!("{id}:/docs/b.txt"), content);
@@ -77,7 +77,7 @@ impl Team {
     }
 }
 
-fn entries(folder: &Path) -> Vec<String> {
+pub(super) fn entries(folder: &Path) -> Vec<String> {
     let all = fs::read_dir(folder).into_iter().flatten().flatten();
     let mut names: Vec<_> = all.map(|it| it.file_name().into_string().expect("UTF-8")).collect();
     names.sort();
@@ -85,20 +85,20 @@ fn entries(folder: &Path) -> Vec<String> {
 }
 
 /// Accepts all shares, and returns the id of the personal one.
-fn turn_on(app: &Desktop) -> String {
+pub(super) fn turn_on(app: &Desktop) -> String {
     let shares = app.call("GET /api/shares", Null);
     app.call("PUT /api/account-folder", json!({"path": "~/ScaiDrive", "accept": shares}));
     text(&shares[0]["id"])
 }
 
-fn wait_until_synced(app: &Desktop, count: usize) -> Value {
+pub(super) fn wait_until_synced(app: &Desktop, count: usize) -> Value {
     app.wait_until(&format!("{count} folders are up to date"), |state| {
         let folders = state["folders"].as_array().expect("a list");
         folders.len() == count && folders.iter().all(|it| it["status"] == "up_to_date")
     })
 }
 
-fn folder_route(state: &Value, name: &str) -> String {
+pub(super) fn folder_route(state: &Value, name: &str) -> String {
     let folder = state["folders"].as_array().expect("a list").iter().find(|it| it["name"] == name);
     format!("/api/folders/{}", text(&folder.unwrap_or_else(|| panic!("{name}: {state}"))["id"]))
 }
@@ -144,14 +144,14 @@ fn shares_are_added_renamed_and_revoked_while_the_app_runs() {
     assert!(state["notices"].to_string().contains("were kept in"), "{state}");
     assert_eq!(state["status"], "needs_attention");
 
-    // When access returns, the kept work is merged.
+    // When access returns, the kept work is sent.
     setup.write("ScaiDrive/Sales_ 2027_/new.txt", "unsent");
     owner.run(&["share", "add", &small, &team.me]);
     app.call("POST /api/refresh", Null);
     setup.wait_for_remote(&format!("{small}:/new.txt"), "unsent");
     setup.wait_for_local("ScaiDrive/Sales_ 2027_/docs/b.txt", "team");
-    let has_edit = |name: &String| fs::read(root.join(name)).is_ok_and(|it| it == b"team and more");
-    wait("the edit is in one of the two versions", || entries(&root).iter().any(has_edit));
+    setup.wait_for_remote(&format!("{small}:/a.txt"), "team and more");
+    assert_eq!(entries(&root), ["a.txt", "docs", "new.txt"]);
     app.stop();
 }
 
@@ -279,7 +279,7 @@ fn an_item_at_the_top_is_listed_or_moved_to_my_files() {
     fs::remove_file(root.join(".~lock.doc.odt#")).unwrap();
     setup.wait_for_remote(&format!("{personal}:/open.txt"), "half and half");
     app.wait_for("/status", "up_to_date");
-    assert_eq!(entries(&root), [".DS_Store", "My files", "a.crdownload", "desktop.ini"]);
+    assert_eq!(entries(&root), [".DS_Store", "My files", "a.crdownload", "desktop.ini", "trip"]);
     app.stop();
 }
 
@@ -318,6 +318,7 @@ fn an_item_dragged_out_of_a_share_stays_at_the_top_and_in_the_trash_of_that_shar
 
     // The user completes the move to another share, which takes the file out of the trash.
     fs::rename(root.join("new/b.txt"), root.join("My files/a.txt")).unwrap();
+    super::questions::answer(&app, true);
     app.wait_until("one row is left", |state| rows(state, "a.txt") == [json!(["moved", null])]);
     app.stop();
 }
@@ -348,7 +349,7 @@ fn a_move_survives_kills_and_is_never_seen_as_deletions() {
     }
     let on_server = || team.owner.try_run(&["ls", &format!("{share}:/many")]).output;
     wait("all are uploaded", || on_server().matches(".txt").count() == 60);
-    wait_until_synced(&app, 2);
+    let last_change_ms = wait_until_synced(&app, 2)["activity"][0]["time_ms"].as_i64();
     check_refused_destinations(&team, &app);
     app.call("POST /api/pause", Null);
     setup.write("ScaiDrive/Team/a.txt", "unsent");
@@ -372,7 +373,9 @@ fn a_move_survives_kills_and_is_never_seen_as_deletions() {
     setup.wait_for_remote(&format!("{share}:/a.txt"), "unsent");
     let state = wait_until_synced(&app, 2);
     assert_eq!(entries(&moved.join("Team")), ["a.txt", "docs", "many"], "{state}");
-    assert!(!state["activity"].to_string().contains("many/"), "{state}");
+    let mut activity = state["activity"].as_array().expect("a list").iter();
+    let is_new = |it: &Value| it["time_ms"].as_i64() > last_change_ms;
+    assert!(!activity.any(|it| is_new(it) && text(&it["path"]).starts_with("many")), "{state}");
 
     // One folder moves back, and then within its disk, where it is renamed.
     let route = format!("POST {}/move", folder_route(&state, "Team"));

@@ -73,7 +73,7 @@ fn deletions_in_a_one_off_or_removed_folder_do_not_reach_the_server() {
     app.stop();
     let app = Desktop::start(client.home());
     assert_eq!(app.state()["folders"], json!([]));
-    assert_eq!(client.json(&["status"])["folders"][0]["exclude"], json!(["*.log"]));
+    assert_eq!(client.json(&["status"])["folders"], json!([]));
     app.add_folder("team", &share);
     app.wait_for("/folders/0/status", "up_to_date");
     assert!(client.path("team/a").exists());

@@ -29,7 +29,7 @@ fn keeping_my_version_of_a_conflict_adds_a_version_to_the_original() {
 fn a_confirmation_does_not_cover_the_next_deletion_of_the_same_file() {
     let setup = Setup::shared();
     let share = setup.share("Team");
-    setup.put("Team:/a.txt", "text");
+    setup.put("Team:/d/a.txt", "text");
     let app = Desktop::start(&setup.client.path(""));
     let route = format!("POST /api/folders/{}/deletions", app.add_folder("Team", &share));
     // The app reports a step before the end of the round that records it.
@@ -41,15 +41,15 @@ fn a_confirmation_does_not_cover_the_next_deletion_of_the_same_file() {
     };
     let delete_locally = || -> Value {
         settled_after("downloaded");
-        fs::remove_file(setup.client.path("Team/a.txt")).expect("removed");
+        fs::remove_dir_all(setup.client.path("Team/d")).expect("removed");
         let state = app.wait_for("/folders/0/held_deletions/files", 1);
         state["folders"][0]["held_deletions"]["id"].clone()
     };
     app.call(&route, json!({"id": delete_locally(), "action": "delete"}));
     settled_after("deleted_on_server");
-    setup.client.run(&["restore", "Team:/a.txt"]);
+    setup.client.run(&["restore", "Team:/d"]);
     app.call(&route, json!({"id": delete_locally(), "action": "restore"}));
-    setup.wait_for_local("Team/a.txt", "text");
+    setup.wait_for_local("Team/d/a.txt", "text");
     app.stop();
 }
 

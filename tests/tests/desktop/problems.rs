@@ -158,14 +158,16 @@ fn activity_names_authors_and_undoes_what_has_not_changed_since() {
     team.undo(&moved);
     setup.wait_for_local("Team/b.txt", "b.txt");
 
+    colleague.run(&["rm", "Team:/d/c.txt"]);
+    let file = team.change("deleted_locally", "d/c.txt");
     colleague.run(&["rm", "-r", "Team:/d"]);
-    let (folder, file) =
-        (team.change("deleted_locally", "d"), team.change("deleted_locally", "d/c.txt"));
-    assert_eq!(team.author(&file), team.colleague_name);
+    let folder = team.change("deleted_locally", "d");
+    assert_eq!(team.author(&folder), team.colleague_name);
     let trash = team.opened_by(&format!("POST /api/activity/{}/show-in-trash", file["id"]), Null);
     assert_eq!(fs::read_to_string(Path::new(&trash).join("c.txt")).expect("kept"), "d/c.txt");
     team.assert_undo_refused(&file, "The folder d, which held c.txt, is in the trash too");
     team.undo(&folder);
+    colleague.run(&["restore", "Team:/d/c.txt"]);
     setup.wait_for_local("Team/d/c.txt", "d/c.txt");
     team.assert_undo_refused(&file, "c.txt has changed since");
 

@@ -221,3 +221,40 @@ fn a_wipe_keeps_what_the_server_has_purged_also_in_a_copy_of_the_folder() {
     let report = laptop.report(&id);
     assert_eq!([&report["removed_files"], &report["kept_files"]], [1, 1], "{report}");
 }
+
+#[test]
+fn a_wipe_covers_a_stopped_folder_and_does_not_wait_for_a_deleted_one() {
+    let setup = Setup::shared();
+    let laptop = Laptop::new(&setup);
+    let app = Desktop::start(laptop.home.path());
+    let adopted = text(&app.state()["folders"][0]["id"]);
+    for folder in [adopted, app.add_folder("other", &setup.share("Other"))] {
+        app.call(&format!("DELETE /api/folders/{folder}"), Value::Null);
+    }
+    app.stop();
+    fs::remove_dir_all(laptop.path("other")).expect("removed");
+    laptop.write("team/new.txt", "unsent");
+    let id = laptop.device();
+    laptop.order_wipe(&id);
+    let app = Desktop::start(laptop.home.path());
+    wait("the wipe is reported", || laptop.report(&id)["is_complete"] == true);
+    assert_eq!(laptop.names("team"), ["new.txt"]);
+    app.stop();
+}
+
+#[test]
+fn a_wipe_by_the_command_line_removes_the_activity_of_the_app() {
+    let setup = Setup::shared();
+    let laptop = Laptop::new(&setup);
+    laptop.write("team/new.txt", "listed");
+    let app = Desktop::start(laptop.home.path());
+    let folder = text(&app.state()["folders"][0]["id"]);
+    app.call(&format!("POST /api/folders/{folder}/resume"), Value::Null);
+    app.wait_for("/activity/0/path", "new.txt");
+    app.stop();
+    let file = laptop.path(super::harness::APP_FOLDER).join("activity.json");
+    assert!(file.exists());
+    laptop.order_wipe(&laptop.device());
+    assert_eq!(laptop.run(&["whoami"]).code, Some(3));
+    assert!(!file.exists());
+}

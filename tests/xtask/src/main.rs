@@ -51,7 +51,7 @@ usage: cargo xtask TASK
                             run three real sync clients under random work and faults
   stress [FILTER]...        run the Rust tests with more repetitions than in CI
   dist [server | desktop | windows]... [--profile NAME] [--binaries DIR]
-       [--sign FILE.p12 --password-file FILE [--timestamp URL]]
+       [--sign FILE.p12 --password-file FILE [--timestamp URL]] [--sign-command PROGRAM]
                             build packages in target/dist: the server's tarball and
                             .deb, the desktop .deb (both by default) or the Windows
                             installer; --binaries packages the programs in DIR

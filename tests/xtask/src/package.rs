@@ -26,6 +26,7 @@ const WINDOWS: (Compile, Pack) = (cross::build_windows, desktop::pack_windows);
 pub(crate) fn build(project: &Project, arguments: &[String]) -> Result<(), Failure> {
     let (mut packages, mut profile, mut prebuilt) = (Vec::new(), DIST_PROFILE, None);
     let (mut certificate, mut password, mut timestamp) = (None, None, None);
+    let mut sign_command = None;
     let mut arguments = arguments.iter().map(String::as_str);
     while let Some(argument) = arguments.next() {
         match argument {
@@ -35,6 +36,10 @@ pub(crate) fn build(project: &Project, arguments: &[String]) -> Result<(), Failu
             "--profile" => profile = arguments.next().ok_or(Failure::Usage)?,
             "--binaries" => prebuilt = Some(arguments.next().ok_or(Failure::Usage)?),
             "--sign" => certificate = Some(arguments.next().ok_or(Failure::Usage)?),
+            "--sign-command" => {
+                let program = Path::new(arguments.next().ok_or(Failure::Usage)?);
+                sign_command = Some(program.canonicalize().map_err(Failure::file(program))?);
+            }
             "--password-file" => password = Some(arguments.next().ok_or(Failure::Usage)?),
             "--timestamp" => timestamp = Some(arguments.next().ok_or(Failure::Usage)?),
             _ => return Err(Failure::Usage),
@@ -55,7 +60,8 @@ pub(crate) fn build(project: &Project, arguments: &[String]) -> Result<(), Failu
             Some(folder) => PathBuf::from(folder),
             None => compile(project, profile)?,
         };
-        let staging = Staging { signer: signer.clone(), ..Staging::new(project)? };
+        let (signer, sign_command) = (signer.clone(), sign_command.clone());
+        let staging = Staging { signer, sign_command, ..Staging::new(project)? };
         pack(&staging, &binaries)?;
         staging.remove()?;
     }

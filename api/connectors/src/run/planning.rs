@@ -224,6 +224,7 @@ impl Planner {
             // Under the other policy, the share cannot have two such names anyway.
             folds_case: policy == NamePolicy::Any && self.direction != Direction::Import,
             // `check_name` has the source's own rules.
+            folds_fully: false,
             needs_portable_names: false,
             keeps_marks: false,
             mark: self.mark.clone(),

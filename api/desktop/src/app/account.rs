@@ -71,6 +71,7 @@ impl App {
 
     pub(crate) async fn sign_out(self: &Arc<Self>) -> Result<(), Problem> {
         self.cancel_sign_in().await;
+        self.save_activity().await;
         let account = self.account.clone();
         let removed = self.world.blocking(move || account.sign_out().map(Box::new)).await?;
         self.refresh(true).await;
@@ -102,7 +103,9 @@ impl App {
             (state.session, state.is_rejected) = (saved.clone(), false);
             state.inbox.clear();
             state.newer_server = None;
+            state.follow_account();
         });
+        self.save_activity().await;
         self.inbox_due.notify_one();
         self.server_due.notify_one();
         if let Some(session) = saved.filter(|session| session.user.is_none()) {

@@ -1,7 +1,7 @@
 //! Takes on the folders that `scaidrive sync` has set up.
 
 use api_sync::account::Session;
-use api_sync::folder::{KnownFolder, known_folders};
+use api_sync::folder::{KnownFolder, known_folders, prune_stopped};
 use api_sync::native::host;
 use api_sync::{Failure, autostart};
 
@@ -32,10 +32,15 @@ impl App {
                 !settings.paused && settings.identity.is_same(&session.identity)
             });
             if is_ours && supervisor.taken_over.insert(folder.id.clone()) {
-                self.notify_on_error(self.replace_login_items(folder).await);
+                // Another folder's success must not end this notice.
+                if let Err(problem) = self.replace_login_items(folder).await {
+                    self.state.send_modify(|state| state.add_notice(&problem.message));
+                }
             }
         }
-        self.record_owners().await
+        self.record_owners().await?;
+        let now = self.world.wall();
+        Ok(self.world.blocking(move || prune_stopped(host(), now)).await?)
     }
 
     async fn adopt(&self, session: &Session, folder: &KnownFolder) -> Result<(), Problem> {

@@ -1,12 +1,14 @@
 //! Adds, changes and removes synced folders.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use api_language::message;
+use api_sync::Failure;
 use api_sync::account::Session;
 use api_sync::folder::{self, Folder, FolderCheck, KnownFolder, RemoteFolder, SyncedFolder};
 use api_sync::native::host;
+use node_base::Duration;
 use serde::Deserialize;
 
 use crate::app::App;
@@ -16,6 +18,9 @@ use crate::{paths, snapshot};
 
 /// Each has a thread, a watcher and a database.
 pub(super) const FOLDERS_MAX: usize = 100;
+/// Another synced folder may hold the state of a stopped one for a moment.
+const OPEN_ATTEMPTS: usize = 20;
+const OPEN_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Deserialize)]
 pub(crate) struct NewFolder {
@@ -83,7 +88,10 @@ impl App {
     }
 
     /// Returns the folder's id.
-    pub(crate) async fn add_folder(self: &Arc<Self>, new: NewFolder) -> Result<String, Problem> {
+    pub(crate) async fn add_folder(
+        self: &Arc<Self>,
+        mut new: NewFolder,
+    ) -> Result<String, Problem> {
         new.selection.check()?;
         let remote_path = paths::check_relative(new.remote_path.as_deref().unwrap_or_default())?;
         let session = self.session()?;
@@ -94,7 +102,7 @@ impl App {
             RemoteFolder { servers: session.addresses(), share_id: new.share_id, folder_id };
         let mut supervisor = self.supervisor.lock().await;
         let checked = self.check_folder(&new.path, new.bytes.unwrap_or(0)).await?;
-        let known = Box::pin(self.register(&session, checked, &remote)).await?;
+        let known = Box::pin(self.register(&session, checked, &remote, &mut new.selection)).await?;
         let (id, identity) = (known.id.clone(), session.identity);
         let had_state = known.last_sync_ms.is_some();
         self.state.send_modify(|state| drop(state.known.insert(id.clone(), known)));
@@ -114,43 +122,76 @@ impl App {
         saved.map(|()| id)
     }
 
-    /// Creates the folder and its state.
+    /// Creates the folder and its state, or continues from the state that it has.
     async fn register(
         &self,
         session: &Session,
         checked: FolderCheck,
         remote: &RemoteFolder,
+        selection: &mut Selection,
     ) -> Result<KnownFolder, Problem> {
-        let path = checked.path.clone();
+        let (path, now) = (checked.path.clone(), self.world.wall());
+        self.world.blocking(move || folder::prune_stopped(host(), now)).await?;
+        if !checked.is_empty {
+            self.refuse_stale_copy(&path, remote).await?;
+        }
         self.world.blocking(move || paths::create_folder(&path)).await?;
-        let open =
-            || SyncedFolder::open(&self.world, host(), &session.client, &checked.path, remote);
-        let known = self.observe(open().await)?.known();
+        let open = || Box::pin(self.open_folder(session, &checked.path, remote));
+        let known = {
+            let folder = self.observe(open().await)?;
+            if let Some(excluded) = &mut selection.excluded {
+                *excluded = folder.with_excluded_items(excluded)?;
+            }
+            folder.known()
+        };
         let was_removed = self.state.borrow().settings.removed.contains(&known.id);
         let was_emptied = checked.is_empty && known.last_sync_ms.is_some();
-        if !was_removed && !was_emptied {
+        if was_emptied {
+            selection.select.get_or_insert_default();
+        } else if !was_removed {
             return Ok(known);
         }
-        // What the user deleted while the folder was not synced must stay on the server.
-        self.world.blocking(move || folder::forget(host(), &known.id)).await?;
-        let fresh = self.observe(open().await)?;
-        fresh.set_exclude_patterns(known.exclude)?;
-        Ok(fresh.known())
+        // A command or an earlier release may have left the state without stopping it.
+        self.world.blocking(move || folder::stop_syncing(host(), &known.id)).await?;
+        Ok(self.observe(open().await)?.known())
+    }
+
+    async fn open_folder(
+        &self,
+        session: &Session,
+        path: &Path,
+        remote: &RemoteFolder,
+    ) -> Result<SyncedFolder, Failure> {
+        let open = || SyncedFolder::open(&self.world, host(), &session.client, path, remote);
+        for _ in 1..OPEN_ATTEMPTS {
+            match open().await {
+                Err(failure) if failure.is_in_use() => {}
+                result => return result,
+            }
+            self.world.sleep(OPEN_INTERVAL).await;
+        }
+        open().await
     }
 
     pub(crate) async fn remove_folder(&self, id: &str) -> Result<(), Problem> {
         let mut supervisor = self.supervisor.lock().await;
         let (known, settings) = self.folder(id)?;
         supervisor.stop(|other| other == id).await;
-        let is_forgotten = !settings.adopted
-            && self.world.blocking(move || folder::forget(host(), &known.id)).await.is_ok();
+        let stop = move || {
+            folder::stop_syncing(host(), &known.id)?;
+            folder::forget_if_damaged(host(), &known.id)
+        };
+        // This fails while a command syncs the folder.
+        let is_stopped = self.world.blocking(stop).await.is_ok();
+        let is_left_to_commands = settings.adopted || !is_stopped;
         self.state.send_modify(|state| {
+            state.known.retain(|other, _| other != id || !is_stopped);
             state.reports.remove(id);
             state.activity.retain(|activity| activity.folder_id != id);
         });
         let remove = |settings: &mut Settings| {
             settings.folders.remove(id);
-            settings.removed.extend((!is_forgotten).then(|| id.to_owned()));
+            settings.removed.extend(is_left_to_commands.then(|| id.to_owned()));
         };
         // Another folder may have left its item out.
         supervisor.wake_all();

@@ -4,6 +4,7 @@ mod account;
 mod account_folder;
 mod adopt;
 mod folders;
+mod history;
 mod inbox;
 mod pause;
 mod preset;
@@ -11,6 +12,7 @@ mod server;
 mod supervisor;
 mod wipe;
 
+use std::panic::Location;
 use std::sync::Arc;
 
 use api_sync::account::{Account, ProxyChoice};
@@ -20,8 +22,10 @@ use node_world::{Task, World};
 use tokio::sync::{Mutex, Notify, watch};
 
 use crate::access::Access;
+use crate::app::history::SavedActivity;
 use crate::app::supervisor::Supervisor;
 use crate::model::{Preferences, Problem, Proxy, Snapshot};
+use crate::notices::NoticeCause;
 use crate::settings::Settings;
 use crate::snapshot::snapshot;
 use crate::state::State;
@@ -45,6 +49,8 @@ pub(crate) struct App {
     supervisor: Mutex<Supervisor>,
     /// Orders the writes of the settings file.
     saving: Mutex<()>,
+    /// What the file of the activity has.
+    saved_activity: Mutex<SavedActivity>,
     /// Waits for the browser.
     sign_in: Mutex<Option<Task<()>>>,
 }
@@ -56,7 +62,9 @@ impl App {
         port: u16,
     ) -> Result<Arc<Self>, Problem> {
         let (settings, notice) = Settings::load(&files)?;
-        let state = State { settings, notices: notice.into_iter().collect(), ..State::default() };
+        let mut state = State { settings, ..State::default() };
+        notice.iter().for_each(|text| state.notices.add(text, NoticeCause::Pause));
+        let saved_activity = SavedActivity::load(&files, &mut state, world.wall().millis());
         let app = Self {
             access: Access::new(&world, port),
             account: Account::new(world.clone()),
@@ -66,6 +74,7 @@ impl App {
             layout: account_folder::LayoutTasks::default(),
             supervisor: Mutex::default(),
             saving: Mutex::default(),
+            saved_activity: Mutex::new(saved_activity),
             sign_in: Mutex::default(),
             world,
             files,
@@ -84,11 +93,16 @@ impl App {
         self.state.send_modify(|state| state.is_stopping = true);
     }
 
-    /// For work whose result nobody waits for.
+    /// For work whose result nobody waits for. The next result from the same caller replaces it.
+    #[track_caller]
     pub(crate) fn notify_on_error(&self, result: Result<(), Problem>) {
-        if let Err(problem) = result {
-            self.state.send_modify(|state| state.add_notice(&problem.message));
-        }
+        let cause = NoticeCause::Failure(Location::caller());
+        self.state.send_if_modified(|state| {
+            let had_failed = state.notices.remove(|old| *old == cause);
+            let Err(problem) = result else { return had_failed };
+            state.notices.add(&problem.message, cause);
+            true
+        });
     }
 
     pub(crate) async fn set_preferences(&self, new: Preferences) -> Result<(), Problem> {
@@ -127,6 +141,8 @@ impl App {
         self.state.send_modify(|state| change(&mut state.settings));
         let (settings, files) = (self.state.borrow().settings.clone(), self.files.clone());
         let saved = self.world.blocking(move || settings.save(&files)).await;
+        let failure = saved.as_ref().err().map(|problem| problem.message.clone());
+        self.state.send_modify(|state| state.notices.record_save(failure));
         saved.map_err(|problem| problem.with_hint("The change applies until ScaiDrive quits."))
     }
 }

@@ -17,6 +17,8 @@ use crate::settings::Selection;
 /// How often the saved sign-in and the borrowed folders are checked.
 const TICK: Duration = Duration::from_secs(1);
 const TICKS_PER_SCAN: u64 = 30;
+/// The activity is written at most this often, however many files change.
+const TICKS_PER_SAVE: u64 = 5;
 
 #[derive(Default)]
 pub(super) struct Supervisor {
@@ -55,6 +57,10 @@ impl App {
             if self.state.borrow().any_report(SyncState::Offline) {
                 self.account.refresh_proxy().await;
             }
+            self.end_notices().await;
+            if tick.is_multiple_of(TICKS_PER_SAVE) {
+                self.save_activity().await;
+            }
             self.world.sleep(TICK).await;
         }
     }
@@ -72,6 +78,7 @@ impl App {
 
     pub(crate) async fn stop_folders(&self) {
         self.supervisor.lock().await.stop(|_| true).await;
+        self.save_activity().await;
     }
 
     pub(super) async fn reconcile(self: &Arc<Self>, supervisor: &mut Supervisor) {

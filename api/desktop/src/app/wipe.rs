@@ -52,10 +52,12 @@ impl App {
         self.state.send_modify(|state| {
             state.known.retain(|id, _| !ids.contains(&id));
             state.reports.retain(|id, _| !ids.contains(&id));
-            state.activity.retain(|activity| !ids.contains(&&activity.folder_id));
+            state.activity.retain(|activity| !outcome.0.contains_key(&activity.folder_id));
+            state.layout.news.clear();
             state.notices.clear();
             outcome.sentences().iter().rev().for_each(|sentence| state.add_notice(sentence));
         });
+        self.save_activity().await;
         self.save(|settings| settings.folders.retain(|id, _| !ids.contains(&id))).await
     }
 

@@ -114,6 +114,8 @@ impl Side {
 async fn conflict_sides(app: AppState, id: Id) -> Reply<BTreeMap<String, Side>> {
     let (folder, settings) = app.folder(&id)?;
     let conflicts = app.state.borrow().reports.get(&id.0).map(|it| it.conflicts.clone());
+    let own: BTreeSet<String> =
+        conflicts.iter().flatten().filter(|it| it.is_own).map(|it| it.copy.clone()).collect();
     let paths: BTreeSet<String> =
         conflicts.into_iter().flatten().flat_map(|it| [it.path, it.copy]).collect();
     let mut remote = BTreeMap::new();
@@ -126,7 +128,9 @@ async fn conflict_sides(app: AppState, id: Id) -> Reply<BTreeMap<String, Side>> 
     let describe = move || -> BTreeMap<String, Side> {
         let side = |path: String| {
             let local = documents::inspect(&folder.path, &path)?;
-            let side = Side::of(&local, remote.get(&path), &settings.identity.user_id);
+            let mut side = Side::of(&local, remote.get(&path), &settings.identity.user_id);
+            // The copy of a single file, or in a read-only share, never reaches the server.
+            side.is_own |= own.contains(&path) && !remote.contains_key(&path);
             Some((path, side))
         };
         paths.into_iter().filter_map(side).collect()

@@ -87,6 +87,22 @@ pub(super) async fn decide_deletions(app: AppState, id: Id, body: Body<Decision>
 }
 
 #[derive(Deserialize)]
+pub(super) struct MoveAnswer {
+    id: String,
+    allow: bool,
+}
+
+pub(super) async fn answer_move(app: AppState, id: Id, Body(body): Body<MoveAnswer>) -> EmptyReply {
+    let action = Action::AnswerMove { id: body.id, allow: body.allow };
+    act(&app, &id, action.clone()).await?;
+    // The other folder of a drag would show the question until its next round. The rest decline.
+    for other in app.snapshot().folders.into_iter().filter(|folder| folder.id != *id) {
+        drop(act(&app, &other.id, action.clone()).await);
+    }
+    Ok(NoContent)
+}
+
+#[derive(Deserialize)]
 pub(super) struct NewName {
     path: String,
     name: String,

@@ -64,6 +64,7 @@ pub(crate) fn router(app: &Arc<App>) -> Router {
         .route("/api/folders/{id}/sizes", get(browse::folder_sizes))
         .route("/api/folders/{id}/link", post(browse::link))
         .route("/api/folders/{id}/conflicts", post(folders::resolve_conflict))
+        .route("/api/folders/{id}/questions", post(folders::answer_move))
         .route("/api/folders/{id}/deletions", post(folders::decide_deletions))
         .route("/api/folders/{id}/rename", post(folders::rename))
         .route("/api/folders/{id}/ignore", post(folders::ignore))

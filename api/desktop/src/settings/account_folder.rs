@@ -55,7 +55,7 @@ pub(crate) struct Mount {
 pub(crate) struct PinnedItem {
     pub(crate) name: String,
     pub(crate) identity: Option<String>,
-    /// The share that it was synced with, and with which it is merged if that returns.
+    /// The share that it was synced with.
     pub(crate) share_id: Option<String>,
     /// Shown while it is not synced.
     pub(crate) reason: UnsyncedReason,

@@ -20,13 +20,18 @@ const BATCH_BYTES: RangeInclusive<usize> = 16..=128;
 
 /// The names that file managers and office programs create for their own use, in lower case. `*`
 /// stands for any text.
-pub const SYSTEM_NAMES: [&str; 13] = [
+pub const SYSTEM_NAMES: [&str; 17] = [
     ".ds_store",
     "._*",
     ".spotlight-v100",
     ".temporaryitems",
     ".trashes",
     ".fseventsd",
+    ".apdisk",
+    ".documentrevisions-v100",
+    "icon\r",
+    // The same, as a browser writes it in a form.
+    "icon%0d",
     ".directory",
     ".~lock.*#",
     "~$*",
@@ -180,6 +185,7 @@ mod tests {
             ("a/b/c.txt", "a/b/c.txt", true),
             ("/a//b/", "a/b", true),
             ("Thumbs.db", "Thumbs.db", true),
+            ("a/Icon%0D", "a", false),
             ("a/THUMBS.DB", "a", false),
             ("a/b/~$letter.docx", "a/b", false),
             ("a/.Trashes/501/x.txt", "a", false),

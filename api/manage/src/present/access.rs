@@ -1,13 +1,13 @@
 //! Access reports and previews.
 
 use api_ops::meta::query::access_report::{
-    Access, Delta, Disclosure, ItemRow, Place, Preview, Source, SourceKind, Subject, UserRow,
-    UserSubject,
+    Access, Delta, Disclosure, ItemRow, Place, Preview, ReaderDifference, ReaderSet, Source,
+    SourceKind, Subject, UserRow, UserSubject,
 };
 use api_types::v1::access::{
     AccessDelta, AccessDetails, AccessDisclosure, AccessLink, AccessPlace, AccessPreview,
-    AccessPreviewEntry, AccessReason, AccessReasonType, AccessUser, ItemAccessEntry,
-    UserAccessEntry,
+    AccessPreviewEntry, AccessReason, AccessReasonType, AccessUser, AffectedReaders,
+    ItemAccessEntry, ReaderComparison, UserAccessEntry,
 };
 use node_base::Timestamp;
 
@@ -123,4 +123,22 @@ pub(crate) fn preview(preview: Preview, page: (u64, u32)) -> AccessPreview {
         is_complete: preview.is_complete,
         assumes_ownership: preview.assumes_ownership,
     }
+}
+
+fn affected_readers(set: ReaderSet) -> AffectedReaders {
+    let mut readers = AffectedReaders::default();
+    (readers.has_users, readers.has_guests) = (set.has_users, set.has_guests);
+    (readers.user_count, readers.names) = (set.user_count, set.names);
+    readers.has_links = set.has_links;
+    readers
+}
+
+pub(crate) fn reader_comparison(found: ReaderDifference) -> ReaderComparison {
+    let mut comparison = ReaderComparison::default();
+    comparison.is_equal = found == ReaderDifference::default();
+    comparison.gaining = affected_readers(found.gaining);
+    comparison.losing = affected_readers(found.losing);
+    comparison.changes_owner = found.changes_owner;
+    comparison.is_complete = !found.is_uncertain;
+    comparison
 }

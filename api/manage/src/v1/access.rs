@@ -9,11 +9,12 @@ use api_ops::meta::command::{permission, share, sharing};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::access_report::{self, Change, PageRequest};
 use api_ops::meta::table::acl::Target;
+use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::people::Principal;
 use api_ops::meta::{Command, TypedCommand};
 use api_types::v1::access::{
     AccessChange, AccessPreview, AccessPreviewRequest, AccessReportQuery, AccessSearchQuery,
-    ItemAccessReport, UserAccessReport,
+    ItemAccessReport, ReaderComparison, ReaderComparisonQuery, UserAccessReport,
 };
 use api_types::v1::audit_trail::AuditExportFormat;
 use api_types::v1::folders;
@@ -38,6 +39,7 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(Cost::SEARCH.of_api(routes!(get_item_access)))
         .routes(Cost::SEARCH.of_api(routes!(get_user_access)))
         .routes(Cost::SEARCH.of_api(routes!(preview_access)))
+        .routes(Cost::SEARCH.for_narrowed_tokens().of_api(routes!(compare_readers)))
 }
 
 /// Returns the requested page, or `None` for an export.
@@ -142,6 +144,33 @@ async fn preview_access(
         })
         .await?;
     Ok(Json(present::access::preview(preview, (request.offset.unwrap_or(0).into(), limit))))
+}
+
+/// Compare who can read two folders
+///
+/// Returns who would gain or lose access to an item that moves from one folder to the other, unless
+/// it has an ACL of its own. Requires a permission on both folders, and MANAGE_PERMISSIONS for
+/// names and counts. A guest or a narrowed token learns only `is_equal`.
+#[route(get, path = "/permissions/compare", tag = "permissions", params(ReaderComparisonQuery),
+    responses((status = 200, description = "The differences.", body = ReaderComparison)))]
+async fn compare_readers(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<ReaderComparisonQuery>,
+) -> Result<Json<ReaderComparison>, ApiError> {
+    let ends = [folder_or_share("from", &query.from)?, folder_or_share("to", &query.to)?];
+    let found = state
+        .ops
+        .query(&call, move |tables, viewer| access_report::compare_readers(tables, viewer, ends))
+        .await?;
+    Ok(Json(present::access::reader_comparison(found)))
+}
+
+fn folder_or_share(field: &str, text: &str) -> Result<Target, ApiError> {
+    match text.parse() {
+        Ok(share) => Ok(Target::Share(share)),
+        Err(_) => id("query", field, text).map(|folder| Target::Item(ItemId::Folder(folder))),
+    }
 }
 
 fn change(change: AccessChange) -> Result<Change, ApiError> {

@@ -8,16 +8,18 @@ use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::compliance::{StartRestore, UndoRestore};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::compliance::restore as query;
-use api_ops::meta::query::compliance::restore::PlannedChange;
-use api_ops::meta::table::acl::Target;
+use api_ops::meta::query::compliance::restore::{LossView, PlannedChange};
+use api_ops::meta::table::acl::{Target, Trustee};
 use api_ops::meta::table::compliance as rows;
 use api_ops::meta::table::compliance::RestoreSource;
 use api_ops::meta::table::item::ItemId;
+use api_ops::meta::table::recovery::AccessHolder;
 use api_ops::{Call, OpError};
 use api_types::Time;
 use api_types::v1::ItemType;
 use api_types::v1::restores::{
-    Restore, RestoreAction, RestoreChange, RestoreCounts, RestorePoint, RestorePreview,
+    LostAccess, LostAccessList, Restore, RestoreAction, RestoreChange, RestoreCounts, RestorePoint,
+    RestorePreview,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -32,6 +34,7 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(routes!(start_restore))
         .routes(Cost::SEARCH.of_api(routes!(preview_restore)))
         .routes(routes!(get_restore))
+        .routes(routes!(list_lost_access))
         .routes(routes!(undo_restore))
 }
 
@@ -63,6 +66,21 @@ fn change(planned: PlannedChange) -> RestoreChange {
         restored_name: planned.name.map(|name| name.as_str().to_owned()),
         actions: actions.into_iter().filter(|(count, _)| *count > 0).map(|(_, one)| one).collect(),
     }
+}
+
+fn lost_access(LossView { view, holder, name }: LossView) -> LostAccess {
+    let (kind, id) = match holder {
+        AccessHolder::Trustee(Trustee::User(id)) => ("user", Some(id.to_string())),
+        AccessHolder::Trustee(Trustee::Group(id)) => ("group", Some(id.to_string())),
+        AccessHolder::Trustee(Trustee::Everyone) => ("everyone", None),
+        AccessHolder::Trustee(Trustee::CreatorOwner) => ("creator_owner", None),
+        AccessHolder::Link(id) => ("link", Some(id.to_string())),
+        AccessHolder::Others => ("others", None),
+    };
+    let path = view.item.is_some().then(|| path(&view.path));
+    let mut lost = LostAccess::new(item_id(view.id), path, kind, id);
+    lost.holder_name = name;
+    lost
 }
 
 async fn show(state: &ApiState, call: &Call, id: JobId) -> Result<Json<Restore>, OpError> {
@@ -134,6 +152,34 @@ async fn get_restore(
     Authenticated(call): Authenticated,
 ) -> Result<Json<Restore>, ApiError> {
     Ok(show(&state, &call, path_id(&id, Noun::Job)?).await?)
+}
+
+/// List the access that a restore did not bring back
+///
+/// Items that were permanently deleted or moved to another share can return without some grants
+/// and links. The id is that of a restore, or of a file or folder for its latest restore from the
+/// trash. Only for the share's owner and admins.
+#[route(get, path = "/restores/{id}/lost-access", tag = "trash", params(("id" = String, Path)),
+    responses((status = 200, description = "The grants and links.", body = LostAccessList)))]
+async fn list_lost_access(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<LostAccessList>, ApiError> {
+    let item = id.parse().map(ItemId::File).or_else(|_| id.parse().map(ItemId::Folder));
+    let page = if let Ok(id) = item {
+        state
+            .ops
+            .query(&call, move |tables, viewer| query::losses_of_item(tables, viewer, id))
+            .await?
+    } else {
+        let id: JobId = path_id(&id, Noun::Job)?;
+        state
+            .ops
+            .query(&call, move |tables, viewer| query::losses_of_job(tables, viewer, id))
+            .await?
+    };
+    Ok(Json(LostAccessList::new(page.items.into_iter().map(lost_access).collect(), page.total)))
 }
 
 /// Undo a restore

@@ -7,7 +7,6 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::NamePolicy;
 use node_base::save_names::{is_backup_of, is_derived_from, is_temporary};
 
 use crate::names;
@@ -54,7 +53,7 @@ pub fn possible_copies(trees: &Trees, options: &Options) -> Vec<(String, String)
 /// Which base entry each local entry is.
 pub(crate) struct Matching<'a> {
     trees: &'a Trees,
-    policy: NamePolicy,
+    policy: names::Folding,
     /// Local path to base path, except for entries that kept both path and inode.
     found: BTreeMap<&'a str, &'a str>,
     /// Local paths without a match.
@@ -155,6 +154,7 @@ impl<'a> Matching<'a> {
             numbers.entry(trees.base[*path].inode().number).or_default().push(path);
         }
         numbers.remove(&0);
+
         let present: BTreeSet<Inode> = self.new.iter().map(|at| trees.local[*at].inode()).collect();
         let source = |matching: &Self, to: &str| {
             let candidates = numbers.get(&trees.local[to].inode().number).into_iter().flatten();
@@ -203,7 +203,7 @@ impl<'a> Matching<'a> {
         let is_fresh =
             self.trees.fresh.contains(from) && folder == beside && born(from) > born(target);
         // An item from another synced folder waits under its id until its name is free.
-        let is_arrival = draft == self.trees.base[from].id();
+        let is_arrival = draft.trim_end_matches(names::TEMPORARY) == self.trees.base[from].id();
         is_backed_up
             || !is_arrival && (is_draft_of(draft, name) || is_fresh && is_scratch_name(draft, name))
     }

@@ -6,15 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::NamePolicy;
-
 use crate::identity::Matching;
-use crate::names;
+use crate::names::{self, TEMPORARY};
 use crate::options::Options;
 use crate::tree::{Base, Inode, Local, Remote, Trees, current, is_within, split, untouched};
-
-/// Marks a name that is only held until the item moves on or is deleted.
-pub(crate) const TEMPORARY: &str = " (moved aside by sync)";
 
 /// The index of the synced folder itself.
 pub(crate) const ROOT: usize = 0;
@@ -75,7 +70,7 @@ impl Node<'_> {
 
 pub(crate) struct Layout<'a> {
     pub(crate) nodes: Vec<Node<'a>>,
-    pub(crate) policy: NamePolicy,
+    pub(crate) policy: names::Folding,
     options: &'a Options,
     /// The keys of all names that a generated name could collide with.
     marked: BTreeSet<String>,
@@ -114,7 +109,11 @@ impl<'a> Layout<'a> {
             (self.nodes[at].base, self.nodes[at].is_live) = (Some(path.as_str()), false);
             in_base.insert(path, at);
             let is_there = trees.remote.get(path).is_some_and(|there| there.id() == base.id());
-            if is_there || !by_id.contains_key(base.id()) {
+            // A folder that was created again under another name has two entries.
+            let rank =
+                |path: &str, is_there| (base.is_folder() && !matching.is_missing(path), is_there);
+            let other = by_id.get(base.id()).and_then(|it: &usize| self.nodes[*it].base);
+            if other.is_none_or(|it| rank(path, is_there) > rank(it, false)) {
                 by_id.insert(base.id(), at);
             }
         }

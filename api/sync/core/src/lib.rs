@@ -9,10 +9,11 @@
 //! without moves, [`questions`] asks which contents are equal and [`plan`] decides the rest. The
 //! same trees always give the same plan. [`departures`] and [`Lineage`] find the items whose
 //! restrictions a step must carry over. The trees may be partial: [`select`] chooses the folders
-//! that they must hold.
+//! that they must hold. [`crossings`] plans the moves between several synced folders.
 //!
 //! Never here: I/O, a clock, HTTP.
 
+mod crossings;
 mod departures;
 mod identity;
 mod layout;
@@ -31,11 +32,12 @@ mod visit;
 #[cfg(test)]
 mod tests;
 
+pub use crossings::{BaseMove, Crossing, Crossings, crossings, parked_name, split_mount};
 pub use departures::{Cause, Departure, departures};
 pub use identity::{is_draft_of, possible_copies};
 pub use losses::is_mass_deletion;
 pub use moves::{Arrangement, ItemIdentity, StepSubject, arrange};
-pub use names::{NotHere, Skipped, folded, leave_out_names};
+pub use names::{Folding, NotHere, Skipped, folded, leave_out_names};
 pub use options::Options;
 pub use plan::{Plan, plan};
 pub use predecessors::{Lineage, Predecessor};

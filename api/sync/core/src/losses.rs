@@ -30,6 +30,7 @@ pub(crate) fn hold(trees: &Trees, options: &Options, steps: &mut Vec<(Phase, Ste
         !options.held.contains(trees.base[*path].id()) && !is_managed_by_tool(trees, path)
     };
     let recent: Vec<&str> = lost.iter().copied().filter(is_recent).collect();
+    plan.lost_files = recent.iter().map(|path| (*path).to_owned()).collect();
     let (remaining, is_empty) = (kept(trees, ""), !has_file(trees, ""));
     let is_all = options.other_folder || is_mass_deletion(recent.len(), remaining, is_empty);
     let mut scopes = emptied_folders(trees, &recent);

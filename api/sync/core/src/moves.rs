@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::identity::Matching;
-use crate::layout::{LOCAL, Layout, REMOTE, ROOT, Spot, TEMPORARY};
-use crate::names;
+use crate::layout::{LOCAL, Layout, REMOTE, ROOT, Spot};
+use crate::names::{self, TEMPORARY};
 use crate::options::Options;
 use crate::step::Step;
 use crate::tree::{Inode, Trees, is_within, join, split};
@@ -46,7 +46,7 @@ pub struct Arrangement {
 pub fn arrange(trees: &Trees, options: &Options) -> Arrangement {
     let matching = Matching::of(trees, options);
     if !matching.has_moves() && !has_remote_moves(trees) {
-        return Arrangement::default();
+        return Arrangement { frozen: trees.waiting.clone(), ..Arrangement::default() };
     }
     let frozen = frozen(trees, &matching, &options.stuck);
     let mut layout = Layout::of(trees, &matching, &frozen, options);
@@ -71,12 +71,12 @@ fn has_remote_moves(trees: &Trees) -> bool {
 }
 
 /// The paths of stuck items in all three trees, and of all that moved into or out of them.
-fn frozen<'a>(
+pub(crate) fn frozen<'a>(
     trees: &'a Trees,
     matching: &Matching<'a>,
     stuck: &BTreeSet<String>,
 ) -> BTreeSet<String> {
-    if stuck.is_empty() {
+    if stuck.is_empty() && trees.waiting.is_empty() {
         return BTreeSet::new();
     }
     let remote: BTreeMap<&str, &str> =
@@ -85,6 +85,8 @@ fn frozen<'a>(
         trees.local.keys().filter_map(|at| Some((matching.base_of(at)?, at.as_str()))).collect();
     let seeds = stuck.iter().filter_map(|id| remote.get(id.as_str()));
     let mut frozen: BTreeSet<String> = seeds.map(|path| (*path).to_owned()).collect();
+    let synced = trees.base.iter().filter(|(_, base)| stuck.contains(base.id()));
+    frozen.extend(synced.map(|(path, _)| path).chain(&trees.waiting).cloned());
     loop {
         let before = frozen.len();
         for (path, base) in &trees.base {

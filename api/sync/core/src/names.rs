@@ -5,7 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use node_base::{Name, NamePolicy};
 
 use crate::options::Options;
-use crate::tree::{Base, Remote, Trees, below, current, split};
+use crate::tree::{Base, Remote, Trees, below, current, join, split};
+
+/// Marks a name that is only held until the item moves on or is deleted.
+pub(crate) const TEMPORARY: &str = " (moved aside by sync)";
 
 /// An item that is not synced, and why.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,7 +43,7 @@ pub fn leave_out_names(trees: &mut Trees, options: &Options) -> Vec<Skipped> {
         leave_out_unportable(trees, &mut skipped);
     }
     if options.folds_case {
-        leave_out_remote(trees, &mut skipped);
+        leave_out_remote(trees, options.collision_policy(), &mut skipped);
     }
     skipped
 }
@@ -98,7 +101,21 @@ fn leave_out_unportable(trees: &mut Trees, skipped: &mut Vec<Skipped>) {
     }
 }
 
-fn leave_out_remote(trees: &mut Trees, skipped: &mut Vec<Skipped>) {
+/// Returns the new local items whose names on the disk a new remote item would need too.
+fn new_namesakes(trees: &Trees, folding: Folding) -> Vec<&String> {
+    let slot = |path: &str| join(split(path).0, &folding.key(split(path).1));
+    let is_new = |it: &&String| !trees.base.contains_key(*it) && !trees.remote.contains_key(*it);
+    let new: BTreeMap<String, &String> =
+        trees.local.keys().filter(is_new).map(|path| (slot(path), path)).collect();
+    if new.is_empty() {
+        return Vec::new();
+    }
+    let synced: BTreeSet<&str> = trees.base.values().map(Base::id).collect();
+    let arrivals = trees.remote.iter().filter(|(_, remote)| !synced.contains(remote.id()));
+    arrivals.filter_map(|(path, _)| new.get(&slot(path)).copied()).collect()
+}
+
+fn leave_out_remote(trees: &mut Trees, folding: Folding, skipped: &mut Vec<Skipped>) {
     let mut taken: BTreeMap<String, String> = BTreeMap::new();
     let paths: Vec<String> = trees.remote.keys().cloned().collect();
     // What is here, or was, keeps its place; what was deleted there, until it has gone here.
@@ -110,14 +127,16 @@ fn leave_out_remote(trees: &mut Trees, skipped: &mut Vec<Skipped>) {
         trees.local.contains_key(*path) && base.is_some_and(|base| !there.contains(base.id()))
     };
     let going = trees.base.keys().filter(is_going);
-    for path in going.chain(paths.iter().filter(is_known)) {
-        taken.entry(folded(path)).or_insert_with(|| path.clone());
+    let mut known = Vec::from_iter(paths.iter().filter(is_known));
+    known.sort_by_key(|path| (!trees.base.contains_key(*path), !trees.local.contains_key(*path)));
+    for path in going.chain(known).chain(new_namesakes(trees, folding)) {
+        taken.entry(folding.key(path)).or_insert_with(|| path.clone());
     }
     for path in paths {
         if !trees.remote.contains_key(&path) {
             continue;
         }
-        let first = taken.entry(folded(&path)).or_insert_with(|| path.clone());
+        let first = taken.entry(folding.key(&path)).or_insert_with(|| path.clone());
         if *first != path {
             let reason = NotHere::Clash(first.clone());
             trees.left_there.insert(path.clone());
@@ -181,19 +200,68 @@ fn drop_below<T>(tree: &mut BTreeMap<String, T>, path: &str) {
     }
 }
 
-/// What two paths have in common where names that differ only in case are one.
+/// Which names a share or a file system treats as one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Folding {
+    None,
+    /// Case and Unicode form do not count, as in a portable share.
+    Simple,
+    /// One character can also equal several, as `ß` and `ss` do on APFS.
+    Full,
+}
+
+impl From<NamePolicy> for Folding {
+    fn from(policy: NamePolicy) -> Self {
+        if policy == NamePolicy::Any { Self::None } else { Self::Simple }
+    }
+}
+
+impl Folding {
+    pub fn new(folds_case: bool, folds_fully: bool) -> Self {
+        match (folds_case, folds_fully) {
+            (false, _) => Self::None,
+            (true, false) => Self::Simple,
+            (true, true) => Self::Full,
+        }
+    }
+
+    /// Returns what two paths have in common if they lead to one item.
+    pub fn key(self, path: &str) -> String {
+        if self == Self::None {
+            return path.to_owned();
+        }
+        let component = |name| {
+            let simple = fold_simply(name).unwrap_or_default();
+            if self == Self::Simple || simple.is_ascii() { simple } else { expand(&simple) }
+        };
+        path.split('/').map(component).collect::<Vec<_>>().join("/")
+    }
+}
+
+fn fold_simply(name: &str) -> Option<String> {
+    Some(Name::new(name, NamePolicy::Any).ok()?.key(NamePolicy::Portable).into())
+}
+
+/// Full folding differs from simple folding for the characters whose other case has several.
+fn expand(simple: &str) -> String {
+    let mut full = String::new();
+    for character in simple.chars() {
+        if character.to_uppercase().len() > 1 || character.to_lowercase().len() > 1 {
+            full.extend(character.to_uppercase().flat_map(char::to_lowercase));
+        } else {
+            full.push(character);
+        }
+    }
+    // This composes accents again, unless the result is too long for a name.
+    fold_simply(&full).unwrap_or(full)
+}
+
+/// Returns what two paths have in common if some file system treats them as one.
 pub fn folded(path: &str) -> String {
-    key(path, NamePolicy::Portable)
+    Folding::Full.key(path)
 }
 
 /// What two paths may not have in common.
-pub(crate) fn key(path: &str, policy: NamePolicy) -> String {
-    if policy == NamePolicy::Any {
-        return path.to_owned();
-    }
-    let component = |part| match Name::new(part, NamePolicy::Any) {
-        Ok(name) => name.key(policy).into(),
-        Err(_) => String::new(),
-    };
-    path.split('/').map(component).collect::<Vec<_>>().join("/")
+pub(crate) fn key(path: &str, folding: impl Into<Folding>) -> String {
+    folding.into().key(path)
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use node_base::NamePolicy;
 
+use crate::names::Folding;
+
 /// The settings and the history of a sync run.
 #[derive(Debug, Clone)]
 pub struct Options {
@@ -11,6 +13,8 @@ pub struct Options {
     pub policy: NamePolicy,
     /// The local file system treats names that differ only in case as one.
     pub folds_case: bool,
+    /// It does so by [`Folding::Full`].
+    pub folds_fully: bool,
     /// The local system cannot hold names that are not portable, as Windows cannot.
     pub needs_portable_names: bool,
     /// The local file system stores the executable bit.
@@ -33,7 +37,7 @@ pub struct Options {
 
 impl Options {
     /// The policy under which two names cannot be siblings on one side or the other.
-    pub(crate) fn collision_policy(&self) -> NamePolicy {
-        if self.folds_case { NamePolicy::Portable } else { self.policy }
+    pub(crate) fn collision_policy(&self) -> Folding {
+        Folding::new(self.folds_case, self.folds_fully).max(self.policy.into())
     }
 }

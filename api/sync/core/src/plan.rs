@@ -21,6 +21,8 @@ pub struct Plan {
     pub held_files: usize,
     /// What to pass as [`Options::held`] from now on.
     pub held_ids: BTreeSet<String>,
+    /// The deleted files that the guard counted, without those that were held before.
+    pub lost_files: Vec<String>,
     /// The folder looks like the mount point of a missing disk, so there are no steps.
     pub is_paused: bool,
 }

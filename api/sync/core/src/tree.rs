@@ -170,6 +170,9 @@ pub struct Trees {
     /// Missing paths that version control or a package manager removed, or folders above them. The
     /// deletion guard does not count them.
     pub regenerated: BTreeSet<String>,
+    /// Paths of items that are on their way to or from a place outside these trees. They are left
+    /// as they are, like [`crate::Options::stuck`].
+    pub waiting: BTreeSet<String>,
 }
 
 impl Trees {

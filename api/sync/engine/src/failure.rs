@@ -35,6 +35,9 @@ const OTHERS_QUOTA_HINT: &str = "emptying your own trash does not help; the quot
     administrator has to make room, and then you can try again";
 /// For a quota in which the server found that emptying the trash does not make enough room.
 const SMALL_QUOTA_HINT: &str = "see scaidrive quota";
+/// For macOS, where a launchd agent does not have the terminal's access to the local network.
+pub const LOCAL_NETWORK_HINT: &str = "if the server is on your local network, allow ScaiDrive in \
+    System Settings, under Privacy & Security, Local Network";
 
 /// Returns the hint for an exceeded quota.
 pub(crate) fn quota_hint(reason: &Reason) -> &'static str {
@@ -339,6 +342,11 @@ fn is_plain_http_to_tls(error: &CallError) -> bool {
         && root_cause(error).is_some_and(|cause| cause.to_string().contains("invalid HTTP version"))
 }
 
+/// macOS also reports this to a program that the user has not allowed on the local network.
+fn is_no_route(cause: &(dyn Error + 'static)) -> bool {
+    cause.downcast_ref::<io::Error>().is_some_and(|it| it.kind() == io::ErrorKind::HostUnreachable)
+}
+
 fn hint_for(error: &CallError, exit: Exit) -> Option<Message> {
     let hint = match (error.code(), exit) {
         _ if error.status() == Some(423) => "see the locks with scaidrive locks SHARE",
@@ -355,6 +363,9 @@ fn hint_for(error: &CallError, exit: Exit) -> Option<Message> {
         (Some(ErrorCode::Trashed), _) => "restore it first: scaidrive restore SHARE:/PATH",
         (Some(ErrorCode::NameConflict), _) => "choose another name, or move the existing item",
         (Some(ErrorCode::AlreadyRunning), _) => "wait for the job to end: scaidrive jobs",
+        _ if cfg!(target_os = "macos") && root_cause(error).is_some_and(is_no_route) => {
+            LOCAL_NETWORK_HINT
+        }
         _ if is_plain_http_to_tls(error) => {
             "this port may use TLS; try https:// instead of http://"
         }

@@ -15,7 +15,7 @@ use node_os::uncached::{self, Stretch};
 use redb::{Builder, Database, DatabaseError};
 
 use super::platform::{self, Details};
-use super::{events, permissions, volume, writers};
+use super::{events, permissions, placeholders, volume, writers};
 
 pub struct NativeFileSystem;
 
@@ -27,7 +27,8 @@ fn stat(metadata: &Metadata, details: Details) -> Stat {
     };
     let Details { inode, changed, links, executable } = details;
     let (size, modified) = (metadata.len(), metadata.modified().map_or(0, nanos));
-    Stat { file_type, inode, size, modified, changed, links, executable }
+    let is_placeholder = placeholders::is_placeholder(metadata);
+    Stat { file_type, inode, size, modified, changed, links, executable, is_placeholder }
 }
 
 fn nanos(time: SystemTime) -> i64 {
@@ -37,9 +38,19 @@ fn nanos(time: SystemTime) -> i64 {
     }
 }
 
-fn system_time(millis: i64) -> SystemTime {
+/// Windows has no time before 1601.
+fn set_modified(file: &File, millis: i64) -> io::Result<()> {
     let span = Duration::from_millis(millis.unsigned_abs());
-    if millis < 0 { UNIX_EPOCH - span } else { UNIX_EPOCH + span }
+    let time = if millis < 0 { UNIX_EPOCH.checked_sub(span) } else { UNIX_EPOCH.checked_add(span) };
+    file.set_modified(time.ok_or(io::ErrorKind::InvalidInput)?).map_err(classify)
+}
+
+/// Gives the kind `Unsupported` to the codes with which a volume says that it lacks a feature.
+fn classify(error: io::Error) -> io::Error {
+    if !platform::is_unsupported(&error) {
+        return error;
+    }
+    io::Error::new(io::ErrorKind::Unsupported, error)
 }
 
 #[expect(clippy::disallowed_methods, reason = "the user's files are not on a node's drive")]
@@ -100,7 +111,12 @@ impl FileSystem for NativeFileSystem {
     fn copy(&self, from: &Path, to: &Path) -> io::Result<()> {
         fs::copy(from, to)?;
         // Windows flushes only a file that is open for writing.
-        platform::sync_file(&File::options().read(true).write(cfg!(windows)).open(to)?)
+        let is_protected = cfg!(windows) && self.is_read_only(to)?;
+        if is_protected {
+            self.set_read_only(to, false)?;
+        }
+        platform::sync_file(&File::options().read(true).write(cfg!(windows)).open(to)?)?;
+        if is_protected { self.set_read_only(to, true) } else { Ok(()) }
     }
 
     fn create_folder(&self, path: &Path) -> io::Result<()> {
@@ -124,15 +140,36 @@ impl FileSystem for NativeFileSystem {
     }
 
     fn set_modified(&self, path: &Path, millis: i64) -> io::Result<()> {
-        platform::open_for_times(path)?.set_modified(system_time(millis))
+        let file = platform::open_for_times(path)?;
+        // An earlier time moves the birth time back too, which is part of the item's identity.
+        #[cfg(target_os = "macos")]
+        if let Ok(born) = file.metadata()?.created() {
+            use std::os::macos::fs::FileTimesExt;
+            set_modified(&file, millis)?;
+            return file.set_times(fs::FileTimes::new().set_created(born)).map_err(classify);
+        }
+        set_modified(&file, millis)
     }
 
     fn set_executable(&self, path: &Path, executable: bool) -> io::Result<()> {
-        platform::set_executable(path, executable)
+        platform::set_executable(path, executable).map_err(classify)
+    }
+
+    fn is_read_only(&self, path: &Path) -> io::Result<bool> {
+        let found = fs::symlink_metadata(path)?.permissions();
+        Ok(permissions::with_read_only(found.clone(), true) == found)
+    }
+
+    fn set_read_only(&self, path: &Path, read_only: bool) -> io::Result<()> {
+        let found = fs::symlink_metadata(path)?;
+        if !found.is_file() {
+            return Err(io::ErrorKind::InvalidInput.into());
+        }
+        fs::set_permissions(path, permissions::with_read_only(found.permissions(), read_only))
     }
 
     fn make_private(&self, path: &Path) -> io::Result<()> {
-        platform::make_private(path)
+        platform::make_private(path).map_err(classify)
     }
 
     #[expect(clippy::permissions_set_readonly_false, reason = "on Windows it clears one attribute")]
@@ -166,6 +203,11 @@ impl FileSystem for NativeFileSystem {
 
     fn is_open_for_writing(&self, path: &Path) -> bool {
         writers::exist(path)
+    }
+
+    #[cfg(target_os = "macos")]
+    fn has_known_writer(&self, path: &Path) -> bool {
+        writers::were_listed(path) && writers::exist(path)
     }
 
     fn events(&self) -> io::Result<Box<dyn EventSource>> {
@@ -214,16 +256,21 @@ impl OpenFile for NativeFile {
     }
 
     fn set_modified(&self, millis: i64) -> io::Result<()> {
-        self.0.set_modified(system_time(millis))
+        set_modified(&self.0, millis)
     }
 
     fn copy_permissions(&self, path: &Path, like: &Path) -> io::Result<()> {
         let old = fs::symlink_metadata(like).ok().filter(Metadata::is_file);
-        old.map_or(Ok(()), |old| permissions::copy(like, &old, &self.0, path))
+        old.map_or(Ok(()), |old| permissions::copy(like, &old, &self.0, path)).map_err(classify)
     }
 
     fn sync(&self) -> io::Result<()> {
         platform::sync_file(&self.0)
+    }
+
+    #[cfg(target_os = "macos")]
+    fn write_back(&self) -> io::Result<Option<u64>> {
+        volume::write_back(&self.0)
     }
 
     fn sync_volume(&self, synced: &mut BTreeSet<u64>) -> io::Result<bool> {
@@ -232,9 +279,23 @@ impl OpenFile for NativeFile {
 
     fn lock(&self, mode: LockMode) -> io::Result<()> {
         match mode {
-            LockMode::Wait => self.0.lock(),
-            LockMode::TryExclusive => Ok(self.0.try_lock()?),
-            LockMode::TryShared => Ok(self.0.try_lock_shared()?),
+            LockMode::Wait => self.0.lock().map_err(classify),
+            LockMode::TryExclusive => self.0.try_lock().map_err(|it| classify(it.into())),
+            LockMode::TryShared => self.0.try_lock_shared().map_err(|it| classify(it.into())),
         }
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::io::ErrorKind::Unsupported;
+
+    use rustix::io::Errno;
+
+    #[test]
+    fn a_missing_feature_is_unsupported_but_a_held_lock_is_not() {
+        let is_unsupported = |errno: Errno| super::classify(errno.into()).kind() == Unsupported;
+        assert!([Errno::NOTSUP, Errno::OPNOTSUPP, Errno::NOLCK].into_iter().all(is_unsupported));
+        assert!(![Errno::WOULDBLOCK, Errno::IO].into_iter().any(is_unsupported));
     }
 }

@@ -5,6 +5,7 @@
 mod events;
 mod file_system;
 mod permissions;
+mod placeholders;
 mod platform;
 mod protected;
 pub mod top_level;
@@ -24,6 +25,8 @@ pub use self::protected::read_protected;
 /// Returns the host of this process.
 pub fn host() -> &'static Host {
     static HOST: LazyLock<Host> = LazyLock::new(|| {
+        #[cfg(target_os = "macos")]
+        placeholders::allow_downloads();
         let platform = match std::env::consts::OS {
             "windows" => Platform::Windows,
             "macos" => Platform::MacOs,

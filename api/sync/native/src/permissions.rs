@@ -1,6 +1,6 @@
 //! Gives a downloaded file the permissions of the file that it replaces.
 
-use std::fs::{File, Metadata};
+use std::fs::{File, Metadata, Permissions};
 use std::io;
 use std::path::Path;
 
@@ -30,8 +30,27 @@ pub(super) fn copy(old: &Path, metadata: &Metadata, new: &File, at: &Path) -> io
         other => other?,
     }
     // NTFS may pass this time on during the rename ("tunneling"), after the stamp was taken.
-    new.set_times(std::fs::FileTimes::new().set_created(metadata.created()?))?;
+    match new.set_times(std::fs::FileTimes::new().set_created(metadata.created()?)) {
+        // A volume without creation times reports zero, which cannot be set.
+        Err(error) if error.kind() == io::ErrorKind::InvalidInput => {}
+        Err(error) if super::platform::is_unsupported(&error) => {}
+        other => other?,
+    }
     new.set_permissions(metadata.permissions())
+}
+
+#[cfg(unix)]
+pub(super) fn with_read_only(mut permissions: Permissions, read_only: bool) -> Permissions {
+    use std::os::unix::fs::PermissionsExt;
+    let mode = permissions.mode();
+    permissions.set_mode(if read_only { mode & !0o200 } else { mode | 0o200 });
+    permissions
+}
+
+#[cfg(windows)]
+pub(super) fn with_read_only(mut permissions: Permissions, read_only: bool) -> Permissions {
+    permissions.set_readonly(read_only);
+    permissions
 }
 
 /// The set-id bits are dropped, as a write drops them: the content comes from another user.

@@ -11,7 +11,6 @@ use api_sync_engine::host::{FileType, Stat};
 use api_sync_engine::local::disk::{self, Kind};
 use api_sync_engine::local::filter::Selection;
 use api_sync_engine::local::{scan, trash};
-use node_base::{Name, NamePolicy};
 
 use super::host;
 
@@ -149,24 +148,6 @@ pub fn is_in_use(folder: &Path, name: &str) -> io::Result<bool> {
             || (stat.file_type == FileType::File && host().files().is_open_for_writing(path));
     })?;
     Ok(is_used)
-}
-
-/// Moves an item into another folder, and returns its name there. That has a number if an entry or
-/// one of `reserved` has the name in any case. Nothing is replaced.
-///
-/// # Errors
-/// The item cannot be renamed, for example because the folder is on another disk.
-pub fn move_into(from: &Path, folder: &Path, reserved: &[String]) -> io::Result<String> {
-    let name = from.file_name().unwrap_or_default().to_string_lossy();
-    let name = Name::new(&name, NamePolicy::Any).map_err(io::Error::other)?;
-    let entries = host().list(folder)?;
-    let taken = entries.iter().map(|it| &it.shown).chain(reserved);
-    let taken: Vec<String> = taken.map(|it| folded(it)).collect();
-    let numbered = (2_u64..).map(|number| name.marked(&format!(" ({number})")).to_string());
-    let mut names = std::iter::once(name.to_string()).chain(numbered);
-    let free = names.find(|it| !taken.contains(&folded(it))).unwrap_or_default();
-    host().shift(from, &folder.join(&free))?;
-    Ok(free)
 }
 
 #[cfg(test)]

@@ -135,6 +135,10 @@ impl Copier {
                 self.changed = Some(from);
             }
         }
+        // The last pass adds no entry, so the time stays.
+        if let Some((_, nanos)) = host().stirred(source) {
+            drop(host().files().set_modified(target, nanos.div_euclid(1_000_000)));
+        }
         host().sync_folder(target).map_err(|error| Failure::file("writing", target, &error))?;
         Ok(subfolders)
     }
@@ -158,7 +162,7 @@ fn prepare_folder(
         match stat.file_type {
             _ if wanted.contains(&key(&name, &stat)) => present.extend([name]),
             FileType::Folder => files.remove_tree(&target.join(name))?,
-            _ => files.remove_file(&target.join(name))?,
+            _ => host().remove_file(&target.join(name))?,
         }
     }
     Ok(present)

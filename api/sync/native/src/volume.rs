@@ -1,10 +1,24 @@
-//! Operations on an entire file system, which only Linux has.
+//! Operations on an entire file system, which not every platform has.
 
 use std::fs::File;
 use std::ops::Range;
 use std::path::Path;
 
 pub(super) use system::sync_once;
+
+/// Sends an item to its drive, and returns the device. On APFS and HFS+, a later `F_FULLFSYNC` on
+/// that device makes it durable (see `fcntl(2)`). A network volume promises no such thing.
+#[cfg(target_os = "macos")]
+pub(super) fn write_back(item: &File) -> std::io::Result<Option<u64>> {
+    use std::os::unix::fs::MetadataExt;
+
+    let kind = rustix::fs::fstatfs(item).map(|stats| stats.f_fstypename.map(|byte| byte as u8));
+    if !kind.is_ok_and(|kind| kind.starts_with(b"apfs\0") || kind.starts_with(b"hfs\0")) {
+        return Ok(None);
+    }
+    rustix::io::retry_on_intr(|| rustix::fs::fsync(item))?;
+    Ok(Some(item.metadata()?.dev()))
+}
 
 /// Bytes that this user may still write where a file is, if its file system tells. One that makes
 /// files smaller does not: more may fit.

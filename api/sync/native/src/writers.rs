@@ -1,6 +1,8 @@
 //! Finds out whether a process has a file open for writing.
 
 pub(super) use system::exist;
+#[cfg(target_os = "macos")]
+pub(super) use system::were_listed;
 
 #[cfg(target_os = "linux")]
 #[expect(clippy::disallowed_methods, reason = "the user's files are not on a node's drive")]
@@ -72,19 +74,27 @@ mod system {
 #[cfg(target_os = "macos")]
 #[expect(unsafe_code, reason = "neither the standard library nor rustix has libproc")]
 mod system {
+    use std::collections::BTreeSet;
     use std::ffi::{CString, c_char, c_int, c_void};
     use std::os::unix::ffi::OsStrExt;
     use std::os::unix::fs::MetadataExt;
     use std::path::Path;
+    use std::sync::{Mutex, PoisonError};
+    use std::time::{Duration, Instant};
 
     /// From `libproc.h`, `sys/proc_info.h` and `sys/fcntl.h`.
     const PROC_ALL_PIDS: u32 = 1;
     const EXCLUDE_EVTONLY: u32 = 2;
     const PROC_PIDLISTFDS: c_int = 1;
     const PROC_PIDFDVNODEINFO: c_int = 1;
+    const PROX_FDTYPE_VNODE: c_int = 1;
     const FWRITE: u32 = 2;
-    const PROCESSES_MAX: usize = 256;
+    const PROCESSES_MAX: usize = 8_192;
     const DESCRIPTORS_MAX: usize = 16_384;
+    const LIST_AGE_MAX: Duration = Duration::from_secs(1);
+
+    /// Devices and inodes.
+    type Files = BTreeSet<(u32, u64)>;
 
     /// `struct vnode_fdinfo`.
     #[derive(Default)]
@@ -99,6 +109,7 @@ mod system {
     }
 
     unsafe extern "C" {
+        fn proc_listpids(kind: u32, of: u32, out: *mut c_void, size: c_int) -> c_int;
         fn proc_listpidspath(
             kind: u32,
             of: u32,
@@ -129,22 +140,44 @@ mod system {
     pub(crate) fn exist(path: &Path) -> bool {
         let name = CString::new(path.as_os_str().as_bytes());
         let (Ok(name), Ok(file)) = (name, std::fs::symlink_metadata(path)) else { return false };
-        let writes = |it: &Descriptor| {
-            it.open_flags & FWRITE != 0 && (it.device, it.inode) == (file.dev() as u32, file.ino())
-        };
-        // SAFETY: the name ends with a NUL, and each call writes at most `size` bytes of integers.
-        unsafe {
-            let pids = query::<c_int>(PROCESSES_MAX, |out, size| {
-                proc_listpidspath(PROC_ALL_PIDS, 0, name.as_ptr(), EXCLUDE_EVTONLY, out, size)
-            });
-            pids.into_iter().any(|pid| {
-                let list = |out, size| proc_pidinfo(pid, PROC_PIDLISTFDS, 0, out, size);
-                query::<[c_int; 2]>(DESCRIPTORS_MAX, list).into_iter().any(|[fd, _]| {
-                    let read = |out, size| proc_pidfdinfo(pid, fd, PROC_PIDFDVNODEINFO, out, size);
-                    query::<Descriptor>(1, read).iter().any(writes)
-                })
-            })
+        // SAFETY: the name ends with a NUL, and the call writes at most `size` bytes of integers.
+        let pids = query(PROCESSES_MAX, |out, size| unsafe {
+            proc_listpidspath(PROC_ALL_PIDS, 0, name.as_ptr(), EXCLUDE_EVTONLY, out, size)
+        });
+        written_by(&pids).contains(&(file.dev() as u32, file.ino()))
+    }
+
+    /// Returns whether a recent list of all open files has a writer for this one. Each call of
+    /// [`exist`] examines every process.
+    #[expect(clippy::disallowed_methods, reason = "the client is not a node")]
+    pub(crate) fn were_listed(path: &Path) -> bool {
+        static LIST: Mutex<Option<(Files, Instant)>> = Mutex::new(None);
+        let Ok(file) = std::fs::symlink_metadata(path) else { return false };
+        let mut list = LIST.lock().unwrap_or_else(PoisonError::into_inner);
+        list.take_if(|(_, made)| made.elapsed() > LIST_AGE_MAX);
+        // SAFETY: the call writes at most `size` bytes of integers.
+        let all = |out, size| unsafe { proc_listpids(PROC_ALL_PIDS, 0, out, size) };
+        let (files, _) =
+            list.get_or_insert_with(|| (written_by(&query(PROCESSES_MAX, all)), Instant::now()));
+        files.contains(&(file.dev() as u32, file.ino()))
+    }
+
+    fn written_by(pids: &[c_int]) -> Files {
+        let mut files = Files::new();
+        for &pid in pids {
+            // SAFETY: the call writes at most `size` bytes of integers.
+            let list = |out, size| unsafe { proc_pidinfo(pid, PROC_PIDLISTFDS, 0, out, size) };
+            let descriptors = query::<[c_int; 2]>(DESCRIPTORS_MAX, list).into_iter();
+            for [fd, _] in descriptors.filter(|[_, kind]| *kind == PROX_FDTYPE_VNODE) {
+                // SAFETY: as above.
+                let found = query::<Descriptor>(1, |out, size| unsafe {
+                    proc_pidfdinfo(pid, fd, PROC_PIDFDVNODEINFO, out, size)
+                });
+                let written = found.iter().filter(|it| it.open_flags & FWRITE != 0);
+                files.extend(written.map(|it| (it.device, it.inode)));
+            }
         }
+        files
     }
 }
 

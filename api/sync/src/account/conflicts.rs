@@ -12,6 +12,7 @@ use serde::Serialize;
 
 use crate::account::session::Session;
 use crate::failure::{Exit, Failure};
+use crate::folder::actions::parse_copy;
 use crate::remote::items;
 
 /// Who saved one side, when, and how large it is.
@@ -65,7 +66,13 @@ impl Session {
                     Ok(Some(Item::Folder(it))) => {
                         Box::pin(self.client.all_children(&it.share_id, &it.id)).await?
                     }
-                    Ok(Some(file)) => vec![file],
+                    // A single file keeps its local name when its owner renames it.
+                    Ok(Some(Item::File(file))) if file.id == root_id => {
+                        let originals = paths.iter().filter(|path| parse_copy(path).is_none());
+                        sides.extend(originals.map(|it| (it.clone(), ConflictSide::of(&file))));
+                        continue;
+                    }
+                    Ok(Some(Item::File(_))) => continue,
                     Err(failure) if failure.exit == Exit::NotFound => continue,
                     Err(failure) => return Err(failure),
                 };

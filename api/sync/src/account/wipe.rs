@@ -220,6 +220,7 @@ impl Wiper {
             for at in 0..entries.len() {
                 let Some(mut order) = entries[at].order.clone() else { continue };
                 let ids = order.pending.clone();
+                AppFiles::locate()?.wipe_activity(&ids)?;
                 let credential = entries[at].credential.clone();
                 let are_stored = |versions: &[SyncedVersion]| {
                     runtime.block_on(Box::pin(self.stored_versions(&credential, versions)))

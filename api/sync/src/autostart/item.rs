@@ -179,6 +179,7 @@ fn property_list(label: &str, words: &[String], log: &Path) -> String {
 <key>Label</key>{label}
 <key>ProgramArguments</key><array>{arguments}</array>
 <key>RunAtLoad</key><true/>
+<key>MaterializeDatalessFiles</key><true/>
 <key>KeepAlive</key><dict><key>SuccessfulExit</key><false/></dict>
 <key>ThrottleInterval</key><integer>60</integer>
 <key>StandardOutPath</key>{log}
@@ -221,6 +222,12 @@ mod tests {
             Ok(())
         });
         assert_eq!(result, Ok(()));
+    }
+
+    #[test]
+    fn the_launchd_agent_may_download_evicted_files() {
+        let text = item(Launcher::Launchd).definition(&[]).expect("it can be expressed");
+        assert!(text.contains("<key>MaterializeDatalessFiles</key><true/>"));
     }
 
     #[test]

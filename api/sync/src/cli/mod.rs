@@ -23,5 +23,6 @@ pub(crate) mod sharing_args;
 mod source_warning;
 pub(crate) mod start;
 pub(crate) mod sync_args;
+mod sync_moves;
 mod sync_report;
 pub(crate) mod table;

@@ -42,6 +42,20 @@ pub(crate) struct SyncArguments {
     /// Merge both sides as in a first sync: download what is missing and delete nothing
     #[arg(long, requires = "once")]
     pub(crate) merge: bool,
+    /// What to do with a local move that changes who can see an item, or who owns it [default: ask
+    /// on a terminal, otherwise allow]
+    #[arg(long, value_enum, value_name = "ACTION")]
+    pub(crate) moves: Option<MovesArgument>,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum MovesArgument {
+    /// Hold the item until a sync runs with allow or undo
+    Ask,
+    /// Move it on the server too
+    Allow,
+    /// Move it back
+    Undo,
 }
 
 #[derive(Debug, Subcommand)]

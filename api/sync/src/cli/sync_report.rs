@@ -6,6 +6,7 @@ use std::sync::Arc;
 use api_sync_core::Step;
 
 use crate::cli::output::{Output, size};
+use crate::cli::sync_moves;
 use crate::failure::Failure;
 use crate::local::scan::LeftAlone;
 use crate::local::trash::KEPT_DAYS;
@@ -71,14 +72,20 @@ impl Reporter {
                 folder.display(),
             ));
         }
+        let undone = outcome.undone_moves.iter();
+        output
+            .some_of(undone.map(|path| format!("moved back, because access would change: {path}")));
+        let held = outcome.questions.iter().map(sync_moves::describe).collect();
+        let held_hint = sync_moves::failure(outcome).and_then(|failure| failure.hint);
         let skipped = outcome.left_alone.iter().map(LeftAlone::to_string).collect();
         let errors = outcome.problems.iter().map(|it| format!("error: {}", it.line())).collect();
         let hints = outcome.problems.iter().filter_map(|problem| problem.hint.as_deref());
+        let hints = hints.chain(held_hint.as_deref());
         let hints: BTreeSet<&str> = hints.filter(|hint| Some(*hint) != last_hint).collect();
         let hints = hints.into_iter().map(|hint| format!("hint: {hint}")).collect();
         let before = std::mem::take(&mut self.printed);
         let warnings = outcome.warnings.iter().map(|text| format!("warning: {text}")).collect();
-        let groups: [Vec<String>; 4] = [skipped, warnings, errors, hints];
+        let groups: [Vec<String>; 5] = [skipped, warnings, errors, held, hints];
         for lines in groups {
             let new: Vec<&String> = lines.iter().filter(|line| !before.contains(*line)).collect();
             output.some_of(new.into_iter().cloned());

@@ -11,6 +11,8 @@ use crate::native::host;
 
 const ADDRESS: &str = "address.json";
 const ADDRESS_MAX: usize = 1 << 10;
+const ACTIVITY: &str = "activity.json";
+const ACTIVITY_MAX: usize = 2 << 20;
 const INSTANCE_LOCK: &str = "instance.lock";
 
 /// Where the app listens on loopback. Both values change at every start.
@@ -52,6 +54,34 @@ impl AppFiles {
             .write_private(&path, bytes)
             .and_then(|()| host().sync_folder(&self.0))
             .map_err(|error| Failure::file("writing", &path, &error))
+    }
+
+    pub fn has_activity(&self) -> bool {
+        !matches!(host().look(&self.path(ACTIVITY)), Ok(None))
+    }
+
+    /// Reads the list of recent changes.
+    pub fn read_activity(&self) -> Result<Option<Vec<u8>>, Failure> {
+        self.read(ACTIVITY, ACTIVITY_MAX)
+    }
+
+    /// Replaces that list. `None` removes it, with what an interrupted write has left.
+    pub fn write_activity(&self, bytes: Option<&[u8]>) -> Result<(), Failure> {
+        if let Some(bytes) = bytes {
+            return self.write(ACTIVITY, bytes);
+        }
+        let path = self.path(ACTIVITY);
+        let removed = host().remove_private(&path.with_extension("part"));
+        removed
+            .and(host().remove_private(&path))
+            .map_err(|it| Failure::file("deleting", &path, &it))
+    }
+
+    /// Removes that list unless it is about other folders, and so another account's.
+    pub(crate) fn wipe_activity(&self, folder_ids: &[String]) -> Result<(), Failure> {
+        let text = self.read_activity().ok().flatten().and_then(|it| String::from_utf8(it).ok());
+        let is_other = text.is_some_and(|text| !folder_ids.iter().any(|id| text.contains(id)));
+        if is_other { Ok(()) } else { self.write_activity(None) }
     }
 
     pub fn is_running(&self) -> bool {

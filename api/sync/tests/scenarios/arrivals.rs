@@ -1,4 +1,4 @@
-//! C4 for items that are dragged between two synced folders, or out of one and back.
+//! C4 and C7 for items that move between two synced folders, or out of one and back.
 
 use std::fs;
 
@@ -20,12 +20,16 @@ impl TwoFolders {
     async fn new() -> Self {
         let (team, archive) = (Share::new().await, Share::new().await);
         let (source, mut target) = (Person::new(&team), Person::new(&archive));
-        target.database = source.database.with_file_name("second");
+        // Like the shares in an account folder, the two are side by side.
+        target.root = source.root.with_file_name("second");
+        fs::create_dir(&target.root).expect("created");
+        target.database = source.database.with_file_name("second.redb");
         target.slice_entries = 1;
         for path in ["keep", "pay/a", "pay/old/b"] {
             source.write(path, path.as_bytes());
         }
         source.sync().await;
+        target.sync().await;
         team.restrict("pay");
         Self { id: team.find("pay/a"), team, archive, source, target }
     }
@@ -34,6 +38,13 @@ impl TwoFolders {
         let to = self.target.path(to);
         fs::create_dir_all(to.parent().expect("below the root")).expect("created");
         fs::rename(self.source.path(from), to).expect("moved");
+    }
+
+    /// Syncs the deletion of the item before it arrives.
+    async fn drag_by_way_of_outside(&self, from: &str, to: &str) {
+        self.source.rename(from, "../outside");
+        self.source.sync().await;
+        self.drag("../outside", to);
     }
 
     /// Syncs the target first, and checks which files each share has then.
@@ -53,12 +64,14 @@ async fn a_dragged_folder_is_moved_whichever_side_syncs_first() {
     for is_deleted in [false, true] {
         let two = TwoFolders::new().await;
         let version = two.team.version_id("pay/old/b");
-        two.drag("pay", "new/paid");
+        if is_deleted {
+            two.drag_by_way_of_outside("pay", "new/paid").await;
+        } else {
+            two.drag("pay", "new/paid");
+        }
         two.target.write("draft", b"saved on the way");
         two.target.rename("draft", "new/paid/a");
-        if is_deleted {
-            two.source.sync().await;
-        }
+        two.source.sync().await;
         two.check(&["keep"], &["new/paid/a", "new/paid/old/b"]).await;
         assert_eq!(two.archive.find("new/paid/a"), two.id);
         assert_eq!(two.archive.version_id("new/paid/old/b"), version);
@@ -69,11 +82,12 @@ async fn a_dragged_folder_is_moved_whichever_side_syncs_first() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_interrupted_move_out_of_a_deleted_folder_is_completed() {
     let two = TwoFolders::new().await;
-    two.drag("pay/a", "a");
+    two.source.rename("pay/a", "../a");
     fs::remove_dir_all(two.source.path("pay")).expect("removed");
     two.source.sync().await;
+    two.drag("../a", "a");
     two.archive.proxy.refuse("/move".to_owned(), ErrorCode::Internal);
-    assert!(two.target.try_sync(|_| ()).await.is_err());
+    assert!(!two.target.try_sync(|_| ()).await.is_ok_and(|it| it.1.problems.is_empty()));
     two.archive.proxy.clear_faults();
     two.source.sync().await;
     two.check(&["keep"], &["a"]).await;
@@ -83,8 +97,7 @@ async fn an_interrupted_move_out_of_a_deleted_folder_is_completed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_refused_move_keeps_the_restrictions_and_warns() {
     let two = TwoFolders::new().await;
-    two.drag("pay", "pay");
-    two.source.sync().await;
+    two.drag_by_way_of_outside("pay", "pay").await;
     two.archive.proxy.refuse("/move".to_owned(), ErrorCode::PermissionDenied);
     let (_, outcome) = two.target.sync_with(|_| ()).await;
     assert!(outcome.warnings.iter().any(|it| it.starts_with("pay gets the restrictions")));
@@ -154,9 +167,10 @@ async fn the_original_stays_until_a_read_only_destination_has_stored_it() {
     for is_deleted in [false, true] {
         let two = TwoFolders::new().await;
         two.archive.set_role(Some("reader"));
-        two.drag("pay", "pay");
         if is_deleted {
-            two.source.sync().await;
+            two.drag_by_way_of_outside("pay", "pay").await;
+        } else {
+            two.drag("pay", "pay");
         }
         assert!(!two.target.sync_with(|_| ()).await.1.problems.is_empty());
         two.source.sync().await;
@@ -191,4 +205,100 @@ async fn a_file_that_replaced_another_in_a_dragged_folder_keeps_its_id() {
     two.drag("pay", "pay");
     two.check(&["keep"], &["pay/a", "pay/old/b", "pay/plan.txt"]).await;
     assert_eq!(two.archive.find("pay/plan.txt"), id);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_unsent_edit_follows_a_move_on_the_server_and_an_excluded_file_stays_local() {
+    for is_source_first in [false, true] {
+        let mut two = TwoFolders::new().await;
+        (two.source.exclude, two.target.exclude) =
+            (vec!["secret".to_owned()], vec!["x".to_owned()]);
+        two.source.write("pay/secret", b"secret");
+        two.source.sync().await;
+        two.target.sync().await;
+        two.source.write("pay/a", b"edited");
+        two.team.move_to("pay", &two.archive);
+        if is_source_first {
+            two.source.sync().await;
+        }
+        two.target.sync().await;
+        two.source.sync().await;
+        assert_eq!(Vec::from_iter(two.team.files().into_keys()), ["keep"]);
+        assert_eq!(Vec::from_iter(two.archive.files().into_keys()), ["pay/a", "pay/old/b"]);
+        assert_eq!(two.archive.files()["pay/a"], b"edited");
+        assert_eq!(two.archive.find("pay/a"), two.id);
+        assert_eq!(two.target.files()["pay/secret"], b"secret");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lock_holds_up_only_its_move() {
+    let two = TwoFolders::new().await;
+    let lock = two.team.lock("pay/a");
+    two.drag("pay", "pay");
+    for (person, share) in [(&two.source, &two.team), (&two.target, &two.archive)] {
+        person.write("up", b"up");
+        let (_, outcome) = person.sync_with(|_| ()).await;
+        let failed = outcome.problems.iter().filter_map(|it| it.path.as_ref());
+        assert_eq!(
+            Vec::from_iter(failed.chain(outcome.left_alone.iter().map(|it| &it.path))),
+            ["pay"]
+        );
+        assert_eq!(share.files()["up"], b"up");
+    }
+    two.team.unlock(&lock);
+    two.check(&["keep", "up"], &["pay/a", "pay/old/b", "up"]).await;
+    assert_eq!(two.archive.find("pay/a"), two.id);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_that_is_saved_and_then_dragged_keeps_its_id() {
+    for is_source_first in [false, true] {
+        let two = TwoFolders::new().await;
+        two.source.write("pay/draft", b"final");
+        two.source.rename("pay/draft", "pay/a");
+        // The file system's clock must advance between the save and the drag.
+        tokio::time::sleep(std::time::Duration::from_millis(30)).await;
+        two.drag("pay/a", "a");
+        if is_source_first {
+            two.source.sync().await;
+        }
+        two.check(&["keep", "pay/old/b"], &["a"]).await;
+        assert_eq!(two.archive.find("a"), two.id);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_original_stays_while_the_destination_excludes_it() {
+    let mut two = TwoFolders::new().await;
+    two.target.exclude = vec!["scratch".to_owned()];
+    two.target.sync().await;
+    two.drag("pay", "scratch/pay");
+    let (_, outcome) = two.source.sync_with(|_| ()).await;
+    assert_eq!(Vec::from_iter(outcome.left_alone.iter().map(|it| &it.path)), ["pay"]);
+    assert_eq!(two.team.find("pay/a"), two.id);
+    two.target.exclude.clear();
+    two.check(&["keep"], &["scratch/pay/a", "scratch/pay/old/b"]).await;
+    assert_eq!(two.archive.find("scratch/pay/a"), two.id);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn moves_into_and_out_of_an_excluded_folder_keep_one_item() {
+    let mut two = TwoFolders::new().await;
+    two.source.write("plans/c", b"old");
+    two.source.sync().await;
+    let ids = ["pay/old/b", "plans/c"].map(|path| two.team.find(path));
+    two.source.exclude = vec!["/pay".to_owned()];
+    two.source.sync().await;
+    two.source.rename("pay/old", "old");
+    two.source.rename("plans", "pay/plans");
+    two.drag("pay/a", "a");
+    two.team.write("plans/c", b"edited");
+    two.source.sync().await;
+    two.target.sync().await;
+    two.source.exclude.clear();
+    two.check(&["keep", "old/b", "pay/plans/c"], &["a"]).await;
+    assert_eq!(["old/b", "pay/plans/c"].map(|path| two.team.find(path)), ids);
+    assert_eq!(two.archive.find("a"), two.id);
+    assert_eq!(two.source.files()["pay/plans/c"], b"edited");
 }

@@ -9,12 +9,15 @@ mod feed;
 mod filters;
 #[cfg(unix)]
 mod first_snapshot;
+mod folder_times;
 mod identity;
 mod node;
 mod overlap;
 mod parts;
 mod person;
+mod platforms;
 mod proxy;
+mod questions;
 mod refusals;
 mod round_trips;
 mod share;

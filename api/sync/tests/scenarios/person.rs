@@ -13,7 +13,7 @@ use api_sync_engine::local::disk::Habits;
 use api_sync_engine::local::index::Index;
 use api_sync_engine::local::watcher::Watcher;
 use api_sync_engine::reconcile::outcome::Outcome;
-use api_sync_engine::reconcile::pair::{FilterChange, Memory, Pair, SLICE_ENTRIES};
+use api_sync_engine::reconcile::pair::{FilterChange, Memory, MovePolicy, Pair, SLICE_ENTRIES};
 use api_sync_engine::reconcile::{sync, wait};
 use api_sync_engine::remote::device::Device;
 use api_sync_engine::state::{Edit, State};
@@ -28,6 +28,7 @@ pub(super) struct Person {
     pub(super) home: tempfile::TempDir,
     pub(super) host: Host,
     pub(super) database: PathBuf,
+    pub(super) root: PathBuf,
     address: String,
     share_id: String,
     pub(super) exclude: Vec<String>,
@@ -46,7 +47,8 @@ impl Person {
         let directories = Some(Directories { home: home.path().to_owned(), config, state });
         let (device, platform) = ("laptop".to_owned(), native::host().platform());
         Self {
-            database: home.path().join("state"),
+            root: home.path().join("files"),
+            database: home.path().join("state.redb"),
             home,
             host: Host::new(
                 Arc::new(NativeFileSystem),
@@ -63,7 +65,7 @@ impl Person {
     }
 
     pub(super) fn path(&self, path: &str) -> PathBuf {
-        self.home.path().join("files").join(path)
+        self.root.join(path)
     }
 
     pub(super) fn write(&self, path: &str, bytes: &[u8]) {
@@ -117,7 +119,7 @@ impl Person {
     pub(super) fn pair(&self) -> Pair {
         Pair {
             host: self.host.clone(),
-            root: self.home.path().join("files"),
+            root: self.root.clone(),
             device: Device {
                 name: self.host.device().to_owned(),
                 platform: self.host.platform(),
@@ -134,6 +136,7 @@ impl Person {
             own_folders: Vec::new(),
             trash: self.home.path().join("trash"),
             accept_deletions: false,
+            moves: MovePolicy::Allow,
             merge: false,
             slice_entries: self.slice_entries,
             memory: Memory {

@@ -194,6 +194,20 @@ impl Share {
         self.call("DELETE", &self.url(path), None);
     }
 
+    pub(super) fn move_to(&self, path: &str, other: &Self) {
+        let body = json!({ "target_share_id": other.id });
+        self.call("POST", &format!("{}/move", self.url(path)), Some(body));
+    }
+
+    /// Returns the lock's id.
+    pub(super) fn lock(&self, path: &str) -> String {
+        text(&self.call("POST", &format!("{}/locks", self.url(path)), Some(json!({})))["id"])
+    }
+
+    pub(super) fn unlock(&self, id: &str) {
+        self.call("DELETE", &format!("/shares/{}/locks/{id}", self.id), None);
+    }
+
     pub(super) fn rename(&self, from: &str, to: &str) {
         let (parent, name) = split(to);
         let id = self.make_folder(parent);
@@ -229,6 +243,15 @@ impl Share {
         let entry =
             json!({ "ace_type": "deny", "permissions": [permission], "applies_to": applies_to });
         self.call("POST", &self.acl_url(path), Some(self.for_member(entry)));
+    }
+
+    /// Creates a public link to a folder.
+    pub(super) fn publish(&self, path: &str) {
+        let link = json!({
+            "resource_type": "folder", "resource_id": self.find(path), "share_id": self.id,
+            "link_type": "VIEW",
+        });
+        self.call("POST", "/external/links", Some(link));
     }
 
     pub(super) fn remove_denial(&self, path: &str) {

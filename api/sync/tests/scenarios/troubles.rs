@@ -368,7 +368,7 @@ fn a_name_that_leads_to_the_thing_itself_is_free_and_that_of_another_thing_is_no
 async fn where_case_makes_no_difference_nothing_comes_through_a_link_of_that_name() {
     let share = Share::new().await;
     let ann = Person::new(&share);
-    ann.pretend(Habits { keeps_marks: true, folds_case: true });
+    ann.pretend(Habits { keeps_marks: true, folds_case: true, folds_fully: false });
     std::os::unix::fs::symlink(ann.home.path(), ann.path("Photos")).expect("linked");
     share.write("photos/x", b"x");
     share.write("y", b"y");
@@ -385,8 +385,8 @@ async fn where_the_unix_bit_is_not_kept_what_is_shown_here_changes_nothing_there
     let ann = Person::new(&share);
     ann.write("text", b"text");
     ann.sync().await;
-    let tried = ann.pretend(Habits { keeps_marks: false, folds_case: false });
-    assert_eq!(tried, Some(Habits { keeps_marks: true, folds_case: false }));
+    let tried = ann.pretend(Habits { keeps_marks: false, folds_case: false, folds_fully: false });
+    assert_eq!(tried, Some(Habits { keeps_marks: true, folds_case: false, folds_fully: false }));
     let all = || std::fs::Permissions::from_mode(0o755);
     std::fs::set_permissions(ann.path("text"), all()).expect("marked");
     ann.write("new", b"new");

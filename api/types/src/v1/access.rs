@@ -357,3 +357,49 @@ pub struct AccessPreview {
     /// users who own an item there.
     pub assumes_ownership: bool,
 }
+
+/// The two folders whose readers are compared.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct ReaderComparisonQuery {
+    /// The id of the folder that an item would leave, or of a share for its root.
+    pub from: String,
+    /// The id of the destination folder or share.
+    pub to: String,
+}
+
+impl ReaderComparisonQuery {
+    pub fn new(from: &str, to: &str) -> Self {
+        Self { from: from.to_owned(), to: to.to_owned() }
+    }
+}
+
+/// Those who can read the contents of only one of two folders.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct AffectedReaders {
+    pub has_users: bool,
+    /// Some of the users are guests.
+    pub has_guests: bool,
+    pub has_links: bool,
+    /// Null if there are none, or if the caller lacks MANAGE_PERMISSIONS on one of the folders.
+    pub user_count: Option<u64>,
+    /// The names of up to five of the counted users.
+    pub names: Vec<String>,
+}
+
+/// What changes for an item without an ACL of its own that moves between two folders.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ReaderComparison {
+    /// The folders certainly have the same readers, and their shares the same owner.
+    pub is_equal: bool,
+    pub gaining: AffectedReaders,
+    pub losing: AffectedReaders,
+    /// The destination's share has another owner.
+    pub changes_owner: bool,
+    /// The other fields list every difference. False at the server's work limit, if access depends
+    /// on who owns the item, or if the caller may not know what differs.
+    pub is_complete: bool,
+}

@@ -89,3 +89,52 @@ pub struct Restore {
     pub counts: RestoreCounts,
     pub job: Job,
 }
+
+/// The grants and links that a restore did not bring back.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct LostAccessList {
+    /// The first 100.
+    pub items: Vec<LostAccess>,
+    pub total: u64,
+}
+
+impl LostAccessList {
+    pub const fn new(items: Vec<LostAccess>, total: u64) -> Self {
+        Self { items, total }
+    }
+}
+
+/// Access to one item that a restore did not bring back.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct LostAccess {
+    /// The id of the file or folder.
+    pub resource_id: String,
+    /// Its current path. Null if it is deleted, or the caller cannot read it.
+    pub path: Option<String>,
+    /// Who had the access: `user`, `group`, `everyone`, `creator_owner`, `link`, or `others` if
+    /// only the user who restored the item can open it. More values may follow.
+    pub holder_type: String,
+    /// The id of the user, group or link.
+    pub holder_id: Option<String>,
+    /// The name of the user or group.
+    pub holder_name: Option<String>,
+}
+
+impl LostAccess {
+    pub fn new(
+        resource_id: String,
+        path: Option<String>,
+        holder_type: &str,
+        holder_id: Option<String>,
+    ) -> Self {
+        Self {
+            resource_id,
+            path,
+            holder_type: holder_type.to_owned(),
+            holder_id,
+            holder_name: None,
+        }
+    }
+}

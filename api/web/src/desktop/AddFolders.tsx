@@ -195,7 +195,7 @@ function ShareList(props: AddFoldersProps & { shares: Share[] }) {
   });
   const choiceOf = (share: Share): Choice =>
     choices[share.id] ?? {
-      isChecked: isFirst && (share.personal || props.shares.length === 1),
+      isChecked: isFirst,
       select: [],
       excluded: [],
     };

@@ -27,6 +27,7 @@ import {
   isStopped,
   type Snapshot,
 } from './model';
+import { MoveQuestionCard } from './MoveQuestionCard';
 import { ActionButton } from './parts';
 import { actOn, change, describeProblem, sentence } from './process';
 import { Retry, SkippedList } from './SkippedList';
@@ -150,6 +151,9 @@ function FolderIssues(props: FolderProps) {
   return (
     <>
       {isStopped(folder) && <Stopped {...props} />}
+      {folder.questions.map((question) => (
+        <MoveQuestionCard key={question.id} folder={folder} question={question} />
+      ))}
       {folder.held_deletions && <Deletions {...props} held={folder.held_deletions} />}
       {folder.conflicts.length > 0 && <Conflicts folder={folder} />}
       {folder.skipped_groups.length > 0 && <Skipped {...props} />}

@@ -17,7 +17,7 @@ const { attention } = desktopText;
 /** Larger groups start collapsed. */
 const OPEN_ROWS_MAX = 3;
 /** All items of these causes have the same message, which the group already gives. */
-const WITHOUT_DETAIL: SkipCause[] = ['link', 'own_folder', 'beside_single_file'];
+const WITHOUT_DETAIL: SkipCause[] = ['link', 'own_folder', 'beside_single_file', 'unchecked'];
 
 interface FolderProps {
   folder: Folder;

@@ -85,6 +85,7 @@ export interface Folder extends Selection {
   progress: Progress | null;
   conflicts: { path: string; copy: string; is_own: boolean }[];
   held_deletions: HeldDeletions | null;
+  questions: MoveQuestion[];
   skipped: Skipped[];
   skipped_groups: SkippedGroup[];
 }
@@ -110,6 +111,7 @@ export type SkipCause =
   | 'busy'
   | 'invalid_pattern'
   | 'beside_single_file'
+  | 'unchecked'
   | 'own_folder'
   | 'link';
 
@@ -140,6 +142,28 @@ export interface Progress {
   bytes_total: number;
   bytes_per_second: number | null;
   seconds_left: number | null;
+}
+
+export interface MoveQuestion {
+  id: string;
+  paths: string[];
+  count: number;
+  from: string;
+  to: string;
+  change: {
+    gaining: AffectedReaders;
+    losing: AffectedReaders;
+    changes_owner: boolean;
+    is_complete: boolean;
+  };
+}
+
+export interface AffectedReaders {
+  has_users: boolean;
+  has_guests: boolean;
+  has_links: boolean;
+  user_count: number | null;
+  names: string[];
 }
 
 export interface HeldDeletions {
@@ -232,6 +256,6 @@ export const isStopped = ({ status, error }: Folder): boolean =>
 /** Counts the decisions that wait for the user. */
 export function countIssues(folder: Folder): number {
   if (folder.status === 'missing') return 1;
-  const lists = folder.conflicts.length + folder.skipped_groups.length;
+  const lists = folder.conflicts.length + folder.questions.length + folder.skipped_groups.length;
   return lists + Number(isStopped(folder)) + Number(!!folder.held_deletions);
 }

@@ -13,6 +13,7 @@ import { formatDateTime, formatNumber } from '../format';
 import { Facts } from '../forms/Forms';
 import { useDebounced } from '../useDebounced';
 import { commonText, formsText, restoreText as text } from '../messages';
+import { LostAccess } from './LostAccess';
 import { refreshFiles } from './queries';
 import { SourceNotice } from './SourceWarning';
 
@@ -51,8 +52,7 @@ function Latest({ restore, onUndo }: { restore: Restore; onUndo: () => void }) {
     <div className={`notice notice-${tone} row`} role="status">
       <p className="grow">
         {hasSucceeded ? success : (job.error?.message ?? text.stopped)}{' '}
-        {left > 0 && text.incompleteResult(left)} {counts.skipped > 0 && text.skippedHint}{' '}
-        {counts.undeleted > 0 && text.undeletedHint}
+        {left > 0 && text.incompleteResult(left)} {counts.skipped > 0 && text.skippedHint}
       </p>
       {at && <Button onClick={onUndo}>{commonText.undo}</Button>}
     </div>
@@ -140,6 +140,7 @@ export default function RestoreDialog(props: { id: string; name: string; onClose
     <Dialog title={text.title(name)} size="wide" {...{ footer, onClose }}>
       <div className="stack">
         {restore && <Latest restore={restore} onUndo={() => start.mutate(restore.id)} />}
+        {restore && !isRunning && <LostAccess ids={[restore.id]} />}
         <p className="muted">{text.hint}</p>
         <SourceNotice id={id} />
         <TextField

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { ArchiveRestore, Trash2 } from 'lucide-react';
-import { useState } from 'react';
+import { useCallback, useMemo, useState } from 'react';
 import { Link, useSearchParams } from 'wouter';
 
 import { api, type Schemas, unwrap } from '../api/client';
@@ -19,6 +19,7 @@ import { useSetParams } from '../shell/params';
 import { type ItemColumn, locationColumn, sizeColumn } from './columns';
 import { ItemList } from './ItemList';
 import type { Item } from './items';
+import { LostAccess } from './LostAccess';
 import { purgeItems, restoreItems } from './operations';
 import { useMyShares } from './queries';
 import { useSelection } from './selection';
@@ -44,7 +45,7 @@ function RetainedNote({ entry: { retained, deleted_by } }: { entry: Entry }) {
   );
 }
 
-const COLUMNS: ItemColumn[] = [
+const columnsWith = (restore: (entries: Entry[]) => Promise<void>): ItemColumn[] => [
   { ...locationColumn, header: trashText.originalLocation },
   {
     header: trashText.deleted,
@@ -68,7 +69,7 @@ const COLUMNS: ItemColumn[] = [
         tabIndex={-1}
         onClick={({ detail }) => {
           // The second half of a double click would restore the next row.
-          if (detail < 2) void restoreItems([item]);
+          if (detail < 2) void restore([item]);
         }}
       />
     ),
@@ -97,9 +98,17 @@ function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdm
   const total = source.total ?? 0;
   const hasRetained = source.loaded.some((item?: Entry) => item?.retained);
   const hint = hasRetained ? retainedText.hint : trashText.hint;
+  const [recovered, setRecovered] = useState<string[]>([]);
+  const restoreEntries = useCallback(async (entries: Entry[]) => {
+    const retained = new Set(entries.filter((entry) => entry.retained).map((entry) => entry.id));
+    setRecovered((earlier) => earlier.filter((one) => !retained.has(one)));
+    const restored = (await restoreItems(entries)).filter((one) => retained.has(one));
+    setRecovered((earlier) => [...new Set([...restored, ...earlier])]);
+  }, []);
+  const columns = useMemo(() => columnsWith(restoreEntries), [restoreEntries]);
   const restore = () => {
     selection.clear();
-    void restoreItems(items);
+    void restoreEntries(items);
   };
   const actions: MenuEntry[] = [
     { label: trashText.restore, icon: ArchiveRestore, onSelect: restore },
@@ -111,6 +120,7 @@ function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdm
       : filesText.subject(doomed?.length ?? 0, doomed?.[0]?.name ?? '');
   return (
     <>
+      <LostAccess ids={recovered} />
       <Toolbar
         selection={selection}
         buttons={actions}
@@ -126,7 +136,7 @@ function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdm
         source={source}
         selection={selection}
         layout="list"
-        columns={COLUMNS}
+        columns={columns}
         menu={actions}
         empty={<EmptyState icon={Trash2} title={trashText.empty} hint={trashText.emptyHint} />}
         onKey={({ key }) => {

@@ -94,7 +94,8 @@ export async function trashItems(items: Item[]): Promise<void> {
     offerUndo(filesText.trashed(subject(trashed)), () => restoreItems(trashed));
 }
 
-export async function restoreItems(items: Schemas['TrashEntry'][]): Promise<void> {
+/** Returns the ids of the restored items. */
+export async function restoreItems(items: Schemas['TrashEntry'][]): Promise<string[]> {
   const restore = ({ type, id }: Item) =>
     unwrap(api.POST('/api/v1/trash/{type}/{id}/restore', { params: { path: { type, id } } }));
   // A retained item needs its folder, and a retained version its file, to be restored first.
@@ -107,6 +108,7 @@ export async function restoreItems(items: Schemas['TrashEntry'][]): Promise<void
   const concurrency = items.some((item) => item.retained) ? 1 : CONCURRENT_REQUESTS;
   const restored = await applyToEach(ordered, restore, [...LISTS, 'trash'], concurrency);
   if (restored.length > 0) toast(filesText.restored(subject(restored)));
+  return restored.map(({ id }) => id);
 }
 
 export async function purgeItems(items: Item[]): Promise<void> {

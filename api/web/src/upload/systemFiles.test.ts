@@ -15,6 +15,7 @@ test.each([
     ['a/.env', 'a/notes~', 'a/Thumbs.db.txt'],
     ['a/.env', 'a/notes~', 'a/Thumbs.db.txt'],
   ],
+  [['a/Icon\r', 'a/.apdisk', 'a/Icon'], ['a/Icon']],
   [['a/.DS_Store', 'a/b/._c', 'a/.Trashes/1/x'], ['a/b']],
 ])('of %j, %j are kept', (paths, expected) => {
   expect(splitSystemFiles(pick(paths)).kept.map(({ path }) => path)).toEqual(expected);

@@ -2,7 +2,7 @@ import type { Picked } from './pick';
 
 /** Names that file managers and office programs create for their own use. */
 const SYSTEM_NAME =
-  /^(\.DS_Store|\._.+|\.Spotlight-V100|\.TemporaryItems|\.Trashes|\.fseventsd|\.directory|\.~lock\..+#|~\$.+|Thumbs\.db|desktop\.ini|\$RECYCLE\.BIN|System Volume Information)$/i;
+  /^(\.DS_Store|\._.+|\.Spotlight-V100|\.TemporaryItems|\.Trashes|\.fseventsd|\.apdisk|\.DocumentRevisions-V100|Icon\r|\.directory|\.~lock\..+#|~\$.+|Thumbs\.db|desktop\.ini|\$RECYCLE\.BIN|System Volume Information)$/i;
 
 /**
  * Separates the system files inside chosen folders from the rest. An item that the user chose by

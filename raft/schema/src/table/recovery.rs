@@ -3,9 +3,10 @@
 //! A retained item has the state `Purging` without a row in `Purges`. It is therefore gone for
 //! every query and command that does not ask for it, but nothing releases its rows.
 
-use node_base::{FileId, ShareId, TenantId, Timestamp, UserId};
+use node_base::{FileId, JobId, LinkId, ShareId, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
+use super::acl::Trustee;
 use super::item::{ItemId, Items, Trashed};
 use super::job::Frame;
 use super::tables;
@@ -51,6 +52,12 @@ tables! {
     TokenEdits(849, "token_edits"): (TenantId, FileId) => Timestamp,
         owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing,
         where deleted_with Items[0, 1];
+    /// What did not return with the top of a retained subtree when it was last restored.
+    ItemAccessLosses(853, "item_access_losses"): (TenantId, ItemId) => (ShareId, AccessLosses),
+        owner Tenant, archive Stays, on copy Nothing, move Nothing, restore Nothing,
+        where deleted_with Items[0, 1];
+    /// The same for a restore to a point in time. It is deleted with the restore.
+    JobAccessLosses(854, "job_access_losses"): (JobId,) => AccessLosses, owner Job, archive Stays;
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,4 +87,20 @@ pub enum RemovalCause {
 pub struct Exemption {
     pub user: UserId,
     pub bytes: u64,
+}
+
+/// The grants and links that a restore did not bring back.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AccessLosses {
+    /// The first of them.
+    pub listed: Vec<(ItemId, AccessHolder)>,
+    pub total: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum AccessHolder {
+    Trustee(Trustee),
+    Link(LinkId),
+    /// Everyone but the user who restored the item.
+    Others,
 }

@@ -14,7 +14,7 @@ use node_base::Timestamp;
 use node_world::World;
 use simulator_machine::{HeldFile, MachineOptions, SimMachine, User};
 
-use crate::{ROOT, machine, start, windows};
+use crate::{ROOT, machine, macos, start, windows};
 
 const FILE: &str = "/sync/a.txt";
 
@@ -43,6 +43,8 @@ const EDITS: [Edit; 3] = [
 fn with_file(world: &World, options: MachineOptions) -> (SimMachine, Seen) {
     let machine = machine(world, options);
     machine.user().write(FILE, b"base").unwrap();
+    // Where there are placeholders, the client cannot read the file.
+    assert_eq!(machine.user().evict(FILE).is_ok(), options.has_placeholders);
     let seen = start(&machine, options).1.seen(FILE.as_ref()).unwrap();
     (machine, seen)
 }
@@ -90,7 +92,8 @@ fn check(
 #[test]
 fn an_edit_at_any_step_survives_a_kill_at_any_step() {
     simulator_world::run(1, async |world| {
-        for options in [MachineOptions::default(), windows()] {
+        let lockless = MachineOptions { lacks_locks: true, ..macos() };
+        for options in [MachineOptions::default(), windows(), macos(), lockless] {
             for case in REMOVALS.into_iter().flat_map(|it| EDITS.map(|edit| (options, it, edit))) {
                 let (mut edit_at, mut changes) = (0, 0);
                 loop {
@@ -108,7 +111,7 @@ fn an_edit_at_any_step_survives_a_kill_at_any_step() {
 #[test]
 fn a_file_is_busy_until_its_writer_closes_it() {
     simulator_world::run(1, async |world| {
-        for options in [MachineOptions::default(), windows()] {
+        for options in [MachineOptions::default(), windows(), macos()] {
             for removal in REMOVALS {
                 let (machine, seen) = with_file(&world, options);
                 let (held, host) = (machine.user().hold(FILE).unwrap(), start(&machine, options).1);
@@ -117,6 +120,20 @@ fn a_file_is_busy_until_its_writer_closes_it() {
                 assert!(removal(&host, seen).unwrap());
                 assert_ne!(machine.user().read(FILE).unwrap_or_default(), b"base");
             }
+        }
+    });
+}
+
+#[test]
+fn a_writer_that_the_quick_test_misses_keeps_its_file() {
+    simulator_world::run(1, async |world| {
+        for removal in REMOVALS {
+            let (machine, seen) = with_file(&world, macos());
+            let host = start(&machine, macos()).1;
+            assert!(!host.files().has_known_writer(FILE.as_ref()));
+            let held = machine.user().hold(FILE).unwrap();
+            assert!(!removal(&host, seen).unwrap());
+            assert_eq!(held.path(), Some(FILE.into()));
         }
     });
 }

@@ -5,13 +5,14 @@
 mod displacement;
 mod faults;
 mod quiet;
+mod volumes;
 mod windows;
 
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use api_sync_engine::host::{FileSystem, Host, HostConfig, Platform, conformance};
+use api_sync_engine::host::{FileSystem, Host, HostConfig, conformance};
 use node_world::World;
 use simulator_machine::{MachineOptions, Process, SimMachine};
 use simulator_world::Chance;
@@ -23,6 +24,11 @@ fn windows() -> MachineOptions {
     MachineOptions { is_windows: true, folds_case: true, event_delay_max, ..Default::default() }
 }
 
+fn macos() -> MachineOptions {
+    let unix = MachineOptions { is_windows: false, ..windows() };
+    MachineOptions { is_macos: true, folds_fully: true, has_placeholders: true, ..unix }
+}
+
 fn machine(world: &World, options: MachineOptions) -> SimMachine {
     let machine = SimMachine::new(world.clone(), 1, options);
     machine.user().create_folders(ROOT).unwrap();
@@ -30,7 +36,7 @@ fn machine(world: &World, options: MachineOptions) -> SimMachine {
 }
 
 fn start(machine: &SimMachine, options: MachineOptions) -> (Process, Host) {
-    let platform = if options.is_windows { Platform::Windows } else { Platform::Linux };
+    let platform = options.platform();
     let config = HostConfig { device: "pc".to_owned(), platform, directories: None };
     let process = machine.start();
     (process.clone(), Host::new(Arc::new(process), config))

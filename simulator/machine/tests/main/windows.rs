@@ -1,7 +1,10 @@
-//! The engine's handling of read-only folders and 8.3 aliases.
+//! The engine's handling of read-only items and 8.3 aliases.
 
 use std::io::ErrorKind;
 use std::path::Path;
+
+use api_sync_engine::local::disk::Part;
+use api_sync_engine::local::trash::Trash;
 
 use crate::{ROOT, machine, start, windows};
 
@@ -39,5 +42,30 @@ fn no_path_may_lead_through_the_alias_of_another_item() {
             assert_eq!(error.map(|it| it.kind()), is_alias.then_some(ErrorKind::InvalidFilename));
         }
         host.check_no_alias("/sync/PROJEC~1/a".as_ref(), "a").expect("the user chose that root");
+    });
+}
+
+#[test]
+fn a_read_only_file_is_replaced_moved_and_trashed() {
+    simulator_world::run(1, async |world| {
+        let machine = machine(&world, windows());
+        let (user, host) = (machine.user(), start(&machine, windows()).1);
+        let [file, moved, partial, trash] =
+            ["a.txt", "b.txt", ".scaidrive-1.part", "trash"].map(|it| Path::new(ROOT).join(it));
+        for path in [&file, &partial] {
+            user.write(path, b"old").unwrap();
+            host.files().set_read_only(path, true).unwrap();
+        }
+        let part = Part::claim(&host, &partial, true).expect("a killed run's part is replaced");
+        part.write_at(b"newer", 0).unwrap();
+        part.finish(5, None, false, &file).unwrap();
+        assert!(part.take_place(&file, host.seen(&file)).unwrap());
+        drop(part);
+        host.shift(&file, &moved).unwrap();
+        assert!(host.files().is_read_only(&moved).unwrap());
+        let bin = Trash::new(&host, &trash, Path::new(ROOT), node_base::Timestamp::from_millis(0));
+        assert!(bin.put_unchanged(&moved, "b.txt", host.seen(&moved).unwrap()).unwrap().is_some());
+        host.files().remove_tree(&trash).unwrap();
+        assert!(host.list(Path::new(ROOT)).unwrap().is_empty());
     });
 }

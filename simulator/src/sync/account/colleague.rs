@@ -85,8 +85,9 @@ impl<'a> Colleague<'a> {
             let is_spared = self
                 .spared
                 .is_some_and(|top| self.known.is_within(item, top) || ledger.is_within(item, top));
-            let is_safe =
-                ledger.path(item).is_some() && ledger.items[item].is_recognizable(machine);
+            let now = &ledger.items[item];
+            let is_safe = ledger.path(item).is_some()
+                && (now.role == Role::Fixed || now.is_recognizable(machine));
             let path = self.known.path(item).filter(|path| !is_within(path, SINGLE));
             !is_spared && (self.contends || is_safe) && path.is_some_and(|path| suits(item, &path))
         });

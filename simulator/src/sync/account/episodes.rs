@@ -62,7 +62,17 @@ impl Office {
                 files.ledger.record_write(item, path, &content);
                 files.ledger.place(item, &moved(path));
             });
-            self.move_to_my_files(share_of(path), chance.happens(0.5));
+            // A file in a folder is replaced only if it has been uploaded.
+            if !folder.is_empty() {
+                self.cluster.sleep(QUIET * 10).await;
+            }
+            for _ in 0..20 {
+                self.move_to_my_files(share_of(path), chance.happens(0.5));
+                if !device.machine.user().exists(absolute(path)) {
+                    break;
+                }
+                self.cluster.sleep(QUIET).await;
+            }
             self.cluster.sleep(Duration::from_millis(chance.range(0..2_000))).await;
         }
         item

@@ -11,7 +11,7 @@ use tests::{Client, Server, Start, sign_in, wait_until_resolved};
 use crate::sample::{ANN, BOB};
 use crate::stored::run;
 
-const FILES_MAX: usize = 20_000;
+pub(crate) const FILES_MAX: usize = 20_000;
 const FOLDER: &str = "synced";
 /// Deleted on the server before the upgrade. A client that ignored its state would upload it.
 const PROBE: &str = "deleted-before-the-upgrade";

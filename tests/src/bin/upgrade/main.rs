@@ -8,6 +8,7 @@
     reason = "a test tool: it handles real files and processes and prints what it found"
 )]
 
+mod account_folder;
 mod clients;
 #[expect(dead_code, reason = "the desktop tests use the rest of their harness")]
 #[path = "../../../tests/desktop/harness.rs"]
@@ -31,14 +32,22 @@ usage: upgrade-check RELEASED_BINARIES [CHECK]
   tree FOLDER    store FOLDER with the release, then read it back with this build
   clients FOLDER [OLDER_BINARIES]...
                  sync 20,000 files of FOLDER with each release's client, and continue with this
-                 build's; also sync this build's client with the released server
-  fixture FILE   write the release's server and client data that CI opens, as a .tar.gz";
+                 build's; also sync this build's client with the released server, and run `desktop`
+  desktop FOLDER [COUNT]
+                 continue an account folder of the released app with COUNT files of FOLDER
+                 (20,000 by default), also after kills
+  fixture FILE   write the release's server and client data that CI opens, as a .tar.gz
+
+SCAIDRIVE_TEST_BINARIES names a folder of binaries to check instead of this build's.";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let absolute = |path: &str| std::path::absolute(Path::new(path)).expect("a path");
+    let desktop = |released: &str, tree: &str, count: usize| {
+        runtime.block_on(account_folder::check(&absolute(released), &absolute(tree), count));
+    };
     match arguments[..] {
         [released] | [released, "rolling"] => runtime.block_on(rolling::check(&absolute(released))),
         [released, "tree", tree] => {
@@ -47,6 +56,11 @@ fn main() -> ExitCode {
         [released, "clients", tree, ref older @ ..] => {
             let releases: Vec<_> = [released].iter().chain(older).map(|it| absolute(it)).collect();
             runtime.block_on(clients::check(&releases, &absolute(tree)));
+            desktop(released, tree, clients::FILES_MAX);
+        }
+        [released, "desktop", tree] => desktop(released, tree, clients::FILES_MAX),
+        [released, "desktop", tree, count] => {
+            desktop(released, tree, count.parse().expect("COUNT is a number"));
         }
         [released, "fixture", file] => {
             runtime.block_on(fixture::write(&absolute(released), &absolute(file)));

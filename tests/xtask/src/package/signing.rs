@@ -62,15 +62,25 @@ impl Signer {
 
 /// Without a signer, these leave the files unsigned.
 impl Staging {
+    /// Sets the script's variables. Returns whether it has anything to sign with.
+    fn configure_script(&self, command: &mut Command) -> bool {
+        command.env("SIGN_COMMAND", self.sign_command.clone().unwrap_or_default());
+        if let Some(signer) = &self.signer {
+            signer.configure(command);
+        }
+        self.signer.is_some() || self.sign_command.is_some()
+    }
+
     pub(super) fn sign_program(&self, path: &Path) -> Result<(), Failure> {
-        let Some(signer) = &self.signer else { return Ok(()) };
-        run_quietly(signer.configure(Command::new("sh").arg(self.sources.join(SCRIPT)).arg(path)))
+        let mut script = Command::new("sh");
+        script.arg(self.sources.join(SCRIPT)).arg(path);
+        if self.configure_script(&mut script) { run_quietly(&mut script) } else { Ok(()) }
     }
 
     /// Makes makensis sign the uninstaller before it embeds it. Call it before naming the script.
     pub(super) fn sign_uninstaller(&self, makensis: &mut Command) {
-        if let Some(signer) = &self.signer {
-            signer.configure(makensis).env("SIGN_SCRIPT", self.sources.join(SCRIPT));
+        if self.configure_script(makensis) {
+            makensis.env("SIGN_SCRIPT", self.sources.join(SCRIPT));
             makensis.arg(r#"-X!uninstfinalize 'sh "$SIGN_SCRIPT" "%1"' = 0"#);
         }
     }

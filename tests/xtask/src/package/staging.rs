@@ -16,6 +16,8 @@ pub(super) struct Staging {
     /// Where finished packages go.
     pub(super) packages: PathBuf,
     pub(super) signer: Option<Signer>,
+    /// A program that signs the Windows files in place of `signer`, for a key in hardware.
+    pub(super) sign_command: Option<PathBuf>,
 }
 
 impl Staging {
@@ -26,6 +28,7 @@ impl Staging {
             folder: packages.join("staging"),
             packages,
             signer: None,
+            sign_command: None,
         };
         if staging.folder.exists() {
             staging.remove()?;

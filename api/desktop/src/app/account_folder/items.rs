@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use api_language::{Message, message};
-use api_sync::folder::{KnownFolder, excluded_paths, known_folders};
+use api_sync::folder::top_items::{self, MovedItem};
+use api_sync::folder::{KnownFolder, forget, known_folders, stopped_folders};
 use api_sync::native::host;
 use api_sync::native::top_level::{self, Contents, Item};
-use node_base::Duration;
+use node_base::{Duration, Timestamp};
 use node_world::Instant;
 
 use super::{list, remote_id};
@@ -26,7 +27,6 @@ const QUIET: Duration = Duration::from_secs(5);
 /// in use needs attention, and a failed move is tried again.
 const LONG_QUIET: Duration = Duration::from_secs(60);
 const LISTED_MAX: usize = 100;
-const NEWS_MAX: usize = 20;
 
 /// An item that is to be moved.
 #[derive(Clone, Copy)]
@@ -103,9 +103,15 @@ fn identities(known: &[KnownFolder]) -> Vec<String> {
     known.iter().filter_map(|it| it.identity.clone()).collect()
 }
 
-/// Moves an item of `root` to the synced folder with this id, and returns its path there. It fails
-/// with `Conflict` only if the item is in use.
-fn move_item(root: &Path, name: &str, folder_id: &str) -> Result<String, Problem> {
+/// Moves an item of `root` to the synced folder with this id, and returns a message about that.
+/// It fails with `Conflict` only if the item is in use.
+fn move_item(
+    root: &Path,
+    name: &str,
+    folder_id: &str,
+    is_requested: bool,
+    now: Timestamp,
+) -> Result<Message, Problem> {
     let (path, known) = (root.join(name), known_folders(host())?);
     let failed = |error| Problem::file("move", &path, &error);
     let target = known.iter().find(|it| it.id == folder_id && !it.is_missing);
@@ -120,6 +126,12 @@ fn move_item(root: &Path, name: &str, folder_id: &str) -> Result<String, Problem
         let message = message!("{name} is open in another program.", name);
         return Err(Problem::new(ProblemCode::Conflict, message));
     }
+    // The user turns the old copy of a share into files of their own.
+    for stopped in stopped_folders(host())? {
+        if is_requested && !stopped.is_missing && stopped.path.starts_with(&path) {
+            forget(host(), &stopped.id)?;
+        }
+    }
     // Sync would move it on the server too, and its share could not restore it from the trash.
     if let Some(origin) = top_level::origin(&path, target)? {
         let path = paths::display(&origin);
@@ -129,9 +141,14 @@ fn move_item(root: &Path, name: &str, folder_id: &str) -> Result<String, Problem
             path
         )));
     }
-    // Under an excluded name it would not sync.
-    let moved = top_level::move_into(&path, &target.path, &excluded_paths(&target.exclude));
-    Ok(format!("{}/{}", paths::name(&target.path), moved.map_err(failed)?))
+    let MovedItem { name: new_name, is_update } =
+        top_items::move_in(host(), &path, target, !is_requested, now)?;
+    let path = format!("{}/{new_name}", paths::name(&target.path));
+    Ok(if is_update {
+        message!("{name} was saved again, and {path} was updated.", name, path)
+    } else {
+        message!("{name} was moved to {path}.", name, path)
+    })
 }
 
 fn no_personal_folder() -> Problem {
@@ -141,11 +158,7 @@ fn no_personal_folder() -> Problem {
 impl App {
     /// Tells the user of something that needs no action.
     pub(super) fn announce(&self, text: Message) {
-        self.state.send_modify(|state| {
-            state.layout.news.retain(|old| *old != text);
-            state.layout.news.push_front(text);
-            state.layout.news.truncate(NEWS_MAX);
-        });
+        self.state.send_modify(|state| state.add_news(text));
     }
 
     /// The caller holds the layout's lock.
@@ -179,9 +192,10 @@ impl App {
     }
 
     pub(super) async fn watch_items(self: Arc<Self>) {
-        let mut candidates = BTreeMap::new();
+        let (mut candidates, mut searched) = (BTreeMap::new(), BTreeMap::new());
         loop {
             if let Ok(_guard) = self.lock_layout().await {
+                self.notify_on_error(Box::pin(self.put_back_mounts(&mut searched)).await);
                 let unsynced = Box::pin(self.check_items(&mut candidates)).await;
                 self.state.send_if_modified(|state| {
                     std::mem::replace(&mut state.layout.unsynced, unsynced) != state.layout.unsynced
@@ -203,11 +217,13 @@ impl App {
                 share_id.and_then(|id| personal_folder(&state, id)).map(|it| it.id.clone());
             (state.known.values().filter(is_synced).cloned().collect::<Vec<_>>(), target)
         };
-        let folder = root.clone();
+        let (folder, now) = (root.clone(), self.world.wall());
         let find = move || {
             let is_gone = |it: &KnownFolder| top_level::identity(&it.path).is_none();
             let has_missing = synced.iter().any(|it| it.path.starts_with(&folder) && is_gone(it));
-            (unsynced_items(&folder, &synced), has_missing)
+            let mut found = unsynced_items(&folder, &synced);
+            found.retain(|(it, _)| !top_items::check_placeholder(host(), &folder.join(it), now));
+            (found, has_missing)
         };
         let (found, has_missing) = self.world.blocking(find).await;
         let mut items = Vec::new();
@@ -264,7 +280,7 @@ impl App {
         if quiet < if is_empty { LONG_QUIET } else { QUIET } {
             return Some(last);
         }
-        match self.move_to(root, name, target).await.err()?.code {
+        match self.move_to(root, name, target, false).await.err()?.code {
             ProblemCode::Conflict if quiet < LONG_QUIET => Some(last),
             ProblemCode::Conflict => Some(Candidate { reason: UnsyncedReason::InUse, ..last }),
             _ => {
@@ -294,10 +310,17 @@ impl App {
         }
     }
 
-    async fn move_to(&self, root: &Path, name: &str, folder_id: &str) -> Result<(), Problem> {
+    async fn move_to(
+        &self,
+        root: &Path,
+        name: &str,
+        folder_id: &str,
+        is_requested: bool,
+    ) -> Result<(), Problem> {
         let (root, item, id) = (root.to_owned(), name.to_owned(), folder_id.to_owned());
-        let path = self.world.blocking(move || move_item(&root, &item, &id)).await?;
-        self.announce(message!("{name} was moved to {path}.", name, path));
+        let now = self.world.wall();
+        let move_it = move || move_item(&root, &item, &id, is_requested, now);
+        self.announce(self.world.blocking(move_it).await?);
         Ok(())
     }
 
@@ -317,7 +340,8 @@ impl App {
             Problem::new(ProblemCode::NotFound, "That item is no longer in the list.")
         })?;
         let (parent, name) = path.rsplit_once('/').unwrap_or(("", path));
-        self.move_to(&root.join(parent), name, &target.ok_or_else(no_personal_folder)?).await?;
+        self.move_to(&root.join(parent), name, &target.ok_or_else(no_personal_folder)?, true)
+            .await?;
         self.state.send_modify(|state| {
             if let Some(unsynced) = &mut state.layout.unsynced {
                 unsynced.items.retain(|it| it.path != path);

@@ -1,22 +1,29 @@
 //! Creates, renames and removes the directories of shares. The caller holds the layout's lock. Each
 //! operation goes on after a problem with one share, and returns the first problem.
 
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use api_language::message;
 use api_sync::Failure;
 use api_sync::account::RemoteRoot;
-use api_sync::folder::{self, KnownFolder, wipe};
+use api_sync::folder::{self, KnownFolder, RemoteFolder, wipe};
 use api_sync::native::{host, top_level};
+use node_base::Duration;
+use node_world::Instant;
 
 use super::{list, names, remote_id, storable};
 use crate::app::{App, NewFolder};
 use crate::model::account_folder::{Offer, OfferReason, UnsyncedReason};
 use crate::model::{Problem, ProblemCode};
+use crate::notices::NoticeCause;
 use crate::paths;
 use crate::settings::account_folder::{AccountFolder, Mount};
 use crate::settings::{Selection, Settings};
+
+/// How often a directory that stays missing is searched for.
+const SEARCH_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Returns the names that the directory of a share cannot have because of other synced folders,
 /// which may be missing at the moment.
@@ -26,8 +33,32 @@ fn reserved_names(account: &AccountFolder, known: &[KnownFolder], id: &str) -> V
     inside.map(|it| paths::name(&it.path)).collect()
 }
 
-/// A directory with files is used only if it was synced with this share before. Other files would
-/// be uploaded to the share's members.
+/// Returns whether a directory still has the state from its last sync with a share.
+fn has_state(folders: &[KnownFolder], id: &str, path: &Path) -> bool {
+    let Some(identity) = top_level::identity(path) else { return false };
+    folders.iter().any(|it| {
+        remote_id(it) == id
+            && top_level::is_same(it.identity.as_deref(), Some(&identity))
+            && (is_certain(&identity) || it.path == path)
+    })
+}
+
+/// Without a birth time, the inode may be that of a new folder.
+fn is_certain(identity: &str) -> bool {
+    !identity.ends_with(".0")
+}
+
+/// Returns why a directory that was synced with a share no longer is.
+fn former_sync(account: &AccountFolder, id: &str, path: &Path) -> Option<UnsyncedReason> {
+    let identity = top_level::identity(path).filter(|it| is_certain(it));
+    let mut own = account.pinned.iter().filter(|it| it.share_id.as_deref() == Some(id));
+    let pin = own.find(|it| top_level::is_same(it.identity.as_deref(), identity.as_deref()))?;
+    Some(pin.reason)
+}
+
+/// A directory with files is used only if it has the state of its last sync with this share, or
+/// holds only the unsent work from a loss of access. Other files would be uploaded to the share's
+/// members.
 fn choose_directory(
     account: &AccountFolder,
     known: &[KnownFolder],
@@ -35,23 +66,75 @@ fn choose_directory(
     name: &str,
 ) -> Result<String, Problem> {
     let (items, mut taken) = (list(&account.path)?, reserved_names(account, known, id));
+    let mut stopped = folder::stopped_folders(host())?;
+    let owner = wipe::Owner::User(account.account.user_id.clone());
+    stopped.retain(|it| it.owners.is_empty() || it.owners.contains(&owner));
     for item in items {
-        let mut own = account.pinned.iter().filter(|it| it.share_id.as_deref() == Some(id));
-        // Without a birth time, the inode may be that of a new folder.
-        let is_certain = item.identity.as_ref().is_some_and(|it| !it.ends_with(".0"));
-        if is_certain && own.any(|it| it.is_same_folder(&item)) && !taken.contains(&item.name) {
+        let path = account.path.join(&item.name);
+        let is_own = has_state(&stopped, id, &path)
+            || former_sync(account, id, &path)
+                .is_some_and(|it| it == UnsyncedReason::Kept || has_state(known, id, &path));
+        if is_own && !taken.contains(&item.name) {
             return Ok(item.name);
         }
-        let is_usable = names::is_made_from(&item.name, name)
-            && top_level::is_empty_folder(&account.path.join(&item.name));
+        let is_usable = names::is_made_from(&item.name, name) && top_level::is_empty_folder(&path);
         taken.extend((!is_usable).then_some(item.name));
     }
     Ok(names::free(name, &taken))
 }
 
+fn is_in_place(folder: &KnownFolder) -> bool {
+    top_level::is_same(top_level::identity(&folder.path).as_deref(), folder.identity.as_deref())
+}
+
+/// Returns where a folder is and where it belongs, if it was moved into one of the `own` folders.
+fn way_back(
+    account: &AccountFolder,
+    own: &[KnownFolder],
+    known: &KnownFolder,
+) -> Option<(PathBuf, PathBuf)> {
+    let found = folder::find_moved(host(), known)?;
+    let is_new_parent = |it: &&KnownFolder| {
+        found.starts_with(&it.path) && !known.path.starts_with(&it.path) && is_in_place(it)
+    };
+    own.iter().find(is_new_parent).filter(|_| known.identity.as_deref().is_some_and(is_certain))?;
+    // Its former parent may have been dragged along.
+    let mut parents = known.path.parent().into_iter().chain([account.path.as_path()]);
+    let (parent, items) = parents.find_map(|it| Some((it, top_level::list(it).ok()?)))?;
+    let taken: Vec<String> = items.into_iter().map(|it| it.name).collect();
+    Some((found, parent.join(names::free(&paths::name(&known.path), &taken))))
+}
+
 impl App {
     fn known_folders(&self) -> Vec<KnownFolder> {
         self.state.borrow().known.values().cloned().collect()
+    }
+
+    /// Refuses a directory that was stopped and has lost its state, as in earlier releases. A merge
+    /// would upload whatever colleagues have deleted or moved since.
+    pub(in crate::app) async fn refuse_stale_copy(
+        &self,
+        path: &Path,
+        remote: &RemoteFolder,
+    ) -> Result<(), Problem> {
+        let Ok(account) = self.account_folder() else { return Ok(()) };
+        let id = remote.folder_id.clone().unwrap_or_else(|| remote.share_id.clone());
+        let path = path.to_owned();
+        let check = move || -> Result<(), Problem> {
+            let all = [folder::known_folders(host())?, folder::stopped_folders(host())?].concat();
+            if former_sync(&account, &id, &path) != Some(UnsyncedReason::Stopped)
+                || has_state(&all, &id, &path)
+            {
+                return Ok(());
+            }
+            let message = message!(
+                "{path} is an old copy, and would bring back deleted files. Choose a new or \
+                 empty folder.",
+                path = paths::display(&path)
+            );
+            Err(Problem::new(ProblemCode::Conflict, message))
+        };
+        self.world.blocking(check).await
     }
 
     async fn edit_mount(&self, id: &str, change: impl FnOnce(&mut Mount)) -> Result<(), Problem> {
@@ -123,7 +206,8 @@ impl App {
             }
         };
         self.edit_account(finish).await?;
-        if mount.is_new {
+        // The user may look for the share in an older directory of its name.
+        if mount.is_new || paths::name(&path) != mount.name {
             let name = paths::name(&path);
             self.announce(message!("{name} was added to your ScaiDrive folder.", name));
         }
@@ -186,6 +270,53 @@ impl App {
         self.pin_synced_folders().await
     }
 
+    /// Puts back the directories that were dragged into another synced folder, where they cannot
+    /// sync. `searched` has the time of the last search for each missing folder.
+    pub(super) async fn put_back_mounts(
+        self: &Arc<Self>,
+        searched: &mut BTreeMap<String, Instant>,
+    ) -> Result<(), Problem> {
+        let Ok(account) = self.account_folder() else { return Ok(()) };
+        let (now, mut result) = (self.world.now(), Ok(()));
+        searched.retain(|_, time| now.since(*time) < SEARCH_INTERVAL);
+        let own: Vec<KnownFolder> = self.state.borrow().folders().map(|it| it.0.clone()).collect();
+        let is_mount = |id: &String| {
+            let mut mounts = account.mounts.values().filter(|it| it.removing.is_none());
+            mounts.any(|it| it.folder_id.as_ref() == Some(id)) && !searched.contains_key(id)
+        };
+        let mounted = Vec::from_iter(own.iter().filter(|it| is_mount(&it.id)).cloned());
+        let search = move || {
+            let missing = mounted.into_iter().filter(|it| !is_in_place(it));
+            Vec::from_iter(missing.map(|it| (way_back(&account, &own, &it), it)))
+        };
+        for (way, known) in self.world.blocking(search).await {
+            let (id, world) = (known.id.clone(), self.world.clone());
+            searched.insert(id.clone(), now);
+            let Some((from, to)) = way else { continue };
+            let (name, path) = (paths::name(&from), paths::display(&to));
+            let put_back = move || -> Result<(), Failure> {
+                host().shift(&from, &to).map_err(|error| Failure::file("moving", &from, &error))?;
+                if to != known.path {
+                    folder::record_move(&world, host(), &known.id, &to)?;
+                }
+                Ok(())
+            };
+            let moved =
+                self.while_stopped(&id, async { Ok(self.world.blocking(put_back).await?) }).await;
+            if moved.is_ok() {
+                searched.remove(&id);
+                self.announce(message!(
+                    "{name} cannot be synced inside another synced folder, and was moved back to \
+                     {path}.",
+                    name,
+                    path
+                ));
+            }
+            result = result.and(moved).and(self.reload_folders().await);
+        }
+        result
+    }
+
     /// Removes the folders of the shares in `lost`, and those whose removal was interrupted.
     pub(super) async fn remove_mounts(self: &Arc<Self>, lost: &[String]) -> Result<(), Problem> {
         let mut result = Ok(());
@@ -203,10 +334,10 @@ impl App {
         self.edit_mount(id, |mount| mount.removing = Some(path.clone())).await?;
         self.supervisor.lock().await.stop(|other| other == folder_id).await;
         let (known, now) = (self.folder(&folder_id).ok(), self.world.wall());
-        let shown = paths::display(known.as_ref().map_or(&path, |(it, _)| &it.path));
+        let kept = known.as_ref().map_or(&path, |(it, _)| &it.path).clone();
         let remove = move || -> Result<bool, Failure> {
             match known {
-                Some((known, _)) if known.is_missing => folder::forget(host(), &known.id)?,
+                Some((known, _)) if known.is_missing => folder::stop_syncing(host(), &known.id)?,
                 Some((known, _)) => {
                     wipe::lost::remove(host(), &known.id, now)?;
                     return Ok(top_level::identity(&known.path).is_some());
@@ -233,13 +364,14 @@ impl App {
             state.reports.remove(&folder_id);
             state.activity.retain(|activity| activity.folder_id != folder_id);
             if is_kept {
-                let path = shown;
-                state.add_notice(&message!(
+                let path = paths::display(&kept);
+                let notice = message!(
                     "You no longer have access to {name}. Files that the server may not have \
                      were kept in {path}.",
                     name,
                     path
-                ));
+                );
+                state.notices.add(&notice, NoticeCause::Item(kept));
             }
         });
         if !is_kept {

@@ -11,13 +11,14 @@ use std::sync::Arc;
 
 use api_language::message;
 use api_sync::Failure;
-use api_sync::folder::{self, KnownFolder, known_folders};
+use api_sync::folder::{self, KnownFolder, known_folders, stopped_folders};
 use api_sync::native::{host, top_level, tree_copy};
 use node_base::Duration;
 
 use super::storable;
 use crate::app::App;
 use crate::model::{Problem, ProblemCode};
+use crate::notices::NoticeCause;
 use crate::paths;
 use crate::settings::Settings;
 use crate::settings::account_folder::Move;
@@ -58,6 +59,11 @@ fn plan(from: PathBuf, to: &Path, own: &[String]) -> Result<Move, Problem> {
                 return Err(Problem::new(ProblemCode::Conflict, message));
             }
             Err(_) => others.push(known.path.clone()),
+        }
+    }
+    for known in stopped_folders(host())?.into_iter().filter(|it| !it.is_missing) {
+        if let Ok(relative) = known.path.strip_prefix(&from) {
+            folders.insert(known.id.clone(), storable(relative.to_owned())?);
         }
     }
     let checked = folder::check_new_folder(host(), to, &others, 0)?;
@@ -185,7 +191,8 @@ impl App {
         if !is_cancelled {
             let (path, reason) = (paths::display(&current.from), problem.message);
             let notice = message!("{path} was not moved: {reason}", path, reason);
-            self.state.send_modify(|state| state.add_notice(&notice));
+            let cause = NoticeCause::Item(current.from.clone());
+            self.state.send_modify(|state| state.notices.add(&notice, cause));
         }
         self.end_move().await
     }
@@ -217,7 +224,7 @@ impl App {
             }
             let synced = host().sync_folder(parent(&step.to));
             synced.map_err(|error| Failure::file("moving", &step.to, &error))?;
-            for known in known_folders(host())? {
+            for known in [known_folders(host())?, stopped_folders(host())?].concat() {
                 let to = step.folders.get(&known.id).map(|relative| below(&step.to, relative));
                 if let Some(to) = to.filter(|it| top_level::identity(it).is_some()) {
                     folder::record_move(&world, host(), &known.id, &to)?;
@@ -234,6 +241,7 @@ impl App {
         };
         self.save(follow).await?;
         let (path, old) = (paths::display(&current.to), paths::display(&current.from));
+        let cause = NoticeCause::Item(current.from.clone());
         if self.world.blocking(move || current.remove_original()).await? {
             self.announce(message!("The folder {old} was moved to {path}.", old, path));
         } else {
@@ -243,7 +251,7 @@ impl App {
                 path,
                 old
             );
-            self.state.send_modify(|state| state.add_notice(&notice));
+            self.state.send_modify(|state| state.notices.add(&notice, cause));
         }
         self.end_move().await
     }

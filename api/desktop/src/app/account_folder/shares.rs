@@ -95,6 +95,12 @@ fn find_folder(mut account: AccountFolder, parents: &[PathBuf]) -> Result<Accoun
         account.path = storable(found)?;
         return Ok(account);
     }
+    // After a move to another disk, a link may lead to it.
+    if let Ok(linked) = host().absolute(&account.path)
+        && parents.contains(&linked)
+    {
+        account.path = storable(linked)?;
+    }
     // Any other folder at its path may be the mount point of its missing disk.
     if !parents.contains(&account.path) {
         return Err(Failure::missing_folder(&account.path).into());
@@ -107,10 +113,12 @@ fn find_folder(mut account: AccountFolder, parents: &[PathBuf]) -> Result<Accoun
 
 impl App {
     pub(super) async fn watch_shares(self: Arc<Self>) {
-        // A folder that fails may have lost its share.
+        // A folder that fails may have lost its share, and one that moves may have been moved
+        // with the account folder.
         let triggers = |state: &State| {
             let failed = state.reports.values().filter(|it| it.state == SyncState::NeedsAttention);
-            (active_session(state).is_some(), failed.count())
+            let paths = Vec::from_iter(state.folders().map(|(it, _)| it.path.clone()));
+            (active_session(state).is_some(), failed.count(), paths)
         };
         loop {
             let (before, began) = (triggers(&self.state.borrow()), self.world.now());

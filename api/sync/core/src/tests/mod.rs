@@ -1,5 +1,7 @@
 //! The planner against a model of a folder and a server.
 
+mod crossings;
+mod folding;
 mod guard;
 mod model;
 mod properties;

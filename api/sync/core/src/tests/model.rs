@@ -311,6 +311,7 @@ pub(crate) fn options() -> Options {
     Options {
         policy: NamePolicy::Any,
         folds_case: false,
+        folds_fully: false,
         needs_portable_names: false,
         keeps_marks: true,
         mark: " (conflict)".to_owned(),

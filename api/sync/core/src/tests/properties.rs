@@ -56,7 +56,7 @@ fn are_apart(a: &str, b: &str) -> bool {
 }
 
 /// Deletes, moves or swaps.
-fn rearrange<T>(random: &mut Random, tree: &mut BTreeMap<String, T>, to: &str) {
+pub(super) fn rearrange<T>(random: &mut Random, tree: &mut BTreeMap<String, T>, to: &str) {
     let (Some(from), Some(other)) = (random.pick(tree.keys()), random.pick(tree.keys())) else {
         return;
     };

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use api_client::Client;
-use api_sync_core::folded;
+use api_sync_core::Folding;
 use api_types::v1::Item;
 use api_types::v1::files::File;
 use api_types::v1::sync::{SnapshotLine, SnapshotQuery};
@@ -182,7 +182,9 @@ async fn fetch(engine: &Engine, mut wanted: Wanted) -> Result<(), TransferError>
         return Err(TransferError::rejected(path, detail, Exit::Conflict));
     }
     if let Some(Kind::File { seen, .. }) = there {
-        if seen.stamp.size == wanted.size && is_here(engine, &wanted).await? {
+        // Reading a placeholder would be a second download.
+        let has_content = !engine.host.files().stat(&target).is_ok_and(|it| it.is_placeholder);
+        if has_content && seen.stamp.size == wanted.size && is_here(engine, &wanted).await? {
             let (modified, executable) = (wanted.modified, wanted.executable);
             let host = engine.host.clone();
             let date = move || host.date(&target, modified, executable);
@@ -196,7 +198,7 @@ async fn fetch(engine: &Engine, mut wanted: Wanted) -> Result<(), TransferError>
             return Ok(());
         }
         wanted.over = Some(seen);
-        if wanted.size > SMALL_MAX && seen.stamp.size > 0 {
+        if has_content && wanted.size > SMALL_MAX && seen.stamp.size > 0 {
             let (host, path) = (engine.host.clone(), target.clone());
             let chunks = engine.world.blocking(move || cut(&host, &path)).await.map_err(&failed)?;
             wanted.sources.push(Here { disk: target.clone(), chunks });
@@ -231,6 +233,8 @@ async fn fetch_folder(
     let make = |path: &Path| {
         engine.host.make_folders(path).map_err(|error| Failure::file("creating", path, &error))
     };
+    let is_new = |path: &Path| matches!(engine.host.look(path), Ok(None));
+    let mut created = BTreeSet::from_iter(is_new(target).then(|| target.to_owned()));
     make(target)?;
     let query = SnapshotQuery { share_id: place.share.id.clone(), folder_id: folder_id.clone() };
     let mut lines = engine.client.snapshot(&query).await?;
@@ -250,6 +254,7 @@ async fn fetch_folder(
                 let Some(above) = folders.get(&folder.parent_id) else { continue };
                 let made = checked(&folder.name).and_then(|name| {
                     let path = above.join(name);
+                    created.extend(is_new(&path).then(|| path.clone()));
                     let checked = engine.host.check_no_alias(&path, &folder.path);
                     let made = checked.and_then(|()| engine.host.make_folder(&path));
                     made.map_err(|error| Failure::file("creating", &path, &error)).map(|()| path)
@@ -281,8 +286,27 @@ async fn fetch_folder(
     });
     gather(Box::pin(failed), problems).await;
     let host = engine.host.clone();
-    engine.world.blocking(move || partial::remove_leftovers(&host, &finished)).await;
+    let finish = move || {
+        partial::remove_leftovers(&host, &finished);
+        date_folders(&host, &created, &finished);
+    };
+    engine.world.blocking(finish).await;
     Ok(())
+}
+
+/// Gives each new folder the time of the newest file in it, as sync does.
+fn date_folders(host: &Host, created: &BTreeSet<PathBuf>, files: &[PathBuf]) {
+    let mut newest = BTreeMap::new();
+    for (file, seen) in files.iter().filter_map(|file| Some((file, host.seen(file)?))) {
+        for folder in file.ancestors().skip(1).take_while(|it| created.contains(*it)) {
+            let time = newest.entry(folder).or_insert(i64::MIN);
+            *time = seen.stamp.modified.max(*time);
+        }
+    }
+    for (folder, nanos) in newest {
+        // Some mounts do not allow it.
+        drop(host.files().set_modified(folder, nanos.div_euclid(1_000_000)));
+    }
 }
 
 /// Reports the items whose names the disk at `target` treats as the same. Returns their ids.
@@ -292,20 +316,21 @@ fn refuse_clashes(
     target: &Path,
     problems: &mut Vec<Failure>,
 ) -> BTreeSet<String> {
-    let groups = clashes::groups(items.iter().map(|item| {
-        let (parent, path) = match item {
-            Item::File(file) => (&file.folder_id, &file.path),
-            Item::Folder(folder) => (&folder.parent_id, &folder.path),
-        };
-        ((parent, folded(item.name())), (item.id().to_owned(), path.clone()))
-    }));
+    let groups = |folding: Folding| {
+        clashes::groups(items.iter().map(|item| {
+            let (parent, path) = match item {
+                Item::File(file) => (&file.folder_id, &file.path),
+                Item::Folder(folder) => (&folder.parent_id, &folder.path),
+            };
+            ((parent, folding.key(item.name())), (item.id().to_owned(), path.clone()))
+        }))
+    };
     let mut refused = BTreeSet::new();
     let trial = target.join(scan::part_name("", &engine.world.random().to_string()));
-    if groups.is_empty() || Habits::of(&engine.host, &trial).is_ok_and(|habits| !habits.folds_case)
-    {
+    if groups(Folding::Full).is_empty() {
         return refused;
     }
-    for group in groups {
+    for group in groups(Habits::of(&engine.host, &trial).map_or(Folding::Full, Habits::folding)) {
         let (ids, paths): (Vec<String>, Vec<String>) = group.into_iter().unzip();
         problems.extend(clashes::failures(&paths, "on this disk"));
         refused.extend(ids);

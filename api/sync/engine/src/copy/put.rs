@@ -15,7 +15,7 @@ use super::{clashes, gather};
 use crate::failure::{Exit, Failure};
 use crate::host::Host;
 use crate::local::disk::{self, Kind};
-use crate::local::filter::Selection;
+use crate::local::filter::{FOLDER_ICON, Selection};
 use crate::local::scan::{self, LeftAlone, Scan};
 use crate::place::{Found, Place, create_folders};
 use crate::state::{Chunk, Edit, State};
@@ -335,7 +335,10 @@ async fn plan_folder(
 ) -> Result<(), Failure> {
     let root = create_folders(&engine.client, place).await?;
     let (host, at, policy) = (engine.host.clone(), disk_root.to_owned(), place.policy());
-    let selection = Selection::default().without(host.own_folders()?);
+    let refused =
+        node_base::Name::new(FOLDER_ICON, policy).is_err().then(|| FOLDER_ICON.to_owned());
+    let selection =
+        Selection::new(refused.as_slice(), &[]).unwrap_or_default().without(host.own_folders()?);
     let scanned = engine.world.blocking(move || scan::scan(&host, &at, policy, &selection)).await;
     let mut scan = scanned.map_err(|error| Failure::file("scanning", disk_root, &error))?;
     refuse_clashing_siblings(place, disk_root, &mut scan);

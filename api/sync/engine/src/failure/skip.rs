@@ -29,6 +29,8 @@ pub enum SkipCause {
     InvalidPattern,
     /// It is in a folder in which only one shared file is synced.
     BesideSingleFile,
+    /// It is at the path of a folder that the user has unchecked.
+    Unchecked,
     /// It holds this program's settings or state.
     OwnFolder,
     /// A symbolic link or a special file.

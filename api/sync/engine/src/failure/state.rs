@@ -20,6 +20,19 @@ pub enum StateError {
 }
 
 impl StateError {
+    /// Returns whether the stored data is corrupt, so that no retry can help.
+    pub(crate) fn is_damage(&self) -> bool {
+        use std::io::ErrorKind::{InvalidData, UnexpectedEof};
+        match self {
+            Self::Database(redb::Error::Io(error)) => {
+                matches!(error.kind(), InvalidData | UnexpectedEof)
+            }
+            Self::Database(error) => matches!(error, redb::Error::Corrupted(_)),
+            Self::Entry(_) | Self::Index | Self::Record(_) => true,
+            Self::InUse | Self::Displaced(_) | Self::Format(..) => false,
+        }
+    }
+
     pub(super) fn message(&self) -> Message {
         match self {
             Self::InUse => "another scaidrive process is using it".into(),

@@ -85,3 +85,11 @@ fn a_problem_that_a_released_client_stored_is_shown_and_stored_unchanged() {
     assert_eq!(serde_json::json!(wipe)["problem"], stored["problem"]);
     assert_eq!(Language::German.translate(&wipe.problem.unwrap()), stored["problem"]);
 }
+
+#[test]
+fn a_blocked_local_network_is_recognized_and_its_hint_reaches_the_app() {
+    use std::io::{Error, ErrorKind};
+    assert!(super::is_no_route(&Error::from(ErrorKind::HostUnreachable)));
+    assert!(!super::is_no_route(&Error::from(ErrorKind::ConnectionRefused)));
+    assert!(Failure::usage("").hint(super::LOCAL_NETWORK_HINT).plain_hint().is_some());
+}

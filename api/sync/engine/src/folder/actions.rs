@@ -18,6 +18,7 @@ use crate::local::scan;
 use crate::local::trash::Trash;
 use crate::reconcile::outcome::HeldDeletions;
 use crate::reconcile::pair::Pair;
+use crate::reconcile::questions;
 use crate::state::{Edit, State};
 
 const COPY_BYTES: usize = 1 << 20;
@@ -29,6 +30,8 @@ pub enum Action {
     ApplyDeletions { id: String },
     /// Downloads the held items again.
     RestoreDeletions { id: String },
+    /// Moves the items of a question on the server too, or moves them back locally.
+    AnswerMove { id: String, allow: bool },
     /// Resolves a conflict. The version that is not kept goes to the local trash.
     Resolve { copy: String, keep: Keep },
     /// Renames a skipped item.
@@ -71,6 +74,7 @@ pub fn perform(
             let paths = take_held(held, id)?.paths.into_iter();
             state.write(&paths.map(|path| Edit::Forget { path }).collect::<Vec<_>>())?;
         }
+        Action::AnswerMove { id, allow } => questions::answer(pair, id, *allow)?,
         Action::Resolve { copy, keep } => resolve(pair, copy, *keep, now)?,
         Action::Rename { path, name } => rename(pair, path, name)?,
         Action::Ignore { path } => ignore::add_paths(state, [path.as_str()].into_iter())?,

@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path, PathBuf};
 
-use api_language::Message;
+use api_language::{Message, message};
 
 use crate::failure::{Cause, Failure};
 use crate::folder::locate;
@@ -49,7 +49,7 @@ pub fn check_new_folder(
     if host.own_folders()?.iter().any(|own| path.starts_with(own)) {
         return Err(Cause::OwnFolder(path).into());
     }
-    let running = registry.current().filter(|it| registry.is_running(&it.id));
+    let running = registry.active().filter(|it| registry.is_running(&it.id));
     for other in others.iter().map(PathBuf::as_path).chain(running.filter_map(Record::root)) {
         overlap(
             &path,
@@ -118,11 +118,11 @@ pub(super) fn new_nesting(registry: &Registry, record: &Record, to: &Path) -> Re
     let host = &registry.host;
     let from = record.root().unwrap_or(to);
     let was_apart = |it: &&Record| it.paths.iter().all(|at| overlap(from, Path::new(at)).is_ok());
-    let others = registry.current().filter(|it| it.id != record.id && it.is_in_place(host));
+    let others = registry.active().filter(|it| it.id != record.id && it.is_in_place(host));
     others.filter(was_apart).filter_map(Record::root).try_for_each(|other| overlap(to, other))
 }
 
-/// Returns a warning for each synced folder that has files in common with this one.
+/// Returns a warning for each synced folder or service that has files in common with this one.
 ///
 /// # Errors
 /// It would form a loop with a running sync.
@@ -133,10 +133,17 @@ pub(super) fn nesting(
 ) -> Result<Vec<Message>, Failure> {
     let host = &registry.host;
     let mut warnings = Vec::new();
+    if let Some(root) = record.root().filter(|root| host.is_in_cloud_folder(root)) {
+        warnings.push(message!(
+            "a service such as iCloud also syncs {path}, and may remove its files from this \
+             disk; choose a folder outside that service",
+            path = root.display()
+        ));
+    }
     let stored = status::read(host, &registry.file(&record.id, "json")).unwrap_or_default();
     let exclude = change.exclude.as_ref().unwrap_or(&stored.exclude);
     let select = change.select.as_ref().unwrap_or(&stored.select);
-    for other in registry.current().filter(|it| it.id != record.id) {
+    for other in registry.active().filter(|it| it.id != record.id) {
         let nested = record.root().zip(other.root()).and_then(|(a, b)| overlap(a, b).err());
         let Some(nested) = nested.filter(|_| other.is_in_place(host)) else { continue };
         let status = status::read(host, &registry.file(&other.id, "json")).unwrap_or_default();

@@ -14,7 +14,7 @@ use crate::local::disk::Kind;
 use crate::local::scan;
 use crate::reconcile::pair::Pair;
 use crate::state::{Chunk, Edit, State};
-use crate::transfer::engine::Engine;
+use crate::transfer::engine::{Engine, WarningCause};
 
 /// Clears each newly unchecked folder once. Call it after a round, which updates the server's tree.
 /// `other_roots` lists the other synced folders. A folder in which a program has a file open for
@@ -39,16 +39,20 @@ pub async fn run(
         if let (Ok(Some((top, Kind::Folder { .. }))), Some(Remote::Folder(id))) =
             (actions::find(pair, &path), remote)
         {
+            let cause = WarningCause::KeptFiles(path.clone(), top.clone());
             // Their syncs would delete the files on their shares.
             let overlaps = |other: &PathBuf| other.starts_with(&top) || top.starts_with(other);
             if other_roots()?.iter().any(overlaps) {
-                engine.warn(message!(
-                    "{path} is no longer synced. Its files stay on this computer, because \
+                engine.warn_about(
+                    cause,
+                    message!(
+                        "{path} is no longer synced. Its files stay on this computer, because \
                      another synced folder includes them",
-                    path
-                ));
+                        path
+                    ),
+                );
             } else if !clear(engine, pair, state, top, id, &mut busy).await? && busy.is_none() {
-                engine.warn(message!(
+                engine.warn_about(cause, message!(
                     "{path} is no longer synced. Some files in it stay on this computer, because \
                      the server has no intact copy of them or they could not be removed",
                     path
@@ -56,6 +60,7 @@ pub async fn run(
             }
         }
         folder.needs_eviction = busy.is_some();
+        folder.was_absent = matches!(actions::find(pair, &folder.path), Ok(None));
         first_busy = first_busy.or(busy);
         state.write(&[Edit::Filters(filters.clone())])?;
     }

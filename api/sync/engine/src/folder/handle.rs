@@ -91,6 +91,7 @@ impl Folder {
 
 fn is_offered(report: &Report, action: &Action) -> bool {
     match action {
+        Action::AnswerMove { id, .. } => report.questions.iter().any(|it| it.id == *id),
         Action::Resolve { copy, .. } => report.conflicts.iter().any(|it| it.copy == *copy),
         Action::Rename { path, .. } | Action::Ignore { path } => {
             report.skipped.iter().any(|it| it.path == *path)

@@ -94,7 +94,12 @@ pub(super) fn add_paths<'a>(
 ) -> Result<(), Failure> {
     let (mut filters, mut intents) = (state.filters()?, Vec::new());
     let mut known: BTreeSet<String> = filters.exclude.iter().cloned().collect();
-    for path in paths.filter(|path| known.insert(pattern_for(path))) {
+    let paths: BTreeSet<&str> = paths.collect();
+    for folder in &mut filters.unchecked {
+        let mut own = folder.former.iter().chain([&folder.path]);
+        folder.is_ignored |= own.any(|path| paths.contains(path.as_str()));
+    }
+    for path in paths.into_iter().filter(|path| known.insert(pattern_for(path))) {
         filters.exclude.push(pattern_for(path));
         intents.push(Intent::Exclusion { path: path.to_owned() });
     }

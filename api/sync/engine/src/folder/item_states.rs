@@ -32,7 +32,7 @@ pub enum ItemState {
     Syncing,
     /// Sync is paused, offline or signed out, so the item cannot be compared with the server.
     Paused,
-    /// A conflict, a skipped item or a held deletion.
+    /// A conflict, a skipped item or a held deletion or move.
     Problem,
 }
 
@@ -133,7 +133,13 @@ impl ItemStates {
             selection.ignore(&String::from_utf8_lossy(&bytes));
         }
         let policy = slot.as_ref().map_or(NamePolicy::Portable, |open| open.policy);
-        let reader = Reader { report, policy, selection, problems: problem_paths(report), stored };
+        let mut problems = problem_paths(report);
+        let moved = report.questions.iter().flat_map(|question| &question.disk_paths);
+        for path in moved.filter_map(|path| path.strip_prefix(&known.path).ok()) {
+            let names = path.iter().map(|name| name.to_string_lossy());
+            problems.insert(names.fold(String::new(), |at, name| join(&at, &name)));
+        }
+        let reader = Reader { report, policy, selection, problems, stored };
         read(&reader)
     }
 }

@@ -35,7 +35,7 @@ fn file_of(host: &Host, record: &Record) -> Result<PathBuf, Failure> {
     Ok(home(host)?.join(format!("{}.json", sha256(key.as_bytes()))))
 }
 
-/// Undoes [`keep`] for a folder in which no file is left.
+/// Undoes [`keep`] for a folder in which no file is left, or whose state stays.
 pub(super) fn discard(host: &Host, record: &Record) {
     if let Ok(file) = file_of(host, record) {
         drop(host.remove_private(&file));

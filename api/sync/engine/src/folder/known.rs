@@ -70,13 +70,13 @@ impl KnownFolder {
 }
 
 /// Lists the folders by path. Those that only the first release has synced are left out, because it
-/// stored no paths; they continue from their state when they are opened.
+/// stored no paths; they continue from their state when they are opened. So are stopped folders.
 ///
 /// # Errors
 /// The state folder cannot be read.
 pub fn known_folders(host: &Host) -> Result<Vec<KnownFolder>, Failure> {
     let registry = Registry::lock(host)?;
-    let records = registry.current().filter(|record| record.root().is_some());
+    let records = registry.active().filter(|record| record.root().is_some());
     let mut all: Vec<_> = records
         .map(|record| KnownFolder::of(host, record, &registry.file(&record.id, "json")))
         .collect();
@@ -109,6 +109,12 @@ pub fn relocate(world: &World, host: &Host, id: &str, to: &Path) -> Result<Known
     check::new_nesting(&registry, &record, &to)?;
     let moved = claim::relocate(&mut registry, &record, &to, world.wall())?;
     Ok(KnownFolder::of(host, &moved, &registry.file(id, "json")))
+}
+
+/// Searches for a folder that has left its path, and records nothing.
+pub fn find_moved(host: &Host, folder: &KnownFolder) -> Option<PathBuf> {
+    let record = Record { identity: folder.identity.clone(), ..Record::default() };
+    claim::original(host, &record, &folder.path).filter(|found| *found != folder.path)
 }
 
 /// Searches for a closed folder that has left its path, and records where it is.
@@ -153,8 +159,13 @@ pub fn forget(host: &Host, id: &str) -> Result<(), Failure> {
     if registry.is_running(id) {
         return Err(in_use(&record));
     }
+    remove_state(&mut registry, &record)
+}
+
+pub(super) fn remove_state(registry: &mut Registry, record: &Record) -> Result<(), Failure> {
+    let (host, id) = (&registry.host.clone(), record.id.as_str());
     let stored =
-        registry.open_state(&record, SMALL_CACHE_BYTES).ok().and_then(|it| it.filters().ok());
+        registry.open_state(record, SMALL_CACHE_BYTES).ok().and_then(|it| it.filters().ok());
     // A damaged state can be forgotten too. Its summary has the filters of the last round.
     let filters = stored.unwrap_or_else(|| {
         let last = status::read(host, &registry.file(id, "json")).unwrap_or_default();
@@ -162,7 +173,7 @@ pub fn forget(host: &Host, id: &str) -> Result<(), Failure> {
         let select = last.select.into_iter().map(selected).collect();
         Filters { exclude: last.exclude, select, ..Filters::default() }
     });
-    kept_filters::keep(host, &record, filters)?;
+    kept_filters::keep(host, record, filters)?;
     registry.remove(|it| it.spare_of.as_deref() == Some(id) || record.supersedes(host, it))?;
     registry.remove(|it| it.id == id)
 }

@@ -27,7 +27,7 @@ pub fn is_in_trash(path: &Path) -> bool {
     })
 }
 
-fn volume(identity: &str) -> &str {
+pub(super) fn volume(identity: &str) -> &str {
     identity.split_once('.').unwrap_or_default().0
 }
 

@@ -19,13 +19,16 @@ mod neighbours;
 pub mod open;
 mod publisher;
 mod rate;
+pub mod read_only;
 pub mod registry;
 mod report;
 pub mod rounds;
 pub mod selection;
 pub mod signals;
+mod stopped;
 mod synced_change;
 pub mod target;
+pub mod top_items;
 pub mod wipe;
 
 pub use self::actions::{Action, Keep};
@@ -34,7 +37,7 @@ pub use self::handle::Folder;
 pub use self::ignore::IgnorePatterns;
 pub use self::item_states::{ItemState, ItemStates, StateSlot};
 pub use self::known::{
-    KnownFolder, follow, forget, known_folders, origin_of, record_move, relocate,
+    KnownFolder, find_moved, follow, forget, known_folders, origin_of, record_move, relocate,
 };
 pub use self::local_file::{LocalFileFacts, local_file_facts};
 pub use self::local_trash::find_in_local_trash;
@@ -42,6 +45,9 @@ pub use self::open::{RemoteFolder, SyncedFolder};
 pub use self::publisher::Config;
 pub use self::report::{Conflict, Event, Held, Progress, Report, SkipReason, Skipped, SyncState};
 pub use self::selection::excluded_paths;
+pub use self::stopped::{forget_if_damaged, prune_stopped, stop_syncing, stopped_folders};
 pub use self::synced_change::{Author, ChangeKind, SyncedChange, Undo};
 pub use crate::failure::SkipCause;
+pub use crate::reconcile::outcome::MoveQuestion;
 pub use crate::reconcile::pair::FilterChange;
+pub use crate::transfer::engine::WarningCause;

@@ -51,7 +51,7 @@ pub(super) fn refuse_second_path(
     containers: &Containers,
 ) -> Result<(), Failure> {
     let host = &registry.host;
-    for other in registry.current().filter(|it| is_same_account(it, new)) {
+    for other in registry.active().filter(|it| is_same_account(it, new)) {
         let Some((id, root)) = other.folder_id.as_ref().zip(other.root()) else { continue };
         let Some(path) = containers.get(id) else { continue };
         if (id.is_empty() && other.share_id != new.share_id) || !other.is_in_place(host) {
@@ -77,7 +77,7 @@ pub(super) fn find(
     let is_neighbour = |it: &&Record| {
         it.is_shared && it.id != own.id && own.file_name.is_none() && is_same_account(it, own)
     };
-    for other in registry.current().filter(is_neighbour) {
+    for other in registry.active().filter(is_neighbour) {
         let Some((id, root)) = other.folder_id.as_ref().zip(other.root()) else { continue };
         let root = if other.is_in_place(host) {
             Some(root.to_owned())

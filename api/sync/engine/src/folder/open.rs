@@ -15,10 +15,11 @@ use crate::folder::known::KnownFolder;
 use crate::folder::neighbours::{self, Containers};
 use crate::folder::registry::{Record, Registry, identity, push_latest};
 use crate::folder::target::{self, Target};
-use crate::folder::{check, claim, kept_filters, wipe};
+use crate::folder::{check, claim, kept_filters, stopped, wipe};
 use crate::host::Host;
+use crate::reconcile::arrivals::siblings;
 use crate::reconcile::outcome::Outcome;
-use crate::reconcile::pair::{Memory, Pair, SLICE_ENTRIES};
+use crate::reconcile::pair::{Memory, MovePolicy, Pair, SLICE_ENTRIES};
 use crate::reconcile::sync;
 use crate::remote::device::Device;
 use crate::remote::feed::SingleFile;
@@ -79,13 +80,14 @@ impl SyncedFolder {
     ) -> Result<Self, Failure> {
         Box::pin(target::find_shares(world, host, client, &root, &target)).await?;
         let containers = Box::pin(neighbours::containers(client, &target)).await?;
+        let _turn = siblings::await_returns(world, host).await?;
         let (now, host) = (world.wall(), host.clone());
         let open = move || {
             let mut registry = Registry::lock(&host)?;
             let remote = (target.share_id.as_str(), target.folder_id.as_str());
             let mut record = claim::by_path(&mut registry, &root, remote, now)?;
             push_latest(&mut record.paths, root.into());
-            Self::new(&mut registry, record, target, &containers, cache_bytes)
+            Self::new(&mut registry, record, target, &containers, cache_bytes, now)
         };
         world.blocking(open).await
     }
@@ -102,12 +104,13 @@ impl SyncedFolder {
         let record =
             world.blocking(move || claim::by_id(&mut Registry::lock(&owned)?, &id, now)).await?;
         let target = Box::pin(Target::of(host, client, &record)).await?;
+        let _turn = siblings::await_returns(world, host).await?;
         let host = host.clone();
         let open = move || {
             let mut registry = Registry::lock(&host)?;
             // It may have been moved or forgotten during the request.
             let record = claim::by_id(&mut registry, &record.id, now)?;
-            Self::new(&mut registry, record, target, &Containers::new(), cache_bytes)
+            Self::new(&mut registry, record, target, &Containers::new(), cache_bytes, now)
         };
         world.blocking(open).await
     }
@@ -118,6 +121,7 @@ impl SyncedFolder {
         target: Target,
         containers: &Containers,
         cache_bytes: usize,
+        now: Timestamp,
     ) -> Result<Self, Failure> {
         let host = &registry.host.clone();
         let (id, root) = (record.id.clone(), record.root().unwrap_or(Path::new("")).to_owned());
@@ -127,7 +131,7 @@ impl SyncedFolder {
         }
         let has_changed_share = record.share_id.as_ref().is_some_and(|id| *id != target.share_id);
         target.describe(&mut record);
-        if registry.records.iter().all(|known| known.id != id) {
+        if record.is_stopped || registry.records.iter().all(|known| known.id != id) {
             neighbours::refuse_second_path(registry, &record, containers)?;
         }
         let mut notices = check::nesting(registry, &record, &target.filters)?;
@@ -135,6 +139,9 @@ impl SyncedFolder {
         if state.cursor()?.is_none() && state.folder()?.is_none() {
             let remote = (target.share_id.as_str(), target.folder_id.as_str());
             kept_filters::restore(host, &root, remote, target.policy, &state)?;
+        }
+        if record.is_stopped {
+            stopped::resume(&mut record, &state, &root, target.policy, now)?;
         }
         if has_changed_share {
             // The item has been moved, and a cursor belongs to one share.
@@ -169,6 +176,7 @@ impl SyncedFolder {
             own_folders: host.own_folders()?,
             trash: registry.trash(&id),
             accept_deletions: false,
+            moves: MovePolicy::Allow,
             merge: false,
             slice_entries: SLICE_ENTRIES,
             memory: Memory { identity, neighbours, ..Memory::default() },
@@ -268,12 +276,14 @@ impl SyncedFolder {
             reason: format!("{}: {}", it.path, it.reason),
         });
         let filters = self.state.filters()?;
+        let held_moves = outcome.questions.iter().flat_map(|question| &question.paths);
         let elsewhere = outcome.elsewhere.iter().take(LISTED_MAX);
         self.status_file.write(&FolderStatus {
             last_sync_ms: Some(now.millis()),
             pending: (outcome.problems.len() + outcome.transferring)
                 .max(outcome.is_unfinished.into()),
             held_deletions: listed(&outcome.held.paths),
+            held_moves: held_moves.take(LISTED_MAX).cloned().collect(),
             refused: refused.collect(),
             waiting: waiting.chain(misnamed).take(LISTED_MAX).collect(),
             conflicts: listed(&outcome.copies),

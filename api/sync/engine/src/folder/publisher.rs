@@ -15,16 +15,17 @@ use crate::folder::actions::Action;
 use crate::folder::item_states::StateSlot;
 use crate::folder::open::SyncedFolder;
 use crate::folder::rate::RateMeter;
+use crate::folder::read_only::ReadOnlyFiles;
 use crate::folder::report::{Event, Progress, Report, SyncState};
 use crate::folder::rounds::Frontend;
 use crate::folder::synced_change::SyncedChange;
 use crate::folder::{describe, selection};
 use crate::host::Host;
 use crate::reconcile::outcome::Outcome;
-use crate::reconcile::pair::FilterChange;
+use crate::reconcile::pair::{FilterChange, MovePolicy};
 use crate::remote::authors::Authors;
 use crate::state::SMALL_CACHE_BYTES;
-use crate::transfer::engine::{Engine, StepItem};
+use crate::transfer::engine::{Engine, StepItem, WarningCause};
 use crate::transfer::scope::Scope;
 
 /// What [`Folder::start`](super::Folder::start) needs.
@@ -53,6 +54,7 @@ pub(super) struct Publisher {
     reports: watch::Sender<Report>,
     meter: RateMeter,
     authors: Authors,
+    read_only: ReadOnlyFiles,
     pub(super) slot: StateSlot,
 }
 
@@ -70,6 +72,7 @@ impl Publisher {
             reports,
             meter: RateMeter::default(),
             authors: Authors::default(),
+            read_only: ReadOnlyFiles::default(),
             slot: StateSlot::default(),
         }
     }
@@ -83,8 +86,8 @@ impl Publisher {
         }
     }
 
-    fn warn(&self, text: &Message) {
-        (self.config.on_event)(Event::Warning(text.without_commands()));
+    fn warn(&self, text: &Message, cause: WarningCause) {
+        (self.config.on_event)(Event::Warning(text.without_commands(), cause));
     }
 }
 
@@ -101,8 +104,9 @@ impl Frontend for Publisher {
         Box::pin(async move {
             self.slot.clear();
             let Config { id, select, excluded, rechecked, .. } = &self.config;
-            let folder =
+            let mut folder =
                 SyncedFolder::reopen_with(scope, &self.host, client, id, SMALL_CACHE_BYTES).await?;
+            folder.pair.moves = MovePolicy::Ask;
             let excluded = excluded.as_deref().map(|it| folder.with_kept_paths(it)).transpose()?;
             selection::store(&folder.state, select.as_deref(), excluded.as_deref())?;
             let edits = rechecked.iter().map(|path| selection::exclusion(&folder.state, path));
@@ -125,7 +129,9 @@ impl Frontend for Publisher {
     fn engine(&mut self, client: Client) -> Engine {
         self.meter = RateMeter::default();
         let (on_event, authors) = (Arc::clone(&self.config.on_event), self.authors.clone());
+        let read_only = self.read_only.clone();
         let listener = move |step: &Step, item: Option<&StepItem>| {
+            read_only.note(step);
             if let Some(change) = SyncedChange::of(step, item, &authors) {
                 on_event(Event::Changed(change));
             }
@@ -133,6 +139,10 @@ impl Frontend for Publisher {
         let mut engine = Engine::new(client, self.world.clone(), self.host.clone());
         engine.authors = Some(self.authors.clone());
         engine.telling(Arc::new(listener))
+    }
+
+    fn read_only_files(&self) -> Option<ReadOnlyFiles> {
+        Some(self.read_only.clone())
     }
 
     fn failed(&mut self, failure: Failure) -> Result<(), Failure> {
@@ -143,21 +153,21 @@ impl Frontend for Publisher {
     fn finished(
         &mut self,
         folder: &SyncedFolder,
-        _engine: &Engine,
+        engine: &Engine,
         outcome: &Outcome,
     ) -> Result<(), Failure> {
         self.slot.fill(folder, true);
-        outcome.warnings.iter().for_each(|text| self.warn(text));
+        outcome.warnings.iter().for_each(|text| self.warn(text, engine.warning_cause(text)));
         // A refused move or deletion is undone, so the next round no longer lists it.
         let lasting: BTreeSet<&str> = outcome.refused.keys().map(Step::path).collect();
         let is_undone = |path: &str| outcome.refusals.contains_key(path) && !lasting.contains(path);
         let mut denied = outcome.problems.iter().filter(|problem| problem.exit == Exit::NotAllowed);
         if let Some(first) = denied.find(|it| it.path.as_deref().is_some_and(is_undone)) {
-            self.warn(&first.full_message());
+            self.warn(&first.full_message(), WarningCause::Past);
         }
         if outcome.merged {
             let text = "The server was restored from a backup. Your files were merged with it.";
-            self.warn(&text.into());
+            self.warn(&text.into(), WarningCause::Unknown);
         }
         self.update(|report| {
             let progress = report.progress.filter(|_| outcome.transferring > 0);
@@ -172,7 +182,7 @@ impl Frontend for Publisher {
 
     fn progressed(&mut self, engine: &Engine) {
         // An interrupted round has no outcome to carry them.
-        engine.take_warnings().iter().for_each(|text| self.warn(text));
+        engine.take_warnings().iter().for_each(|text| self.warn(text, engine.warning_cause(text)));
         let (files_done, files_total) = engine.file_progress();
         let bytes_total = engine.progress.length();
         let bytes_done = engine.progress.position().min(bytes_total);
@@ -215,6 +225,7 @@ impl Frontend for Publisher {
                 Action::ApplyDeletions { .. } | Action::RestoreDeletions { .. } => {
                     report.held = None;
                 }
+                Action::AnswerMove { id, .. } => report.questions.retain(|it| it.id != *id),
                 Action::Resolve { copy, .. } => report.conflicts.retain(|it| it.copy != *copy),
                 Action::Rename { path, .. } | Action::Ignore { path } => {
                     for item in report.skipped.extract_if(.., |it| it.path == *path) {

@@ -51,6 +51,10 @@ pub struct Record {
     pub(super) imported_ms: Option<i64>,
     /// This is a copy of that state, kept in case the folder that it used to describe returns.
     pub(super) spare_of: Option<String>,
+    /// The user has stopped syncing it, or lost access to it, and it has not been opened since.
+    pub(super) is_stopped: bool,
+    /// Since when a stopped folder has not been found, in milliseconds.
+    pub(super) missing_since_ms: Option<i64>,
 }
 
 /// Moves `value` to the end of a list. The first entry is never dropped, since a service that was
@@ -201,6 +205,11 @@ impl Registry {
             record.spare_of.is_none()
                 && !self.records.iter().any(|it| it.supersedes(&self.host, record))
         })
+    }
+
+    /// The current records without the stopped ones.
+    pub(super) fn active(&self) -> impl Iterator<Item = &Record> {
+        self.current().filter(|record| !record.is_stopped)
     }
 
     pub(super) fn get(&self, id: &str) -> Result<Record, Failure> {

@@ -7,6 +7,8 @@ use api_language::Message;
 use crate::failure::SkipCause;
 use crate::folder::known::KnownFolder;
 use crate::folder::synced_change::SyncedChange;
+use crate::reconcile::outcome::MoveQuestion;
+use crate::transfer::engine::WarningCause;
 
 /// The current view of a folder. Each list has at most [`Report::LISTED_MAX`] entries.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -31,6 +33,8 @@ pub struct Report {
     pub ignored: Vec<String>,
     pub conflicts: Vec<Conflict>,
     pub held: Option<Held>,
+    /// Both folders of a drag may list its question. One answer is enough.
+    pub questions: Vec<MoveQuestion>,
     /// Ordered by cause. The limit applies to each cause.
     pub skipped: Vec<Skipped>,
     /// How many items each cause has, including those that are not listed.
@@ -127,6 +131,7 @@ impl From<SkipCause> for SkipReason {
             SkipCause::Refused => Self::Refused,
             SkipCause::Failed => Self::Failed,
             SkipCause::Busy => Self::Busy,
+            SkipCause::Unchecked => Self::Name,
             _ if cause.is_about_name() => Self::Name,
             _ => Self::Unsupported,
         }
@@ -138,5 +143,5 @@ impl From<SkipCause> for SkipReason {
 pub enum Event {
     Changed(SyncedChange),
     /// A sentence that the user should read, for example about changed permissions.
-    Warning(Message),
+    Warning(Message, WarningCause),
 }

@@ -2,6 +2,7 @@
 //!
 //! `scaidrive sync` and the desktop client run this loop, each with its own [`Frontend`].
 
+use std::collections::VecDeque;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,11 +17,13 @@ use crate::failure::{Exit, Failure};
 use crate::folder::actions::{self, Action};
 use crate::folder::known::known_folders;
 use crate::folder::open::SyncedFolder;
-use crate::folder::signals::{Inbox, Signal};
+use crate::folder::read_only::ReadOnlyFiles;
+use crate::folder::signals::{Inbox, Reply, Signal};
 use crate::folder::{describe, evict};
 use crate::local::watcher::Watcher;
+
 use crate::reconcile::outcome::{HeldDeletions, Outcome};
-use crate::reconcile::pair::FilterChange;
+use crate::reconcile::pair::{FilterChange, Pair};
 use crate::reconcile::running::RunningTransfers;
 use crate::reconcile::{sync, wait};
 use crate::remote::feed::FetchedPage;
@@ -70,6 +73,10 @@ pub trait Frontend: Send + Sync {
         outcome: &Outcome,
     ) -> Result<(), Failure>;
 
+    /// Returns `None` to leave the modes of files alone, as scripts expect.
+    fn read_only_files(&self) -> Option<ReadOnlyFiles> {
+        None
+    }
     /// Called regularly during a round, and at its end.
     fn progressed(&mut self, _engine: &Engine) {}
     /// A local change waits for a scan, which a server that does not respond can delay.
@@ -97,6 +104,8 @@ pub fn run<'a>(
             filters,
             pause: RETRY_FIRST,
             is_relocating: false,
+            lent: None,
+            deferred: VecDeque::new(),
         };
         loop {
             let signal = match Box::pin(rounds.step(&mut session)).await {
@@ -107,9 +116,16 @@ pub fn run<'a>(
             match signal {
                 None => continue,
                 Some(Signal::Stop) => return Ok(()),
+                Some(Signal::Lend) => rounds.lend(&mut session),
                 Some(Signal::Wake) => {
                     rounds.client.take().iter().for_each(Client::drop_connections);
-                    session.iter_mut().for_each(|it| it.folder.pair.memory.refused.clear());
+                    if let Some(Session { folder, .. }) = &mut session {
+                        folder.pair.memory.refused.clear();
+                        *folder.pair.memory.review() = Arc::default();
+                    }
+                }
+                Some(Signal::Act(action, reply)) if rounds.lent.is_some() => {
+                    rounds.deferred.push_back((action, reply));
                 }
                 Some(Signal::Act(action, reply)) => {
                     drop(reply.send(rounds.act(&action, &mut session)))
@@ -147,6 +163,10 @@ struct Rounds<'a> {
     pause: Duration,
     /// The last failure was retried at once, so the next one is not.
     is_relocating: bool,
+    /// What the session knew when it lent its state. With its watcher, no full scan is needed.
+    lent: Option<Box<(Pair, HeldDeletions)>>,
+    /// The actions that came meanwhile.
+    deferred: VecDeque<(Action, Reply)>,
 }
 
 impl Rounds<'_> {
@@ -155,6 +175,7 @@ impl Rounds<'_> {
         let world = self.world;
         let client = self.client.take().map_or_else(|| self.frontend.connect(), Ok)?;
         self.client = Some(client.clone());
+        self.inbox.ledger = None;
         slot.take_if(|session| session.folder.needs_reopen());
         let session = match slot {
             Some(session) => session,
@@ -167,9 +188,19 @@ impl Rounds<'_> {
                     Err(signal) => return Ok(Some(signal)),
                 };
                 folder.pair.filters = self.filters.clone();
-                slot.insert(Session::new(world, folder, self.frontend))
+                let mut held = HeldDeletions::default();
+                if let Some(lent) = self.lent.take().filter(|it| is_same_pair(&it.0, &folder.pair))
+                {
+                    (folder.pair, held) = *lent;
+                    folder.notices.clear();
+                }
+                slot.insert(Session { held, ..Session::new(world, folder, self.frontend) })
             }
         };
+        self.inbox.ledger = Some(session.folder.state.ledger().clone());
+        if let Some((action, reply)) = self.deferred.pop_front() {
+            return Ok(Some(Signal::Act(action, reply)));
+        }
         if session.folder.has_local_change() {
             self.frontend.changed_locally();
         }
@@ -256,6 +287,7 @@ impl Rounds<'_> {
         session.folder.refresh_neighbours();
         let (engine, page, folder) =
             (&transfers.engine.clone(), session.page.take(), &session.folder);
+        let read_only = self.frontend.read_only_files();
         let mut round = Box::pin(async {
             let round = Box::pin(sync::round(&folder.pair, &folder.state, transfers, page));
             let mut outcome = folder.checking_access(&engine.client, round).await?;
@@ -268,6 +300,9 @@ impl Rounds<'_> {
                 let evicted =
                     Box::pin(evict::run(engine, &folder.pair, &folder.state, others)).await;
                 outcome.problems.extend(evicted.err().filter(|_| !engine.world.is_stopping()));
+            }
+            if let Some(files) = &read_only {
+                files.update(engine, &folder.pair, &folder.state, &mut outcome).await;
             }
             Ok(outcome)
         });
@@ -295,6 +330,7 @@ impl Rounds<'_> {
         failure: Failure,
         slot: &mut Option<Session>,
     ) -> Result<Option<Signal>, Failure> {
+        (self.lent, self.deferred) = (None, VecDeque::new());
         slot.iter().for_each(|session| session.folder.record_failure(&failure));
         // If the folder was moved during the round, opening it again finds it or says why not.
         let closed = slot.take_if(|session| session.folder.needs_reopen());
@@ -311,6 +347,11 @@ impl Rounds<'_> {
         Ok(self.inbox.wait(self.world, self.world.sleep(pause)).await.err())
     }
 
+    /// Closes the state. Opening it again waits for its return.
+    fn lend(&mut self, slot: &mut Option<Session>) {
+        self.lent = slot.take().map(|it| Box::new((it.folder.pair, it.held))).or(self.lent.take());
+    }
+
     fn next_pause(&mut self) -> Duration {
         let next = backoff::next(self.pause, RETRY_LAST);
         std::mem::replace(&mut self.pause, next)
@@ -321,7 +362,7 @@ impl Rounds<'_> {
         if outcome.is_unfinished {
             return CONTINUE_AFTER;
         }
-        if !outcome.is_settled() {
+        if !outcome.is_settled() || outcome.needs_recheck {
             return self.next_pause();
         }
         self.pause = RETRY_FIRST;
@@ -338,6 +379,11 @@ impl Rounds<'_> {
         self.frontend.acted(folder, action);
         Ok(())
     }
+}
+
+fn is_same_pair(a: &Pair, b: &Pair) -> bool {
+    (&a.root, &a.device.share_id, a.policy, &a.memory.identity)
+        == (&b.root, &b.device.share_id, b.policy, &b.memory.identity)
 }
 
 async fn displaced(world: &World, folder: &SyncedFolder) {
@@ -367,8 +413,10 @@ struct Session {
 
 impl Session {
     fn new(world: &World, mut folder: SyncedFolder, frontend: &mut dyn Frontend) -> Self {
-        match Watcher::new(&folder.pair.host, folder.pair.policy) {
-            Ok(watcher) => folder.pair.memory.watcher = Some(Arc::new(watcher)),
+        let Pair { host, policy, memory, .. } = &mut folder.pair;
+        memory.is_continuous = true;
+        match memory.watcher.take().map_or_else(|| Watcher::new(host, *policy).map(Arc::new), Ok) {
+            Ok(watcher) => memory.watcher = Some(watcher),
             Err(error) => folder.notices.push(message!(
                 "Cannot watch for local changes ({error}); scanning every {count} s instead.",
                 error,

@@ -41,6 +41,8 @@ pub fn store(
                 id: base.as_ref().map(|base| base.id().to_owned()).filter(|id| !id.is_empty()),
                 former: Vec::new(),
                 needs_eviction: base.is_some(),
+                was_absent: false,
+                is_ignored: false,
             });
             // The user may delete it and check it again before the next round.
             edits.push(exclusion(state, path));
@@ -63,27 +65,22 @@ pub(super) fn exclusion(state: &State, path: &str) -> Edit {
 }
 
 impl SyncedFolder {
-    /// Carries the exclude patterns of a forgotten state over to this one.
-    ///
-    /// # Errors
-    /// The state cannot be written.
-    pub fn set_exclude_patterns(&self, exclude: Vec<String>) -> Result<(), Failure> {
-        let mut filters = self.state.filters()?;
-        filters.exclude.retain(|pattern| !exclude.contains(pattern));
-        filters.exclude.extend(exclude);
-        Ok(self.state.write(&[Edit::Filters(filters)])?)
-    }
-
     /// Adds to a new folder's first selection the local items that its former state left out.
     pub(super) fn with_kept_paths(&self, excluded: &[String]) -> Result<Vec<String>, Failure> {
-        let mut paths = Vec::new();
         if self.state.cursor()?.is_none() && self.known().last_sync_ms.is_none() {
-            let (host, root) = (&self.pair.host, &self.pair.root);
-            paths = excluded_paths(&self.state.filters()?.exclude);
-            paths.retain(|it| {
-                !excluded.contains(it) && !matches!(host.look(&root.join(it)), Ok(None))
-            });
+            return self.with_excluded_items(excluded);
         }
+        Ok(excluded.to_vec())
+    }
+
+    /// Adds the paths of the local items that are excluded now, so that they are not uploaded.
+    ///
+    /// # Errors
+    /// The state cannot be read.
+    pub fn with_excluded_items(&self, excluded: &[String]) -> Result<Vec<String>, Failure> {
+        let (host, root) = (&self.pair.host, &self.pair.root);
+        let mut paths = excluded_paths(&self.state.filters()?.exclude);
+        paths.retain(|it| !excluded.contains(it) && !matches!(host.look(&root.join(it)), Ok(None)));
         paths.extend_from_slice(excluded);
         Ok(paths)
     }

@@ -9,6 +9,8 @@ use tokio::sync::{Notify, mpsc, oneshot};
 
 use crate::failure::Failure;
 use crate::folder::actions::Action;
+use crate::reconcile::arrivals::siblings;
+use crate::state::ledger::Ledger;
 
 /// Beyond this many waiting requests, their senders wait.
 const REQUESTS_MAX: usize = 16;
@@ -18,11 +20,15 @@ const TICK_IDLE: Duration = Duration::from_secs(2);
 /// A larger jump of a clock counts as a sleep.
 const JUMP_MAX: Duration = Duration::from_secs(20);
 
+pub(super) type Reply = oneshot::Sender<Result<(), Failure>>;
+
 pub(super) enum Signal {
     Stop,
     /// Retry everything now, with new connections.
     Wake,
-    Act(Action, oneshot::Sender<Result<(), Failure>>),
+    /// Close the state, which another folder's round needs.
+    Lend,
+    Act(Action, Reply),
 }
 
 /// The sending side of an [`Inbox`]. Dropping all clones stops the folder.
@@ -35,12 +41,14 @@ pub struct Controls {
 
 pub struct Inbox {
     requests: mpsc::Receiver<Signal>,
+    /// That of the open state.
+    pub(super) ledger: Option<Ledger>,
     wake: Arc<Notify>,
 }
 
 pub fn channel() -> (Controls, Inbox) {
     let ((sender, requests), wake) = (mpsc::channel(REQUESTS_MAX), Arc::<Notify>::default());
-    (Controls { requests: sender, wake: Arc::clone(&wake) }, Inbox { requests, wake })
+    (Controls { requests: sender, wake: Arc::clone(&wake) }, Inbox { requests, wake, ledger: None })
 }
 
 impl Inbox {
@@ -72,6 +80,9 @@ impl Inbox {
     ) -> Result<F::Output, Signal> {
         let (mut future, mut before) = (pin!(future), (world.now(), world.wall()));
         loop {
+            if self.ledger.take_if(|it| siblings::is_wanted(it)).is_some() {
+                return Err(Signal::Lend);
+            }
             tokio::select! {
                 biased;
                 request = self.requests.recv() => return Err(request.unwrap_or(Signal::Stop)),
@@ -79,6 +90,7 @@ impl Inbox {
                 () = world.sleep(if is_idle { TICK_IDLE } else { TICK_BUSY }) => on_tick(),
                 output = &mut future => return Ok(output),
             }
+
             let now = (world.now(), world.wall());
             if has_slept(std::mem::replace(&mut before, now), now, is_idle) {
                 return Err(Signal::Wake);

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use api_sync_core::Step;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::remote::authors::{AuthorKey, Authors};
 use crate::transfer::engine::StepItem;
@@ -19,7 +19,7 @@ pub struct SyncedChange {
     pub undo: Option<Undo>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ChangeKind {
     Uploaded,
@@ -38,7 +38,8 @@ pub enum Author {
 }
 
 /// The operation on the server that reverses a change.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Undo {
     /// Restores the version `previous`, if `current` still is the file's version.
     RestoreVersion { current: String, previous: String },
@@ -49,6 +50,29 @@ pub enum Undo {
 }
 
 impl SyncedChange {
+    /// An item that went with its folder is reported as that folder, once for each such item.
+    fn of_removal(path: &str, item: Option<&StepItem>, authors: &Authors) -> Self {
+        let own = (path, item.map_or("", |it| it.id.as_str()));
+        let above = item.into_iter().flat_map(|it| &it.above).map(|it| (&*it.0, &*it.1));
+        let (mut top, mut user) = (own, None);
+        // The feed has one row for a deleted folder, and none for its contents.
+        for next in std::iter::once(own).chain(above) {
+            (top, user) = (next, authors.get(&AuthorKey::Deletion(next.1.to_owned())));
+            if user.is_some() {
+                break;
+            }
+        }
+        let version_id = item.filter(|_| top == own).and_then(|it| it.version_id.clone());
+        Self {
+            kind: ChangeKind::DeletedLocally,
+            path: top.0.to_owned(),
+            item_id: Some(top.1.to_owned()).filter(|id| !id.is_empty()),
+            // An item that went to another share, or that the user lost, is in no trash.
+            undo: user.is_some().then_some(Undo::RestoreFromTrash { version_id }),
+            author: user.map_or(Author::Unknown, Author::User),
+        }
+    }
+
     /// Returns `None` for a step that is not worth listing.
     pub(super) fn of(step: &Step, item: Option<&StepItem>, authors: &Authors) -> Option<Self> {
         let author = |key| authors.get(&key).map_or(Author::Unknown, Author::User);
@@ -57,6 +81,9 @@ impl SyncedChange {
             let (current, previous) = (item?.version_id.clone()?, item?.replaced.clone()?);
             Some(Undo::RestoreVersion { current, previous })
         };
+        // A path in another synced folder is absolute.
+        let is_inside =
+            |from: &str| [from, step.path()].iter().all(|it| Path::new(it).is_relative());
         let (kind, id, author, undo) = match step {
             Step::Upload { .. } => {
                 (ChangeKind::Uploaded, item_id, Author::ThisDevice, restore_version())
@@ -66,8 +93,7 @@ impl SyncedChange {
                 (ChangeKind::Downloaded, Some(id.as_str()), author, restore_version())
             }
             Step::MoveRemote { from, id, wanted, .. } => {
-                // An item from another synced folder has a full path.
-                let can_undo = wanted.is_none() && Path::new(from).is_relative();
+                let can_undo = wanted.is_none() && is_inside(from);
                 let undo = can_undo.then(|| Undo::MoveBack { from: from.clone() });
                 (ChangeKind::Moved, Some(id.as_str()), Author::ThisDevice, undo)
             }
@@ -76,20 +102,12 @@ impl SyncedChange {
                 let is_followed = wanted.is_none();
                 let author =
                     if is_followed { author(AuthorKey::Move(id.clone())) } else { Author::Unknown };
-                let undo =
-                    (author != Author::Unknown).then(|| Undo::MoveBack { from: from.clone() });
+                let undo = (author != Author::Unknown && is_inside(from))
+                    .then(|| Undo::MoveBack { from: from.clone() });
                 (ChangeKind::Moved, Some(id.as_str()), author, undo)
             }
             Step::DeleteLocalFile { .. } | Step::DeleteLocalFolder { .. } => {
-                // The feed has one row for a deleted folder, and none for its contents.
-                let mut ids = item.into_iter().flat_map(|it| [&it.id].into_iter().chain(&it.above));
-                let user = ids.find_map(|id| authors.get(&AuthorKey::Deletion(id.clone())));
-                // An item that went to another share, or that the user lost, is in no trash.
-                let undo = item
-                    .filter(|_| user.is_some())
-                    .map(|it| Undo::RestoreFromTrash { version_id: it.version_id.clone() });
-                let author = user.map_or(Author::Unknown, Author::User);
-                (ChangeKind::DeletedLocally, item_id, author, undo)
+                return Some(Self::of_removal(step.path(), item, authors));
             }
             Step::DeleteRemote { id, version_id, .. } => {
                 let undo = Undo::RestoreFromTrash { version_id: version_id.clone() };

@@ -66,7 +66,9 @@ fn folders(files: &dyn FileSystem, root: &Path) -> io::Result<()> {
     assert_eq!(error(files.create_folder(&inner)), Some(ErrorKind::NotFound));
     files.create_folders(&inner, false)?;
     files.create_folders(&inner, true)?;
+    let inode = files.stat(&outer)?.inode;
     files.set_modified(&outer, 0)?;
+    assert_eq!(files.stat(&outer)?.inode, inode, "an earlier time keeps the birth time");
     files.open(&file, WRITE)?;
     assert!(files.stat(&outer)?.modified > 0, "a new name changes its folder's time");
     assert_eq!(error(files.create_folder(&inner)), Some(ErrorKind::AlreadyExists));

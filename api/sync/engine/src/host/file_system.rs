@@ -33,6 +33,8 @@ pub struct Stat {
     /// The number of hard links.
     pub links: u64,
     pub executable: bool,
+    /// A service such as iCloud has removed the content. Reading downloads it, or fails.
+    pub is_placeholder: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,13 +108,20 @@ pub trait FileSystem: Send + Sync {
     /// Removes a folder with its contents, without following links.
     fn remove_tree(&self, path: &Path) -> io::Result<()>;
 
-    /// Sets the modification time, in milliseconds since 1970.
+    /// Sets the modification time, in milliseconds since 1970. Fails with `InvalidInput` if the
+    /// file system refuses that time.
     fn set_modified(&self, path: &Path, millis: i64) -> io::Result<()>;
 
     fn set_executable(&self, path: &Path, executable: bool) -> io::Result<()>;
 
     /// Sets a file's mode to 0600. Fails with `Unsupported` where there are no modes.
     fn make_private(&self, path: &Path) -> io::Result<()>;
+
+    /// Returns whether a file lacks its owner's write bit, or has the attribute of Windows.
+    fn is_read_only(&self, path: &Path) -> io::Result<bool>;
+
+    /// Changes only that bit, so that the other permissions survive a change there and back.
+    fn set_read_only(&self, path: &Path, read_only: bool) -> io::Result<()>;
 
     /// Clears the read-only attribute of Windows. Fails with `Unsupported` elsewhere.
     fn clear_read_only(&self, path: &Path) -> io::Result<()>;
@@ -133,6 +142,11 @@ pub trait FileSystem: Send + Sync {
 
     /// Returns whether any process has the file open for writing; `false` if that is unknown.
     fn is_open_for_writing(&self, path: &Path) -> bool;
+
+    /// A quicker test, which may miss a writer that arrived within the last second.
+    fn has_known_writer(&self, path: &Path) -> bool {
+        self.is_open_for_writing(path)
+    }
 
     /// Returns a new source of events, with no watches.
     fn events(&self) -> io::Result<Box<dyn EventSource>>;
@@ -180,10 +194,17 @@ pub trait OpenFile: Send + Sync {
     /// Makes the content and the metadata durable.
     fn sync(&self) -> io::Result<()>;
 
+    /// Sends it to the drive's cache and returns its file system's id, if a later [`Self::sync`] of
+    /// any item there makes it durable. Otherwise it does nothing.
+    fn write_back(&self) -> io::Result<Option<u64>> {
+        Ok(None)
+    }
+
     /// Makes its entire file system durable and adds that to `synced`, unless it is there already.
     /// Returns `false` if the file system cannot promise that.
     fn sync_volume(&self, synced: &mut BTreeSet<u64>) -> io::Result<bool>;
 
+    /// Fails with `Unsupported` on a volume without locks.
     fn lock(&self, mode: LockMode) -> io::Result<()>;
 }
 

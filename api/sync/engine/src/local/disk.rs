@@ -2,6 +2,7 @@
 //! and other programs change them at any moment.
 
 mod displace;
+mod macos;
 mod part;
 mod windows;
 
@@ -9,14 +10,17 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_sync_core::{Inode, Stamp};
+use api_sync_core::{Folding, Inode, Stamp};
 use node_base::Timestamp;
 
 pub(super) use self::displace::Displacement;
 pub use self::part::Part;
 pub(super) use self::windows::is_short_name;
 use crate::host::{FileType, Host, LockMode, OpenFile, OpenMode, Platform, RenameMode, Stat, fill};
+use crate::local::scan::PART_SUFFIX;
 
+/// The times that FAT can store in every time zone, in milliseconds: 1980-01-02 to 2107-12-30.
+const FAT_TIMES: (i64, i64) = (315_619_200_000, 4_354_646_400_000);
 const PRIVATE: OpenMode = OpenMode::Write { private: true, must_be_new: false };
 
 /// What something is, links not followed.
@@ -89,12 +93,22 @@ pub fn is_same(a: &str, b: &str) -> bool {
     a == b || inodes.is_some_and(|((_, a), (_, b))| a == b && !a.ends_with(".0"))
 }
 
+/// The system's own text for an unreadable placeholder is "Resource deadlock avoided" on macOS.
+fn explain_read(error: io::Error, stat: io::Result<Stat>) -> io::Error {
+    if error.kind() == io::ErrorKind::PermissionDenied || !stat.is_ok_and(|it| it.is_placeholder) {
+        return error;
+    }
+    let text = "a service such as iCloud or OneDrive keeps it online only; download it there";
+    io::Error::new(error.kind(), text)
+}
+
 /// A file that is read here and there.
 pub struct Reader(Arc<dyn OpenFile>);
 
 impl Reader {
     pub fn open(host: &Host, path: &Path) -> io::Result<Self> {
-        Ok(Self(host.files().open(path, OpenMode::Read)?.into()))
+        let file = host.files().open(path, OpenMode::Read);
+        Ok(Self(file.map_err(|error| explain_read(error, host.files().stat(path)))?.into()))
     }
 
     /// Returns the file's current length.
@@ -104,7 +118,7 @@ impl Reader {
 
     /// Fills as much of `buffer` as the file has from `offset`. Returns how much that was.
     pub fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        fill(&*self.0, buffer, offset)
+        fill(&*self.0, buffer, offset).map_err(|error| explain_read(error, self.0.stat()))
     }
 
     /// `len` bytes from `offset`; nothing when the file ends before.
@@ -124,6 +138,18 @@ fn where_possible(set: io::Result<()>) -> io::Result<()> {
     }
 }
 
+/// Sets a time or, if the file system refuses it, the nearest one that FAT has. A file arrives also
+/// without its time.
+fn set_nearest_time(time: Timestamp, set: impl Fn(i64) -> io::Result<()>) -> io::Result<()> {
+    for millis in [time.millis(), time.millis().clamp(FAT_TIMES.0, FAT_TIMES.1)] {
+        match set(millis) {
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput => {}
+            other => return where_possible(other),
+        }
+    }
+    Ok(())
+}
+
 /// The moment of a stamp, in the milliseconds that travel.
 pub fn moment_of(stamp: &Stamp) -> Timestamp {
     Timestamp::from_millis(stamp.modified.div_euclid(1_000_000))
@@ -136,26 +162,39 @@ pub struct Habits {
     pub keeps_marks: bool,
     /// It takes names that differ only in case for one.
     pub folds_case: bool,
+    /// It does so by [`Folding::Full`].
+    pub folds_fully: bool,
 }
 
 impl Habits {
     /// Returns those of the platform's usual file system.
     pub fn usual(platform: Platform) -> Self {
-        Self { keeps_marks: platform != Platform::Windows, folds_case: platform != Platform::Linux }
+        Self {
+            keeps_marks: platform != Platform::Windows,
+            folds_case: platform != Platform::Linux,
+            folds_fully: platform == Platform::MacOs,
+        }
+    }
+
+    pub fn folding(self) -> Folding {
+        Folding::new(self.folds_case, self.folds_fully)
     }
 
     /// Tries them with a file that is made for it.
     pub fn of(host: &Host, trial: &Path) -> io::Result<Self> {
+        let name = trial.file_name().unwrap_or_default().to_string_lossy();
+        let stem = name.trim_end_matches(PART_SUFFIX);
+        let [trial, upper, sharp] =
+            &["ss", "SS", "ß"].map(|end| trial.with_file_name(format!("{stem}{end}{PART_SUFFIX}")));
         let part = Part::claim(host, trial, true)?;
         let is_kept = |wanted| {
             let shown = host.mark(trial, wanted).and_then(|()| part.file.stat());
             shown.is_ok_and(|shown| shown.executable == wanted)
         };
         let keeps_marks = is_kept(true) && is_kept(false);
-        let name = trial.file_name().unwrap_or_default().to_string_lossy().to_uppercase();
-        let other = host.look(&trial.with_file_name(name));
+        let (other, folds_fully) = (host.look(upper), host.seen(sharp).is_some());
         host.files().remove_file(trial)?;
-        Ok(Self { keeps_marks, folds_case: other?.is_some() })
+        Ok(Self { keeps_marks, folds_case: other?.is_some(), folds_fully })
     }
 }
 
@@ -233,6 +272,11 @@ impl Host {
         self.files().set_executable(path, executable)
     }
 
+    /// Sets the modification time of a file or folder, as far as its file system can.
+    pub fn set_time(&self, path: &Path, time: Timestamp) -> io::Result<()> {
+        set_nearest_time(time, |millis| self.files().set_modified(path, millis))
+    }
+
     /// Gives a file that is whole its time and its Unix bit, where that is possible.
     pub fn date(
         &self,
@@ -241,7 +285,7 @@ impl Host {
         executable: bool,
     ) -> io::Result<()> {
         if let Some(modified) = modified {
-            where_possible(self.files().set_modified(path, modified.millis()))?;
+            self.set_time(path, modified)?;
         }
         where_possible(self.mark(path, executable))
     }

@@ -1,12 +1,15 @@
 //! Makes many files or folders durable at the cost of a few.
 //!
 //! On Linux, one `syncfs` replaces an `fsync` for each of them, where it promises as much.
+//! On macOS, each gets an `fsync`, and one `F_FULLFSYNC` then empties the cache of the drive.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use crate::host::{Host, OpenFile, OpenMode};
+use crate::failure::Failure;
+use crate::host::{Host, OpenFile, OpenMode, Platform};
 
 /// `syncfs` also waits for the writes of other programs, so fewer items are synced one by one.
 const GROUP_MIN: usize = 8;
@@ -18,24 +21,48 @@ pub(crate) struct GroupSync {
     synced: BTreeSet<u64>,
     /// A folder on one of those file systems.
     covered: Option<PathBuf>,
+    /// An item on each file system whose drive still needs a flush.
+    unflushed: BTreeMap<u64, Arc<dyn OpenFile>>,
 }
 
 impl GroupSync {
     pub(crate) fn new(items: usize) -> Self {
-        Self { is_large: items >= GROUP_MIN, synced: BTreeSet::new(), covered: None }
+        let (synced, covered, unflushed) = Default::default();
+        Self { is_large: items >= GROUP_MIN, synced, covered, unflushed }
     }
 
-    /// Makes a file durable. Pass files in the order in which they were opened: `syncfs` reports
-    /// the write errors since its descriptor was opened.
-    pub(super) fn sync_file(&mut self, file: &dyn OpenFile, path: &Path) -> io::Result<()> {
+    /// The file is durable after [`Self::flush`]. Pass files in the order in which they were
+    /// opened: `syncfs` reports the write errors since its descriptor was opened.
+    pub(super) fn add_file(&mut self, file: &Arc<dyn OpenFile>, path: &Path) -> io::Result<()> {
         if self.covered.is_some() && self.covered.as_deref() == path.parent() {
             return Ok(());
         }
-        if !self.sync_file_system(file)? {
-            return file.sync();
+        if !self.sync_file_system(&**file)? {
+            return if self.write_back(file)? { Ok(()) } else { file.sync() };
         }
         self.covered = path.parent().map(Path::to_owned);
         Ok(())
+    }
+
+    /// Returns whether the item now needs only the flush.
+    fn write_back(&mut self, item: &Arc<dyn OpenFile>) -> io::Result<bool> {
+        let Some(volume) = item.write_back()? else { return Ok(false) };
+        self.unflushed.insert(volume, Arc::clone(item));
+        Ok(true)
+    }
+
+    pub(super) fn flush(self) -> io::Result<()> {
+        self.unflushed.values().try_for_each(|item| item.sync())
+    }
+
+    fn add_folder(&mut self, host: &Host, path: &Path) -> io::Result<()> {
+        if host.platform() == Platform::MacOs
+            && let Ok(folder) = host.files().open(path, OpenMode::Read)
+            && self.write_back(&folder.into())?
+        {
+            return Ok(());
+        }
+        self.sync_folder(host, path)
     }
 
     /// Makes the names in a folder durable.
@@ -55,5 +82,17 @@ impl GroupSync {
             return Ok(false);
         }
         item.sync_volume(&mut self.synced)
+    }
+}
+
+impl Host {
+    /// Makes the names in these folders durable.
+    pub fn sync_folders(&self, folders: &BTreeSet<PathBuf>) -> Result<(), Failure> {
+        let Some(first) = folders.first() else { return Ok(()) };
+        let mut group = GroupSync::new(folders.len());
+        for folder in folders {
+            group.add_folder(self, folder).map_err(|it| Failure::file("writing", folder, &it))?;
+        }
+        group.flush().map_err(|error| Failure::file("writing", first, &error))
     }
 }

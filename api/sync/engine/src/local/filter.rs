@@ -14,6 +14,8 @@ use unicode_normalization::{UnicodeNormalization, is_nfc};
 
 /// The file of gitignore patterns at the top of a synced folder.
 pub const IGNORE_FILE: &str = ".scaidriveignore";
+/// The hidden file in which the Finder keeps a custom icon. A portable share refuses its name.
+pub const FOLDER_ICON: &str = "Icon\r";
 
 pub fn normalised(text: &str) -> Cow<'_, str> {
     if text.is_ascii() || is_nfc(text) {
@@ -41,14 +43,27 @@ pub fn is_wastebasket(name: &str) -> bool {
         || is_numbered(".fuse_hidden")
 }
 
+/// Whether this is the file that LibreOffice writes and then renames over a document: `lu`, its
+/// process id, a counter in base 36, and `.tmp`.
+fn is_office_draft(name: &str) -> bool {
+    name.strip_prefix("lu").and_then(|rest| rest.strip_suffix(".tmp")).is_some_and(|middle| {
+        (5..=16).contains(&middle.len())
+            && middle.starts_with(|c: char| c.is_ascii_digit())
+            && middle.bytes().all(|byte| byte.is_ascii_digit() || byte.is_ascii_lowercase())
+    })
+}
+
 /// Whether editors, desktops or file systems create this name for their own use.
 fn is_leftover(name: &str) -> bool {
-    const NAMES: [&str; 7] = [
+    const NAMES: [&str; 10] = [
         ".DS_Store",
+        ".DocumentRevisions-V100",
         ".Spotlight-V100",
         ".TemporaryItems",
+        ".apdisk",
         ".directory",
         ".fseventsd",
+        FOLDER_ICON,
         "System Volume Information",
         "lost+found",
     ];
@@ -71,12 +86,18 @@ fn is_leftover(name: &str) -> bool {
     let has = |(start, end): &(&str, &str)| name.starts_with(start) && name.ends_with(end);
     // Windows writes these with and without a capital.
     let is_explorers = ["desktop.ini", "thumbs.db"].iter().any(|it| name.eq_ignore_ascii_case(it));
-    is_explorers || NAMES.contains(&name) || AFFIXES.iter().any(has) || is_wastebasket(name)
+    is_explorers
+        || NAMES.contains(&name)
+        || AFFIXES.iter().any(has)
+        || is_wastebasket(name)
+        || is_office_draft(name)
 }
 
 /// The paths that are synced. The default takes everything.
 #[derive(Debug, Clone, Default)]
 pub struct Selection {
+    /// The excluded paths at which an item that comes or goes starts a round.
+    pub(crate) unchecked: Vec<String>,
     excluded: GlobSet,
     /// Everything is selected if this is empty.
     selected: Vec<String>,
@@ -89,6 +110,12 @@ pub struct Selection {
 }
 
 impl Selection {
+    /// Returns whether a folder and all above it are synced.
+    pub(crate) fn takes_folder(&self, path: &str) -> bool {
+        let above = path.match_indices('/').map(|(end, _)| &path[..end]);
+        path.is_empty() || above.chain([path]).all(|at| self.takes(at, true))
+    }
+
     /// # Errors
     /// A pattern is not a valid glob.
     pub fn new(exclude: &[String], select: &[String]) -> Result<Self, globset::Error> {
@@ -236,6 +263,8 @@ mod tests {
             &["a/x.log", "a/build/x", "top", "a/.x.swp", "~$x.docx", ".~lock.x#", ".nfs00000a1f"],
         );
         check(&all, &["Desktop.init"], &["a/Desktop.ini", "Thumbs.db", "thumbs.db"]);
+        check(&all, &["Icon", "Icons"], &["a/Icon\r", ".apdisk", ".DocumentRevisions-V100/x"]);
+        check(&all, &["luggage.tmp", "lu2026.tmp", "lu2026 plan.tmp"], &["a/lu48213x9kq2b.tmp"]);
         check(&Selection::default(), &[".DS_Store", "x~"], &[]);
     }
 }

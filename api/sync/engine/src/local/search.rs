@@ -1,7 +1,8 @@
 //! Looks for synced items among the local files that are not synced, so that a rename to an
-//! excluded name is not taken for a deletion.
+//! excluded name or a drag to another synced folder is not taken for a deletion.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::path::{Path, PathBuf};
 
 use api_sync_core::{Base, Inode, join, split};
 
@@ -12,6 +13,11 @@ use crate::local::scan::{Excluded, Scan};
 
 /// How many entries of excluded folders one search looks at.
 const ENTRIES_MAX: usize = 100_000;
+/// How many folders of another synced folder it looks at. An item beyond them is deleted on the
+/// server, and restored when that folder syncs.
+const FOLDERS_MAX: usize = 20_000;
+/// The same if all missing items were replaced, as in a save.
+const SAVE_FOLDERS_MAX: usize = 64;
 
 /// The base's items that are now at an excluded path, with that path.
 pub(crate) fn excluded_items(
@@ -51,6 +57,81 @@ pub(crate) fn excluded_items(
         }
     }
     found
+}
+
+/// The synced items that have left their folder.
+pub(crate) struct MissingItems {
+    by_inode: BTreeMap<u64, (String, Base)>,
+    /// The paths that no other item has taken. A save before a drag leaves only the name.
+    by_name: BTreeMap<String, String>,
+}
+
+/// An item in another synced folder that may be a missing one.
+pub(crate) struct Sighting {
+    /// The path in the base.
+    pub(crate) path: String,
+    pub(crate) disk: PathBuf,
+    pub(crate) inode: Inode,
+    pub(crate) is_certain: bool,
+}
+
+impl MissingItems {
+    pub(crate) fn of(scan: &Scan, base: &BTreeMap<String, Base>) -> Self {
+        let (mut by_inode, mut by_name) = (BTreeMap::new(), BTreeMap::new());
+        for (number, (path, was)) in missing(scan, base) {
+            by_inode.insert(number, (path.to_owned(), was.clone()));
+            if was.is_folder() || !scan.tree.contains_key(path) {
+                by_name.insert(split(path).1.to_owned(), path.to_owned());
+            }
+        }
+        Self { by_inode, by_name }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.by_inode.is_empty()
+    }
+
+    /// Searches the folders below `top`, except `own`, that have changed `since` that time in
+    /// milliseconds. A rename changes the folder that it leads into.
+    pub(crate) fn find(&self, host: &Host, top: PathBuf, own: &Path, since: i64) -> Vec<Sighting> {
+        let (mut open, mut found) = (VecDeque::from([(top, false)]), Vec::new());
+        let mut budget = if self.by_name.is_empty() { SAVE_FOLDERS_MAX } else { FOLDERS_MAX };
+        while let Some((folder, has_arrived)) = open.pop_front() {
+            let is_trash =
+                is_wastebasket(&folder.file_name().unwrap_or_default().to_string_lossy());
+            if folder == own || is_trash || budget == 0 && !has_arrived {
+                continue;
+            }
+            budget = budget.saturating_sub(1);
+            let Ok(stat) = host.files().stat(&folder) else { continue };
+            if !has_arrived && stat.changed.unwrap_or(stat.modified) / 1_000_000 < since {
+                let names = host.files().names(&folder).into_iter().flatten().flatten();
+                open.extend(names.filter(|it| it.1).map(|(name, _)| (folder.join(name), false)));
+                continue;
+            }
+            for entry in host.list(&folder).unwrap_or_default() {
+                let (Ok(kind), disk) = (entry.kind, folder.join(&entry.shown)) else { continue };
+                let sighting = self.identify(&entry.shown, kind, &disk);
+                if matches!(kind, Kind::Folder { .. }) {
+                    open.push_back((disk, has_arrived || sighting.is_some()));
+                }
+                found.extend(sighting);
+            }
+        }
+        found
+    }
+
+    fn identify(&self, name: &str, kind: Kind, disk: &Path) -> Option<Sighting> {
+        let inode = kind.inode()?;
+        let (path, is_certain) = match self.by_inode.get(&inode.number) {
+            Some((path, was)) if is_same(was, inode, kind) => {
+                (path, inode.born != 0 || split(path).1 == name)
+            }
+            _ if matches!(kind, Kind::File { .. }) => (self.by_name.get(name)?, false),
+            _ => return None,
+        };
+        Some(Sighting { path: path.clone(), disk: disk.to_owned(), inode, is_certain })
+    }
 }
 
 /// The base entries whose inode the scan did not find, by its number.

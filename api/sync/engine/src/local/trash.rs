@@ -59,7 +59,10 @@ impl Trash {
 
     fn move_in(&self, file: &Path, path: &str) -> io::Result<&Path> {
         for place in &self.places {
-            match self.host.shift(file, &self.free_path(place, path)?) {
+            let free = self.free_path(place, path)?;
+            // Some volumes of Windows could not empty the trash otherwise.
+            let release = |()| drop(self.host.files().clear_read_only(&free));
+            match self.host.shift(file, &free).map(release) {
                 Err(error) if error.kind() == ErrorKind::CrossesDevices => {}
                 moved => return moved.map(|()| place.as_path()),
             }
@@ -67,7 +70,7 @@ impl Trash {
         // It is on a disk that is mounted inside the synced folder.
         let copy = self.free_path(&self.places[0], path)?;
         self.host.files().copy(file, &copy)?;
-        self.host.files().remove_file(file).map(|()| self.places[0].as_path())
+        self.host.remove_file(file).map(|()| self.places[0].as_path())
     }
 
     fn free_path(&self, place: &Path, path: &str) -> io::Result<PathBuf> {

@@ -10,6 +10,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use crate::failure::Failure;
 use crate::local::renames;
 use crate::reconcile::pair::Pair;
+use crate::reconcile::questions::saved_since;
 use crate::reconcile::round::Round;
 use crate::state::{Chunk, State};
 use crate::transfer::cutting;
@@ -28,12 +29,18 @@ pub(super) async fn identify(
     for (local, base) in possible_copies(&round.trees, options) {
         let Some(chunks) = state.chunks(&base)? else { continue };
         let path = pair.root.join(round.scan.on_disk(&local));
-        if matches!(compared(engine, path, chunks).await, Compared::Same(_)) {
+        if consists_of(engine, path, chunks).await {
             round.trees.copies.insert((local, base));
         }
     }
+    let disk = |path: &str| pair.root.join(round.scan.on_disk(path));
+    round.trees.copies.extend(saved_since(&pair.host, &round.trees, disk));
     round.trees.moved_from = renames::sources(&pair.host, &pair.root, &round.scan, &round.trees);
     Ok(())
+}
+
+pub(super) async fn consists_of(engine: &Engine, path: PathBuf, chunks: Vec<Chunk>) -> bool {
+    matches!(compared(engine, path, chunks).await, Compared::Same(_))
 }
 
 /// Compares contents and notes the results in the local tree. Unreadable files leave the pass.

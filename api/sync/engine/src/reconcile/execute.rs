@@ -21,7 +21,7 @@ use crate::reconcile::deletions::{self, Replacements};
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
 use crate::reconcile::running::RunningTransfers;
-use crate::reconcile::{arrivals, declare, server_steps, summaries};
+use crate::reconcile::{declare, server_steps, summaries};
 use crate::remote::feed::Feed;
 use crate::state::{Edit, State};
 use crate::transfer::cutting;
@@ -218,12 +218,6 @@ impl<'a> Executor<'a> {
                 Some(Side::Here) => self.perform_all(run).await,
                 Some(Side::Server) => self.on_server(run).await,
                 Some(Side::Deletion) => {
-                    let _lock = arrivals::lock_share(
-                        self.engine,
-                        self.state.ledger(),
-                        &self.pair.device.share_id,
-                    )
-                    .await?;
                     let steps = deletions::confirmed(&mut self, run).await;
                     self.on_server(&steps).await
                 }
@@ -442,6 +436,7 @@ impl<'a> Executor<'a> {
 
     /// Performs steps on local names.
     pub(super) async fn perform_all(&mut self, steps: &[Step]) -> Result<(), Failure> {
+        super::folder_times::note(&self.state, steps)?;
         self.intend(self.local_intents(steps)).await?;
         steps.iter().for_each(|step| self.perform(step));
         self.close_intents();
@@ -463,8 +458,12 @@ impl<'a> Executor<'a> {
             Base::File(file) => (file.id.clone(), Some(file.version_id.clone())),
             Base::Folder { id, .. } => (id.clone(), None),
         };
-        let folders = path.rmatch_indices('/').filter_map(|(end, _)| base.get(&path[..end]));
-        let above = folders.map(|folder| folder.id().to_owned()).collect();
+        let gone = |(end, _): (usize, &str)| {
+            let (folder, was) = base.get_key_value(&path[..end])?;
+            let is_gone = self.round.trees.remote.get(folder).is_none_or(|it| it.id() != was.id());
+            is_gone.then(|| (folder.clone(), was.id().to_owned()))
+        };
+        let above = path.rmatch_indices('/').map_while(gone).collect();
         Some(StepItem { id, version_id, replaced: None, above })
     }
 

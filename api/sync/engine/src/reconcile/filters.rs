@@ -14,14 +14,14 @@ use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, Selection, folder_path, normalised};
 use crate::local::index::Index;
 use crate::local::scan::LeftAlone;
-use crate::reconcile::folders::chain;
+
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
 use crate::reconcile::unchecked;
 use crate::state::records::{Filters, SelectedFolder};
 use crate::state::view::View;
 use crate::state::{Edit, State, StateError};
-use crate::transfer::engine::Engine;
+use crate::transfer::engine::{Engine, WarningCause};
 
 const IGNORE_FILE_MAX: usize = 1 << 20;
 
@@ -29,7 +29,7 @@ pub(super) struct ActiveFilters {
     stored: Filters,
     current: Filters,
     pub(super) selection: Selection,
-    /// What is wrong with the ignore file.
+    /// What is wrong with the ignore file, and the local items in unchecked folders.
     pub(super) warnings: Vec<LeftAlone>,
     /// The other synced folders to which shared items are left, by the items' paths on the server.
     pub(super) elsewhere: BTreeMap<String, PathBuf>,
@@ -48,6 +48,7 @@ impl ActiveFilters {
         let (view, root) = (state.view()?, pair.root_id());
         current.select.iter_mut().try_for_each(|folder| locate(folder, &view, root))?;
         unchecked::follow(&mut current, &view, pair)?;
+        state.write(&unchecked::release(&mut current, &view, pair)?)?;
         let mut paths: Vec<String> = current.select.iter().map(|at| at.path.clone()).collect();
         let mut inodes = Vec::new();
         // While a rename is being synced, the folder is selected under both names.
@@ -75,6 +76,7 @@ impl ActiveFilters {
             .without(pair.own_folders.clone())
             .for_single_file(pair.file.as_ref().map(|file| file.name.as_str()))
             .skipping_leftovers(!current.no_default_excludes);
+        selection.unchecked = current.unchecked.iter().map(|it| it.path.clone()).collect();
         let ignored = ignore_file(pair)?;
         paths.sort();
         paths.dedup();
@@ -87,7 +89,8 @@ impl ActiveFilters {
             reason,
             cause: SkipCause::InvalidPattern,
         };
-        let warnings = errors.into_iter().map(warning).collect();
+        let mut warnings = unchecked::local_items(&current, pair);
+        warnings.extend(errors.into_iter().map(warning));
         Ok(Self {
             stored,
             current,
@@ -147,29 +150,43 @@ pub(super) fn follow_moves(
     round: &Round,
     steps: &[Step],
 ) -> Result<(), StateError> {
-    let is_taken = |path: &str, is_folder| {
-        round.selection.takes(path, is_folder)
-            && chain(split(path).0).all(|at| round.selection.takes(at, true))
-    };
-    let is_folder = |kind| matches!(kind, Kind::Folder { .. });
-    let all = round.scan.excluded.iter().map(|it| (it.path.clone(), is_folder(it.kind)));
-    let mut excluded: BTreeMap<String, bool> =
-        all.filter(|(path, is_folder)| !is_taken(path, *is_folder)).collect();
+    let mut excluded = excluded_items(round);
     for step in steps {
         if let Step::MoveLocal { from, to, .. } = step {
             rename(&mut excluded, from, to);
         }
     }
-    excluded.retain(|path, is_folder| is_taken(path, *is_folder));
+    keep_excluded(engine, state, round, excluded)
+}
+
+fn is_taken(round: &Round, path: &str, is_folder: bool) -> bool {
+    round.selection.takes(path, is_folder) && round.selection.takes_folder(split(path).0)
+}
+
+/// Returns the local items that the filters leave out, each with whether it is a folder.
+pub(super) fn excluded_items(round: &Round) -> BTreeMap<String, bool> {
+    let is_folder = |kind| matches!(kind, Kind::Folder { .. });
+    let all = round.scan.excluded.iter().map(|it| (it.path.clone(), is_folder(it.kind)));
+    all.filter(|(path, is_folder)| !is_taken(round, path, *is_folder)).collect()
+}
+
+/// Adds a pattern for each of these items that no filter covers.
+pub(super) fn keep_excluded(
+    engine: &Engine,
+    state: &State,
+    round: &Round,
+    mut excluded: BTreeMap<String, bool>,
+) -> Result<(), StateError> {
+    excluded.retain(|path, is_folder| is_taken(round, path, *is_folder));
     if excluded.is_empty() {
         return Ok(());
     }
     let mut filters = state.filters()?;
     for path in excluded.keys() {
-        engine.warn(message!(
-            "{path} stays excluded on this device after the move of its folder",
-            path
-        ));
+        engine.warn_about(
+            WarningCause::Past,
+            message!("{path} stays excluded on this device after the move of its folder", path),
+        );
         filters.exclude.push(unchecked::pattern_for(path));
         filters.followed.push(unchecked::pattern_for(path));
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::ErrorKind;
 
 use api_language::message;
-use api_sync_core::{Arrangement, Base, Inode, Step, StepSubject, is_within, join, split};
+use api_sync_core::{Arrangement, Base, Inode, Step, StepSubject, folded, is_within, join, split};
 use api_types::v1::Item;
 use node_base::limits::BATCH_ITEMS_MAX;
 
@@ -172,7 +172,10 @@ fn perform(executor: &mut Executor<'_>, step: &Step, subject: &StepSubject) -> s
         _ => Ok(()),
     };
     expect(target.parent().unwrap_or(&target), subject.folder.inode)?;
-    executor.pair.host.check_no_alias(&executor.disk(step.path()), step.path())?;
+    // Another spelling of an item's own name leads to the item itself.
+    if !matches!(step, Step::MoveLocal { from, to, .. } if folded(from) == folded(to)) {
+        host.check_no_alias(&target, step.path())?;
+    }
     let Step::MoveLocal { from, to, wanted, .. } = step else {
         host.make_folder(&target)?;
         executor.new_folders.extend(host.stirred(&target).map(|it| (step.path().to_owned(), it.0)));
@@ -196,7 +199,7 @@ pub(super) struct MoveFailures {
     /// They are left as they are until the next round.
     pub(super) stuck: BTreeSet<String>,
     /// They lost a race once, and get another try.
-    overtaken: BTreeSet<String>,
+    pub(super) overtaken: BTreeSet<String>,
 }
 
 impl MoveFailures {

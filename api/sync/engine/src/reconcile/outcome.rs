@@ -5,7 +5,9 @@ use std::path::PathBuf;
 
 use api_language::Message;
 use api_sync_core::{Plan, Step};
+use api_types::v1::access::ReaderComparison;
 use node_base::Duration;
+use node_world::Instant;
 
 pub use crate::failure::counted;
 use crate::failure::{Cause, Exit, Failure, SkipCause};
@@ -18,10 +20,16 @@ pub struct Outcome {
     /// Changes of permissions that the user should review.
     pub warnings: BTreeSet<Message>,
     pub held: HeldDeletions,
+    /// They do not make a round unsettled, because a retry would not help.
+    pub questions: Vec<MoveQuestion>,
+    /// The paths from which items were moved back, because access would have changed.
+    pub undone_moves: Vec<String>,
     /// The server was restored from a backup, and both sides were merged.
     pub merged: bool,
     /// Some changes wait for another round, for example deletions while more are being made.
     pub is_unfinished: bool,
+    /// An item waits for something outside the synced folder.
+    pub needs_recheck: bool,
     /// How many files are still being transferred in the background.
     pub transferring: usize,
     /// Refused steps that will be refused again as long as they are the same.
@@ -38,6 +46,23 @@ pub struct Outcome {
     pub trashed: BTreeMap<PathBuf, usize>,
     /// How long it took to find that nothing more can be started.
     pub look_took: Duration,
+}
+
+/// Local moves between two folders that wait for the user's decision.
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize)]
+pub struct MoveQuestion {
+    /// Identifies exactly these items and folders.
+    pub id: String,
+    /// The first of the `count` items.
+    pub paths: Vec<String>,
+    pub count: usize,
+    /// The absolute paths of the local folders.
+    pub from: String,
+    pub to: String,
+    /// The absolute paths of the listed items in both folders.
+    #[serde(skip)]
+    pub disk_paths: Vec<PathBuf>,
+    pub change: ReaderComparison,
 }
 
 /// Local deletions that wait for confirmation.
@@ -75,6 +100,12 @@ impl Outcome {
         self.is_unfinished || self.transferring > 0
     }
 
+    /// Returns whether the server or the disk became unavailable before the round was through.
+    pub(crate) fn is_cut_short(&self) -> bool {
+        let is_outage = |it: &Failure| it.exit == Exit::Unavailable && it.status != Some(423);
+        self.held.is_paused || self.problems.iter().any(|it| is_outage(it) || it.is_disk_full())
+    }
+
     pub fn is_settled(&self) -> bool {
         self.held.paths.is_empty() && self.problems.is_empty()
     }
@@ -104,5 +135,56 @@ impl Outcome {
             failure.hint.clone_from(&first.hint);
             Some(failure)
         })
+    }
+}
+
+/// A local move that the server does not have yet.
+#[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
+pub(super) struct Drag {
+    /// The item's id.
+    pub(super) id: String,
+    /// Shown to the user.
+    pub(super) path: String,
+    pub(super) from: DragEnd,
+    pub(super) to: DragEnd,
+}
+
+#[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
+pub(super) struct DragEnd {
+    pub(super) share_id: String,
+    /// The nearest folder that the server has; `None` for the share's root.
+    pub(super) folder_id: Option<String>,
+    /// The absolute path of the local folder.
+    pub(super) disk: String,
+}
+
+/// The paths that need a joint plan, each after the name of the other ledger and the id or place
+/// that leads there. For an item that was excluded or deleted, that ledger is the folder's own.
+pub(super) type Suspects = BTreeSet<(String, String, String)>;
+
+/// What a folder's last joint plan with others left open. It holds while no suspect is added.
+#[derive(Debug, Default)]
+pub struct Review {
+    pub(super) suspects: Suspects,
+    /// The paths to leave as they are. The folder plans its other suspects alone.
+    pub(super) waiting: BTreeSet<String>,
+    /// They wait until these excluded folders are synced.
+    pub(super) out_of_sight: BTreeMap<String, PathBuf>,
+    /// They wait for an answer.
+    pub(super) drags: Vec<Drag>,
+    pub(super) problems: Vec<Failure>,
+    /// The plan could not be made.
+    pub(super) is_postponed: bool,
+    /// Since when these have been the suspects.
+    pub(super) since: Instant,
+    /// When another plan may get further.
+    pub(super) retry: Option<Instant>,
+}
+
+impl Review {
+    pub(super) fn postponed(suspects: Suspects) -> Self {
+        let (waiting, retry) =
+            (suspects.iter().map(|it| it.2.clone()).collect(), Some(Instant::default()));
+        Self { suspects, waiting, is_postponed: true, retry, ..Self::default() }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use api_sync_core::Step;
 use node_base::NamePolicy;
@@ -12,6 +12,7 @@ use crate::failure::{Failure, SkipCause};
 use crate::host::Host;
 use crate::local::index::Index;
 use crate::local::watcher::Watcher;
+use crate::reconcile::outcome::Review;
 use crate::remote::device::Device;
 use crate::remote::feed::SingleFile;
 
@@ -32,6 +33,7 @@ pub struct Pair {
     pub own_folders: Vec<PathBuf>,
     pub trash: PathBuf,
     pub accept_deletions: bool,
+    pub moves: MovePolicy,
     /// Forget the base: merge both sides and delete nothing.
     pub merge: bool,
     /// How many entries are planned at once, unless moves and deletions need more.
@@ -44,6 +46,14 @@ impl Pair {
     pub(super) fn root_id(&self) -> &str {
         self.folder_id.as_deref().unwrap_or_default()
     }
+}
+
+/// What happens to a local move that changes who can read an item, or who owns it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MovePolicy {
+    Ask,
+    Allow,
+    Undo,
 }
 
 /// Filters that replace the remembered ones. `None` keeps what is remembered.
@@ -67,8 +77,11 @@ pub struct Memory {
     /// Local files are being deleted right now. Deletions on the server wait for the end of that,
     /// so that the guard judges them together.
     pub is_restless: bool,
-    /// Since when deletions have waited for another synced folder to claim their items.
-    pub deleting_since: Mutex<Option<Instant>>,
+    /// The folder is synced whenever it changes, so a missing item was removed just now.
+    pub is_continuous: bool,
+    /// The user has stopped syncing this borrowed folder, and may have tidied it.
+    pub is_stopped: bool,
+    pub review: Mutex<Arc<Review>>,
     /// Since when a single file has been missing locally.
     pub missing_since: Mutex<Option<Instant>>,
     /// The other synced folders that hold a shared item, by the item's id.
@@ -82,6 +95,10 @@ pub struct Memory {
 }
 
 impl Memory {
+    pub(crate) fn review(&self) -> MutexGuard<'_, Arc<Review>> {
+        self.review.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(super) fn replace_index(&self, index: Option<Index>) -> Option<Index> {
         std::mem::replace(&mut self.index.lock().unwrap_or_else(PoisonError::into_inner), index)
     }

@@ -7,15 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_sync_core::{Base, BaseFile, Inode, join, rebased, split};
+use api_sync_core::{Base, BaseFile, Inode, join, parked_name, rebased, split};
 use node_base::plant::{self, Bug};
 
 use crate::failure::Failure;
 use crate::local::disk::{self, Kind};
 use crate::local::durable::GroupSync;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::restore;
 use crate::reconcile::running::lasting;
+use crate::reconcile::{restore, resumption};
 use crate::remote::confirmations::version_chunks;
 use crate::state::intents::{
     Intent, IntentBatch, LocalEffect, LocalPlace, PlannedUpload, RemoteEffect, UploadTarget,
@@ -60,6 +60,12 @@ pub(super) async fn settle(
                 }
                 Intent::Restore(folder) => {
                     has_changed_server |= restore::complete(&engine.client, folder).await?;
+                }
+                Intent::Exclusion { path } if path.is_empty() => {
+                    let missing = resumption::missing(state, &pair.root, pair.policy)?;
+                    missing
+                        .into_iter()
+                        .try_for_each(|path| recovery.write(Edit::Forget { path }))?;
                 }
                 Intent::Exclusion { path } => {
                     recovery.write(Edit::Exclude { path: path.clone() })?
@@ -290,6 +296,10 @@ impl Recovery<'_> {
                 self.downloaded(download, (path, &disk), file).await?;
             }
             (LocalEffect::Folder { id }, Some(Kind::Folder { inode })) if is_new(inode) => {
+                // What the user deleted in it stays deleted, as under its own name.
+                if name == parked_name(id) {
+                    self.move_entry(id, &path, path.clone())?;
+                }
                 self.add_folder(path, id, inode)?;
             }
             (LocalEffect::Move { id, inode, from }, Some(kind)) => {

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use api_language::message;
-use api_sync_core::{Remote, Trees, folded, is_within};
+use api_sync_core::{Remote, Trees, is_within};
 use node_base::Timestamp;
 
 use crate::failure::{Failure, SkipCause};
@@ -21,7 +21,7 @@ use crate::reconcile::pair::Pair;
 use crate::reconcile::protection::Protection;
 use crate::reconcile::slice::Slice;
 use crate::state::{Chunk, Edit, State};
-use crate::transfer::engine::Engine;
+use crate::transfer::engine::{Engine, WarningCause};
 
 /// What one plan works on.
 pub(super) struct Round {
@@ -89,11 +89,14 @@ pub(super) async fn first(
     (round.is_first, round.is_sliced) = (true, comparison.has_more());
     for path in &filters.newly_elsewhere {
         let folder = filters.elsewhere[path].display();
-        engine.warn(message!(
-            "{path} is left out here, because it is already synced at {folder}",
-            path,
-            folder
-        ));
+        engine.warn_about(
+            WarningCause::SyncedAt(filters.elsewhere[path].clone()),
+            message!(
+                "{path} is left out here, because it is already synced at {folder}",
+                path,
+                folder
+            ),
+        );
     }
     round.neighbours = filters.elsewhere;
     let notes = comparison.index.notes();
@@ -184,8 +187,9 @@ impl Round {
             return;
         }
         if self.habits.folds_case {
-            let paths = paths.iter().map(|path| folded(path)).collect();
-            self.trees.leave_out(|path| is_within(&paths, &folded(path)));
+            let folding = self.habits.folding();
+            let paths = paths.iter().map(|path| folding.key(path)).collect();
+            self.trees.leave_out(|path| is_within(&paths, &folding.key(path)));
         } else {
             self.trees.leave_out(|path| is_within(paths, path));
         }

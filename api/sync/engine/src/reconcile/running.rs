@@ -16,7 +16,6 @@ use node_base::{Duration, Timestamp};
 use node_world::Instant;
 
 use crate::failure::{Cause, Failure};
-use crate::local::durable::GroupSync;
 use crate::reconcile::omit::BackgroundFailures;
 use crate::reconcile::round::Round;
 use crate::reconcile::transfers::volume;
@@ -275,12 +274,7 @@ impl RunningTransfers {
         }
         let (host, touched) = (self.engine.host.clone(), self.touched.clone());
         // A recorded file that a power loss takes away would look deleted or edited.
-        let sync = move || {
-            let mut group = GroupSync::new(touched.len());
-            touched.iter().try_for_each(|folder| {
-                group.sync_folder(&host, folder).map_err(|it| Failure::file("writing", folder, &it))
-            })
-        };
+        let sync = move || host.sync_folders(&touched);
         if !self.touched.is_empty() {
             self.engine.world.blocking(sync).await?;
         }

@@ -5,8 +5,10 @@
 //! In a single round, a pass that settles all its folders is followed by a pull, and by no scan.
 //! In continuous sync, slow transfers outlive their round, and later rounds plan around them.
 
+mod joint;
 mod overlap;
 mod pull;
+mod review;
 mod single_file;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,6 +22,7 @@ use api_types::v1::conflicts::Strategy;
 use futures_util::future::BoxFuture;
 use node_base::{Duration, Timestamp};
 
+use self::review::Reviews;
 use crate::failure::{Failure, skip_message};
 use crate::host::{Host, Platform};
 use crate::local::disk::{self, Habits};
@@ -27,18 +30,19 @@ use crate::local::filter::IGNORE_FILE;
 use crate::local::scan::{self, LeftAlone};
 use crate::local::trash::{Trash, time_in_name};
 use crate::local::{index, regenerated};
-use crate::reconcile::arrivals::Arrivals;
+
 use crate::reconcile::compare::{Comparison, moving_too_fast};
-use crate::reconcile::deletions::{self, Replacements};
+use crate::reconcile::deletions::Replacements;
 use crate::reconcile::execute::{Done, Executor, QueuedPlan, can_queue};
 use crate::reconcile::history::History;
 use crate::reconcile::moves::{self, MoveFailures};
 use crate::reconcile::omit::{Failures, drop_deletions};
 use crate::reconcile::outcome::{HeldDeletions, Outcome};
 use crate::reconcile::pair::Pair;
+use crate::reconcile::questions::Questions;
 use crate::reconcile::round::{self, Round};
 use crate::reconcile::running::RunningTransfers;
-use crate::reconcile::{answers, filters, protection, recover, restore, transfers};
+use crate::reconcile::{answers, filters, guard, protection, restore, transfers};
 use crate::remote::feed::{Feed, FetchedPage};
 use crate::state::{Edit, State};
 use crate::transfer::engine::Engine;
@@ -132,8 +136,9 @@ async fn run_passes(
     while Box::pin(run.pass(is_other)).await? {}
     run.outcome.transferring = run.transfers.steps().count();
     run.outcome.is_unfinished |= run.has_postponed;
+    run.questions.finish(pair, &mut run.outcome)?;
     let mut acknowledged = run.acknowledged.take();
-    let Run { mut feed, mut history, mut outcome, mut unread, since, arrivals, .. } = run;
+    let Run { mut feed, mut history, mut outcome, mut unread, since, .. } = run;
     outcome.problems.append(&mut unread);
     outcome.new_copies = engine.take_copies();
     outcome.warnings = engine.take_warnings();
@@ -141,12 +146,13 @@ async fn run_passes(
     let mut edits = feed.take_edits();
     edits.extend(history.take_edits());
     edits.extend(since.map(Edit::Seen));
+    edits.extend(Box::pin(super::folder_times::apply(engine, pair, state, &outcome)).await?);
     if pair.memory.watcher.is_none() || pair.memory.unsure_since.is_some() {
         edits.extend(since.map(Edit::ForgetOwn));
     }
     let is_through =
         outcome.problems.is_empty() && !outcome.has_work_left() && !outcome.held.is_paused;
-    outcome.is_unfinished |= arrivals.finish(is_through)?;
+
     if was.is_none() || (is_other && is_through) {
         edits.extend(probed.map(Edit::Habits).into_iter().chain([Edit::Folder(folder)]));
     }
@@ -214,13 +220,16 @@ struct Run<'a> {
     /// The latest pass left files to a later round.
     has_postponed: bool,
     history: History,
-    arrivals: Arrivals<'a>,
+    reviews: Reviews,
+    /// It only takes part in a joint pass.
+    is_joint: bool,
     habits: Habits,
     outcome: Outcome,
     /// What the last pass could not read.
     unread: Vec<Failure>,
     failures: Failures,
     move_failures: MoveFailures,
+    questions: Questions,
     /// When the scan of the last content pass began, in milliseconds.
     since: Option<i64>,
     /// The base from before the server was restored from a backup.
@@ -260,12 +269,14 @@ impl<'a> Run<'a> {
                 .with_single_file(pair.file.clone())
                 .with_authors(engine.authors.clone()),
             history,
-            arrivals: Arrivals::new(engine, pair, state)?,
+            reviews: Reviews::default(),
+            is_joint: false,
             habits,
             outcome: Outcome::default(),
             unread: Vec::new(),
             failures: Failures::default(),
             move_failures: MoveFailures::default(),
+            questions: Questions::default(),
             since,
             restored_over: BTreeMap::new(),
             restores: BTreeSet::new(),
@@ -277,13 +288,12 @@ impl<'a> Run<'a> {
     /// Runs one pass. Returns whether another is needed.
     async fn pass(&mut self, is_other_folder: bool) -> Result<bool, Failure> {
         let (engine, pair, state) = (self.engine, self.pair, self.state);
-        self.transfers.collect().await?;
-        self.pull().await?;
-        let running = self.transfers.intent_keys();
-        if Box::pin(recover::settle(engine, pair, state, |key| running.contains(&key))).await? {
+        if std::mem::take(&mut self.reviews.is_due) {
+            Box::pin(self.plan_jointly()).await?;
+        }
+        if self.catch_up().await? {
             return Ok(true);
         }
-        Box::pin(self.arrivals.hand_over(&mut self.history)).await?;
         let is_conclusive = std::mem::take(&mut self.is_conclusive) && !self.outcome.merged;
         if is_conclusive && state.changed_folders()?.is_empty() {
             return Ok(false);
@@ -294,8 +304,9 @@ impl<'a> Run<'a> {
         // Once the base is discarded, restricted content can only be traced in complete trees.
         let is_traced =
             (pair.merge || self.outcome.merged) && !self.history.restrictions.is_empty();
-        let entries = if is_traced { usize::MAX } else { pair.slice_entries };
-        let may_import = self.transfers.is_in_foreground() && pair.file.is_none();
+        let is_whole = self.reviews.needs_whole_trees;
+        let entries = if is_traced || is_whole { usize::MAX } else { pair.slice_entries };
+        let may_import = self.transfers.is_in_foreground() && pair.file.is_none() && !is_whole;
         let (round, comparison) =
             round::first(engine, pair, state, window, self.habits, entries, may_import).await?;
         let scan_took = engine.world.now().since(began);
@@ -391,13 +402,18 @@ impl<'a> Run<'a> {
         let mut skipped = leave_out_names(&mut round.trees, &options);
         if self.transfers.cancel_outdated(&round).await?
             || self.resume_saves(&mut round).await?
-            || Box::pin(self.arrivals.receive(&mut round, &mut self.history)).await?
+            || Box::pin(self.check_siblings(&mut round)).await?
         {
             return Ok(Progress::Restart);
         }
         answers::identify(engine, pair, state, &mut round, &options).await?;
-        self.history.observe(&engine.client, is_on_server(pair, state)?, &round, &options).await?;
+        self.observe(&round, &options).await?;
         let mut arrangement = arrange(&round.trees, &options);
+        let held = &mut self.move_failures;
+        while self.questions.hold_moves(engine, pair, &round, &arrangement, held).await? {
+            (options.stuck, options.refused) = (held.stuck.clone(), held.refused.clone());
+            arrangement = arrange(&round.trees, &options);
+        }
         if !arrangement.steps.is_empty() {
             if self.drain().await? {
                 return Ok(Progress::Stop);
@@ -418,10 +434,11 @@ impl<'a> Run<'a> {
         exempt_from_guard(pair, &mut round, &mut options);
         answers::compare(engine, pair, state, &mut round).await?;
         state.check_anchor()?;
-        let mut plan = deletions::plan(engine, pair, &round.trees, &options).await;
+        let mut plan = guard::plan(engine, pair, state, &mut round.trees, &options).await?;
         let is_complete = plan.skipped.is_empty()
             && plan.held.is_empty()
             && options.stuck.is_empty()
+            && round.trees.waiting.is_empty()
             && (self.transfers.is_empty() || self.queued.is_some());
         round.complete_since = self.since.filter(|_| is_complete);
         skipped.append(&mut plan.skipped);
@@ -542,6 +559,11 @@ impl<'a> Run<'a> {
         Ok(false)
     }
 
+    async fn observe(&mut self, round: &Round, options: &Options) -> Result<(), Failure> {
+        let is_on_server = is_on_server(self.pair, self.state)?;
+        Ok(self.history.observe(&self.engine.client, is_on_server, round, options).await?)
+    }
+
     /// Finds the origins of what the steps write, and stores the evidence before they change it.
     fn protect(
         &mut self,
@@ -559,6 +581,7 @@ impl<'a> Run<'a> {
         Ok(Options {
             policy: pair.policy,
             folds_case: self.habits.folds_case,
+            folds_fully: self.habits.folds_fully,
             needs_portable_names: pair.host.platform() == Platform::Windows,
             keeps_marks: self.habits.keeps_marks,
             mark: format!("{}{} {now})", index::CONFLICT_MARK, pair.device.name),
@@ -593,9 +616,7 @@ impl<'a> Run<'a> {
         }
         self.failures.leave_out(memory, &mut plan.steps, outcome);
         // What vanished during an earlier pass may be only the start of a large deletion.
-        let is_early = (round.is_first && self.arrivals.delays_deletions(&plan.steps))
-            || self.content_passes > 1
-            || (self.move_passes > 0 && !round.scan.is_calm);
+        let is_early = self.content_passes > 1 || (self.move_passes > 0 && !round.scan.is_calm);
         let mut edits = Vec::new();
         if round.is_first && (memory.is_restless || (is_early && memory.watcher.is_some())) {
             let is_new_hold = !plan.held_ids.is_subset(&options.held);

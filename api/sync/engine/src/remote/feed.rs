@@ -9,6 +9,7 @@
 //! because a walk can miss what moves while it lasts.
 
 mod root;
+mod write_access;
 
 use std::collections::BTreeSet;
 
@@ -32,6 +33,7 @@ use crate::failure::{Cause, Failure};
 use crate::remote::authors::Authors;
 use crate::remote::confirmations::Confirmations;
 use crate::state::update::Update;
+use crate::state::write_access::WriteAccess;
 use crate::state::{Edit, Node, State, StateError};
 
 const PAGE: u32 = node_base::limits::CHANGES_PAGE_MAX;
@@ -140,6 +142,8 @@ pub struct Pull<'a> {
     /// A file then turned out to have an older version than the tree had.
     has_gone_back: bool,
     confirmations: Confirmations,
+    access: Option<WriteAccess>,
+    stored_access: Option<WriteAccess>,
     _turn: tokio::sync::OwnedMutexGuard<()>,
 }
 
@@ -184,6 +188,7 @@ impl Feed {
         state.write(&self.take_edits())?;
         let (tree, cursor) =
             (state.update(self.root.as_deref().unwrap_or_default())?, state.cursor()?);
+        let access = state.write_access()?;
         Ok(Pull {
             feed: self,
             tree,
@@ -194,6 +199,8 @@ impl Feed {
             has_changed_share: false,
             has_gone_back: false,
             confirmations,
+            stored_access: access.clone(),
+            access,
             _turn,
         })
     }
@@ -272,6 +279,7 @@ impl Pull<'_> {
     pub fn commit(self, mut edits: Vec<Edit>) -> Result<(), StateError> {
         let is_first =
             self.stored_cursor.is_none() && !self.has_changed_share && self.tree.has_no_base()?;
+        edits.extend(self.access_edit());
         edits.extend((self.cursor != self.stored_cursor).then_some(Edit::Cursor(self.cursor)));
         edits.splice(..0, self.confirmations.into_edits());
         if is_first { self.tree.commit_unsynced(&edits) } else { self.tree.commit(&edits) }
@@ -311,6 +319,7 @@ impl Pull<'_> {
         folder_id: Option<String>,
     ) -> Result<String, PullError> {
         (self.walked, self.feed.touched.is_all) = (true, true);
+        self.note_snapshot(folder_id.as_deref());
         if self.feed.file.is_some() {
             return Box::pin(self.latest_cursor(client)).await;
         }
@@ -355,6 +364,7 @@ impl Pull<'_> {
             (cursor, self.ancestors) = (page.cursor, None);
             for change in &page.changes {
                 self.touch(change)?;
+                self.note_access(change)?;
                 self.feed.authors.iter().for_each(|authors| authors.record_change(change));
                 self.confirmations.observe(client, change).await?;
             }

@@ -44,7 +44,8 @@ pub enum Intent {
         effect: LocalEffect,
     },
     Restore(FolderRestore),
-    /// The user has excluded this path, and may delete its files before the next scan.
+    /// The user has excluded this path, and may delete its files before the next scan. The empty
+    /// path stands for a folder that was stopped, and is synced again.
     Exclusion {
         path: String,
     },

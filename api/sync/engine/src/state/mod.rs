@@ -13,6 +13,7 @@ pub mod status;
 pub mod update;
 mod upgrade;
 pub mod view;
+pub mod write_access;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -42,7 +43,7 @@ pub const CACHE_BYTES: usize = 32 << 20;
 pub const SMALL_CACHE_BYTES: usize = 1 << 20;
 
 /// `case`, `cursor`, `filters`, `folder`, `format`, `held`, `marks`, `restrictions`,
-/// `restrictions_cursor`, `seen`, `settings`, `unsent`.
+/// `restrictions_cursor`, `seen`, `settings`, `undated`, `unsent`, `write_access`.
 const META: TableDefinition<'_, &str, &str> = TableDefinition::new("meta");
 /// path → [`Base`].
 const BASE: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("base");
@@ -121,6 +122,9 @@ pub enum Edit {
     /// The ids whose deletion waits for confirmation.
     Held(BTreeSet<String>),
     Unsent(Unsent),
+    /// The topmost new folders whose modification times are still to be set.
+    Undated(BTreeSet<String>),
+    WriteAccess(write_access::WriteAccess),
     Marks(Marks),
     /// The position in the change feed at which the marks were current.
     MarksCursor(String),
@@ -284,9 +288,13 @@ impl State {
     /// Those of the folder's file system, if they were tried.
     pub fn habits(&self) -> Result<Option<Habits>, StateError> {
         let known = self.meta("marks")?.zip(self.meta("case")?);
+        let full = self.meta("full_case")?;
+        // Releases up to 0.4 do not probe for full folding.
+        let known = known.filter(|(_, case)| case != "lost" || full.is_some());
         Ok(known.map(|(marks, case)| Habits {
             keeps_marks: marks == "kept",
             folds_case: case == "lost",
+            folds_fully: full.as_deref() == Some("lost"),
         }))
     }
 
@@ -302,6 +310,10 @@ impl State {
     /// The ids whose deletion waits for confirmation.
     pub fn held(&self) -> Result<BTreeSet<String>, StateError> {
         self.record("held")
+    }
+
+    pub(crate) fn undated(&self) -> Result<BTreeSet<String>, StateError> {
+        self.record("undated")
     }
 
     pub fn unsent(&self) -> Result<Unsent, StateError> {
@@ -426,6 +438,8 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
         Edit::Exclude { path } => exclude(write, path),
         Edit::Held(ids) => set_meta(write, "held", &serde_json::to_string(ids)?),
         Edit::Unsent(unsent) => set_meta(write, "unsent", &serde_json::to_string(unsent)?),
+        Edit::Undated(paths) => set_meta(write, "undated", &serde_json::to_string(paths)?),
+        Edit::WriteAccess(it) => set_meta(write, "write_access", &serde_json::to_string(it)?),
         Edit::Marks(marks) => set_meta(write, "restrictions", &serde_json::to_string(marks)?),
         Edit::MarksCursor(cursor) => set_meta(write, "restrictions_cursor", cursor),
         Edit::LeftBehind { path } => {
@@ -452,9 +466,10 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
             clear(write, &[BASE, CHUNKS, EXCLUDED])
         }
         Edit::Folder(folder) => set_meta(write, "folder", folder),
-        Edit::Habits(Habits { keeps_marks, folds_case }) => {
+        Edit::Habits(Habits { keeps_marks, folds_case, folds_fully }) => {
             let told = |kept| if kept { "kept" } else { "lost" };
             set_meta(write, "marks", told(*keeps_marks))?;
+            set_meta(write, "full_case", told(!folds_fully))?;
             set_meta(write, "case", told(!folds_case))
         }
         Edit::Seen(at) => set_meta(write, "seen", &at.to_string()),

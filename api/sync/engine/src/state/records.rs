@@ -33,6 +33,12 @@ pub struct UncheckedFolder {
     pub former: Vec<String>,
     /// It was synced, and its local files have not been removed yet.
     pub needs_eviction: bool,
+    /// Nothing was at its local path at some time, so whatever is there now is new.
+    #[serde(default)]
+    pub was_absent: bool,
+    /// The user knows that its local files are not synced.
+    #[serde(default)]
+    pub is_ignored: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

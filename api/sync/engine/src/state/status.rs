@@ -31,6 +31,8 @@ pub struct FolderStatus {
     /// Changes that the last round could not sync.
     pub pending: usize,
     pub held_deletions: Vec<String>,
+    /// The items whose moves wait for a decision.
+    pub held_moves: Vec<String>,
     pub refused: Vec<Refused>,
     /// The other items that the last round could not sync. They are retried.
     pub waiting: Vec<Refused>,
@@ -72,26 +74,27 @@ pub fn read_all(host: &Host, state_folder: &Path) -> Result<Vec<FolderStatus>, F
     let mut all: Vec<FolderStatus> = files
         .filter_map(|file| {
             let status = read(host, &file)?;
-            Some(FolderStatus {
-                folder: recorded_path(host, &file).unwrap_or(status.folder),
-                ..status
-            })
+            let record = read_record(host, &file).unwrap_or_default();
+            let recorded = record.paths.last().map(|it| PathBuf::from(&*it.to_string_lossy()));
+            let folder = recorded.unwrap_or(status.folder);
+            (!record.is_stopped).then_some(FolderStatus { folder, ..status })
         })
         .collect();
     all.sort_by(|a, b| (&a.folder, &a.place).cmp(&(&b.folder, &b.place)));
     Ok(all)
 }
 
-/// Returns the path in the folder's record. After a move, the summary has the old one until the
-/// folder is opened again.
-fn recorded_path(host: &Host, summary: &Path) -> Option<PathBuf> {
-    #[derive(Deserialize)]
-    struct RecordedPaths {
-        paths: Vec<OsString>,
-    }
+/// The part of a folder's record that can be newer than its summary.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct RecordExcerpt {
+    paths: Vec<OsString>,
+    is_stopped: bool,
+}
+
+fn read_record(host: &Host, summary: &Path) -> Option<RecordExcerpt> {
     let bytes = host.read_small(&summary.with_extension("folder"), FILE_MAX).ok()??;
-    let record: RecordedPaths = serde_json::from_slice(&bytes).ok()?;
-    Some(PathBuf::from(&*record.paths.last()?.to_string_lossy()))
+    serde_json::from_slice(&bytes).ok()
 }
 
 /// A damaged summary counts as none: the next round replaces it.

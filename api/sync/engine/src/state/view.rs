@@ -1,15 +1,15 @@
 //! Reads parts of the stored trees.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api_sync_core::Base;
-use redb::{ReadOnlyTable, ReadableDatabase, ReadableTableMetadata};
+use redb::{ReadOnlyTable, ReadableDatabase, ReadableTable, ReadableTableMetadata};
 
 use super::changes::{SUMMARIES, Summary};
 use super::nodes::{CHILDREN, StoredNodes};
 use super::{BASE, Chunk, EXCLUDED, NODES, OWN, State, StateError, decode, failed};
 
-type ExcludedEntry = (Base, Option<Vec<Chunk>>);
+pub(crate) type ExcludedEntry = (Base, Option<Vec<Chunk>>);
 
 /// The state at one moment.
 pub struct View {
@@ -67,6 +67,50 @@ impl View {
     /// Returns whether the base is empty, including the entries that were set aside.
     pub(crate) fn has_no_base(&self) -> Result<bool, StateError> {
         Ok(self.base.is_empty().map_err(failed)? && self.excluded.is_empty().map_err(failed)?)
+    }
+
+    pub(crate) fn has_excluded(&self) -> Result<bool, StateError> {
+        Ok(!self.excluded.is_empty().map_err(failed)?)
+    }
+
+    /// Returns the excluded entries with these ids, by path.
+    pub(crate) fn find_excluded(
+        &self,
+        ids: &BTreeSet<&str>,
+    ) -> Result<BTreeMap<String, Base>, StateError> {
+        let mut found = BTreeMap::new();
+        for row in self.excluded.iter().map_err(failed)?.take_while(|_| !ids.is_empty()) {
+            let (path, value) = row.map_err(failed)?;
+            let (base, _): ExcludedEntry = postcard::from_bytes(value.value())?;
+            found.extend(ids.contains(base.id()).then(|| (path.value().to_owned(), base)));
+        }
+        Ok(found)
+    }
+
+    /// Returns the base path of an item. That takes a search unless it is `hint`.
+    pub(crate) fn base_path(
+        &self,
+        root: &str,
+        id: &str,
+        hint: &str,
+    ) -> Result<Option<String>, StateError> {
+        if id == root {
+            return Ok(Some(String::new()));
+        }
+        if self.base(hint)?.is_some_and(|it| it.id() == id) {
+            return Ok(Some(hint.to_owned()));
+        }
+        Ok(self.find_base("", |_, it| it.id() == id)?.map(|(path, _)| path))
+    }
+
+    /// Returns the base entries at and below a path, parents first.
+    pub(crate) fn base_subtree(&self, top: &str) -> Result<Vec<(String, Base)>, StateError> {
+        let mut found = Vec::from_iter(self.base(top)?.map(|it| (top.to_owned(), it)));
+        self.find_base(top, |path, base| {
+            found.push((path.to_owned(), base.clone()));
+            false
+        })?;
+        Ok(found)
     }
 
     /// Returns the base entries directly in a folder. Each subtree costs one seek.

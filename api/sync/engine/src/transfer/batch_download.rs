@@ -13,7 +13,6 @@ use node_base::sha256_each;
 
 use crate::host::{Host, Platform};
 use crate::local::disk::Part;
-use crate::local::durable::GroupSync;
 use crate::state::Chunk;
 use crate::transfer::cutting::SMALL_MAX;
 use crate::transfer::download::{self, Fetched, Wanted};
@@ -167,7 +166,8 @@ async fn without_writers(engine: &Engine, files: &[Wanted]) -> Vec<usize> {
     if replaced.iter().all(Option::is_none) {
         return all.collect();
     }
-    let is_free = move |at: &usize| replaced[*at].iter().all(|it| host.check_no_writer(it).is_ok());
+    let is_free =
+        move |at: &usize| replaced[*at].iter().all(|it| host.check_no_known_writer(it).is_ok());
     engine.world.blocking(move || all.filter(is_free).collect()).await
 }
 
@@ -227,8 +227,7 @@ fn store(
             Err(_) => part.discard(),
         }
     }
-    let mut group = GroupSync::new(written.len());
-    let is_durable = written.iter().all(|(_, part, _)| part.sync_in(&mut group).is_ok());
+    let is_durable = Part::sync_all(written.iter().map(|(_, part, _)| part)).is_ok();
     let mut results = vec![None; files.len()];
     for (at, part, chunks) in written {
         let place = || download::place(host, &files[at], &part, part.stamp().ok()?).ok()?;

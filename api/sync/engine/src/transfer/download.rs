@@ -92,7 +92,7 @@ pub async fn fetch(
     let claim = move |host: &Host| {
         host.check_no_alias(&first.target, &first.path)?;
         if first.over.is_some() {
-            host.check_no_writer(&first.target)?;
+            host.check_no_known_writer(&first.target)?;
         }
         Part::claim(host, &first.part, first.over.is_some())
     };

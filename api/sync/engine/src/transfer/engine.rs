@@ -100,8 +100,25 @@ pub struct StepItem {
     pub version_id: Option<String>,
     /// The version that a transfer replaced.
     pub replaced: Option<String>,
-    /// For a deletion, the ids of the folders above it, innermost first.
-    pub above: Vec<String>,
+    /// For a deletion, the paths and ids of the folders above it that are gone too, innermost
+    /// first.
+    pub above: Vec<(String, String)>,
+}
+
+/// What a warning is about, and so how long it applies.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum WarningCause {
+    /// Only the user knows when it is settled, as with permissions to review.
+    #[default]
+    Unknown,
+    /// It is over, and there is nothing to do.
+    Past,
+    /// The file at this path has a conflict copy.
+    Conflict(String),
+    /// The folder at this path is excluded, and still exists at that place on the disk.
+    KeptFiles(String, PathBuf),
+    /// Another synced folder is at this place.
+    SyncedAt(PathBuf),
 }
 
 /// Cheap to clone; clones count together.
@@ -132,6 +149,7 @@ pub struct Engine {
     /// The conflict copies that this run made, with the paths of their originals.
     copies: Arc<Mutex<BTreeMap<String, String>>>,
     warnings: Arc<Mutex<BTreeSet<Message>>>,
+    warning_causes: Arc<Mutex<BTreeMap<Message, WarningCause>>>,
     started: Instant,
 }
 
@@ -159,6 +177,7 @@ impl Engine {
             raised,
             copies,
             warnings: Arc::default(),
+            warning_causes: Arc::default(),
             started,
         }
     }
@@ -180,6 +199,11 @@ impl Engine {
     #[must_use]
     pub fn telling(self, listener: Listener) -> Self {
         Self { listener: Some(listener), ..self }
+    }
+
+    /// Returns a clone for steps whose paths belong to another folder.
+    pub(crate) fn without_listener(&self) -> Self {
+        Self { listener: None, ..self.clone() }
     }
 
     /// Takes note of a step that was done.
@@ -226,6 +250,18 @@ impl Engine {
     /// Adds a warning to the run's report.
     pub fn warn(&self, text: Message) {
         self.warnings.lock().unwrap_or_else(PoisonError::into_inner).insert(text);
+    }
+
+    /// Adds a warning that the desktop app withdraws when its cause ends.
+    pub(crate) fn warn_about(&self, cause: WarningCause, text: Message) {
+        let mut causes = self.warning_causes.lock().unwrap_or_else(PoisonError::into_inner);
+        causes.insert(text.clone(), cause);
+        self.warn(text);
+    }
+
+    pub(crate) fn warning_cause(&self, text: &Message) -> WarningCause {
+        let causes = self.warning_causes.lock().unwrap_or_else(PoisonError::into_inner);
+        causes.get(text).cloned().unwrap_or_default()
     }
 
     pub fn take_warnings(&self) -> BTreeSet<Message> {

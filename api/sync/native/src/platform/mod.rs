@@ -11,9 +11,9 @@ use unix as current;
 use windows as current;
 
 pub(super) use current::{
-    entry_metadata, exchange, free_bytes, host_name, inspect_file, inspect_path, make_private,
-    make_private_folder, open_for_times, open_private, read_at, rename_to_free, set_executable,
-    sync_file, sync_folder, volume,
+    entry_metadata, exchange, free_bytes, host_name, inspect_file, inspect_path, is_unsupported,
+    make_private, make_private_folder, open_for_times, open_private, read_at, rename_to_free,
+    set_executable, sync_file, sync_folder, volume,
 };
 #[cfg(windows)]
 pub(super) use windows::{copy_acl, security_text, user_sid};

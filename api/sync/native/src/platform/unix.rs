@@ -43,6 +43,11 @@ pub(crate) fn make_private_folder(path: &Path) -> io::Result<()> {
     fs::DirBuilder::new().mode(0o700).recursive(true).create(path)
 }
 
+/// On macOS, `ENOTSUP` is not `EOPNOTSUPP`. NFS without a lock service returns `ENOLCK`.
+pub(crate) fn is_unsupported(error: &io::Error) -> bool {
+    matches!(Errno::from_io_error(error), Some(Errno::NOTSUP | Errno::NOLCK))
+}
+
 /// Makes a file durable.
 pub(crate) fn sync_file(file: &File) -> io::Result<()> {
     file.sync_all().or_else(|error| fall_back_to_fsync(file, error))

@@ -95,10 +95,12 @@ pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
 
 /// Ignores the errors with which a volume says that it lacks a feature.
 fn where_supported(result: io::Result<()>) -> io::Result<()> {
-    result.or_else(|error| match error.raw_os_error().map(i32::cast_unsigned) {
-        Some(ERROR_INVALID_FUNCTION | ERROR_NOT_SUPPORTED) => Ok(()),
-        _ => Err(error),
-    })
+    result.or_else(|error| if is_unsupported(&error) { Ok(()) } else { Err(error) })
+}
+
+pub(crate) fn is_unsupported(error: &io::Error) -> bool {
+    let code = error.raw_os_error().map(i32::cast_unsigned);
+    matches!(code, Some(ERROR_INVALID_FUNCTION | ERROR_NOT_SUPPORTED))
 }
 
 /// Gives a file the ACL of another, on a volume that has ACLs.

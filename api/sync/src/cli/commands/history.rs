@@ -5,7 +5,7 @@ use api_types::v1::shared_items::SharedItem;
 use api_types::v1::versions::TrashEntry;
 use api_types::v1::{Item, ItemType};
 
-use crate::cli::commands::{Desk, change, look};
+use crate::cli::commands::{Desk, change, look, lost_access};
 use crate::cli::output;
 use crate::cli::principal::Names;
 use crate::cli::table::Table;
@@ -47,7 +47,7 @@ pub(crate) async fn restore(desk: &Desk, text: &str, version: Option<u32>) -> Re
     let client = desk.client()?;
     if version.is_none() && is_item_id(text) {
         let kind = if text.starts_with("fil_") { ItemType::File } else { ItemType::Folder };
-        let restored = client.restore_item(kind, text).await?;
+        let restored = restore_item(desk, &client, kind, text).await?;
         return desk.output.show(&restored, || vec![format!("restored {}", path_of(&restored))]);
     }
     let place = Place::read(&client, text).await?;
@@ -78,12 +78,23 @@ pub(crate) async fn restore(desk: &Desk, text: &str, version: Option<u32>) -> Re
                 Failure::not_found(format!("{} is not in the trash", place.shown()))
                     .hint("list the trash: scaidrive trash SHARE")
             })?;
-            client.restore_item(change::kind(item), item.id()).await?
+            restore_item(desk, &client, change::kind(item), item.id()).await?
         }
     };
     let path = path_of(&restored);
     let path = place.written_path(path).unwrap_or_else(|| path.to_owned());
     desk.output.show(&restored, || vec![format!("restored {path}")])
+}
+
+async fn restore_item(
+    desk: &Desk,
+    client: &Client,
+    kind: ItemType,
+    id: &str,
+) -> Result<Item, Failure> {
+    let restored = client.restore_item(kind, id).await?;
+    Box::pin(lost_access::report(desk, client, id)).await;
+    Ok(restored)
 }
 
 /// Lists the trash of a share, or of the folder at which a place starts. Each entry comes with its

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use clap::ValueEnum;
 use serde_json::json;
 
 use crate::autostart::{self, Launcher, path_text};
@@ -9,7 +10,7 @@ use crate::cli::args::Global;
 use crate::cli::commands::Desk;
 use crate::cli::sync_args::SyncArguments;
 use crate::cli::{server_url, session};
-use crate::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure, LOCAL_NETWORK_HINT};
 use crate::local::filter::Selection;
 use crate::native::host;
 use crate::place::Place;
@@ -41,7 +42,12 @@ pub(super) async fn install(desk: &Desk, arguments: &SyncArguments) -> Result<()
     let (folder, shown) = (root.display().to_string(), place.shown());
     let report = json!({"folder": folder, "place": shown, "file": path.display().to_string()});
     desk.output.show(&report, || {
-        vec![format!("Syncing {folder} with {shown} now and at every login."), item.output_hint()]
+        let mut lines = vec![format!("Syncing {folder} with {shown} now and at every login.")];
+        lines.push(item.output_hint());
+        if item.launcher == Launcher::Launchd {
+            lines.push(format!("On macOS 15 or later, {LOCAL_NETWORK_HINT}."));
+        }
+        lines
     })
 }
 
@@ -79,6 +85,8 @@ fn command_line(
     words.extend(arguments.select.iter().map(|folder| format!("--select={folder}")));
     words.extend(arguments.no_default_excludes.then(|| "--no-default-excludes".to_owned()));
     words.extend(arguments.reset_filters.then(|| "--reset-filters".to_owned()));
+    let moves = arguments.moves.and_then(|moves| moves.to_possible_value());
+    words.extend(moves.map(|value| format!("--moves={}", value.get_name())));
     // `autostart::installed_ca_cert` expects this last.
     if let Some(file) = &desk.global.ca_cert {
         let file = host().absolute(file).map_err(|error| Failure::file("reading", file, &error))?;

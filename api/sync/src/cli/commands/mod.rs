@@ -20,6 +20,7 @@ mod links;
 mod locks;
 mod login;
 mod look;
+mod lost_access;
 mod members;
 pub(crate) mod notices;
 mod offboard;

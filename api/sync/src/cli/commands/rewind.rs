@@ -5,7 +5,7 @@ use api_types::v1::restores::{RestoreCounts, RestorePoint, RestorePreview};
 
 use crate::cli::commands::holds::find_scope;
 use crate::cli::commands::webhooks::variant_name;
-use crate::cli::commands::{Desk, jobs};
+use crate::cli::commands::{Desk, jobs, lost_access};
 use crate::cli::compliance_args::RewindArguments;
 use crate::cli::source_warning::warn_about_contents;
 use crate::failure::{Exit, Failure};
@@ -14,8 +14,6 @@ use crate::place::is_place;
 const LEFT_HINT: &str = "they are no longer kept, locked, not writable or in a restricted folder; \
                          find such folders with scaidrive sharing list SHARE --all, take access \
                          with scaidrive acl set ID YOUR_EMAIL all, and rewind again";
-const UNDELETED: &str = "items that had been purged or moved to another share come back without \
-                         links and outside grants, and moved ones as a copy without comments";
 
 pub(crate) async fn run(desk: &Desk, arguments: RewindArguments) -> Result<(), Failure> {
     let client = desk.client()?;
@@ -34,12 +32,12 @@ pub(crate) async fn run(desk: &Desk, arguments: RewindArguments) -> Result<(), F
         _ => return Err(Failure::usage("name a folder as SHARE:/PATH, or a share as SHARE:")),
     };
     let undo = format!("to undo it: scaidrive rewind --undo {}", restore.id);
-    jobs::wait(desk, &client, restore.job).await?;
+    let outcome = jobs::wait(desk, &client, restore.job).await;
+    // A job that fails keeps what it has done.
+    Box::pin(lost_access::report(desk, &client, &restore.id)).await;
+    outcome?;
     let restore = client.restore_status(&restore.id).await?;
     desk.output.show(&restore, || vec![summary(restore.counts), undo])?;
-    if restore.counts.undeleted > 0 {
-        desk.output.message(UNDELETED);
-    }
     match restore.counts.unavailable + restore.counts.skipped {
         0 => Ok(()),
         left => {

@@ -124,6 +124,7 @@ fn folder_lines(output: Output, status: &FolderStatus, is_paused: bool) -> Vec<S
     let lists = [
         ("problem", Vec::from_iter(problem.into_iter().chain(namesake))),
         ("held", status.held_deletions.iter().map(|path| format!("deletion of {path}")).collect()),
+        ("held", status.held_moves.iter().map(|path| format!("move of {path}")).collect()),
         ("not synced", refused.collect()),
         ("waiting", status.waiting.iter().map(|one| one.reason.clone()).collect()),
         ("conflict", status.conflicts.clone()),

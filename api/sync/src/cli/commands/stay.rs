@@ -10,11 +10,12 @@ use crate::account::WIPE_CHECK_INTERVAL;
 use crate::cli::commands::{Desk, sync, wipe};
 use crate::cli::sync_args::SyncArguments;
 use crate::cli::sync_report::{Reporter, step_printer};
-use crate::failure::{Exit, Failure, FailureKind};
+use crate::failure::{Exit, Failure, FailureKind, LOCAL_NETWORK_HINT};
 use crate::folder::rounds::{self, Frontend, RETRY_FIRST, RETRY_LAST};
 use crate::folder::{SyncedFolder, signals};
 use crate::native::host;
 use crate::reconcile::outcome::{HeldDeletions, Outcome};
+use crate::reconcile::pair::MovePolicy;
 use crate::state::CACHE_BYTES;
 use crate::transfer::engine::Engine;
 use crate::transfer::scope::Scope;
@@ -56,6 +57,7 @@ pub(super) async fn stay(
         is_settled: true,
         was_suspended,
         held,
+        moves: folder.pair.moves,
     };
     let (controls, inbox) = signals::channel();
     let filters = folder.pair.filters.clone();
@@ -94,6 +96,7 @@ struct Terminal<'a> {
     was_suspended: &'a AtomicBool,
     /// The held deletions that were last printed.
     held: HeldDeletions,
+    moves: MovePolicy,
 }
 
 impl Frontend for Terminal<'_> {
@@ -107,7 +110,12 @@ impl Frontend for Terminal<'_> {
         scope: &'a Scope,
         client: &'a Client,
     ) -> BoxFuture<'a, Result<SyncedFolder, Failure>> {
-        Box::pin(SyncedFolder::reopen_with(scope, host(), client, &self.id, CACHE_BYTES))
+        Box::pin(async move {
+            let mut folder =
+                SyncedFolder::reopen_with(scope, host(), client, &self.id, CACHE_BYTES).await?;
+            folder.pair.moves = self.moves;
+            Ok(folder)
+        })
     }
 
     fn opened(&mut self, folder: &SyncedFolder) {
@@ -132,7 +140,8 @@ impl Frontend for Terminal<'_> {
         // Other hints would say to run the command again.
         let is_local = failure.is_folder_missing() || failure.is_disk_full();
         let is_waiting = may_be_moving || failure.is_suspended() || failure.is_access_lost();
-        let hint = failure.hint.clone().filter(|_| is_local || is_waiting);
+        let is_blocked = failure.hint.as_deref() == Some(LOCAL_NETWORK_HINT);
+        let hint = failure.hint.clone().filter(|_| is_local || is_waiting || is_blocked);
         self.reporter.fail(self.desk.output, &Failure { hint, ..failure });
         self.is_settled = false;
         Ok(())
@@ -159,8 +168,9 @@ impl Frontend for Terminal<'_> {
             output.failure(&failure);
         }
         self.held.clone_from(&outcome.held);
+        let is_settled = outcome.is_settled() && outcome.questions.is_empty();
         if outcome.transferring > 0 {
-            self.is_settled &= outcome.is_settled();
+            self.is_settled &= is_settled;
             return Ok(());
         }
         if self.is_new || (output.json && engine.has_done_anything()) {
@@ -169,7 +179,7 @@ impl Frontend for Terminal<'_> {
         if std::mem::take(&mut self.is_new) {
             output.message("Watching for changes. Press Ctrl-C to stop.");
         }
-        let was_settled = std::mem::replace(&mut self.is_settled, outcome.is_settled());
+        let was_settled = std::mem::replace(&mut self.is_settled, is_settled);
         if self.is_settled && !was_settled {
             output.message("Everything is synced again.");
         }

@@ -8,7 +8,7 @@ use crate::cli::output::Output;
 use crate::cli::source_warning::warn_about_contents;
 use crate::cli::sync_args::SyncArguments;
 use crate::cli::sync_report::Reporter;
-use crate::cli::{input, session};
+use crate::cli::{input, session, sync_moves};
 use crate::failure::{Exit, Failure};
 use crate::folder::registry::{Record, Registry};
 use crate::folder::target::Target;
@@ -52,6 +52,7 @@ async fn sync_once(desk: &Desk, client: Client, folder: &SyncedFolder) -> Result
     engine.progress.finish_and_clear();
     let outcome = outcome?;
     let failure = outcome.failure().or_else(|| outcome.name_failure());
+    let failure = failure.or_else(|| sync_moves::failure(&outcome));
     let last_hint = failure.as_ref().and_then(|failure| failure.hint.as_deref());
     Reporter::default().report(desk.output, &outcome, last_hint);
     folder.record(&outcome, desk.world.wall())?;
@@ -131,6 +132,7 @@ async fn open_target(
     folder.notices.drain(..).for_each(|notice| output.message(&notice));
     let pair = &mut folder.pair;
     (pair.accept_deletions, pair.merge) = (arguments.accept_deletions, arguments.merge);
+    pair.moves = sync_moves::policy(arguments, output, &pair.root);
     pair.filters = filter_change(arguments);
     announce_filters(&folder.state, &pair.filters, output)?;
     Ok(folder)

@@ -148,9 +148,9 @@ export const restoreText = {
     'Übersprungene Elemente liegen möglicherweise in einem eingeschränkten Ordner: Wählen Sie ' +
     'im Dialog zum Teilen unter „Darin geteilt“ die Option „Zugriff übernehmen“ und ' +
     'wiederholen Sie die Wiederherstellung.',
-  undeletedHint:
-    'Endgültig gelöschte oder in einen anderen Bereich verschobene Elemente kehren ohne Links ' +
-    'und externen Zugriff zurück, verschobene als Kopie ohne Kommentare.',
+  lostAccess: (count: string) => `Nicht wiederhergestellte Zugriffe: ${count}`,
+  hadAccess: 'Hatte Zugriff',
+  others: 'Alle anderen',
   incompleteResult: (count: number) =>
     `${plural(count, 'Element konnte', 'Elemente konnten')} nicht wiederhergestellt werden.`,
 };

@@ -57,6 +57,7 @@ export const decisionsText = {
       busy: 'In Verwendung oder gesperrt',
       invalid_pattern: 'Ungültige Ignoriermuster',
       beside_single_file: 'Neben einer freigegebenen Datei',
+      unchecked: 'Abgewählte Ordner',
       own_folder: 'Eigene Ordner von ScaiDrive',
       link: 'Symbolische Links und Spezialdateien',
     },
@@ -75,6 +76,8 @@ export const decisionsText = {
       invalid_pattern: 'Diese Zeilen wirken erst, wenn Sie sie korrigieren.',
       beside_single_file:
         'Dieser Ordner synchronisiert nur eine Datei. Verschieben Sie die anderen in einen anderen synchronisierten Ordner.',
+      unchecked:
+        'Dateien darin werden nicht hochgeladen. Wählen Sie den Ordner wieder aus, oder verschieben Sie die Dateien.',
       own_folder: 'Sie enthalten die Einstellungen dieser App und werden nie synchronisiert.',
       link: 'Sie werden nie synchronisiert. Um das Ziel eines Links zu synchronisieren, verschieben Sie es in diesen Ordner.',
     },

@@ -174,6 +174,25 @@ export const desktopText = {
       deleted_on_server: 'In den Papierkorb verschoben',
     },
   },
+  moveQuestion: {
+    one: (name: string, to: string) => `„${name}“ nach „${to}“ verschieben?`,
+    several: (count: number, to: string) =>
+      `${plural(count, 'Element', 'Elemente')} nach „${to}“ verschieben?`,
+    hint: (from: string) =>
+      `Das Verschieben aus „${from}“ gilt bisher nur auf diesem Computer. ` +
+      `Ihre anderen Dateien werden weiter synchronisiert.`,
+    gaining: 'Würden Zugriff erhalten',
+    losing: 'Würden den Zugriff verlieren',
+    people: (folder: string) => `Personen mit Zugriff auf „${folder}“`,
+    more: (count: number) => `und ${plural(count, 'weitere Person', 'weitere Personen')}`,
+    guests: 'Darunter sind Gäste von außerhalb Ihrer Organisation.',
+    links: (folder: string) => `Personen mit einem Link zu „${folder}“`,
+    owner: (to: string) =>
+      `„${to}“ hat einen anderen Eigentümer, der dann über die verschobenen Elemente bestimmt.`,
+    uncertain: 'Andere Personen können Zugriff erhalten oder verlieren.',
+    allow: 'Trotzdem verschieben',
+    undo: 'Zurückverschieben',
+  },
   attention: {
     title: 'Handlungsbedarf',
     empty: 'Kein Handlungsbedarf',

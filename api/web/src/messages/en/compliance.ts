@@ -133,8 +133,8 @@ export const restoreText = {
   skippedHint:
     'Skipped items may be in a restricted folder: in the share dialog, choose “Take access” ' +
     'under “Shared inside”, then restore again.',
-  undeletedHint:
-    'Items that had been permanently deleted or moved to another share come back without ' +
-    'links and outside access, and moved ones as a copy without comments.',
+  lostAccess: (count: string) => `Access that was not restored: ${count}`,
+  hadAccess: 'Had access',
+  others: 'Everyone else',
   incompleteResult: (count: number) => `${plural(count, 'item')} could not be restored.`,
 };

@@ -55,6 +55,7 @@ export const decisionsText = {
       busy: 'In use or locked',
       invalid_pattern: 'Invalid ignore patterns',
       beside_single_file: 'Beside a shared file',
+      unchecked: 'Unchecked folders',
       own_folder: 'ScaiDrive’s own folders',
       link: 'Symbolic links and special files',
     },
@@ -73,6 +74,8 @@ export const decisionsText = {
       invalid_pattern: 'These lines have no effect until you correct them.',
       beside_single_file:
         'This folder syncs only one file. Move the others to another synced folder.',
+      unchecked:
+        'Files in them are not uploaded. Check the folder again, or move the files out of it.',
       own_folder: 'They hold this app’s settings, and are never synced.',
       link: 'They are never synced. To sync what a link points to, move that into this folder.',
     },

@@ -167,6 +167,23 @@ export const desktopText = {
     },
   },
 
+  moveQuestion: {
+    one: (name: string, to: string) => `Move “${name}” to “${to}”?`,
+    several: (count: number, to: string) => `Move ${plural(count, 'item')} to “${to}”?`,
+    hint: (from: string) =>
+      `So far, the move from “${from}” has happened only on this computer. ` +
+      `Your other files keep syncing.`,
+    gaining: 'Would gain access',
+    losing: 'Would lose access',
+    people: (folder: string) => `People with access to “${folder}”`,
+    more: (count: number) => `and ${plural(count, 'other')}`,
+    guests: 'This includes guests from outside your organization.',
+    links: (folder: string) => `People with a link to “${folder}”`,
+    owner: (to: string) => `“${to}” has another owner, who would control what you move there.`,
+    uncertain: 'Other people may gain or lose access.',
+    allow: 'Move anyway',
+    undo: 'Move back',
+  },
   attention: {
     title: 'Needs attention',
     empty: 'Nothing needs your attention',

@@ -144,9 +144,9 @@ export const restoreText = {
   skippedHint:
     'Los elementos omitidos pueden estar en una carpeta restringida: en el diálogo de ' +
     'compartir, elige «Obtener acceso» en «Compartido dentro» y restaura de nuevo.',
-  undeletedHint:
-    'Los elementos eliminados definitivamente o movidos a otro espacio vuelven sin enlaces ni ' +
-    'acceso externo, y los movidos, como copia sin comentarios.',
+  lostAccess: (count: string) => `Accesos no restaurados: ${count}`,
+  hadAccess: 'Tenía acceso',
+  others: 'Todos los demás',
   incompleteResult: (count: number) =>
     `No fue posible restaurar ${plural(count, 'elemento', 'elementos')}.`,
 };

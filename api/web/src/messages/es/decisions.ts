@@ -57,6 +57,7 @@ export const decisionsText = {
       busy: 'En uso o bloqueados',
       invalid_pattern: 'Patrones no válidos',
       beside_single_file: 'Junto a un archivo compartido',
+      unchecked: 'Carpetas desmarcadas',
       own_folder: 'Carpetas propias de ScaiDrive',
       link: 'Enlaces simbólicos y archivos especiales',
     },
@@ -75,6 +76,8 @@ export const decisionsText = {
       invalid_pattern: 'Estas líneas no tienen efecto hasta que las corrijas.',
       beside_single_file:
         'Esta carpeta solo sincroniza un archivo. Mueve los demás a otra carpeta sincronizada.',
+      unchecked:
+        'Sus archivos no se suben. Vuelve a marcar la carpeta o mueve los archivos a otro lugar.',
       own_folder: 'Contienen los ajustes de esta aplicación y nunca se sincronizan.',
       link: 'Nunca se sincronizan. Para sincronizar el destino de un enlace, muévelo a esta carpeta.',
     },

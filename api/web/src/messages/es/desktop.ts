@@ -176,6 +176,24 @@ export const desktopText = {
     },
   },
 
+  moveQuestion: {
+    one: (name: string, to: string) => `¿Mover «${name}» a «${to}»?`,
+    several: (count: number, to: string) =>
+      `¿Mover ${plural(count, 'elemento', 'elementos')} a «${to}»?`,
+    hint: (from: string) =>
+      `El traslado desde «${from}» solo se ha hecho en este equipo. ` +
+      `Tus otros archivos se siguen sincronizando.`,
+    gaining: 'Obtendrían acceso',
+    losing: 'Perderían el acceso',
+    people: (folder: string) => `Personas con acceso a «${folder}»`,
+    more: (count: number) => `y ${plural(count, 'persona', 'personas')} más`,
+    guests: 'Esto incluye a invitados de fuera de tu organización.',
+    links: (folder: string) => `Personas con un enlace a «${folder}»`,
+    owner: (to: string) => `«${to}» tiene otro propietario, que controlaría lo que muevas allí.`,
+    uncertain: 'Otras personas pueden obtener o perder el acceso.',
+    allow: 'Mover de todos modos',
+    undo: 'Devolver a su sitio',
+  },
   attention: {
     title: 'Requiere atención',
     empty: 'Nada requiere tu atención',

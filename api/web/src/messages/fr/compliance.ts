@@ -149,9 +149,9 @@ export const restoreText = {
     'Les éléments ignorés sont peut-être dans un dossier restreint. Dans la fenêtre de ' +
     'partage, choisissez «\u00a0Prendre l’accès\u00a0» sous «\u00a0Partagé à ' +
     'l’intérieur\u00a0», puis relancez la restauration.',
-  undeletedHint:
-    'Les éléments supprimés définitivement ou déplacés vers un autre espace reviennent sans ' +
-    'liens ni accès externe, et ceux déplacés sous forme de copie sans commentaires.',
+  lostAccess: (count: string) => `Accès non restaurés\u00a0: ${count}`,
+  hadAccess: 'Avait accès',
+  others: 'Tous les autres',
   incompleteResult: (count: number) =>
     `Impossible de restaurer ${plural(count, 'élément', 'éléments')}.`,
 };

@@ -58,6 +58,7 @@ export const decisionsText = {
       busy: 'Utilisés ou verrouillés',
       invalid_pattern: 'Motifs non valides',
       beside_single_file: 'À côté d’un fichier partagé',
+      unchecked: 'Dossiers décochés',
       own_folder: 'Dossiers propres à ScaiDrive',
       link: 'Liens symboliques et fichiers spéciaux',
     },
@@ -77,6 +78,8 @@ export const decisionsText = {
       invalid_pattern: 'Ces lignes sont sans effet tant qu’elles ne sont pas corrigées.',
       beside_single_file:
         'Ce dossier ne synchronise qu’un fichier. Déplacez les autres dans un autre dossier synchronisé.',
+      unchecked:
+        'Leurs fichiers ne sont pas envoyés. Cochez à nouveau le dossier, ou déplacez les fichiers.',
       own_folder:
         'Ils contiennent les réglages de cette application et ne sont jamais synchronisés.',
       link: 'Ils ne sont jamais synchronisés. Pour synchroniser la cible d’un lien, déplacez-la dans ce dossier.',

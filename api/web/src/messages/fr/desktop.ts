@@ -184,6 +184,26 @@ export const desktopText = {
     },
   },
 
+  moveQuestion: {
+    one: (name: string, to: string) =>
+      `Déplacer «\u00a0${name}\u00a0» vers «\u00a0${to}\u00a0»\u00a0?`,
+    several: (count: number, to: string) =>
+      `Déplacer ${plural(count, 'élément', 'éléments')} vers «\u00a0${to}\u00a0»\u00a0?`,
+    hint: (from: string) =>
+      `Le déplacement depuis «\u00a0${from}\u00a0» n’a eu lieu que sur cet ordinateur. ` +
+      `Vos autres fichiers restent synchronisés.`,
+    gaining: 'Obtiendraient l’accès',
+    losing: 'Perdraient l’accès',
+    people: (folder: string) => `Des personnes ayant accès à «\u00a0${folder}\u00a0»`,
+    more: (count: number) => `et ${plural(count, 'autre', 'autres')}`,
+    guests: 'Cela inclut des invités extérieurs à votre organisation.',
+    links: (folder: string) => `Les personnes ayant un lien vers «\u00a0${folder}\u00a0»`,
+    owner: (to: string) =>
+      `«\u00a0${to}\u00a0» a un autre propriétaire, qui contrôlerait les éléments déplacés.`,
+    uncertain: 'D’autres personnes peuvent obtenir ou perdre l’accès.',
+    allow: 'Déplacer quand même',
+    undo: 'Remettre en place',
+  },
   attention: {
     title: 'À vérifier',
     empty: 'Rien à signaler',

@@ -144,9 +144,9 @@ export const restoreText = {
   skippedHint:
     'Overgeslagen items staan mogelijk in een beperkte map: kies in het venster voor delen ' +
     '‘Toegang nemen’ onder ‘Hierin gedeeld’ en herstel opnieuw.',
-  undeletedHint:
-    'Items die definitief waren verwijderd of naar een andere ruimte verplaatst, komen terug ' +
-    'zonder links en externe toegang, en verplaatste items als kopie zonder opmerkingen.',
+  lostAccess: (count: string) => `Niet herstelde toegang: ${count}`,
+  hadAccess: 'Had toegang',
+  others: 'Alle anderen',
   incompleteResult: (count: number) =>
     `${plural(count, 'item kon', 'items konden')} niet worden hersteld.`,
 };

@@ -56,6 +56,7 @@ export const decisionsText = {
       busy: 'In gebruik of vergrendeld',
       invalid_pattern: 'Ongeldige negeerpatronen',
       beside_single_file: 'Naast een gedeeld bestand',
+      unchecked: 'Uitgevinkte mappen',
       own_folder: 'Eigen mappen van ScaiDrive',
       link: 'Symbolische koppelingen en speciale bestanden',
     },
@@ -74,6 +75,8 @@ export const decisionsText = {
       invalid_pattern: 'Deze regels werken pas als je ze verbetert.',
       beside_single_file:
         'Deze map synchroniseert maar één bestand. Verplaats de andere naar een andere gesynchroniseerde map.',
+      unchecked:
+        'Bestanden daarin worden niet geüpload. Vink de map weer aan of verplaats de bestanden.',
       own_folder: 'Ze bevatten de instellingen van deze app en worden nooit gesynchroniseerd.',
       link: 'Ze worden nooit gesynchroniseerd. Wil je het doel van een koppeling synchroniseren, verplaats het dan naar deze map.',
     },

@@ -167,6 +167,25 @@ export const desktopText = {
       deleted_on_server: 'Naar de prullenbak verplaatst',
     },
   },
+  moveQuestion: {
+    one: (name: string, to: string) => `‘${name}’ naar ‘${to}’ verplaatsen?`,
+    several: (count: number, to: string) =>
+      `${plural(count, 'item', 'items')} naar ‘${to}’ verplaatsen?`,
+    hint: (from: string) =>
+      `Het verplaatsen uit ‘${from}’ is alleen nog op deze computer gebeurd. ` +
+      `Je andere bestanden blijven synchroniseren.`,
+    gaining: 'Zouden toegang krijgen',
+    losing: 'Zouden toegang verliezen',
+    people: (folder: string) => `Mensen met toegang tot ‘${folder}’`,
+    more: (count: number) => `en ${plural(count, 'ander', 'anderen')}`,
+    guests: 'Daar zijn gasten van buiten je organisatie bij.',
+    links: (folder: string) => `Mensen met een link naar ‘${folder}’`,
+    owner: (to: string) =>
+      `‘${to}’ heeft een andere eigenaar, die dan over de verplaatste items beslist.`,
+    uncertain: 'Anderen kunnen toegang krijgen of verliezen.',
+    allow: 'Toch verplaatsen',
+    undo: 'Terugzetten',
+  },
   attention: {
     title: 'Aandacht nodig',
     empty: 'Niets vraagt je aandacht',

@@ -111,7 +111,8 @@ pub(crate) fn restore(step: &mut Step<'_>, id: ItemId) -> Result<ItemView, Stop>
             return super::view(step, file);
         }
         // A larger folder needs `PrepareRecovery` first.
-        if !recovery::restore::to_trash(step, chain, &mut { recovery::restore::PREPARED_MAX })? {
+        let mut budget = recovery::restore::PREPARED_MAX;
+        if !recovery::restore::to_trash(step, chain, None, &mut budget)? {
             return Err(Refusal::Locked.into());
         }
     }
@@ -130,6 +131,9 @@ pub(crate) fn restore(step: &mut Step<'_>, id: ItemId) -> Result<ItemView, Stop>
             super::view(step, id)
         };
     };
+    if retained.is_none() {
+        recovery::lost_access::take(step, (tenant, id))?;
+    }
     let folder = home(step, &chain, needed(Permission::Create))?;
     undiscard(step, tenant, id, &item, trashed)?;
     let old = (item.parent, item.name.clone());

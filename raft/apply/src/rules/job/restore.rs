@@ -5,10 +5,13 @@
 //! clients follow through the change feed. Each task records the state that it replaced, and those
 //! states are the tasks of an undo.
 
+use std::collections::BTreeSet;
+
 use node_base::{JobId, Permission, Timestamp};
 use raft_meta::access::{self, ExposureCheck};
 use raft_meta::query::compliance::history::FeedReader;
 use raft_meta::query::compliance::restore::{self as plan, Planner};
+use raft_meta::query::compliance::returned::Departures;
 use raft_meta::query::{self, Denied};
 use raft_schema::caller::Caller;
 use raft_schema::chain::Chain;
@@ -24,12 +27,15 @@ use raft_schema::table::compliance::{
 };
 use raft_schema::table::item::ItemId;
 use raft_schema::table::job::{Job, JobFailure, JobState, Jobs, Progress};
+use raft_schema::table::recovery::JobAccessLosses;
 use raft_schema::table::{self, Table};
 use raft_schema::tables::{Reader, TableError};
 
 use super::{create, fail, finish, nested, note_success, revert};
 use crate::rules::audit::{self, Draft};
-use crate::rules::{Step, Stop, authorize, recovery};
+use crate::rules::recovery::lost_access;
+use crate::rules::recovery::rewind::Rewind;
+use crate::rules::{Step, Stop, authorize};
 
 /// Restores that run in one tenant at the same time.
 const TENANT_JOBS_MAX: usize = 8;
@@ -235,14 +241,25 @@ fn plan_some(
 ) -> Result<Option<(u64, Option<ItemId>)>, Stop> {
     let (tables, mut unavailable) = (step.reader(), 0);
     let mut targets: Vec<(ItemId, Option<ItemTarget>)> = Vec::new();
+    let (tenant, share) = (state.caller.tenant, state.root.share);
+    let (mut departures, mut returned, mut last) = (None, Vec::new(), None);
     match state.source {
         RestoreSource::PointInTime(at) => {
             let history = |item: ItemId| table::get::<RestoreHistories>(tables, &(id, item));
-            let mut planner = Planner::new(tables, (state.caller.tenant, state.root), at, &history);
-            for (item, past) in page::<RestoreHistories>(tables, id, after, rows)? {
-                let decision = planner.decide(item, &past)?;
-                unavailable += decision.counts.unavailable;
-                targets.push((item, decision.target));
+            departures = Departures::since(tables, (tenant, share), at)?;
+            let mut planner = Planner::new(tables, (tenant, state.root), at, &history, departures);
+            let changed = page::<RestoreHistories>(tables, id, after, rows)?;
+            let mut items: BTreeSet<ItemId> = changed.into_iter().map(|(item, _)| item).collect();
+            if let Some(departures) = departures {
+                items.extend(departures.originals(tables, after, rows)?);
+            }
+            for item in items.into_iter().take(rows) {
+                last = Some(item);
+                for (item, decision) in planner.decide(item)? {
+                    unavailable += decision.counts.unavailable;
+                    returned.extend(decision.copy.map(|copy| (item, copy)));
+                    targets.push((item, decision.target));
+                }
             }
         }
         RestoreSource::Undo(original) => {
@@ -250,26 +267,28 @@ fn plan_some(
                 return Err(field::rule("id", "the restore is too old to be undone").into());
             }
             let tasks = page::<RestoreTasks>(tables, original, after, rows)?;
+            last = tasks.last().map(|(item, _)| *item);
             targets.extend(tasks.into_iter().map(|(item, task)| (item, task.replaced)));
         }
     }
-    let mut budget = rows / PLANNING_FACTOR;
+    let mut rewind = Rewind { job: id, share, departures, budget: rows / PLANNING_FACTOR };
     for (item, target) in &targets {
         if let Some(ItemTarget { location: Some(_), version }) = target
-            && !recovery::restore::for_rewind(
-                step,
-                (state.root.share, *item),
-                *version,
-                &mut budget,
-            )?
+            && !rewind.bring_back(step, *item, *version)?
         {
             return Ok(None);
         }
     }
     state.counts.unavailable += unavailable;
-    let (last, mut count) = (targets.last().map(|(item, _)| *item), 0);
+    for (item, copy) in returned {
+        lost_access::note_returned(step, id, (tenant, item), copy)?;
+    }
+    let mut count = 0;
     for (item, target) in targets {
-        if let Some(target) = target {
+        // A part of a copy can be found again, in the folder that it has been brought back to.
+        if let Some(target) = target
+            && !table::has::<RestoreTasks>(step.reader(), &(id, item))?
+        {
             let task = RestoreTask { target, replaced: None, is_done: false };
             table::put::<RestoreTasks>(step.tables, &(id, item), &task)?;
             count += 1;
@@ -290,6 +309,7 @@ pub(crate) fn expire(step: &mut Step<'_>, limit: usize) -> Result<usize, TableEr
         if worked == limit {
             break;
         }
+        clear::<JobAccessLosses>(step, job, 1)?;
         table::delete::<Restores>(step.tables, &job)?;
     }
     Ok(worked)

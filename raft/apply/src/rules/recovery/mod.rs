@@ -1,8 +1,11 @@
 //! The second stage of the trash: what others remove from a share stays there for its admins.
 
 pub(crate) mod left_trash;
+pub(crate) mod lost_access;
 pub(crate) mod moved;
 pub(crate) mod restore;
+pub(crate) mod rewind;
+mod split;
 #[cfg(test)]
 mod tests;
 pub(crate) mod usage;
@@ -48,6 +51,7 @@ pub(crate) fn retain(
     if let (RemovalCause::Version { file, number, .. }, ItemId::File(holder)) = (cause, id) {
         table::put::<RetainedVersions>(step.tables, &(tenant, share, file, number), &holder)?;
     }
+    lost_access::take(step, (tenant, id))?;
     usage::start_exempting(step, (tenant, id), row)
 }
 

@@ -9,7 +9,7 @@ use raft_schema::table;
 use raft_schema::table::change::ShareFeeds;
 use raft_schema::table::conflict::VersionCounters;
 use raft_schema::table::item::{
-    Body, Children, Item, ItemId, ItemState, Items, Version, folder_of,
+    Body, Children, Item, ItemId, ItemState, Items, Parent, Version, folder_of,
 };
 use raft_schema::table::people::Principal;
 use raft_schema::table::recovery::{
@@ -73,20 +73,24 @@ fn insert(step: &mut Step<'_>, id: ItemId, item: &Item) -> Result<ItemId, Stop> 
     index::insert(step, tenant, copy, item)?;
     hooks::on_copy(step, tenant, id, copy)?;
     usage::put_exemption(step, (tenant, copy), Some(Exemption { user, bytes: 0 }))?;
-    link(step, (tenant, share), id, copy)?;
+    link(step, (tenant, share), (id, copy), item.parent)?;
     Ok(copy)
 }
 
-/// Records that the copy stands for the item in all changes up to the next one.
+/// Records that the copy stands for the item in all changes up to the next one. A descendant
+/// takes the number of its `parent`, so that the number finds the other copies from that move.
 fn link(
     step: &mut Step<'_>,
     (tenant, share): ShareKey,
-    id: ItemId,
-    copy: ItemId,
+    (id, copy): (ItemId, ItemId),
+    parent: Parent,
 ) -> Result<(), TableError> {
     let feed = table::get::<ShareFeeds>(step.reader(), &(tenant, share))?.unwrap_or_default();
-    table::put::<MovedCopies>(step.tables, &(tenant, share, id, feed.last + 1), &copy)?;
-    table::put::<CopyOrigins>(step.tables, &(tenant, copy), &(share, id, feed.last + 1))
+    let origin =
+        |folder| table::get::<CopyOrigins>(step.reader(), &(tenant, ItemId::Folder(folder)));
+    let number = parent.map_or(Ok(None), origin)?.map_or(feed.last + 1, |(.., number)| number);
+    table::put::<MovedCopies>(step.tables, &(tenant, share, id, number), &copy)?;
+    table::put::<CopyOrigins>(step.tables, &(tenant, copy), &(share, id, number))
 }
 
 /// Deletes the record of what an item is a copy of, if there is one.
@@ -151,7 +155,7 @@ pub(crate) fn finish(step: &mut Step<'_>, source: &Chain) -> Result<(), Stop> {
     let (share @ (tenant, _), (id, item)) = ((step.who()?.0, source.share_id), bottom(source)?);
     let key = (tenant, copy_of(step, share, id)?);
     unlink(step, key)?;
-    link(step, share, id, key.1)?;
+    link(step, share, (id, key.1), None)?;
     // An item in the state `Purging` is in no index.
     let copy = Item { parent: item.parent, ..load(step, key)? };
     table::put::<Items>(step.tables, &key, &copy)?;

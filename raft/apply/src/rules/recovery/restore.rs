@@ -1,9 +1,10 @@
 //! Brings retained items back into the first stage of the trash, from which they are restored.
 
-use node_base::{Permission, ShareId, VersionId};
+use node_base::Permission;
 use raft_meta::access;
+use raft_meta::query::compliance::returned::Departures;
 use raft_meta::query::link::LinkState;
-use raft_meta::query::{self, recovery};
+use raft_meta::query::recovery;
 use raft_schema::caller::Scope;
 use raft_schema::chain::{Chain, parent_of};
 use raft_schema::outcome::Refusal;
@@ -12,9 +13,12 @@ use raft_schema::table::acl::Target;
 use raft_schema::table::item::{Item, ItemId, ItemState};
 use raft_schema::table::link::LinksByTarget;
 use raft_schema::table::people::{UserStatus, Users};
-use raft_schema::table::recovery::{RecoveryWalks, RemovalCause, RetainedItems, RetentionWalks};
+use raft_schema::table::recovery::{
+    AccessHolder, CopyOrigins, RecoveryWalks, RemovalCause, RetainedItems, RetentionWalks,
+};
+use raft_schema::tables::TableError;
 
-use super::{ItemKey, load, unlist, usage, version};
+use super::{ItemKey, load, lost_access, split, unlist, usage};
 use crate::rules::item::place::{bottom, discard, save};
 use crate::rules::job::walk;
 use crate::rules::permission::owner;
@@ -56,11 +60,17 @@ pub(crate) fn open(
 pub(crate) fn prepare_command(step: &mut Step<'_>, id: ItemId, rows: u32) -> Result<u32, Stop> {
     let mut budget = (rows as usize).clamp(1, PREPARED_MAX);
     let is_retained = open(step, id, Permission::Write)?.is_some();
-    Ok(u32::from(is_retained && !prepare(step, (step.who()?.0, id), &mut budget)?))
+    Ok(u32::from(is_retained && !prepare(step, (step.who()?.0, id), None, &mut budget)?))
 }
 
 /// Reinstates the next descendants while they are still hidden. Returns whether that was all.
-fn prepare(step: &mut Step<'_>, key: ItemKey, budget: &mut usize) -> Result<bool, Stop> {
+/// The copies of items that have returned from one of the `departures` stay retained.
+fn prepare(
+    step: &mut Step<'_>,
+    key: ItemKey,
+    departures: Option<Departures>,
+    budget: &mut usize,
+) -> Result<bool, Stop> {
     let mut frames = Vec::new();
     walk::descend(&mut frames, key.1, None);
     let mut frames = table::get::<RecoveryWalks>(step.reader(), &key)?.unwrap_or(frames);
@@ -68,8 +78,12 @@ fn prepare(step: &mut Step<'_>, key: ItemKey, budget: &mut usize) -> Result<bool
     while *budget > 0
         && let Some((id, item)) = walk::next(step.reader(), share, &mut frames)?
     {
-        walk::descend(&mut frames, id, None);
-        reinstate(step, (key.0, id), item)?;
+        if departures.map_or(Ok(None), |it| it.original_of(step.reader(), id))?.is_some() {
+            split::detach(step, (key.0, id))?;
+        } else {
+            walk::descend(&mut frames, id, None);
+            reinstate(step, key, id, item)?;
+        }
         *budget -= 1;
     }
     table::delete::<RetentionWalks>(step.tables, &key)?;
@@ -78,7 +92,14 @@ fn prepare(step: &mut Step<'_>, key: ItemKey, budget: &mut usize) -> Result<bool
 }
 
 /// Charges an item again, and catches up with what has happened to its owner and its grants.
-fn reinstate(step: &mut Step<'_>, key @ (tenant, id): ItemKey, mut item: Item) -> Result<(), Stop> {
+fn reinstate(step: &mut Step<'_>, top: ItemKey, id: ItemId, mut item: Item) -> Result<(), Stop> {
+    let key @ (tenant, _) = (top.0, id);
+    let retention = table::get::<RetainedItems>(step.reader(), &top)?;
+    let retention = retention.ok_or(TableError::Invariant("an item is not retained"))?;
+    // The links of a moved item have gone with it.
+    let origin = table::get::<CopyOrigins>(step.reader(), &key)?;
+    let linked = origin.filter(|_| retention.cause == RemovalCause::Moved).map_or(id, |it| it.1);
+    let mut lost = lost_access::links(step, (tenant, linked), retention.removal.at)?;
     usage::set_exemption(step, key, &item, None)?;
     let status = table::get_part::<Users, _>(step.reader(), &(tenant, item.owner), |it| it.status)?;
     if status.is_none_or(|status| status == UserStatus::Deleted) {
@@ -96,9 +117,11 @@ fn reinstate(step: &mut Step<'_>, key @ (tenant, id): ItemKey, mut item: Item) -
         }
     }
     if item.has_own_entries {
+        let before = lost_access::grants(step, key)?;
         removed::drop_stale_grants(step, tenant, id)?;
+        lost.extend(lost_access::missing_grants(step, key, &before)?);
     }
-    Ok(())
+    Ok(lost_access::note(step, top, id, lost)?)
 }
 
 /// Moves the retained bottom of a chain to the first stage: into its folder or, if that is gone or
@@ -106,13 +129,14 @@ fn reinstate(step: &mut Step<'_>, key @ (tenant, id): ItemKey, mut item: Item) -
 pub(crate) fn to_trash(
     step: &mut Step<'_>,
     chain: &Chain,
+    departures: Option<Departures>,
     budget: &mut usize,
 ) -> Result<bool, Stop> {
     let key @ (tenant, id) = (step.who()?.0, bottom(chain)?.0);
-    if !prepare(step, key, budget)? {
+    if !prepare(step, key, departures, budget)? {
         return Ok(false);
     }
-    reinstate(step, key, load(step, key)?)?;
+    reinstate(step, key, id, load(step, key)?)?;
     let (row, mut item, mut home) = (unlist(step, key)?, load(step, key)?, chain.parent());
     let is_restricted = removed::restrict(step.reader(), tenant, &home.items)?;
     let is_folder_gone = item.parent.is_some() && home.items.is_empty();
@@ -132,35 +156,7 @@ pub(crate) fn to_trash(
     if matches!(row.cause, RemovalCause::Version { .. }) || may_gain_readers {
         home.items.insert(0, (id, item));
         DetachedAcl::private(step, &home)?.store(step, &home)?;
-    }
-    Ok(true)
-}
-
-/// Brings back what a rewind needs of an item: the retained subtrees that contain it, and the
-/// wanted version. Returns false if the budget has run out before.
-pub(crate) fn for_rewind(
-    step: &mut Step<'_>,
-    (share, id): (ShareId, ItemId),
-    wanted: Option<VersionId>,
-    budget: &mut usize,
-) -> Result<bool, Stop> {
-    let (tenant, _) = step.who()?;
-    let chain = recovery::chain(step.reader(), tenant, id)?.filter(|it| it.share_id == share);
-    let Some(chain) = chain else { return Ok(true) };
-    for (top, _) in chain.items.iter().rev().filter(|(_, item)| item.state == ItemState::Purging) {
-        let Some(top) = open(step, *top, Permission::Write)? else { return Ok(true) };
-        if *budget == 0 || !to_trash(step, &top, budget)? {
-            return Ok(false);
-        }
-        *budget = budget.saturating_sub(1);
-    }
-    if let (ItemId::File(file), Some(wanted)) = (id, wanted)
-        && let Some((holder, _)) =
-            recovery::find_version(step.reader(), (tenant, share), file, |it| it.id == wanted)?
-        && query::version::number_of(step.reader(), &step.viewer()?, file, wanted)?.is_none()
-        && open(step, ItemId::File(holder), Permission::Write)?.is_some()
-    {
-        version::put_back(step, holder, file)?;
+        lost_access::note(step, key, id, [AccessHolder::Others].into())?;
     }
     Ok(true)
 }

@@ -65,24 +65,39 @@ pub(crate) fn restore(step: &mut Step<'_>, chain: &Chain) -> Result<Option<ItemI
     Ok(put_back(step, holder, file_item(&file)?.0)?.then_some(id))
 }
 
-/// Returns false if the file has not used the version's number, or uses it for another version.
+/// Moves a retained version into a file. Returns false as [`undelete`] does.
 pub(super) fn put_back(step: &mut Step<'_>, holder: FileId, file: FileId) -> Result<bool, Stop> {
+    let (tenant, _) = step.who()?;
+    let held = recovery::held_version(step.reader(), tenant, holder)?;
+    let Some((number, row)) = held else { return Ok(false) };
+    let is_back = undelete(step, file, number, &row)?;
+    if is_back {
+        destroy(step, (tenant, ItemId::File(holder)))?;
+    }
+    Ok(is_back)
+}
+
+/// Returns false if the file has not used the version's number, or uses it for another version.
+pub(super) fn undelete(
+    step: &mut Step<'_>,
+    file: FileId,
+    number: u32,
+    row: &Version,
+) -> Result<bool, Stop> {
     let (tenant, id) = (step.who()?.0, ItemId::File(file));
     let mut item = load(step, (tenant, id))?;
-    let held = recovery::held_version(step.reader(), tenant, holder)?;
-    let (Some((number, row)), Body::File(body)) = (held, &item.body) else { return Ok(false) };
+    let Body::File(body) = &item.body else { return Ok(false) };
     if number >= next_number(step.reader(), tenant, file, body.version)?
         || table::has::<Versions>(step.reader(), &(tenant, file, number))?
     {
         return Ok(false);
     }
     content::hold(step, tenant, item.share, &row.content)?;
-    version::insert(step, item.share, (tenant, file, number), &row)?;
+    version::insert(step, item.share, (tenant, file, number), row)?;
     let delta =
         Delta { bytes: bytes(row.size), version_bytes: bytes(row.size), ..Delta::default() };
     quota::charge_unchecked(step, (tenant, item.share), item.owner, delta)?;
     save(step, tenant, id, &mut item)?;
-    destroy(step, (tenant, ItemId::File(holder)))?;
     record(step, tenant, "version.undeleted", id, vec![("version", number.to_string())])?;
     Ok(true)
 }

@@ -12,6 +12,7 @@ mod dry_run;
 mod item;
 mod meter;
 mod preview;
+mod readers;
 mod sources;
 mod subtree;
 #[cfg(test)]
@@ -22,6 +23,7 @@ use node_base::{LinkId, Permission, PermissionSet, ShareId, TenantId, UserId};
 
 pub use self::item::{ItemRow, of_item};
 pub use self::preview::{Change, Delta, Disclosure, Preview, preview};
+pub use self::readers::{ReaderDifference, ReaderSet, compare_readers};
 pub use self::sources::{Source, SourceKind};
 pub use self::user::{UserRow, of_user};
 use raft_schema::actor::Actor;

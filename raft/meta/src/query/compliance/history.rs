@@ -11,7 +11,7 @@ use raft_schema::table::change::{
 };
 use raft_schema::table::compliance::{PastState, RestorePhase};
 use raft_schema::table::item::{ItemId, Items};
-use raft_schema::table::recovery::MovedCopies;
+use raft_schema::table::recovery::{CopyOrigins, MovedCopies};
 use raft_schema::table::{self, level};
 use raft_schema::tables::{Reader, TableError};
 
@@ -100,16 +100,31 @@ impl FeedReader<'_> {
         if table::some::<MovedCopies>(self.tables, &share, 1)?.is_empty() {
             return Ok(change);
         }
-        let successor = |id| recovery::successor(self.tables, share, id, number);
+        let successor = |id, number| recovery::successor(self.tables, share, id, number);
+        let mut parents_at = number;
         if let Target::Item(id) = &mut change.target {
-            *id = successor(*id)?;
+            // A part of a copy can be restored alone, although no change has deleted it.
+            if change.kind == ChangeKind::Restored
+                && let Some(departure) = self.departure(*id)?
+            {
+                (change.kind, parents_at) = (ChangeKind::Moved, departure);
+            }
+            *id = successor(*id, number)?;
         }
         for parent in change.old.iter_mut().map(|old| &mut old.0).chain([&mut change.parent]) {
             if let Some(folder) = *parent {
-                *parent = table::item::folder_of(successor(ItemId::Folder(folder))?);
+                *parent = table::item::folder_of(successor(ItemId::Folder(folder), parents_at)?);
             }
         }
         Ok(change)
+    }
+
+    /// Returns the number of the change that left a copy, if that was after the point in time.
+    fn departure(&self, copy: ItemId) -> Result<Option<u64>, TableError> {
+        let origin = table::get::<CopyOrigins>(self.tables, &(self.tenant, copy))?;
+        let Some((share, _, number)) = origin else { return Ok(None) };
+        let change = table::get::<Changes>(self.tables, &(self.tenant, share, number))?;
+        Ok(change.filter(|change| share == self.share && change.at > self.at).map(|_| number))
     }
 
     /// Returns whether a change removed an item that later arrived from another share.

@@ -6,6 +6,7 @@ pub mod history;
 pub mod pattern;
 pub mod restore;
 pub mod retention;
+pub mod returned;
 
 use node_base::{FileId, LegalHoldId, RetentionPolicyId, TenantId};
 use raft_schema::caller::Scope;

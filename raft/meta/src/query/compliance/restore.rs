@@ -1,28 +1,36 @@
 //! Plans a point-in-time restore, for its job and for a preview.
 //!
 //! The share's change feed, read backwards, gives the earlier state of every item that has changed.
-//! All other items follow their folders and need no work.
+//! All other items follow their folders and need no work, unless a folder has been in another
+//! share: it is then compared with the [copy](super::returned) that it left.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use node_base::{Duration, FileId, JobId, Name, Permission, ShareId, TenantId, Timestamp, limits};
 use raft_schema::chain::{Chain, parent_of};
 use raft_schema::field;
 use raft_schema::outcome::{ItemView, Noun, Refusal};
-use raft_schema::table::acl::Target;
+use raft_schema::table::acl::{Target, Trustee};
 use raft_schema::table::change::{Arrivals, Changes, ShareFeeds};
 use raft_schema::table::compliance::{
     ItemTarget, PastState, Restore, RestoreCounts, RestorePhase, RestoreRoot, Restores,
 };
-use raft_schema::table::item::{Body, Item, ItemId, ItemState, Items, Parent, Version, Versions};
+use raft_schema::table::item::{
+    Body, Item, ItemId, ItemState, Items, Parent, Version, Versions, folder_of,
+};
 use raft_schema::table::job::Job;
 use raft_schema::table::people::Tenants;
+use raft_schema::table::recovery::{
+    AccessHolder, AccessLosses, ItemAccessLosses, JobAccessLosses, MovedCopies,
+};
 use raft_schema::table::{self, level};
 use raft_schema::tables::{Reader, TableError};
 
 use super::history::{FeedReader, History};
+use super::returned::Departures;
 use crate::access::{self, ExposureCheck, Memo, Viewer};
+use crate::query::page::Page;
 use crate::query::{self, Denied, recovery};
 
 /// Changes that a preview reads, and items that it lists. The job has no limit.
@@ -129,6 +137,8 @@ struct Placement {
 pub struct Decision {
     pub target: Option<ItemTarget>,
     pub counts: RestoreCounts,
+    /// The retained copy whose place the item takes, because it has returned to the share.
+    pub copy: Option<ItemId>,
 }
 
 pub struct Planner<'a> {
@@ -138,6 +148,9 @@ pub struct Planner<'a> {
     at: Timestamp,
     history: History<'a>,
     folders: BTreeMap<Parent, Placement>,
+    departures: Option<Departures>,
+    /// The results of [`Self::kept_folder`].
+    kept_folders: BTreeMap<Parent, Parent>,
 }
 
 impl<'a> Planner<'a> {
@@ -146,11 +159,52 @@ impl<'a> Planner<'a> {
         (tenant, root): (TenantId, RestoreRoot),
         at: Timestamp,
         history: History<'a>,
+        departures: Option<Departures>,
     ) -> Self {
         let mut folders =
             BTreeMap::from([(None, Placement { is_inside: false, is_visible: true })]);
         folders.insert(root.folder, Placement { is_inside: true, is_visible: true });
-        Self { tables, tenant, root, at, history, folders }
+        Self {
+            tables,
+            tenant,
+            root,
+            at,
+            history,
+            folders,
+            departures,
+            kept_folders: BTreeMap::new(),
+        }
+    }
+
+    fn past(&self, id: ItemId) -> Result<PastState, TableError> {
+        let past = (self.history)(id)?.unwrap_or_default();
+        match self.departures {
+            Some(departures) => departures.complete(self.tables, id, past),
+            None => Ok(past),
+        }
+    }
+
+    fn copy_of(&self, id: Option<ItemId>) -> Result<Option<ItemId>, TableError> {
+        self.departures.zip(id).map_or(Ok(None), |(all, id)| all.copy_of(self.tables, id))
+    }
+
+    fn original_of(&self, id: Option<ItemId>) -> Result<Option<ItemId>, TableError> {
+        self.departures.zip(id).map_or(Ok(None), |(all, id)| all.original_of(self.tables, id))
+    }
+
+    /// Returns the returned original of a folder, or else the folder itself.
+    fn kept_folder(&mut self, folder: Parent) -> Result<Parent, TableError> {
+        if let Some(known) = self.kept_folders.get(&folder) {
+            return Ok(*known);
+        }
+        let kept = self.original_of(folder.map(ItemId::Folder))?.map_or(folder, folder_of);
+        self.kept_folders.insert(folder, kept);
+        Ok(kept)
+    }
+
+    /// Returns whether an item is live, and not in a copy that stays retained.
+    fn follows_folder(&mut self, item: &Item) -> Result<bool, TableError> {
+        Ok(item.state == ItemState::Live && self.kept_folder(item.parent)? == item.parent)
     }
 
     fn placement(&mut self, folder: Parent) -> Result<Placement, TableError> {
@@ -163,7 +217,7 @@ impl<'a> Planner<'a> {
                 (None, Some(id)) if way.len() <= 2 * limits::DEPTH_MAX => ItemId::Folder(id),
                 (None, _) => break unknown,
             };
-            let past = (self.history)(id)?.unwrap_or_default();
+            let past = self.past(id)?;
             let row = table::get::<Items>(self.tables, &(self.tenant, id))?;
             let is_foreign = |row: &Item| row.parent.is_none() && row.share != self.root.share;
             if past.location.is_none()
@@ -186,10 +240,50 @@ impl<'a> Planner<'a> {
         Ok(placement)
     }
 
-    pub fn decide(&mut self, id: ItemId, past: &PastState) -> Result<Decision, TableError> {
+    /// Decides about an item that has changed or left a copy. The result includes what no change
+    /// names: a copy whose folder has returned without it, and what a folder has gained elsewhere.
+    pub fn decide(&mut self, id: ItemId) -> Result<Vec<(ItemId, Decision)>, TableError> {
+        let (tables, tenant, share) = (self.tables, self.tenant, self.root.share);
+        let (mut decisions, mut related) = (vec![(id, self.decide_one(id)?)], Vec::new());
+        if self.departures.is_none() {
+            return Ok(decisions);
+        }
+        for (_, copy) in table::all::<MovedCopies>(tables, &(tenant, share, id))? {
+            if let Some(row) = table::get::<Items>(tables, &(tenant, copy))?
+                && !self.follows_folder(&row)?
+            {
+                related.push(copy);
+            }
+        }
+        if folder_of(id).is_some() && self.copy_of(Some(id))?.is_some() {
+            related.extend(query::tree::contents(
+                tables,
+                tenant,
+                share,
+                folder_of(id),
+                usize::MAX,
+            )?);
+        }
+        for other in related {
+            if recovery::latest_copy(tables, (tenant, share), other)?.is_none()
+                && (self.history)(other)?.is_none()
+            {
+                decisions.push((other, self.decide_one(other)?));
+            }
+        }
+        Ok(decisions)
+    }
+
+    fn decide_one(&mut self, id: ItemId) -> Result<Decision, TableError> {
         let mut decision = Decision::default();
+        if self.original_of(Some(id))?.is_some() {
+            return Ok(decision);
+        }
+        let copy = self.copy_of(Some(id))?;
+        let source = copy.unwrap_or(id);
+        let past = self.past(source)?;
         let root = self.root.folder.map(ItemId::Folder);
-        let Some(location) = past.location.clone().filter(|_| Some(id) != root) else {
+        let Some(mut location) = past.location.filter(|_| Some(id) != root) else {
             return Ok(decision);
         };
         let chain = recovery::chain(self.tables, self.tenant, id)?;
@@ -197,14 +291,17 @@ impl<'a> Planner<'a> {
         let item = chain.as_ref().and_then(Chain::item);
         let is_live = item.is_none_or(|item| item.state == ItemState::Live);
         let then = self.placement(location.0)?;
-        let was_visible = then.is_visible && past.was_live.unwrap_or(is_live);
+        let was_visible = then.is_visible && past.was_live.unwrap_or(is_live || copy.is_some());
         let (Some(chain), Some(item)) = (&chain, item) else {
             decision.counts.unavailable = u64::from(was_visible && then.is_inside);
             return Ok(decision);
         };
+        let is_live = self.follows_folder(item)?;
+        location.0 = self.kept_folder(location.0)?;
         if !was_visible {
             // An item in a folder that goes to the trash goes with that folder.
-            let folder = self.placement(item.parent)?;
+            let folder = self.copy_of(item.parent.map(ItemId::Folder))?;
+            let folder = self.placement(folder.map_or(item.parent, folder_of))?;
             if is_live && folder.is_inside && folder.is_visible {
                 decision.counts.trashed = 1;
                 decision.target = Some(ItemTarget { location: None, version: None });
@@ -218,8 +315,12 @@ impl<'a> Planner<'a> {
             return Ok(decision);
         }
         let mut version = None;
-        if let (ItemId::File(file), true) = (id, past.is_updated && then.is_inside) {
-            match version_at(self.tables, (self.tenant, self.root.share), file, self.at)? {
+        decision.copy = copy;
+        if let (ItemId::File(file), ItemId::File(source)) = (id, source)
+            && (past.is_updated || copy.is_some())
+            && then.is_inside
+        {
+            match version_at(self.tables, (self.tenant, self.root.share), source, self.at)? {
                 None => decision.counts.unavailable = 1,
                 Some(old) if is_current(self.tables, (self.tenant, file), item, &old)? => {}
                 Some(old) => (decision.counts.reverted, version) = (1, Some(old.id)),
@@ -288,11 +389,15 @@ pub fn preview(
     let (pasts, is_complete) = read_history(tables, (tenant, chain.share_id), at)?;
     let history =
         |id: ItemId| -> Result<Option<PastState>, TableError> { Ok(pasts.get(&id).cloned()) };
-    let mut planner = Planner::new(tables, (tenant, root_of(&chain)), at, &history);
+    let departures = Departures::since(tables, (tenant, chain.share_id), at)?;
+    let moved =
+        departures.map_or(Ok(Vec::new()), |it| it.originals(tables, None, PREVIEW_CHANGES_MAX))?;
+    let is_complete = is_complete && moved.len() < PREVIEW_CHANGES_MAX;
+    let mut planner = Planner::new(tables, (tenant, root_of(&chain)), at, &history, departures);
     let (mut counts, mut sample) = (RestoreCounts::default(), Vec::new());
     let mut decisions = BTreeMap::new();
-    for (id, past) in &pasts {
-        decisions.insert(*id, planner.decide(*id, past)?);
+    for id in pasts.keys().copied().chain(moved).collect::<BTreeSet<_>>() {
+        decisions.extend(planner.decide(id)?);
     }
     if level::agreed(tables)? >= 3 {
         skip_exposing_moves(tables, viewer, &mut decisions)?;
@@ -370,7 +475,8 @@ fn skip_exposing_moves(
         }
     }
     let counts = RestoreCounts { skipped: 1, ..RestoreCounts::default() };
-    decisions.extend(skipped.into_iter().map(|id| (id, Decision { target: None, counts })));
+    decisions
+        .extend(skipped.into_iter().map(|id| (id, Decision { counts, ..Decision::default() })));
     Ok(())
 }
 
@@ -381,4 +487,73 @@ fn skip_exposing_moves(
 pub fn get(tables: &dyn Reader, viewer: &Viewer, id: JobId) -> Result<(Restore, Job), Denied> {
     let job = query::job::get(tables, viewer, id)?;
     Ok((table::get::<Restores>(tables, &(id,))?.ok_or(Refusal::NotFound(Noun::Job))?, job))
+}
+
+/// Access to one item that a restore did not bring back.
+#[derive(Debug, Clone, PartialEq)]
+pub struct LossView {
+    /// Only the id if the item is deleted, or the viewer may not read it.
+    pub view: ItemView,
+    pub holder: AccessHolder,
+    /// The name of the user or group.
+    pub name: Option<String>,
+}
+
+/// Returns the access that a restore did not bring back.
+///
+/// # Errors
+/// `NotFound` unless the viewer sees the restore and administers its share.
+pub fn losses_of_job(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    id: JobId,
+) -> Result<Page<LossView>, Denied> {
+    match Chain::root(tables, viewer.tenant(), get(tables, viewer, id)?.0.root.share)? {
+        Some(chain) if access::administers_share(tables, viewer, &chain)? => {
+            with_views(tables, viewer, table::get::<JobAccessLosses>(tables, &(id,))?)
+        }
+        _ => Err(Refusal::NotFound(Noun::Job).into()),
+    }
+}
+
+/// Returns the access that an item's latest restore from the trash did not bring back.
+///
+/// # Errors
+/// `NotFound` unless the viewer administers the item's share.
+pub fn losses_of_item(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    id: ItemId,
+) -> Result<Page<LossView>, Denied> {
+    let tenant = viewer.tenant();
+    match Chain::of(tables, tenant, id)? {
+        Some(chain) if access::administers_share(tables, viewer, &chain)? => {
+            let row = table::get::<ItemAccessLosses>(tables, &(tenant, id))?;
+            // The admins of a share that it has moved to since have no claim to the list.
+            with_views(tables, viewer, row.filter(|row| row.0 == chain.share_id).map(|row| row.1))
+        }
+        _ => Err(Refusal::NotFound(access::noun(Target::Item(id))).into()),
+    }
+}
+
+fn with_views(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    losses: Option<AccessLosses>,
+) -> Result<Page<LossView>, Denied> {
+    let (AccessLosses { listed, total }, mut items) = (losses.unwrap_or_default(), Vec::new());
+    let name_of = |id: String| query::names::name(tables, viewer, &id);
+    for (id, holder) in listed {
+        let view = match query::item::get(tables, viewer, id) {
+            Err(Denied::Refused(_)) => ItemView::id_only(id, false),
+            found => found?,
+        };
+        let name = match holder {
+            AccessHolder::Trustee(Trustee::User(id)) => name_of(id.to_string())?,
+            AccessHolder::Trustee(Trustee::Group(id)) => name_of(id.to_string())?,
+            _ => None,
+        };
+        items.push(LossView { view, holder, name });
+    }
+    Ok(Page { items, total })
 }

@@ -37,13 +37,20 @@ pub(crate) fn check(project: &Project) -> Result<(), Failure> {
     let (certificate, url) = (folder.join("code.p12"), serve_timestamps(&folder)?);
     let signer = Signer::new(&certificate, &folder.join("password"), Some(&url))?;
     let (sources, packages) = (project.root.clone(), folder.join("packages"));
-    let staging =
-        Staging { sources, folder: packages.join("staging"), packages, signer: Some(signer) };
+    let staging = Staging {
+        sources,
+        folder: packages.join("staging"),
+        packages,
+        signer: Some(signer),
+        sign_command: None,
+    };
     let is_refused = Signer::new(&certificate, &folder.join("time.cnf"), None).is_err();
     let mut rows = vec![("a wrong password is refused".to_owned(), is_refused)];
     rows.extend(check_installer(&folder, &staging)?);
     staging.remove()?;
     rows.extend(check_debian(&folder, &staging)?);
+    staging.remove()?;
+    rows.extend(check_command(&folder, staging, &url)?);
     for (row, is_met) in &rows {
         println!("{:7} {row}", if *is_met { "ok" } else { "FAILED" });
     }
@@ -148,6 +155,31 @@ fn check_installer(folder: &Path, staging: &Staging) -> Result<Vec<(String, bool
     corrupt(&installer)?;
     rows.push(("a changed installer is rejected".into(), !is_signed(&installer)));
     Ok(rows)
+}
+
+/// Signs the installer as `--sign-command` does.
+fn check_command(
+    folder: &Path,
+    staging: Staging,
+    url: &str,
+) -> Result<Vec<(String, bool)>, Failure> {
+    let program = folder.join("sign");
+    let staging = Staging { signer: None, sign_command: Some(program.clone()), ..staging };
+    write(&program, "#!/bin/sh\n")?;
+    run_quietly(&mut command(folder, "chmod +x sign"))?;
+    let is_refused = staging.sign_program(&folder.join("time.cnf")).is_err();
+    let script = format!(
+        r#"#!/bin/sh -e
+keys=$(dirname "$0")
+osslsigncode sign -pkcs12 "$keys/code.p12" -readpass "$keys/password" -ts {url} \
+  -in "$1" -out "$1.signed"
+mv "$1.signed" "$1"
+"#
+    );
+    fs::write(&program, script).map_err(Failure::file(&program))?;
+    let mut rows = check_installer(folder, &staging)?;
+    rows.push(("one that signs nothing is refused".to_owned(), is_refused));
+    Ok(rows.into_iter().map(|(row, is_met)| (format!("with a command, {row}"), is_met)).collect())
 }
 
 fn check_debian(folder: &Path, staging: &Staging) -> Result<Vec<(String, bool)>, Failure> {

@@ -21,7 +21,7 @@ use crate::transfer::cutting;
 /// How many kept files of a folder are named.
 const KEPT_PATHS_MAX: usize = 100;
 /// What file managers leave in a folder. It is no reason to keep the folder of a lost share.
-const VIEW_SETTINGS: [&str; 4] = [".DS_Store", ".directory", "Thumbs.db", "desktop.ini"];
+const VIEW_SETTINGS: [&str; 5] = [".DS_Store", ".directory", "Icon\r", "Thumbs.db", "desktop.ini"];
 
 /// `live` lists the folders that are still synced, and so must stay as they are. The local trash
 /// stays too, and is reported: it holds discarded conflict copies and files deleted on the server.

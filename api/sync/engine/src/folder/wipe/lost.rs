@@ -11,8 +11,8 @@ use node_base::Timestamp;
 
 use super::{DETACHED, FolderWipe, detach, files, live_roots};
 use crate::failure::Failure;
-use crate::folder::kept_filters;
 use crate::folder::registry::Registry;
+use crate::folder::{kept_filters, stopped};
 use crate::host::Host;
 use crate::local::disk::Kind;
 use crate::local::trash::{self, Trash};
@@ -59,8 +59,9 @@ pub fn kept<'a>(
     Ok(result)
 }
 
-/// Moves the files that still have their synced content to [`trash`], removes the folders that
-/// this empties, and deletes the state. It may be repeated after a kill.
+/// Moves the files that still have their synced content to [`trash`], and removes the folders
+/// that this empties. The state stays, as that of a stopped folder, if any file does. It may be
+/// repeated after a kill.
 ///
 /// # Errors
 /// The folder is unknown, missing or in use, or its state cannot be read.
@@ -77,11 +78,17 @@ pub fn remove(host: &Host, id: &str, now: Timestamp) -> Result<FolderWipe, Failu
     let live = live_roots(&registry);
     let result = files::remove_synced(&state, &root, None, &live, &all, Some(&trash))?;
     drop(state);
-    if result.kept_files == 0 && result.problem.is_none() {
-        kept_filters::discard(host, &record);
-    }
     // Whatever stays in it is reported.
     drop(host.remove_empty(&root));
-    registry.remove(|it| it.id == id)?;
+    if result.kept_files == 0 && result.problem.is_none() {
+        registry.remove(|it| it.id == id)?;
+    } else {
+        // In this order, no sync takes the removed files for deletions.
+        stopped::mark(&mut registry, &record)?;
+        let database = registry.file(id, "redb");
+        let attached = host.shift(&registry.file(id, DETACHED), &database);
+        attached.map_err(|error| Failure::file("moving", &database, &error))?;
+    }
+    kept_filters::discard(host, &record);
     Ok(result)
 }

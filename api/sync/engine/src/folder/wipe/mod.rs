@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::failure::{Cause, Failure};
 use crate::folder::registry::{Record, Registry, in_use, push_latest};
-use crate::folder::{claim, kept_filters};
+use crate::folder::{claim, kept_filters, stopped};
 use crate::host::Host;
 use crate::state::{SMALL_CACHE_BYTES, State};
 
@@ -119,6 +119,7 @@ pub fn run(
     mut save: impl FnMut(&str, FolderWipe) -> Result<(), Failure>,
 ) -> Result<Vec<String>, Failure> {
     let mut registry = Registry::lock(host)?;
+    registry.remove(|it| ids.contains(&it.id) && stopped::is_deleted(host, it))?;
     let is_marked =
         |it: &&Record| ids.contains(&it.id) && exists(host, &registry.file(&it.id, MARKER));
     let marked: Vec<Record> = registry.records.iter().filter(is_marked).cloned().collect();
@@ -210,5 +211,5 @@ fn live_roots(registry: &Registry) -> Vec<PathBuf> {
         let found = record.root().and_then(|root| claim::original(host, record, root));
         [found, record.root().map(Path::to_owned)]
     };
-    live.flat_map(roots).flatten().collect()
+    live.filter(|it| !it.is_stopped).flat_map(roots).flatten().collect()
 }

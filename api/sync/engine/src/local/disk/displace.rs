@@ -32,11 +32,18 @@ const COPY_NAMES_MAX: i64 = 100;
 #[error("a program has it open for writing")]
 struct OpenForWriting;
 
+fn fail_if_busy(has_writer: bool) -> io::Result<()> {
+    if has_writer && !plant::on(Bug::ReplaceOpenFile) {
+        return Err(io::Error::new(ErrorKind::ResourceBusy, OpenForWriting));
+    }
+    Ok(())
+}
+
 /// A rename sets the change time, so the start of the content stands in for it. That reveals a
-/// write within one tick of a coarse clock.
+/// write within one tick of a coarse clock. A placeholder is not read: a write materializes it.
 pub(super) fn fingerprint(stat: Stat, file: Option<&dyn OpenFile>) -> io::Result<String> {
     let mut bytes = vec![0; stat.size.min(FINGERPRINT_BYTES) as usize];
-    if let Some(file) = file {
+    if let Some(file) = file.filter(|_| !stat.is_placeholder) {
         fill(file, &mut bytes, 0)?;
     }
     bytes.extend([stat.size.to_le_bytes(), stat.modified.to_le_bytes()].as_flattened());
@@ -61,7 +68,7 @@ impl<'a> Displacement<'a> {
         expected: Seen,
         successor: &str,
     ) -> io::Result<Option<Self>> {
-        host.check_no_writer(file)?;
+        host.check_no_known_writer(file)?;
         // In this order, the fingerprint is that of the expected content.
         let own = match host.fingerprint(file) {
             Err(error) if is_absence(&error) => None,
@@ -144,10 +151,12 @@ impl<'a> Displacement<'a> {
 impl Host {
     /// Fails with [`ErrorKind::ResourceBusy`] if a program has the file open for writing.
     pub fn check_no_writer(&self, file: &Path) -> io::Result<()> {
-        if self.files().is_open_for_writing(file) && !plant::on(Bug::ReplaceOpenFile) {
-            return Err(io::Error::new(ErrorKind::ResourceBusy, OpenForWriting));
-        }
-        Ok(())
+        fail_if_busy(self.files().is_open_for_writing(file))
+    }
+
+    /// The quicker test that saves work before a displacement, which makes the exact one itself.
+    pub(crate) fn check_no_known_writer(&self, file: &Path) -> io::Result<()> {
+        fail_if_busy(self.files().has_known_writer(file))
     }
 
     /// Deletes a file if it is still `expected` and has no writer. Returns whether it did.

@@ -10,7 +10,7 @@ use node_base::Timestamp;
 use node_os::uncached::Stretch;
 
 use super::displace::{Displacement, fingerprint};
-use super::{Kind, Reader, Seen, is_absence, kind_of, noted, where_possible};
+use super::{Kind, Reader, Seen, is_absence, kind_of, noted, set_nearest_time, where_possible};
 use crate::host::{FileType, Host, LockMode, OpenFile, OpenMode, Platform, RenameMode};
 use crate::local::durable::GroupSync;
 
@@ -37,39 +37,49 @@ impl Part {
             // A run that ended may have given it the rights of a target that nobody may write.
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
                 // Where there is none, nobody may write in the folder.
-                files.make_private(path).or_else(|_| files.remove_file(path)).map_err(|_| error)?;
+                files.make_private(path).or_else(|_| host.remove_file(path)).map_err(|_| error)?;
                 Self::open_as(host, path, mode)?
             }
             other => other?,
         };
-        if !part.lock()? || !part.is_in_place()? {
-            let text = "another scaidrive process is writing it";
-            return Err(io::Error::new(io::ErrorKind::WouldBlock, text));
-        }
-        Ok(part)
+        let text = "another scaidrive process is writing it";
+        part.acquire(mode)?.ok_or_else(|| io::Error::new(io::ErrorKind::WouldBlock, text))
     }
 
     /// Like [`Self::claim`], but fails if the file exists.
     pub fn create(host: &Host, path: &Path, private: bool) -> io::Result<Self> {
         let part = Self::open_as(host, path, OpenMode::Write { private, must_be_new: true })?;
-        if part.lock()? { Ok(part) } else { Err(io::ErrorKind::WouldBlock.into()) }
+        match part.file.lock(LockMode::TryExclusive) {
+            Err(error) if error.kind() != io::ErrorKind::Unsupported => Err(error),
+            _ => Ok(part),
+        }
     }
 
     /// Removes it. If that fails, a later sync clears it away.
     pub fn discard(self) {
         if self.is_in_place().unwrap_or(false) {
-            let _ = self.host.files().remove_file(&self.path);
+            let _ = self.host.remove_file(&self.path);
         }
     }
 
-    /// Whether it was not locked by anybody else. Where there are no locks, nobody has one.
-    fn lock(&self) -> io::Result<bool> {
-        match self.file.lock(LockMode::TryExclusive) {
-            Ok(()) => Ok(true),
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => Ok(false),
-            Err(error) if error.kind() == io::ErrorKind::Unsupported => Ok(true),
-            Err(error) => Err(error),
-        }
+    /// Returns `None` if another run has it. On a volume without locks, a writer counts as one.
+    fn acquire(self, mode: OpenMode) -> io::Result<Option<Self>> {
+        let part = match self.file.lock(LockMode::TryExclusive) {
+            Ok(()) => self,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(None),
+            Err(error) if error.kind() == io::ErrorKind::Unsupported => {
+                let Self { host, file, path } = self;
+                drop(file);
+                // The writer of a displaced file is the user's program, which needs it back.
+                let is_download = Displacement::parse(&host, &path).is_none();
+                if is_download && host.files().is_open_for_writing(&path) {
+                    return Ok(None);
+                }
+                Self::open_as(&host, &path, mode)?
+            }
+            Err(error) => return Err(error),
+        };
+        Ok(part.is_in_place()?.then_some(part))
     }
 
     /// Whether its name still leads to it.
@@ -143,7 +153,7 @@ impl Part {
         like: Option<&Path>,
     ) -> io::Result<()> {
         if let Some(modified) = modified {
-            where_possible(self.file.set_modified(modified.millis()))?;
+            set_nearest_time(modified, |millis| self.file.set_modified(millis))?;
         }
         if let Some(like) = like {
             where_possible(self.file.copy_permissions(&self.path, like))?;
@@ -154,8 +164,13 @@ impl Part {
         Ok(())
     }
 
-    pub(crate) fn sync_in(&self, group: &mut GroupSync) -> io::Result<()> {
-        group.sync_file(&*self.file, &self.path)
+    /// Makes parts durable together. Pass them in the order in which they were opened.
+    pub fn sync_all<'a>(parts: impl ExactSizeIterator<Item = &'a Self>) -> io::Result<()> {
+        let mut group = GroupSync::new(parts.len());
+        for part in parts {
+            group.add_file(&part.file, &part.path)?;
+        }
+        group.flush()
     }
 
     pub fn stamp(&self) -> io::Result<Stamp> {
@@ -250,7 +265,6 @@ impl Part {
 
     /// Locks an existing part. Returns `None` if another run is writing it.
     pub(super) fn lock_leftover(host: &Host, path: &Path) -> io::Result<Option<Self>> {
-        let part = Self::open_as(host, path, OpenMode::Read)?;
-        Ok((part.lock()? && part.is_in_place()?).then_some(part))
+        Self::open_as(host, path, OpenMode::Read)?.acquire(OpenMode::Read)
     }
 }

@@ -18,8 +18,10 @@ impl Host {
     /// Fails if a name in the server's `path` would lead to an item of another name, as `PROJEC~1`
     /// does to `Project plans`. `disk` is where `path` is to be written.
     pub fn check_no_alias(&self, disk: &Path, path: &str) -> io::Result<()> {
-        if self.platform() != Platform::Windows {
-            return Ok(());
+        match self.platform() {
+            Platform::Linux => return Ok(()),
+            Platform::MacOs => return self.check_no_namesake(disk, path),
+            Platform::Windows => {}
         }
         for (name, item) in path.rsplit('/').zip(disk.ancestors()) {
             if is_short_name(name) && item.ends_with(name) && self.look(item)?.is_some() {
@@ -38,7 +40,8 @@ impl Host {
         Ok(())
     }
 
-    pub(super) fn remove_file(&self, path: &Path) -> io::Result<()> {
+    /// Removes a file, also a read-only one.
+    pub fn remove_file(&self, path: &Path) -> io::Result<()> {
         let remove = || self.files().remove_file(path);
         match remove() {
             Err(error) if self.may_be_read_only(&error) => self.retry_writable(path, error, remove),

@@ -65,7 +65,9 @@ impl Watches for FolderWatches {
             Some(name) if scan::is_part(name) => false,
             Some(name) => {
                 let path = scan::path_of(folder, &scan::spelt(name, self.policy));
-                path == IGNORE_FILE || selection.takes(&path, event.is_folder)
+                path == IGNORE_FILE
+                    || selection.takes(&path, event.is_folder)
+                    || selection.unchecked.contains(&path)
             }
         }
     }

@@ -138,7 +138,7 @@ impl Watches for TreeWatch {
             changes.renamed.extend((is_synced && is_loss).then_some(path));
         }
         self.changes.take_if(|it| it.parents.len() + it.renamed.len() > PATHS_MAX);
-        is_synced
+        is_synced || self.path_of(event).is_some_and(|it| selection.unchecked.contains(&it))
     }
 
     fn path_of(&self, event: &WatchEvent) -> Option<String> {

@@ -32,7 +32,13 @@ pub(crate) fn find_origin(
         };
         Some(NewItem { path: key(disk), disk: disk.clone(), local })
     });
-    let search = Search { own, root: root.to_owned(), items: items.collect(), names_since: None };
+    let search = Search {
+        own,
+        root: root.to_owned(),
+        items: items.collect(),
+        names_since: None,
+        has_excluded: false,
+    };
     let (traces, host) = (search.run()?, &search.own.host);
     Ok(search.items.iter().find_map(|item| {
         let trace = traces.get(&item.path)?.iter().find(|trace| is_taken(host, item, trace))?;
@@ -47,7 +53,7 @@ fn former_path(trace: &Trace) -> PathBuf {
 fn is_taken(host: &Host, item: &NewItem, trace: &Trace) -> bool {
     let has_name = split(&trace.row.path).1 == split(&item.path).1;
     match trace.evidence {
-        Evidence::Moved | Evidence::Replaced => true,
+        Evidence::Moved => true,
         // Without a birth time, the number may have been reused.
         Evidence::Inode => has_name || item.local.inode().born != 0,
         // From another disk, this may also be a copy whose original is still in place.

@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api_client::{CallError, Client};
 use api_language::message;
-use api_sync_core::{Cause, Departure, Trees, is_within};
+use api_sync_core::{Base, Cause, Departure, Trees, is_within};
 use api_types::v1::folders::FolderQuery;
 use node_base::limits::DEPTH_MAX;
 
-use super::relocate::verdict;
+use super::suspects::Findings;
 use super::trace::{Evidence, Trace};
+use super::verdict;
 use crate::reconcile::history::History;
 use crate::remote::restrictions;
 use crate::state::ledger::Owner;
@@ -37,15 +38,30 @@ impl SourceRestrictions {
     }
 }
 
+/// Returns the items of other folders that the uploads of a slice may come from.
+fn origins<'f>(trees: &Trees, found: &'f Findings) -> Vec<(&'f str, &'f Trace)> {
+    let base = trees.base.values().take_while(|_| !found.traces.is_empty());
+    let synced = BTreeSet::from_iter(base.map(Base::id));
+    let is_origin = |(path, trace): &(&str, &Trace)| {
+        // A copy of an item that is synced here, or an ordinary save, comes from nowhere.
+        let is_unrelated = (synced.contains(trace.id()) && trace.evidence > Evidence::Inode)
+            || (trace.evidence == Evidence::Name && trees.base.contains_key(*path));
+        !(trace.is_own || is_unrelated || is_within(&trees.waiting, path))
+            && trees.remote.get(*path).is_none_or(|it| it.id() != trace.id())
+    };
+    let all = found.traces.iter().flat_map(|(path, all)| all.iter().map(move |it| (&**path, it)));
+    all.filter(is_origin).collect()
+}
+
 /// Records each restricted origin as a departure, which the upload then declares.
-pub(super) async fn inherit(
+pub(in crate::reconcile) async fn inherit(
     engine: &Engine,
     history: &mut History,
     trees: &Trees,
-    origins: &[(&str, &Trace)],
+    found: &Findings,
 ) -> Result<(), CallError> {
     let (mut sources, mut asked, mut warned) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
-    for &(path, trace) in origins {
+    for (path, trace) in origins(trees, found) {
         let Trace { owner, row, .. } = trace;
         let key = (&owner.share_id, &owner.folder_id);
         let source = match sources.remove(&key) {

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_sync_core::{Base, Inode, Local, is_draft_of, split};
+use api_sync_core::{Base, Inode, Local, split};
 
 use crate::local::disk;
 use crate::reconcile::folders::chain;
@@ -31,10 +31,8 @@ pub(super) struct NewItem {
 /// What connects a new item with a row, strongest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Evidence {
-    /// It has the inode and the birth time, and the old path is free or has another synced item.
+    /// It has the inode, the birth time and no other link.
     Moved,
-    /// It has both, but another local item continues the synced one.
-    Replaced,
     /// It has the inode, without proof of a move.
     Inode,
     Content,
@@ -45,13 +43,13 @@ pub(super) enum Evidence {
 
 /// A synced item that a new local item is, or may come from.
 #[derive(Clone)]
-pub(super) struct Trace {
+pub(in crate::reconcile) struct Trace {
     pub(super) evidence: Evidence,
-    pub(super) row: Row,
-    /// The inode that is now at the old path of a moved item.
-    pub(super) successor: Option<Inode>,
+    pub(in crate::reconcile) row: Row,
+    /// The row is its item's latest, and that item is no longer at the row's path.
+    pub(super) has_left: bool,
     /// The name of the ledger that has the row.
-    pub(super) source: String,
+    pub(in crate::reconcile) source: String,
     /// The folders above it, nearest first.
     pub(super) folders: Vec<Base>,
     pub(super) owner: Arc<Owner>,
@@ -60,7 +58,11 @@ pub(super) struct Trace {
 }
 
 impl Trace {
-    pub(super) fn id(&self) -> &str {
+    pub(in crate::reconcile) fn is_certain(&self) -> bool {
+        self.evidence == Evidence::Moved
+    }
+
+    pub(in crate::reconcile) fn id(&self) -> &str {
         self.row.base.id()
     }
 
@@ -79,6 +81,8 @@ pub(super) struct Search {
     pub(super) items: Vec<NewItem>,
     /// A name counts as evidence if its item was removed after this time, in milliseconds.
     pub(super) names_since: Option<i64>,
+    /// The folder has set base entries aside.
+    pub(super) has_excluded: bool,
 }
 
 /// The rows of one ledger that concern the new items.
@@ -110,7 +114,8 @@ impl Search {
         };
         let is_own = ledger.path == self.own.path;
         let by_name = self.names_since.is_some()
-            && (size < NAME_SEARCH_BYTES_MAX || !owner.restricted.is_empty());
+            && (!is_own && size < NAME_SEARCH_BYTES_MAX || !owner.restricted.is_empty())
+            && (!is_own || self.has_excluded);
         let keys_of = |item| keys(item, written, is_own, by_name);
         let mut hits = ledger.search(&Vec::from_iter(self.items.iter().flat_map(keys_of)))?;
         hits.retain(|row| !row.base.id().is_empty() && (row.is_removed || !is_own));
@@ -120,11 +125,8 @@ impl Search {
         let folders = hits.iter().flat_map(|row| chain(split(&row.path).0)).map(Key::FolderPath);
         let ids = hits.iter().map(|row| Key::Id(row.base.id()));
         let (host, root) = (&ledger.host, Path::new(&owner.root));
-        let inodes = BTreeSet::from_iter(self.items.iter().map(|it| it.local.inode()));
-        let moved = hits.iter().filter(|row| inodes.contains(&row.base.inode()));
-        let occupants = moved.filter_map(|row| host.files().stat(&root.join(&row.path)).ok());
-        let occupants = occupants.map(|it| Key::Inode(it.inode.number));
-        let rows = ledger.search(&Vec::from_iter(folders.chain(ids).chain(occupants)))?;
+
+        let rows = ledger.search(&Vec::from_iter(folders.chain(ids)))?;
         let identity = host.identity(root).ok().flatten();
         let mut source = Source {
             name: ledger.name(),
@@ -168,9 +170,11 @@ impl Search {
         let mut found = Vec::from_iter(latest.take(ROWS_PER_KEY_MAX).filter_map(trace));
         found.sort_by_key(|it| (it.evidence, !it.ids().any(|id| it.owner.restricted.contains(id))));
         found.truncate(TRACES_PER_KEY_MAX);
-        for trace in found.iter_mut().filter(|it| it.evidence == Evidence::Moved) {
-            let old_path = Path::new(&trace.owner.root).join(&trace.row.path);
-            trace.successor = self.own.host.files().stat(&old_path).ok().map(|it| it.inode);
+        for Trace { owner, row, has_left, .. } in &mut found {
+            let now = self.own.host.stirred(&Path::new(&owner.root).join(&row.path));
+            *has_left = source.is_present
+                && source.rows(Key::Id(row.base.id())).next() == Some(row)
+                && (row.is_removed || now.is_none_or(|it| it.0 != row.base.inode()));
         }
         found
     }
@@ -201,10 +205,8 @@ impl Search {
                     !item.local.is_folder() && files.stat(&item.disk).is_ok_and(|it| it.links > 1);
                 Some(if was.born == 0 || now.born == 0 || is_linked || !source.is_present {
                     Evidence::Inode
-                } else if is_latest && occupant().is_none_or(|it| source.is_other_item(it, row)) {
-                    Evidence::Moved
                 } else {
-                    Evidence::Replaced
+                    Evidence::Moved
                 })
             }
             (Key::Inode(_), _, _) if was.may_be(now) => {
@@ -217,6 +219,12 @@ impl Search {
                 (is_alike && (!source.is_same_volume || is_latest && occupant().is_none()))
                     .then_some(Evidence::Content)
             }
+            // A restricted item that was saved in an excluded folder, and then taken out of it.
+            (Key::Name(_), _, _) if source.is_own => (is_latest
+                && source.owner.restricted.contains(row.base.id())
+                && files.stat(&old_path).is_err()
+                && files.stat(old_path.parent()?).is_ok())
+            .then_some(Evidence::Name),
             (Key::Name(_), _, _) => {
                 let is_recent = !row.is_removed || row.written_at >= self.names_since?;
                 (is_latest && is_recent && source.is_present && occupant().is_none())
@@ -228,7 +236,7 @@ impl Search {
 }
 
 /// Returns what to search a ledger for, strongest first. `written` is the time of its last row.
-/// Within one folder, weak evidence is left to `History`.
+/// Within one folder, equal content is left to `History`.
 fn keys(
     item: &NewItem,
     written: i64,
@@ -241,7 +249,7 @@ fn keys(
         Local::File(file) if file.stamp.size > 0 && !is_own => Some(Key::content(file.stamp)),
         Local::File(_) | Local::Folder(_) => None,
     };
-    let name = (by_name && !is_own).then(|| Key::Name(split(&item.path).1));
+    let name = by_name.then(|| Key::Name(split(&item.path).1));
     [may_be_listed.then_some(Key::Inode(number)), content, name].into_iter().flatten()
 }
 
@@ -249,13 +257,6 @@ impl<'a> Source<'a> {
     /// Returns the rows with a key, latest first.
     fn rows(&self, key: Key<'a>) -> impl Iterator<Item = &'a Row> {
         self.rows.get(&key).into_iter().flatten().copied()
-    }
-
-    /// Returns whether an inode belongs to a synced item that is neither the row's nor its draft.
-    fn is_other_item(&self, inode: Inode, row: &Row) -> bool {
-        self.rows(Key::Inode(inode.number)).find(|it| it.base.inode() == inode).is_some_and(|it| {
-            it.base.id() != row.base.id() && !is_draft_of(split(&it.path).1, split(&row.path).1)
-        })
     }
 
     /// Returns the folders that were above a row, nearest first.
@@ -272,7 +273,7 @@ impl<'a> Source<'a> {
         Trace {
             evidence,
             row: row.clone(),
-            successor: None,
+            has_left: false,
             source: self.name.clone(),
             folders: self.folders(row).cloned().collect(),
             owner: Arc::clone(&self.owner),

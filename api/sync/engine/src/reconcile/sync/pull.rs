@@ -8,7 +8,9 @@ use futures_util::future::{OptionFuture, join3};
 use node_base::Duration;
 
 use super::Run;
-use crate::failure::Failure;
+use crate::failure::{Cause, Failure};
+use crate::reconcile::arrivals::{returns, siblings};
+use crate::reconcile::recover;
 use crate::remote::device::Device;
 use crate::remote::feed::Pulled;
 use crate::state::Edit;
@@ -31,8 +33,24 @@ pub(super) async fn acknowledge(
 }
 
 impl Run<'_> {
+    /// Records all that has happened since the last pass. Returns whether that changed the server.
+    pub(super) async fn catch_up(&mut self) -> Result<bool, Failure> {
+        let Self { engine, pair, state, .. } = *self;
+        self.transfers.collect().await?;
+        self.pull().await?;
+        let running = self.transfers.intent_keys();
+        if Box::pin(recover::settle(engine, pair, state, |key| running.contains(&key))).await? {
+            return Ok(true);
+        }
+        if !self.is_joint {
+            siblings::publish(engine, pair, state, &self.history).await?;
+        }
+        Box::pin(returns::reinstate(engine, pair, state)).await?;
+        Ok(false)
+    }
+
     /// Brings the server's tree up to date. If the server was restored, the base is void.
-    pub(super) async fn pull(&mut self) -> Result<(), Failure> {
+    async fn pull(&mut self) -> Result<(), Failure> {
         let (client, now) = (&self.engine.client, self.engine.world.wall().millis());
         let (has_uploaded, created) = self.transfers.begin_pull();
         let may_be_last = self.is_conclusive && !has_uploaded && created.is_empty();
@@ -50,6 +68,10 @@ impl Run<'_> {
         let (pulled, ..) =
             Box::pin(join3(pull.run(client), OptionFuture::from(register), report)).await;
         let is_restored = pulled? == Pulled::HistoryLost;
+        if is_restored && self.is_joint {
+            // The merge needs the old base, so it is left to the folder's own pass.
+            return Err(Cause::RemoteChanged.into());
+        }
         if is_restored && !self.transfers.is_empty() {
             // Their results would describe the lost history.
             drop(pull);

@@ -16,6 +16,7 @@ use crate::local::index::CONFLICT_MARK;
 use crate::local::scan::LeftAlone;
 use crate::reconcile::round::Round;
 use crate::reconcile::{answers, deletions};
+use crate::transfer::engine::WarningCause;
 
 /// How long a missing file may be in the middle of a save. After that it is downloaded again.
 const SAVE_GAP: Duration = Duration::from_secs(5);
@@ -57,7 +58,7 @@ impl Run<'_> {
         let mut plan = deletions::plan(engine, pair, &round.trees, options).await;
         plan.steps.retain(concerns_only_content);
         if plan.steps.iter().any(|step| matches!(step, Step::KeepBeside { .. })) {
-            engine.warn(message!(
+            engine.warn_about(WarningCause::Conflict(name.to_owned()), message!(
                 "{name} was changed on both sides. Your version is a conflict copy beside it, on \
                  this computer only",
                 name
@@ -85,11 +86,14 @@ impl Run<'_> {
             round.leave_out(&BTreeSet::from([name.to_owned()]));
         } else {
             round.trees.base.remove(name);
-            self.engine.warn(message!(
-                "{name} is shared with you, so it is downloaded again and not deleted for \
+            self.engine.warn_about(
+                WarningCause::Past,
+                message!(
+                    "{name} is shared with you, so it is downloaded again and not deleted for \
                  others. To remove it from this computer, stop syncing its folder",
-                name
-            ));
+                    name
+                ),
+            );
         }
     }
 }

@@ -59,7 +59,9 @@ impl Pull<'_> {
             return Err(PullError::RootGone);
         }
         let node = Node { parent: None, name, file: Some(remote_file(&file)) };
-        self.compare_versions(&SnapshotItem::File(file.into()))?;
+        let item = SnapshotItem::File(file.into());
+        self.feed.authors.iter().for_each(|authors| authors.record_item(&item));
+        self.compare_versions(&item)?;
         Ok(self.tree.put(validated(id, node))?)
     }
 

@@ -11,23 +11,23 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use api_sync_core::{Base, BaseFile, rebased};
-use node_base::Sha256Hasher;
+use api_sync_core::{Base, Inode, rebased};
+
 use node_world::World;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use self::frames::{Extent, FRAME_ROWS_MAX};
 pub(crate) use self::frames::{Key, Row};
-use super::intents::{Intent, RemoteEffect, UploadTarget};
+
 use super::view::View;
-use super::{Chunk, Edit, State, StateError};
+use super::{Edit, State, StateError};
 use crate::host::{Host, OpenFile, OpenMode, RenameMode};
 
 pub(crate) const EXTENSION: &str = "ledger";
 pub(crate) const WRITE: OpenMode = OpenMode::Write { private: true, must_be_new: false };
 const ROWS: &str = "rows";
-const OWNER: &str = "owner";
+pub(crate) const OWNER: &str = "owner";
 
 /// A compaction keeps the rows of removed entries for this long, and at most this many.
 const REMOVED_MS: i64 = 90 * 24 * 3_600_000;
@@ -42,9 +42,16 @@ const RECORD_BYTES_MAX: u64 = 64 << 20;
 #[serde(default)]
 pub(crate) struct Owner {
     pub(crate) root: OsString,
+    pub(crate) root_inode: Inode,
     pub(crate) identity: String,
     pub(crate) share_id: String,
     pub(crate) folder_id: Option<String>,
+    /// It was last synced continuously, and has not been stopped for good.
+    pub(crate) is_continuous: bool,
+    pub(crate) is_stopped: bool,
+    pub(crate) allows_any_name: bool,
+    /// Stands for the account that last synced it. Empty in a ledger of feature level 4.
+    pub(crate) viewer: String,
     /// The ids of the items with restrictions of their own.
     pub(crate) restricted: BTreeSet<String>,
     /// How many rows the last compaction left.
@@ -107,8 +114,25 @@ impl Ledger {
         Self { host: self.host.clone(), path: self.path.with_file_name(name) }
     }
 
-    pub(crate) fn is_syncing(&self) -> bool {
-        self.host.is_locked(&self.path.with_extension("lock"))
+    /// Returns the current rows of these ids.
+    pub(crate) fn latest<'i>(
+        &self,
+        ids: impl IntoIterator<Item = &'i str>,
+    ) -> io::Result<BTreeMap<String, Row>> {
+        let ids = BTreeSet::from_iter(ids.into_iter().filter(|id| !id.is_empty()));
+        let mut rows = self.search(&Vec::from_iter(ids.iter().map(|id| Key::Id(id))))?;
+        rows.retain(|row| ids.contains(row.base.id()));
+        let mut latest = BTreeMap::new();
+        latest.extend(rows.into_iter().map(|row| (row.base.id().to_owned(), row)));
+        Ok(latest)
+    }
+
+    /// The same for those that are in the base.
+    pub(crate) fn synced<'i>(
+        &self,
+        ids: impl IntoIterator<Item = &'i str>,
+    ) -> io::Result<BTreeMap<String, Row>> {
+        Ok(self.latest(ids)?.into_iter().filter(|(_, row)| !row.is_removed).collect())
     }
 
     /// Returns the size of the rows, and the time of the last one in nanoseconds.
@@ -164,6 +188,12 @@ impl LedgerWriter {
 impl State {
     pub(crate) fn ledger(&self) -> &Ledger {
         &self.ledger.ledger
+    }
+
+    /// Dates the rows of a state that is changed outside its own rounds.
+    pub(crate) fn set_clock(&self, world: &World) -> io::Result<()> {
+        self.ledger.lock()?.clock = Some(world.clone());
+        Ok(())
     }
 
     /// Creates or compacts the ledger if necessary, and stores its owner.
@@ -260,25 +290,6 @@ impl Overlay<'_> {
     }
 }
 
-/// Identifies an upload by the version that it follows and by its content.
-pub(crate) fn upload_tag(base_version_id: &str, chunks: &[Chunk]) -> String {
-    let mut hasher = Sha256Hasher::new();
-    for chunk in chunks {
-        hasher.update(&chunk.hash.0);
-    }
-    format!("{base_version_id} {}", hasher.finish())
-}
-
-/// A file may leave before the result of its upload is known. So the upload gets a row without an
-/// id, whose path is the file's id and whose version is the [`upload_tag`].
-fn upload_entry(intent: &Intent) -> Option<(String, Base)> {
-    let Intent::Remote(RemoteEffect::Upload(upload)) = intent else { return None };
-    let UploadTarget::NextVersion { id, base_version_id } = &upload.target else { return None };
-    let (stamp, executable) = (upload.stamp, upload.executable);
-    let version_id = upload_tag(base_version_id, &upload.chunks);
-    Some((id.clone(), Base::File(BaseFile { id: String::new(), version_id, stamp, executable })))
-}
-
 fn rows_of(view: &View, edits: &[Edit], written_at: i64) -> Result<Vec<Row>, StateError> {
     let (mut overlay, mut rows) = (Overlay { view, changes: BTreeMap::new() }, Vec::new());
     let row = |(path, base), is_removed| Row { path, base, written_at, is_removed };
@@ -298,10 +309,7 @@ fn rows_of(view: &View, edits: &[Edit], written_at: i64) -> Result<Vec<Row>, Sta
                     }
                 }
             }
-            Edit::Intents { batch, .. } => {
-                rows.extend(batch.intents.iter().filter_map(upload_entry).map(|it| row(it, false)));
-                continue;
-            }
+
             _ => {}
         }
         let added = rows[known..].iter().filter(|it| !it.is_removed);

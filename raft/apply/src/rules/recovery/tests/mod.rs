@@ -1,13 +1,16 @@
 //! Ann's share, with Bob as a contributor, and a guest who can edit the folder `client`.
 
 mod history;
+mod lost_access;
 mod model;
+mod returned;
 mod stories;
 
-use node_base::{Duration, FileId, FolderId, Role, ShareId, UserId};
+use node_base::{Duration, FileId, FolderId, JobId, Role, ShareId, Timestamp, UserId};
 use raft_meta::query::trash::{self, TrashItem};
 use raft_schema::caller::{Caller, TokenLimit, UserCaller};
 use raft_schema::chain::Chain;
+use raft_schema::command::compliance::StartRestore;
 use raft_schema::command::item::CommitFile;
 use raft_schema::command::job::Subtree;
 use raft_schema::command::sharing::{Recipient, ShareWith};
@@ -72,6 +75,13 @@ impl Scene {
     fn move_to(&mut self, user: UserId, item: ItemId, to: ParentRef, rows: u32) -> Outcome {
         let operation = SubtreeOperation::Move { item, to, name: None };
         self.run(user, Subtree { operation, rows, remember: None })
+    }
+
+    fn rewind(&mut self, at: Timestamp) -> JobId {
+        match self.run(self.ann, StartRestore { target: Target::Share(self.share), at }) {
+            Ok(Answer::Job(job)) => job,
+            other => panic!("{other:?}"),
+        }
     }
 
     fn write(&mut self, user: UserId, destination: FileDestination, n: u8) -> Outcome {

@@ -9,7 +9,6 @@ use proptest::prelude::{ProptestConfig, any, prop_assert, prop_assert_eq, propte
 use proptest::test_runner::RngSeed;
 use raft_schema::caller::TokenLimit;
 use raft_schema::chain::parent_of;
-use raft_schema::command::compliance::StartRestore;
 use raft_schema::command::item::{
     CreateFolder, Delete, DeleteVersion, Purge, Restore, RestoreVersion, Update,
 };
@@ -88,7 +87,7 @@ impl Scene {
     }
 
     /// Returns the share's paths with their sizes, which identify the contents.
-    fn paths(&self) -> BTreeMap<Vec<String>, u64> {
+    pub(super) fn paths(&self) -> BTreeMap<Vec<String>, u64> {
         let live =
             self.chains().into_iter().filter(|it| it.share_id == self.share && !it.is_trashed());
         live.map(|chain| {
@@ -99,6 +98,14 @@ impl Scene {
             (chain.items.iter().map(|(_, item)| item.name.as_str().to_owned()).collect(), size)
         })
         .collect()
+    }
+
+    /// A rewind leaves an item that would gain a reader, so the guest becomes a member.
+    pub(super) fn admit_guest(&mut self) {
+        let client = Target::Item(ItemId::Folder(self.client));
+        let principal = Principal::User(self.guest);
+        self.run(self.ann, RemoveGrant { target: client, principal }).unwrap();
+        self.tree.fixture.join(self.share, self.guest, node_base::Role::Contributor);
     }
 
     fn restore_all(&mut self) {
@@ -132,16 +139,12 @@ proptest! {
     fn a_rewind_undoes_it_all_and_the_rest_expires(actions in vec(any::<Action>(), 1..50)) {
         let mut scene = Scene::with_files();
         scene.limit_versions(2);
-        // A rewind leaves an item that would gain a reader, so the guest becomes a member.
-        let client = Target::Item(ItemId::Folder(scene.client));
-        let principal = Principal::User(scene.guest);
-        scene.run(scene.ann, RemoveGrant { target: client, principal }).unwrap();
-        scene.tree.fixture.join(scene.share, scene.guest, node_base::Role::Contributor);
+        scene.admit_guest();
         let (before, at) = (scene.paths(), scene.tree.fixture.now);
         for action in actions {
             scene.act_as_other(action);
         }
-        scene.run(scene.ann, StartRestore { target: Target::Share(scene.share), at }).unwrap();
+        scene.rewind(at);
         prop_assert_eq!(scene.paths(), before);
         scene.tree.check();
         scene.tree.fixture.pass(DAY * 400);

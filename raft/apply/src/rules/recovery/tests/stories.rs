@@ -43,7 +43,7 @@ impl Scene {
     }
 
     /// Creates a folder that only its creator can open.
-    fn private_folder(&mut self, user: UserId) -> (ItemId, ParentRef) {
+    pub(super) fn private_folder(&mut self, user: UserId) -> (ItemId, ParentRef) {
         let create = CreateFolder { place: self.tree.place(None), name: "private".to_owned() };
         let id = id_of(self.run(user, create));
         let (target, inherit, copy_inherited) = (Target::Item(id), false, false);

@@ -1,0 +1,322 @@
+//! Finds the items that appeared or vanished on one side, and may be in another synced folder.
+//!
+//! A wrong suspicion costs only a joint plan. A missed one turns a move into a copy and a deletion.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use api_sync_core::{Base, Inode, Local, Remote, Trees, split};
+use futures_util::future::try_join_all;
+use node_base::plant::{self, Bug};
+
+use super::siblings::Sibling;
+use super::trace::{Evidence, NewItem, Search, Trace, Traces};
+use super::{IN_FLIGHT, handover};
+use crate::failure::Failure;
+use crate::local::search;
+use crate::reconcile::folders::chain;
+use crate::reconcile::outcome::Suspects;
+use crate::reconcile::pair::Pair;
+use crate::reconcile::round::Round;
+use crate::remote::items;
+use crate::state::ledger::Key;
+
+use crate::state::{State, StateError};
+use crate::transfer::engine::Engine;
+
+/// How long before the previous scan an item may have left, in milliseconds.
+const LEFT_WITHIN_MS: i64 = 10 * 60_000;
+/// The ledger's record of when the search began that still finds items in other folders.
+const SEARCHING_SINCE: &str = "searching";
+
+/// How many vanished items without local changes are looked up. Any other that was moved is
+/// downloaded again.
+const UNCHANGED_LOOKUPS_MAX: usize = 64;
+
+#[derive(Default)]
+pub(in crate::reconcile) struct Findings {
+    /// What the new local items may come from.
+    pub(super) traces: Traces,
+    pub(in crate::reconcile) suspects: Suspects,
+    /// Where missing items are that no folder has synced there. They stay on the server.
+    pub(in crate::reconcile) strays: BTreeMap<String, PathBuf>,
+    /// See [`moved_out_of_sight`].
+    pub(in crate::reconcile) out_of_sight: BTreeMap<String, PathBuf>,
+    /// The former paths of the synced folders that were dragged into this one.
+    pub(in crate::reconcile) nested: BTreeMap<String, PathBuf>,
+}
+
+impl Findings {
+    /// Returns the traces of the new items that have the inode of a synced or former one.
+    pub(in crate::reconcile) fn moved(&self) -> impl Iterator<Item = (&String, &Trace)> {
+        let all = self.traces.iter().flat_map(|(path, all)| all.iter().map(move |it| (path, it)));
+        all.filter(|(_, it)| it.evidence <= Evidence::Inode && it.has_left)
+    }
+
+    /// Returns those of them that no folder syncs any more.
+    pub(in crate::reconcile) fn deleted(&self) -> impl Iterator<Item = (&String, &Trace)> {
+        let best = self.traces.iter().filter_map(|(path, all)| Some((path, all.first()?)));
+        best.filter(|(_, it)| it.is_certain() && it.has_left && it.row.is_removed)
+    }
+
+    /// Returns the paths of the new items that have gone back to another folder since the scan.
+    pub(in crate::reconcile) fn returned(&self) -> impl Iterator<Item = &String> {
+        let has_returned = |all: &[Trace]| all.iter().any(|it| it.evidence == Evidence::Returned);
+        self.traces.iter().filter(move |it| has_returned(it.1)).map(|it| it.0)
+    }
+}
+
+/// Returns the paths at or below which the disk differs from the base.
+pub(in crate::reconcile) fn changed_locally(trees: &Trees) -> BTreeSet<&str> {
+    let is_changed = |(path, now): &(&String, &Local)| match (trees.base.get(*path), now) {
+        // A base stamp is one nanosecond late when only its content has to be compared again.
+        (Some(Base::File(was)), Local::File(now)) => {
+            let (was, now) = (was.stamp, now.stamp);
+            (was.size, was.inode) != (now.size, now.inode)
+                || was.modified.abs_diff(now.modified) > 1
+        }
+        (was, _) => was.is_none_or(|it| it.inode() != now.inode()),
+    };
+    let missing = trees.base.keys().filter(|path| !trees.local.contains_key(*path));
+    let paths = trees.local.iter().filter(is_changed).map(|it| it.0).chain(missing);
+    paths.flat_map(|path| chain(path)).collect()
+}
+
+/// Returns the items of `trees` with local changes that a colleague has moved into a folder which
+/// `round` excludes, each with that folder. Planned as deleted, they would be uploaded as new items.
+pub(in crate::reconcile) fn moved_out_of_sight(
+    trees: &Trees,
+    pair: &Pair,
+    state: &State,
+    round: &Round,
+) -> Result<BTreeMap<String, PathBuf>, StateError> {
+    let (mut found, mut changed, view) = (BTreeMap::new(), None, state.view()?);
+    let has_left =
+        |it: &(&String, &Base)| trees.remote.get(it.0).is_none_or(|now| now.id() != it.1.id());
+    for (path, base) in trees.base.iter().filter(has_left) {
+        let (changed, inodes) = changed.get_or_insert_with(|| {
+            (changed_locally(trees), BTreeSet::from_iter(trees.local.values().map(Local::inode)))
+        });
+        if changed.contains(path.as_str())
+            && (trees.local.contains_key(path) || inodes.contains(&base.inode()))
+            && let Some(now) = view.nodes.path(pair.root_id(), base.id())?
+            && !round.selection.takes_folder(split(&now).0)
+        {
+            found.insert(path.clone(), pair.root.join(split(&now).0));
+        }
+    }
+    Ok(found)
+}
+
+/// The search for one slice.
+pub(in crate::reconcile) struct Inquiry<'a> {
+    pub(in crate::reconcile) engine: &'a Engine,
+    pub(in crate::reconcile) pair: &'a Pair,
+    pub(in crate::reconcile) state: &'a Arc<State>,
+
+    pub(in crate::reconcile) round: &'a Round,
+}
+
+impl Inquiry<'_> {
+    pub(in crate::reconcile) async fn run(self) -> Result<Findings, Failure> {
+        let (mut found, ledger) = (Findings::default(), self.state.ledger());
+        let mut open = handover::load(self.state)?;
+        open.retain(|it| ledger.sibling(&it.destination).size_and_time().is_some());
+        for it in open {
+            found.suspects.insert((it.destination, it.at.to_string(), it.from));
+        }
+        let is_idle = self.round.folders.is_empty() && found.suspects.is_empty();
+        if is_idle || plant::on(Bug::CopyAcrossFolders) {
+            return Ok(found);
+        }
+        self.new_here(&mut found).await?;
+        found.strays = self.moved_into_excluded();
+        found.out_of_sight =
+            moved_out_of_sight(&self.round.trees, self.pair, self.state, self.round)?;
+        let others = ledger.others().map_err(StateError::from)?.into_iter();
+        let others = Vec::from_iter(others.filter_map(|it| Sibling::of(it).ok().flatten()));
+        let own = others.first().and_then(|_| Sibling::of(ledger.clone()).ok().flatten());
+        let Some(own) = own else { return Ok(found) };
+        self.nested(&others, &mut found);
+        // No rename leads to another file system, which may be slow or unreachable.
+        let volume = |it: &Sibling| it.owner.identity.split('.').next().map(str::to_owned);
+        let is_beside = |it: &Sibling| it.root().parent() == own.root().parent();
+        let is_reachable = |it: &&Sibling| {
+            is_beside(it) || it.owner.identity.is_empty() || volume(it) == volume(&own)
+        };
+        let mut near = Vec::from_iter(others.iter().filter(is_reachable));
+        self.missing_here(&near, &mut found).await?;
+        // A colleague's move does not reach into a one-off copy elsewhere on the disk.
+        near.retain(|it| it.owner.is_continuous || is_beside(it));
+        near.retain(|it| own.can_join(it).unwrap_or(false));
+        if !near.is_empty() {
+            self.new_there(&near, &mut found).map_err(StateError::from)?;
+            self.missing_there(&near, &mut found).await?;
+        }
+        for other in &others {
+            let name = other.ledger.name();
+            if found.suspects.iter().any(|it| it.0 == name) && !own.can_join(other).unwrap_or(true)
+            {
+                found.suspects.retain(|it| it.0 != name);
+            }
+        }
+        Ok(found)
+    }
+
+    async fn new_here(&self, found: &mut Findings) -> Result<(), StateError> {
+        let (round, root, view) = (self.round, self.pair.root.clone(), self.state.view()?);
+        let Trees { local, base, .. } = &round.trees;
+        let synced: BTreeSet<Inode> = base.values().map(Base::inode).collect();
+        let new = local.iter().filter(|(_, local)| !synced.contains(&local.inode()));
+        let items = Vec::from_iter(new.map(|(path, local): (&String, &Local)| NewItem {
+            path: path.clone(),
+            disk: root.join(round.scan.on_disk(path)),
+            local: *local,
+        }));
+        if items.is_empty() {
+            return Ok(());
+        }
+        let by_name = round.is_first || round.is_import;
+        let names_since = self.state.seen()?.filter(|_| by_name).map(|at| at - LEFT_WITHIN_MS);
+        let (own, has_excluded) = (self.state.ledger().clone(), view.has_excluded()?);
+        let search = Search { own, root, items, names_since, has_excluded };
+        found.traces = self.engine.world.blocking(move || search.run()).await?;
+        let own = found.traces.values().flatten().filter(|it| it.is_own).map(Trace::id);
+        let excluded = view.find_excluded(&own.collect())?;
+        let excluded = BTreeSet::from_iter(excluded.values().map(Base::id));
+        for (path, all) in &mut found.traces {
+            let is_save = base.contains_key(path);
+            for trace in all.iter_mut().filter(|it| it.has_left) {
+                // An excluded item is outside this folder's trees, like that of another folder.
+                trace.is_own &= !excluded.contains(trace.id());
+                let is_suspect = match trace.evidence {
+                    Evidence::Moved if trace.is_own => {
+                        !is_save && view.nodes.get(trace.id())?.is_none()
+                    }
+                    Evidence::Moved => true,
+                    Evidence::Inode => !trace.row.is_removed || excluded.contains(trace.id()),
+                    Evidence::Content | Evidence::Name => !is_save && !trace.row.is_removed,
+                    Evidence::Returned => false,
+                };
+                let suspect = || (trace.source.clone(), trace.id().to_owned(), path.clone());
+                found.suspects.extend(is_suspect.then(suspect));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the items that were moved into an excluded folder. They move when it is included.
+    fn moved_into_excluded(&self) -> BTreeMap<String, PathBuf> {
+        let Round { trees, selection, .. } = self.round;
+        let now_at = |path: &str| {
+            let inode = trees.base.get(path).filter(|_| !trees.local.contains_key(path))?.inode();
+            trees.left_here.get(&inode)
+        };
+        let any = |_: &&Remote| !trees.left_here.is_empty();
+        let there = BTreeSet::from_iter(trees.remote.values().take_while(any).map(Remote::id));
+        let stray = |(path, base): (&String, &Base)| {
+            let to = there.contains(base.id()).then(|| now_at(path))??;
+            (!selection.takes_folder(split(to).0) && now_at(split(path).0).is_none())
+                .then(|| (path.clone(), to.into()))
+        };
+        trees.base.iter().filter_map(stray).collect()
+    }
+
+    fn nested(&self, others: &[Sibling], found: &mut Findings) {
+        let (trees, parent) = (&self.round.trees, self.pair.root.parent());
+        let is_beside = |it: &&Sibling| it.owner.is_continuous && it.root().parent() == parent;
+        let beside = others.iter().filter(is_beside).filter(|it| it.owner.root_inode.born != 0);
+        let roots = BTreeMap::from_iter(beside.map(|it| (it.owner.root_inode, it.root())));
+        for (path, local) in &trees.local {
+            if let Some(root) = roots.get(&local.inode())
+                && trees.base.get(path).is_none_or(|it| it.inode() != local.inode())
+            {
+                found.nested.insert(path.clone(), root.into());
+            }
+        }
+    }
+
+    async fn missing_here(
+        &self,
+        others: &[&Sibling],
+        found: &mut Findings,
+    ) -> Result<(), StateError> {
+        let (Round { trees, scan, is_first, .. }, ledger) = (self.round, self.state.ledger());
+        let missing = Arc::new(search::MissingItems::of(scan, &trees.base));
+        if !is_first || missing.is_empty() {
+            return Ok(());
+        }
+        let stored: Option<i64> = ledger.load(SEARCHING_SINCE)?;
+        let since = stored.or(self.state.seen()?).unwrap_or_default();
+        let mut has_found = false;
+        for other in others.iter().filter(|it| !it.root().starts_with(&self.pair.root)) {
+            let (host, missing) = (ledger.host.clone(), Arc::clone(&missing));
+            let (top, own) = (other.root().to_owned(), self.pair.root.clone());
+            let find = move || missing.find(&host, top, &own, since - LEFT_WITHIN_MS);
+            let sightings = self.engine.world.blocking(find).await;
+            let keys = Vec::from_iter(sightings.iter().map(|it| Key::Inode(it.inode.number)));
+            let rows = other.ledger.search(&keys)?;
+            let rows = other.ledger.synced(rows.iter().map(|row| row.base.id()))?;
+            let synced = BTreeSet::from_iter(rows.values().map(|row| row.base.inode()));
+            for it in sightings.into_iter().filter(|it| !synced.contains(&it.inode)) {
+                let place = it.disk.to_string_lossy().into_owned();
+                found.suspects.insert((other.ledger.name(), place, it.path.clone()));
+                let is_kept = self.state.view()?.nodes.get(trees.base[&it.path].id())?.is_some();
+                if it.is_certain && is_kept && !trees.local.contains_key(&it.path) {
+                    found.strays.insert(it.path, it.disk);
+                }
+                has_found = true;
+            }
+        }
+        if has_found != stored.is_some() {
+            ledger.store(SEARCHING_SINCE, &has_found.then_some(since))?;
+        }
+        Ok(())
+    }
+
+    fn new_there(&self, others: &[&Sibling], found: &mut Findings) -> std::io::Result<()> {
+        let Trees { remote, base, .. } = &self.round.trees;
+        let mut new = BTreeMap::from_iter(remote.iter().map(|(path, it)| (it.id(), path)));
+        for base in base.values() {
+            new.remove(base.id());
+        }
+        for Sibling { ledger, .. } in others {
+            for id in ledger.synced(new.keys().copied())?.into_keys() {
+                let path = new[&*id].clone();
+                found.suspects.insert((ledger.name(), id, path));
+            }
+        }
+        Ok(())
+    }
+
+    /// Asks the server where vanished items are. The feed shows a move as a deletion.
+    async fn missing_there(
+        &self,
+        others: &[&Sibling],
+        found: &mut Findings,
+    ) -> Result<(), Failure> {
+        let trees @ Trees { remote, base, .. } = &self.round.trees;
+        let there = BTreeSet::from_iter(remote.values().map(Remote::id));
+        let is_gone = |it: &Base| !it.id().is_empty() && !there.contains(it.id());
+        let mut gone = Vec::from_iter(base.iter().filter(|it| is_gone(it.1)));
+        let changed = if gone.is_empty() { BTreeSet::new() } else { changed_locally(trees) };
+        let mut lookups = 0..UNCHANGED_LOOKUPS_MAX;
+        gone.retain(|(path, _)| {
+            changed.contains(path.as_str())
+                || !base.get(split(path).0).is_some_and(is_gone) && lookups.next().is_some()
+        });
+        for batch in gone.chunks(IN_FLIGHT) {
+            let client = &self.engine.client;
+            let fetch = |id| async move { items::if_readable(client.item(id).await) };
+            let requests = Vec::from_iter(batch.iter().map(|it| fetch(it.1.id())));
+            for ((path, was), item) in batch.iter().zip(try_join_all(requests).await?) {
+                let share = item.as_ref().map(items::share_id);
+                for other in others.iter().filter(|it| Some(&*it.owner.share_id) == share) {
+                    found.suspects.insert((other.ledger.name(), was.id().into(), (*path).clone()));
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,147 @@
+//! The parts of the deletion guard that only continuous sync has.
+//!
+//! A move to another disk deletes files over many rounds, of which none looks like an accident. So
+//! deletions that follow each other closely are judged together.
+
+use std::collections::BTreeMap;
+
+use api_sync_core::{Base, Options, Plan, Trees, is_mass_deletion, split};
+use serde::{Deserialize, Serialize};
+
+use crate::reconcile::deletions;
+use crate::reconcile::pair::Pair;
+use crate::state::{State, StateError};
+use crate::transfer::engine::Engine;
+
+/// The name of the series among the ledger's records.
+const RECORD: &str = "deletions";
+/// A longer pause ends a series.
+const PAUSE_MS: i64 = 15 * 60_000;
+/// Whatever follows this many deletions in a series is held.
+const FILES_MAX: usize = 100_000;
+
+/// Local deletions without a long pause between them.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct DeletionSeries {
+    began_ms: i64,
+    latest_ms: i64,
+    /// The files' paths by their ids.
+    files: BTreeMap<String, String>,
+}
+
+impl DeletionSeries {
+    /// Returns whether the file counts. One that was created during the series does not, so that
+    /// temporary files neither add up nor keep a series going.
+    fn add(&mut self, id: &str, path: &str, created_ms: i64, now_ms: i64) -> bool {
+        if self.files.is_empty() || (now_ms - self.latest_ms).abs() > PAUSE_MS {
+            *self = Self { began_ms: now_ms, latest_ms: now_ms, files: BTreeMap::new() };
+        }
+        let counts = created_ms <= self.began_ms;
+        if counts && self.files.len() < FILES_MAX && !self.files.contains_key(id) {
+            self.files.insert(id.to_owned(), path.to_owned());
+            self.latest_ms = now_ms;
+        }
+        counts
+    }
+
+    /// A failure is no reason to stop: deleting must work on a full disk.
+    fn store(&self, state: &State) {
+        if let Err(error) = state.ledger().store(RECORD, self) {
+            tracing::debug!(%error, "cannot store the recent deletions");
+        }
+    }
+}
+
+/// Plans a slice, and holds its deletions if they complete a mass deletion.
+pub(super) async fn plan(
+    engine: &Engine,
+    pair: &Pair,
+    state: &State,
+    trees: &mut Trees,
+    options: &Options,
+) -> Result<Plan, StateError> {
+    let is_continuous = pair.memory.watcher.is_some();
+    if is_continuous && !options.other_folder {
+        allow_only_file(trees);
+    }
+    let plan = deletions::plan(engine, pair, trees, options).await;
+    let is_confirmed = options.accept_deletions || !pair.memory.confirmed.is_empty();
+    if !is_confirmed && (!is_continuous || plan.lost_files.is_empty()) {
+        return Ok(plan);
+    }
+    let stored: DeletionSeries = state.ledger().load(RECORD)?.unwrap_or_default();
+    let mut series = if is_confirmed { DeletionSeries::default() } else { stored.clone() };
+    let now_ms = engine.world.wall().millis();
+    let is_mass = !is_confirmed && extend(&mut series, state, trees, &plan.lost_files, now_ms)?;
+    if series != stored {
+        series.store(state);
+    }
+    if !is_mass {
+        return Ok(plan);
+    }
+    let mut options = options.clone();
+    let lost = plan.lost_files.iter().filter_map(|path| trees.base.get(path));
+    options.held.extend(lost.map(|base| base.id().to_owned()));
+    Ok(deletions::plan(engine, pair, trees, &options).await)
+}
+
+/// Adds the `lost` files to the series. Returns whether that makes it a mass deletion.
+fn extend(
+    series: &mut DeletionSeries,
+    state: &State,
+    trees: &Trees,
+    lost: &[String],
+    now_ms: i64,
+) -> Result<bool, StateError> {
+    let view = state.view()?;
+    let is_gone = |path: &str| trees.base.contains_key(path) && !trees.local.contains_key(path);
+    // Files that were put back or restored no longer count.
+    series.files.retain(|_, path| is_gone(path) || !matches!(view.base(path), Ok(Some(_))));
+    let (was_full, began_ms) = (series.files.len() >= FILES_MAX, series.began_ms);
+    let mut has_grown = false;
+    for path in lost {
+        let Some(Base::File(file)) = trees.base.get(path) else { continue };
+        let born = file.stamp.inode.born;
+        let created = if born == 0 { file.stamp.modified } else { born };
+        has_grown |= series.add(&file.id, path, created / 1_000_000, now_ms);
+    }
+    let mut kept = 0;
+    view.find_base("", |path, base| {
+        kept += usize::from(!base.is_folder() && !is_gone(path));
+        kept >= series.files.len()
+    })?;
+    let is_over_limit = was_full && series.began_ms == began_ms;
+    Ok(has_grown && (is_over_limit || is_mass_deletion(series.files.len(), kept, false)))
+}
+
+/// Deleting the only file leaves none, but is no sign of a missing disk while its folder is the
+/// same. The trees then count one more file, so that all other rules still apply.
+fn allow_only_file(trees: &mut Trees) {
+    let mut files = trees.base.iter().filter(|(_, base)| !base.is_folder());
+    let (Some((path, _)), None) = (files.next(), files.next()) else { return };
+    let folder = split(path).0;
+    if trees.local.get(folder).map(|it| it.inode()) == trees.base.get(folder).map(Base::inode) {
+        let count = trees.omitted.entry(String::new()).or_default();
+        *count = (*count).max(1);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::DeletionSeries;
+
+    #[test]
+    fn only_old_files_that_are_deleted_in_close_succession_add_up() {
+        for (pause_minutes, is_temporary, expected) in
+            [(5, false, 60), (20, false, 1), (1, true, 1)]
+        {
+            let mut series = DeletionSeries::default();
+            for number in 1..=60_i64 {
+                let now_ms = number * pause_minutes * 60_000;
+                let created_ms = if is_temporary { now_ms - 1_000 } else { 0 };
+                series.add(&number.to_string(), "path", created_ms, now_ms);
+            }
+            assert_eq!(series.files.len(), expected, "{pause_minutes}");
+        }
+    }
+}

@@ -1,0 +1,441 @@
+//! Executes a batch of crossings, and decides what becomes of those that cannot be made.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::PathBuf;
+
+use api_client::CallError;
+use api_language::message;
+use api_sync_core::{
+    Arrangement, Base, Crossing, Crossings, Inode, ItemIdentity, Options, Step, StepSubject, Trees,
+    crossings, is_within, split,
+};
+use api_types::v1::ItemType;
+use api_types::v1::error::ErrorCode;
+use api_types::v1::folders::Target;
+use futures_util::future::join_all;
+
+use super::tree::{JointTree, Member, is_mount_id, locate};
+use crate::failure::{Exit, Failure, TransferError, call_message};
+use crate::reconcile::arrivals::handover::{self, Effect, Handover};
+use crate::reconcile::arrivals::suspects::changed_locally;
+use crate::reconcile::arrivals::{IN_FLIGHT, is_final};
+use crate::reconcile::filters;
+use crate::reconcile::outcome::{Drag, DragEnd, Review, Suspects};
+use crate::reconcile::questions::{Questions, Verdict};
+use crate::reconcile::sync::Run;
+use crate::state::{Edit, StateError};
+
+/// What the passes of a joint plan have decided. Items are given by id.
+#[derive(Default)]
+pub(super) struct Decisions {
+    /// Those of the first member, as of the latest pass.
+    pub(super) suspects: Suspects,
+    /// They were looked for in the server's trash.
+    pub(super) restored: BTreeSet<String>,
+    /// They are moved back on the disk.
+    undone: BTreeSet<String>,
+    /// They are not moved, so one folder uploads them and the other deletes them afterwards.
+    copied: BTreeSet<String>,
+    /// They lost a race once, and get another try.
+    overtaken: BTreeSet<String>,
+    failed: BTreeSet<String>,
+    problems: Vec<Failure>,
+}
+
+/// Returns the item's path in the first member, if it has one.
+fn own_path(crossing: &Crossing) -> Option<&str> {
+    crossing.paths.iter().map(|it| locate(it)).find(|it| it.0 == 0).map(|it| it.1)
+}
+
+/// Returns a step with other paths.
+fn with_paths(step: &Step, convert: impl Fn(&str) -> String) -> Step {
+    let mut step = step.clone();
+    match &mut step {
+        Step::MoveLocal { from, to, .. } | Step::MoveRemote { from, to, .. } => {
+            (*from, *to) = (convert(from), convert(to));
+        }
+        Step::MakeLocalFolder { path, .. } | Step::MakeRemoteFolder { path } => {
+            *path = convert(path);
+        }
+        _ => {}
+    }
+    step
+}
+
+/// Returns the edits that free the inodes of the folders that the server has deleted and gets again.
+fn detach_recreated(trees: &Trees, moves: &Arrangement) -> Vec<Edit> {
+    let new = moves.subjects.iter().filter(|it| it.item.id.is_empty());
+    let new = BTreeSet::from_iter(new.map(|it| it.item.inode));
+    let detach = |(path, old): (&String, &Base)| {
+        let base = Base::Folder { id: old.id().to_owned(), inode: Inode::default() };
+        Edit::Base { path: path.clone(), base, chunks: None }
+    };
+    trees
+        .base
+        .iter()
+        .filter(|it| it.1.is_folder() && new.contains(&it.1.inode()))
+        .map(detach)
+        .collect()
+}
+
+impl JointTree<'_> {
+    /// Executes the next steps. Without any, returns what the first member has to leave alone.
+    pub(super) async fn advance(
+        mut self,
+        questions: &mut Questions,
+        decisions: &mut Decisions,
+    ) -> Result<Option<Review>, Failure> {
+        let Run { engine, pair, .. } = self.members[0].run;
+        let (mut waiting, mut drags) = (decisions.failed.clone(), Vec::new());
+        // A drag between two other folders is their question.
+        let mut unasked = Questions::default();
+        let changed =
+            BTreeSet::from_iter(changed_locally(&self.trees).into_iter().map(String::from));
+        let plan = loop {
+            let (plan, mut has_changed) =
+                (self.plan(&waiting | &decisions.copied, decisions), false);
+            for crossing in &plan.steps {
+                let id = crossing.item.id.clone();
+                if let Some(folder) = self.dormant_destination(crossing, decisions) {
+                    let base = crossing.paths.last().cloned().unwrap_or_default();
+                    if changed.contains(&base) {
+                        self.trees.waiting.insert(base.clone());
+                        self.out_of_sight.insert(base, folder);
+                    } else {
+                        decisions.copied.insert(id);
+                    }
+                    has_changed = true;
+                    continue;
+                }
+                let (drag, is_own) = (self.drag(crossing)?, own_path(crossing).is_some());
+                let questions = if is_own { &mut *questions } else { &mut unasked };
+                let verdict = match &drag {
+                    Some(drag) => questions.judge(engine, pair, drag).await?,
+                    None => Verdict::Allow,
+                };
+                has_changed |= match verdict {
+                    Verdict::Allow => self.is_copy(crossing) && decisions.copied.insert(id),
+                    Verdict::Undo => decisions.undone.insert(id),
+                    Verdict::Wait => {
+                        drags.extend(drag.filter(|_| is_own));
+                        waiting.insert(id)
+                    }
+                };
+            }
+            if !has_changed {
+                break plan;
+            }
+        };
+        if plan.steps.is_empty() {
+            return Ok(Some(self.review(waiting, drags, decisions)?));
+        }
+        let own = plan.steps.iter().flat_map(|it| &it.paths).map(|it| locate(it));
+        let own = BTreeSet::from_iter(own.filter(|it| it.0 == 0).map(|it| it.1.to_owned()));
+        if self.members[0].run.transfers.cancel(|step| is_within(&own, step.path())).await? {
+            return Ok(None);
+        }
+        if plan.is_preparation {
+            Box::pin(self.prepare(&plan.steps, decisions)).await?;
+        } else {
+            Box::pin(self.cross(&plan.steps, decisions)).await?;
+        }
+        Ok(None)
+    }
+
+    fn plan(&self, stuck: BTreeSet<String>, decisions: &Decisions) -> Crossings {
+        let (refused, own) = (decisions.undone.clone(), self.members[0].options.clone());
+        crossings(&self.trees, &Options { stuck, refused, ..own })
+    }
+
+    fn review(
+        &self,
+        waiting: BTreeSet<String>,
+        drags: Vec<Drag>,
+        decisions: &Decisions,
+    ) -> Result<Review, StateError> {
+        let Member { run, found, .. } = &self.members[0];
+        let waits_for_others = waiting.len() > drags.len() || !self.out_of_sight.is_empty();
+        let frozen = self.plan(waiting, decisions).frozen;
+        let own = frozen.iter().filter_map(|path| path.strip_prefix("0/"));
+        let waiting = BTreeSet::from_iter(own.map(str::to_owned));
+        let may_succeed = waits_for_others && !waiting.is_empty()
+            || found.strays.keys().any(|path| !is_within(&waiting, path))
+            || !handover::load(run.state)?.is_empty();
+        Ok(Review {
+            suspects: found.suspects.clone(),
+            waiting,
+            drags,
+            out_of_sight: self
+                .out_of_sight
+                .iter()
+                .filter_map(|(at, to)| Some((at.strip_prefix("0/")?.to_owned(), to.clone())))
+                .collect(),
+            problems: decisions.problems.clone(),
+            retry: may_succeed.then(|| run.engine.world.now()),
+            ..Review::default()
+        })
+    }
+
+    /// Returns the folder that an item would enter although nobody syncs it. Only that folder's own
+    /// sync may publish to its share, or take on unsent changes.
+    fn dormant_destination(&self, crossing: &Crossing, decisions: &Decisions) -> Option<PathBuf> {
+        let to = crossing.step.as_ref()?.0.path();
+        (self.is_dormant(to)
+            && locate(to).0 != locate(crossing.paths.last()?).0
+            && !decisions.undone.contains(&crossing.item.id))
+        .then(|| self.disk(split(to).0))
+    }
+
+    /// Returns whether an item is better uploaded than moved.
+    fn is_copy(&self, crossing: &Crossing) -> bool {
+        let run = |path: &str| &self.members[locate(path).0].run;
+        match (&crossing.step, &crossing.paths[..]) {
+            // Under a temporary name, it would lack the restrictions of the file that it replaces.
+            (Some((Step::MoveRemote { to, is_folder: false, .. }, _)), _) => {
+                crossing
+                    .occupant
+                    .as_ref()
+                    .is_some_and(|id| run(to).history.restrictions.contains(id))
+                    && crossing.base_move.is_some()
+            }
+            // The server no longer has it, and the user takes it from an old copy.
+            (None, [_local, base]) => !run(base).pair.memory.is_continuous,
+            (_, _) => false,
+        }
+    }
+
+    /// Returns the id that the server has for the folder of a step; `None` for a share's root.
+    fn folder_id(&self, path: &str, subject: &StepSubject) -> Option<String> {
+        let id = Some(subject.folder.id.clone()).filter(|id| !is_mount_id(id));
+        id.or_else(|| self.members[locate(path).0].run.pair.folder_id.clone())
+    }
+
+    fn drag(&self, crossing: &Crossing) -> Result<Option<Drag>, StateError> {
+        let Some((Step::MoveRemote { from, to, id, .. }, subject)) = &crossing.step else {
+            return Ok(None);
+        };
+        let end = |path: &str, folder_id| DragEnd {
+            share_id: self.members[locate(path).0].run.pair.device.share_id.clone(),
+            folder_id,
+            disk: self.disk(split(path).0).display().to_string(),
+        };
+        let node = self.members[locate(from).0].run.state.view()?.nodes.get(id)?;
+        Ok(Some(Drag {
+            id: id.clone(),
+            path: own_path(crossing).unwrap_or(locate(to).1).to_owned(),
+            from: end(from, node.and_then(|it| it.parent)),
+            to: end(to, self.folder_id(to, subject)),
+        }))
+    }
+
+    /// Has each member make its steps as in a pass of its own. Their intents update its base.
+    async fn prepare(self, all: &[Crossing], decisions: &mut Decisions) -> Result<(), Failure> {
+        let steps = all.iter().filter_map(|it| Some((&it.item.id, it.step.as_ref()?)));
+        let mut steps = Vec::from_iter(steps);
+        steps.sort_by_key(|it| {
+            matches!(it.1.0, Step::MoveLocal { .. } | Step::MakeLocalFolder { .. })
+        });
+        for (at, Member { mut run, mut round, options, .. }) in self.members.into_iter().enumerate()
+        {
+            let mut moves = Arrangement::default();
+            for (id, (step, subject)) in steps.iter().filter(|it| locate(it.1.0.path()).0 == at) {
+                let mut subject = subject.clone();
+                if is_mount_id(&subject.folder.id) {
+                    subject.folder = ItemIdentity::default();
+                }
+                moves.steps.push(with_paths(step, |path| locate(path).1.to_owned()));
+                moves.subjects.push(subject);
+                moves.owners.push(vec![(*id).clone()]);
+            }
+            if moves.steps.is_empty() {
+                continue;
+            }
+            run.observe(&round, &options).await?;
+            filters::follow_moves(run.engine, run.state, &round, &moves.steps)?;
+            run.protect(&mut round, &moves.steps, &options)?;
+            run.state.write(&detach_recreated(&round.trees, &moves))?;
+            run.move_failures.overtaken = std::mem::take(&mut decisions.overtaken);
+            run.make_moves(round, &moves).await?;
+            decisions.overtaken = run.move_failures.overtaken;
+            decisions.undone.append(&mut run.move_failures.refused);
+            decisions.failed.append(&mut run.move_failures.stuck);
+            run.outcome.problems.iter().for_each(|it| run.engine.warn(it.full_message()));
+        }
+        Ok(())
+    }
+
+    /// Moves items between members. The next pass sees that, and passes their base entries on.
+    async fn cross(&mut self, all: &[Crossing], decisions: &mut Decisions) -> Result<(), Failure> {
+        let mut intents = BTreeMap::<_, Vec<_>>::new();
+        for crossing in all {
+            if let Some((source, intent)) = self.intent(crossing) {
+                intents.entry(source).or_default().push(intent);
+            }
+        }
+        for (at, new) in &intents {
+            handover::edit(self.members[*at].run.state, |open| open.extend_from_slice(new))?;
+        }
+        let (engine, mut unmoved) = (self.members[0].run.engine, BTreeSet::new());
+        for batch in all.chunks(IN_FLIGHT) {
+            let requests = Vec::from_iter(batch.iter().map(|it| self.request(it)));
+            let send = |request: Option<(ItemType, String, Target)>| async move {
+                let Some((kind, id, target)) = request else { return Ok(()) };
+                engine.client.move_item(kind, &id, &target).await.map(drop)
+            };
+            let results = join_all(requests.into_iter().map(send)).await;
+            for (crossing, result) in batch.iter().zip(results) {
+                if result
+                    .as_ref()
+                    .is_err_and(|it: &CallError| it.status().is_some_and(|it| it < 500))
+                {
+                    unmoved.insert(&crossing.item.id);
+                }
+                match result.map_err(TransferError::from).and_then(|()| self.move_locally(crossing))
+                {
+                    Ok(()) => self.report(crossing),
+                    Err(error) => self.fail(crossing, error, decisions)?,
+                }
+            }
+        }
+        for (at, new) in intents.iter().filter(|_| !unmoved.is_empty()) {
+            let is_open = |it: &Handover| !unmoved.contains(&it.id) || it.at < new[0].at;
+            handover::edit(self.members[*at].run.state, |open| open.retain(is_open))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the member that has the item's base entries, and where they go.
+    fn intent(&self, crossing: &Crossing) -> Option<(usize, Handover)> {
+        let base = crossing.base_move.as_ref()?;
+        let ((from, old), (to, new)) = (locate(&base.from), locate(&base.to));
+        let (source, destination) = (&self.members[from], &self.members[to].run);
+        let effect = match &crossing.step {
+            Some((Step::MoveRemote { to, .. }, subject)) => {
+                Effect::Remote { parent: self.folder_id(to, subject) }
+            }
+            Some(_) => Effect::Local,
+            None => Effect::None,
+        };
+        let folder = self.trees.base[split(&base.to).0].id();
+
+        let intent = Handover {
+            at: destination.engine.world.wall().millis(),
+            id: crossing.item.id.clone(),
+            destination: destination.state.ledger().name(),
+            from: old.to_owned(),
+            to: new.to_owned(),
+            folder_id: if is_mount_id(folder) { destination.pair.root_id() } else { folder }.into(),
+            inode: crossing.item.inode,
+            disk: self.disk(&base.local).into(),
+            restores_missing: source.run.pair.memory.is_stopped
+                || self.is_dormant(&base.from) && effect == Effect::Local
+                || !source.options.held.is_empty(),
+            effect,
+        };
+        Some((from, intent))
+    }
+
+    fn request(&self, crossing: &Crossing) -> Option<(ItemType, String, Target)> {
+        let (Step::MoveRemote { to, id, is_folder, .. }, subject) = crossing.step.as_ref()? else {
+            return None;
+        };
+        let target = Target {
+            target_folder_id: self.folder_id(to, subject),
+            target_share_id: Some(self.members[locate(to).0].run.pair.device.share_id.clone()),
+            name: Some(split(to).1.to_owned()),
+        };
+        Some((if *is_folder { ItemType::Folder } else { ItemType::File }, id.clone(), target))
+    }
+
+    fn move_locally(&self, crossing: &Crossing) -> Result<(), TransferError> {
+        let Some((Step::MoveLocal { from, to, .. }, subject)) = &crossing.step else {
+            return Ok(());
+        };
+        let ((source, old), (at, new)) = (locate(from), locate(to));
+        let (Member { run, round, .. }, source) = (&self.members[at], &self.members[source].round);
+        // The user may have put other items at these paths since the scan.
+        let (host, StepSubject { item, folder }) = (&run.pair.host, subject);
+        let has = |path: &str, it: &ItemIdentity| {
+            is_mount_id(&it.id)
+                || host.stirred(&self.disk(path)).is_some_and(|now| now.0 == it.inode)
+        };
+        if !has(from, item) || !has(split(to).0, folder) {
+            return Err(TransferError::ChangedHere(old.to_owned()));
+        }
+        let below = |(path, is_folder): (String, bool)| {
+            Some((format!("{new}/{}", path.strip_prefix(old)?.strip_prefix('/')?), is_folder))
+        };
+        let excluded = filters::excluded_items(source).into_iter().filter_map(below);
+        filters::keep_excluded(run.engine, run.state, round, excluded.collect())?;
+        let (from, to) = (self.disk(from), self.disk(to));
+        let moved = host.check_no_alias(&to, new).and_then(|()| host.shift(&from, &to));
+        let path = format!("{} to {}", from.display(), to.display());
+        let synced = moved.and_then(|()| host.sync_folder(from.parent().unwrap_or(&from)));
+        synced.map_err(|source| TransferError::File { doing: "moving", path, source })
+    }
+
+    fn report(&self, crossing: &Crossing) {
+        let (Some((step, _)), engine) = (&crossing.step, self.members[0].run.engine) else {
+            return;
+        };
+        let shown = |path: &str| match locate(path) {
+            (0, path) => path.to_owned(),
+            _ => self.disk(path).display().to_string(),
+        };
+        engine.did(&with_paths(step, shown));
+        let Step::MoveRemote { from, to, .. } = step else { return };
+        let mut unseen = self.trees.left_there.range(format!("{from}/")..format!("{from}0"));
+        if let Some(first) = unseen.next() {
+            engine.warn(message!(
+                "{top} was moved with items that this device did not sync, such as {first} \
+                 ({count} in all). If they should not be here, move them back",
+                top = shown(to),
+                first = shown(&format!("{to}{}", &first[from.len()..])),
+                count = 1 + unseen.count()
+            ));
+        }
+    }
+
+    fn fail(
+        &self,
+        crossing: &Crossing,
+        error: TransferError,
+        decisions: &mut Decisions,
+    ) -> Result<(), Failure> {
+        let (id, path) = (crossing.item.id.clone(), own_path(crossing).unwrap_or_default());
+        let error = match error {
+            TransferError::Call(error) if error.code() == Some(ErrorCode::AlreadyRunning) => {
+                TransferError::rejected(path.to_owned(), call_message(&error), Exit::Conflict)
+            }
+            other => other,
+        };
+        match &error {
+            _ if error.is_overtaken() && decisions.overtaken.insert(id.clone()) => {}
+            TransferError::Call(error) if is_final(error) => {
+                decisions.copied.insert(id);
+                if locate(&crossing.paths[0]).0 == 0 {
+                    self.members[0].run.engine.warn(message!(
+                        "{path} can only be uploaded as a new item, without its versions and \
+                         links, because the server refused to move it: {error}",
+                        path,
+                        error = call_message(error)
+                    ));
+                }
+            }
+            // An item that the user takes back must not be uploaded instead.
+            TransferError::File { source, .. }
+                if source.kind() == io::ErrorKind::CrossesDevices
+                    && !decisions.undone.contains(&id) =>
+            {
+                decisions.copied.insert(id);
+            }
+            _ if error.ends_the_run() => return Err(error.into()),
+            _ => {
+                decisions.failed.insert(id);
+                decisions.problems.extend((!path.is_empty()).then(|| error.of(path)));
+            }
+        }
+        Ok(())
+    }
+}

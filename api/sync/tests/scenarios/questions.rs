@@ -1,0 +1,120 @@
+//! A move that changes who can read an item waits for the user's answer.
+
+use std::fs;
+
+use api_sync_engine::folder::{Action, MoveQuestion, actions};
+use api_sync_engine::reconcile::outcome::HeldDeletions;
+use api_sync_engine::reconcile::pair::MovePolicy;
+use node_base::Timestamp;
+
+use super::{Person, Share, alike};
+
+/// Returns a synced share whose folders `public` and `press` have links.
+async fn scene(files: &[&str]) -> (Share, Person) {
+    let share = Share::new().await;
+    for path in ["public/p", "press/q"].iter().chain(files) {
+        share.write(path, path.as_bytes());
+    }
+    share.publish("public");
+    share.publish("press");
+    let ann = Person::new(&share);
+    ann.sync().await;
+    (share, ann)
+}
+
+async fn ask(ann: &Person) -> Vec<MoveQuestion> {
+    let (_, outcome) = ann.sync_with(|pair| pair.moves = MovePolicy::Ask).await;
+    // Otherwise the next round would follow soon.
+    assert!(outcome.is_settled() && !outcome.has_work_left(), "{outcome:?}");
+    outcome.questions
+}
+
+async fn one_question(ann: &Person, paths: &[&str]) -> MoveQuestion {
+    let mut questions = ask(ann).await;
+    assert!(questions.len() == 1 && questions[0].paths == paths, "{questions:?}");
+    questions.remove(0)
+}
+
+fn answer(ann: &Person, question: &MoveQuestion, allow: bool) -> bool {
+    let action = Action::AnswerMove { id: question.id.clone(), allow };
+    let (mut held, now) = (HeldDeletions::default(), Timestamp::from_millis(0));
+    actions::perform(&action, &mut ann.pair(), &ann.state(), &mut held, now).is_ok()
+}
+
+fn on_server(share: &Share) -> Vec<String> {
+    share.files().into_keys().filter(|path| path != "public/p" && path != "press/q").collect()
+}
+
+fn comparisons(share: &Share) -> usize {
+    share.proxy.requests().iter().filter(|line| line.ends_with("/compare")).count()
+}
+
+#[tokio::test]
+async fn an_answer_covers_the_items_shown_and_their_destination_once() {
+    let (share, ann) = scene(&["a", "b", "c"]).await;
+    ann.rename("a", "public/a");
+    let first = one_question(&ann, &["public/a"]).await;
+    ann.rename("b", "public/b");
+    let both = one_question(&ann, &["public/a", "public/b"]).await;
+    assert_eq!(comparisons(&share), 2);
+    assert!(both.change.gaining.has_links);
+    assert!(!answer(&ann, &first, true) && answer(&ann, &both, true));
+    ann.rename("public/b", "press/b");
+    ann.rename("c", "public/c");
+    let questions = ask(&ann).await;
+    assert_eq!(on_server(&share), ["b", "c", "public/a"]);
+    assert!(questions.len() == 2 && questions.iter().all(|it| answer(&ann, it, false)));
+    share.rename("public/a", "a");
+    assert_eq!(ask(&ann).await, []);
+    alike(&ann, &share);
+    ann.rename("a", "public/a");
+    ann.rename("c", "public/c");
+    one_question(&ann, &["public/a", "public/c"]).await;
+}
+
+#[tokio::test]
+async fn only_the_dragged_folder_waits_with_the_changes_in_it() {
+    for (allow, slice_entries) in [(true, 1), (false, 1), (true, 1_000), (false, 1_000)] {
+        let (share, mut ann) = scene(&["old/d/a", "old/gone", "x"]).await;
+        ann.slice_entries = slice_entries;
+        let id = share.find("old/d/a");
+        ann.write("public/new/n", b"n");
+        ann.rename("old/d", "public/new/d");
+        fs::remove_dir_all(ann.path("old")).expect("removed");
+        ann.write("public/new/d/a", b"edit");
+        ann.write("public/new/d/e/f/b", b"added");
+        ann.rename("x", "y");
+        let question = one_question(&ann, &["public/new/d"]).await;
+        assert_eq!(on_server(&share), ["old/d/a", "public/new/n", "y"]);
+        assert!(answer(&ann, &question, allow));
+        assert_eq!(ask(&ann).await, []);
+        alike(&ann, &share);
+        let path = if allow { "public/new/d/a" } else { "old/d/a" };
+        assert_eq!((share.find(path), share.files()[path].clone()), (id, b"edit".to_vec()));
+    }
+}
+
+#[tokio::test]
+async fn renames_saves_git_and_equal_folders_do_not_ask() {
+    let (share, ann) = scene(&["a", "b", "c", "d/e", "report.tmp"]).await;
+    ann.rename("c", "public/c");
+    ann.sync().await;
+    ann.rename("a", "renamed");
+    ann.rename("report.tmp", "public/report");
+    assert_eq!((ask(&ann).await, comparisons(&share)), (Vec::new(), 0));
+    ann.rename("b", "d/b");
+    assert_eq!(ask(&ann).await, []);
+    ann.write(".git/HEAD", b"head");
+    ann.rename("d", "public/d");
+    assert_eq!(ask(&ann).await, []);
+    alike(&ann, &share);
+}
+
+#[tokio::test]
+async fn an_older_server_causes_no_question_inside_a_share() {
+    let (share, ann) = scene(&["a"]).await;
+    share.proxy.remove_route("/compare");
+    ann.rename("a", "public/a");
+    assert_eq!(ask(&ann).await, []);
+    assert_eq!(on_server(&share), ["public/a"]);
+}
