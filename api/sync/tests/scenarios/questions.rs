@@ -106,6 +106,7 @@ async fn renames_saves_git_and_equal_folders_do_not_ask() {
     assert_eq!(ask(&ann).await, []);
     ann.write(".git/HEAD", b"head");
     ann.rename("d", "public/d");
+    ann.write(".git/index", b"index");
     assert_eq!(ask(&ann).await, []);
     alike(&ann, &share);
 }
