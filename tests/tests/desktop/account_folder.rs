@@ -319,7 +319,8 @@ fn an_item_dragged_out_of_a_share_stays_at_the_top_and_in_the_trash_of_that_shar
     // The user completes the move to another share, which takes the file out of the trash.
     fs::rename(root.join("new/b.txt"), root.join("My files/a.txt")).unwrap();
     super::questions::answer(&app, true);
-    app.wait_until("one row is left", |state| rows(state, "a.txt") == [json!(["moved", null])]);
+    let expected = [json!(["moved", null]), json!(["downloaded", null])];
+    app.wait_until("the move replaces the deletion", |state| rows(state, "a.txt") == expected);
     app.stop();
 }
 

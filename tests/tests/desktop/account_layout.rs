@@ -155,6 +155,16 @@ fn repeated_saves_and_copies_at_the_top_continue_one_item() {
     assert_eq!(entries(&folder), ["notes.txt", "plan (2).txt", "plan.txt", "trip"]);
     assert_eq!(entries(&folder.join("trip/day")), ["both", "both (2)", "late", "newer", "same"]);
     assert_eq!(id(), first);
+
+    it.app.stop();
+    let records = it.team.home().join(".local/state/scaidrive/top-items");
+    for file in entries(&records).iter().map(|name| records.join(name)) {
+        let mut record: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+        record["moved_ms"] = json!(record["moved_ms"].as_i64().unwrap() - 3_600_000);
+        fs::write(file, record.to_string()).unwrap();
+    }
+    let _app = Desktop::start(it.team.home());
+    wait("the empty folders are removed", || entries(&it.root) == ["My files", "Team"]);
 }
 
 #[test]

@@ -27,14 +27,18 @@ struct DeletionSeries {
     latest_ms: i64,
     /// The files' paths by their ids.
     files: BTreeMap<String, String>,
+    /// How many deleted files were created after it began.
+    newer_files: usize,
 }
 
 impl DeletionSeries {
     /// Returns whether the file counts. One that was created during the series does not, so that
-    /// temporary files neither add up nor keep a series going.
+    /// temporary files neither add up nor keep a series going. Once there are as many of those as
+    /// of the others, they begin a new series.
     fn add(&mut self, id: &str, path: &str, created_ms: i64, now_ms: i64) -> bool {
-        if self.files.is_empty() || (now_ms - self.latest_ms).abs() > PAUSE_MS {
-            *self = Self { began_ms: now_ms, latest_ms: now_ms, files: BTreeMap::new() };
+        self.newer_files += usize::from(created_ms > self.began_ms);
+        if self.newer_files >= self.files.len() || (now_ms - self.latest_ms).abs() > PAUSE_MS {
+            *self = Self { began_ms: now_ms, latest_ms: now_ms, ..Self::default() };
         }
         let counts = created_ms <= self.began_ms;
         if counts && self.files.len() < FILES_MAX && !self.files.contains_key(id) {

@@ -119,10 +119,14 @@ pub fn run(
     mut save: impl FnMut(&str, FolderWipe) -> Result<(), Failure>,
 ) -> Result<Vec<String>, Failure> {
     let mut registry = Registry::lock(host)?;
-    registry.remove(|it| ids.contains(&it.id) && stopped::is_deleted(host, it))?;
     let is_marked =
         |it: &&Record| ids.contains(&it.id) && exists(host, &registry.file(&it.id, MARKER));
-    let marked: Vec<Record> = registry.records.iter().filter(is_marked).cloned().collect();
+    let mut marked: Vec<Record> = registry.records.iter().filter(is_marked).cloned().collect();
+    for record in marked.extract_if(.., |it| stopped::is_deleted(host, it)) {
+        let folder = record.root().map(|it| it.display().to_string()).unwrap_or_default();
+        save(&record.id, FolderWipe { folder, ..FolderWipe::default() })?;
+        registry.remove(|it| it.id == record.id || it.spare_of.as_ref() == Some(&record.id))?;
+    }
     let mut detached: Vec<_> = marked.iter().map(|it| (it, detach(&mut registry, it))).collect();
     // Inner folders come first, so that outer ones do not report their files as kept.
     detached.sort_by_key(|(record, _)| std::cmp::Reverse(record.root()));
