@@ -1,11 +1,11 @@
 //! What the process knows, and the rules for which folders run.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use api_language::{Language, Message};
 use api_sync::account::{Identity, Popup, Session};
-use api_sync::folder::{Event, KnownFolder, Report, SyncState, WarningCause};
+use api_sync::folder::{Event, KnownFolder, Report, SyncState, Undo, WarningCause};
 
 use crate::activity::{self, Activity};
 use crate::model::account_folder::Unsynced;
@@ -135,13 +135,30 @@ impl State {
         self.reports.insert(id.to_owned(), report);
     }
 
+    /// Returns the id of the innermost of the app's folders that has an item, and its path there.
+    fn locate(&self, item: &Path) -> Option<(String, String)> {
+        let inside = self.folders().filter_map(|(known, _)| {
+            let names = item.strip_prefix(&known.path).ok()?.iter();
+            Some((known.id.clone(), Vec::from_iter(names.map(|it| it.to_string_lossy())).join("/")))
+        });
+        inside.min_by_key(|(_, path)| path.len())
+    }
+
     /// Returns whether the tray must hear of the event.
     pub(crate) fn record_event(&mut self, id: &str, event: Event, time_ms: i64) -> bool {
         match event {
-            Event::Changed(change) => {
+            Event::Changed(mut change) => {
+                let mut id = id.to_owned();
+                // Either folder may report a move between two. The other's paths are absolute.
+                let is_foreign = |path: &str| Path::new(path).has_root();
+                change.undo.take_if(|it| matches!(it, Undo::MoveBack { from } if is_foreign(from)));
+                if is_foreign(&change.path) {
+                    let Some(found) = self.locate(Path::new(&change.path)) else { return false };
+                    ((id, change.path), change.undo) = (found, None);
+                }
                 self.changes += 1;
                 let user_id = self.session.as_ref().map(|it| it.identity.user_id.as_str());
-                activity::record(&mut self.activity, (self.changes, time_ms), id, user_id, change);
+                activity::record(&mut self.activity, (self.changes, time_ms), &id, user_id, change);
                 false
             }
             Event::Warning(text, WarningCause::Past) => {
