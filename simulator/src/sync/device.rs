@@ -303,7 +303,11 @@ impl Device {
         }
         for question in report.questions {
             self.cluster.note(format_args!("user {name} confirms moving {:?}", question.paths));
-            drop(folder.act(Action::AnswerMove { id: question.id, allow: true }).await);
+            drop(
+                folder
+                    .act(Action::AnswerMove { id: question.id, allow: !question.is_contested })
+                    .await,
+            );
         }
     }
 

@@ -17,6 +17,8 @@ pub(super) const LOOK_EVERY: Duration = Duration::from_millis(500);
 pub(super) const SETTLES_WITHIN: Duration = Duration::from_secs(150);
 /// How long a client may be unaware of a change: its long poll can be pausing between retries.
 const UNAWARE_MAX: Duration = Duration::from_secs(40);
+/// How often a client retries a listed item at least.
+const RETRY_EVERY: Duration = Duration::from_secs(60);
 
 impl Office {
     /// Returns the server's state once all devices have been up to date with it for `quiet`, or
@@ -125,7 +127,10 @@ impl StatusWatch {
         if hidden != self.hidden {
             *self = Self { hidden, since: now };
         }
-        if now - self.since > UNAWARE_MAX { &self.hidden } else { &[] }
+        // A move that waits is listed at only one of its ends.
+        let is_waiting = report.is_some_and(|it| it.skipped.iter().any(|it| it.cause.can_retry()));
+        let limit = if is_waiting { UNAWARE_MAX + RETRY_EVERY } else { UNAWARE_MAX };
+        if now - self.since > limit { &self.hidden } else { &[] }
     }
 }
 

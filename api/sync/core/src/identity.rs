@@ -50,6 +50,26 @@ pub fn possible_copies(trees: &Trees, options: &Options) -> Vec<(String, String)
     pairs
 }
 
+/// Returns the new local files that are backups or drafts of the one at `path`.
+pub fn companions<'t>(trees: &'t Trees, path: &str) -> Vec<&'t str> {
+    let (folder, name) = split(path);
+    let stem = name.rsplit_once('.').filter(|it| !it.0.is_empty()).map_or(name, |it| it.0);
+    let starts =
+        ["", ".", "#", "~", "Backup of "].map(|mark| join(folder, &format!("{mark}{stem}")));
+    let is_file = trees.local.get(path).is_some_and(|it| !it.is_folder());
+    let similar = starts.iter().filter(|_| is_file).flat_map(|start| {
+        trees.local.range(start.clone()..).take_while(move |it| it.0.starts_with(start))
+    });
+    let is_companion = |(at, local): &(&String, &Local)| {
+        !local.is_folder()
+            && split(at).0 == folder
+            && is_derived_from(split(at).1, name)
+            && !trees.base.contains_key(*at)
+            && !trees.remote.contains_key(*at)
+    };
+    similar.filter(is_companion).map(|it| it.0.as_str()).collect()
+}
+
 /// Which base entry each local entry is.
 pub(crate) struct Matching<'a> {
     trees: &'a Trees,
@@ -175,7 +195,10 @@ impl<'a> Matching<'a> {
             let ((folder, backup), name) = (split(to), split(from).1);
             if let Some(&saved) = self.new.get(join(folder, name).as_str())
                 && is_backup_of(backup, name)
-                && self.position(saved) == Some(from)
+                && self.position(saved).map_or_else(
+                    || !trees.local.contains_key(from) && self.is_free_for(saved, from),
+                    |it| it == from,
+                )
             {
                 self.pair(saved, from);
                 self.backups.insert(to);
@@ -306,7 +329,7 @@ impl<'a> Matching<'a> {
     }
 
     /// Whether an unmatched base entry is gone, and not merely out of sight.
-    fn has_vanished(&self, base: &str) -> bool {
+    pub(crate) fn has_vanished(&self, base: &str) -> bool {
         let trees = self.trees;
         !is_within(&trees.blocked, base) && trees.left_at(trees.base[base].inode()).is_none()
     }

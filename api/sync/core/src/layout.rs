@@ -61,8 +61,15 @@ impl Node<'_> {
         self.lost.is_some() && self.is_live
     }
 
+    pub(crate) fn has_left_folder(&self, side: usize) -> bool {
+        self.at[side]
+            .as_ref()
+            .zip(self.was.as_ref())
+            .is_some_and(|(now, was)| now.parent != was.parent)
+    }
+
     /// Whether a side moved it. A temporary name is left over from an interrupted run.
-    fn was_moved(&self, side: usize) -> bool {
+    pub(crate) fn was_moved(&self, side: usize) -> bool {
         let (Some(now), Some(was)) = (&self.at[side], &self.was) else { return false };
         now != was && (now.name == was.name || !now.name.contains(TEMPORARY.trim_end_matches(')')))
     }
@@ -88,7 +95,7 @@ impl<'a> Layout<'a> {
         let policy = options.collision_policy();
         let mut layout = Self { nodes: vec![root], policy, options, marked: BTreeSet::new() };
         layout.read(trees, matching, frozen);
-        layout.choose_targets();
+        layout.choose_targets(&trees.insisted);
         layout.classify();
         layout.resolve_collisions();
         layout
@@ -154,12 +161,12 @@ impl<'a> Layout<'a> {
         Some(Spot { parent: *folders.get(folder)?, name: name.to_owned() })
     }
 
-    fn choose_targets(&mut self) {
+    fn choose_targets(&mut self, insisted: &BTreeSet<String>) {
         let mut movers = Vec::new();
         for (at, node) in self.nodes.iter_mut().enumerate() {
             let is_mover = node.is_on_both_sides()
                 && node.was_moved(LOCAL)
-                && !node.was_moved(REMOTE)
+                && (!node.was_moved(REMOTE) || insisted.contains(node.id))
                 && !self.options.refused.contains(node.id);
             let side = if is_mover || node.at[REMOTE].is_none() { LOCAL } else { REMOTE };
             node.target = node.at[side].clone().unwrap_or_default();

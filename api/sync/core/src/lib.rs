@@ -15,6 +15,7 @@
 
 mod crossings;
 mod departures;
+mod doubts;
 mod identity;
 mod layout;
 mod losses;
@@ -34,7 +35,8 @@ mod tests;
 
 pub use crossings::{BaseMove, Crossing, Crossings, crossings, parked_name, split_mount};
 pub use departures::{Cause, Departure, departures};
-pub use identity::{is_draft_of, possible_copies};
+pub use doubts::{Doubts, doubts};
+pub use identity::{companions, is_draft_of, possible_copies};
 pub use losses::is_mass_deletion;
 pub use moves::{Arrangement, ItemIdentity, StepSubject, arrange};
 pub use names::{Folding, NotHere, Skipped, folded, leave_out_names};

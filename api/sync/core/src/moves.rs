@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::identity::Matching;
+use crate::identity::{Matching, companions};
 use crate::layout::{LOCAL, Layout, REMOTE, ROOT, Spot};
 use crate::names::{self, TEMPORARY};
 use crate::options::Options;
@@ -45,10 +45,11 @@ pub struct Arrangement {
 /// Plans the moves. Call [`crate::plan`] only when there are none.
 pub fn arrange(trees: &Trees, options: &Options) -> Arrangement {
     let matching = Matching::of(trees, options);
-    if !matching.has_moves() && !has_remote_moves(trees) {
-        return Arrangement { frozen: trees.waiting.clone(), ..Arrangement::default() };
-    }
     let frozen = frozen(trees, &matching, &options.stuck);
+    if !matching.has_moves() && !has_remote_moves(trees) {
+        return Arrangement { frozen, ..Arrangement::default() };
+    }
+
     let mut layout = Layout::of(trees, &matching, &frozen, options);
     let mut arrangement = Arrangement { frozen, ..Arrangement::default() };
     // The server goes first because it may refuse.
@@ -101,6 +102,8 @@ pub(crate) fn frozen<'a>(
             }
         }
         if frozen.len() == before {
+            let backups = Vec::from_iter(frozen.iter().flat_map(|path| companions(trees, path)));
+            frozen.extend(backups.into_iter().map(str::to_owned));
             return frozen;
         }
     }

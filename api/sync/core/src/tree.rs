@@ -173,6 +173,8 @@ pub struct Trees {
     /// Paths of items that are on their way to or from a place outside these trees. They are left
     /// as they are, like [`crate::Options::stuck`].
     pub waiting: BTreeSet<String>,
+    /// Ids whose local move wins even if the server has moved them too.
+    pub insisted: BTreeSet<String>,
 }
 
 impl Trees {

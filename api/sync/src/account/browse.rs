@@ -5,11 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use api_client::Call;
 use api_client::Lookup;
 use api_language::message;
 use api_types::v1::Item;
 use api_types::v1::folders::{ChildrenQuery, ROOT};
 use api_types::v1::shares::ShareType;
+use api_types::v1::sharing::{SharingMarks, SharingMarksRequest};
 use api_types::v1::sync::{SnapshotLine, SnapshotQuery};
 use node_base::limits::CHILDREN_PAGE_MAX;
 use serde::Serialize;
@@ -159,6 +161,24 @@ impl Session {
     /// If no such item is there, or a request fails.
     pub async fn item_id(&self, root_id: &str, path: &str) -> Result<Option<String>, Failure> {
         Ok(self.find_container(root_id, path).await?.map(|item| item.id().to_owned()))
+    }
+
+    /// Returns whether any of these items has a link, or is shared with someone.
+    ///
+    /// # Errors
+    /// The server cannot be asked.
+    pub async fn is_any_shared(&self, ids: &[String]) -> Result<bool, Failure> {
+        const IDS_MAX: usize = 200;
+        for ids in ids.chunks(IDS_MAX) {
+            let call = Call::post(&["sharing-marks"]).unkeyed();
+            let call = call.json(&SharingMarksRequest { ids: ids.to_vec() })?;
+            match self.client.ask::<SharingMarks>(call).await {
+                Ok(found) if found.marks.is_empty() => {}
+                Err(error) if !error.is_unknown_route() => return Err(error.into()),
+                _ => return Ok(true),
+            }
+        }
+        Ok(false)
     }
 
     async fn find_container(&self, root_id: &str, path: &str) -> Result<Option<Item>, Failure> {

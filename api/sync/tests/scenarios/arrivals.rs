@@ -239,9 +239,9 @@ async fn a_lock_holds_up_only_its_move() {
     for (person, share) in [(&two.source, &two.team), (&two.target, &two.archive)] {
         person.write("up", b"up");
         let (_, outcome) = person.sync_with(|_| ()).await;
-        let failed = outcome.problems.iter().filter_map(|it| it.path.as_ref());
+        let failed = outcome.problems.iter().filter_map(|it| it.path.as_deref());
         assert_eq!(
-            Vec::from_iter(failed.chain(outcome.left_alone.iter().map(|it| &it.path))),
+            Vec::from_iter(failed.chain(outcome.left_alone.iter().map(|it| it.path.as_str()))),
             ["pay"]
         );
         assert_eq!(share.files()["up"], b"up");
@@ -301,4 +301,15 @@ async fn moves_into_and_out_of_an_excluded_folder_keep_one_item() {
     assert_eq!(["old/b", "pay/plans/c"].map(|path| two.team.find(path)), ids);
     assert_eq!(two.archive.find("a"), two.id);
     assert_eq!(two.source.files()["pay/plans/c"], b"edited");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_edit_of_a_file_that_was_moved_out_of_sight_stays_private() {
+    let two = TwoFolders::new().await;
+    two.archive.set_role(None);
+    two.source.write("keep", b"edited");
+    two.team.move_to("keep", &two.archive);
+    let (_, outcome) = two.source.sync_with(|_| ()).await;
+    assert!(outcome.warnings.iter().any(|it| it.starts_with("keep is private to you")));
+    assert!(two.team.is_restricted("keep"));
 }

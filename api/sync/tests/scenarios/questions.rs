@@ -119,3 +119,61 @@ async fn an_older_server_causes_no_question_inside_a_share() {
     assert_eq!(ask(&ann).await, []);
     assert_eq!(on_server(&share), ["public/a"]);
 }
+
+#[tokio::test]
+async fn a_dragged_file_stays_private_however_it_is_saved() {
+    for (is_asked_first, backup, name) in
+        [(false, None, "a.txt"), (true, Some("public/a.bak"), "a.txt"), (true, None, "b.txt")]
+    {
+        let (share, ann) = scene(&["a.txt"]).await;
+        let (id, path) = (share.find("a.txt"), format!("public/{name}"));
+        ann.rename("a.txt", "public/a.txt");
+        if is_asked_first {
+            one_question(&ann, &["public/a.txt"]).await;
+        }
+        ann.write("public/draft", b"secret");
+        backup.iter().for_each(|backup| ann.rename("public/a.txt", backup));
+        ann.rename("public/draft", "public/a.txt");
+        ann.rename("public/a.txt", &path);
+        let question = one_question(&ann, &[&path]).await;
+        assert_eq!(on_server(&share), ["a.txt"]);
+        assert!(answer(&ann, &question, false));
+        assert_eq!(ask(&ann).await, []);
+        assert!(on_server(&share).iter().all(|it| !it.contains('/')));
+        assert_eq!((share.find("a.txt"), &share.files()["a.txt"][..]), (id, &b"secret"[..]));
+    }
+}
+
+#[tokio::test]
+async fn moving_back_returns_the_file_that_was_replaced() {
+    let (share, ann) = scene(&["p"]).await;
+    let before = share.files();
+    ann.rename("p", "public/p");
+    assert!(answer(&ann, &one_question(&ann, &["public/p"]).await, false));
+    assert_eq!(ask(&ann).await, []);
+    assert_eq!(share.files(), before);
+    alike(&ann, &share);
+}
+
+#[tokio::test]
+async fn a_rename_by_a_colleague_does_not_publish_what_was_added_after_a_drag() {
+    let (share, ann) = scene(&["public/d/a"]).await;
+    ann.rename("public/d", "d");
+    ann.write("d/private", b"private");
+    share.rename("public/d", "public/e");
+    let question = one_question(&ann, &["d"]).await;
+    assert_eq!(on_server(&share), ["public/e/a"]);
+    assert!(answer(&ann, &question, true));
+    assert_eq!(ask(&ann).await, []);
+    assert_eq!(on_server(&share), ["d/a", "d/private"]);
+}
+
+#[tokio::test]
+async fn a_deletion_by_a_colleague_does_not_publish_it_either() {
+    let (share, ann) = scene(&["public/d/a"]).await;
+    ann.rename("public/d", "d");
+    ann.write("d/a", b"private");
+    share.delete("public/d");
+    assert_eq!(ask(&ann).await, []);
+    assert_eq!(on_server(&share), ["d/a"]);
+}

@@ -53,12 +53,12 @@ fn recreate(share: &Share, base: &BTreeMap<String, Base>) {
 async fn check(stored: &[u8]) {
     let share = Share::new().await;
     let ann = Person::new(&share);
-    fs::write(ann.home.path().join("state"), stored).expect("written");
+    fs::write(ann.home.path().join("state.redb"), stored).expect("written");
     FILES.iter().for_each(|(path, content)| ann.write(path, content));
     fs::create_dir(ann.path("docs/empty")).expect("made");
     ann.host.mark(&ann.path("run.sh"), true).expect("marked");
     let state = ann.state();
-    let mode = fs::metadata(ann.home.path().join("state")).expect("read").mode();
+    let mode = fs::metadata(ann.home.path().join("state.redb")).expect("read").mode();
     assert_eq!(mode & 0o777, 0o600, "other users must not read the names of files");
     let base = state.base().expect("read");
     let Base::File(script) = &base["run.sh"] else { panic!("{base:?}") };

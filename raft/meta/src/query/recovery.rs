@@ -112,8 +112,9 @@ pub fn item_or_copy(
     Ok(id)
 }
 
-/// Returns what holds the past of the item that a change of this number names: the copy that it left
-/// when it next moved away. An item that returns may have lost versions and children meanwhile.
+/// Returns what holds the past of the item that a change of this number names: the copy that it
+/// left when it next moved away. An item that returns may have lost versions and children
+/// meanwhile.
 pub(crate) fn successor(
     tables: &dyn Reader,
     (tenant, share): (TenantId, ShareId),

@@ -127,13 +127,10 @@ fn move_item(
         return Err(Problem::new(ProblemCode::Conflict, message));
     }
     // The user turns the old copy of a share into files of their own.
-    for stopped in stopped_folders(host())? {
-        if is_requested && !stopped.is_missing && stopped.path.starts_with(&path) {
-            forget(host(), &stopped.id)?;
-        }
-    }
+    let mut stopped = stopped_folders(host())?;
+    stopped.retain(|it| is_requested && !it.is_missing && it.path.starts_with(&path));
     // Sync would move it on the server too, and its share could not restore it from the trash.
-    if let Some(origin) = top_level::origin(&path, target)? {
+    if let Some(origin) = top_level::origin(&path, target)?.filter(|it| !it.starts_with(&path)) {
         let path = paths::display(&origin);
         return Err(Problem::invalid(message!(
             "{name} was taken from {path}. Move it back.",
@@ -143,6 +140,7 @@ fn move_item(
     }
     let MovedItem { name: new_name, is_update } =
         top_items::move_in(host(), &path, target, !is_requested, now)?;
+    stopped.iter().try_for_each(|it| forget(host(), &it.id))?;
     let path = format!("{}/{new_name}", paths::name(&target.path));
     Ok(if is_update {
         message!("{name} was saved again, and {path} was updated.", name, path)
@@ -319,7 +317,19 @@ impl App {
     ) -> Result<(), Problem> {
         let (root, item, id) = (root.to_owned(), name.to_owned(), folder_id.to_owned());
         let now = self.world.wall();
-        let move_it = move || move_item(&root, &item, &id, is_requested, now);
+        let (path, target) = (root.join(name), id.clone());
+        let earlier = self
+            .world
+            .blocking(move || top_items::earlier_ids(host(), &path, &target, now))
+            .await?;
+        // It may be another document, which those who read the earlier one must not get.
+        let is_shared = Box::pin(self.session()?.is_any_shared(&earlier)).await?;
+        let move_it = move || {
+            if is_shared {
+                top_items::forget_earlier(host(), &root.join(&item))?;
+            }
+            move_item(&root, &item, &id, is_requested, now)
+        };
         self.announce(self.world.blocking(move_it).await?);
         Ok(())
     }

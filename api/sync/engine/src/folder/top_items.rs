@@ -20,6 +20,7 @@ use crate::folder::selection::excluded_paths;
 use crate::host::Host;
 use crate::local::disk::{Kind, Reader, Seen};
 use crate::local::trash::Trash;
+use crate::state::StateError;
 use crate::state::ledger::{self, Key, Ledger};
 
 /// For how long after its last move a file is continued, and a folder.
@@ -110,6 +111,41 @@ impl MoveRecord {
     }
 }
 
+fn ledger_of(host: &Host, id: &str) -> Result<Ledger, Failure> {
+    Ok(Ledger { host: host.clone(), path: Registry::lock(host)?.file(id, ledger::EXTENSION) })
+}
+
+/// Returns the ids of the items in a synced folder that the item at `from` would continue.
+///
+/// # Errors
+/// The state folder cannot be read.
+pub fn earlier_ids(
+    host: &Host,
+    from: &Path,
+    folder_id: &str,
+    now: Timestamp,
+) -> Result<Vec<String>, Failure> {
+    let record = MoveRecord::load(host, &MoveRecord::file(host, from)?, now).unwrap_or_default();
+    let inodes = BTreeSet::from_iter(record.entries.values().map(|(_, state)| match state {
+        EntryState::Folder(inode) => *inode,
+        EntryState::File(stamp, _) => stamp.inode,
+    }));
+    let keys = Vec::from_iter(inodes.iter().map(|it| Key::Inode(it.number)));
+    let rows = ledger_of(host, folder_id)?.search(&keys).map_err(StateError::from)?;
+    let rows =
+        rows.iter().filter(|it| inodes.contains(&it.base.inode()) && !it.base.id().is_empty());
+    Ok(Vec::from_iter(BTreeSet::from_iter(rows.map(|it| it.base.id().to_owned()))))
+}
+
+/// Makes the item at `from` a new one, which continues nothing.
+///
+/// # Errors
+/// The record of the earlier move cannot be deleted.
+pub fn forget_earlier(host: &Host, from: &Path) -> Result<(), Failure> {
+    let file = MoveRecord::file(host, from)?;
+    host.remove_private(&file).map_err(|error| Failure::file("removing", &file, &error))
+}
+
 /// Moves the item at `from` to the top of `target`. A file that it replaces goes to the local
 /// trash. With `leaves_placeholder`, a folder's empty tree stays for a copy that has only paused;
 /// see [`check_placeholder`].
@@ -124,9 +160,9 @@ pub fn move_in(
     now: Timestamp,
 ) -> Result<MovedItem, Failure> {
     let file = MoveRecord::file(host, from)?;
-    let path = Registry::lock(host)?.file(&target.id, ledger::EXTENSION);
+
     let mut mover = Mover {
-        ledger: Ledger { host: host.clone(), path },
+        ledger: ledger_of(host, &target.id)?,
         host,
         root: &target.path,
         trash: Trash::new(host, &Registry::lock(host)?.trash(&target.id), &target.path, now),
@@ -238,7 +274,7 @@ impl Mover<'_> {
                 }
                 // An older file is no later save, but another document.
                 let is_later = is_unchanged && new.stamp.modified >= old.stamp.modified;
-                // Even a later one may be another document, so the first must have become a version.
+                // It may still be another document, so the first must have become a version.
                 let rows = self.ledger.search(&[Key::Inode(old.stamp.inode.number)])?;
                 let is_sent = rows.iter().any(|it| it.base.inode() == old.stamp.inode);
                 if is_later && !is_sent && key.is_empty() {

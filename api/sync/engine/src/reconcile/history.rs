@@ -66,6 +66,19 @@ impl History {
         self.insert(departure, drafts, Stage::New);
     }
 
+    /// Records that an item which the server has deleted is in another folder here. Such a record
+    /// has no path.
+    pub(super) fn add_orphan(&mut self, base: Base) {
+        let departure =
+            Departure { cause: Cause::Superseded, path: String::new(), base, folders: Vec::new() };
+        self.insert(departure, Vec::new(), Stage::Past);
+    }
+
+    pub(super) fn is_orphan(&self, id: &str) -> bool {
+        let mut records = self.records.range(format!("{id} ")..format!("{id}!"));
+        records.any(|(_, it)| it.departure.path.is_empty())
+    }
+
     /// Only a new departure is suspected of having become any new item beside it.
     fn insert(&mut self, departure: Departure, drafts: Vec<Inode>, stage: Stage) {
         let key = key(&departure);
@@ -220,7 +233,7 @@ impl History {
         self.records.retain(|key, record| {
             let is_restricted = record.departure.ids().any(|id| self.restrictions.contains(id));
             let lifetime = match record.departure.cause {
-                _ if is_restricted => RESTRICTED_MS,
+                _ if is_restricted || record.departure.path.is_empty() => RESTRICTED_MS,
                 Cause::SetAside => SAVE_MS,
                 _ if !record.drafts.is_empty() => SAVE_MS,
                 _ => 0,

@@ -63,6 +63,8 @@ pub struct MoveQuestion {
     #[serde(skip)]
     pub disk_paths: Vec<PathBuf>,
     pub change: ReaderComparison,
+    /// A colleague has moved the items too. Moving them back follows that move.
+    pub is_contested: bool,
 }
 
 /// Local deletions that wait for confirmation.
@@ -147,6 +149,16 @@ pub(super) struct Drag {
     pub(super) path: String,
     pub(super) from: DragEnd,
     pub(super) to: DragEnd,
+    pub(super) kind: DragKind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub(super) enum DragKind {
+    Plain,
+    /// A new file may be that item. If allowed, it is uploaded as a new one.
+    Guessed,
+    /// The server has moved it too, and the user's unsent content would follow it there.
+    Contested,
 }
 
 #[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
@@ -172,6 +184,8 @@ pub struct Review {
     pub(super) out_of_sight: BTreeMap<String, PathBuf>,
     /// They wait for an answer.
     pub(super) drags: Vec<Drag>,
+    /// They were allowed and have not been made, so their answers are still needed.
+    pub(super) allowed: Vec<Drag>,
     pub(super) problems: Vec<Failure>,
     /// The plan could not be made.
     pub(super) is_postponed: bool,

@@ -1,7 +1,9 @@
 //! Holds a local move that changes who can read an item, or who owns it, until the user decides.
 
+mod doubts;
 mod in_share;
-mod store;
+pub(super) mod store;
+mod undo;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -9,11 +11,13 @@ use std::path::Path;
 use api_sync_core::split;
 use api_types::v1::access::ReaderComparison;
 
+pub(super) use self::doubts::find_doubts;
 use self::store::QuestionRecord;
 pub(crate) use self::store::answer;
 pub(super) use self::store::saved_since;
+pub(super) use self::undo::prepare_undo;
 use crate::failure::{Failure, with_plain_paths};
-use crate::reconcile::outcome::{Drag, DragEnd, MoveQuestion, Outcome};
+use crate::reconcile::outcome::{Drag, DragEnd, DragKind, MoveQuestion, Outcome};
 use crate::reconcile::pair::{MovePolicy, Pair};
 use crate::state::status::LISTED_MAX;
 use crate::transfer::engine::Engine;
@@ -113,16 +117,19 @@ impl Questions {
 
     /// Ends the round: reports and stores the open questions, and drops the used answers.
     pub(super) fn finish(&self, pair: &Pair, outcome: &mut Outcome) -> Result<(), Failure> {
-        let mut groups: BTreeMap<[String; 2], Vec<&Drag>> = BTreeMap::new();
+        let mut groups: BTreeMap<_, Vec<&Drag>> = BTreeMap::new();
         for (drag, verdict) in self.verdicts.values() {
             if *verdict == Verdict::Wait {
-                groups.entry(ends(&drag.from, &drag.to)).or_default().push(drag);
+                groups
+                    .entry((ends(&drag.from, &drag.to), drag.kind == DragKind::Contested))
+                    .or_default()
+                    .push(drag);
             } else if *verdict == Verdict::Undo && !self.blocked.contains(&drag.id) {
                 outcome.undone_moves.push(drag.path.clone());
             }
         }
         let mut open = Vec::new();
-        for (key, mut drags) in groups {
+        for ((key, is_contested), mut drags) in groups {
             let id = digest(key.iter().chain(drags.iter().map(|it| &it.id)).map(String::as_str));
             open.push(QuestionRecord::new(pair, &id, &drags));
             drags.sort_by(|a, b| a.path.cmp(&b.path));
@@ -134,6 +141,7 @@ impl Questions {
                 id,
                 paths: listed.iter().map(|drag| drag.path.clone()).collect(),
                 count: drags.len(),
+                is_contested,
                 from: with_plain_paths(drags[0].from.disk.clone()),
                 to: with_plain_paths(drags[0].to.disk.clone()),
                 disk_paths: listed.iter().flat_map(on_disk).collect(),

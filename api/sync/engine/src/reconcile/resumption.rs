@@ -2,7 +2,7 @@
 //! server, so it leaves the base and is downloaded again.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use api_sync_core::{Base, is_within, join, split};
 use node_base::NamePolicy;
@@ -12,20 +12,45 @@ use crate::local::disk::Kind;
 use crate::local::filter::is_wastebasket;
 use crate::local::{scan, trash};
 use crate::reconcile::folders::chain;
-use crate::state::State;
+use crate::state::{State, StateError};
 
-/// Returns the base paths of the items that are nowhere in the folder.
+/// Returns the base paths of the items that are nowhere in the folder, nor in one beside it.
 pub(crate) fn missing(
     state: &State,
     root: &Path,
     policy: NamePolicy,
 ) -> Result<BTreeSet<String>, Failure> {
+    let mut roots = vec![(root.to_owned(), String::new())];
+    let missing = missing_in(state, roots.clone(), policy)?;
+    let others = state.ledger().others().map_err(StateError::from)?;
+    for owner in others.iter().filter_map(|it| it.owner().ok().flatten()) {
+        // The planner could not tell a dragged item from a new one with the same inode number.
+        if Path::new(&owner.root).parent() == root.parent()
+            && owner.root_inode.born != 0
+            && owner.root != root
+        {
+            roots.push((owner.root.into(), format!("/{}", roots.len())));
+        }
+    }
+    if missing.is_empty() || roots.len() == 1 {
+        Ok(missing)
+    } else {
+        missing_in(state, roots, policy)
+    }
+}
+
+/// `open` has the folders to search, each with its path in the tree.
+fn missing_in(
+    state: &State,
+    mut open: Vec<(PathBuf, String)>,
+    policy: NamePolicy,
+) -> Result<BTreeSet<String>, Failure> {
     let (mut local, mut unreadable) = (BTreeMap::new(), BTreeSet::new());
-    let mut open = vec![(root.to_owned(), String::new())];
+
     while let Some((disk, folder)) = open.pop() {
         let entries = match state.host.list(&disk) {
             Ok(entries) => entries,
-            Err(error) if folder.is_empty() => return Err(Failure::file("listing", root, &error)),
+            Err(error) if folder.is_empty() => return Err(Failure::file("listing", &disk, &error)),
             Err(_) => {
                 unreadable.insert(folder);
                 continue;

@@ -206,6 +206,11 @@ impl Round {
         paths.into_iter().map(note).collect()
     }
 
+    /// The id of the nearest folder at or above a path that the server has.
+    pub(super) fn nearest_folder_id(&self, path: &str) -> Option<&str> {
+        super::folders::chain(path).filter_map(|at| self.folder_id(at)).last()
+    }
+
     /// The id of a folder on the server.
     pub(super) fn folder_id(&self, path: &str) -> Option<&str> {
         self.trees.remote.get(path).filter(|remote| remote.is_folder()).map(Remote::id)

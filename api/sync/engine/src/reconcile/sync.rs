@@ -10,13 +10,14 @@ mod overlap;
 mod pull;
 mod review;
 mod single_file;
+mod withdrawn;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use api_sync_core::{
-    Arrangement, Base, Departure, Options, Plan, Skipped, Step, arrange, is_within, leave_out_names,
+    Arrangement, Base, Departure, Options, Plan, Skipped, Step, is_within, leave_out_names,
 };
 use api_types::v1::conflicts::Strategy;
 use futures_util::future::BoxFuture;
@@ -408,12 +409,9 @@ impl<'a> Run<'a> {
         }
         answers::identify(engine, pair, state, &mut round, &options).await?;
         self.observe(&round, &options).await?;
-        let mut arrangement = arrange(&round.trees, &options);
         let held = &mut self.move_failures;
-        while self.questions.hold_moves(engine, pair, &round, &arrangement, held).await? {
-            (options.stuck, options.refused) = (held.stuck.clone(), held.refused.clone());
-            arrangement = arrange(&round.trees, &options);
-        }
+        let mut arrangement =
+            self.questions.arrange(engine, (pair, state), &mut round, &mut options, held).await?;
         if !arrangement.steps.is_empty() {
             if self.drain().await? {
                 return Ok(Progress::Stop);
@@ -421,12 +419,14 @@ impl<'a> Run<'a> {
             if self.transfers.make_way(&arrangement.steps).await? {
                 return Ok(Progress::Restart);
             }
+            self.note_orphans(&round.trees, &arrangement.steps);
             filters::follow_moves(engine, state, &round, &arrangement.steps)?;
             self.protect(&mut round, &arrangement.steps, &options)?;
             return self.make_moves(round, &arrangement).await;
         }
         self.since = Some(scanned - TICK_MS);
         self.content_passes += usize::from(round.is_first);
+        self.list_frozen(&mut round, &arrangement.frozen);
         arrangement.frozen.extend(round.scan.blocked.iter().cloned());
         round.leave_out(&arrangement.frozen);
         let namesakes = round.leave_out_namesakes();
@@ -485,9 +485,7 @@ impl<'a> Run<'a> {
         }
         self.omit(&round, &mut plan, options)?;
         let changes_filters = self.content_passes == 1 && keep_only_ignore_file(&mut plan.steps);
-        let (client, tried) = (&engine.client, &mut self.restores);
-        if restore::needed_folders(engine, state, &round.trees, &plan.steps, tried).await?
-            || restore::edited_files(client, &round.trees, &plan.steps, tried).await?
+        if Box::pin(self.restore(&round.trees, &plan.steps)).await?
             || self.transfers.make_way(&plan.steps).await?
         {
             self.content_passes -= 1;

@@ -57,6 +57,10 @@ impl Restrictions {
         }
     }
 
+    pub(crate) fn hide(&mut self, id: &str) {
+        self.marks.items.insert(id.to_owned(), Mark::Hidden);
+    }
+
     /// Records that an item went out of sight only because another synced folder took it.
     pub(crate) fn forget_hidden(&mut self, id: &str) {
         if self.get(id) == Some(&Mark::Hidden) && !self.marks.is_unlisted {

@@ -274,6 +274,15 @@ impl<'a> Planner<'a> {
         Ok(decisions)
     }
 
+    /// A version that was trimmed before the copy was made may be back in the original by now.
+    fn old_version(&self, source: FileId, file: FileId) -> Result<Option<Version>, TableError> {
+        let find = |file| version_at(self.tables, (self.tenant, self.root.share), file, self.at);
+        match find(source)? {
+            None if source != file => find(file),
+            found => Ok(found),
+        }
+    }
+
     fn decide_one(&mut self, id: ItemId) -> Result<Decision, TableError> {
         let mut decision = Decision::default();
         if self.original_of(Some(id))?.is_some() {
@@ -320,7 +329,7 @@ impl<'a> Planner<'a> {
             && (past.is_updated || copy.is_some())
             && then.is_inside
         {
-            match version_at(self.tables, (self.tenant, self.root.share), source, self.at)? {
+            match self.old_version(source, file)? {
                 None => decision.counts.unavailable = 1,
                 Some(old) if is_current(self.tables, (self.tenant, file), item, &old)? => {}
                 Some(old) => (decision.counts.reverted, version) = (1, Some(old.id)),

@@ -2,32 +2,82 @@
 
 use std::collections::BTreeMap;
 
-use api_sync_core::{Arrangement, Step, is_draft_of, is_within, split};
+use api_sync_core::{Arrangement, Options, Step, arrange, is_draft_of, is_within, split};
 use node_base::save_names::{is_backup_of, is_temporary_folder};
 
-use super::{Drag, DragEnd, Questions, Verdict};
+use super::{Drag, DragEnd, DragKind, Questions, Verdict, find_doubts, prepare_undo};
 use crate::failure::Failure;
 use crate::reconcile::folders::chain;
 use crate::reconcile::moves::MoveFailures;
 use crate::reconcile::pair::{MovePolicy, Pair};
 use crate::reconcile::round::Round;
+use crate::state::{Edit, State};
 use crate::transfer::engine::Engine;
 
 /// How much older than a move of Git its index may be, in milliseconds.
 const GIT_MS: i64 = 60_000;
 
 impl Questions {
-    /// Adds the moves that wait or are undone to `failures`. Returns whether there are new ones, so
-    /// that the moves must be planned again.
-    pub(in crate::reconcile) async fn hold_moves(
+    /// Plans the moves of a slice, except those that wait or are undone.
+    pub(in crate::reconcile) async fn arrange(
+        &mut self,
+        engine: &Engine,
+        (pair, state): (&Pair, &State),
+        round: &mut Round,
+        options: &mut Options,
+        failures: &mut MoveFailures,
+    ) -> Result<Arrangement, Failure> {
+        if pair.moves == MovePolicy::Allow {
+            return Ok(arrange(&round.trees, options));
+        }
+        self.hold_doubts(engine, pair, round, options).await?;
+        loop {
+            let moves = arrange(&round.trees, options);
+            if !self.hold_moves(engine, (pair, state), round, &moves, failures).await? {
+                return Ok(moves);
+            }
+            (options.stuck, options.refused) = (failures.stuck.clone(), failures.refused.clone());
+        }
+    }
+
+    async fn hold_doubts(
         &mut self,
         engine: &Engine,
         pair: &Pair,
+        round: &mut Round,
+        options: &Options,
+    ) -> Result<(), Failure> {
+        let disk = |path: &str| pair.root.join(round.scan.on_disk(path));
+        for doubt in find_doubts(&pair.host, &round.trees, options, disk) {
+            let (source, parent) = (split(&doubt.remote).0, split(&doubt.local).0);
+            if !is_save(&doubt.remote, &doubt.local)
+                && !is_in_work_tree(pair, round, source, parent)
+            {
+                let [from, to] =
+                    [source, parent].map(|it| end(pair, round.nearest_folder_id(it), it));
+                let drag = Drag {
+                    id: doubt.id.clone(),
+                    path: doubt.local.clone(),
+                    from,
+                    to,
+                    kind: doubt.kind,
+                };
+                self.settle(engine, pair, &mut round.trees, (doubt, &drag)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the moves that wait or are undone to `failures`. Returns whether there are new ones.
+    async fn hold_moves(
+        &mut self,
+        engine: &Engine,
+        (pair, state): (&Pair, &State),
         round: &Round,
         moves: &Arrangement,
         failures: &mut MoveFailures,
     ) -> Result<bool, Failure> {
-        if pair.moves == MovePolicy::Allow || (moves.steps.is_empty() && moves.frozen.is_empty()) {
+        if moves.steps.is_empty() && moves.frozen.is_empty() {
             return Ok(false);
         }
         for (path, item) in &round.trees.remote {
@@ -41,24 +91,32 @@ impl Questions {
             is_outdated |= match verdict {
                 Verdict::Allow => false,
                 Verdict::Wait => failures.stuck.insert(drag.id),
-                Verdict::Undo => failures.refused.insert(drag.id),
+                Verdict::Undo => {
+                    let disk = |path: &str| pair.root.join(round.scan.on_disk(path));
+                    if prepare_undo(&pair.host, &round.trees, (&drag.path, &drag), disk)? {
+                        state.write(&[Edit::Forget { path: drag.path }])?;
+                    }
+                    failures.refused.insert(drag.id)
+                }
             };
         }
         Ok(is_outdated)
     }
 }
 
+fn end(pair: &Pair, id: Option<&str>, folder: &str) -> DragEnd {
+    let disk = folder.split_terminator('/').fold(pair.root.clone(), |at, name| at.join(name));
+    DragEnd {
+        share_id: pair.device.share_id.clone(),
+        folder_id: id.map(str::to_owned).or_else(|| pair.folder_id.clone()),
+        disk: disk.display().to_string(),
+    }
+}
+
 fn drags(pair: &Pair, round: &Round, moves: &Arrangement) -> Vec<Drag> {
     let paths: BTreeMap<&str, &str> =
         round.trees.remote.iter().map(|(path, item)| (item.id(), path.as_str())).collect();
-    let end = |id: Option<&str>, folder: &str| {
-        let disk = folder.split_terminator('/').fold(pair.root.clone(), |at, name| at.join(name));
-        DragEnd {
-            share_id: pair.device.share_id.clone(),
-            folder_id: id.map(str::to_owned).or_else(|| pair.folder_id.clone()),
-            disk: disk.display().to_string(),
-        }
-    };
+
     // The nearest existing folder above each new one.
     let mut new_folders: BTreeMap<&str, Option<&str>> = BTreeMap::new();
     let mut drags = Vec::new();
@@ -72,12 +130,19 @@ fn drags(pair: &Pair, round: &Round, moves: &Arrangement) -> Vec<Drag> {
             && let Some(old) = paths.get(id.as_str())
         {
             let source = split(old).0;
-            let (from, to) = (end(round.folder_id(source), source), end(parent_id, parent));
+            let (from, to) =
+                (end(pair, round.folder_id(source), source), end(pair, parent_id, parent));
             if from.id() != to.id()
                 && (*is_folder || !is_save(old, path))
                 && !is_in_work_tree(pair, round, source, parent)
             {
-                drags.push(Drag { id: id.clone(), path: path.clone(), from, to });
+                drags.push(Drag {
+                    id: id.clone(),
+                    path: path.clone(),
+                    from,
+                    to,
+                    kind: DragKind::Plain,
+                });
             }
         }
     }

@@ -11,6 +11,7 @@ use super::{Drag, DragEnd, digest};
 use crate::failure::{Cause, Failure};
 use crate::host::Host;
 use crate::local::filter::normalised;
+use crate::reconcile::outcome::DragKind;
 use crate::reconcile::pair::Pair;
 
 const FILE: &str = "move-questions.json";
@@ -18,11 +19,11 @@ const FILE: &str = "move-questions.json";
 const FILE_BYTES_MAX: usize = 16 << 20;
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
-pub(super) struct QuestionRecord {
+pub(in crate::reconcile) struct QuestionRecord {
     id: String,
     /// The synced folder that asked, or that last used the answer. Its rounds remove the record.
     pub(super) folder: String,
-    pub(super) items: BTreeSet<String>,
+    pub(in crate::reconcile) items: BTreeSet<String>,
     /// The ids again, by the digests of the paths that the items were dragged to.
     places: BTreeMap<String, String>,
     from: String,
@@ -43,6 +44,7 @@ impl QuestionRecord {
             items: drags.iter().map(|drag| drag.id.clone()).collect(),
             places: drags
                 .iter()
+                .filter(|it| it.kind != DragKind::Guessed)
                 .map(|it| {
                     (place_key(&Path::new(&it.to.disk).join(split(&it.path).1)), it.id.clone())
                 })
@@ -60,6 +62,26 @@ impl QuestionRecord {
         let shown = self.destinations.iter().find(|it| it.id() == to.id() || it.disk == to.disk)?;
         Some((allow, shown.clone()))
     }
+}
+
+/// Returns the ids of the items that were dragged into a local folder and asked about.
+pub(in crate::reconcile) fn dragged_to<'r>(
+    records: &'r [QuestionRecord],
+    folder: &Path,
+) -> impl Iterator<Item = &'r str> + use<'r> {
+    let folder = records.first().map(|_| digest([&*PathBuf::from_iter(folder).to_string_lossy()]));
+    let leads_there = move |it: &&QuestionRecord| {
+        it.destinations.iter().any(|end| Some(&end.disk) == folder.as_ref())
+    };
+    records.iter().filter(leads_there).flat_map(|it| &it.items).map(String::as_str)
+}
+
+/// Returns the share that an item was dragged to, if it was asked about.
+pub(in crate::reconcile) fn destination_of<'r>(
+    records: &'r [QuestionRecord],
+    id: &str,
+) -> Option<&'r str> {
+    Some(&records.iter().rfind(|it| it.items.contains(id))?.destinations.first()?.share_id)
 }
 
 fn place_key(path: &Path) -> String {
@@ -89,7 +111,7 @@ pub(super) fn folder_key(pair: &Pair) -> String {
 }
 
 /// A damaged file counts as empty, so the user is asked again.
-pub(super) fn read(host: &Host) -> Vec<QuestionRecord> {
+pub(in crate::reconcile) fn read(host: &Host) -> Vec<QuestionRecord> {
     let file = host.directories().ok().map(|it| it.state.join(FILE));
     let bytes = file.and_then(|file| host.read_small(&file, FILE_BYTES_MAX).ok().flatten());
     bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()

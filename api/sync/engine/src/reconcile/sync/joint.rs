@@ -251,6 +251,8 @@ fn pass_restrictions(
     let (old, new) = (runs[from].state.view()?, runs[to].state.view()?);
     if new.nodes.get(&handover.id)?.is_some() {
         runs[from].history.restrictions.forget_hidden(&handover.id);
+    } else if let Some(base) = old.base(path)? {
+        runs[to].history.add_orphan(base);
     }
     if runs[from].history.restrictions.is_empty() {
         return Ok(());

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use api_language::{Message, message};
+use api_language::message;
 use api_sync_core::{NotHere, is_within, split};
 use node_base::Duration;
 
@@ -16,6 +16,7 @@ use crate::reconcile::outcome::Review;
 use crate::reconcile::questions::Verdict;
 use crate::reconcile::round::Round;
 
+const WAITS: &str = "it waits for a move that cannot be made yet";
 /// How many joint plans a round makes. After that, suspects wait for the next round.
 const REVIEWS_MAX: usize = 6;
 
@@ -77,12 +78,34 @@ impl Run<'_> {
         {
             return Ok(false);
         }
+        for drag in &review.allowed {
+            self.questions.judge(self.engine, self.pair, drag).await?;
+        }
         for drag in &review.drags {
             if self.questions.judge(self.engine, self.pair, drag).await? != Verdict::Wait {
                 return Ok(false);
             }
         }
         Ok(true)
+    }
+
+    /// Reports the items that depend on a move which has failed.
+    pub(super) fn list_frozen(&self, round: &mut Round, frozen: &BTreeSet<String>) {
+        let failed =
+            BTreeSet::from_iter(self.outcome.problems.iter().filter_map(|it| it.path.as_deref()));
+        for path in
+            frozen.difference(&round.trees.waiting).filter(|it| !failed.contains(it.as_str()))
+        {
+            if !(failed.is_empty() && round.trees.waiting.is_empty()
+                || is_within(frozen, split(path).0))
+            {
+                round.scan.left_alone.push(LeftAlone {
+                    path: path.clone(),
+                    reason: WAITS.into(),
+                    cause: SkipCause::Busy,
+                });
+            }
+        }
     }
 
     /// Leaves the waiting items out of the plan, and reports them.
@@ -112,8 +135,7 @@ impl Run<'_> {
         }
         for path in waiting.iter().filter(|it| !explained.contains(it.as_str())) {
             if !is_within(&waiting, split(path).0) {
-                let reason = "it waits for a move between synced folders";
-                note(path, SkipCause::Busy, Message::from(reason));
+                note(path, SkipCause::Busy, WAITS.into());
             }
         }
         for (path, to) in &found.strays {

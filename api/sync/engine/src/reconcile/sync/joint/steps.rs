@@ -21,8 +21,9 @@ use crate::reconcile::arrivals::handover::{self, Effect, Handover};
 use crate::reconcile::arrivals::suspects::changed_locally;
 use crate::reconcile::arrivals::{IN_FLIGHT, is_final};
 use crate::reconcile::filters;
-use crate::reconcile::outcome::{Drag, DragEnd, Review, Suspects};
-use crate::reconcile::questions::{Questions, Verdict};
+
+use crate::reconcile::outcome::{Drag, DragEnd, DragKind, Review, Suspects};
+use crate::reconcile::questions::{Questions, Verdict, find_doubts, prepare_undo};
 use crate::reconcile::sync::Run;
 use crate::state::{Edit, StateError};
 
@@ -40,6 +41,7 @@ pub(super) struct Decisions {
     /// They lost a race once, and get another try.
     overtaken: BTreeSet<String>,
     failed: BTreeSet<String>,
+    allowed: BTreeMap<String, Drag>,
     problems: Vec<Failure>,
 }
 
@@ -63,7 +65,7 @@ fn with_paths(step: &Step, convert: impl Fn(&str) -> String) -> Step {
     step
 }
 
-/// Returns the edits that free the inodes of the folders that the server has deleted and gets again.
+/// Returns the edits that free the inodes of the folders that the server gets again.
 fn detach_recreated(trees: &Trees, moves: &Arrangement) -> Vec<Edit> {
     let new = moves.subjects.iter().filter(|it| it.item.id.is_empty());
     let new = BTreeSet::from_iter(new.map(|it| it.item.inode));
@@ -86,13 +88,38 @@ impl JointTree<'_> {
         questions: &mut Questions,
         decisions: &mut Decisions,
     ) -> Result<Option<Review>, Failure> {
+        let mut drags = self.hold_doubts(questions, decisions).await?;
+        let (plan, waiting) = self.decide(questions, decisions, &mut drags).await?;
+        if plan.steps.is_empty() {
+            return Ok(Some(self.review(waiting, drags, decisions)?));
+        }
+        let own = plan.steps.iter().flat_map(|it| &it.paths).map(|it| locate(it));
+        let own = BTreeSet::from_iter(own.filter(|it| it.0 == 0).map(|it| it.1.to_owned()));
+        if self.members[0].run.transfers.cancel(|step| is_within(&own, step.path())).await? {
+            return Ok(None);
+        }
+        if plan.is_preparation {
+            Box::pin(self.prepare(&plan.steps, decisions)).await?;
+        } else {
+            Box::pin(self.cross(&plan.steps, decisions)).await?;
+        }
+        Ok(None)
+    }
+
+    /// Returns the steps that may go ahead, and the ids that wait.
+    async fn decide(
+        &mut self,
+        questions: &mut Questions,
+        decisions: &mut Decisions,
+        drags: &mut Vec<Drag>,
+    ) -> Result<(Crossings, BTreeSet<String>), Failure> {
         let Run { engine, pair, .. } = self.members[0].run;
-        let (mut waiting, mut drags) = (decisions.failed.clone(), Vec::new());
+        let mut waiting = decisions.failed.clone();
         // A drag between two other folders is their question.
         let mut unasked = Questions::default();
         let changed =
             BTreeSet::from_iter(changed_locally(&self.trees).into_iter().map(String::from));
-        let plan = loop {
+        loop {
             let (plan, mut has_changed) =
                 (self.plan(&waiting | &decisions.copied, decisions), false);
             for crossing in &plan.steps {
@@ -115,8 +142,16 @@ impl JointTree<'_> {
                     None => Verdict::Allow,
                 };
                 has_changed |= match verdict {
-                    Verdict::Allow => self.is_copy(crossing) && decisions.copied.insert(id),
-                    Verdict::Undo => decisions.undone.insert(id),
+                    Verdict::Allow => {
+                        decisions
+                            .allowed
+                            .extend(drag.filter(|_| is_own).map(|it| (id.clone(), it)));
+                        self.is_copy(crossing) && decisions.copied.insert(id)
+                    }
+                    Verdict::Undo => {
+                        drag.iter().try_for_each(|it| self.prepare_undo(&crossing.paths[0], it))?;
+                        decisions.undone.insert(id)
+                    }
                     Verdict::Wait => {
                         drags.extend(drag.filter(|_| is_own));
                         waiting.insert(id)
@@ -124,23 +159,56 @@ impl JointTree<'_> {
                 };
             }
             if !has_changed {
-                break plan;
+                return Ok((plan, waiting));
             }
-        };
-        if plan.steps.is_empty() {
-            return Ok(Some(self.review(waiting, drags, decisions)?));
         }
-        let own = plan.steps.iter().flat_map(|it| &it.paths).map(|it| locate(it));
-        let own = BTreeSet::from_iter(own.filter(|it| it.0 == 0).map(|it| it.1.to_owned()));
-        if self.members[0].run.transfers.cancel(|step| is_within(&own, step.path())).await? {
-            return Ok(None);
+    }
+
+    /// Asks about the doubtful drags that concern the first member. Those of others only wait.
+    async fn hold_doubts(
+        &mut self,
+        questions: &mut Questions,
+        decisions: &mut Decisions,
+    ) -> Result<Vec<Drag>, Failure> {
+        let (Run { engine, pair, .. }, mut drags) = (&self.members[0].run, Vec::new());
+        let (options, mut unasked) = (&self.members[0].options, Questions::default());
+        for doubt in find_doubts(&pair.host, &self.trees, options, |it| self.disk(it)) {
+            let ((to, path), (from, former)) = (locate(&doubt.local), locate(&doubt.remote));
+            let is_dormant = self.is_dormant(&doubt.remote) || self.is_dormant(&doubt.local);
+            if doubt.kind == DragKind::Guessed && (to == from || is_dormant) {
+                continue;
+            }
+            let end = |path: &str| {
+                let Member { run, round, .. } = &self.members[locate(path).0];
+                let id = round.nearest_folder_id(split(locate(path).1).0);
+                self.end(path, id.map(str::to_owned).or_else(|| run.pair.folder_id.clone()))
+            };
+            let (path, is_own) =
+                (if to == 0 { path } else { former }.to_owned(), to == 0 || from == 0);
+            let (from, to) = (end(&doubt.remote), end(&doubt.local));
+            let drag = Drag { id: doubt.id.clone(), path, from, to, kind: doubt.kind };
+            let questions = if is_own { &mut *questions } else { &mut unasked };
+            match questions.settle(engine, pair, &mut self.trees, (doubt, &drag)).await? {
+                Verdict::Allow if is_own => decisions.allowed.extend([(drag.id.clone(), drag)]),
+                Verdict::Wait if is_own => drags.push(drag),
+                _ => {}
+            }
         }
-        if plan.is_preparation {
-            Box::pin(self.prepare(&plan.steps, decisions)).await?;
-        } else {
-            Box::pin(self.cross(&plan.steps, decisions)).await?;
+        Ok(drags)
+    }
+
+    fn end(&self, path: &str, folder_id: Option<String>) -> DragEnd {
+        let share_id = self.members[locate(path).0].run.pair.device.share_id.clone();
+        DragEnd { share_id, folder_id, disk: self.disk(split(path).0).display().to_string() }
+    }
+
+    fn prepare_undo(&self, path: &str, drag: &Drag) -> Result<(), Failure> {
+        let (at, below) = locate(path);
+        let Run { pair, state, .. } = self.members[at].run;
+        if prepare_undo(&pair.host, &self.trees, (path, drag), |it| self.disk(it))? {
+            state.write(&[Edit::Forget { path: below.to_owned() }])?;
         }
-        Ok(None)
+        Ok(())
     }
 
     fn plan(&self, stuck: BTreeSet<String>, decisions: &Decisions) -> Crossings {
@@ -155,10 +223,14 @@ impl JointTree<'_> {
         decisions: &Decisions,
     ) -> Result<Review, StateError> {
         let Member { run, found, .. } = &self.members[0];
-        let waits_for_others = waiting.len() > drags.len() || !self.out_of_sight.is_empty();
+        let waits_for_others = waiting.len() > drags.len() || !self.trees.waiting.is_empty();
         let frozen = self.plan(waiting, decisions).frozen;
         let own = frozen.iter().filter_map(|path| path.strip_prefix("0/"));
-        let waiting = BTreeSet::from_iter(own.map(str::to_owned));
+        // The folder holds these by itself, and says where they are.
+        let is_stray = |path: &str| {
+            found.strays.contains_key(path) && self.trees.waiting.contains(&format!("0/{path}"))
+        };
+        let waiting = BTreeSet::from_iter(own.filter(|it| !is_stray(it)).map(str::to_owned));
         let may_succeed = waits_for_others && !waiting.is_empty()
             || found.strays.keys().any(|path| !is_within(&waiting, path))
             || !handover::load(run.state)?.is_empty();
@@ -170,6 +242,16 @@ impl JointTree<'_> {
                 .out_of_sight
                 .iter()
                 .filter_map(|(at, to)| Some((at.strip_prefix("0/")?.to_owned(), to.clone())))
+                .collect(),
+            allowed: decisions
+                .allowed
+                .values()
+                .filter(|it| {
+                    it.kind == DragKind::Guessed
+                        || decisions.failed.contains(&it.id)
+                        || decisions.copied.contains(&it.id)
+                })
+                .cloned()
                 .collect(),
             problems: decisions.problems.clone(),
             retry: may_succeed.then(|| run.engine.world.now()),
@@ -215,17 +297,14 @@ impl JointTree<'_> {
         let Some((Step::MoveRemote { from, to, id, .. }, subject)) = &crossing.step else {
             return Ok(None);
         };
-        let end = |path: &str, folder_id| DragEnd {
-            share_id: self.members[locate(path).0].run.pair.device.share_id.clone(),
-            folder_id,
-            disk: self.disk(split(path).0).display().to_string(),
-        };
+
         let node = self.members[locate(from).0].run.state.view()?.nodes.get(id)?;
         Ok(Some(Drag {
             id: id.clone(),
             path: own_path(crossing).unwrap_or(locate(to).1).to_owned(),
-            from: end(from, node.and_then(|it| it.parent)),
-            to: end(to, self.folder_id(to, subject)),
+            kind: DragKind::Plain,
+            from: self.end(from, node.and_then(|it| it.parent)),
+            to: self.end(to, self.folder_id(to, subject)),
         }))
     }
 

@@ -141,6 +141,12 @@ impl<'a> JointTree<'a> {
             out_of_sight.extend(moved_out_of_sight(&trees, run.pair, run.state, round)?);
         }
         trees.waiting = out_of_sight.keys().cloned().collect();
+        // An item at a place that no member syncs is not deleted, so it must not be created again.
+        let here = BTreeSet::from_iter(trees.local.values().map(Local::inode));
+        for (at, Member { found, .. }) in members.iter().enumerate() {
+            let strays = found.strays.keys().map(|path| format!("{at}/{path}"));
+            trees.waiting.extend(strays.filter(|path| !here.contains(&trees.base[path].inode())));
+        }
         let mut tree = Self { members, trees, out_of_sight };
         tree.find_copies().await?;
         let saved = saved_since(&tree.members[0].run.pair.host, &tree.trees, |it| tree.disk(it));

@@ -1,0 +1,58 @@
+//! Finds the local changes that are planned as no move, but may take content to other readers.
+
+use crate::identity::Matching;
+use crate::layout::{LOCAL, Layout, REMOTE};
+use crate::options::Options;
+use crate::tree::{Base, Local, Trees, below, untouched};
+
+/// Paths in the trees.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Doubts {
+    /// New and deleted files. A move and then a save leave nothing that connects the two.
+    pub new: Vec<String>,
+    pub deleted: Vec<String>,
+    /// The local path and the id of each item with unsent content that the two sides have moved to
+    /// different folders. That content follows the server, unless it is in [`Trees::insisted`].
+    pub contested: Vec<(String, String)>,
+}
+
+pub fn doubts(trees: &Trees, options: &Options) -> Doubts {
+    let (matching, mut doubts) = (Matching::of(trees, options), Doubts::default());
+    for (path, base) in trees.base.iter().filter(|(path, _)| matching.is_missing(path)) {
+        let is_there = trees.remote.get(path).is_some_and(|it| it.id() == base.id());
+        if is_there && !base.is_folder() && matching.has_vanished(path) {
+            doubts.deleted.push(path.clone());
+        }
+    }
+    for (path, local) in trees.local.iter().take_while(|_| !doubts.deleted.is_empty()) {
+        if !local.is_folder()
+            && matching.base_of(path).is_none()
+            && !trees.remote.contains_key(path)
+        {
+            doubts.new.push(path.clone());
+        }
+    }
+    if !matching.has_moves() {
+        return doubts;
+    }
+    let is_unsent = |(path, local): (&String, &Local)| match (
+        local,
+        matching.base_of(path).map(|it| &trees.base[it]),
+    ) {
+        (Local::File(now), Some(Base::File(was))) => !untouched(now, was),
+        (_, was) => was.is_none(),
+    };
+    let moved = std::collections::BTreeMap::from_iter(matching.pairs().map(|it| (it.1, it.0)));
+    for node in Layout::of(trees, &matching, &Default::default(), options).nodes {
+        if let [Some(here), Some(there)] = &node.at
+            && here.parent != there.parent
+            && node.has_left_folder(LOCAL)
+            && node.was_moved(REMOTE)
+            && let Some(path) = node.base.and_then(|it| moved.get(it))
+            && below(&trees.local, path).any(is_unsent)
+        {
+            doubts.contested.push(((*path).to_owned(), node.id.to_owned()));
+        }
+    }
+    doubts
+}

@@ -1,0 +1,68 @@
+//! Keeps local content from the old readers of an item that the server no longer shows.
+
+use std::collections::BTreeSet;
+
+use api_client::CallError;
+use api_sync_core::{Remote, Step, Trees, is_within, rebased, split};
+use api_types::v1::error::ErrorCode;
+
+use super::Run;
+use crate::failure::{Failure, is_outage};
+use crate::reconcile::folders::chain;
+use crate::reconcile::restore;
+
+impl Run<'_> {
+    /// Records the items that were deleted on the server, and moved to another folder here.
+    pub(super) fn note_orphans(&mut self, trees: &Trees, moves: &[Step]) {
+        let Some(Step::Rebase { paths }) = moves.last() else { return };
+        let there = BTreeSet::from_iter(trees.remote.values().map(Remote::id));
+        for (from, to) in paths.iter().filter(|it| !there.contains(trees.base[it.0].id())) {
+            let folder = rebased(paths, split(from).0);
+            if to.as_ref().is_some_and(|to| folder.as_deref() != Some(split(to).0)) {
+                self.history.add_orphan(trees.base[from].clone());
+            }
+        }
+    }
+
+    /// Restores what the steps would create again. Returns whether they are outdated.
+    pub(super) async fn restore(&mut self, trees: &Trees, steps: &[Step]) -> Result<bool, Failure> {
+        let is_creation = |step: &&Step| {
+            matches!(step, Step::Upload { replaces: None, .. } | Step::MakeRemoteFolder { .. })
+        };
+        let id = |path: &str| trees.base.get(path).map(|it| it.id()).filter(|id| !id.is_empty());
+        let paths = steps.iter().filter(is_creation).map(Step::path);
+        let former = Vec::from_iter(paths.filter_map(|path| Some((path, id(path)?))));
+        // An orphan would return to its old folder, and take the user's changes there.
+        let is_orphan = |path| chain(path).filter_map(id).any(|it| self.history.is_orphan(it));
+        let (orphans, former): (Vec<_>, _) = former.into_iter().partition(|it| is_orphan(it.0));
+        self.restores.extend(orphans.into_iter().map(|it| it.1.to_owned()));
+        let (engine, tried) = (self.engine, &mut self.restores);
+        if restore::needed_folders(engine, self.state, trees, steps, tried).await?
+            || restore::edited_files(&engine.client, trees, steps, tried).await?
+        {
+            return Ok(true);
+        }
+        self.hide_unreadable(&former).await?;
+        Ok(false)
+    }
+
+    /// An item that was moved out of this user's sight looks like a purged one. So what takes the
+    /// place of either is private. `items` has paths and ids, parents first.
+    async fn hide_unreadable(&mut self, items: &[(&str, &str)]) -> Result<(), CallError> {
+        let (marks, mut hidden) = (&mut self.history.restrictions, BTreeSet::new());
+        for (path, id) in items {
+            if marks.is_unlisted() || marks.contains(id) || is_within(&hidden, path) {
+                continue;
+            }
+            match self.engine.client.item(id).await {
+                Err(error) if is_outage(&error) => return Err(error),
+                Err(error) if error.code() != Some(ErrorCode::Trashed) => {
+                    marks.hide(id);
+                    hidden.insert((*path).to_owned());
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}
