@@ -35,10 +35,15 @@ async fn moves_conflicts_and_offline_edits_keep_restrictions() {
     prepare(&team, scripts.len());
     let messages = team.play(&scripts);
     let readable = team.assert_no_secret_is_readable().await;
-    for path in ["/0/menu", "/14/menu", "/15/later"] {
+    for path in ["/0/menu", "/15/later"] {
         assert!(readable.iter().any(|open| open == path), "{path}: {messages}");
     }
-    for expected in ["11/board is private", "12/pay is private", "7/wages gets the restrictions"] {
+    for expected in [
+        "11/board is private",
+        "12/pay is private",
+        "14/menu is private",
+        "7/wages gets the restrictions",
+    ] {
         assert!(messages.contains(expected), "{messages}");
     }
     team.shell("0", "mkdir ~/copy; scaidrive sync ~/copy Team --once; diff -r ~/team ~/copy");

@@ -1,9 +1,11 @@
 //! Finds the local changes that are planned as no move, but may take content to other readers.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::identity::Matching;
 use crate::layout::{LOCAL, Layout, REMOTE};
 use crate::options::Options;
-use crate::tree::{Base, Local, Trees, below, untouched};
+use crate::tree::{Base, BaseFile, Local, Stamp, Trees, below, untouched};
 
 /// Paths in the trees.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -42,8 +44,8 @@ pub fn doubts(trees: &Trees, options: &Options) -> Doubts {
         (Local::File(now), Some(Base::File(was))) => !untouched(now, was),
         (_, was) => was.is_none(),
     };
-    let moved = std::collections::BTreeMap::from_iter(matching.pairs().map(|it| (it.1, it.0)));
-    for node in Layout::of(trees, &matching, &Default::default(), options).nodes {
+    let moved = BTreeMap::from_iter(matching.pairs().map(|it| (it.1, it.0)));
+    for node in Layout::of(trees, &matching, &BTreeSet::new(), options).nodes {
         if let [Some(here), Some(there)] = &node.at
             && here.parent != there.parent
             && node.has_left_folder(LOCAL)
@@ -55,4 +57,21 @@ pub fn doubts(trees: &Trees, options: &Options) -> Doubts {
         }
     }
     doubts
+}
+
+/// Returns new base entries for the files that were moved and then saved. With its new
+/// inode, such a file is still recognized if it is renamed before its move can be made.
+pub fn moved_and_saved(trees: &Trees, options: &Options) -> Vec<(String, Base)> {
+    let update = |(local, path): (&str, &str)| {
+        let (Base::File(was), Local::File(now)) = (&trees.base[path], &trees.local[local]) else {
+            return None;
+        };
+        // The later time keeps it from passing for unchanged.
+        let modified =
+            was.stamp.modified.wrapping_add((was.stamp.modified == now.stamp.modified).into());
+        let stamp = Stamp { inode: now.stamp.inode, modified, ..was.stamp };
+        (local != path && stamp.inode != was.stamp.inode)
+            .then(|| (path.to_owned(), Base::File(BaseFile { stamp, ..was.clone() })))
+    };
+    Matching::of(trees, options).pairs().filter_map(update).collect()
 }

@@ -140,7 +140,8 @@ async fn a_dragged_file_stays_private_however_it_is_saved() {
         assert!(answer(&ann, &question, false));
         assert_eq!(ask(&ann).await, []);
         assert!(on_server(&share).iter().all(|it| !it.contains('/')));
-        assert_eq!((share.find("a.txt"), &share.files()["a.txt"][..]), (id, &b"secret"[..]));
+        assert_eq!(share.files()[name], b"secret");
+        assert_eq!(share.find(name) == id, name == "a.txt");
     }
 }
 

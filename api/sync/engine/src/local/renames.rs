@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use api_sync_core::{Stamp, Trees, split};
+use api_sync_core::{Base, Local, Stamp, Trees, split};
 
 use crate::host::Host;
 use crate::local::scan::Scan;
@@ -24,9 +24,17 @@ pub(crate) fn sources(
     trees: &Trees,
 ) -> BTreeMap<String, Vec<String>> {
     let missing = trees.base.keys().filter(|path| !trees.local.contains_key(*path));
+    let is_moved = |(path, now): &(&String, &Local)| {
+        now.is_folder() && trees.base.get(*path).is_none_or(|was| was.inode() != now.inode())
+    };
+    let moved = trees.local.iter().filter(is_moved).map(|(path, it)| (it.inode(), path.as_str()));
+    let moved = BTreeMap::from_iter(moved);
     let mut changed: BTreeMap<i64, Vec<(&str, i64)>> = BTreeMap::new();
     for folder in missing.map(|path| split(path).0).collect::<BTreeSet<_>>() {
-        if let Some((_, time)) = host.stirred(&root.join(scan.on_disk(folder))) {
+        // The folder may have been moved too.
+        let inode = trees.base.get(folder).map(Base::inode);
+        let now = inode.and_then(|it| moved.get(&it).copied()).unwrap_or(folder);
+        if let Some((_, time)) = host.stirred(&root.join(scan.on_disk(now))) {
             changed.entry(time / 1_000_000).or_default().push((folder, time));
         }
     }

@@ -184,8 +184,8 @@ pub struct Review {
     pub(super) out_of_sight: BTreeMap<String, PathBuf>,
     /// They wait for an answer.
     pub(super) drags: Vec<Drag>,
-    /// They were allowed and have not been made, so their answers are still needed.
-    pub(super) allowed: Vec<Drag>,
+    /// Their answers could not be acted on yet.
+    pub(super) answered: Vec<Drag>,
     pub(super) problems: Vec<Failure>,
     /// The plan could not be made.
     pub(super) is_postponed: bool,

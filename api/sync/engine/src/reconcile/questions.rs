@@ -51,6 +51,8 @@ pub(super) struct Questions {
     verdicts: BTreeMap<String, (Drag, Verdict)>,
     /// The ids of the items that cannot be moved back yet.
     blocked: BTreeSet<String>,
+    /// An undo has changed the disk, so the trees are outdated.
+    pub(super) has_moved_files: bool,
 }
 
 impl Questions {
@@ -62,6 +64,7 @@ impl Questions {
         drag: &Drag,
     ) -> Result<Verdict, Failure> {
         self.verdicts.remove(&drag.id);
+        self.blocked.remove(&drag.id);
         if pair.moves == MovePolicy::Allow || !self.differ(engine, &drag.from, &drag.to).await? {
             return Ok(Verdict::Allow);
         }
@@ -72,6 +75,18 @@ impl Questions {
         };
         self.verdicts.insert(drag.id.clone(), (drag.clone(), verdict));
         Ok(verdict)
+    }
+
+    /// Keeps the answer about a drag that could not be acted on yet.
+    pub(super) async fn keep_answer(
+        &mut self,
+        engine: &Engine,
+        pair: &Pair,
+        drag: &Drag,
+    ) -> Result<(), Failure> {
+        self.judge(engine, pair, drag).await?;
+        self.blocked.insert(drag.id.clone());
+        Ok(())
     }
 
     async fn stored_verdict(&mut self, engine: &Engine, drag: &Drag) -> Result<Verdict, Failure> {

@@ -73,6 +73,10 @@ impl View {
         Ok(!self.excluded.is_empty().map_err(failed)?)
     }
 
+    pub(crate) fn excluded(&self, path: &str) -> Result<Option<Base>, StateError> {
+        Ok(decode::<ExcludedEntry>(&self.excluded, path)?.map(|it| it.0))
+    }
+
     /// Returns the excluded entries with these ids, by path.
     pub(crate) fn find_excluded(
         &self,

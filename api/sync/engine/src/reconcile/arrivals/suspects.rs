@@ -201,7 +201,9 @@ impl Inquiry<'_> {
                     Evidence::Content | Evidence::Name => !is_save && !trace.row.is_removed,
                     Evidence::Returned => false,
                 };
-                let suspect = || (trace.source.clone(), trace.id().to_owned(), path.clone());
+                // A save changes the inode, which the next joint plan records.
+                let clue = || format!("{} {}", trace.id(), local[path].inode().number);
+                let suspect = || (trace.source.clone(), clue(), path.clone());
                 found.suspects.extend(is_suspect.then(suspect));
             }
         }
@@ -308,7 +310,7 @@ impl Inquiry<'_> {
             new.remove(base.id());
         }
         for Sibling { ledger, .. } in others {
-            for id in ledger.synced(new.keys().copied())?.into_keys() {
+            for id in ledger.latest(new.keys().copied())?.into_keys() {
                 let path = new[&*id].clone();
                 found.suspects.insert((ledger.name(), id, path));
             }
@@ -332,6 +334,10 @@ impl Inquiry<'_> {
             changed.contains(path.as_str())
                 || !base.get(split(path).0).is_some_and(is_gone) && lookups.next().is_some()
         });
+        // The same for what was taken out of an excluded folder.
+        let taken = found.deleted().filter(|it| !it.1.is_own).take(UNCHANGED_LOOKUPS_MAX);
+        let taken = Vec::from_iter(taken.map(|(path, it)| (path.clone(), it.row.base.clone())));
+        gone.extend(taken.iter().map(|(path, base)| (path, base)));
         for batch in gone.chunks(IN_FLIGHT) {
             let client = &self.engine.client;
             let fetch = |id| async move { items::if_readable(client.item(id).await) };

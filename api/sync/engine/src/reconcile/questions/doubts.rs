@@ -1,10 +1,11 @@
 //! Asks about the drags that the planner would not make as moves.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use api_sync_core::{Options, Trees, doubts, is_within, split};
+use api_sync_core::{Options, Trees, companions, doubts, is_within, split};
 
+use super::undo::take_back;
 use super::{Questions, Verdict, store};
 use crate::failure::Failure;
 use crate::host::Host;
@@ -28,22 +29,20 @@ pub(in crate::reconcile) fn find_doubts(
     disk: impl Fn(&str) -> PathBuf,
 ) -> Vec<Doubt> {
     let (doubts, mut found) = (doubts(trees, options), Vec::new());
-    let mut by_name = BTreeMap::from_iter(doubts.deleted.iter().map(|it| (split(it).1, it)));
-    let mut by_id = BTreeMap::from_iter(doubts.deleted.iter().map(|it| (trees.base[it].id(), it)));
+    let by_name = BTreeMap::from_iter(doubts.deleted.iter().map(|it| (split(it).1, it)));
+    let by_id = BTreeMap::from_iter(doubts.deleted.iter().map(|it| (trees.base[it].id(), it)));
     let records = if doubts.new.is_empty() { Vec::new() } else { store::read(host) };
-    let (named, others): (Vec<_>, _) =
-        doubts.new.iter().partition(|it| by_name.contains_key(split(it).1));
-    for local in named.into_iter().chain(others) {
-        // A file that is being asked about may also have been renamed.
-        let asked =
-            || store::dragged_to(&records, &disk(split(local).0)).find_map(|id| by_id.get(id));
-        let Some(remote) = by_name.remove(split(local).1).or_else(|| asked().copied()) else {
-            continue;
+    for local in doubts.new {
+        let (folder, name) = split(&local);
+        // Any new file may be the one that was asked about and has vanished from its folder.
+        let asked = store::dragged_to(&records, &disk(folder)).filter_map(|id| by_id.get(id));
+        let likeness = |path: &&&String| {
+            split(path).1.bytes().zip(name.bytes()).take_while(|(a, b)| a == b).count()
         };
-        let id = trees.base[remote].id();
-        by_id.remove(id);
-        let (local, remote) = (local.clone(), remote.clone());
-        found.push(Doubt { id: id.to_owned(), kind: DragKind::Guessed, local, remote });
+        if let Some(&remote) = by_name.get(name).or_else(|| asked.max_by_key(likeness)) {
+            let (id, remote) = (trees.base[remote].id().to_owned(), remote.clone());
+            found.push(Doubt { id, kind: DragKind::Guessed, local, remote });
+        }
     }
     let ids = BTreeSet::from_iter(doubts.contested.iter().map(|it| it.1.as_str()));
     let paths = trees.remote.iter().map(|(path, it)| (it.id(), path));
@@ -51,7 +50,7 @@ pub(in crate::reconcile) fn find_doubts(
     for (local, id) in doubts.contested {
         found.push(Doubt { remote: paths[&*id].clone(), id, kind: DragKind::Contested, local });
     }
-    found.retain(|it| !is_within(&trees.waiting, &it.local));
+    found.retain(|it| !is_within(&trees.waiting, &it.local) && !trees.insisted.contains(&it.id));
     found
 }
 
@@ -68,7 +67,14 @@ impl Questions {
         let Doubt { id, kind, local, remote } = doubt;
         match (verdict, kind) {
             (Verdict::Wait, _) => trees.waiting.extend([local, remote]),
-            (Verdict::Undo, DragKind::Guessed) => trees.copies.extend([(local, remote)]),
+            // Under its old name it is that file again. Under another, it is a new one there.
+            (Verdict::Undo, DragKind::Guessed) => {
+                for path in companions(trees, &local).into_iter().chain([&*local]) {
+                    take_back(&pair.host, &Path::new(&drag.to.disk).join(split(path).1), drag)?;
+                }
+                trees.waiting.extend([local, remote]);
+                self.has_moved_files = true;
+            }
             (Verdict::Allow, DragKind::Contested) if self.verdicts.contains_key(&id) => {
                 trees.insisted.insert(id);
             }

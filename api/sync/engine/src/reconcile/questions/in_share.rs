@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use api_sync_core::{Arrangement, Options, Step, arrange, is_draft_of, is_within, split};
+use api_sync_core::{
+    Arrangement, Options, Step, arrange, is_draft_of, is_within, moved_and_saved, split,
+};
 use node_base::save_names::{is_backup_of, is_temporary_folder};
 
-use super::{Drag, DragEnd, DragKind, Questions, Verdict, find_doubts, prepare_undo};
+use super::{Drag, DragEnd, DragKind, Questions, Verdict, find_doubts, prepare_undo, store};
 use crate::failure::Failure;
 use crate::reconcile::folders::chain;
 use crate::reconcile::moves::MoveFailures;
@@ -34,6 +36,15 @@ impl Questions {
         loop {
             let moves = arrange(&round.trees, options);
             if !self.hold_moves(engine, (pair, state), round, &moves, failures).await? {
+                // The trees lack the other end of what waits for another synced folder.
+                let held = &moves.frozen - &round.trees.waiting;
+                let saved = (!held.is_empty()).then(|| moved_and_saved(&round.trees, options));
+                let saved = saved.into_iter().flatten().filter(|it| is_within(&held, &it.0));
+                state.write(&Vec::from_iter(saved.map(|(path, base)| Edit::Base {
+                    path,
+                    base,
+                    chunks: None,
+                })))?;
                 return Ok(moves);
             }
             (options.stuck, options.refused) = (failures.stuck.clone(), failures.refused.clone());
@@ -119,7 +130,7 @@ fn drags(pair: &Pair, round: &Round, moves: &Arrangement) -> Vec<Drag> {
 
     // The nearest existing folder above each new one.
     let mut new_folders: BTreeMap<&str, Option<&str>> = BTreeMap::new();
-    let mut drags = Vec::new();
+    let (mut drags, records) = (Vec::new(), store::read(&pair.host));
     for (step, subject) in moves.steps.iter().zip(&moves.subjects) {
         let parent = split(step.path()).0;
         let parent_id = Some(subject.folder.id.as_str()).filter(|id| !id.is_empty());
@@ -134,7 +145,8 @@ fn drags(pair: &Pair, round: &Round, moves: &Arrangement) -> Vec<Drag> {
                 (end(pair, round.folder_id(source), source), end(pair, parent_id, parent));
             if from.id() != to.id()
                 && (*is_folder || !is_save(old, path))
-                && !is_in_work_tree(pair, round, source, parent)
+                && (!is_in_work_tree(pair, round, source, parent)
+                    || store::destination_of(&records, id).is_some())
             {
                 drags.push(Drag {
                     id: id.clone(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use api_sync_core::{Local, Trees, companions, split};
+use api_sync_core::{Local, Trees, companions};
 
 use crate::failure::Failure;
 use crate::host::Host;
@@ -19,18 +19,21 @@ pub(in crate::reconcile) fn prepare_undo(
     disk: impl Fn(&str) -> PathBuf,
 ) -> Result<bool, Failure> {
     for backup in companions(trees, path) {
-        let (from, folder, name) = (disk(backup), Path::new(&drag.from.disk), split(backup).1);
-        let numbered = (2..).map(|number: u64| format!("{name} ({number})"));
-        let mut names = std::iter::once(name.to_owned()).chain(numbered).map(|it| folder.join(it));
-        let to = names.find(|it| host.stirred(it).is_none()).unwrap_or_default();
-        if host.seen(&from).is_some() {
-            let moved =
-                host.files().create_folders(folder, false).and_then(|()| host.shift(&from, &to));
-            moved.map_err(|error| Failure::file("moving", &from, &error))?;
-        }
+        take_back(host, &disk(backup), drag)?;
     }
     let replaced = trees.base.get(path).filter(|it| it.id() != drag.id);
     Ok(replaced.is_some_and(|it| {
         !BTreeSet::from_iter(trees.local.values().map(Local::inode)).contains(&it.inode())
     }))
+}
+
+/// Moves a file that is not synced to the folder that a drag came from, under a free name.
+pub(super) fn take_back(host: &Host, file: &Path, drag: &Drag) -> Result<(), Failure> {
+    let (folder, name) = (Path::new(&drag.from.disk), file.file_name().unwrap_or_default());
+    let numbered = (2..).map(|number: u64| folder.join(format!("{} ({number})", name.display())));
+    let to =
+        std::iter::once(folder.join(name)).chain(numbered).find(|it| host.stirred(it).is_none());
+    let Some(to) = to.filter(|_| host.seen(file).is_some()) else { return Ok(()) };
+    let moved = host.files().create_folders(folder, false).and_then(|()| host.shift(file, &to));
+    moved.map_err(|error| Failure::file("moving", file, &error))
 }

@@ -78,8 +78,8 @@ impl Run<'_> {
         {
             return Ok(false);
         }
-        for drag in &review.allowed {
-            self.questions.judge(self.engine, self.pair, drag).await?;
+        for drag in &review.answered {
+            self.questions.keep_answer(self.engine, self.pair, drag).await?;
         }
         for drag in &review.drags {
             if self.questions.judge(self.engine, self.pair, drag).await? != Verdict::Wait {
@@ -93,12 +93,11 @@ impl Run<'_> {
     pub(super) fn list_frozen(&self, round: &mut Round, frozen: &BTreeSet<String>) {
         let failed =
             BTreeSet::from_iter(self.outcome.problems.iter().filter_map(|it| it.path.as_deref()));
+        let is_asking = failed.is_empty() && !self.move_failures.stuck.is_empty();
         for path in
             frozen.difference(&round.trees.waiting).filter(|it| !failed.contains(it.as_str()))
         {
-            if !(failed.is_empty() && round.trees.waiting.is_empty()
-                || is_within(frozen, split(path).0))
-            {
+            if !(is_asking || is_within(frozen, split(path).0)) {
                 round.scan.left_alone.push(LeftAlone {
                     path: path.clone(),
                     reason: WAITS.into(),

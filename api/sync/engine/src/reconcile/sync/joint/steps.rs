@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use api_client::CallError;
 use api_language::message;
 use api_sync_core::{
-    Arrangement, Base, Crossing, Crossings, Inode, ItemIdentity, Options, Step, StepSubject, Trees,
-    crossings, is_within, split,
+    Arrangement, Base, BaseMove, Crossing, Crossings, Inode, ItemIdentity, Options, Step,
+    StepSubject, Trees, crossings, is_within, moved_and_saved, split, split_mount,
 };
 use api_types::v1::ItemType;
 use api_types::v1::error::ErrorCode;
@@ -41,7 +41,7 @@ pub(super) struct Decisions {
     /// They lost a race once, and get another try.
     overtaken: BTreeSet<String>,
     failed: BTreeSet<String>,
-    allowed: BTreeMap<String, Drag>,
+    answered: BTreeMap<String, Drag>,
     problems: Vec<Failure>,
 }
 
@@ -89,7 +89,11 @@ impl JointTree<'_> {
         decisions: &mut Decisions,
     ) -> Result<Option<Review>, Failure> {
         let mut drags = self.hold_doubts(questions, decisions).await?;
+        if std::mem::take(&mut questions.has_moved_files) {
+            return Ok(None);
+        }
         let (plan, waiting) = self.decide(questions, decisions, &mut drags).await?;
+        self.record_saves()?;
         if plan.steps.is_empty() {
             return Ok(Some(self.review(waiting, drags, decisions)?));
         }
@@ -124,6 +128,10 @@ impl JointTree<'_> {
                 (self.plan(&waiting | &decisions.copied, decisions), false);
             for crossing in &plan.steps {
                 let id = crossing.item.id.clone();
+                if self.would_drop_waiting(crossing, &plan.frozen) {
+                    has_changed |= waiting.insert(id);
+                    continue;
+                }
                 if let Some(folder) = self.dormant_destination(crossing, decisions) {
                     let base = crossing.paths.last().cloned().unwrap_or_default();
                     if changed.contains(&base) {
@@ -141,13 +149,10 @@ impl JointTree<'_> {
                     Some(drag) => questions.judge(engine, pair, drag).await?,
                     None => Verdict::Allow,
                 };
+                let answered = drag.clone().filter(|_| is_own && verdict != Verdict::Wait);
+                decisions.answered.extend(answered.map(|it| (id.clone(), it)));
                 has_changed |= match verdict {
-                    Verdict::Allow => {
-                        decisions
-                            .allowed
-                            .extend(drag.filter(|_| is_own).map(|it| (id.clone(), it)));
-                        self.is_copy(crossing) && decisions.copied.insert(id)
-                    }
+                    Verdict::Allow => self.is_copy(crossing) && decisions.copied.insert(id),
                     Verdict::Undo => {
                         drag.iter().try_for_each(|it| self.prepare_undo(&crossing.paths[0], it))?;
                         decisions.undone.insert(id)
@@ -189,7 +194,7 @@ impl JointTree<'_> {
             let drag = Drag { id: doubt.id.clone(), path, from, to, kind: doubt.kind };
             let questions = if is_own { &mut *questions } else { &mut unasked };
             match questions.settle(engine, pair, &mut self.trees, (doubt, &drag)).await? {
-                Verdict::Allow if is_own => decisions.allowed.extend([(drag.id.clone(), drag)]),
+                Verdict::Allow if is_own => decisions.answered.extend([(drag.id.clone(), drag)]),
                 Verdict::Wait if is_own => drags.push(drag),
                 _ => {}
             }
@@ -211,6 +216,19 @@ impl JointTree<'_> {
         Ok(())
     }
 
+    /// Stores which saved files are which items, since the steps may destroy the evidence.
+    fn record_saves(&self) -> Result<(), StateError> {
+        let saved = moved_and_saved(&self.trees, &self.members[0].options);
+        for (at, Member { run, .. }) in self.members.iter().enumerate() {
+            let edit = |(path, base): &(String, Base)| {
+                let path = path.strip_prefix(&format!("{at}/"))?.to_owned();
+                Some(Edit::Base { path, base: base.clone(), chunks: None })
+            };
+            run.state.write(&Vec::from_iter(saved.iter().filter_map(edit)))?;
+        }
+        Ok(())
+    }
+
     fn plan(&self, stuck: BTreeSet<String>, decisions: &Decisions) -> Crossings {
         let (refused, own) = (decisions.undone.clone(), self.members[0].options.clone());
         crossings(&self.trees, &Options { stuck, refused, ..own })
@@ -225,6 +243,7 @@ impl JointTree<'_> {
         let Member { run, found, .. } = &self.members[0];
         let waits_for_others = waiting.len() > drags.len() || !self.trees.waiting.is_empty();
         let frozen = self.plan(waiting, decisions).frozen;
+
         let own = frozen.iter().filter_map(|path| path.strip_prefix("0/"));
         // The folder holds these by itself, and says where they are.
         let is_stray = |path: &str| {
@@ -234,6 +253,12 @@ impl JointTree<'_> {
         let may_succeed = waits_for_others && !waiting.is_empty()
             || found.strays.keys().any(|path| !is_within(&waiting, path))
             || !handover::load(run.state)?.is_empty();
+        let is_open = |it: &&Drag| {
+            it.kind == DragKind::Guessed
+                || is_within(&waiting, &it.path)
+                || decisions.copied.contains(&it.id)
+        };
+        let answered = decisions.answered.values().filter(is_open).cloned().collect();
         Ok(Review {
             suspects: found.suspects.clone(),
             waiting,
@@ -243,19 +268,19 @@ impl JointTree<'_> {
                 .iter()
                 .filter_map(|(at, to)| Some((at.strip_prefix("0/")?.to_owned(), to.clone())))
                 .collect(),
-            allowed: decisions
-                .allowed
-                .values()
-                .filter(|it| {
-                    it.kind == DragKind::Guessed
-                        || decisions.failed.contains(&it.id)
-                        || decisions.copied.contains(&it.id)
-                })
-                .cloned()
-                .collect(),
+            answered,
             problems: decisions.problems.clone(),
             retry: may_succeed.then(|| run.engine.world.now()),
             ..Review::default()
+        })
+    }
+
+    /// A folder from an excluded or stopped place takes along only the entries of what is in it.
+    /// Returns whether an item that was taken out of it still needs its own.
+    fn would_drop_waiting(&self, crossing: &Crossing, frozen: &BTreeSet<String>) -> bool {
+        crossing.base_move.as_ref().is_some_and(|BaseMove { from, .. }| {
+            (split_mount(from).0.ends_with('x') || self.is_dormant(from))
+                && frozen.range(format!("{from}/")..format!("{from}0")).next().is_some()
         })
     }
 

@@ -193,11 +193,20 @@ impl<'a> JointTree<'a> {
         for base in self.trees.base.values() {
             ids.remove(base.id());
         }
-        let there = self.trees.remote.values().map(Remote::id).filter(|id| ids.contains(id));
-        let there = BTreeSet::from_iter(there.map(str::to_owned));
+        let there = self.trees.remote.iter().filter(|it| ids.contains(it.1.id()));
+        let there = BTreeMap::from_iter(there.map(|(at, it)| (it.id().to_owned(), at.clone())));
         for (path, base) in view.find_excluded(&ids)? {
             if pair.host.stirred(&pair.root.join(&path)).is_some_and(|it| it.0 == base.inode()) {
                 continue;
+            }
+            // It has come into sight with its folder, which is no move of its own.
+            if let Some((folder, name)) = there.get(base.id()).map(|at| split(at))
+                && name == split(&path).1
+                && view
+                    .excluded(split(&path).0)?
+                    .is_some_and(|it| it.id() == self.trees.remote[folder].id())
+            {
+                self.trees.insisted.insert(base.id().to_owned());
             }
             let (path, id) = (join(&mount, &path), base.id().to_owned());
             for folder in chain(split(&path).0) {
@@ -205,7 +214,7 @@ impl<'a> JointTree<'a> {
                     add_fixed_folder(&mut self.trees, folder);
                 }
             }
-            if let Some(node) = view.nodes.get(&id)?.filter(|_| !there.contains(&id)) {
+            if let Some(node) = view.nodes.get(&id)?.filter(|_| !there.contains_key(&id)) {
                 let remote = node.file.map_or(Remote::Folder(id), Remote::File);
                 self.trees.remote.insert(path.clone(), remote);
             }

@@ -1,0 +1,115 @@
+//! Executes the part of a plan without moves that can go ahead in this pass.
+
+use api_sync_core::{Options, Plan, Step};
+use node_base::Duration;
+
+use super::{MIXED, Progress, Run};
+use crate::failure::Failure;
+use crate::local::filter::IGNORE_FILE;
+use crate::reconcile::deletions::Replacements;
+use crate::reconcile::execute::can_queue;
+use crate::reconcile::omit::drop_deletions;
+use crate::reconcile::round::Round;
+use crate::reconcile::transfers;
+use crate::state::Edit;
+
+impl Run<'_> {
+    /// Executes those steps of a plan that can go ahead now.
+    pub(super) async fn execute(
+        &mut self,
+        mut round: Round,
+        mut plan: Plan,
+        options: &Options,
+    ) -> Result<Progress, Failure> {
+        let (engine, pair, state, planned) = (self.engine, self.pair, self.state, plan.steps.len());
+        let overlaps =
+            round.is_sliced && self.transfers.is_in_foreground() && can_queue(&plan.steps);
+        if !overlaps && self.drain().await? {
+            return Ok(Progress::Stop);
+        }
+        let mut replacements = Replacements::new(state.unsent()?, &round, &plan.steps);
+        if !overlaps {
+            self.transfers.steps().for_each(|step| replacements.pending(step));
+        }
+        self.omit(&round, &mut plan, options)?;
+        let changes_filters = self.content_passes == 1 && keep_only_ignore_file(&mut plan.steps);
+        if Box::pin(self.restore(&round.trees, &plan.steps)).await?
+            || self.transfers.make_way(&plan.steps).await?
+        {
+            self.content_passes -= 1;
+            return Ok(Progress::Restart);
+        }
+        if !plan.steps.is_empty() && pair.file.is_none() {
+            self.protect(&mut round, &plan.steps, options)?;
+        }
+        let busy = pair
+            .memory
+            .watcher
+            .as_ref()
+            .map(|it| it.busy_paths(engine.world.now()))
+            .unwrap_or_default();
+        let is_busy =
+            |step: &mut Step| matches!(step, Step::Upload { path, .. } if busy.contains(path));
+        for step in plan.steps.extract_if(.., is_busy) {
+            self.has_postponed = true;
+            replacements.pending(&step);
+        }
+        replacements.postpone(&round, &mut plan.steps);
+        if plan.steps.is_empty() {
+            state.write(&replacements.changes())?;
+            return Ok(if plan.is_paused { Progress::Stop } else { Progress::Idle });
+        }
+        round.complete_since.take_if(|_| plan.steps.len() < planned);
+        if changes_filters {
+            // Nothing else may be planned before it has arrived.
+            self.transfers.limit_waiting(Duration::from_secs(86_400));
+        }
+        transfers::announce(engine, &plan.steps);
+        if overlaps && !changes_filters {
+            return Box::pin(self.queue(round, plan.steps, replacements)).await;
+        }
+        let done = self.executor(round, replacements).run(&plan.steps).await?;
+        Ok(match (self.record(&plan.steps, done), changes_filters) {
+            (true, _) => Progress::Stop,
+            (false, true) => Progress::Restart,
+            (false, false) => Progress::Executed,
+        })
+    }
+
+    /// Removes the steps that are not to be tried in this pass, and stores what the guard holds.
+    fn omit(&mut self, round: &Round, plan: &mut Plan, options: &Options) -> Result<(), Failure> {
+        let (memory, outcome) = (&self.pair.memory, &mut self.outcome);
+        if self.queued.is_none() {
+            self.failures.recall_background(self.transfers, &plan.steps, outcome);
+        }
+        self.failures.leave_out(memory, &mut plan.steps, outcome);
+        // What vanished during an earlier pass may be only the start of a large deletion.
+        let is_early = self.content_passes > 1 || (self.move_passes > 0 && !round.scan.is_calm);
+        let mut edits = Vec::new();
+        if round.is_first && (memory.is_restless || (is_early && memory.watcher.is_some())) {
+            let is_new_hold = !plan.held_ids.is_subset(&options.held);
+            outcome.is_unfinished = drop_deletions(&mut plan.steps) || is_new_hold;
+            if is_new_hold {
+                outcome.held.paths.clear();
+            }
+        } else if round.is_first && plan.held_ids != self.state.held()? {
+            edits.push(Edit::Held(std::mem::take(&mut plan.held_ids)));
+        }
+        if options.other_folder && !plan.steps.is_empty() {
+            edits.push(Edit::Folder(MIXED.to_owned()));
+        }
+        Ok(self.state.write(&edits)?)
+    }
+}
+
+/// The server's ignore file decides what else is synced, so it is fetched first. Returns whether
+/// the steps fetch it.
+fn keep_only_ignore_file(steps: &mut Vec<Step>) -> bool {
+    let is_ignore_file = |step: &Step| match step {
+        Step::Download { path, .. } | Step::KeepBeside { from: path, .. } => path == IGNORE_FILE,
+        _ => false,
+    };
+    let is_fetched = steps.iter().any(is_ignore_file);
+    steps.retain(|step| !is_fetched || is_ignore_file(step));
+    is_fetched
+}
