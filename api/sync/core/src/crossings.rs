@@ -178,7 +178,14 @@ impl Planner<'_> {
     fn next_step(&mut self, at: usize) -> Option<Crossing> {
         let node = &self.layout.nodes[at];
         let base = node.base.filter(|_| node.at[LOCAL].is_some())?;
-        let side = [REMOTE, LOCAL].into_iter().find(|side| self.must_leave(at, *side));
+        // The base cannot record a pending move out of a folder that it lacks.
+        let is_in_new_folder = |now: &Spot| {
+            now.parent != node.target.parent && self.layout.nodes[now.parent].base.is_none()
+        };
+        let side = [REMOTE, LOCAL].into_iter().find(|side| {
+            self.must_leave(at, *side)
+                || self.spot(at, *side).is_some_and(is_in_new_folder) && self.must_leave_base(at)
+        });
         let id = self.trees.base[base].id();
         if id.is_empty() || side.is_none() && !self.must_leave_base(at) {
             return None;

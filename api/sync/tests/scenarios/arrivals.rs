@@ -313,3 +313,19 @@ async fn an_edit_of_a_file_that_was_moved_out_of_sight_stays_private() {
     assert!(outcome.warnings.iter().any(|it| it.starts_with("keep is private to you")));
     assert!(two.team.is_restricted("keep"));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn changes_in_an_excluded_folder_reach_their_items_when_it_is_included() {
+    let mut two = TwoFolders::new().await;
+    let old = two.team.find("pay/old");
+    two.source.exclude = vec!["/pay".to_owned()];
+    two.source.sync().await;
+    two.source.write("pay/a", b"edited");
+    two.team.rename("pay/a", "a");
+    two.source.sync().await;
+    two.source.rename("pay/old", "old");
+    two.source.exclude.clear();
+    two.check(&["a", "keep", "old/b"], &[]).await;
+    assert_eq!([two.team.find("a"), two.team.find("old")], [two.id, old]);
+    assert_eq!(two.team.files()["a"], b"edited");
+}

@@ -54,7 +54,10 @@ pub fn outcome(report: &mut Report, pair: &Pair, outcome: &Outcome) {
         files: held.files,
         disk_missing: held.is_paused,
     });
-    report.questions = outcome.questions.iter().take(Report::LISTED_MAX).cloned().collect();
+    // A round that waited for another folder may not have got to its questions.
+    if !outcome.is_unfinished || !outcome.questions.is_empty() {
+        report.questions = outcome.questions.iter().take(Report::LISTED_MAX).cloned().collect();
+    }
     let conflicts = outcome.copies.iter().filter_map(|copy| {
         let (path, label) = parse_copy(copy)?;
         let is_own = label.split(' ').next() == Some(&pair.device.name);

@@ -26,6 +26,8 @@ pub(super) struct FolderReader {
     pub(super) elsewhere: BTreeSet<String>,
     /// The time since the previous scan, in milliseconds.
     pub(super) window: Option<RangeInclusive<i64>>,
+    /// See [`inclusion::taken_out`]. It is searched for at most once.
+    pub(super) taken_out: Option<BTreeSet<String>>,
     /// Not yet written.
     pub(super) edits: Vec<Edit>,
 }
@@ -86,7 +88,10 @@ impl FolderReader {
         for (path, (was, _)) in view.excluded_children(folder)? {
             if self.selection.takes(&path, was.is_folder()) && view.base(&path)?.is_none() {
                 let disk = self.root.join(scan.on_disk(&path));
-                self.edits.extend(inclusion::edits(&self.state, &path, disk)?);
+                let find = || inclusion::taken_out(&self.state, &self.root);
+                let taken = self.taken_out.take().map_or_else(find, Ok)?;
+                self.edits.extend(inclusion::edits(&self.state, &path, disk, &taken)?);
+                self.taken_out = Some(taken);
             }
         }
         let has_any = self.edits.len() > known;

@@ -4,29 +4,59 @@
 //! removed to free space, and is downloaded.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use api_sync_core::{Base, Inode, join, split};
 
 use crate::host::Host;
 use crate::local::disk::Kind;
 use crate::local::filter::normalised;
-use crate::local::scan::is_part;
+use crate::local::scan::{Scan, is_part};
+use crate::local::search::MissingItems;
 use crate::state::view::ExcludedEntry;
 use crate::state::{Edit, State, StateError};
 
+/// Returns the paths of the excluded items that the user has moved to another place in this synced
+/// folder or one beside it, where they are not synced yet, and of the folders above them.
+pub(super) fn taken_out(state: &State, root: &Path) -> Result<BTreeSet<String>, StateError> {
+    let (host, mut absent) = (&state.host, state.view()?.excluded_where(|_| true)?);
+    absent.retain(|path, was| was.inode().born != 0 && host.stirred(&root.join(path)).is_none());
+    let (missing, mut found) = (MissingItems::of(&Scan::default(), &absent), BTreeSet::new());
+    for ledger in state.ledger().others()?.iter().chain([state.ledger()]) {
+        let top = PathBuf::from(ledger.owner()?.unwrap_or_default().root);
+        if top.parent() == root.parent() && !missing.is_empty() {
+            let sightings = missing.find(host, top, Path::new(""), 0);
+            let synced = ledger.synced_inodes(sightings.iter().map(|it| it.inode))?;
+            let new = sightings.iter().filter(|it| it.is_certain && !synced.contains(&it.inode));
+            found.extend(
+                new.flat_map(|it| {
+                    it.path.match_indices('/').map(|(end, _)| &it.path[..end]).chain([&*it.path])
+                })
+                .map(str::to_owned),
+            );
+        }
+    }
+    Ok(found)
+}
+
 /// `top` is the item's path in the tree, and `disk` on the disk.
-pub(super) fn edits(state: &State, top: &str, disk: PathBuf) -> Result<Vec<Edit>, StateError> {
-    let present = present(&state.host, top, disk, state.view()?.excluded_subtree(top)?);
+pub(super) fn edits(
+    state: &State,
+    top: &str,
+    disk: PathBuf,
+    taken: &BTreeSet<String>,
+) -> Result<Vec<Edit>, StateError> {
+    let present = present(&state.host, top, disk, state.view()?.excluded_subtree(top)?, taken);
     Ok([vec![Edit::Forget { path: top.to_owned() }], present].concat())
 }
 
-/// Returns the edits that add those of the entries to the base that are on the disk.
+/// Returns the edits that add those of the entries to the base that are on the disk, or `taken`.
 pub(super) fn present(
     host: &Host,
     top: &str,
     disk: PathBuf,
     entries: impl IntoIterator<Item = (String, ExcludedEntry)>,
+    taken: &BTreeSet<String>,
 ) -> Vec<Edit> {
     let mut local: BTreeMap<String, Kind> = BTreeMap::new();
     let kind = host.look(&disk).ok().flatten();
@@ -44,6 +74,9 @@ pub(super) fn present(
         local.insert(path, kind);
     }
     let inodes: BTreeSet<Inode> = local.values().filter_map(|kind| kind.inode()).collect();
+    let stamp =
+        |kind: &Kind| if let Kind::File { seen, .. } = kind { Some(seen.stamp) } else { None };
+    let stamps = BTreeSet::from_iter(local.values().filter_map(stamp));
     let (mut edits, mut folders) = (Vec::new(), BTreeSet::from([split(top).0.to_owned()]));
     for (path, (mut base, chunks)) in entries {
         let is_present = match (&mut base, local.get(&path)) {
@@ -54,9 +87,10 @@ pub(super) fn present(
                 true
             }
             (Base::Folder { .. }, Some(Kind::Folder { .. })) => true,
+            (Base::File(was), _) if stamps.contains(&was.stamp) => true,
             (base, _) => base.inode().born != 0 && inodes.contains(&base.inode()),
         };
-        if is_present && folders.contains(split(&path).0) {
+        if (is_present || taken.contains(&path)) && folders.contains(split(&path).0) {
             folders.extend(base.is_folder().then(|| path.clone()));
             edits.push(Edit::Base { path, base, chunks });
         }

@@ -5,6 +5,7 @@ pub(crate) mod arrivals;
 mod compare;
 mod declare;
 mod deletions;
+mod exclusion;
 mod execute;
 mod filters;
 mod folder_times;

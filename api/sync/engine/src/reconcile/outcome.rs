@@ -180,8 +180,8 @@ pub struct Review {
     pub(super) suspects: Suspects,
     /// The paths to leave as they are. The folder plans its other suspects alone.
     pub(super) waiting: BTreeSet<String>,
-    /// They wait until these excluded folders are synced.
-    pub(super) out_of_sight: BTreeMap<String, PathBuf>,
+    /// They wait until another folder is synced, for these reasons.
+    pub(super) out_of_sight: BTreeMap<String, Message>,
     /// They wait for an answer.
     pub(super) drags: Vec<Drag>,
     /// Their answers could not be acted on yet.

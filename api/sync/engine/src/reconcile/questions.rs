@@ -77,16 +77,16 @@ impl Questions {
         Ok(verdict)
     }
 
-    /// Keeps the answer about a drag that could not be acted on yet.
+    /// Judges a drag without using up its answer.
     pub(super) async fn keep_answer(
         &mut self,
         engine: &Engine,
         pair: &Pair,
         drag: &Drag,
-    ) -> Result<(), Failure> {
-        self.judge(engine, pair, drag).await?;
+    ) -> Result<Verdict, Failure> {
+        let verdict = self.judge(engine, pair, drag).await?;
         self.blocked.insert(drag.id.clone());
-        Ok(())
+        Ok(verdict)
     }
 
     async fn stored_verdict(&mut self, engine: &Engine, drag: &Drag) -> Result<Verdict, Failure> {
@@ -170,7 +170,7 @@ impl Questions {
             }
             records.retain(|it| match it.allow {
                 Some(_) => !it.items.is_empty(),
-                None => it.folder != folder || open.contains(it),
+                None => it.folder != folder || open.contains(it) || !is_complete && open.is_empty(),
             });
             let new: Vec<_> = open.iter().filter(|it| !records.contains(it)).cloned().collect();
             records.extend(new);

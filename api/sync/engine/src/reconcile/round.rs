@@ -155,6 +155,7 @@ fn reader(
         selection: filters.selection.clone(),
         elsewhere: filters.elsewhere.keys().cloned().collect(),
         window,
+        taken_out: None,
         edits: Vec::new(),
     }
 }

@@ -82,11 +82,22 @@ impl View {
         &self,
         ids: &BTreeSet<&str>,
     ) -> Result<BTreeMap<String, Base>, StateError> {
+        if ids.is_empty() {
+            Ok(BTreeMap::new())
+        } else {
+            self.excluded_where(|id| ids.contains(id))
+        }
+    }
+
+    pub(crate) fn excluded_where(
+        &self,
+        has_id: impl Fn(&str) -> bool,
+    ) -> Result<BTreeMap<String, Base>, StateError> {
         let mut found = BTreeMap::new();
-        for row in self.excluded.iter().map_err(failed)?.take_while(|_| !ids.is_empty()) {
+        for row in self.excluded.iter().map_err(failed)? {
             let (path, value) = row.map_err(failed)?;
             let (base, _): ExcludedEntry = postcard::from_bytes(value.value())?;
-            found.extend(ids.contains(base.id()).then(|| (path.value().to_owned(), base)));
+            found.extend(has_id(base.id()).then(|| (path.value().to_owned(), base)));
         }
         Ok(found)
     }

@@ -3,7 +3,7 @@
 //! The intent is in the source's ledger before the move is made. The destination commits first, so
 //! a crash leaves the entries in both, and the open intent then removes them from the source.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::path::Path;
 
@@ -114,7 +114,13 @@ impl Handover {
         if self.restores_missing || !excluded.is_empty() {
             let mut all = entries.clone();
             all.extend(excluded.into_iter().map(|(path, entry)| (moved(&path), entry)));
-            edits = inclusion::present(&state.host, &to, self.disk.clone().into(), all);
+            edits = inclusion::present(
+                &state.host,
+                &to,
+                self.disk.clone().into(),
+                all,
+                &BTreeSet::new(),
+            );
         }
         let entries = entries.into_iter().filter(|_| !self.restores_missing);
         edits.extend(entries.map(|(path, (base, chunks))| Edit::Base { path, base, chunks }));

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use api_language::Message;
 use api_sync_core::{Base, Inode, Local, Remote, Trees, split};
 use futures_util::future::try_join_all;
 use node_base::plant::{self, Bug};
@@ -15,13 +16,12 @@ use super::trace::{Evidence, NewItem, Search, Trace, Traces};
 use super::{IN_FLIGHT, handover};
 use crate::failure::Failure;
 use crate::local::search;
-use crate::reconcile::folders::chain;
+use crate::reconcile::exclusion::{self, changed_locally};
 use crate::reconcile::outcome::Suspects;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::questions::store;
 use crate::reconcile::round::Round;
 use crate::remote::items;
-use crate::state::ledger::Key;
 
 use crate::state::{State, StateError};
 use crate::transfer::engine::Engine;
@@ -42,8 +42,8 @@ pub(in crate::reconcile) struct Findings {
     pub(in crate::reconcile) suspects: Suspects,
     /// Where missing items are that no folder has synced there. They stay on the server.
     pub(in crate::reconcile) strays: BTreeMap<String, PathBuf>,
-    /// See [`moved_out_of_sight`].
-    pub(in crate::reconcile) out_of_sight: BTreeMap<String, PathBuf>,
+    /// See [`exclusion::waiting`].
+    pub(in crate::reconcile) out_of_sight: BTreeMap<String, Message>,
     /// The former paths of the synced folders that were dragged into this one.
     pub(in crate::reconcile) nested: BTreeMap<String, PathBuf>,
 }
@@ -66,48 +66,6 @@ impl Findings {
         let has_returned = |all: &[Trace]| all.iter().any(|it| it.evidence == Evidence::Returned);
         self.traces.iter().filter(move |it| has_returned(it.1)).map(|it| it.0)
     }
-}
-
-/// Returns the paths at or below which the disk differs from the base.
-pub(in crate::reconcile) fn changed_locally(trees: &Trees) -> BTreeSet<&str> {
-    let is_changed = |(path, now): &(&String, &Local)| match (trees.base.get(*path), now) {
-        // A base stamp is one nanosecond late when only its content has to be compared again.
-        (Some(Base::File(was)), Local::File(now)) => {
-            let (was, now) = (was.stamp, now.stamp);
-            (was.size, was.inode) != (now.size, now.inode)
-                || was.modified.abs_diff(now.modified) > 1
-        }
-        (was, _) => was.is_none_or(|it| it.inode() != now.inode()),
-    };
-    let missing = trees.base.keys().filter(|path| !trees.local.contains_key(*path));
-    let paths = trees.local.iter().filter(is_changed).map(|it| it.0).chain(missing);
-    paths.flat_map(|path| chain(path)).collect()
-}
-
-/// Returns the items of `trees` with local changes that a colleague has moved into a folder which
-/// `round` excludes, each with that folder. Planned as deleted, they would be uploaded again.
-pub(in crate::reconcile) fn moved_out_of_sight(
-    trees: &Trees,
-    pair: &Pair,
-    state: &State,
-    round: &Round,
-) -> Result<BTreeMap<String, PathBuf>, StateError> {
-    let (mut found, mut changed, view) = (BTreeMap::new(), None, state.view()?);
-    let has_left =
-        |it: &(&String, &Base)| trees.remote.get(it.0).is_none_or(|now| now.id() != it.1.id());
-    for (path, base) in trees.base.iter().filter(has_left) {
-        let (changed, inodes) = changed.get_or_insert_with(|| {
-            (changed_locally(trees), BTreeSet::from_iter(trees.local.values().map(Local::inode)))
-        });
-        if changed.contains(path.as_str())
-            && (trees.local.contains_key(path) || inodes.contains(&base.inode()))
-            && let Some(now) = view.nodes.path(pair.root_id(), base.id())?
-            && !round.selection.takes_folder(split(&now).0)
-        {
-            found.insert(path.clone(), pair.root.join(split(&now).0));
-        }
-    }
-    Ok(found)
 }
 
 /// The search for one slice.
@@ -134,7 +92,7 @@ impl Inquiry<'_> {
         self.new_here(&mut found).await?;
         found.strays = self.moved_into_excluded();
         found.out_of_sight =
-            moved_out_of_sight(&self.round.trees, self.pair, self.state, self.round)?;
+            exclusion::waiting(&self.round.trees, self.pair, self.state, self.round)?;
         let others = ledger.others().map_err(StateError::from)?.into_iter();
         let others = Vec::from_iter(others.filter_map(|it| Sibling::of(it).ok().flatten()));
         let own = others.first().and_then(|_| Sibling::of(ledger.clone()).ok().flatten());
@@ -259,10 +217,7 @@ impl Inquiry<'_> {
             let (top, own) = (other.root().to_owned(), self.pair.root.clone());
             let find = move || missing.find(&host, top, &own, since - LEFT_WITHIN_MS);
             let sightings = self.engine.world.blocking(find).await;
-            let keys = Vec::from_iter(sightings.iter().map(|it| Key::Inode(it.inode.number)));
-            let rows = other.ledger.search(&keys)?;
-            let rows = other.ledger.synced(rows.iter().map(|row| row.base.id()))?;
-            let synced = BTreeSet::from_iter(rows.values().map(|row| row.base.inode()));
+            let synced = other.ledger.synced_inodes(sightings.iter().map(|it| it.inode))?;
             for it in sightings.into_iter().filter(|it| !synced.contains(&it.inode)) {
                 let place = it.disk.to_string_lossy().into_owned();
                 found.suspects.insert((other.ledger.name(), place, it.path.clone()));
@@ -291,7 +246,9 @@ impl Inquiry<'_> {
                 }
             }
             let ids = ledger.synced(records.iter().flat_map(|it| &it.items).map(String::as_str))?;
-            for path in trees.local.keys().filter(|it| !trees.base.contains_key(*it)) {
+            let synced = BTreeSet::from_iter(trees.base.values().map(Base::inode));
+            let new = trees.local.iter().filter(|it| !synced.contains(&it.1.inode()));
+            for (path, _) in new.filter(|it| !trees.base.contains_key(it.0)) {
                 let folder = self.pair.root.join(scan.on_disk(split(path).0));
                 if store::dragged_to(&records, &folder)
                     .any(|id| ids.get(id).is_some_and(|it| !it.base.is_folder()))

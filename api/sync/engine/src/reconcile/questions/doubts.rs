@@ -50,19 +50,24 @@ pub(in crate::reconcile) fn find_doubts(
     for (local, id) in doubts.contested {
         found.push(Doubt { remote: paths[&*id].clone(), id, kind: DragKind::Contested, local });
     }
-    found.retain(|it| !is_within(&trees.waiting, &it.local) && !trees.insisted.contains(&it.id));
+    found.retain(|it| !trees.insisted.contains(&it.id));
     found
 }
 
 impl Questions {
-    /// Judges a doubt, and prepares the trees so that the planner follows the verdict.
+    /// Judges a doubt, and prepares the trees so that the planner follows the verdict. An item that
+    /// waits for something else is judged afterwards.
     pub(in crate::reconcile) async fn settle(
         &mut self,
         engine: &Engine,
         pair: &Pair,
         trees: &mut Trees,
         (doubt, drag): (Doubt, &Drag),
-    ) -> Result<Verdict, Failure> {
+    ) -> Result<Option<Verdict>, Failure> {
+        if is_within(&trees.waiting, &doubt.local) {
+            trees.waiting.insert(doubt.remote);
+            return Ok(None);
+        }
         let verdict = Box::pin(self.judge(engine, pair, drag)).await?;
         let Doubt { id, kind, local, remote } = doubt;
         match (verdict, kind) {
@@ -80,6 +85,6 @@ impl Questions {
             }
             (_, _) => {}
         }
-        Ok(verdict)
+        Ok(Some(verdict))
     }
 }

@@ -37,9 +37,12 @@ impl Questions {
             let moves = arrange(&round.trees, options);
             if !self.hold_moves(engine, (pair, state), round, &moves, failures).await? {
                 // The trees lack the other end of what waits for another synced folder.
-                let held = &moves.frozen - &round.trees.waiting;
+                let (held, waiting) = (&moves.frozen, &round.trees.waiting);
                 let saved = (!held.is_empty()).then(|| moved_and_saved(&round.trees, options));
-                let saved = saved.into_iter().flatten().filter(|it| is_within(&held, &it.0));
+                let saved = saved
+                    .into_iter()
+                    .flatten()
+                    .filter(|it| is_within(held, &it.0) && !is_within(waiting, &it.0));
                 state.write(&Vec::from_iter(saved.map(|(path, base)| Edit::Base {
                     path,
                     base,

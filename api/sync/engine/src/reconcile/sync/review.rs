@@ -42,7 +42,7 @@ impl Run<'_> {
     /// Marks the paths of a slice that have to wait. Returns whether a new pass is needed first.
     pub(super) async fn check_siblings(&mut self, round: &mut Round) -> Result<bool, Failure> {
         let found = self.inquire(round).await?;
-        let has_any = !found.suspects.is_empty() || !found.nested.is_empty();
+        let has_any = found.suspects.len() + found.nested.len() + found.out_of_sight.len() > 0;
         if has_any
             && !std::mem::replace(&mut self.reviews.needs_whole_trees, true)
             && (round.is_sliced || round.is_import)
@@ -81,12 +81,12 @@ impl Run<'_> {
         for drag in &review.answered {
             self.questions.keep_answer(self.engine, self.pair, drag).await?;
         }
+        let mut is_open = true;
         for drag in &review.drags {
-            if self.questions.judge(self.engine, self.pair, drag).await? != Verdict::Wait {
-                return Ok(false);
-            }
+            is_open &=
+                self.questions.keep_answer(self.engine, self.pair, drag).await? == Verdict::Wait;
         }
-        Ok(true)
+        Ok(is_open)
     }
 
     /// Reports the items that depend on a move which has failed.
@@ -120,15 +120,9 @@ impl Run<'_> {
         let mut note = |path: &String, cause, reason| {
             round.scan.left_alone.push(LeftAlone { path: path.clone(), reason, cause });
         };
-        for (path, folder) in review.out_of_sight.iter().chain(&found.out_of_sight) {
+        for (path, reason) in review.out_of_sight.iter().chain(&found.out_of_sight) {
             if !is_within(&waiting, split(path).0) && explained.insert(path) {
-                let folder = folder.display();
-                let reason = message!(
-                    "it was moved to {folder}, which is not synced here. Sync that folder to send \
-                     your changes",
-                    folder
-                );
-                note(path, SkipCause::Renamed, reason);
+                note(path, SkipCause::Renamed, reason.clone());
                 waiting.insert(path.clone());
             }
         }

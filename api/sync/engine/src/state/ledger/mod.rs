@@ -135,6 +135,16 @@ impl Ledger {
         Ok(self.latest(ids)?.into_iter().filter(|(_, row)| !row.is_removed).collect())
     }
 
+    /// Returns those of the inodes that are in the base, and possibly others.
+    pub(crate) fn synced_inodes(
+        &self,
+        inodes: impl Iterator<Item = Inode>,
+    ) -> io::Result<BTreeSet<Inode>> {
+        let rows = self.search(&Vec::from_iter(inodes.map(|it| Key::Inode(it.number))))?;
+        let rows = self.synced(rows.iter().map(|row| row.base.id()))?;
+        Ok(rows.values().map(|row| row.base.inode()).collect())
+    }
+
     /// Returns the size of the rows, and the time of the last one in nanoseconds.
     pub(crate) fn size_and_time(&self) -> Option<(u64, i64)> {
         self.host.files().stat(&self.path.join(ROWS)).ok().map(|it| (it.size, it.modified))

@@ -18,8 +18,8 @@ use futures_util::future::join_all;
 use super::tree::{JointTree, Member, is_mount_id, locate};
 use crate::failure::{Exit, Failure, TransferError, call_message};
 use crate::reconcile::arrivals::handover::{self, Effect, Handover};
-use crate::reconcile::arrivals::suspects::changed_locally;
 use crate::reconcile::arrivals::{IN_FLIGHT, is_final};
+use crate::reconcile::exclusion::{changed_locally, moved_to_unsynced};
 use crate::reconcile::filters;
 
 use crate::reconcile::outcome::{Drag, DragEnd, DragKind, Review, Suspects};
@@ -136,7 +136,7 @@ impl JointTree<'_> {
                     let base = crossing.paths.last().cloned().unwrap_or_default();
                     if changed.contains(&base) {
                         self.trees.waiting.insert(base.clone());
-                        self.out_of_sight.insert(base, folder);
+                        self.out_of_sight.insert(base, moved_to_unsynced(&folder));
                     } else {
                         decisions.copied.insert(id);
                     }
@@ -194,8 +194,10 @@ impl JointTree<'_> {
             let drag = Drag { id: doubt.id.clone(), path, from, to, kind: doubt.kind };
             let questions = if is_own { &mut *questions } else { &mut unasked };
             match questions.settle(engine, pair, &mut self.trees, (doubt, &drag)).await? {
-                Verdict::Allow if is_own => decisions.answered.extend([(drag.id.clone(), drag)]),
-                Verdict::Wait if is_own => drags.push(drag),
+                Some(Verdict::Allow) if is_own => {
+                    decisions.answered.extend([(drag.id.clone(), drag)])
+                }
+                Some(Verdict::Wait) if is_own => drags.push(drag),
                 _ => {}
             }
         }

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use api_language::Message;
 use api_sync_core::{
     Base, Inode, Local, Options, Remote, Trees, join, possible_copies, split, split_mount,
 };
@@ -13,7 +14,8 @@ use crate::failure::Failure;
 use crate::local::renames;
 use crate::local::scan::Scan;
 use crate::reconcile::answers;
-use crate::reconcile::arrivals::suspects::{Findings, moved_out_of_sight};
+use crate::reconcile::arrivals::suspects::Findings;
+use crate::reconcile::exclusion;
 use crate::reconcile::folders::chain;
 use crate::reconcile::questions::saved_since;
 use crate::reconcile::round::Round;
@@ -31,8 +33,8 @@ pub(super) struct Member<'a> {
 pub(super) struct JointTree<'a> {
     pub(super) members: Vec<Member<'a>>,
     pub(super) trees: Trees,
-    /// See [`moved_out_of_sight`].
-    pub(super) out_of_sight: BTreeMap<String, PathBuf>,
+    /// See [`exclusion::waiting`].
+    pub(super) out_of_sight: BTreeMap<String, Message>,
 }
 
 /// Returns the member that has a joint path, and the path in it.
@@ -138,7 +140,7 @@ impl<'a> JointTree<'a> {
             renames::sources(&members[0].run.pair.host, Path::new(""), &scan, &trees);
         let mut out_of_sight = BTreeMap::new();
         for Member { run, round, .. } in &members {
-            out_of_sight.extend(moved_out_of_sight(&trees, run.pair, run.state, round)?);
+            out_of_sight.extend(exclusion::waiting(&trees, run.pair, run.state, round)?);
         }
         trees.waiting = out_of_sight.keys().cloned().collect();
         // An item at a place that no member syncs is not deleted, so it must not be created again.

@@ -1,0 +1,103 @@
+//! Holds the items that a colleague has moved across the edge of an excluded folder while they
+//! have unsent changes. Planned as a deletion and a new item, those changes would become a twin.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api_language::{Message, message};
+use api_sync_core::{Base, Local, Stamp, Trees, join, split};
+
+use crate::local::disk::Kind;
+use crate::local::scan;
+use crate::reconcile::folders::chain;
+use crate::reconcile::pair::Pair;
+use crate::reconcile::round::Round;
+use crate::state::{State, StateError};
+
+pub(super) fn moved_to_unsynced(folder: &std::path::Path) -> Message {
+    message!(
+        "it was moved to {folder}, which is not synced here. Sync that folder to send your changes",
+        folder = folder.display()
+    )
+}
+
+/// A base stamp is one nanosecond late when only its content has to be compared again.
+fn is_edited(was: Stamp, now: Stamp) -> bool {
+    (was.size, was.inode) != (now.size, now.inode) || was.modified.abs_diff(now.modified) > 1
+}
+
+/// Returns the paths at or below which the disk differs from the base.
+pub(super) fn changed_locally(trees: &Trees) -> BTreeSet<&str> {
+    let is_changed = |(path, now): &(&String, &Local)| match (trees.base.get(*path), now) {
+        (Some(Base::File(was)), Local::File(now)) => is_edited(was.stamp, now.stamp),
+        (was, _) => was.is_none_or(|it| it.inode() != now.inode()),
+    };
+    let missing = trees.base.keys().filter(|path| !trees.local.contains_key(*path));
+    let paths = trees.local.iter().filter(is_changed).map(|it| it.0).chain(missing);
+    paths.flat_map(|path| chain(path)).collect()
+}
+
+/// Returns the paths of `trees` that wait for an excluded folder of `pair`, with the reasons.
+pub(super) fn waiting(
+    trees: &Trees,
+    pair: &Pair,
+    state: &State,
+    round: &Round,
+) -> Result<BTreeMap<String, Message>, StateError> {
+    let (mut found, mut changed, view) = (moved_out(trees, pair, state)?, None, state.view()?);
+    let has_left =
+        |it: &(&String, &Base)| trees.remote.get(it.0).is_none_or(|now| now.id() != it.1.id());
+    for (path, base) in trees.base.iter().filter(has_left) {
+        let (changed, inodes) = changed.get_or_insert_with(|| {
+            (changed_locally(trees), BTreeSet::from_iter(trees.local.values().map(Local::inode)))
+        });
+        if changed.contains(path.as_str())
+            && (trees.local.contains_key(path) || inodes.contains(&base.inode()))
+            && let Some(now) = view.nodes.path(pair.root_id(), base.id())?
+            && !round.selection.takes_folder(split(&now).0)
+        {
+            found.insert(path.clone(), moved_to_unsynced(&pair.root.join(split(&now).0)));
+        }
+    }
+    Ok(found)
+}
+
+/// Returns the new items on the server that are still in an excluded folder here, with changes.
+fn moved_out(
+    trees: &Trees,
+    pair: &Pair,
+    state: &State,
+) -> Result<BTreeMap<String, Message>, StateError> {
+    let (view, mut found) = (state.view()?, BTreeMap::new());
+    if !view.has_excluded()? {
+        return Ok(found);
+    }
+    let mut new = BTreeMap::from_iter(trees.remote.iter().map(|(path, it)| (it.id(), path)));
+    for base in trees.base.values() {
+        new.remove(base.id());
+    }
+    let rows = state.ledger().latest(new.keys().copied())?;
+    for (path, base) in view.find_excluded(&rows.keys().map(String::as_str).collect())? {
+        let disk = pair.root.join(&path);
+        let is_changed = match (&base, pair.host.look(&disk)) {
+            (Base::File(was), Ok(Some(Kind::File { seen, .. }))) => {
+                is_edited(was.stamp, seen.stamp)
+            }
+            (Base::Folder { .. }, Ok(Some(Kind::Folder { .. }))) => {
+                let (known, entries) =
+                    (view.excluded_children(&path)?, pair.host.list(&disk).unwrap_or_default());
+                entries.iter().any(|it| {
+                    !it.shown.starts_with('.')
+                        && !known.contains_key(&join(&path, &scan::spelt(&it.shown, pair.policy)))
+                })
+            }
+            (_, _) => false,
+        };
+        if is_changed {
+            let path = disk.display();
+            let reason =
+                message!("it has unsent changes at {path}. Sync that folder, or remove them", path);
+            found.insert(new[base.id()].clone(), reason);
+        }
+    }
+    Ok(found)
+}
