@@ -75,6 +75,8 @@ pub(super) async fn plan(
     }
     let stored: DeletionSeries = state.ledger().load(RECORD)?.unwrap_or_default();
     let mut series = if is_confirmed { DeletionSeries::default() } else { stored.clone() };
+    // What waits for confirmation has not been deleted, and must not hold up other deletions.
+    series.files.retain(|id, _| !options.held.contains(id));
     let now_ms = engine.world.wall().millis();
     let is_mass = !is_confirmed && extend(&mut series, state, trees, &plan.lost_files, now_ms)?;
     if series != stored {
