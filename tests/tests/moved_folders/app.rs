@@ -58,7 +58,9 @@ fn a_trashed_folder_is_missing_until_the_user_locates_a_current_copy() {
 
     app.call(&format!("DELETE {route}"), Value::Null);
     super::assert_continued(&setup, "new", "Team");
-    assert_eq!(files(&setup.client.path(".local/state/scaidrive/sync")), [""; 0]);
+    // The state stays, so that the folder can be added again.
+    let database = format!("{}.redb", route.rsplit('/').next().expect("an id"));
+    assert!(files(&setup.client.path(".local/state/scaidrive/sync")).contains(&database));
 }
 
 #[test]

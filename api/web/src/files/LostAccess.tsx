@@ -41,6 +41,7 @@ export function LostAccess({ ids }: { ids: string[] }) {
       </p>
       <div
         style={{ maxHeight: '30vh', overflowY: 'auto' }}
+        // eslint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- It scrolls.
         tabIndex={0}
         role="group"
         aria-label={title}

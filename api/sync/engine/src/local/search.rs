@@ -9,7 +9,8 @@ use api_sync_core::{Base, Inode, join, split};
 use crate::host::Host;
 use crate::local::disk::Kind;
 use crate::local::filter::is_wastebasket;
-use crate::local::scan::{Excluded, Scan};
+use crate::local::scan::{Excluded, Scan, is_part};
+use crate::local::trash;
 
 /// How many entries of excluded folders one search looks at.
 const ENTRIES_MAX: usize = 100_000;
@@ -110,6 +111,10 @@ impl MissingItems {
                 continue;
             }
             for entry in host.list(&folder).unwrap_or_default() {
+                // Sync itself has put these aside.
+                if is_part(&entry.shown) || entry.shown == trash::FOLDER {
+                    continue;
+                }
                 let (Ok(kind), disk) = (entry.kind, folder.join(&entry.shown)) else { continue };
                 let sighting = self.identify(&entry.shown, kind, &disk);
                 if matches!(kind, Kind::Folder { .. }) {

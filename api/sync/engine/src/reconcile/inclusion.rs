@@ -13,6 +13,7 @@ use crate::local::disk::Kind;
 use crate::local::filter::normalised;
 use crate::local::scan::{Scan, is_part};
 use crate::local::search::MissingItems;
+use crate::state::ledger::SEARCHING_SINCE;
 use crate::state::view::ExcludedEntry;
 use crate::state::{Edit, State, StateError};
 
@@ -35,6 +36,10 @@ pub(super) fn taken_out(state: &State, root: &Path) -> Result<BTreeSet<String>, 
                 .map(str::to_owned),
             );
         }
+    }
+    if !found.is_empty() {
+        // They may have left long before the last scan.
+        state.ledger().store(SEARCHING_SINCE, &0)?;
     }
     Ok(found)
 }

@@ -22,14 +22,13 @@ use crate::reconcile::pair::Pair;
 use crate::reconcile::questions::store;
 use crate::reconcile::round::Round;
 use crate::remote::items;
+use crate::state::ledger::SEARCHING_SINCE;
 
 use crate::state::{State, StateError};
 use crate::transfer::engine::Engine;
 
 /// How long before the previous scan an item may have left, in milliseconds.
 const LEFT_WITHIN_MS: i64 = 10 * 60_000;
-/// The ledger's record of when the search began that still finds items in other folders.
-const SEARCHING_SINCE: &str = "searching";
 
 /// How many vanished items without local changes are looked up. Any other that was moved is
 /// downloaded again.

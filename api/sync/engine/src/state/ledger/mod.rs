@@ -27,6 +27,8 @@ use crate::host::{Host, OpenFile, OpenMode, RenameMode};
 pub(crate) const EXTENSION: &str = "ledger";
 pub(crate) const WRITE: OpenMode = OpenMode::Write { private: true, must_be_new: false };
 const ROWS: &str = "rows";
+/// The record of when the search began that still finds missing items in other folders.
+pub(crate) const SEARCHING_SINCE: &str = "searching";
 pub(crate) const OWNER: &str = "owner";
 
 /// A compaction keeps the rows of removed entries for this long, and at most this many.
