@@ -220,8 +220,12 @@ impl<'a> Matching<'a> {
     /// Whether renaming the file `from` over `target` is an edit of `target`, as when a program
     /// saves through a temporary file that was synced in between.
     fn is_saved_over(&self, from: &str, target: &str) -> bool {
-        let is_backed_up = self.trees.left_at(self.trees.base[target].inode()).is_some();
         let ((folder, draft), (beside, name)) = (split(from), split(target));
+        // Under an unrelated name in another folder, the old file was moved and is no backup.
+        let left = self.trees.left_at(self.trees.base[target].inode()).map(split);
+        let is_backed_up = left.is_some_and(|(at, backup)| {
+            at == beside || is_temporary(backup) || is_derived_from(backup, name)
+        });
         let born = |path: &str| self.trees.base[path].inode().born;
         let is_fresh =
             self.trees.fresh.contains(from) && folder == beside && born(from) > born(target);
