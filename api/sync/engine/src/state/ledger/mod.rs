@@ -48,7 +48,7 @@ pub(crate) struct Owner {
     pub(crate) identity: String,
     pub(crate) share_id: String,
     pub(crate) folder_id: Option<String>,
-    /// It was last synced continuously, and has not been stopped for good.
+    /// It was last synced continuously, and the user has not chosen to stop syncing it.
     pub(crate) is_continuous: bool,
     pub(crate) is_stopped: bool,
     pub(crate) allows_any_name: bool,
