@@ -40,6 +40,10 @@ impl Office {
                 let (name, report) = (NAMES[device.index], device.report(at));
                 let mut findings = compare(device, root, &view);
                 let shown = report.as_ref().map_or("not running".to_owned(), status);
+                // The user follows the advice for changes that wait for an excluded folder.
+                if self.users.contends && shown.contains("Sync that folder") {
+                    device.exclude(None);
+                }
                 let watch = watches.entry((device.index, at)).or_default();
                 let hidden = watch.observe(report.as_ref(), &findings, now);
                 let summary = format!("device {name} reports {shown}, but on its disk");

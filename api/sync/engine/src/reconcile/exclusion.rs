@@ -86,8 +86,9 @@ fn moved_out(
                 let (known, entries) =
                     (view.excluded_children(&path)?, pair.host.list(&disk).unwrap_or_default());
                 entries.iter().any(|it| {
-                    !it.shown.starts_with('.')
-                        && !known.contains_key(&join(&path, &scan::spelt(&it.shown, pair.policy)))
+                    let was = known.get(&join(&path, &scan::spelt(&it.shown, pair.policy)));
+                    let now = it.kind.as_ref().ok().and_then(|kind| kind.inode());
+                    !it.shown.starts_with('.') && was.is_none_or(|was| now != Some(was.0.inode()))
                 })
             }
             (_, _) => false,

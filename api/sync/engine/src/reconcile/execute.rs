@@ -467,20 +467,33 @@ impl<'a> Executor<'a> {
         Some(StepItem { id, version_id, replaced: None, above })
     }
 
+    /// Renames an item to its conflict name. Returns `false`, and takes the rename back, if the
+    /// user has put another item at its path since the scan.
+    fn keep_beside(&self, from: &str, to: &str) -> std::io::Result<bool> {
+        let (host, old, new) = (&self.pair.host, self.disk(from), self.disk(to));
+        host.shift(&old, &new)?;
+        let (local, now) = (&self.round.trees.local, host.stirred(&new).map(|it| it.0));
+        // Some file systems give a renamed file a new number, but no new birth time.
+        let is_other = local.get(from).zip(now).is_some_and(|(was, now)| {
+            was.inode().born != now.born
+                || was.inode() != now && local.values().any(|it| it.inode() == now)
+        });
+        Ok(!is_other || host.shift(&new, &old).is_err())
+    }
+
     /// Steps on this machine's files.
     fn here(&mut self, step: &Step) {
         self.touch(step);
         match step {
-            Step::KeepBeside { from, to } => {
-                match self.pair.host.shift(&self.disk(from), &self.disk(to)) {
-                    Ok(()) => {
-                        self.round.scan.moved(from, to);
-                        self.engine.note_copy(from, to);
-                        self.edits.push(Edit::Forget { path: from.clone() });
-                    }
-                    Err(error) => self.fail_here("moving", from, error),
+            Step::KeepBeside { from, to } => match self.keep_beside(from, to) {
+                Ok(false) => self.fail(from, TransferError::ChangedHere(from.clone())),
+                Ok(true) => {
+                    self.round.scan.moved(from, to);
+                    self.engine.note_copy(from, to);
+                    self.edits.push(Edit::Forget { path: from.clone() });
                 }
-            }
+                Err(error) => self.fail_here("moving", from, error),
+            },
             Step::DeleteLocalFile { path, .. } => match self.remove_file(path) {
                 Ok(true) => self.edits.push(Edit::Forget { path: path.clone() }),
                 // The next pass sees the edit.

@@ -21,13 +21,24 @@ use crate::state::{Edit, State, StateError};
 /// folder or one beside it, where they are not synced yet, and of the folders above them.
 pub(super) fn taken_out(state: &State, root: &Path) -> Result<BTreeSet<String>, StateError> {
     let (host, mut absent) = (&state.host, state.view()?.excluded_where(|_| true)?);
-    absent.retain(|path, was| was.inode().born != 0 && host.stirred(&root.join(path)).is_none());
+    absent.retain(|path, _| host.stirred(&root.join(path)).is_none());
+    find_absent(state, root, absent, &BTreeSet::new())
+}
+
+/// The same for the given entries. The `leaving` inodes are only synced under their old paths.
+pub(super) fn find_absent(
+    state: &State,
+    root: &Path,
+    mut absent: BTreeMap<String, Base>,
+    leaving: &BTreeSet<Inode>,
+) -> Result<BTreeSet<String>, StateError> {
+    absent.retain(|_, was| was.inode().born != 0);
     let (missing, mut found) = (MissingItems::of(&Scan::default(), &absent), BTreeSet::new());
     for ledger in state.ledger().others()?.iter().chain([state.ledger()]) {
         let top = PathBuf::from(ledger.owner()?.unwrap_or_default().root);
         if top.parent() == root.parent() && !missing.is_empty() {
-            let sightings = missing.find(host, top, Path::new(""), 0);
-            let synced = ledger.synced_inodes(sightings.iter().map(|it| it.inode))?;
+            let sightings = missing.find(&state.host, top, Path::new(""), 0);
+            let synced = &ledger.synced_inodes(sightings.iter().map(|it| it.inode))? - leaving;
             let new = sightings.iter().filter(|it| it.is_certain && !synced.contains(&it.inode));
             found.extend(
                 new.flat_map(|it| {

@@ -88,20 +88,39 @@ pub(super) async fn complete(client: &Client, restore: &FolderRestore) -> Result
 #[derive(Default)]
 struct UsedItems {
     cursor: Option<String>,
+    reads_from_start: bool,
     ids: BTreeSet<String>,
     /// The ids and paths of the folders above them.
     folders: BTreeSet<String>,
 }
 
 impl UsedItems {
-    async fn update(&mut self, client: &Client, share_id: &str) -> Result<(), CallError> {
+    async fn update(
+        &mut self,
+        client: &Client,
+        share_id: &str,
+        folder_id: &str,
+    ) -> Result<(), CallError> {
         loop {
             let (cursor, share_id) = (self.cursor.take(), Some(share_id.to_owned()));
-            let page = client
-                .changes(&ChangesQuery { cursor, share_id, ..ChangesQuery::default() })
-                .await?;
+            let query = ChangesQuery { cursor, share_id, ..ChangesQuery::default() };
+            let page = match client.changes(&query).await {
+                // The folder was moved to another share before it was deleted.
+                Err(error) if error.status() == Some(422) && !self.reads_from_start => {
+                    self.reads_from_start = true;
+                    continue;
+                }
+                other => other?,
+            };
             self.cursor = Some(page.cursor);
             for row in page.changes.into_iter().filter(|it| it.change_type != ChangeType::Deleted) {
+                if self.reads_from_start
+                    && row.resource_id == folder_id
+                    && row.change_type == ChangeType::Restored
+                {
+                    self.ids.clear();
+                    self.folders.clear();
+                }
                 let path = row.new_path.unwrap_or_default();
                 self.folders.extend(path.match_indices('/').map(|(end, _)| path[..end].to_owned()));
                 self.folders.extend(row.parent_id);
@@ -129,7 +148,7 @@ async fn delete_unneeded(
                 Item::File(_) => ItemType::File,
                 Item::Folder(_) => ItemType::Folder,
             };
-            used.update(client, share_id).await?;
+            used.update(client, share_id, &restore.id).await?;
             if used.ids.contains(child.id()) {
                 continue;
             }

@@ -422,7 +422,9 @@ impl<'a> Run<'a> {
             if self.drain().await? {
                 return Ok(Progress::Stop);
             }
-            if self.transfers.make_way(&arrangement.steps).await? {
+            if self.transfers.make_way(&arrangement.steps).await?
+                || self.restore_destinations(&round.trees, &arrangement).await?
+            {
                 return Ok(Progress::Restart);
             }
             self.note_orphans(&round.trees, &arrangement.steps);

@@ -3,9 +3,9 @@
 //! The intent is in the source's ledger before the move is made. The destination commits first, so
 //! a crash leaves the entries in both, and the open intent then removes them from the source.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use api_sync_core::{Base, Inode, join, split};
 use serde::{Deserialize, Serialize};
@@ -114,17 +114,27 @@ impl Handover {
         if self.restores_missing || !excluded.is_empty() {
             let mut all = entries.clone();
             all.extend(excluded.into_iter().map(|(path, entry)| (moved(&path), entry)));
-            edits = inclusion::present(
-                &state.host,
-                &to,
-                self.disk.clone().into(),
-                all,
-                &BTreeSet::new(),
-            );
+            let absent = all.iter().filter(|(path, (was, _))| {
+                state
+                    .host
+                    .stirred(&self.disk(&path[to.len()..]))
+                    .is_none_or(|it| it.0 != was.inode())
+            });
+            let absent = absent.map(|(path, it)| (path.clone(), it.0.clone())).collect();
+            let leaving = entries.values().map(|it| it.0.inode()).collect();
+            let taken = inclusion::find_absent(state, &pair.root, absent, &leaving)?;
+            edits = inclusion::present(&state.host, &to, self.disk(""), all, &taken);
         }
         let entries = entries.into_iter().filter(|_| !self.restores_missing);
         edits.extend(entries.map(|(path, (base, chunks))| Edit::Base { path, base, chunks }));
         Ok(Some((from, edits)))
+    }
+
+    /// `below` is empty, or begins with a slash.
+    fn disk(&self, below: &str) -> PathBuf {
+        let mut disk = PathBuf::from(&self.disk);
+        disk.extend(below.split('/').skip(1));
+        disk
     }
 
     /// Ties the top entry to the local item that the planner took for it. As in a scan, a file
@@ -134,12 +144,10 @@ impl Handover {
             Base::Folder { inode, .. } if below.is_empty() => *inode = self.inode,
             Base::Folder { .. } => {}
             Base::File(file) => {
-                let mut disk = Path::new(&self.disk).to_owned();
-                disk.extend(below.split('/').skip(1));
                 if below.is_empty() {
                     file.stamp.inode = self.inode;
                 }
-                let seen = state.host.seen(&disk);
+                let seen = state.host.seen(&self.disk(below));
                 let is_unsure = seen.is_some_and(|it| it.stamp == file.stamp && it.noted > settled);
                 file.stamp.modified = file.stamp.modified.wrapping_add(is_unsure.into());
             }

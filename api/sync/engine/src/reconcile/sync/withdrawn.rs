@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use api_client::CallError;
-use api_sync_core::{Remote, Step, Trees, is_within, rebased, split};
+use api_sync_core::{Arrangement, Remote, Step, StepSubject, Trees, is_within, rebased, split};
 use api_types::v1::error::ErrorCode;
 
 use super::Run;
@@ -24,6 +24,29 @@ impl Run<'_> {
         }
     }
 
+    /// Restores the deleted folders that items are moved into. Returns whether the moves are
+    /// outdated.
+    pub(super) async fn restore_destinations(
+        &mut self,
+        trees: &Trees,
+        moves: &Arrangement,
+    ) -> Result<bool, Failure> {
+        let is_in_place = |(step, subject): &(&Step, &StepSubject)| {
+            matches!(step, Step::MakeRemoteFolder { .. })
+                && trees.base.get(step.path()).is_some_and(|it| it.inode() == subject.item.inode)
+                && !self.is_in_orphan(trees, step.path())
+        };
+        let steps = moves.steps.iter().zip(&moves.subjects).filter(is_in_place);
+        let steps = Vec::from_iter(steps.map(|it| it.0.clone()));
+        restore::needed_folders(self.engine, self.state, trees, &steps, &mut self.restores).await
+    }
+
+    /// An orphan would return to its old folder, and take the user's changes there.
+    fn is_in_orphan(&self, trees: &Trees, path: &str) -> bool {
+        let mut ids = chain(path).filter_map(|path| Some(trees.base.get(path)?.id()));
+        ids.any(|id| !id.is_empty() && self.history.is_orphan(id))
+    }
+
     /// Restores what the steps would create again. Returns whether they are outdated.
     pub(super) async fn restore(&mut self, trees: &Trees, steps: &[Step]) -> Result<bool, Failure> {
         let is_creation = |step: &&Step| {
@@ -32,9 +55,8 @@ impl Run<'_> {
         let id = |path: &str| trees.base.get(path).map(|it| it.id()).filter(|id| !id.is_empty());
         let paths = steps.iter().filter(is_creation).map(Step::path);
         let former = Vec::from_iter(paths.filter_map(|path| Some((path, id(path)?))));
-        // An orphan would return to its old folder, and take the user's changes there.
-        let is_orphan = |path| chain(path).filter_map(id).any(|it| self.history.is_orphan(it));
-        let (orphans, former): (Vec<_>, _) = former.into_iter().partition(|it| is_orphan(it.0));
+        let (orphans, former): (Vec<_>, _) =
+            former.into_iter().partition(|it| self.is_in_orphan(trees, it.0));
         self.restores.extend(orphans.into_iter().map(|it| it.1.to_owned()));
         let (engine, tried) = (self.engine, &mut self.restores);
         if restore::needed_folders(engine, self.state, trees, steps, tried).await?

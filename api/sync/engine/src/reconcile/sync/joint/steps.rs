@@ -358,6 +358,12 @@ impl JointTree<'_> {
                 continue;
             }
             run.observe(&round, &options).await?;
+            run.restores = std::mem::take(&mut decisions.restored);
+            let has_restored = run.restore_destinations(&round.trees, &moves).await?;
+            decisions.restored = std::mem::take(&mut run.restores);
+            if has_restored {
+                continue;
+            }
             filters::follow_moves(run.engine, run.state, &round, &moves.steps)?;
             run.protect(&mut round, &moves.steps, &options)?;
             run.state.write(&detach_recreated(&round.trees, &moves))?;
