@@ -15,3 +15,21 @@ fn the_comparison_finds_a_drag_that_copies() {
     let report = text(&output.stdout) + &text(&output.stderr);
     assert!(output.status.success() && report.contains("C7 One tree"), "{report}");
 }
+
+/// The actions of these scripts depend only on their seeds.
+#[test]
+fn rare_combinations_of_moves_keep_their_items() {
+    for (seed, case) in [
+        ("s3538736289", "a move into a folder that a colleague has deleted"),
+        ("s3544311684", "a file leaves a folder, which then leaves a stopped share"),
+        ("s3544311712", "a swap in an excluded folder that a colleague moves"),
+        ("s3544311759", "a swap with a restricted file in another share"),
+        ("s3544311777", "a folder is restored in another share than the one that synced it"),
+        ("s3544311868", "an excluded folder and its file go to different shares"),
+        ("s3544312012", "a full disk during a round that has nothing to do"),
+        ("s3545120922", "a file is saved in a dragged folder, and moved back"),
+    ] {
+        let output = simulator(&["replay", seed]);
+        assert!(output.status.success(), "{case}: {}", text(&output.stderr));
+    }
+}

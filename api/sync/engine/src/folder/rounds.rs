@@ -362,7 +362,8 @@ impl Rounds<'_> {
         if outcome.is_unfinished {
             return CONTINUE_AFTER;
         }
-        if !outcome.is_settled() || outcome.needs_recheck {
+        // A failed state notices no change until it is opened again.
+        if !outcome.is_settled() || outcome.needs_recheck || session.folder.state.has_failed() {
             return self.next_pause();
         }
         self.pause = RETRY_FIRST;

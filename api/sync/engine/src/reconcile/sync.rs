@@ -443,6 +443,7 @@ impl<'a> Run<'a> {
         answers::compare(engine, pair, state, &mut round).await?;
         state.check_anchor()?;
         let mut plan = guard::plan(engine, pair, state, &mut round.trees, &options).await?;
+        review::keep_folders_of(&round.trees.waiting, &mut plan.steps);
         let is_complete = plan.skipped.is_empty()
             && plan.held.is_empty()
             && options.stuck.is_empty()

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use api_language::message;
-use api_sync_core::{NotHere, is_within, split};
+use api_sync_core::{NotHere, Step, Trees, is_within, split};
 use node_base::Duration;
 
 use super::Run;
@@ -114,6 +114,9 @@ impl Run<'_> {
         let is_recent = self.engine.world.now().since(review.since) < POSTPONED_MAX;
         self.has_postponed |=
             review.is_postponed && is_recent || waiting.len() > review.waiting.len();
+        if review.is_postponed {
+            waiting.extend(namesakes(&round.trees, &waiting));
+        }
         let failed = review.problems.iter().filter_map(|it| it.path.as_deref());
         let mut explained =
             BTreeSet::from_iter(review.drags.iter().map(|it| &*it.path).chain(failed));
@@ -150,4 +153,23 @@ impl Run<'_> {
 
         round.trees.waiting = waiting;
     }
+}
+
+/// Returns the new local files with the name of a waiting one that is missing. Only a joint plan
+/// can tell whether that was saved in another folder, and then moved here.
+fn namesakes(Trees { base, local, .. }: &Trees, waiting: &BTreeSet<String>) -> Vec<String> {
+    let missing = base.keys().filter(|it| !local.contains_key(*it) && is_within(waiting, it));
+    let names = BTreeSet::from_iter(missing.map(|path| split(path).1));
+    let new = local.keys().filter(|path| !base.contains_key(*path));
+    new.filter(|path| names.contains(split(path).1)).cloned().collect()
+}
+
+/// Drops the steps that would take a waiting item out of the base, together with its folder.
+pub(super) fn keep_folders_of(waiting: &BTreeSet<String>, steps: &mut Vec<Step>) {
+    steps.retain(|step| match step {
+        Step::DeleteLocalFolder { path } | Step::Forget { path } => {
+            waiting.range(format!("{path}/")..format!("{path}0")).next().is_none()
+        }
+        _ => true,
+    });
 }
