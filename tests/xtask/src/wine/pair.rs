@@ -62,7 +62,19 @@ impl<'a> Pair<'a> {
         self.settle()?;
         self.client.kill();
         self.watcher = None;
-        self.client.run(&["sync", &self.client.windows_root(), &self.client.share_id, "--once"])?;
+        let synced = self.client.run(&[
+            "sync",
+            &self.client.windows_root(),
+            &self.client.share_id,
+            "--once",
+        ]);
+        if self.linux_only.is_empty() {
+            synced?;
+        } else {
+            let expected = format!("error: {} changes could not be synced", self.linux_only.len());
+            let error = synced.err().map_or("success".to_owned(), |it| it.to_string());
+            ensure(error.contains(&expected), "an error that counts the skipped names", &error)?;
+        }
         self.linux.sync(&self.linux_root, &self.client.share_id)?;
         self.compare()
     }

@@ -2,18 +2,20 @@
 //! have unsent changes. Planned as a deletion and a new item, those changes would become a twin.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 use api_language::{Message, message};
 use api_sync_core::{Base, Local, Stamp, Trees, join, split};
 
 use crate::local::disk::Kind;
-use crate::local::scan;
+use crate::local::scan::{self, Scan};
+use crate::local::search::MissingItems;
 use crate::reconcile::folders::chain;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
 use crate::state::{State, StateError};
 
-pub(super) fn moved_to_unsynced(folder: &std::path::Path) -> Message {
+pub(super) fn moved_to_unsynced(folder: &Path) -> Message {
     message!(
         "it was moved to {folder}, which is not synced here. Sync that folder to send your changes",
         folder = folder.display()
@@ -76,8 +78,10 @@ fn moved_out(
         new.remove(base.id());
     }
     let rows = state.ledger().latest(new.keys().copied())?;
-    for (path, base) in view.find_excluded(&rows.keys().map(String::as_str).collect())? {
-        let disk = pair.root.join(&path);
+    let excluded = view.find_excluded(&rows.keys().map(String::as_str).collect())?;
+    let mut moved = moved_unseen(trees, pair, excluded.clone());
+    for (path, base) in excluded {
+        let disk = moved.remove(&path).unwrap_or_else(|| pair.root.join(&path));
         let is_changed = match (&base, pair.host.look(&disk)) {
             (Base::File(was), Ok(Some(Kind::File { seen, .. }))) => {
                 is_edited(was.stamp, seen.stamp)
@@ -101,4 +105,23 @@ fn moved_out(
         }
     }
     Ok(found)
+}
+
+/// Returns where those of the excluded items are that the user has moved to another excluded place.
+fn moved_unseen(
+    trees: &Trees,
+    pair: &Pair,
+    mut items: BTreeMap<String, Base>,
+) -> BTreeMap<String, PathBuf> {
+    items.retain(|path, was| {
+        was.inode().born != 0 && pair.host.stirred(&pair.root.join(path)).is_none()
+    });
+    if items.is_empty() {
+        return BTreeMap::new();
+    }
+    let visible = BTreeSet::from_iter(trees.local.values().map(Local::inode));
+    let missing = MissingItems::of(&Scan::default(), &items);
+    let found = missing.find(&pair.host, pair.root.clone(), Path::new(""), 0).into_iter();
+    let unseen = found.filter(|it| it.is_certain && !visible.contains(&it.inode));
+    unseen.map(|it| (it.path, it.disk)).collect()
 }

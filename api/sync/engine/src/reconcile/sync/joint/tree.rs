@@ -117,6 +117,18 @@ fn add_fixed_folder(trees: &mut Trees, path: &str) {
     trees.base.insert(path.to_owned(), Base::Folder { id, inode });
 }
 
+/// Returns the ids that have moved on the server only together with their folder.
+/// That folder can be in two bases, if it was downloaded while its old copy was excluded.
+fn carried_on_server(Trees { base, remote, .. }: &Trees) -> BTreeSet<String> {
+    let paths = BTreeMap::from_iter(remote.iter().map(|(path, it)| (it.id(), split(path))));
+    let carried = |(path, item): (&String, &Base)| {
+        let (was, now) = (split(path), *paths.get(item.id())?);
+        (was.0 != now.0 && was.1 == now.1 && base.get(was.0)?.id() == remote.get(now.0)?.id())
+            .then(|| item.id().to_owned())
+    };
+    base.iter().filter_map(carried).collect()
+}
+
 impl<'a> JointTree<'a> {
     pub(super) async fn of(members: Vec<Member<'a>>) -> Result<Self, Failure> {
         let (mut trees, mut scan) = (Trees::default(), Scan::default());
@@ -138,6 +150,7 @@ impl<'a> JointTree<'a> {
         }
         trees.moved_from =
             renames::sources(&members[0].run.pair.host, Path::new(""), &scan, &trees);
+        trees.insisted = carried_on_server(&trees);
         let mut out_of_sight = BTreeMap::new();
         for Member { run, round, .. } in &members {
             out_of_sight.extend(exclusion::waiting(&trees, run.pair, run.state, round)?);
