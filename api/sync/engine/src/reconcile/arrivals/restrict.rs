@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api_client::{CallError, Client};
 use api_language::message;
-use api_sync_core::{Base, Cause, Departure, Trees, is_within};
+use api_sync_core::{Cause, Departure, Trees, is_within};
 use api_types::v1::folders::FolderQuery;
 use node_base::limits::DEPTH_MAX;
 
@@ -40,8 +40,10 @@ impl SourceRestrictions {
 
 /// Returns the items of other folders that the uploads of a slice may come from.
 fn origins<'f>(trees: &Trees, found: &'f Findings) -> Vec<(&'f str, &'f Trace)> {
-    let base = trees.base.values().take_while(|_| !found.traces.is_empty());
-    let synced = BTreeSet::from_iter(base.map(Base::id));
+    let base = trees.base.iter().take_while(|_| !found.traces.is_empty());
+    // One that is missing may have left its folder before that arrived here.
+    let present = base.filter(|(path, _)| trees.local.contains_key(*path));
+    let synced = BTreeSet::from_iter(present.map(|it| it.1.id()));
     let is_origin = |(path, trace): &(&str, &Trace)| {
         // A copy of an item that is synced here, or an ordinary save, comes from nowhere.
         let is_unrelated = (synced.contains(trace.id()) && trace.evidence > Evidence::Inode)
