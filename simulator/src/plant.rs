@@ -43,6 +43,7 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
             ("keep-leaver-usage", "a file that is handed over stays in the leaver's usage")
         }
         Bug::LeaverKeepsKeys => ("leaver-keeps-keys", "a leaver's API keys stay valid"),
+        Bug::IgnoreDepartures => ("ignore-departures", "a key outlives its suspended source"),
         Bug::GrantOutlivesEnd => ("grant-outlives-end", "a grant still counts after its end date"),
         Bug::GuestInEveryone => ("guest-in-everyone", "an entry for everyone applies to guests"),
         Bug::RevokedDeviceKeepsToken => ("keep-device-token", "a revoked device keeps access"),
@@ -155,6 +156,7 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         | Bug::ReuseRecoveryCode
         | Bug::KeepLeaverUsage
         | Bug::LeaverKeepsKeys
+        | Bug::IgnoreDepartures
         | Bug::RevokedDeviceKeepsToken
         | Bug::KeepFirstLanguage
         | Bug::GrantOutlivesEnd

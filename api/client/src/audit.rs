@@ -9,7 +9,7 @@ use api_types::v1::audit_trail::{
 use api_types::v1::content_rules::{ContentRule, ContentRuleList, CreateContentRule};
 use api_types::v1::webhooks::{
     CreateWebhook, DeliveriesQuery, RetryWebhook, Webhook, WebhookDelivery, WebhookDeliveryList,
-    WebhookList,
+    WebhookDetails, WebhookList, WebhookPage,
 };
 use serde::Serialize;
 
@@ -68,6 +68,12 @@ impl Client {
     pub async fn webhooks(&self) -> Result<Vec<Webhook>, CallError> {
         let call = |page: PageQuery| Call::get(&["webhooks"]).query(&page);
         self.all_pages(call, |page: WebhookList| (page.webhooks, page.total)).await
+    }
+
+    /// Lists all webhooks and SIEM sinks with what waits for them.
+    pub async fn webhook_details(&self) -> Result<Vec<WebhookDetails>, CallError> {
+        let call = |page: PageQuery| Call::get(&["webhooks"]).query(&page);
+        self.all_pages(call, |page: WebhookPage| (page.webhooks, page.total)).await
     }
 
     pub async fn create_webhook(&self, webhook: &CreateWebhook) -> Result<Webhook, CallError> {

@@ -3,7 +3,8 @@
 use api_types::v1::PageQuery;
 use api_types::v1::connectors::{
     AffectedSource, AffectedSourceList, AffectedSourceQuery, ConnectorRun, ConnectorRunDetails,
-    ConnectorRunList, ConnectorSummary, ConnectorType, DecideDeletions,
+    ConnectorRunList, ConnectorSummary, ConnectorType, DecideDeletions, DeletionDecision,
+    ReviewedRunQuery,
 };
 use serde::Deserialize;
 
@@ -78,6 +79,22 @@ impl Client {
         decision: &DecideDeletions,
     ) -> Result<ConnectorRun, CallError> {
         self.ask(Call::post(&[collection(kind)?, id, "deletions"]).json(decision)?).await
+    }
+
+    /// Starts a run that carries out the deletions that `run` held, unless others are held by now.
+    pub async fn confirm_connector_deletions(
+        &self,
+        kind: ConnectorType,
+        id: &str,
+        run: &ConnectorRun,
+    ) -> Result<ConnectorRun, CallError> {
+        let mut query = ReviewedRunQuery::default();
+        query.run_id = Some(run.id.clone());
+        // A server before 0.5 reads only the number.
+        let files = Some(run.held_deletions);
+        let body = DecideDeletions { decision: DeletionDecision::Confirm, files };
+        let call = Call::post(&[collection(kind)?, id, "deletions"]).query(&query);
+        self.ask(call.json(&body)?).await
     }
 
     /// Lists a connector's runs, newest first.

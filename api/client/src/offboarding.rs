@@ -2,7 +2,9 @@
 
 use api_types::v1::PageQuery;
 use api_types::v1::admin::{User, UserList, UserStatus, UsersQuery};
-use api_types::v1::belongings::TransferBelongings;
+use api_types::v1::belongings::{
+    DecideBelongings, DecidedBelongings, TransferBelongings, UndecidedBelongings,
+};
 use api_types::v1::offboarding::{
     Offboarding, OffboardingPreview, OffboardingPreviewQuery, StartOffboarding,
 };
@@ -54,6 +56,27 @@ impl Client {
     ) -> Result<(), CallError> {
         let call = Call::post(&["admin", "users", user_id, "belongings", "transfer"]);
         self.tell(call.json(request)?).await
+    }
+
+    /// Returns the belongings that need a decision, and the users who await off-boarding.
+    pub async fn undecided_belongings(&self) -> Result<UndecidedBelongings, CallError> {
+        self.ask(Call::get(&["admin", "belongings"])).await
+    }
+
+    /// Makes the caller the source of undecided belongings, and resumes them.
+    pub async fn adopt_belongings(
+        &self,
+        request: &DecideBelongings,
+    ) -> Result<DecidedBelongings, CallError> {
+        self.ask(Call::post(&["admin", "belongings", "adopt"]).json(request)?).await
+    }
+
+    /// Revokes or disables undecided belongings.
+    pub async fn end_belongings(
+        &self,
+        request: &DecideBelongings,
+    ) -> Result<DecidedBelongings, CallError> {
+        self.ask(Call::post(&["admin", "belongings", "end"]).json(request)?).await
     }
 
     /// Returns a user's latest off-boarding.

@@ -3,12 +3,13 @@
 use std::ops::Range;
 
 use api_types::Hash;
+use api_types::v1::PageQuery;
 use api_types::v1::delta::{DeclareDelta, SignaturesQuery};
 use api_types::v1::reason::ItemResults;
 use api_types::v1::uploads::{
     BatchFrame, BatchItem, BatchResults, ChunkResults, CompleteUpload, CompletedUpload,
     CreateUpload, DeclareChunks, DeclaredChunks, FileBatchQuery, MinimalBatchResult,
-    MinimalBatchResults, ReceivedChunk, Upload, UploadState,
+    MinimalBatchResults, OpenUpload, OpenUploadList, ReceivedChunk, Upload, UploadState,
 };
 use bytes::Bytes;
 
@@ -26,6 +27,15 @@ pub struct ChunkFrame {
 const OCTETS: &str = "application/octet-stream";
 
 impl Client {
+    /// Lists the caller's unfinished upload sessions.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn open_uploads(&self) -> Result<Vec<OpenUpload>, CallError> {
+        let call = |page: PageQuery| Call::get(&["users", "me", "uploads"]).query(&page);
+        self.all_pages(call, |page: OpenUploadList| (page.uploads, page.total)).await
+    }
+
     /// # Errors
     /// As [`Client::ask`].
     pub async fn create_upload(&self, upload: &CreateUpload) -> Result<Upload, CallError> {

@@ -153,7 +153,7 @@ impl Scheduler {
                 continue;
             }
             let is_changed = is_watched(view) && self.is_changed(view, position).await;
-            if view.is_running || view.state.is_paused {
+            if view.is_running || view.is_paused() {
                 continue;
             }
             if view.state.next_sync_at.is_some_and(|at| at <= now) {
@@ -215,5 +215,5 @@ impl Scheduler {
 /// Changes start no run before the first one, so that an administrator can prepare mappings and
 /// make a dry run.
 fn is_watched(view: &ConnectorView) -> bool {
-    view.row.watches_changes && !view.state.is_paused && view.state.last_sync_at.is_some()
+    view.row.watches_changes && !view.is_paused() && view.state.last_sync_at.is_some()
 }

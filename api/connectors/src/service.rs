@@ -14,12 +14,14 @@ use api_ops::meta::query::connector::{self, ConnectorView, DirectoryEntry};
 use api_ops::meta::query::page::Page;
 use api_ops::meta::query::restore;
 use api_ops::meta::table::connector::{
-    Connector, ConnectorKind, IdentityMapping, Run, RunMode, SourcePrincipal, SourceSettings,
+    Connector, ConnectorKind, IdentityMapping, REVIEWS_LEVEL, Run, RunMode, SourcePrincipal,
+    SourceSettings,
 };
+use api_ops::meta::table::level;
 use api_ops::meta::table::restore::Integration;
 use api_ops::secrets::Secrets;
 use api_ops::{Call, OpError, Ops};
-use node_base::{ConnectorId, Duration, TenantId};
+use node_base::{ConnectorId, Duration, JobId, TenantId};
 
 use crate::identity::Directory;
 use crate::mapping_table::{self, MappingRow};
@@ -124,10 +126,11 @@ impl Connectors {
     /// If the metadata cannot be read.
     pub async fn count_by_state(&self) -> Result<[(&'static str, u64); 4], OpError> {
         let mut counts = [("paused", 0), ("failing", 0), ("held", 0), ("ok", 0)];
-        for ConnectorView { state, .. } in self.0.ops.read_local(connector::all).await? {
+        for view in self.0.ops.read_local(connector::all).await? {
+            let state = &view.state;
             let is_held = state.held_deletions > 0;
             let is_failing = state.failure.is_some() || (state.error_count > 0 && !is_held);
-            let causes = [state.is_paused, is_failing, is_held];
+            let causes = [view.is_paused(), is_failing, is_held];
             counts[causes.iter().position(|applies| *applies).unwrap_or(causes.len())].1 += 1;
         }
         Ok(counts)
@@ -183,7 +186,12 @@ impl Connectors {
         secret: Option<String>,
     ) -> Result<(), OpError> {
         let keeps_secret = secret.is_none();
+        let keeps_target = row.target_path == old.row.target_path;
         self.prepare(call.tenant(), &mut row, secret).await?;
+        // Users choose the names on the current path, and normalizing could change them.
+        if keeps_target {
+            row.target_path.clone_from(&old.row.target_path);
+        }
         if keeps_secret && settings::redirects_secret(&old.row.source, &row.source) {
             let message = "must be sent again with a new server_host, login_url or graph_url";
             return Err(invalid(settings::secret_field(&row.source), message));
@@ -245,6 +253,33 @@ impl Connectors {
             Ok(connector::run(tables, &view, job)?.ok_or(Refusal::NotFound(Noun::Job))?)
         });
         started.await
+    }
+
+    /// Returns the mode that confirms the deletions which a run has held, up to `files` of them.
+    ///
+    /// # Errors
+    /// As [`Self::get`], or if the history has no such run with held deletions.
+    pub async fn confirmation(
+        &self,
+        call: &Call,
+        (kind, id): (ConnectorKind, ConnectorId),
+        run: JobId,
+        files: Option<u64>,
+    ) -> Result<RunMode, OpError> {
+        let read = self.0.ops.query(call, move |tables, viewer| {
+            let found = connector::run(tables, &connector::get(tables, viewer, kind, id)?, run)?;
+            Ok((found.map_or(0, |run| run.report.held_deletions), level::agreed(tables)?))
+        });
+        let (held, level) = read.await?;
+        if held == 0 {
+            let message = "is not a run of this connector that held deletions; review its last run";
+            return Err(invalid("run_id", message));
+        }
+        let files = files.unwrap_or(held);
+        Ok(match level >= REVIEWS_LEVEL {
+            true => RunMode::ConfirmListed { files, run },
+            false => RunMode::ConfirmDeletions(files),
+        })
     }
 
     /// Returns a page of runs, newest first.

@@ -23,5 +23,6 @@ pub(crate) fn call(parts: &Parts, grant: &EditorGrant, client: &str) -> Call {
         token: grant.token,
         limit: None,
         delegation: None,
+        exchange: None,
     })
 }

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_ops::meta::command::directory_sync::Change;
 use api_ops::meta::query::directory_sync::{LinkedEntries, LinkedUser};
 use api_ops::meta::table::directory_sync::{EntryIds, Problem};
-use node_base::UserId;
+use node_base::{Sha256, UserId, sha256};
 
+use crate::relink::Relinks;
 use crate::snapshot::{Snapshot, SourceUser};
 
 /// A server hides what the bind account may not read, and reports no error. Removals that exceed
@@ -18,7 +19,7 @@ const UNCONFIRMED_PERCENT_MAX: usize = 20;
 pub(crate) struct Plan {
     /// Removals, and changes to users and groups. New memberships are planned after these.
     pub(crate) changes: Vec<Change>,
-    pub(crate) held_removals: usize,
+    pub(crate) held_removals: Vec<Change>,
 }
 
 struct Removal {
@@ -27,31 +28,66 @@ struct Removal {
     is_uncertain: bool,
 }
 
-pub(crate) fn entries(source: &Snapshot, linked: &LinkedEntries, is_confirmed: bool) -> Plan {
+/// Returns what a confirmation knows a removal or a relink by.
+pub(crate) fn key(change: &Change) -> Option<Sha256> {
+    let text = match change {
+        Change::SetActive { user, is_active: false } => user.to_string(),
+        Change::SetMember { group, user, is_member: false } => format!("{group} {user}"),
+        Change::SaveGroup { existing: Some(group), .. } => group.to_string(),
+        Change::RelinkUser { user, guid, .. } => format!("{user} {}", sha256(guid)),
+        Change::RelinkGroup { group, guid, .. } => format!("{group} {}", sha256(guid)),
+        _ => return None,
+    };
+    Some(sha256(text.as_bytes()))
+}
+
+pub(crate) fn is_confirmed(change: &Change, confirmed: &BTreeSet<Sha256>) -> bool {
+    key(change).is_some_and(|key| confirmed.contains(&key))
+}
+
+/// An entry that waits to be relinked can take access away, but gives none.
+pub(crate) fn entries(
+    source: &Snapshot,
+    linked: &LinkedEntries,
+    relinks: &Relinks,
+    confirmed: &BTreeSet<Sha256>,
+) -> Plan {
     let mut plan = Plan::default();
     for dn in source.skipped_users.dns.iter().chain(&source.skipped_groups.dns) {
         plan.changes.push(Change::Skip { name: dn.clone(), problem: Problem::InvalidValue });
     }
+    let mut locked = BTreeSet::new();
     for user in &source.users {
         if let Some(known) = linked.users.get(&user.ids.guid).filter(|user| !user.is_offboarded) {
             update_user(user, known, &mut plan.changes);
+        } else if let Some(known) = relinks.users.get(&user.ids.guid) {
+            plan.changes.push(skip(user, Problem::NewId));
+            if known.is_active && user.is_active == Some(false) {
+                plan.changes.push(Change::SetActive { user: known.id, is_active: false });
+                locked.insert(known.id);
+            }
         }
     }
-    let (removals, is_unusual) = removals(source, linked);
+    let (removals, is_unusual) = removals(source, &relinks.assume(linked));
     for Removal { change, is_uncertain } in removals {
-        if (is_uncertain || is_unusual || source.is_partial) && !is_confirmed {
-            plan.held_removals += 1;
+        if matches!(&change, Change::SetActive { user, .. } if locked.contains(user)) {
+            continue;
+        }
+        if (is_uncertain || is_unusual || source.is_partial) && !is_confirmed(&change, confirmed) {
+            plan.held_removals.push(change);
         } else {
             plan.changes.push(change);
         }
     }
-    add_users(source, linked, &mut plan.changes);
+    add_users(source, linked, relinks, &mut plan.changes);
     let mut groups: Vec<_> =
         source.groups.iter().map(|(guid, group)| (group, linked.groups.get(guid))).collect();
     // A rename can free the name of a new group.
     groups.sort_by_key(|(_, known)| known.is_none());
     for (group, known) in groups {
-        if known.is_none_or(|known| known.name != group.name || known.ids != group.ids) {
+        if relinks.groups.contains_key(&group.ids.guid) {
+            plan.changes.push(Change::Skip { name: group.name.clone(), problem: Problem::NewId });
+        } else if known.is_none_or(|known| known.name != group.name || known.ids != group.ids) {
             let (ids, name) = (group.ids.clone(), group.name.clone());
             let existing = known.map(|known| known.id);
             plan.changes.push(Change::SaveGroup { existing, ids, name });
@@ -61,7 +97,7 @@ pub(crate) fn entries(source: &Snapshot, linked: &LinkedEntries, is_confirmed: b
 }
 
 fn skip(user: &SourceUser, problem: Problem) -> Change {
-    Change::Skip { name: user.email.as_ref().unwrap_or(&user.name).clone(), problem }
+    Change::Skip { name: user.emails.first().unwrap_or(&user.name).clone(), problem }
 }
 
 /// The status is a change of its own, so that an invalid address cannot hold up a suspension.
@@ -72,7 +108,7 @@ fn update_user(user: &SourceUser, known: &LinkedUser, changes: &mut Vec<Change>)
         Some(false) if !known.is_active => {}
         Some(is_active) => changes.push(Change::SetActive { user: known.id, is_active }),
     }
-    let email = user.email.as_ref().unwrap_or(&known.email);
+    let email = user.emails.first().unwrap_or(&known.email);
     if (email, &user.name, &user.ids) != (&known.email, &known.name, &known.link.ids) {
         let (ids, email, name) = (user.ids.clone(), email.clone(), user.name.clone());
         changes.push(Change::UpdateUser { user: known.id, ids, email, name });
@@ -80,10 +116,16 @@ fn update_user(user: &SourceUser, known: &LinkedUser, changes: &mut Vec<Change>)
 }
 
 /// Of several entries with one address, only a single enabled one gets the account.
-fn add_users(source: &Snapshot, linked: &LinkedEntries, changes: &mut Vec<Change>) {
+fn add_users(
+    source: &Snapshot,
+    linked: &LinkedEntries,
+    relinks: &Relinks,
+    changes: &mut Vec<Change>,
+) {
     let mut by_email = BTreeMap::<String, Vec<(&SourceUser, &String, bool)>>::new();
     for user in source.users.iter().filter(|user| !linked.users.contains_key(&user.ids.guid)) {
-        match (&user.email, user.is_active) {
+        match (user.emails.first(), user.is_active) {
+            _ if relinks.users.contains_key(&user.ids.guid) => {}
             (None, _) => changes.push(skip(user, Problem::NoEmail)),
             (_, None) => changes.push(skip(user, Problem::UnknownStatus)),
             (Some(email), _) if source.skipped_users.has_name(email) => {

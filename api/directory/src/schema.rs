@@ -1,5 +1,6 @@
 //! What the attributes of users and groups mean in each kind of directory.
 
+use api_ops::meta::field;
 use api_ops::meta::table::directory_sync::{DirectoryKind, EntryIds, SIDS_MAX};
 use node_base::{Timestamp, limits};
 
@@ -67,7 +68,7 @@ pub(crate) fn ids(entry: &Entry, guid: &[u8]) -> EntryIds {
         .filter_map(|bytes| format_sid(bytes))
         .chain(entry.texts("sambaSID").map(clean))
         .filter(|sid| sid.starts_with(DOMAIN_SID_PREFIX));
-    let sign_in_name = email(entry, Some("userPrincipalName"));
+    let sign_in_name = emails(entry, Some("userPrincipalName")).into_iter().next();
     EntryIds { guid: guid.to_vec(), sign_in_name, sids: sids.take(SIDS_MAX).collect() }
 }
 
@@ -89,12 +90,14 @@ pub(crate) fn name(entry: &Entry) -> String {
     clean(names.iter().find_map(|name| entry.text(name)).unwrap_or(&entry.dn))
 }
 
-pub(crate) fn email(entry: &Entry, attribute: Option<&str>) -> Option<String> {
-    let email = match attribute {
-        Some(name) => entry.text(name),
-        None => entry.text("mail").or_else(|| entry.text("userPrincipalName")),
-    };
-    email.filter(|email| email.len() <= limits::EMAIL_MAX).map(str::to_owned)
+/// Returns the entry's addresses, the valid ones first.
+pub(crate) fn emails(entry: &Entry, attribute: Option<&str>) -> Vec<String> {
+    let default = if entry.text("mail").is_some() { "mail" } else { "userPrincipalName" };
+    let values = entry.texts(attribute.unwrap_or(default)).map(str::trim);
+    let values = values.filter(|email| (1..=limits::EMAIL_MAX).contains(&email.len()));
+    let mut emails: Vec<String> = values.map(str::to_owned).collect();
+    emails.sort_by_cached_key(|email| field::email("email", email).is_err());
+    emails
 }
 
 /// Returns `None` if the bind account cannot read the status, or it is not valid.

@@ -16,8 +16,15 @@ use crate::schema;
 pub(crate) struct SourceUser {
     pub(crate) ids: EntryIds,
     pub(crate) name: String,
-    pub(crate) email: Option<String>,
+    /// The first is the one for the account.
+    pub(crate) emails: Vec<String>,
     pub(crate) is_active: Option<bool>,
+}
+
+/// Moves an account's current address to the front. LDAP does not keep values in order.
+pub(crate) fn prefer_address(emails: &mut [String], current: &str) {
+    let current = current.to_lowercase();
+    emails.sort_by_cached_key(|email| email.to_lowercase() != current);
 }
 
 #[derive(Debug, Clone)]
@@ -41,12 +48,12 @@ pub(crate) struct SkippedEntries {
 }
 
 impl SkippedEntries {
-    fn add(&mut self, entry: &Entry, email: Option<String>) {
+    fn add(&mut self, entry: &Entry, emails: Vec<String>) {
         let (dn, name) = (schema::clean(&entry.dn), schema::name(entry));
-        self.has_nameless |= email.is_none() && name == dn;
+        self.has_nameless |= emails.is_empty() && name == dn;
         self.dns.push(dn);
         self.guids.extend(schema::guids(entry).cloned());
-        self.names.extend(email.into_iter().chain([name]).map(|name| name.to_lowercase()));
+        self.names.extend(emails.into_iter().chain([name]).map(|name| name.to_lowercase()));
     }
 
     /// Returns whether a linked user or group that seems to be gone could be one of these.
@@ -110,21 +117,24 @@ impl Snapshot {
         let owners = IdOwners::new(&found.users);
         let ids: Vec<_> =
             found.users.iter().map(|entry| owners.identify(entry, &linked.users)).collect();
-        let mut emails = BTreeSet::new();
+        let mut taken = BTreeSet::new();
         for (entry, ids) in std::mem::take(&mut found.users).into_iter().zip(ids) {
-            let email = schema::email(&entry, settings.email_attribute.as_deref());
-            emails.extend(email.as_deref().map(str::to_lowercase));
+            let mut emails = schema::emails(&entry, settings.email_attribute.as_deref());
+            if let Some(known) = ids.as_ref().and_then(|ids| linked.users.get(&ids.guid)) {
+                prefer_address(&mut emails, &known.email);
+            }
+            taken.extend(emails.first().map(|email| email.to_lowercase()));
             if let Some(ids) = ids {
                 let is_active = schema::is_active(&entry, settings.kind, now);
                 snapshot.users.push(SourceUser {
                     ids,
                     name: schema::name(&entry),
-                    email,
+                    emails,
                     is_active,
                 });
                 found.users.push(entry);
             } else {
-                snapshot.skipped_users.add(&entry, email);
+                snapshot.skipped_users.add(&entry, emails);
             }
         }
         if snapshot.users.is_empty() {
@@ -136,7 +146,7 @@ impl Snapshot {
         }
         // One user's principal name must not claim the account with another's address.
         for user in &mut snapshot.users {
-            user.ids.sign_in_name.take_if(|name| emails.contains(&name.to_lowercase()));
+            user.ids.sign_in_name.take_if(|name| taken.contains(&name.to_lowercase()));
         }
         snapshot.add_groups(&found, linked)?;
         Ok(snapshot)
@@ -183,7 +193,7 @@ impl Snapshot {
             let is_copy = normalize_dn(&entry.dn).contains(",cn=compat,")
                 && names.contains(&schema::name(entry));
             if !is_copy {
-                self.skipped_groups.add(entry, None);
+                self.skipped_groups.add(entry, Vec::new());
             }
         }
         Ok(())

@@ -2,8 +2,12 @@ use std::collections::BTreeSet;
 use std::io::Cursor;
 
 use api_ops::meta::command::directory_sync::Change;
-use api_ops::meta::query::directory_sync::{LinkedEntries, LinkedGroup, LinkedUser};
-use api_ops::meta::table::directory_sync::{DirectoryKind, DirectorySettings, EntryIds, UserLink};
+use api_ops::meta::query::directory_sync::{
+    LinkedEntries, LinkedGroup, LinkedUser, NameHolder, TakenNames,
+};
+use api_ops::meta::table::directory_sync::{
+    DirectoryKind, DirectorySettings, EntryIds, ListedAction, UserLink,
+};
 use ldap3::Scope;
 use node_base::Timestamp;
 use proptest::prelude::{ProptestConfig, any, prop, proptest};
@@ -12,7 +16,9 @@ use proptest::test_runner::RngSeed;
 use crate::error::ReadError;
 use crate::ldap::{Endpoint, Entry, Search, Session, response};
 use crate::membership::{flatten, normalize_dn};
+use crate::preview::{Describer, TenantModel};
 use crate::read::SearchResults;
+use crate::relink::Relinks;
 use crate::snapshot::{Snapshot, SourceUser};
 use crate::{plan, schema, settings};
 
@@ -118,11 +124,15 @@ fn many_or_uncertain_removals_are_held_but_a_disabled_user_is_not() {
             };
             linked.users.insert(vec![number], user);
             let is_active = Some(number > 0);
-            source.users.push(SourceUser { ids, name: name(), email: None, is_active });
+            source.users.push(SourceUser { ids, name: name(), emails: Vec::new(), is_active });
         }
         source.users.truncate(usize::from(total) - missing);
-        let plan = plan::entries(&source, &linked, is_confirmed);
-        assert_eq!((plan.held_removals, plan.changes.len()), (held, 1 + missing - held));
+        let plan_with = |keys| plan::entries(&source, &linked, &Relinks::default(), &keys);
+        let mut plan = plan_with(BTreeSet::new());
+        if is_confirmed {
+            plan = plan_with(plan.held_removals.iter().filter_map(plan::key).collect());
+        }
+        assert_eq!((plan.held_removals.len(), plan.changes.len()), (held, 1 + missing - held));
         assert_eq!(plan.changes[0], Change::SetActive { user: 0.into(), is_active: false });
     }
 }
@@ -225,7 +235,9 @@ fn a_skipped_entry_holds_only_the_removals_that_it_could_explain() {
         let settings = DirectorySettings { kind: DirectoryKind::Ldap, ..Default::default() };
         let linked = linked_entries();
         let source = Snapshot::new(found, &settings, &linked, Timestamp::from_millis(0)).unwrap();
-        let (plan, mut skipped) = (plan::entries(&source, &linked, false), Vec::new());
+        let relinks = Relinks::find(&source, &linked);
+        let plan = plan::entries(&source, &linked, &relinks, &BTreeSet::new());
+        let mut skipped = Vec::new();
         for change in &plan.changes {
             if let Change::Skip { name, .. } = change {
                 skipped.push(name.as_str());
@@ -233,7 +245,7 @@ fn a_skipped_entry_holds_only_the_removals_that_it_could_explain() {
         }
         let changes = plan.changes.len() - skipped.len();
         let skipped = skipped.join(" ");
-        let outcome = (skipped.as_str(), plan.held_removals, changes);
+        let outcome = (skipped.as_str(), plan.held_removals.len(), changes);
         assert_eq!(outcome, expected, "{users:?} {groups:?}");
     };
     // The linked id stays when another becomes readable.
@@ -249,9 +261,32 @@ fn a_skipped_entry_holds_only_the_removals_that_it_could_explain() {
     check(&["cn=c mail:c@x"], &[G], ("cn=c", 0, 2));
     check(&[B], &["cn=g cn:g"], ("cn=g", 2, 0));
     check(&[B], &["cn=h cn:h"], ("cn=h", 0, 2));
+    // One new id may be a newcomer's, so the old account is suspended, and only once.
+    check(&["cn=b entryUUID:new mail:b@x"], &[G], ("b@x", 0, 2));
+    check(&["cn=b entryUUID:new mail:b@x nsAccountLock:true"], &[G], ("b@x", 0, 2));
+    check(&["cn=c entryUUID:c mail:c@x mail:b@x"], &[G], ("", 0, 3));
+    check(&["cn=b cn:b entryUUID:b mail:other@x mail:b@x"], &[G], ("", 0, 0));
     let outer = "cn=g cn:g entryUUID:g member:cn=a member:cn=h";
     check(&[B], &[outer, "cn=h cn:h member:cn=b"], ("cn=h", 0, 0));
     check(&[B], &[outer, "cn=h"], ("cn=h", 1, 0));
+}
+
+#[test]
+fn a_dry_run_shows_what_happens_to_the_holder_of_an_address() {
+    use ListedAction::{ConvertGuest, LinkUser, SuspendUser};
+    let (source, linked) = (Snapshot::default(), LinkedEntries::default());
+    for (holder, is_active, expected) in [
+        (NameHolder::Guest, true, vec![ConvertGuest]),
+        (NameHolder::Local, false, vec![LinkUser, SuspendUser]),
+        (NameHolder::Managed, true, vec![]),
+    ] {
+        let names = TakenNames { users: [("a@x".into(), holder)].into(), ..Default::default() };
+        let (ids, email, name) = (EntryIds::default(), "A@x".into(), "a".into());
+        let changes = &mut [Change::AddUser { ids, email, name, is_active }];
+        let tenant = TenantModel { names, links_existing_groups: false };
+        let listed = Describer::new(&source, &linked).dry_run(changes, tenant);
+        assert_eq!(listed.iter().map(|line| line.action).collect::<Vec<_>>(), expected);
+    }
 }
 
 proptest! {

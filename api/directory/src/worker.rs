@@ -5,24 +5,23 @@ use std::collections::BTreeSet;
 use api_egress::TrustedRoots;
 use api_ops::OpError;
 use api_ops::jobs::{HeldJob, Worker};
-use api_ops::meta::command::directory_sync::{
-    Apply, Begin, CHANGES_MAX, Change, Finish, SyncFailure,
-};
+use api_ops::meta::command::directory_sync::{Begin, Finish, SyncFailure};
 use api_ops::meta::command::{JobReport, LeaseStatus};
-use api_ops::meta::query::directory_sync::{self, LinkedEntries};
-use api_ops::meta::table::directory_sync::{Directory, ReadSummary, SyncMode};
+use api_ops::meta::query::directory_sync;
+use api_ops::meta::table::directory_sync::Directory;
 use api_ops::meta::{Reader, TableError, query};
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use node_base::{Duration, TenantId};
 
+use crate::DirectorySync;
 use crate::error::ReadError;
 use crate::ldap::Session;
 use crate::read::{self, SearchResults};
+use crate::reconcile::{SyncRun, read_linked};
 use crate::settings::SECRET_PURPOSE;
 use crate::snapshot::Snapshot;
-use crate::{DirectorySync, plan};
 
 /// Tenants that sync at the same time.
 const SYNCS_MAX: usize = 4;
@@ -102,10 +101,18 @@ impl DirectorySync {
             self.ops.read_linearizable(move |tables| directory_sync::find(tables, tenant)).await?;
         let report = view.state.running.filter(|report| report.run == run);
         let Some((row, report)) = view.row.zip(report) else { return Ok(()) };
+        let sync = SyncRun {
+            ops: &self.ops,
+            tenant,
+            run,
+            mode: report.mode,
+            held_before: view.state.last.map_or(0, |last| last.found.held_removals as usize),
+            links_existing_groups: row.settings.link_existing_groups,
+        };
         let read = self.ops.world.within(READ_TIMEOUT, Box::pin(self.read(tenant, &row))).await;
         let source = match read.unwrap_or(Err(ReadError::Timeout)) {
             Ok(found) => {
-                let (linked, now) = (self.read_linked(tenant).await?, self.ops.world.wall());
+                let (linked, now) = (read_linked(&self.ops, tenant).await?, self.ops.world.wall());
                 let convert = move || {
                     Snapshot::new(found, &row.settings, &linked, now).map(|source| (source, linked))
                 };
@@ -114,9 +121,7 @@ impl DirectorySync {
             Err(error) => Err(error),
         };
         let result = match source {
-            Ok((source, linked)) => {
-                Ok(Box::pin(self.reconcile((tenant, run), report.mode, source, linked)).await?)
-            }
+            Ok((source, linked)) => Ok(Box::pin(sync.reconcile(source, linked)).await?),
             Err(error) => {
                 let message: String =
                     error.to_string().trim().chars().take(ERROR_CHARS_MAX).collect();
@@ -147,41 +152,5 @@ impl DirectorySync {
         let mut session = Session::open(&client, &settings.url).await?;
         session.bind(&settings.bind_dn, &password).await?;
         read::search(&mut session, settings).await
-    }
-
-    async fn read_linked(&self, tenant: TenantId) -> Result<LinkedEntries, OpError> {
-        self.ops.read_linearizable(move |tables| directory_sync::linked(tables, tenant)).await
-    }
-
-    async fn reconcile(
-        &self,
-        (tenant, run): (TenantId, u64),
-        mode: SyncMode,
-        source: Snapshot,
-        linked: LinkedEntries,
-    ) -> Result<ReadSummary, OpError> {
-        let (ops, is_confirmed) = (&self.ops, mode == SyncMode::ConfirmRemovals);
-        let compare = move || (plan::entries(&source, &linked, is_confirmed), source);
-        let (mut plan, source) = ops.world.blocking(compare).await;
-        let summary = ReadSummary {
-            users: source.users.len() as u32,
-            groups: source.groups.len() as u32,
-            held_removals: plan.held_removals as u32,
-        };
-        if mode == SyncMode::DryRun {
-            plan.changes.retain(|change| matches!(change, Change::Skip { .. }));
-            return self.commit(tenant, run, &plan.changes).await.map(|()| summary);
-        }
-        self.commit(tenant, run, &plan.changes).await?;
-        let linked = self.read_linked(tenant).await?;
-        let changes = ops.world.blocking(move || plan::new_memberships(&source, &linked)).await;
-        self.commit(tenant, run, &changes).await.map(|()| summary)
-    }
-
-    async fn commit(&self, tenant: TenantId, run: u64, changes: &[Change]) -> Result<(), OpError> {
-        for batch in changes.chunks(CHANGES_MAX) {
-            self.ops.propose_as_node(Apply { tenant, run, changes: batch.to_vec() }).await?;
-        }
-        Ok(())
     }
 }

@@ -345,6 +345,9 @@ impl From<Refusal> for ApiError {
             Refusal::QuotaExceeded { level: at, filled } => {
                 return quota::exceeded(at, filled);
             }
+            Refusal::QuotaReserved { level: at, filled, uploads, bytes } => {
+                return quota::reserved(at, filled, uploads, bytes);
+            }
             Refusal::BudgetExceeded { level, kind, resets_at } => {
                 limits::budget_exceeded(level, kind, resets_at)
             }
@@ -442,6 +445,12 @@ const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
         Refusal::Suspended => {
             (Code::AuthzUserSuspended, "Your account is suspended. Contact your administrator.")
         }
+        // With any other 403, a sync client would conclude that it has lost access to its files.
+        Refusal::SourceInactive => (
+            Code::AuthzUserSuspended,
+            "This access is paused because the person who set it up is no longer \
+             active. Ask an administrator to adopt it.",
+        ),
         Refusal::CredentialEnded => (
             Code::AuthTokenInvalid,
             "The API key or app password is unknown, revoked or expired. Create a new one.",
@@ -545,6 +554,7 @@ const fn sentence(refusal: &Refusal) -> (ErrorCode, &'static str) {
         Refusal::NotFound(_)
         | Refusal::Invalid { .. }
         | Refusal::QuotaExceeded { .. }
+        | Refusal::QuotaReserved { .. }
         | Refusal::BudgetExceeded { .. }
         | Refusal::ChunksMissing { .. }
         | Refusal::Compliance(_)

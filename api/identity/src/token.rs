@@ -148,6 +148,12 @@ impl<'a> Unverified<'a> {
         self.text
     }
 
+    /// Returns the session that it claims to belong to.
+    pub(crate) fn claimed_session(&self) -> Option<SessionId> {
+        let claims = URL_SAFE_NO_PAD.decode(self.text.split('.').nth(1)?).ok()?;
+        serde_json::from_slice::<Value>(&claims).ok()?.get("sid")?.as_str()?.parse().ok()
+    }
+
     /// Returns whether the header marks it as an access token (RFC 9068, 2.1).
     pub(crate) fn is_typed_access_token(&self) -> bool {
         let kind = self.header.typ.as_deref().unwrap_or_default().to_ascii_lowercase();

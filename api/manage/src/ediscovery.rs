@@ -1,4 +1,4 @@
-//! Lays out the archive of an eDiscovery export: versions and comments, a manifest and checksums.
+//! Lays out an eDiscovery archive: versions, comments, attributes, a manifest and checksums.
 //!
 //! The hashes are computed from the bytes that are sent, not copied from the metadata.
 
@@ -6,7 +6,7 @@ use api_ops::OpError;
 use api_ops::compliance::{ExportPart, ExportParts};
 use api_ops::files::{Archive, ArchiveEntry, ArchivePart};
 use api_ops::meta::query::comment::records::HeldText;
-use api_ops::meta::query::compliance::export::{HeldFile, HeldVersion};
+use api_ops::meta::query::compliance::export::{HeldAttributes, HeldFile, HeldVersion};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use node_base::{Sha256Hasher, Timestamp};
 use serde_json::{Value, json};
@@ -72,16 +72,23 @@ impl Manifest {
                 vec![ArchivePart::Content(bytes)]
             }
             ExportPart::Comments(page) => {
-                self.close();
                 let (file, number, texts) = *page;
-                let texts: Value = texts.iter().map(comment).collect();
-                let bytes = format!("{texts:#}\n").into_bytes();
                 let path = format!("files/{}/comments-{number}.json", file.id);
-                let hash = node_base::sha256(&bytes).to_string();
-                self.sums.extend([hash.as_str(), "  ", path.as_str(), "\n"]);
-                generated_file(path, bytes, now).into()
+                self.add_json(path, &texts.iter().map(comment).collect::<Value>(), now)
+            }
+            ExportPart::Attributes(file, number, page) => {
+                let path = format!("files/{file}/attributes-{number}.json");
+                self.add_json(path, &page.into_iter().map(attributes).collect::<Value>(), now)
             }
         }
+    }
+
+    fn add_json(&mut self, path: String, value: &Value, now: Timestamp) -> Vec<ArchivePart> {
+        self.close();
+        let bytes = format!("{value:#}\n").into_bytes();
+        let hash = node_base::sha256(&bytes).to_string();
+        self.sums.extend([hash.as_str(), "  ", path.as_str(), "\n"]);
+        generated_file(path, bytes, now).into()
     }
 
     fn close(&mut self) {
@@ -149,5 +156,20 @@ fn comment(held: &HeldText) -> Value {
         "removed_by": removal.map(|(_, by)| by),
         "resolved_at": held.resolved.as_ref().map(|(at, _)| at.to_string()),
         "resolved_by": held.resolved.as_ref().map(|(_, by)| by),
+    })
+}
+
+fn attributes(HeldAttributes { attributes, conflict, replaced }: HeldAttributes) -> Value {
+    let status = match (conflict, &replaced) {
+        (Some(_), _) => "conflict",
+        (None, Some(_)) => "replaced",
+        (None, None) => "current",
+    };
+    json!({
+        "attributes": api_http::present::attribute::attributes(attributes),
+        "status": status,
+        "conflict_id": conflict.map(|id| id.to_string()),
+        "replaced_at": replaced.as_ref().map(|(at, _)| at.to_string()),
+        "replaced_by": replaced.map(|(_, by)| by),
     })
 }

@@ -9,7 +9,9 @@ use raft_meta::Refusal;
 use raft_meta::command::compliance::{CreateExport, PutPolicy, RecordExportDownload};
 use raft_meta::outcome::Invalid;
 use raft_meta::query::comment::records::{self, HeldText, TextPosition};
-use raft_meta::query::compliance::export::{self, HeldFile, HeldFiles, HeldVersion};
+use raft_meta::query::compliance::export::{
+    self, HeldAttributes, HeldFile, HeldFiles, HeldVersion,
+};
 use raft_meta::query::compliance::retention::{self, PolicyPreview};
 use raft_meta::query::version::Numbered;
 use raft_meta::table::budget::BudgetKind;
@@ -30,6 +32,8 @@ pub enum ExportPart {
     Content(Bytes),
     /// A page of the comments on a file, after its versions. Pages count from 1.
     Comments(Box<(HeldFile, u32, Vec<HeldText>)>),
+    /// A page of the attributes of a file, after its comments. Pages count from 1.
+    Attributes(FileId, u32, Vec<HeldAttributes>),
 }
 
 /// Complete only if it ends without an error.
@@ -228,6 +232,7 @@ impl ExportSource {
 
     fn read(&self, mut file: HeldFile) -> ExportParts {
         let (source, versions) = (self.clone(), std::mem::take(&mut file.versions));
+        let attributes = self.clone().attributes(&file);
         let comments = self.clone().comments(file.clone());
         let parts = stream::iter(versions).flat_map(move |version| {
             let (number, file_name) = (version.number, file.name.clone());
@@ -237,7 +242,26 @@ impl ExportSource {
             let header = ExportPart::Version(Box::new((file.clone(), version)));
             stream::iter([Ok(header)]).chain(content).boxed()
         });
-        parts.chain(comments).boxed()
+        parts.chain(comments).chain(attributes).boxed()
+    }
+
+    fn attributes(self, file: &HeldFile) -> ExportParts {
+        let (id, hold, first) = (file.id, self.hold, file.has_attributes.then_some(0_u64));
+        let pages = stream::try_unfold((self, first), move |(source, start)| async move {
+            let Some(start) = start else { return Ok::<_, OpError>(None) };
+            let read = source.ops.query(&source.call, move |tables, viewer| {
+                export::held_attributes(tables, viewer, hold, (id, start))
+            });
+            let (page, next) = read.await?;
+            Ok(Some((page, (source, next))))
+        });
+        let mut number = 0;
+        let pages = pages.try_filter(|page| std::future::ready(!page.is_empty()));
+        let parts = pages.map_ok(move |page| {
+            number += 1;
+            ExportPart::Attributes(id, number, page)
+        });
+        parts.boxed()
     }
 
     fn comments(self, file: HeldFile) -> ExportParts {

@@ -1,9 +1,11 @@
 //! Creates and revokes API keys and app passwords. Only the digest of a secret is stored.
 
-use node_base::{CredentialId, Sha256, Timestamp, UserId};
+use node_base::{CredentialId, Sha256, TenantId, Timestamp, UserId};
 use raft_meta::command::credential::{
     CreateApiKey, CreateAppPassword, CreateLimitedAppPassword, NewCredential, RevokeCredential,
 };
+use raft_meta::command::people::{CreateTenantKey, SignInMethods};
+use raft_meta::query::credential::by_digest;
 use raft_meta::table::acl::Target;
 use raft_meta::table::cluster::Clusters;
 use raft_meta::table::item::ItemId;
@@ -167,6 +169,26 @@ impl CredentialOps<'_> {
         let secret = secret(API_KEY_PREFIX, self.random_seed());
         let command = CreateApiKey { account, new: request.with_secret(&secret) };
         Ok(IssuedCredential { id: self.ops.propose(&without_replay(call), command).await?, secret })
+    }
+
+    /// Creates or replaces a key for a partner's tenant, and returns it with its service account.
+    ///
+    /// # Errors
+    /// If the caller does not administer the tenant's partner, or the tenant manages itself.
+    pub async fn create_tenant_key(
+        self,
+        call: &Call,
+        (tenant, methods): (TenantId, SignInMethods),
+        request: CredentialRequest,
+    ) -> Result<(UserId, IssuedCredential), OpError> {
+        let secret = secret(API_KEY_PREFIX, self.random_seed());
+        let new = request.with_secret(&secret);
+        let (digest, command) = (new.digest, CreateTenantKey { tenant, new, methods });
+        let account = self.ops.propose(&without_replay(call), command).await?;
+        let stored = self.ops.read_linearizable(move |tables| by_digest(tables, digest)).await?;
+        // A concurrent request may have replaced it already.
+        let id = stored.ok_or(OpError::unavailable())?.key.2;
+        Ok((account, IssuedCredential { id, secret }))
     }
 
     /// Revokes the credential with which the caller authenticated. Returns `false` if it used none.

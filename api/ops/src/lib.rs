@@ -86,9 +86,9 @@ pub use upload::{BatchedChunk, ChunkBatch, ChunkOutcome, StoredIndex};
 pub mod meta {
     pub use raft_meta::{
         Actor, Answer, Caller, Command, CommandOutput, Delegation, LinkVisitor, Reader, Refusal,
-        Remember, Scope, Scopes, SystemService, TOKEN_LIMITS_LEVEL, TableError, TokenLimit,
-        TypedCommand, UserCaller, access, chain, command, media_type, outcome, query, secret,
-        table,
+        Remember, Scope, Scopes, SystemService, TOKEN_LIMITS_LEVEL, TableError, TokenExchange,
+        TokenLimit, TypedCommand, UserCaller, access, chain, command, field, media_type, outcome,
+        query, secret, table,
     };
 }
 pub use raft::{Consistency, Moment};

@@ -28,6 +28,7 @@ pub(super) fn call(desk: &Desk, user: UserId) -> Call {
         token: None,
         limit: None,
         delegation: None,
+        exchange: None,
     })
 }
 

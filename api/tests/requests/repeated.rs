@@ -287,6 +287,7 @@ async fn late(desk: &Desk, key: &str) -> Outcome {
             token: None,
             limit: None,
             delegation: None,
+            exchange: None,
         }),
         remember: Some(Remember::new(key.to_owned(), sha256(b"whatever it said"))),
         if_revision: None,

@@ -169,10 +169,10 @@ fn administrators_set_passwords_only_below_their_own_role() {
         let first = json!({"email": "first@example.com"});
         post(&ann, path.clone(), first.clone()).await.expect(403);
         let created = post(&root, path.clone(), first).await.expect(201).json();
-        post(&root, path, json!({"email": "second@example.com"})).await.expect(422);
         let password = created["password"].as_str().unwrap();
         let mut browser = Browser::signed_in(&fixture, "first@example.com", password).await;
         assert_eq!(browser.get(&fixture, "/admin/tenant").await.json()["id"], tenant["id"]);
+        post(&root, path, json!({"email": "second@example.com"})).await.expect(422);
     });
 }
 

@@ -119,4 +119,9 @@ test('the console shows why a connector fails, and what it would do', async ({
   await button(page, 'Review deletions').click();
   await expect(dialog(page, 'Review deletions').getByRole('listitem')).toHaveText(held);
   await checkScreen(page, 'admin-connector-deletions');
+  await respond(/\/deletions\?/, run);
+  await page.getByLabel('Delete them on the other side too').check();
+  const confirmation = page.waitForRequest(/\/deletions\?run_id=job_/);
+  await submit(dialog(page, 'Review deletions'), 'Apply');
+  await confirmation;
 });

@@ -5,6 +5,7 @@ test('an administrator wipes a device and reads its report', async ({ page, user
   const admin = await createUser({ name: 'Device Admin', role: 'tenant_admin' });
   const device = { device_id: 'lost', device_name: 'Lost laptop', platform: 'linux' };
   await user.api('POST', '/sync/devices', device);
+  await user.api('POST', '/users/me/app-passwords', { name: 'Backup' });
   const openDevices = async () => {
     await choose(page, user.name, 'Devices');
     return row(dialog(page, `Devices of ${user.name}`), 'Lost laptop');
@@ -13,6 +14,7 @@ test('an administrator wipes a device and reads its report', async ({ page, user
   await admin.signIn(page, `/admin/users?search=${user.email}`);
   const laptop = await openDevices();
   await choose(page, 'Lost laptop', 'Wipe');
+  await expect(dialog(page, 'Wipe “Lost laptop”?')).toContainText('keep working: Backup.');
   await submit(dialog(page, 'Wipe “Lost laptop”?'), 'Wipe');
   await expect(laptop).toContainText('Wipe pending');
   await expect(user.api('GET', '/users/me')).rejects.toThrow('AUTH_TOKEN_INVALID');

@@ -1,5 +1,5 @@
 import { checkScreen, expect, test } from './support/fixtures';
-import { button, choose, dialog, pick, row, submit } from './support/forms';
+import { button, choose, dialog, fill, pick, row, submit } from './support/forms';
 
 test('off-boarding a user, and a hold afterwards', async ({
   page,
@@ -25,7 +25,7 @@ test('off-boarding a user, and a hold afterwards', async ({
   await expect(form).toContainText('New Owner has taken over');
   await checkScreen(page, 'offboarding-result');
   await button(form, 'Done').click();
-  await expect(row(page, 'Old Owner')).toContainText('Suspended');
+  await expect(row(page, 'Old Owner')).toContainText('Off-boarded');
   expect(String(await successor.read('case/plan.txt', leaver.shareId))).toBe('The plan');
 
   await page.goto(`${node.url}/admin/legal-holds`);
@@ -35,4 +35,63 @@ test('off-boarding a user, and a hold afterwards', async ({
   await submit(dialog(page, 'Add scope'), 'Add scope');
   await choose(page, 'Dispute', 'Export');
   await expect(row(page, '1 file, 1 version')).toBeVisible();
+});
+
+test('deciding about what a suspended administrator set up', async ({ page, newPage, startNode, createUser, consoleErrors }) => {
+  consoleErrors.allow(/404.*\/offboarding$/);
+  // The sign-in with a paused password.
+  consoleErrors.allow(/403.*authorize/);
+  const node = await startNode();
+  const admin = await createUser({ name: 'Site Admin', role: 'tenant_admin' }, node);
+  const leaver = await createUser({ name: 'Old Admin', role: 'tenant_admin' }, node);
+  const robot = await leaver.api('POST', '/admin/service-accounts', { name: 'Robot', scopes: ['files:read'] });
+  for (const name of ['Export', 'Import', 'Report']) {
+    await leaver.api('POST', `/admin/service-accounts/${robot.id}/keys`, { name });
+  }
+  for (const email of ['ann@example.com', 'bob@example.com']) {
+    const { id } = await admin.api('POST', '/admin/users', { email });
+    await leaver.api('POST', `/admin/users/${id}/password`, { password: email });
+  }
+  await leaver.api('POST', '/sync/devices', { device_id: 'laptop', device_name: 'Laptop' });
+  await admin.api('POST', `/admin/users/${leaver.id}/suspend`);
+
+  const colleague = await newPage();
+  await colleague.goto(node.url);
+  await colleague.locator('[name=email]').fill('ann@example.com');
+  await colleague.locator('[name=password]').fill('ann@example.com');
+  await button(colleague, 'Sign in').click();
+  await expect(colleague.getByRole('alert')).toContainText('Ask an administrator to adopt it');
+
+  await admin.signIn(page, '/admin');
+  const attention = page.getByRole('region', { name: 'Needs attention' });
+  await expect(attention).toContainText('are paused');
+  await expect(attention).toContainText('await off-boarding');
+  await page.goto(`${node.url}/admin/service-accounts`);
+  await button(page, '3 keys').click();
+  await row(page, 'Export').getByRole('link', { name: 'Paused until adopted' }).click();
+  const keys = page.getByRole('region', { name: 'API key' });
+  await expect(row(keys, 'Export')).toContainText(leaver.email);
+  await checkScreen(page, 'offboarding-undecided');
+  await choose(keys, 'Export (Robot)', 'Adopt');
+  await submit(dialog(page, /^Adopt/), 'Adopt');
+  await expect(row(keys, 'Export')).toBeHidden();
+  await button(keys, 'End all').click();
+  await submit(dialog(page, 'End “API key (2)”?'), 'End');
+  await expect(keys).toBeHidden();
+  expect(await admin.api('GET', `/admin/service-accounts/${robot.id}/keys`)).toMatchObject({ keys: [{ name: 'Export' }] });
+
+  await choose(page, 'Old Admin', 'Off-board');
+  const form = dialog(page, 'Off-board Old Admin');
+  await pick(form, 'Successor', 'Site Admin');
+  await expect(form).toContainText('will lose their password: 2');
+  await checkScreen(page, 'offboarding-passwords');
+  await fill(form, { 'Keep all: Password set for another user (2)': true, 'Wipe their devices': true });
+  await expect(form).not.toContainText('will lose their password');
+  await button(form, 'Off-board').click();
+  await expect(form).toContainText('Devices that will be wiped: 1');
+  await button(form, 'Done').click();
+  await expect(page.getByText('Nothing needs a decision')).toBeVisible();
+  await colleague.locator('[name=password]').fill('ann@example.com');
+  await button(colleague, 'Sign in').click();
+  await expect(colleague.getByRole('link', { name: 'Trash' })).toBeVisible();
 });

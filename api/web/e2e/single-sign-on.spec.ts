@@ -75,3 +75,24 @@ test("a tenant's provider is set up, chosen by address and removed", async ({
   await expect(visitor.getByLabel('Password')).toBeVisible();
   await visitor.close();
 });
+
+test('requiring single sign-on names the unlinked accounts first', async ({
+  page,
+  startNode,
+  createUser,
+  issuer,
+}) => {
+  const node = await startNode({ env: { SCAIDRIVE_EGRESS_ALLOW: '127.0.0.1/32' } });
+  const admin = await createUser({ name: 'Site Admin', role: 'super_admin' }, node);
+  const ann = await createUser({ name: 'Ann' }, node);
+  const tenant = `/admin/tenants/${(await admin.api<Schemas['Me']>('GET', '/users/me')).tenant_id}`;
+  await admin.signIn(page, '/admin/single-sign-on');
+  await admin.api('PUT', `${tenant}/sign-in-domains`, { domains: ['acme.example'] });
+  await admin.api('PUT', `${tenant}/identity-provider`, { issuer, client_id: 'app' });
+  const name = 'Require single sign-on';
+  await page.getByRole('checkbox', { name }).click();
+  await expect(dialog(page, name)).toContainText(`(1): ${ann.email}`);
+  await submit(dialog(page, name), name, {});
+  await expect(page.getByRole('checkbox', { name })).toBeChecked();
+  await expect(page.getByText(`(1): ${ann.email}`)).toBeVisible();
+});

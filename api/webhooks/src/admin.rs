@@ -95,6 +95,9 @@ impl Webhooks {
     /// As [`Self::get`], or while deliveries are paused. A failed attempt is no error.
     pub async fn test(&self, call: &Call, id: WebhookId) -> Result<Attempt, OpError> {
         let (state, world) = (self.get(call, id).await?, &self.0.ops.world);
+        if state.is_paused {
+            return Err(Refusal::SourceInactive.into());
+        }
         let integration = webhook::integration(&state.row);
         if self.0.ops.backup().paused().await?.contains(&integration) {
             return Err(invalid("id", integration.paused_message()));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use api_ops::OpError;
 use api_ops::jobs::{HeldJob, Worker};
-use api_ops::meta::command::webhook::Settle;
+use api_ops::meta::command::webhook::{Settle, SettleDeferred};
 use api_ops::meta::command::{JobReport, LeaseStatus};
 use api_ops::meta::query::webhook::{self, DueEvent, Round};
 use api_ops::meta::table::webhook::{Attempt, Cursor, Retry, Webhook, WebhookKey};
@@ -102,7 +102,7 @@ impl Webhooks {
                 tracing::info!(%tenant, %webhook, %error, "cannot deliver audit events");
             }
             // Giving up here would send the events again.
-            while let Err(error) = ops.propose_as_node(settle.clone()).await {
+            while let Err(error) = self.settle(settle.clone()).boxed().await {
                 if !matches!(error, OpError::Unavailable { .. } | OpError::Unknown) {
                     return Err(error);
                 }
@@ -115,8 +115,17 @@ impl Webhooks {
         }
     }
 
+    /// Records a round, with a command of feature level 2 if that is enough.
+    async fn settle(&self, results: SettleDeferred) -> Result<(), OpError> {
+        if !results.waiting.is_empty() {
+            return self.0.ops.propose_as_node(results).await;
+        }
+        let SettleDeferred { key, round, after, attempts, obsolete, .. } = results;
+        self.0.ops.propose_as_node(Settle { key, round, after, attempts, obsolete }).await
+    }
+
     /// Sends a round's events, and returns the command that records the results.
-    async fn send_round(&self, key: WebhookKey, planned: Round) -> Settle {
+    async fn send_round(&self, key: WebhookKey, planned: Round) -> SettleDeferred {
         let Round { row, round, mut after, events, obsolete, can_set_aside, is_crowded, .. } =
             planned;
         let (batch, singles): (Vec<_>, Vec<_>) =
@@ -133,7 +142,7 @@ impl Webhooks {
             attempts.extend(sent.attempts);
             after = sent.stopped_after.unwrap_or(after);
         }
-        Settle { key, round, after, attempts, obsolete }
+        SettleDeferred { key, round, after, attempts, obsolete, waiting: planned.waiting }
     }
 
     async fn send_event(

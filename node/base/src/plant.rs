@@ -104,10 +104,12 @@ pub enum Bug {
     MoveTakesOldVersions,
     /// A file that is moved into a guest's folder brings its history along.
     MoveRevealsHistory,
+    /// A belonging keeps working while one of its sources is suspended or deleted.
+    IgnoreDepartures,
 }
 
 impl Bug {
-    pub const ALL: [Self; 48] = [
+    pub const ALL: [Self; 49] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -156,6 +158,7 @@ impl Bug {
         Self::ForgetDrainedDrive,
         Self::MoveTakesOldVersions,
         Self::MoveRevealsHistory,
+        Self::IgnoreDepartures,
     ];
 }
 

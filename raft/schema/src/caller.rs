@@ -12,6 +12,7 @@ use crate::format::{Format, FormatError, Initial};
 use crate::table::acl::Target;
 use crate::table::link::SENDERS_LEVEL;
 use crate::table::session::SESSIONS_LEVEL;
+use crate::table::token::TOKEN_BINDINGS_LEVEL;
 
 /// The feature level at which nodes know a [`TokenLimit`], a [`Delegation`] and `users:act`.
 pub const TOKEN_LIMITS_LEVEL: u32 = 4;
@@ -86,6 +87,7 @@ impl Caller {
     fn level(&self) -> u32 {
         match self {
             Self::Node(_) => FIRST_LEVEL,
+            Self::User(user) if user.exchange.is_some() => TOKEN_BINDINGS_LEVEL,
             Self::User(user) if user.is_narrowed() => TOKEN_LIMITS_LEVEL,
             Self::User(user) if user.token.is_some() => SESSIONS_LEVEL,
             Self::User(user) if user.password_epoch.is_some() => user.scopes.level().max(3),
@@ -134,6 +136,17 @@ pub struct UserCaller {
     /// The service account that acts for the user. It is stored like `limit`.
     #[serde(skip)]
     pub delegation: Option<Delegation>,
+    /// Set for a token from a token exchange. It is stored like `password_epoch`.
+    #[serde(skip)]
+    pub exchange: Option<Box<TokenExchange>>,
+}
+
+/// What ends an exchanged token, apart from its source.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TokenExchange {
+    /// The ids of the exchanged tokens that it was made from, then its own. Revoking one ends it.
+    pub ids: Vec<SessionId>,
+    pub expires_at: Timestamp,
 }
 
 /// The part of its user's rights that a narrowed token has.
@@ -165,7 +178,13 @@ impl UserCaller {
             token: None,
             limit: None,
             delegation: None,
+            exchange: None,
         }
+    }
+
+    /// Returns every id under which the token can be [revoked](crate::table::session).
+    pub fn token_ids(&self) -> impl Iterator<Item = SessionId> {
+        self.token.into_iter().chain(self.exchange.iter().flat_map(|it| it.ids.iter().copied()))
     }
 
     /// Returns whether the token has a limit or a delegation. Such a token works with files only,
@@ -312,6 +331,8 @@ const WITH_VISITOR_NAME: u8 = 4;
 /// Version 5 is version 1 followed by the password epoch, the id of the token, the limit and the
 /// delegation, each of them optional.
 const WITH_LIMIT: u8 = 5;
+/// Version 6 is version 5 followed by a [`TokenExchange`].
+const WITH_EXCHANGE: u8 = 6;
 
 impl Proposal {
     /// A command of a node itself.
@@ -338,10 +359,9 @@ impl Proposal {
             return Some(Self { caller: Caller::Link(older), ..self.clone() });
         }
         let Caller::User(user) = &self.caller else { return None };
-        if user.is_narrowed() {
-            return None;
-        }
         let older = match (user.token, user.password_epoch) {
+            _ if user.exchange.is_some() => UserCaller { exchange: None, ..user.clone() },
+            _ if user.is_narrowed() => return None,
             (Some(_), _) => UserCaller { token: None, ..user.clone() },
             (None, Some(_)) => UserCaller { password_epoch: None, ..user.clone() },
             (None, None) => return None,
@@ -359,9 +379,14 @@ impl Proposal {
         let Caller::User(user) = &self.caller else { return bytes };
         let extended = match (user.token, user.password_epoch) {
             (token, epoch) if user.is_narrowed() => {
-                bytes[0] = WITH_LIMIT;
-                let token = token.map(SessionId::to_bytes);
-                postcard::to_extend(&(epoch, token, user.limit, user.delegation), bytes)
+                let fields = (epoch, token.map(SessionId::to_bytes), user.limit, user.delegation);
+                if let Some(exchange) = &user.exchange {
+                    bytes[0] = WITH_EXCHANGE;
+                    postcard::to_extend(&(fields, exchange), bytes)
+                } else {
+                    bytes[0] = WITH_LIMIT;
+                    postcard::to_extend(&fields, bytes)
+                }
             }
             (None, None) => return bytes,
             (None, Some(epoch)) => {
@@ -397,11 +422,15 @@ impl Proposal {
                 }
                 return Ok(proposal);
             }
-            [WITH_LIMIT, body @ ..] => {
+            [version @ (WITH_LIMIT | WITH_EXCHANGE), body @ ..] => {
+                let (fields, rest) = postcard::take_from_bytes(body)?;
                 let (mut proposal, epoch, token, limit, delegation): (Self, _, Option<_>, _, _) =
-                    postcard::from_bytes(body)?;
+                    fields;
                 if let Caller::User(user) = &mut proposal.caller {
                     (user.limit, user.delegation) = (limit, delegation);
+                    if *version == WITH_EXCHANGE {
+                        user.exchange = Some(postcard::from_bytes(rest)?);
+                    }
                 }
                 (proposal, epoch, token.map(SessionId::from_bytes))
             }
@@ -483,6 +512,13 @@ mod tests {
             user.delegation = (parts != 2).then_some(delegation);
             prop_assert_eq!(proposal.level(), 4);
             prop_assert_eq!(proposal.with_older_caller(), None);
+            let mut exchanged = proposal.clone();
+            let Caller::User(user) = &mut exchanged.caller else { unreachable!() };
+            let (ids, expires_at) = (vec![5.into(), 6.into()], proposal.at);
+            user.exchange = Some(Box::new(super::TokenExchange { ids, expires_at }));
+            prop_assert_eq!(exchanged.level(), 5);
+            prop_assert_eq!(&exchanged.with_older_caller().unwrap(), &proposal);
+            prop_assert_eq!(Proposal::decode(&exchanged.encode()).unwrap(), exchanged);
             prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
         }
 

@@ -30,8 +30,8 @@ pub mod transaction;
 
 pub use actor::{Actor, ConnectorActor, LinkVisitor, SystemService};
 pub use caller::{
-    Caller, Delegation, Proposal, Remember, Scope, Scopes, TOKEN_LIMITS_LEVEL, TokenLimit,
-    UserCaller,
+    Caller, Delegation, Proposal, Remember, Scope, Scopes, TOKEN_LIMITS_LEVEL, TokenExchange,
+    TokenLimit, UserCaller,
 };
 pub use command::{Command, CommandOutput, TypedCommand};
 pub use outcome::{Answer, Outcome, Refusal};

@@ -372,6 +372,11 @@ pub enum Refusal {
     TokenLimited,
     #[error("a token cannot move, rename or delete the item that it is limited to")]
     TokenRoot,
+    /// Needs feature level 5.
+    #[error("the account that set this up is no longer active; an administrator can adopt it")]
+    SourceInactive,
+    #[error("the upload would fit the quota without the user's {uploads} open uploads")]
+    QuotaReserved { level: QuotaLevel, filled: Option<Filled>, uploads: u32, bytes: u64 },
 }
 
 /// How full a quota is, for who may know: what others use is not told.

@@ -4,6 +4,8 @@
 //! No provider or directory is simulated: the workload proposes the commands that a node proposes
 //! after it has verified a token or a code, or read a directory. Each round has its own user.
 
+pub(super) mod sources;
+
 use std::ops::RangeInclusive;
 
 use futures_util::future::{join, join5};
@@ -44,7 +46,8 @@ pub(crate) async fn run(desk: Desk) {
     for _ in 0..ROUNDS {
         let (links, codes) = (Box::pin(race_for_link(&desk)), Box::pin(race_for_codes(&desk)));
         let (directory, leaver) = (Box::pin(sync_directory(&desk)), Box::pin(offboard(&desk)));
-        join5(links, codes, directory, leaver, Box::pin(revoke_device(&desk))).await;
+        let revocations = join(Box::pin(revoke_device(&desk)), Box::pin(pause_keys(&desk)));
+        join5(links, codes, directory, leaver, revocations).await;
         for _ in 0..RESTS {
             if !desk.actor().rest().await {
                 return;
@@ -59,17 +62,26 @@ struct Committed<T> {
     attempts: usize,
 }
 
-/// Proposes a command on any node until one knows the outcome, or the run ends.
 async fn commit<C: TypedCommand>(
     desk: &Desk,
     caller: Option<&Person>,
+    command: C,
+) -> Option<Committed<C::Output>> {
+    let caller = caller.map(|it| UserCaller::new(it.tenant, it.user, Scopes::ALL));
+    Box::pin(commit_as(desk, caller, command)).await
+}
+
+/// Proposes a command on any node until one knows the outcome, or the run ends.
+async fn commit_as<C: TypedCommand>(
+    desk: &Desk,
+    caller: Option<UserCaller>,
     command: C,
 ) -> Option<Committed<C::Output>> {
     let (actor, command) = (desk.actor(), command.into_command());
     let (cluster, mut attempts) = (&actor.client.cluster, 0);
     while !actor.ground.is_stopping() {
         let (node, command) = (*actor.pick(&cluster.nodes())?, command.clone());
-        let call = caller.map(|it| Call::new(UserCaller::new(it.tenant, it.user, Scopes::ALL)));
+        let call = caller.clone().map(Call::new);
         attempts += usize::from(cluster.ops(node).is_some());
         let proposed = cluster.inspect(node, move |ops| async move {
             match call {
@@ -272,6 +284,11 @@ async fn revoke_device(desk: &Desk) -> Option<()> {
     let is_ordered = desk.send(&check).await.body["wipe"].as_bool()?;
     count((desk, &lost), "wipe orders reached the device", &[is_ordered], 1..=1);
     Some(())
+}
+
+async fn pause_keys(desk: &Desk) -> Option<()> {
+    let chain = Box::pin(sources::KeyChain::create(desk)).await?;
+    Box::pin(chain.check(desk, "a departure")).await
 }
 
 /// Makes a person an administrator who creates a key. Returns the key's holder.

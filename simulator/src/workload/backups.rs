@@ -12,12 +12,14 @@ use std::path::{Path, PathBuf};
 use api_types::v1::backup_restores::BackupRestore;
 use api_types::v1::backups::BackupStatus;
 use api_types::v1::jobs::JobStatus;
+use futures_util::future::join;
 use http::Method;
 use node_base::{Duration, NodeId};
 use node_world::{Disk, OpenMode};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
+use super::accounts::sources::KeyChain;
 use super::desk::Desk;
 use super::ground::Actor;
 use super::sample::{self, Sample};
@@ -30,7 +32,10 @@ const POLL_PAUSE: Duration = Duration::from_millis(500);
 const OVERTIME: Duration = Duration::from_secs(10);
 
 pub(crate) async fn run(actor: Actor) {
-    let sample = Box::pin(Sample::create(&Desk::new(actor.clone()))).await;
+    let desk = Desk::new(actor.clone());
+    // Every restore checks the keys that it finds.
+    let (sample, _) =
+        join(Box::pin(Sample::create(&desk)), Box::pin(KeyChain::create(&desk))).await;
     Box::pin(Operator::new(actor.clone()).work(sample)).await;
     // A run that waits for its next attempt would hold up garbage collection.
     for _ in 0..REMOVAL_TRIES {

@@ -11,6 +11,7 @@ use node_world::World;
 use raft_meta::backup::Needed;
 use serde_json::{Value, json};
 
+use super::accounts::sources::restored_keys;
 use super::ground::Actor;
 use crate::cluster::{NEXT, key_file};
 
@@ -136,9 +137,15 @@ pub(super) async fn restore(actor: &Actor, name: &str, from: &Source) -> Result<
     let restored = backup::restore(&world, &settings, from, as_whom, NEXT, Box::new(|_, _| ()));
     restored.await.map_err(|error| chain(&error))?;
     let found = check::check(&world, &settings, NEXT, true, Box::new(|_, _| ())).await;
-    let found = found.map_err(|error| chain(&error))?;
+    let mut found = found.map_err(|error| chain(&error))?;
     if found.is_sound() {
-        return Ok(());
+        let keys = Box::pin(found.agreement.read(restored_keys)).await;
+        let keys = keys.ok().flatten().ok_or("the restored keys cannot be read")?;
+        actor.client.cluster.note(format_args!("{} paused keys after a restore", keys.paused));
+        return match keys.wrong.as_slice() {
+            [] => Ok(()),
+            wrong => Err(format!("restored keys do not follow their source (P12): {wrong:?}")),
+        };
     }
     let (drifts, chunks) = (found.drifts, found.chunks);
     Err(format!("what is restored is not sound: {drifts:?}, {chunks:?}"))

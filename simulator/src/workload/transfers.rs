@@ -6,11 +6,13 @@ use std::path::Path;
 
 use api_types::v1::jobs::JobStatus;
 use api_types::v1::transfers::TenantTransferList;
+use futures_util::future::join;
 use http::Method;
 use node_base::NodeId;
 use node_base::crypto::SecretKey;
 use serde_json::{Value, json};
 
+use super::accounts::sources::KeyChain;
 use super::backups::{copy, create_directory, leader, on_disk, poll, send};
 use super::desk::Desk;
 use super::ground::Actor;
@@ -41,7 +43,10 @@ pub(super) async fn run(admin: &Desk, partner: &str) -> Option<()> {
 
 async fn round_trip(admin: &Desk, tenant: &str) -> Option<()> {
     let (actor, cluster) = (admin.actor(), &admin.actor().client.cluster);
-    let sample = Box::pin(Sample::create(&user(actor, tenant).await)).await?;
+    let owner = user(actor, tenant).await;
+    let (sample, keys) =
+        join(Box::pin(Sample::create(&owner)), Box::pin(KeyChain::create(&owner))).await;
+    let sample = sample?;
     let node = poll(actor, || async { leader(actor) }).await?;
     create_directory(actor, node, EXPORTED.into()).await?;
     let body = json!({"tenant_id": tenant, "target": {"location": EXPORTED}, "key": KEY.to_text()});
@@ -62,7 +67,7 @@ async fn round_trip(admin: &Desk, tenant: &str) -> Option<()> {
     let body = json!({"target": {"location": RECEIVED}, "key": KEY.to_text()});
     transfer(actor, || leader(actor), "/tenant-imports", &body).await?;
     sample.check(&user(actor, tenant).await, &sample.share, "an import").await;
-    Some(())
+    Box::pin(keys?.check(admin, "an import")).await
 }
 
 async fn user(Actor { client, ground }: &Actor, tenant: &str) -> Desk {

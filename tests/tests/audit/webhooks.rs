@@ -80,6 +80,41 @@ fn every_event_arrives_despite_a_failing_receiver_and_a_killed_node() {
     eprintln!("{count} events: {requests} requests to the failing receiver, {accepted} accepted");
 }
 
+#[test]
+fn a_failing_action_holds_up_no_other_and_is_reported() {
+    const FILES: usize = 2_200;
+    let home = tempfile::tempdir().unwrap();
+    let server = node(home.path()).ready();
+    let (admin, cli) = (Admin::new(&server), Client::new(&server, ADMIN));
+    let receiver = Receiver::start("127.0.0.1");
+    receiver.respond_with(|body| {
+        let status = if body.contains("file.created") { "500 Broken" } else { "200 OK" };
+        (status.to_owned(), String::new())
+    });
+    let events = ["file.created", "user.created"];
+    let path =
+        admin.add_webhook(json!({ "url": receiver.url, "secret": SECRET, "events": events }));
+    admin.upload_many(0..FILES);
+    server.command(&["user", "add", "ann@example.org"]);
+    wait("the other event arrives", || admin.get(&path)["last_delivered_at"].is_string());
+    let state = admin.get(&path);
+    let counts = [&state["retrying"], &state["deferred"][0]["events"]];
+    assert_eq!(counts.iter().filter_map(|it| it.as_u64()).sum::<u64>(), FILES as u64, "{state}");
+    let list = cli.run(&["webhook", "list"]).output;
+    assert!(list.contains("failing") && list.contains(" file.created, "), "{list}");
+    wait("the status says what waits", || {
+        server.problem("webhook_failing").is_some_and(|it| it.contains("file.created events wait"))
+    });
+
+    receiver.respond("200 OK", "");
+    wait("nothing waits", || {
+        admin.retry(&path);
+        let state = admin.get(&path);
+        state["retrying"] == 0 && state["deferred"] == json!([])
+    });
+    assert_eq!(delivered(&receiver).len(), FILES + 1);
+}
+
 fn bad_input_is_refused(admin: &Admin, allowed: &Receiver, forbidden: &Receiver) {
     let syslog = forbidden.url.replace("http", "tls");
     for (change, expected) in [

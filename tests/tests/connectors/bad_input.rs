@@ -129,7 +129,7 @@ fn emptied_sides(admin: &Admin, samba: &Samba, server: &Server) {
         admin.call(204, "DELETE", &admin.route(&connector, name), Value::Null);
     }
     assert_run(&admin.sync(&connector), "partial", &[]);
-    assert_run(&decide(json!({ "decision": "reject" })), "succeeded", &[("pulled", 3)]);
+    assert_run(&decide(json!({ "decision": "reject" })), "succeeded", &[("moved", 3)]);
 
     empty();
     assert_run(&admin.sync(&connector), "partial", &[]);

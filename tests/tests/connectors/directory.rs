@@ -2,17 +2,21 @@
 
 use std::fs;
 use std::net::TcpListener;
+use std::ops::Range;
 use std::process::{Child, Command};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tests::{Api, PATIENCE, Server, Start, free_port, wait};
+use tests::{Api, Client, PATIENCE, Server, Start, free_port, wait};
 use tests_remote::{Ace, Samba};
 
 use super::{ALLOW_LOOPBACK, Admin, SMB, list, merged, node, text};
 
 const DIRECTORY: &str = "/admin/directory";
+const CONFIRM: &str = "/admin/directory/confirm";
 const SYNC: &str = "/admin/directory/sync";
+const PERSON: &str = "objectClass: inetOrgPerson\nsn: a";
+const LOCKED: Option<&str> = Some("000001010000Z");
 
 pub(crate) struct Slapd {
     child: Child,
@@ -22,6 +26,20 @@ pub(crate) struct Slapd {
 }
 
 impl Slapd {
+    fn start() -> Self {
+        (0..5).find_map(|_| Self::try_start()).expect("free ports")
+    }
+
+    fn add_users(&self, numbers: Range<u32>) {
+        let entry = |n| format!("dn: cn=u{n},dc=test\n{PERSON}\nmail: u{n}@example.org\n\n");
+        self.modify(&numbers.map(entry).collect::<String>());
+    }
+
+    fn delete_users(&self, numbers: Range<u32>) {
+        let entry = |n| format!("dn: cn=u{n},dc=test\nchangetype: delete\n\n");
+        self.modify(&numbers.map(entry).collect::<String>());
+    }
+
     /// Returns `None` if another process has taken a port.
     pub(crate) fn try_start() -> Option<Self> {
         let home = tempfile::tempdir().expect("a folder");
@@ -73,7 +91,7 @@ struct Site {
 
 impl Site {
     fn start() -> Self {
-        let slapd = (0..5).find_map(|_| Slapd::try_start()).expect("free ports");
+        let slapd = Slapd::start();
         let server = node(slapd.home.path());
         server.command(&["user", "add", "operator@example.org", "--role", "super_admin"]);
         Self { admin: Admin::new(&server), server, slapd }
@@ -106,6 +124,23 @@ impl Site {
 
     fn user(&self, name: &str) -> Value {
         self.admin.get(&format!("/admin/users?search={name}@example.org"))["users"][0].clone()
+    }
+
+    fn user_path(&self, name: &str) -> String {
+        format!("/admin/users/{}", text(&self.user(name)["id"]))
+    }
+
+    fn suspended(&self) -> Value {
+        self.admin.get("/admin/users?status=suspended")["total"].clone()
+    }
+
+    fn changes(&self, list: &str) -> Value {
+        self.admin.get(&format!("{DIRECTORY}/changes?list={list}"))
+    }
+
+    fn confirm(&self, list: &Value) -> Value {
+        self.admin.call(202, "POST", CONFIRM, json!({ "list_id": list["list_id"] }));
+        self.last_run()
     }
 
     fn statuses(&self) -> [Value; 3] {
@@ -282,7 +317,7 @@ fn invalid_settings_are_rejected_and_a_dry_run_reads_every_page() {
     let entry = |number| format!("dn: cn={number},dc=test\nobjectClass: inetOrgPerson\nsn: a\n\n");
     site.slapd.modify(&(0..500).map(entry).collect::<String>());
     let run = site.sync("dry_run");
-    assert_eq!([&run["users"], &run["groups"], &run["problem_count"]], [505, 3, 501], "{run}");
+    assert_eq!([&run["users"], &run["groups"], &run["problem_count"]], [505, 3, 502], "{run}");
     assert_eq!((site.user("ann"), site.groups()), (Value::Null, String::new()));
 }
 
@@ -326,4 +361,136 @@ fn a_restore_pauses_the_sync() {
     assert!(!site.slapd.read("log").contains("ACCEPT"));
     site.server.command(&["resume", "directory"]);
     assert_eq!(site.last_run()["users"], 5);
+}
+
+#[test]
+fn after_a_reload_users_keep_their_files_and_locks_hold() {
+    let mut site = Site::start();
+    site.slapd.add_users(0..12);
+    site.configure(json!({}));
+    let (admin, ann) = (Client::new(&site.server, super::ADMIN), site.user("ann"));
+    let share = json!({ "name": "Plans", "share_type": "project", "owner_id": ann["id"] });
+    let share = site.admin.call(201, "POST", "/shares", share);
+    assert!(site.admin.try_write(text(&share["id"]), "plan.txt", None, "plan"));
+    let ann = Client::new(&site.server, "ann@example.org");
+    let bob = Client::new(&site.server, "bob@example.org");
+    site.admin.call(200, "POST", &format!("{}/suspend", site.user_path("u0")), Value::Null);
+    admin.run(&["offboard", "u1@example.org", "--to", super::ADMIN, "--yes"]);
+    site.admin.call(204, "DELETE", &site.user_path("u1"), Value::Null);
+
+    // The first server's folder also holds the node's data.
+    let _first = std::mem::replace(&mut site.slapd, Slapd::start());
+    site.slapd.add_users(0..12);
+    site.slapd.replace("Bob", "pwdAccountLockedTime", LOCKED);
+    site.slapd.replace("Ann", "mail", Some("lee@example.org\nmail: ann@example.org"));
+    site.slapd.replace("unix", "memberUid", Some("zoe"));
+    assert_eq!(site.configure(json!({}))["held_removals"], 0);
+    site.sync("confirm_removals");
+    assert_eq!(site.statuses(), ["active", "suspended", "active"]);
+    assert_ne!(bob.try_run(&["shares"]).code, Some(0));
+    assert_eq!(site.groups(), "R&D (*)=[zoe] Staff=[ann zoe] unix=[ann]");
+    wait("status asks to relink", || site.server.status().to_string().contains("ids to relink"));
+
+    let relinks = site.changes("relinks");
+    let id = text(&relinks["list_id"]);
+    assert_eq!(relinks["total"], 15 + 3);
+    assert!(admin.run(&["directory", "status"]).output.contains(&format!("confirm {id}")));
+    site.admin.call(422, "POST", CONFIRM, json!({ "list_id": id, "except": ["u2@example"] }));
+    // An entry that is replaced after the review is not the one that was confirmed.
+    site.slapd.delete_users(3..4);
+    site.slapd.add_users(3..4);
+    let left = admin.json(&["directory", "confirm", id, "--except", "U2@example.org"]);
+    assert_eq!(names(&left["relinks"]["changes"], "name"), "u2@example.org u3@example.org");
+    assert_eq!(ann.run(&["cat", "Plans:/plan.txt"]).output, "plan");
+    assert_eq!(site.statuses(), ["active", "suspended", "active"]);
+    assert_eq!(site.groups(), "R&D (*)=[zoe] Staff=[ann zoe] unix=[ann zoe]");
+    assert_eq!((site.suspended(), site.user("u1")), (json!(4), Value::Null));
+
+    site.slapd.replace("Bob", "pwdAccountLockedTime", None);
+    site.confirm(&left["relinks"]);
+    assert_eq!([&site.suspended(), &site.changes("relinks")["total"]], [1, 0]);
+    assert_eq!(site.user("u0")["status"], "suspended");
+}
+
+#[test]
+fn changes_during_a_disconnect_arrive_unless_the_directory_is_forgotten() {
+    let site = Site::start();
+    let lock = |value| {
+        for name in ["Ann", "Bob"] {
+            site.slapd.replace(name, "pwdAccountLockedTime", value);
+        }
+    };
+    site.slapd.add_users(0..2);
+    lock(LOCKED);
+    site.configure(json!({}));
+    site.admin.call(204, "DELETE", DIRECTORY, Value::Null);
+    for action in ["activate", "suspend"] {
+        site.admin.call(200, "POST", &format!("{}/{action}", site.user_path("bob")), Value::Null);
+    }
+    lock(None);
+    site.slapd.delete_users(0..1);
+    site.slapd.replace("Staff", "member", Some("cn=Ann,dc=test"));
+    site.configure(json!({}));
+    assert_eq!(site.statuses(), ["active", "suspended", "active"]);
+    assert_eq!(site.user("u0")["status"], "suspended");
+    assert_eq!(site.groups(), "R&D (*)=[zoe] Staff=[ann] unix=[ann bob]");
+
+    Client::new(&site.server, super::ADMIN).run(&["directory", "disconnect", "--forget"]);
+    site.slapd.delete_users(1..2);
+    site.configure(json!({}));
+    assert_eq!(site.user("u1")["status"], "active");
+}
+
+#[test]
+fn a_confirmation_covers_only_the_listed_removals() {
+    let site = Site::start();
+    site.slapd.add_users(0..40);
+    site.configure(json!({}));
+    site.slapd.delete_users(0..11);
+    assert_eq!(site.sync("confirm_removals")["held_removals"], 11);
+    let reviewed = site.changes("removals");
+    assert_eq!(reviewed["changes"][0]["name"], "u0@example.org");
+    site.sync("normal");
+
+    site.configure(json!({ "sync_interval_minutes": 0, "user_filter": "(!(cn=u39))" }));
+    site.slapd.delete_users(11..22);
+    assert_eq!([&site.confirm(&reviewed)["held_removals"], &site.suspended()], [12, 11]);
+    for id in [&reviewed["list_id"], &json!("nonsense")] {
+        site.admin.call(422, "POST", CONFIRM, json!({ "list_id": id }));
+    }
+    // The number stays the same, but one user is another.
+    site.configure(json!({ "sync_interval_minutes": 0, "user_filter": "(!(cn=u38))" }));
+    assert_eq!([&site.sync("confirm_removals")["held_removals"], &site.suspended()], [1, 22]);
+    assert_eq!(names(&site.changes("removals")["changes"], "name"), "u38@example.org");
+}
+
+#[test]
+fn a_dry_run_lists_what_the_next_sync_changes() {
+    let site = Site::start();
+    let client = Client::new(&site.server, super::ADMIN);
+    let check = |expected: &[&str]| {
+        let before = (site.statuses(), site.groups());
+        let output = client.run(&["directory", "sync", "--dry-run"]).output;
+        let output = output.replace("@example.org", "").replace('\t', "|");
+        assert!(expected.iter().all(|line| output.contains(line)), "{output}");
+        assert_eq!((site.statuses(), site.groups()), before);
+        let (dry, real) = (site.last_run(), site.sync("normal"));
+        assert_eq!([&dry["changes"], &dry["problems"]], [&real["changes"], &real["problems"]]);
+        assert_eq!(real["changes"], output.lines().filter(|line| line.contains('|')).count());
+        assert_eq!(site.changes("planned")["total"], 0);
+    };
+    site.admin.add_user("ann");
+    site.admin.call(201, "POST", "/admin/groups", json!({ "name": "unix" }));
+    site.slapd.add_users(0..100);
+    site.slapd.replace("Bob", "mail", Some("not an address\nmail: bob@example.org"));
+    site.configure(json!({ "sync_interval_minutes": 0, "link_existing_groups": true }));
+    check(&["link_user|ann", "create_user|bob", "link_group|unix", "add_member|zoe|Staff"]);
+
+    site.slapd.delete_users(0..1);
+    site.slapd.replace("Bob", "mail", Some("robert@example.org\nmail: bob@example.org"));
+    site.slapd.replace("u1", "mail", Some("one@example.org"));
+    site.slapd.replace("u2", "mail", Some("zoe@example.org"));
+    site.slapd.replace("unix", "memberUid", None);
+    check(&["suspend_user|u0", "update_user|u1|u1 <one>", "remove_member|bob|unix"]);
+    assert_eq!(site.user("robert"), Value::Null);
 }

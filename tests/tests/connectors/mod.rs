@@ -9,6 +9,7 @@ mod restore;
 mod rules;
 mod sharepoint;
 mod speed;
+mod sponsors;
 mod two_way;
 
 use std::collections::BTreeMap;

@@ -88,7 +88,7 @@ fn the_command_line_reviews_and_decides_held_deletions() {
     let sync = || client.try_run(&["connector", "sync", "Library"]);
     graph.delete("plans");
     assert_eq!(entries(&run("dry-run"), "held_in_share"), files);
-    assert_fails(&sync(), 1, "--files 2");
+    assert_fails(&sync(), 1, "--run job_");
     assert_eq!(run("reject-deletions")["run"]["pushed"], 2);
 
     admin.call(204, "DELETE", &admin.route(&connector, "plans"), Value::Null);

@@ -6,6 +6,7 @@ use std::os::unix::fs::symlink;
 use serde_json::{Value, json};
 use tests::{Ran, wait};
 
+use crate::desktop::account_folder::{Team, entries, turn_on, wait_until_synced};
 use crate::desktop::harness::{Desktop, Setup, command, text};
 
 const STATE: &str = ".local/state/scaidrive/sync";
@@ -257,4 +258,61 @@ fn a_wipe_by_the_command_line_removes_the_activity_of_the_app() {
     laptop.order_wipe(&laptop.device());
     assert_eq!(laptop.run(&["whoami"]).code, Some(3));
     assert!(!file.exists());
+}
+
+#[test]
+fn a_wipe_removes_from_the_local_trash_only_what_the_server_has() {
+    let setup = Setup::shared();
+    let laptop = Laptop::new(&setup);
+    for name in ["a.txt", "b.txt", "sub/c.txt"] {
+        setup.client.run(&["rm", &format!("Team:/{name}")]);
+    }
+    setup.client.run(&["trash", "Team", "--purge", "/a.txt"]);
+    assert_eq!(laptop.sync("team").code, Some(0));
+    let only_child = |folder: &str| format!("{folder}/{}", laptop.names(folder)[0]);
+    let batch = only_child(&only_child(".local/state/scaidrive/trash"));
+    assert_eq!(laptop.names(&batch), ["a.txt", "b.txt", "sub"]);
+    laptop.write(&format!("{batch}/b.txt"), "SECOND");
+    let id = laptop.device();
+    laptop.order_wipe(&id);
+    laptop.sync("team");
+    assert_eq!(laptop.names(&batch), ["a.txt", "b.txt"]);
+    let report = laptop.report(&id);
+    assert_eq!([&report["removed_files"], &report["kept_files"]], [1, 2], "{report}");
+}
+
+#[test]
+fn a_wipe_arrives_after_a_sign_out_and_names_the_remaining_app_passwords() {
+    let setup = Setup::shared();
+    let laptop = Laptop::new(&setup);
+    let id = laptop.device();
+    laptop.run(&["logout"]);
+    let stored = fs::read_to_string(laptop.path(".config/scaidrive/wipe.json")).unwrap();
+    assert!(!stored.contains("sdp_"), "{stored}");
+    setup.client.run(&["app-password", "create", "backup"]);
+    let ran = setup.client.run(&["devices", "wipe", &id, "--yes"]);
+    assert!(ran.errors.contains("keep working: backup"), "{ran:?}");
+    laptop.sync("team");
+    assert_eq!(laptop.names("team"), [""; 0]);
+    assert_eq!(laptop.report(&id)["removed_files"], 3);
+}
+
+#[test]
+fn a_wipe_removes_the_files_of_a_lost_share() {
+    let team = Team::new();
+    let share = team.share("Finance", "figures");
+    let laptop = Laptop { setup: &team.setup, home: tempfile::tempdir().unwrap() };
+    laptop.sign_in();
+    let app = Desktop::start(laptop.home.path());
+    turn_on(&app);
+    wait_until_synced(&app, 2);
+    team.owner.run(&["share", "remove", &share, &team.me]);
+    app.call("POST /api/refresh", Value::Null);
+    wait("the share is removed", || entries(&laptop.path("ScaiDrive")) == ["My files"]);
+    app.stop();
+    let id = laptop.device();
+    laptop.order_wipe(&id);
+    assert_eq!(laptop.run(&["whoami"]).code, Some(3));
+    assert_eq!(laptop.names(".local/state/scaidrive/trash/removed"), [""; 0]);
+    assert_eq!(laptop.report(&id)["removed_files"], 2);
 }

@@ -100,6 +100,61 @@ fn a_revoked_device_is_rejected_on_every_node_and_the_others_continue() {
 }
 
 #[test]
+fn a_wipe_outlives_the_signing_key_and_the_account() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let server = &Start::at(home.path()).without_search().ready();
+    for (method, route) in [("POST", "/suspend"), ("POST", "/offboarding"), ("DELETE", "")] {
+        let email = format!("ann{}@example.com", route.len());
+        let user = set_password(server, &admin_token(server), &email);
+        let [laptop, tablet] =
+            [(); 2].map(|()| text(&sign_in_for_tokens(server, &email, PASSWORD)["access_token"]));
+        let new = json!({"name": "phone"});
+        let phone =
+            text(&call(server, &laptop, "POST /users/me/app-passwords", &new, 201)["secret"]);
+        register(server, &laptop, "laptop");
+        register(server, &tablet, "tablet");
+        // These two have signed out, and kept a receipt.
+        let tablet = tablet.trim_end_matches(|c| c != '.').to_owned();
+        let phone = format!("sdw.{}", node_base::sha256(phone.as_bytes()));
+        get(server, &tablet, "/users/me", 401);
+        get(server, &phone, "/users/me", 401);
+        server.command(&["rotate-keys", "--withdraw"]);
+        let admin = admin_token(server);
+        let bearer = format!("Bearer {admin}");
+        let headers = [("authorization", &*bearer), ("content-type", "application/json")];
+        let body = json!({"successor_id": get(server, &admin, "/users/me", 200)["id"]}).to_string();
+        let left = send(method, &format!("{}/api/v1{user}{route}", server.url), &headers, &body);
+        assert!(left.0 < 300, "{left:?}");
+
+        // Only the first half of a digest is the listed id. An extra claim changes a token's id.
+        let damaged = format!("{}{}", &phone[..36], "0".repeat(32));
+        for (name, token, unverified) in [
+            ("laptop", &laptop, with_extra_claim(&laptop)),
+            ("tablet", &tablet, with_extra_claim(&tablet)),
+            ("phone", &phone, damaged),
+        ] {
+            assert!(!must_wipe(server, token));
+            let id = text(&listed(server, &admin, &user, name)["id"]);
+            let order = json!({"wipe": true, "accept_data_loss": true});
+            call(server, &admin, &format!("POST {user}/devices/{id}/revoke"), &order, 200);
+            for (token, status) in [(&unverified, "wipe_pending"), (token, "wiped")] {
+                assert!(must_wipe(server, token), "{route} {name}");
+                let report = json!({"removed_files": 1, "kept_files": 0, "is_complete": true});
+                let body = json!({"token": token, "report": report});
+                call(server, "", "POST /auth/wipe/report", &body, 204);
+                assert_eq!(listed(server, &admin, &user, name)["status"], status, "{route} {name}");
+            }
+        }
+    }
+}
+
+/// Returns a token of the same session, of which the server has no record.
+fn with_extra_claim(token: &str) -> String {
+    // The Base64 of `{"i`, with which the claims start, and of `{"x":0,"i`.
+    token.replacen(".eyJp", ".eyJ4IjowLCJp", 1)
+}
+
+#[test]
 fn a_providers_tokens_end_with_their_device() {
     let platform = Platform::new();
     let (server, tenant) = (&platform.server, platform.tenant("a"));
@@ -156,13 +211,26 @@ fn a_tenant_that_requires_single_sign_on_leaves_passwords_to_administrators() {
     let policy = format!("PUT /admin/tenants/{}/sign-in-policy", text(&me["tenant_id"]));
     let required = json!({"require_single_sign_on": true});
     call(server, &text(&tokens["access_token"]), &policy, &required, 403);
-    call(server, root, &policy, &required, 200);
+    let boss = text(&sign_in_for_tokens(server, "boss@example.com", PASSWORD)["access_token"]);
+    // An account that has never signed in is linked by its first sign-in.
+    set_password(server, root, "new@example.com");
+    let unlinked = format!("/admin/tenants/{}/unlinked-accounts", text(&me["tenant_id"]));
+    assert_eq!(get(server, root, &unlinked, 200)["emails"], json!(["ann@example.com"]));
+    let client = tests::Client::new(server, "root@example.com");
+    let ran = client.run(&["sign-in-policy", "--require-single-sign-on", "true"]);
+    assert!(ran.errors.contains("unlinked accounts (1): ann@example.com"), "{}", ran.errors);
+    call(server, root, "POST /admin/account-links", &json!({}), 200);
+    assert_eq!(get(server, root, &unlinked, 200)["total"], 0);
 
+    get(server, &text(&tokens["access_token"]), "/users/me", 401);
+    let boss_id = text(&get(server, &boss, "/users/me", 200)["id"]);
     assert_eq!(pages::refresh(server, "scaidrive", &tokens)["error"], "invalid_grant");
     let page = Page::open(server, &pages::authorize_path("scaidrive"));
     let page = page.submit(&[("email", "ann@example.com"), ("password", PASSWORD)]);
     page.shows(403, "requires single sign-on");
     assert!(sign_in_for_tokens(server, "boss@example.com", PASSWORD)["access_token"].is_string());
+    call(server, root, &format!("PATCH /admin/users/{boss_id}"), &json!({"admin_role": null}), 200);
+    call(server, &boss, "POST /users/me/app-passwords", &json!({"name": "Late"}), 401);
 
     let create = format!("POST /admin/partners/{}/tenants", text(&me["partner_id"]));
     let other = text(&call(server, root, &create, &json!({"name": "plain"}), 201)["id"]);

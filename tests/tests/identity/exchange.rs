@@ -113,6 +113,8 @@ fn an_exchange_only_narrows() {
         (&ann, "expires_in=soon".to_owned(), "invalid_request", "number of seconds"),
         (&ann, "permissions=SHARE".to_owned(), "invalid_scope", "READ WRITE DELETE CREATE"),
         (&ann, "permissions=".to_owned(), "invalid_scope", "one or more"),
+        (&ann, format!("resource_id={outer}"), "invalid_request", "parameter resource_id"),
+        (&ann, "permission=READ".to_owned(), "invalid_request", "parameter permission;"),
         (&ann, "resource=".to_owned(), "invalid_target", "urn:scaidrive:"),
         (&ann, resource(&foreign_share), "invalid_target", "tenant"),
         (&ann, format!("audience={foreign_tenant}"), "invalid_target", "tenant"),
@@ -139,7 +141,61 @@ fn an_exchange_only_narrows() {
     assert!(
         send("GET", &discovery, &[], "").1["grant_types_supported"].to_string().contains(GRANT)
     );
-    assert_eq!(post(server, "/oidc/token", &narrowing(&ann, &options)).1["expires_in"], 600);
+    let granted = post(server, "/oidc/token", &narrowing(&ann, &options)).1;
+    assert_eq!(granted["expires_in"], 600);
+    assert_eq!(granted["permissions"], "READ CREATE");
+    assert_eq!(granted["resource"], format!("urn:scaidrive:{outer}"));
+    assert_eq!(post(server, "/oidc/token?permissions=READ", &narrowing(&ann, "")).0, 400);
+    for (name, status) in [("permissions", 200), ("permission", 400)] {
+        let body = json!({"grant_type": GRANT, "subject_token": ann, "code": null,
+            "subject_token_type": TOKEN_TYPE, "client_secret": "", name: "READ"});
+        call(server, &ann, "POST /auth/token", &body, status);
+    }
+}
+
+#[test]
+fn a_revoked_token_leaves_no_lock_or_upload() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let server = &Start::at(home.path()).without_search().ready();
+    let client = Client::new(server, ANN);
+    let ann = client.token();
+    let Folders { share, outer, .. } = Folders::create(server, ann);
+    let user = format!("PATCH /admin/users/{}", text(&get(server, ann, "/users/me", 200)["id"]));
+    call(server, &admin_token(server), &user, &json!({"quota_bytes": 10 << 20}), 200);
+    let upload = |token: &str, status| {
+        let body = json!({"share_id": share, "folder_id": outer, "file_name": "scan.pdf",
+            "file_size": 6 << 20});
+        call(server, token, "POST /uploads", &body, status)
+    };
+    let locks = format!("/folders/{outer}/locks");
+    for route in ["/api/v1/auth/revoke", "/oidc/revoke", "source"] {
+        let source = call(server, ann, "POST /users/me/app-passwords", &json!({"name": "a"}), 201);
+        let fields = narrowing(&text(&source["secret"]), &resource(&outer));
+        let [token, sibling] = [(); 2].map(|()| exchange(server, &fields));
+        let child = exchange(server, &narrowing(&token, ""));
+        create(server, &child, &locks, &json!({}));
+        assert_eq!(get(server, ann, &locks, 200)["total"], 1);
+        upload(&child, 201);
+        let refused = upload(ann, 507).to_string();
+        assert!(refused.contains("open uploads reserve 6.0 MiB"), "{refused}");
+        if route == "source" {
+            let request = format!("DELETE /users/me/app-passwords/{}", text(&source["id"]));
+            call(server, ann, &request, &Value::Null, 204);
+        } else {
+            let form = [("content-type", "application/x-www-form-urlencoded")];
+            let (url, body) = (format!("{}{route}", server.url), format!("token={token}"));
+            assert_eq!([(); 2].map(|()| send("POST", &url, &form, &body).0), [200, 200]);
+            get(server, &sibling, "/users/me", 200);
+            assert_eq!(get(server, ann, "/users/me/uploads", 200)["total"], 0);
+        }
+        get(server, &token, "/users/me", 401);
+        get(server, &child, "/users/me", 401);
+        assert_eq!(get(server, ann, &locks, 200)["total"], 0);
+        let id = text(&upload(ann, 201)["session_id"]);
+        let listed = client.run(&["uploads"]).output;
+        assert!(listed.contains("scan.pdf") && listed.contains(&id), "{listed}");
+        client.run(&["uploads", "--cancel", &id]);
+    }
 }
 
 #[test]
@@ -164,7 +220,7 @@ fn a_token_ends_with_its_source_and_cannot_end_it() {
         send("POST", &url, &form, &format!("token={token}")).1["revoked"].clone()
     };
     let revoke_password = format!("DELETE /users/me/app-passwords/{}", text(&password["id"]));
-    assert_eq!(revoke(&of_left), false);
+    assert_eq!(revoke(&exchange(server, &narrowing(&of_left, ""))), true);
     call(server, &of_password, &revoke_password, &Value::Null, 403);
     let check = |statuses: [u16; 3]| {
         for (token, status) in [&of_left, &of_password, &of_kept].into_iter().zip(statuses) {
@@ -277,6 +333,7 @@ fn an_app_password_reaches_its_folder_and_nothing_once_that_is_gone() {
     check_rejected(server, &narrowing(&secret, &resource(&other)), "invalid_target", &outer);
     for (body, status) in [
         (json!({"name": "a", "resource_id": "outer"}), 422),
+        (json!({"name": "a", "resource": outer}), 422),
         (json!({"name": "a", "permissions": []}), 422),
         (json!({"name": "a", "permissions": ["SHARE"]}), 422),
         (json!({"name": "a", "permissions": ["WRITE"], "scopes": ["files:read"]}), 422),

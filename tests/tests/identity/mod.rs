@@ -18,6 +18,8 @@ mod real;
 mod recipes;
 pub(crate) mod second_factor;
 mod sign_out;
+mod sources;
+mod tenant_setup;
 mod tenants;
 mod validation;
 

@@ -10,6 +10,7 @@ use tests::{Client, Ran, Server, Start, wait};
 use super::editor::FakeEditor;
 use super::{Team, call, send, text};
 use crate::identity::second_factor::enroll;
+use crate::identity::sign_in_for_tokens;
 
 const ANN: &str = "ann@example.com";
 const CLEO: &str = "cleo@example.com";
@@ -246,7 +247,8 @@ fn a_deleted_user_is_found_and_handed_over_as_far_as_permissions_are_known() {
     wait("the user's entries are gone", || scene.get(admin, &acl)["entries"] == json!([]));
 
     let ran = admin.try_run(&OFFBOARD);
-    assert!(ran.output.contains(&format!("skipped {unknown}: no_access")), "{ran:?}");
+    let line = format!("skipped {unknown}: no_access at Other:/report.txt; give the successor");
+    assert!(ran.output.contains(&line), "{ran:?}");
     assert_eq!(ran.code, Some(1));
     for file in private.iter().chain([&team.file]) {
         scene.get(cleo, &format!("files/{file}/content"));
@@ -299,4 +301,106 @@ fn bad_requests_change_nothing_and_links_never_show_more_than_before() {
     admin.run(&["offboard", CLEO, "--to", "bob@example.com", "--revoke-links", "--yes"]);
     assert!(send("GET", &file, &[], "").body.contains("revoked"));
     scene.check_counters();
+}
+
+/// Makes Ann an administrator, and returns keys that she creates.
+fn create_keys(scene: &Scene) -> [Value; 2] {
+    scene.api(&scene.admin, "PATCH admin/users/ANN", &json!({"admin_role": "tenant_admin"}), 200);
+    let ann = Client::new(&scene.server, ANN);
+    let account = json!({"name": "Robot", "scopes": ["files:write"]});
+    let account = scene.api(&ann, "POST admin/service-accounts", &account, 201);
+    let create = format!("POST admin/service-accounts/{}/keys", text(&account["id"]));
+    ["first", "second"].map(|name| scene.api(&ann, &create, &json!({"name": name}), 201))
+}
+
+/// Promise P12.
+#[test]
+fn paused_belongings_are_a_problem_until_an_administrator_decides() {
+    let scene = Scene::new();
+    let (admin, keys) = (&scene.admin, create_keys(&scene));
+    let [first, second] =
+        [0, 1].map(|at| Client::new(&scene.server, CLEO).with_token(text(&keys[at]["secret"])));
+    let share = scene.api(&first, "POST shares", &json!({"name": "Reports"}), 201);
+    let link = json!({"share_id": share["id"], "resource_type": "file",
+        "resource_id": put(&first, "Reports:/a.txt"), "link_type": "DOWNLOAD"});
+    let link = scene.api(&first, "POST external/links", &link, 201);
+    let link = format!("external/links/{}", text(&link["id"]));
+
+    scene.set_active_by_scim(false);
+    let refused = scene.api(&first, "GET users/me", &Value::Null, 403);
+    assert_eq!(refused["error"]["reason"], "source_inactive");
+    assert_eq!(refused["error"]["code"], "AUTHZ_USER_SUSPENDED");
+    assert!(text(&scene.get(admin, &link)["status_reason"]).contains("adopt"));
+    let health = scene.get(admin, "cluster/health");
+    assert_eq!(health["verdict"], "degraded");
+    assert!(health.to_string().contains("api_key 2, link 1"), "{health}");
+    let name = format!("api_key:{}", text(&keys[0]["id"]));
+    let listed = admin.run(&["belongings"]).output;
+    assert!(listed.contains(&format!("paused\t{ANN}\t{name}")), "{listed}");
+
+    assert_eq!(admin.json(&["belongings", "adopt", &name, "link"])["count"], 2);
+    assert_ne!(admin.try_run(&["belongings", "adopt", &name]).code, Some(0));
+    assert_eq!(admin.try_run(&["belongings", "end", "api_key"]).code, Some(2));
+    assert_eq!(admin.json(&["belongings", "end", "api_key", "--yes"])["count"], 1);
+    assert_eq!(scene.get(&first, &link)["status"], "active");
+    scene.api(&second, "GET users/me", &Value::Null, 401);
+    let health = scene.get(admin, "cluster/health");
+    assert_eq!(health["verdict"], "healthy");
+    assert!(health.to_string().contains("offboarding_pending"), "{health}");
+    assert_eq!(admin.json(&["belongings"])["awaiting_offboarding"][0]["email"], ANN);
+}
+
+#[test]
+fn offboarding_warns_of_passwords_keeps_by_kind_and_wipes() {
+    let scene = Scene::new();
+    let (admin, keys) = (&scene.admin, create_keys(&scene));
+    let ann = Client::new(&scene.server, ANN);
+    let device = json!({"device_id": "laptop", "device_name": "Laptop"});
+    scene.api(&scene.team.ann, "POST sync/devices", &device, 201);
+    admin.run(&["devices", "revoke", "Laptop", "--user", ANN]);
+    scene.api(&ann, "POST users/me/app-passwords", &json!({"name": "Phone"}), 201);
+    let cleo = format!("admin/users/{}", scene.cleo_id);
+    scene.api(admin, &format!("PATCH {cleo}"), &json!({"admin_role": "tenant_admin"}), 200);
+    scene.api(&ann, &format!("POST {cleo}/password"), &json!({"password": CLEO}), 200);
+    let token = text(&sign_in_for_tokens(&scene.server, CLEO, CLEO)["access_token"]);
+    let cleo = Client::new(&scene.server, CLEO).with_token(token);
+
+    let dry_run = ["offboard", ANN, "--to", CLEO, "--wipe", "--dry-run"];
+    let refused = cleo.try_run(&dry_run);
+    assert!(format!("{refused:?}").contains("you would be locked out"), "{refused:?}");
+    let preview = admin.run(&dry_run).output;
+    for line in ["until it is reset: 1", "to wipe: Laptop", "not wiped: Phone"] {
+        assert!(preview.contains(line), "{preview}");
+    }
+    let status = |name| admin.json(&["devices", "show", name, "--user", ANN])["status"].take();
+    assert_eq!(status("Laptop"), "revoked");
+
+    admin.run(&[OFFBOARD, ["--wipe", "--keep", "api_key", "--keep", "password"]].concat());
+    assert_eq!([status("Laptop"), status("Phone")], ["wipe_pending", "revoked"]);
+    for key in keys {
+        scene.get(&Client::new(&scene.server, CLEO).with_token(text(&key["secret"])), "users/me");
+    }
+    let expected =
+        json!({"items": [], "awaiting_offboarding": [], "offboarded_user_ids": [scene.ann_id]});
+    assert_eq!(cleo.json(&["belongings"]), expected);
+}
+
+#[test]
+fn a_password_of_a_higher_role_does_not_block_adopting_the_others() {
+    let scene = Scene::new();
+    let bob = text(&scene.get(&scene.team.bob, "users/me")["id"]);
+    let dan = scene.api(&scene.admin, "POST admin/users", &json!({"email": "d@example.com"}), 201);
+    for (user, role) in
+        [(ANN, "super_admin"), ("bob@example.com", "super_admin"), (CLEO, "tenant_admin")]
+    {
+        scene.server.command(&["user", "role", user, role]);
+    }
+    let [ann, cleo] = [ANN, CLEO].map(|user| Client::new(&scene.server, user));
+    for user in [bob, text(&dan["id"])] {
+        scene.api(&ann, &format!("POST admin/users/{user}/password"), &json!({}), 200);
+    }
+    scene.api(&scene.admin, "POST admin/users/ANN/suspend", &Value::Null, 200);
+    for admin in [&cleo, &scene.admin] {
+        assert_eq!(admin.json(&["belongings", "adopt", "password"])["count"], 1);
+    }
 }

@@ -86,6 +86,13 @@ fn no_file_returns_doubles_or_conflicts_on_an_offline_or_a_running_client() {
     let (ann, [team, late]) = populate(&old);
     let runtime = Runtime::new().expect("a runtime");
     let address = Proxy::start(&runtime, &old.server.url, None);
+    let lost = Computer::new(&old, &address);
+    lost.sync_once();
+    let devices = get(&old.server, ann.token(), "/users/me/devices", 200);
+    let mut devices = devices["devices"].as_array().expect("a list").iter();
+    let device = devices.find(|it| it["kind"] == "session" && it["platform"].is_string());
+    let lost_id = text(&device.expect("a device")["id"]);
+    ann.run(&["devices", "wipe", &lost_id, "--yes"]);
     let [offline, running, desktop] = [(); 3].map(|()| Computer::new(&old, &address));
     offline.sync_once();
     let log = home.path().join("sync.log");
@@ -111,6 +118,7 @@ fn no_file_returns_doubles_or_conflicts_on_an_offline_or_a_running_client() {
     fs::rename(desktop.path("renamed"), desktop.path("title")).expect("movable");
     fs::write(offline.path("new"), "1").expect("writable");
     wait("the client reports the suspension", || printed().contains("suspension ends"));
+    assert!(printed().contains("sign in again first"), "{}", printed());
     app.wait_for("/folders/0/status", "offline");
     old.run(EXPORT);
     // A renewal now would replace the token that the archive has.
@@ -128,6 +136,11 @@ fn no_file_returns_doubles_or_conflicts_on_an_offline_or_a_running_client() {
     assert!(!offline.path("before").exists());
     assert!(!printed().contains(MERGED), "{}", printed());
     assert!(!app.state().to_string().contains(MERGED));
+    // The new cluster lacks the key that signed this computer's token.
+    assert_eq!(Ran::of(lost.sync().arg("--once")).code, Some(3));
+    lost.wait_for("purged=1");
+    let devices = get(&new.server, &new.token(USERS[0]), "/users/me/devices", 200);
+    assert!(devices.to_string().contains(r#""status":"wiped""#), "{devices}");
     a_client_that_is_ahead_of_the_import_merges(&old, &new, ann, &late);
 }
 

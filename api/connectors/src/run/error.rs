@@ -3,6 +3,7 @@
 use api_connectors_source::{ErrorKind, SourceError};
 use api_ops::OpError;
 use api_ops::meta::Refusal;
+use api_ops::meta::query::connector::SPONSOR_INACTIVE;
 
 /// Why a run cannot continue.
 #[derive(Debug)]
@@ -33,6 +34,7 @@ impl From<OpError> for Stop {
     fn from(error: OpError) -> Self {
         match error {
             OpError::Refused(Refusal::LeaseLost) => Self::Cluster(error),
+            OpError::Refused(Refusal::SourceInactive) => Self::Failed(SPONSOR_INACTIVE.to_owned()),
             OpError::Refused(Refusal::Suspended | Refusal::NotFound(_)) => Self::Failed(
                 "The connector's service account or its tenant is suspended or deleted. Activate \
                  the account, or save the connector again to replace a deleted one."
@@ -66,7 +68,9 @@ impl From<SourceError> for Failure {
 impl From<OpError> for Failure {
     fn from(error: OpError) -> Self {
         match error {
-            OpError::Refused(refusal) if refusal != Refusal::LeaseLost => {
+            OpError::Refused(refusal)
+                if !matches!(refusal, Refusal::LeaseLost | Refusal::SourceInactive) =>
+            {
                 Self::Path(describe(&refusal))
             }
             error => Self::Stop(error.into()),

@@ -19,6 +19,7 @@ mod planning;
 mod pull;
 mod push;
 mod records;
+mod review;
 mod rollback;
 mod saves;
 mod source_tree;
@@ -96,6 +97,7 @@ impl Run {
             Box::pin(self.close_if_locked_out(&stop)).await?;
             return Err(stop);
         }
+        Box::pin(self.restore_rejected()).await?;
         for _ in 0..PASSES_MAX {
             if !Box::pin(self.pass(progress)).await? {
                 return Box::pin(self.clear_rollback()).await;
@@ -174,7 +176,8 @@ impl Run {
         let view = Arc::clone(&self.view);
         let read =
             self.ops().read_linearizable(move |tables| connector::target_tree(tables, &view));
-        let gone = "The target share is deleted. Restore it, or delete the connector.";
+        let gone = "The target share is deleted, or the target folder is no longer in it. Restore \
+                    it, change target_path, or delete the connector.";
         let mut target = read.await?.ok_or_else(|| Stop::Failed(gone.to_owned()))?;
         self.load_rollback(&mut target);
         if self.planner.mode != RunMode::DryRun {

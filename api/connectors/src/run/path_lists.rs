@@ -8,6 +8,7 @@ use api_ops::meta::table::connector::{
 use api_sync_core::is_within;
 
 use super::planning::{Decision, Planner, Snapshot};
+use super::review::{HeldFiles, digest};
 use super::source_tree::{SourceTree, inside};
 
 /// Every run skips the same paths, so only a dry run lists more of them than this.
@@ -25,10 +26,7 @@ impl PathLists {
         snapshot: &Snapshot,
         decision: &Decision,
     ) -> Self {
-        let mut lists = Self::default();
-        for (path, action) in &decision.held {
-            lists.add_files(PathListKind::Held(*action), path, snapshot);
-        }
+        let mut lists = Self::of_held(&decision.held, planner.has_reviews);
         let mut skipped = BTreeSet::new();
         for (path, reason) in &source.skip_reasons {
             if planner.direction != Direction::Export || snapshot.items.contains_key(path) {
@@ -50,6 +48,17 @@ impl PathLists {
         lists
     }
 
+    pub(super) fn of_held(held: &HeldFiles, has_digest: bool) -> Self {
+        let mut lists = Self::default();
+        for (action, path) in held {
+            lists.add(PathListKind::Held(*action), path);
+        }
+        if has_digest && !held.is_empty() {
+            lists.add(PathListKind::HeldDigest, &digest(held));
+        }
+        lists
+    }
+
     fn add(&mut self, kind: PathListKind, path: &str) {
         let empty = || (PathList { kind, total: 0, paths: Vec::new() }, 0);
         let (list, bytes) = self.0.entry(kind).or_insert_with(empty);
@@ -62,9 +71,7 @@ impl PathLists {
 
     /// Adds a path. A folder that is deleted in the share is listed as the files in it.
     pub(super) fn add_files(&mut self, kind: PathListKind, path: &str, snapshot: &Snapshot) {
-        let deletion = ActionKind::DeleteInShare;
-        let has_contents =
-            kind == PathListKind::Planned(deletion) || kind == PathListKind::Held(deletion);
+        let has_contents = kind == PathListKind::Planned(ActionKind::DeleteInShare);
         let below = snapshot.items.range(inside(path));
         let mut files = below.filter(|(_, item)| item.file.is_some()).peekable();
         if has_contents && files.peek().is_some() {

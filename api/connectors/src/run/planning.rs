@@ -18,7 +18,10 @@ use node_base::{NamePolicy, Sha256};
 
 use super::departures::{Evidence, Return, save_signs};
 use super::records::{self, Records};
-use super::source_tree::{SourceTree, planner_entry, planner_stamp, stamp, unmatched_stamp};
+use super::review::{HeldFiles, ReviewedDeletions};
+use super::source_tree::{
+    SourceTree, inside, planner_entry, planner_stamp, stamp, unmatched_stamp,
+};
 use crate::filter::Filter;
 
 /// The most files that are deleted at the source without confirmation within the guard's period.
@@ -35,6 +38,9 @@ pub(super) struct Planner {
     pub(super) mode: RunMode,
     /// An earlier run held deletions back, and no administrator has decided on them.
     pub(super) has_held_deletions: bool,
+    pub(super) reviewed: ReviewedDeletions,
+    /// Whether the cluster's feature level has digests of held deletions, and restores.
+    pub(super) has_reviews: bool,
     /// The records are from a backup.
     pub(super) is_merging: bool,
     /// Goes before the extension of a conflict copy at the source.
@@ -64,6 +70,15 @@ impl Snapshot {
         upwards(folder).any(|path| self.items.get(path).is_some_and(|item| item.file.is_some()))
     }
 
+    /// Returns the files at and below these paths, as deletions in the share.
+    fn held_files(&self, paths: &[String]) -> HeldFiles {
+        let items = paths.iter().flat_map(|path| {
+            self.items.get_key_value(path).into_iter().chain(self.items.range(inside(path)))
+        });
+        let files = items.filter(|(_, item)| item.file.is_some());
+        files.map(|(path, _)| (ActionKind::DeleteInShare, path.clone())).collect()
+    }
+
     fn has_synchronized_folder(&self, path: &str) -> bool {
         let both = self.items.get(path).zip(self.records.get(path));
         path.is_empty() || both.is_some_and(|(item, (id, _))| item.file.is_none() && item.id == *id)
@@ -88,8 +103,7 @@ pub(super) struct Decision {
     /// Paths that are not synchronized, with the reason.
     pub(super) skipped: BTreeMap<String, String>,
     pub(super) held_deletions: u64,
-    /// The paths of those deletions. In the share, a folder stands for its contents.
-    pub(super) held: Vec<(String, ActionKind)>,
+    pub(super) held: HeldFiles,
 }
 
 pub(super) fn id_text(id: ItemId) -> String {
@@ -362,12 +376,10 @@ impl Planner {
         }
         let synced = trees.base.values().filter(|base| !base.is_folder()).count();
         let is_share_empty = trees.remote.values().all(Remote::is_folder);
-        let confirmed = match self.mode {
-            RunMode::ConfirmDeletions(files) => {
-                Some((files.saturating_sub(at_source.saturating_add(in_share)), trees.clone()))
-            }
-            _ => None,
-        };
+        let confirmed = self
+            .mode
+            .confirmed_files()
+            .map(|files| (files.saturating_sub(at_source.saturating_add(in_share)), trees.clone()));
         let mut plan = api_sync_core::plan(trees, &options);
         let is_file_deletion = |step: &&Step| matches!(step, Step::DeleteLocalFile { .. });
         let doomed = plan.steps.iter().filter(is_file_deletion).count();
@@ -375,8 +387,15 @@ impl Planner {
         let is_suspect = doomed > 0 && (self.has_held_deletions || is_too_many)
             || is_mass_deletion(doomed, synced.saturating_sub(doomed), is_share_empty);
         let mut held = (plan.held_files + if is_suspect { doomed } else { 0 }) as u64;
-        // A confirmation covers what the administrator was shown, and no more.
-        if let Some((_, trees)) = confirmed.filter(|(files, _)| held <= *files) {
+        decision.held = snapshot.held_files(&plan.held);
+        for step in plan.steps.iter().filter(|step| is_suspect && is_file_deletion(step)) {
+            decision.held.insert((ActionKind::DeleteAtSource, step.path().to_owned()));
+        }
+        // A confirmation covers what the administrator was shown. Level 2 stores no lists.
+        if let Some((_, trees)) = confirmed.filter(|(files, _)| held <= *files)
+            && (!snapshot.follows_saves || self.reviewed.covers(&decision.held))
+        {
+            decision.held.clear();
             plan = api_sync_core::plan(trees, &Options { accept_deletions: true, ..options });
             held = 0;
         } else if is_suspect {
@@ -386,17 +405,11 @@ impl Planner {
             for step in plan.steps.extract_if(.., |step| is_deletion(step)) {
                 let message = "It is missing in ScaiDrive. Its deletion at the source waits for \
                                confirmation.";
-                if is_file_deletion(&&step) {
-                    decision.held.push((step.path().to_owned(), ActionKind::DeleteAtSource));
-                }
                 decision.skipped.insert(step.path().to_owned(), message.to_owned());
             }
         }
         let message =
             "It is missing at the source. Its deletion in ScaiDrive waits for confirmation.";
-        decision
-            .held
-            .extend(plan.held.iter().map(|path| (path.clone(), ActionKind::DeleteInShare)));
         decision.skipped.extend(plan.held.into_iter().map(|path| (path, message.to_owned())));
         decision.held_deletions = held;
         self.note_skipped(plan.skipped, snapshot, decision);

@@ -13,7 +13,7 @@ use api_ops::meta::command::connector::{
 };
 use api_ops::meta::query::connector::{self, ConnectorView};
 use api_ops::meta::query::directory_sync;
-use api_ops::meta::table::connector::{RunMode, RunReport};
+use api_ops::meta::table::connector::{REVIEWS_LEVEL, RunMode, RunReport};
 use api_ops::meta::table::share::Shares;
 use api_ops::meta::{Reader, Refusal, TableError, table};
 use futures_util::future::BoxFuture;
@@ -23,6 +23,7 @@ use super::copies::aside_mark;
 use super::error::Stop;
 use super::permissions::Permissions;
 use super::planning::Planner;
+use super::review::ReviewedDeletions;
 use super::{Progress, Run, shortened};
 use crate::filter::Filter;
 use crate::identity::{Directory, IdentityMap};
@@ -33,6 +34,8 @@ const UNAVAILABLE_PAUSE: Duration = Duration::from_millis(500);
 /// A run waits for a source that throttles it, this often and this long at most.
 const THROTTLES_MAX: u32 = 20;
 const THROTTLE_PAUSE_MAX: Duration = Duration::from_secs(30 * 60);
+/// How often a run checks that the users who set up its connector are still active.
+const SPONSOR_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(crate) struct RunWorker(pub(crate) Connectors);
 
@@ -72,6 +75,8 @@ struct Setup {
     transferred: u64,
     policy: NamePolicy,
     identities: Option<IdentityMap>,
+    reviewed: ReviewedDeletions,
+    has_reviews: bool,
 }
 
 fn read_setup(
@@ -90,6 +95,8 @@ fn read_setup(
     }
     let share = table::get::<Shares>(tables, &(tenant, view.row.share))?;
     Ok(Some(Box::new(Setup {
+        reviewed: ReviewedDeletions::new(connector::reviewed_lists(tables, &view, run.mode)?),
+        has_reviews: table::level::agreed(tables)? >= REVIEWS_LEVEL,
         view,
         mode: run.mode,
         started_at: run.started_at,
@@ -113,7 +120,11 @@ impl RunWorker {
             (Progress { report, ..Progress::default() }, RunEnd::default());
         let (result, report) = match self.open(setup, lease).await {
             Ok(run) => {
-                let result = Box::pin(run.complete(&mut progress, &mut end)).await;
+                let result = tokio::select! {
+                    biased;
+                    stop = Box::pin(run.wait_for_pause()) => Err(stop),
+                    result = Box::pin(run.complete(&mut progress, &mut end)) => result,
+                };
                 (result, run.report(&progress))
             }
             Err(stop) => (Err(stop), progress.report),
@@ -139,13 +150,16 @@ impl RunWorker {
         if !matches!(setup.mode, RunMode::Scheduled | RunMode::Change) {
             source.allow_sign_in().await;
         }
-        let Setup { view, mode, started_at, policy, identities, .. } = *setup;
+        let Setup { view, mode, started_at, policy, identities, reviewed, has_reviews, .. } =
+            *setup;
         let names: Arc<dyn Source> = Arc::clone(&source);
         let planner = Planner {
             filter: Filter::new(&view.row.rules).map_err(Stop::Failed)?,
             direction: view.row.rules.direction,
             mode,
             has_held_deletions: view.state.held_deletions > 0,
+            reviewed,
+            has_reviews,
             is_merging: view.is_merging,
             mark: aside_mark(started_at),
             check_name: Box::new(move |path: &str| {
@@ -170,6 +184,20 @@ impl RunWorker {
 }
 
 impl Run {
+    /// Apply refuses a paused connector's commits, but a scan or a transfer can take hours.
+    async fn wait_for_pause(&self) -> Stop {
+        let (ops, key) = (self.ops(), (self.view.tenant, self.view.id));
+        loop {
+            let read = ops.read_local(move |tables| connector::is_paused_by_sponsor(tables, key));
+            match read.await {
+                Ok(false) => {}
+                Ok(true) => return Stop::Failed(connector::SPONSOR_INACTIVE.to_owned()),
+                Err(error) => return error.into(),
+            }
+            ops.world.sleep(SPONSOR_CHECK_INTERVAL).await;
+        }
+    }
+
     async fn complete(&self, progress: &mut Progress, end: &mut RunEnd) -> Result<(), Stop> {
         let mut throttles = 0;
         loop {

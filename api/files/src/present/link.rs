@@ -13,6 +13,9 @@ use api_types::v1::links::{
 use super::item::media_type;
 use super::permission::target;
 
+const PAUSED: &str = "The link is paused because it was made with a key or password from someone \
+                      who is no longer active. An administrator can adopt it.";
+
 pub const fn link_type(kind: LinkKind) -> LinkType {
     match kind {
         LinkKind::View => LinkType::View,
@@ -91,7 +94,10 @@ fn unredacted(public_url: &str, ManagedLink { state, name, .. }: ManagedLink) ->
         token: secrets.token,
         short_code: secrets.short_code,
         status: status(link_status),
-        status_reason: refusal.map(|refusal| refusal.to_string()),
+        status_reason: match state.is_paused {
+            true => Some(PAUSED.to_owned()),
+            false => refusal.map(|refusal| refusal.to_string()),
+        },
         disabled: settings.disabled,
         password_required: settings.password.is_some(),
         max_downloads: settings.max_downloads,

@@ -45,6 +45,7 @@ const PAGE: usize = 200;
 const FRAME_MAX: usize = 16 << 10;
 /// What a socket is closed with when its user is suspended.
 const CLOSE_SUSPENDED: u16 = 4403;
+const SOURCE_INACTIVE: &str = "the credential is paused until an administrator adopts it";
 
 /// Somebody who follows: the token comes in a header or in the address.
 struct Signed {
@@ -79,6 +80,9 @@ impl FromRequestParts<FileState> for Signed {
 fn closing(error: &ApiError) -> Option<(u16, &'static str)> {
     match error.code {
         ErrorCode::AuthTokenInvalid => Some((CLOSE_BAD_TOKEN, "the token is not valid")),
+        _ if error.reason.name == api_types::v1::reason::SOURCE_INACTIVE => {
+            Some((CLOSE_SUSPENDED, SOURCE_INACTIVE))
+        }
         ErrorCode::AuthzUserSuspended => Some((CLOSE_SUSPENDED, "the user is suspended")),
         // Whoever could tell is not there just now.
         _ => None,

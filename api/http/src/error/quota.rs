@@ -11,6 +11,24 @@ pub(super) fn exceeded(at: QuotaLevel, filled: Option<Filled>) -> ApiError {
     quota_error(at, filled, None, filled.is_none_or(|it| it.used_bytes > 0))
 }
 
+/// The error for an upload that would fit without the user's other open uploads.
+pub(super) fn reserved(
+    at: QuotaLevel,
+    filled: Option<Filled>,
+    uploads: u32,
+    bytes: u64,
+) -> ApiError {
+    let reason = (*exceeded(at, filled).reason).clone();
+    let sentence = format!(
+        "This exceeds the quota, because your open uploads reserve {}. Wait for them to finish, or \
+         cancel them on your account page.",
+        size(bytes)
+    );
+    let mut error = ApiError::new(ErrorCode::QuotaExceeded, sentence);
+    error.more.level = Some(level(at));
+    error.because(reason.with("open_uploads", uploads).with("reserved_bytes", bytes))
+}
+
 pub(super) fn does_not_fit(shortfall: Shortfall) -> ApiError {
     let bound = if shortfall.is_partial { "at least " } else { "" };
     let needed = format!("{bound}{} is needed", size(shortfall.needed_bytes));

@@ -32,6 +32,7 @@ pub(super) fn of_refusal(refusal: &Refusal) -> Reason {
         | Refusal::MoveChangesMirroredPermissions => reason::PERMISSIONS_MIRRORED,
         Refusal::MoveOutOfShare => reason::MOVE_OUT_OF_SHARE,
         Refusal::Suspended => reason::ACCOUNT_SUSPENDED,
+        Refusal::SourceInactive => reason::SOURCE_INACTIVE,
         Refusal::CredentialEnded => reason::CREDENTIAL_ENDED,
         Refusal::SignedOut => reason::SIGNED_OUT,
         Refusal::PasswordChanged => reason::PASSWORD_CHANGED,

@@ -69,6 +69,6 @@ fn check_tenant(parts: &Parts, bytes: &[u8]) -> Result<(), ApiError> {
         return Ok(());
     }
     let message = "is not the tenant of your token, in which this request acts; to set up another \
-                   tenant, create its administrator with POST /admin/tenants/{id}/administrators";
+                   tenant, create a key for it with POST /admin/tenants/{id}/keys";
     Err(ApiError::invalid("body", &["tenant_id"], message))
 }

@@ -38,6 +38,7 @@ use node_world::World;
 
 use self::credential::{CredentialCache, caller_of};
 use self::exchange::EXCHANGED_PREFIX;
+pub use self::exchange::read_token_request;
 use self::profile::Profile;
 use self::renewed_token::RENEWED_PREFIX;
 use self::tenants::{ENVELOPE_PREFIX, TenantProviders};
@@ -102,6 +103,7 @@ impl Believed {
             token: self.token,
             limit: None,
             delegation: None,
+            exchange: None,
         }
     }
 }

@@ -5,14 +5,17 @@
 //! with the session: a revoked device could otherwise renew at the provider directly.
 
 use api_http::error::ApiError;
+use api_ops::OpError;
 use api_ops::meta::command::audit::ClientInfo;
 use api_ops::meta::command::identity::{FinishWipe, RecordSession, SignOut};
 use api_ops::meta::query;
-use api_ops::meta::table::session::{SESSIONS_LEVEL, SessionKey, Wipe, WipeReport, id_of};
+use api_ops::meta::table::session::{
+    SESSIONS_LEVEL, SessionKey, Wipe, WipeReport, id_of, proof_of,
+};
 use api_ops::secrets::UnsealError;
-use api_ops::{OpError, credentials};
 use api_types::v1::auth::Tokens;
-use node_base::{Duration, SessionId, TenantId, sha256};
+use api_types::v1::devices::WipeCheck;
+use node_base::{Duration, SessionId, Sha256, TenantId, Timestamp};
 
 use super::Authenticator;
 use crate::sealed_text;
@@ -27,12 +30,9 @@ const RECORD_ATTEMPTS: usize = 3;
 /// How long tokens wait for the record of a client's address, which they do not depend on.
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Returns the id of an access token. It covers only the part that cannot be rewritten without
-/// invalidating the token: what a JWT signs, or the ciphertext of a sealed token.
+/// Returns the id of an access token.
 pub(super) fn token_id(token: &str) -> SessionId {
-    let (start, end) = token.rsplit_once('.').unwrap_or((token, token));
-    let is_sealed = token.starts_with("sd");
-    id_of(sha256(if is_sealed { end } else { start }.as_bytes()))
+    id_of(WipeCheck::digest(token))
 }
 
 fn parse_content(content: &str) -> Option<(SessionKey, String)> {
@@ -46,6 +46,9 @@ fn parse_content(content: &str) -> Option<(SessionKey, String)> {
 #[derive(Debug, Clone, Copy)]
 pub struct OpenWipe {
     key: SessionKey,
+    /// False if the caller has shown only the session's id, which is no secret. It may then read
+    /// the order, but not close it.
+    is_proven: bool,
     /// False once the device has reported, even if it could not examine all its folders.
     pub is_pending: bool,
     /// Whether it is pending, and admits a client that deletes unsent changes.
@@ -85,12 +88,15 @@ impl Authenticator {
     }
 
     /// Adds the client's address and user agent to the session that the built-in issuer recorded.
+    /// The token's id lets the device report a wipe when the signing key is gone.
     pub(super) async fn describe_built_in_session(&self, tokens: &Tokens, client: ClientInfo) {
         let describe = async {
             let caller = self.authenticate(&tokens.access_token).await.ok()?;
             self.records_sessions().await.ok().filter(|is_on| *is_on)?;
             let key = (caller.tenant, caller.user, caller.token?);
-            let command = RecordSession { key, is_new: false, client, token: None };
+            // Without an expiry it is never revoked by its own id: it names its session.
+            let token = Some((token_id(&tokens.access_token), Timestamp::from_millis(0)));
+            let command = RecordSession { key, is_new: false, client, token };
             self.ops.propose_as_node(command).await.ok()
         };
         if !matches!(self.world.within(DESCRIBE_TIMEOUT, Box::pin(describe)).await, Ok(Some(()))) {
@@ -161,38 +167,66 @@ impl Authenticator {
         Ok(Some(admitted.await?.is_err()))
     }
 
-    /// Returns the wipe that was ordered for the device with this access token or app password,
-    /// which may be revoked and expired.
+    /// Returns the wipe that was ordered for the device with this access token, app password or
+    /// receipt. A token may be revoked, expired, and signed with a key that this cluster lacks.
     pub async fn open_wipe(&self, secret: &str) -> Result<Option<OpenWipe>, ApiError> {
-        let mut id = token_id(secret);
-        if credentials::is_secret(secret) {
-            id = id_of(sha256(secret.as_bytes()));
-        } else if let Some((own, token)) = self.own().zip(Unverified::parse(secret).ok())
-            && let Ok(claims) = Box::pin(own.verify(&self.ops, &token)).await
-        {
-            id = claims.session().unwrap_or(id);
+        let receipt = secret.strip_prefix(WipeCheck::RECEIPT_PREFIX);
+        if let Some(digest) = receipt.and_then(|text| text.parse::<Sha256>().ok()) {
+            if let Some(wipe) = self.find_wipe(proof_of(digest)).await? {
+                return Ok(Some(wipe));
+            }
+            let (id, found) = (id_of(digest), self.find_wipe(id_of(digest)).await?);
+            return Ok(found.map(|wipe| OpenWipe { is_proven: id != wipe.key.2, ..wipe }));
         }
+        if let Some(wipe) = self.find_wipe(token_id(secret)).await? {
+            return Ok(Some(wipe));
+        }
+        // The session has no record of this token, as for all that version 0.4.0 issued.
+        let Ok(token) = Unverified::parse(secret) else { return Ok(None) };
+        let Some(session) = token.claimed_session() else { return Ok(None) };
+        let is_proven = match self.own() {
+            Some(own) => Box::pin(own.verify(&self.ops, &token)).await.is_ok(),
+            None => false,
+        };
+        Ok(self.find_wipe(session).await?.map(|wipe| OpenWipe { is_proven, ..wipe }))
+    }
+
+    async fn find_wipe(&self, id: SessionId) -> Result<Option<OpenWipe>, ApiError> {
         let found = self.ops.read_linearizable(move |t| query::session::open_wipe(t, id)).await?;
         Ok(found.map(|(key, wipe)| OpenWipe {
             key,
+            is_proven: true,
             is_pending: matches!(wipe, Wipe::Pending { .. }),
             may_lose_data: matches!(wipe, Wipe::Pending { may_lose_data: true, .. }),
         }))
     }
 
-    /// Records that a device has carried out its wipe.
+    /// Records that a device has carried out its wipe, if it has proved which device it is.
     pub async fn finish_wipe(
         &self,
         wipe: OpenWipe,
         report: Option<WipeReport>,
     ) -> Result<(), ApiError> {
+        if !wipe.is_proven {
+            tracing::info!(device = %wipe.key.2, "ignored a wipe report that cannot be verified");
+            return Ok(());
+        }
         Ok(self.ops.propose_as_node(FinishWipe { key: wipe.key, report }).await?)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::token_id;
+    use super::{WipeCheck, id_of, token_id};
+
+    #[test]
+    fn a_receipt_has_the_id_of_its_token_but_not_the_secret() {
+        assert_eq!(WipeCheck::receipt("eyA.eyB.secret"), "eyA.eyB.");
+        for token in ["sdp_secret", "sdt.tnt_1.7.secret", "opaque.secret"] {
+            let receipt = WipeCheck::receipt(token);
+            assert_eq!(id_of(receipt["sdw.".len()..].parse().unwrap()), token_id(token));
+        }
+    }
 
     #[test]
     fn rewriting_a_token_does_not_change_its_id() {

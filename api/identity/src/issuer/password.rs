@@ -33,6 +33,8 @@ pub enum SignInError {
     Wait { seconds: u64 },
     #[error("the account is suspended")]
     Suspended,
+    #[error("the password is paused until an administrator adopts or resets it")]
+    SourceInactive,
     #[error("the tenant requires single sign-on")]
     ProviderRequired,
     #[error(transparent)]
@@ -108,6 +110,7 @@ fn rejection(noted: Result<(), OpError>) -> Result<Option<SignInError>, OpError>
     match noted {
         Ok(()) => Ok(None),
         Err(OpError::Refused(Refusal::Suspended)) => Ok(Some(SignInError::Suspended)),
+        Err(OpError::Refused(Refusal::SourceInactive)) => Ok(Some(SignInError::SourceInactive)),
         // Too early, which would tell that there is such a user; or there is none any longer.
         Err(OpError::Refused(Refusal::Throttled { .. } | Refusal::NotFound(_))) => {
             Ok(Some(SignInError::Wrong))

@@ -4,16 +4,18 @@ use api_http::error::ApiError;
 use api_http::extract::{FormError, read_form};
 use api_http::language::tr;
 use api_http::page::success;
-use api_types::v1::auth::{TOKEN_EXCHANGE_GRANT, TokenRequest};
+use api_types::v1::auth::TOKEN_EXCHANGE_GRANT;
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use http::{Extensions, HeaderMap, StatusCode, header};
+use http::request::Parts;
+use http::{HeaderMap, StatusCode, header};
 use serde::Deserialize;
 use serde_json::json;
 
 use super::form::{self, own};
+use crate::auth::read_token_request;
 use crate::caller::Authenticated;
 use crate::issuer::assistant::{Assistant, is_own_resource};
 use crate::issuer::grant::{self, DEVICE_GRANT, OAuthError, revoke as revoke_grant};
@@ -66,20 +68,19 @@ pub(super) async fn jwks(State(state): State<IdentityState>) -> Result<Response,
 pub(super) async fn token(
     State(state): State<IdentityState>,
     Client(client): Client,
-    extensions: Extensions,
-    headers: HeaderMap,
+    parts: Parts,
     body: Body,
 ) -> Result<Response, ApiError> {
     let issuer = own(&state)?;
-    let request: TokenRequest = match read_form(&headers, body).await {
+    let request = match read_token_request(&parts, body).await {
         Ok(request) => request,
-        Err(FormError::Body(error)) => return Err(error),
-        Err(FormError::Shape) => {
-            return Ok(OAuthError::MALFORMED_FORM.into_response());
-        }
+        Err(response) => return Ok(*response),
     };
     if request.grant_type == TOKEN_EXCHANGE_GRANT {
-        return Ok(state.identity.exchange_token(&state, &extensions, &request, client).await);
+        return Ok(state
+            .identity
+            .exchange_token(&state, &parts.extensions, &request, client)
+            .await);
     }
     let resource = request.resource.as_deref().unwrap_or_default();
     let is_assistant = request.client_id.as_deref().and_then(Assistant::parse).is_some();
@@ -132,7 +133,11 @@ pub(super) async fn revoke(
             return Ok(OAuthError::new("invalid_request", what).into_response());
         }
     };
-    revoke_grant(&state.ops, &revocation.token).await?;
+    match state.identity.revoke_exchanged(&revocation.token).await {
+        Ok(true) => {}
+        Ok(false) => revoke_grant(&state.ops, &revocation.token).await?,
+        Err(response) => return Ok(*response),
+    }
     Ok(StatusCode::OK.into_response())
 }
 

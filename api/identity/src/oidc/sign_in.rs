@@ -92,6 +92,9 @@ pub(super) async fn advance(
             Err(CodeError::Op(OpError::Refused(Refusal::Suspended))) => {
                 reject_password(SignInError::Suspended, form)?
             }
+            Err(CodeError::Op(OpError::Refused(Refusal::SourceInactive))) => {
+                reject_password(SignInError::SourceInactive, form)?
+            }
             Err(CodeError::Op(error)) => return Err(error.into()),
             Err(error) => password_form(StatusCode::UNAUTHORIZED, "", &describe(&error)),
         }
@@ -168,6 +171,12 @@ fn reject_password(error: SignInError, form: &Submission) -> Result<Progress, Op
             let message =
                 tr("Your organization requires single sign-on. Go back to the start page \
                               and sign in there.");
+            (StatusCode::FORBIDDEN, message.to_owned())
+        }
+        SignInError::SourceInactive => {
+            let message =
+                tr("This access is paused because the person who set it up is no longer \
+                              active. Ask an administrator to adopt it.");
             (StatusCode::FORBIDDEN, message.to_owned())
         }
         SignInError::Suspended => {

@@ -2,12 +2,13 @@
 
 use api_ops::meta::query::directory_sync::DirectoryView;
 use api_ops::meta::table::directory_sync::{
-    DirectoryKind, DirectorySettings, Problem, SyncMode, SyncReport,
+    ChangeList, DirectoryKind, DirectorySettings, LISTED_MAX, ListedAction, ListedChange, Problem,
+    SyncMode, SyncReport,
 };
 use api_types::Time;
 use api_types::v1::directory_sync::{
-    DirectorySync, DirectorySyncMode, DirectorySyncProblem, DirectorySyncRun,
-    DirectorySyncSettings, DirectorySyncStatus, DirectoryType,
+    DirectoryChange, DirectoryChangeList, DirectorySync, DirectorySyncMode, DirectorySyncProblem,
+    DirectorySyncRun, DirectorySyncSettings, DirectorySyncStatus, DirectoryType,
 };
 use node_base::Timestamp;
 
@@ -85,6 +86,10 @@ fn problem((name, problem): (String, Problem)) -> DirectorySyncProblem {
             "The user's status is unknown. Let the bind account read userAccountControl, or \
              correct the entry's start or expiry time."
         }
+        Problem::NewId => {
+            "The entry has a new id. Relink it if it is the same user or group. Otherwise, rename \
+             or delete the old one."
+        }
         Problem::TooManyGroups => "The user is in too many groups. Narrow the group filter.",
         Problem::InvalidValue => {
             "The entry has an invalid name or e-mail address, is too large, or has no unique id \
@@ -92,4 +97,35 @@ fn problem((name, problem): (String, Problem)) -> DirectorySyncProblem {
         }
     };
     DirectorySyncProblem { name, message: message.to_owned() }
+}
+
+pub(crate) fn changes((list, page): (ChangeList, Vec<ListedChange>)) -> DirectoryChangeList {
+    let mut shown = DirectoryChangeList::default();
+    shown.list_id = Some(list.id.to_string());
+    shown.changes = page.into_iter().map(change).collect();
+    shown.total = u64::from(list.total).min(LISTED_MAX as u64);
+    shown.omitted = u64::from(list.total) - shown.total;
+    shown
+}
+
+fn change(row: ListedChange) -> DirectoryChange {
+    let action = match row.action {
+        ListedAction::CreateUser => "create_user",
+        ListedAction::LinkUser => "link_user",
+        ListedAction::ConvertGuest => "convert_guest",
+        ListedAction::UpdateUser => "update_user",
+        ListedAction::SuspendUser => "suspend_user",
+        ListedAction::ActivateUser => "activate_user",
+        ListedAction::RelinkUser => "relink_user",
+        ListedAction::CreateGroup => "create_group",
+        ListedAction::LinkGroup => "link_group",
+        ListedAction::UpdateGroup => "update_group",
+        ListedAction::RemoveGroupSids => "remove_group_sids",
+        ListedAction::RelinkGroup => "relink_group",
+        ListedAction::AddMember => "add_member",
+        ListedAction::RemoveMember => "remove_member",
+    };
+    let mut shown = DirectoryChange::default();
+    (shown.action, shown.name, shown.detail) = (action.to_owned(), row.name, row.detail);
+    shown
 }

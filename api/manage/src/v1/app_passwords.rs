@@ -23,7 +23,7 @@ use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use http::{StatusCode, header};
-use node_base::{PermissionSet, UserId, limits};
+use node_base::{PermissionSet, TenantId, UserId, limits};
 
 use crate::present::permission::{permission_row, permissions, target};
 use crate::state::ApiState;
@@ -109,11 +109,11 @@ pub(super) fn present(view: CredentialView) -> Credential {
 /// Reads without the caller's idempotency key, under which the secret would be stored.
 pub(super) async fn created(
     state: &ApiState,
-    call: &Call,
+    tenant: TenantId,
     owner: UserId,
     issued: IssuedCredential,
 ) -> Result<Response, ApiError> {
-    let key = (call.tenant(), owner, issued.id);
+    let key = (tenant, owner, issued.id);
     let found = state.ops.read_linearizable(move |tables| query::with_email(tables, key)).await?;
     let (view, username) = found.ok_or_else(|| ApiError::not_found(Noun::Credential))?;
     let Credential { id, name, scopes, created_at, expires_at, limit, .. } = present(view);
@@ -179,7 +179,7 @@ async fn create_app_password(
         Some(limit) => credentials.create_limited_app_password(&call, request, limit).await?,
         None => credentials.create_app_password(&call, request).await?,
     };
-    created(&state, &call, call.user(), issued).await
+    created(&state, call.tenant(), call.user(), issued).await
 }
 
 /// Revoke an app password

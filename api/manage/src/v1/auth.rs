@@ -1,11 +1,11 @@
 //! Sign-in endpoints for clients that know only the server's URL.
 
 use api_http::error::ApiError;
-use api_http::extract::{FormError, Query, idempotency_key, parse_json, read_body, read_form};
+use api_http::extract::{FormError, Query, idempotency_key, read_form};
 use api_http::language::tr;
 use api_http::page::{Page, failure};
 use api_http::routing::{Routes, route, routes};
-use api_identity::auth::{Outside, ProviderReply};
+use api_identity::auth::{Outside, ProviderReply, read_token_request};
 use api_identity::config::{auth_config, no_issuer};
 use api_identity::issuer::{self, OAuthError, exchange};
 use api_identity::sign_in_audit::Client;
@@ -18,12 +18,11 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use http::{Extensions, HeaderMap, StatusCode, header};
+use http::request::Parts;
+use http::{HeaderMap, StatusCode, header};
 use maud::html;
 
 use crate::state::ApiState;
-
-const JSON_MAX: usize = 16 << 10;
 
 pub(crate) fn routes() -> Routes<ApiState> {
     Routes::default()
@@ -96,7 +95,8 @@ struct TokenQuery {
 ///
 /// A token exchange (RFC 8693) is handled by this server, whichever provider signs users in. It
 /// narrows a credential to a folder, some permissions and at most an hour, or lets a service
-/// account act for a user. The token ends with its source, and has no refresh token.
+/// account act for a user. The token ends with its source, and has no refresh token. An unknown
+/// parameter is refused, and the response also has the token's `resource` and `permissions`.
 #[route(post, path = "/auth/token", tag = "sign-in", security(()),
     params(TokenQuery, SignInChoice),
     request_body(
@@ -114,17 +114,18 @@ async fn post_auth_token(
     Query(query): Query<TokenQuery>,
     Query(choice): Query<SignInChoice>,
     Client(client): Client,
-    extensions: Extensions,
-    headers: HeaderMap,
+    parts: Parts,
     body: Body,
 ) -> Result<Response, ApiError> {
-    let mut request = match token_request(&headers, body).await {
+    let mut request = match read_token_request(&parts, body).await {
         Ok(request) => request,
-        Err(FormError::Body(error)) => return Err(error),
-        Err(FormError::Shape) => return Ok(OAuthError::MALFORMED_FORM.into_response()),
+        Err(response) => return Ok(*response),
     };
     if request.grant_type == TOKEN_EXCHANGE_GRANT {
-        return Ok(state.identity.exchange_token(&state, &extensions, &request, client).await);
+        return Ok(state
+            .identity
+            .exchange_token(&state, &parts.extensions, &request, client)
+            .await);
     }
     let (chosen, renewed);
     let method = match request.refresh_token.take() {
@@ -153,22 +154,13 @@ async fn post_auth_token(
         }
     } else {
         let issuer = state.identity.own().ok_or_else(no_issuer)?;
-        match exchange(issuer, &state.ops, &request, idempotency_key(&headers)?).await {
+        match exchange(issuer, &state.ops, &request, idempotency_key(&parts.headers)?).await {
             Ok(tokens) => tokens,
             Err(error) => return Ok(error.into_response()),
         }
     };
     let tokens = Box::pin(state.identity.bind_tokens(method, tokens, renewed.as_ref(), client));
     Ok(pass_on(Ok(tokens.await?)))
-}
-
-async fn token_request(headers: &HeaderMap, body: Body) -> Result<TokenRequest, FormError> {
-    let kind = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
-    if kind.is_some_and(|kind| kind.to_ascii_lowercase().starts_with("application/json")) {
-        let bytes = read_body(headers, body, JSON_MAX).await.map_err(FormError::Body)?;
-        return parse_json(&bytes).map_err(FormError::Body);
-    }
-    read_form(headers, body).await
 }
 
 /// A provider must not receive a `resource` or `audience` that the operator did not configure.
@@ -218,7 +210,7 @@ struct RevokeToken {
 #[derive(serde::Serialize, utoipa::ToSchema)]
 struct TokenRevocation {
     /// False if the identity provider cannot revoke tokens or is not asked to, and for an access
-    /// token that belongs to no session or came from a token exchange.
+    /// token that belongs to no session.
     revoked: bool,
     /// The page that ends the browser's session at the identity provider.
     end_session_url: Option<String>,
@@ -228,6 +220,9 @@ struct TokenRevocation {
 ///
 /// Ends the session of a token from `/auth/token`, with all its tokens, on every node. A refresh
 /// token is also revoked at the provider that issued it. An unknown token counts as revoked.
+///
+/// A token from an exchange ends with its locks, its uploads and the tokens that were made from it.
+/// Its source stays valid.
 #[route(post, path = "/auth/revoke", tag = "sign-in", security(()),
     request_body(description = "RFC 7009, 2.1.",
         content((RevokeToken = "application/x-www-form-urlencoded"))),
@@ -248,6 +243,11 @@ async fn revoke_token(
         }
     };
     let mut result = TokenRevocation { revoked: true, end_session_url: None };
+    match state.identity.revoke_exchanged(&token).await {
+        Ok(true) => return Ok(pass_on(Ok(result))),
+        Ok(false) => {}
+        Err(response) => return Ok(*response),
+    }
     if let Some(had_session) = Box::pin(state.identity.end_session_of(&token)).await? {
         result.revoked = had_session;
     } else if let Some(token) = state.identity.open_refresh_token(&token).await? {

@@ -2,18 +2,22 @@
 
 use api_http::answer::{Done, Tagged};
 use api_http::error::ApiError;
+use api_http::extract::{Query, bounds};
 use api_http::routing::{Routes, route, routes};
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
-use api_ops::meta::command::directory_sync::{Remove, Request};
+use api_ops::meta::command::directory_sync::{ConfirmList, ForgetDirectory, Remove, Request};
 use api_ops::meta::query::directory_sync as query;
-use api_ops::meta::table::directory_sync::{DirectoryKind, DirectorySettings, SyncMode};
+use api_ops::meta::table::directory_sync::{DirectoryKind, DirectorySettings, ListKind, SyncMode};
 use api_types::v1::directory_sync::{
-    DirectorySync, DirectorySyncMode, DirectorySyncSettings, DirectoryType, StartDirectorySync,
+    ConfirmDirectoryChanges, DirectoryChangeList, DirectoryChangesQuery, DirectoryListType,
+    DirectorySync, DirectorySyncMode, DirectorySyncSettings, DirectoryType,
+    DisconnectDirectoryQuery, StartDirectorySync,
 };
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use node_base::{Sha256, limits};
 
 use crate::present;
 use crate::state::ApiState;
@@ -24,6 +28,8 @@ pub(crate) fn routes() -> Routes<ApiState> {
     Routes::default()
         .routes(routes!(get_directory, set_directory, remove_directory))
         .routes(routes!(sync_directory))
+        .routes(routes!(list_directory_changes))
+        .routes(routes!(confirm_directory_changes))
 }
 
 async fn show(state: &ApiState, call: &Call) -> Result<Tagged<Json<DirectorySync>>, ApiError> {
@@ -75,14 +81,20 @@ async fn set_directory(
 
 /// Disconnect the directory
 ///
-/// Users and groups stay as they are. Connectors no longer find them by SID.
-#[route(delete, path = "/admin/directory", tag = "people",
+/// Users and groups stay as they are. Connectors no longer find them by SID. A directory that is
+/// connected later manages them again, unless `forget` is set.
+#[route(delete, path = "/admin/directory", tag = "people", params(DisconnectDirectoryQuery),
     responses((status = 204, description = "No directory is connected.")))]
 async fn remove_directory(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
+    Query(options): Query<DisconnectDirectoryQuery>,
 ) -> Result<Done, ApiError> {
-    state.ops.propose(&call, Remove {}).await?;
+    if options.forget {
+        state.ops.propose(&call, ForgetDirectory {}).await?;
+    } else {
+        state.ops.propose(&call, Remove {}).await?;
+    }
     Ok(Done)
 }
 
@@ -102,5 +114,43 @@ async fn sync_directory(
         DirectorySyncMode::ConfirmRemovals => SyncMode::ConfirmRemovals,
     };
     state.ops.propose(&call, Request { mode }).await?;
+    Ok((StatusCode::ACCEPTED, show(&state, &call).await?.1))
+}
+
+/// List the changes of a dry run, or those that wait for confirmation
+#[route(get, path = "/admin/directory/changes", tag = "people", params(DirectoryChangesQuery),
+    responses((status = 200, description = "A page of changes.", body = DirectoryChangeList)))]
+async fn list_directory_changes(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(wanted): Query<DirectoryChangesQuery>,
+) -> Result<Json<DirectoryChangeList>, ApiError> {
+    let range = bounds(wanted.limit, wanted.offset, limits::PAGE_MAX)?;
+    let kind = match wanted.list {
+        DirectoryListType::Removals => ListKind::Removals,
+        DirectoryListType::Relinks => ListKind::Relinks,
+        _ => ListKind::Planned,
+    };
+    let page = state
+        .ops
+        .query(&call, move |tables, viewer| query::list_page(tables, viewer, kind, range))
+        .await?;
+    Ok(Json(page.map(present::directory_sync::changes).unwrap_or_default()))
+}
+
+/// Confirm a list of removals or relinks
+///
+/// Starts a sync that makes those of the listed changes that still apply. Refused if a later sync
+/// has found a different list.
+#[route(post, path = "/admin/directory/confirm", tag = "people",
+    request_body = ConfirmDirectoryChanges,
+    responses((status = 202, description = "The directory.", body = DirectorySync)))]
+async fn confirm_directory_changes(
+    State(state): State<ApiState>,
+    AuthenticatedJson(call, body): AuthenticatedJson<ConfirmDirectoryChanges>,
+) -> Result<(StatusCode, Json<DirectorySync>), ApiError> {
+    // A malformed id is refused like an unknown one, after the caller's role is checked.
+    let id = body.list_id.parse().unwrap_or(Sha256([0; 32]));
+    state.ops.propose(&call, ConfirmList { id, except: body.except }).await?;
     Ok((StatusCode::ACCEPTED, show(&state, &call).await?.1))
 }

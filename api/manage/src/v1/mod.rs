@@ -11,6 +11,7 @@ mod audit;
 mod auth;
 mod backup_restores;
 mod backups;
+mod belongings;
 mod budgets;
 mod cluster;
 mod cluster_layout;
@@ -35,6 +36,7 @@ mod me;
 mod names;
 mod notices;
 mod offboarding;
+mod open_uploads;
 mod passwords;
 mod permissions;
 mod predecessors;
@@ -113,6 +115,7 @@ pub fn routes() -> Routes<ApiState> {
         .merge(legal_holds::routes())
         .merge(retention::routes())
         .merge(offboarding::routes())
+        .merge(belongings::routes())
         .merge(signed_in_devices::routes())
         .merge(transfers::routes())
         .merge(restores::routes())
@@ -127,6 +130,7 @@ fn file_routes() -> Routes<ApiState> {
         .merge(transfer::routes())
         .merge(versions::routes())
         .merge(locks::routes())
+        .merge(open_uploads::routes())
         .merge(comments::routes())
         .merge(api_dav::wopi::api_routes())
         .merge(trash::routes())

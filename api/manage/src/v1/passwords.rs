@@ -11,11 +11,9 @@ use api_identity::issuer::{self, OwnIssuer};
 use api_identity::session::SessionCookies;
 use api_identity::sign_in_audit::Client;
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::query::people;
 use api_ops::meta::table::people::AdminRole;
 use api_ops::meta::{Refusal, Scope, command};
 use api_ops::{Call, OpError};
-use api_types::v1::console::{CreateAdministrator, CreatedAdministrator};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::second_factor::{ChangePasswordWithCode, SecondFactorProof};
 use api_types::v1::session::{GeneratedPassword, ResetPassword};
@@ -24,14 +22,10 @@ use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use http::{HeaderMap, StatusCode, header};
 
-use crate::present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {
-    Routes::default()
-        .routes(routes!(change_password))
-        .routes(routes!(reset_password))
-        .routes(routes!(create_administrator))
+    Routes::default().routes(routes!(change_password)).routes(routes!(reset_password))
 }
 
 pub(super) fn built_in_issuer(state: &ApiState) -> Result<&OwnIssuer, ApiError> {
@@ -39,7 +33,11 @@ pub(super) fn built_in_issuer(state: &ApiState) -> Result<&OwnIssuer, ApiError> 
     state.identity.own().ok_or_else(|| ApiError::new(ErrorCode::NotConfigured, message))
 }
 
-async fn hash(state: &ApiState, field: &str, password: &str) -> Result<String, ApiError> {
+pub(super) async fn hash(
+    state: &ApiState,
+    field: &str,
+    password: &str,
+) -> Result<String, ApiError> {
     let hashed = built_in_issuer(state)?.hash_chosen(&state.ops, password).await;
     hashed.map_err(|error| ApiError::invalid("body", &[field], error.to_string()))
 }
@@ -116,42 +114,4 @@ async fn reset_password(
     state.ops.propose(&call, command::people::ResetPassword { user, phc }).await?;
     let body = Json(GeneratedPassword { password: generated });
     Ok(([(header::CACHE_CONTROL, "no-store")], body).into_response())
-}
-
-/// Create a tenant's first administrator
-///
-/// Requires an administrator of the tenant's partner, and is refused while the tenant has an active
-/// administrator. `Idempotency-Key` is ignored, because the password is never stored.
-#[route(post, path = "/admin/tenants/{id}/administrators", tag = "people",
-    params(("id" = String, Path)), request_body = CreateAdministrator,
-    responses((status = 201, description = "The new user.", body = CreatedAdministrator)))]
-async fn create_administrator(
-    State(state): State<ApiState>,
-    Path(id): Path<String>,
-    Authenticated(call): Authenticated,
-    JsonBody(new): JsonBody<CreateAdministrator>,
-) -> Result<Response, ApiError> {
-    let call = Call { remember: None, ..call };
-    // Hashing is expensive, so the role is checked first. The command checks it again.
-    let is_allowed = state.ops.query(&call, |_, viewer| {
-        let all = viewer.require_role(Scope::AdminAll, AdminRole::SuperAdmin);
-        Ok(all.or_else(|_| viewer.require_role(Scope::PartnerAdmin, AdminRole::PartnerAdmin))?)
-    });
-    is_allowed.await?;
-    let tenant = path_id(&id, Noun::Tenant)?;
-    let password = state.identity.own().map(|_| generate(&state.ops));
-    let phc = match &password {
-        Some(password) => Some(hash(&state, "password", password).await?),
-        None => None,
-    };
-    let email = new.email.trim().to_owned();
-    let exists = ApiError::if_exists(format!("The user {email} already exists."));
-    let display_name = new.display_name.unwrap_or_else(|| email.clone());
-    let command = command::people::CreateAdministrator { tenant, email, display_name, phc };
-    let user = state.ops.propose(&call, command).await.map_err(exists)?;
-    let row = state.ops.read_linearizable(move |tables| people::user(tables, tenant, user)).await?;
-    let row = row.ok_or_else(|| ApiError::not_found(Noun::User))?;
-    let user = present::people::user(tenant, user, &row, None);
-    let body = Json(CreatedAdministrator { user, password });
-    Ok((StatusCode::CREATED, [(header::CACHE_CONTROL, "no-store")], body).into_response())
 }

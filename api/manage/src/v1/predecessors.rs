@@ -2,7 +2,6 @@
 
 use api_http::error::ApiError;
 use api_http::extract::id;
-use api_http::limits::Cost;
 use api_http::routing::{Routes, route, routes};
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::command::save::{Declaration, DeclarationStatus};
@@ -19,9 +18,7 @@ use super::permissions::target_in_path;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {
-    Routes::default()
-        .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(declare_predecessors)))
-        .routes(routes!(get_restriction_origin))
+    Routes::default().routes(routes!(declare_predecessors)).routes(routes!(get_restriction_origin))
 }
 
 /// Declare where new content comes from

@@ -28,7 +28,8 @@ use node_base::{GroupId, UserId, limits};
 use super::app_passwords::{self, parse_request, parse_scopes, require_admin, scope_names};
 use crate::state::ApiState;
 
-const NAME_IN_USE: &str = "A service account with this name already exists. Choose another name.";
+pub(super) const NAME_IN_USE: &str =
+    "A service account with this name already exists. Choose another name.";
 
 pub(crate) fn routes() -> Routes<ApiState> {
     Routes::default()
@@ -74,6 +75,15 @@ fn parse_group(id: Option<&str>) -> Result<Option<GroupId>, ApiError> {
     let invalid =
         |_| ApiError::invalid("body", &["acts_for_group_id"], "must be the id of a group");
     id.map(|id| id.parse().map_err(invalid)).transpose()
+}
+
+pub(super) fn refuse_limit(new: &CreateCredential) -> Result<(), ApiError> {
+    if new.resource_id.is_some() || new.permissions.is_some() {
+        let field = if new.resource_id.is_some() { "resource_id" } else { "permissions" };
+        let message = "is only for app passwords; narrow a key with a token exchange";
+        return Err(ApiError::invalid("body", &[field], message));
+    }
+    Ok(())
 }
 
 async fn show(
@@ -215,14 +225,10 @@ async fn create_api_key(
     AuthenticatedJson(call, new): AuthenticatedJson<CreateCredential>,
 ) -> Result<Response, ApiError> {
     let account = path_id(&id, Noun::ServiceAccount)?;
-    if new.resource_id.is_some() || new.permissions.is_some() {
-        let field = if new.resource_id.is_some() { "resource_id" } else { "permissions" };
-        let message = "is only for app passwords; narrow a key with a token exchange";
-        return Err(ApiError::invalid("body", &[field], message));
-    }
+    refuse_limit(&new)?;
     let issued =
         state.ops.credentials().create_api_key(&call, account, parse_request(&new)?).await?;
-    app_passwords::created(&state, &call, account, issued).await
+    app_passwords::created(&state, call.tenant(), account, issued).await
 }
 
 /// Revoke an API key

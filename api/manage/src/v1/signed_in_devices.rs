@@ -156,7 +156,7 @@ async fn list_user_devices(
 /// Revoke a user's device
 ///
 /// Takes effect on the next request on every node. A wipe also requires `files:write`, and can be
-/// ordered later, until the user is deleted.
+/// ordered for 90 days after a sign-in has ended, also for a deleted user.
 #[route(post, path = "/admin/users/{id}/devices/{device_id}/revoke", tag = "people",
     params(("id" = String, Path), ("device_id" = String, Path)), request_body = RevokeDevice,
     responses((status = 200, description = "The revoked device.", body = SignedInDevice)))]

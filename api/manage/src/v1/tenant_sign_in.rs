@@ -3,16 +3,18 @@
 use api_http::answer::{Done, Tagged};
 use api_http::error::ApiError;
 use api_http::extract::path_id;
+use api_http::limits::Cost;
 use api_http::routing::{Routes, route, routes};
 use api_identity::auth::{tenant_desktop_callback, tenant_redirect_uri};
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
 use api_ops::meta::command::sign_in::{SetDomains, SetPolicy, SetProvider};
 use api_ops::meta::outcome::Noun;
-use api_ops::meta::query::sign_in as query;
+use api_ops::meta::query::{lockout, sign_in as query};
 use api_ops::meta::table::sign_in::{self as rows, TenantProvider};
 use api_types::v1::sign_in::{
     IdentityProvider, SetIdentityProvider, SetSignInDomains, SignInPolicy, TenantSignIn,
+    UnlinkedAccounts,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -21,12 +23,14 @@ use node_base::TenantId;
 use crate::state::ApiState;
 
 const BODY_BYTES_MAX: usize = 64 << 10;
+const LISTED_ADDRESSES_MAX: usize = 20;
 
 pub(crate) fn routes() -> Routes<ApiState> {
     Routes::default()
         .routes(routes!(get_identity_provider, set_identity_provider, delete_identity_provider))
         .routes(routes!(set_sign_in_domains))
         .routes(routes!(get_sign_in_policy, set_sign_in_policy))
+        .routes(Cost::LIST.of_api(routes!(count_unlinked_accounts)))
 }
 
 fn to_row(new: IdentityProvider) -> TenantProvider {
@@ -161,9 +165,33 @@ async fn get_sign_in_policy(
     }))
 }
 
+/// Count the accounts that requiring single sign-on locks out
+///
+/// Link them with `POST /admin/account-links`.
+#[route(get, path = "/admin/tenants/{id}/unlinked-accounts", tag = "sign-in",
+    responses((status = 200, description = "The accounts.", body = UnlinkedAccounts)))]
+async fn count_unlinked_accounts(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<UnlinkedAccounts>, ApiError> {
+    let tenant = path_id(&id, Noun::Tenant)?;
+    let issuers = state.identity.configured_issuers(tenant);
+    let emails = state.ops.query(&call, move |tables, viewer| {
+        query::require_manager(tables, viewer, tenant)??;
+        Ok(lockout::unlinked_accounts(tables, tenant, &issuers)?)
+    });
+    let mut accounts = UnlinkedAccounts::default();
+    accounts.emails = emails.await?;
+    accounts.total = accounts.emails.len() as u64;
+    accounts.emails.truncate(LISTED_ADDRESSES_MAX);
+    Ok(Json(accounts))
+}
+
 /// Set a tenant's sign-in policy
 ///
 /// Single sign-on can be required only if the tenant or the server has an identity provider.
+/// Requiring it ends password sessions, so check the tenant's `unlinked-accounts` first.
 #[route(put, path = "/admin/tenants/{id}/sign-in-policy", tag = "sign-in",
     request_body = SignInPolicy,
     responses((status = 200, description = "The policy.", body = SignInPolicy)))]

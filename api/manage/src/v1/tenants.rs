@@ -2,25 +2,35 @@
 
 use api_http::answer::Tagged;
 use api_http::error::ApiError;
-use api_http::extract::{not_null, path_id};
+use api_http::extract::{JsonBody, not_null, path_id};
 use api_http::routing::{Routes, route, routes};
 use api_identity::caller::{Authenticated, AuthenticatedJson};
+use api_identity::issuer::password::generate;
+use api_ops::meta::command::people::{AppointAdministrator, SignInMethods};
 use api_ops::meta::outcome::Noun;
 use api_ops::meta::query::people;
-use api_ops::meta::table::people::{Standing, Tenants};
-use api_ops::meta::{Refusal, command, table};
+use api_ops::meta::table::people::{AdminRole, Standing, Tenants};
+use api_ops::meta::{Refusal, Scope, command, table};
 use api_ops::{Call, OpError};
 use api_types::v1::admin::Tenant;
+use api_types::v1::console::{CreateAdministrator, CreatedAdministrator};
+use api_types::v1::credentials::{CreateCredential, CreatedCredential};
 use api_types::v1::partners::PatchManagedTenant;
 use axum::Json;
 use axum::extract::{Path, State};
+use axum::response::{IntoResponse, Response};
+use http::{StatusCode, header};
 use node_base::TenantId;
 
+use super::{app_passwords, passwords, service_accounts};
 use crate::present;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {
-    Routes::default().routes(routes!(get_managed_tenant, update_managed_tenant))
+    Routes::default()
+        .routes(routes!(get_managed_tenant, update_managed_tenant))
+        .routes(routes!(create_administrator))
+        .routes(routes!(create_tenant_key))
 }
 
 async fn managed(
@@ -72,4 +82,90 @@ async fn update_managed_tenant(
     let command = command::people::UpdateTenant { tenant, display_name, standing, settings: None };
     state.ops.propose(&call, command).await?;
     Ok(managed(&state, &call, tenant).await?)
+}
+
+/// Checks the role before any expensive work. The command checks it again.
+async fn require_partner_role(state: &ApiState, call: &Call) -> Result<(), OpError> {
+    let is_allowed = state.ops.query(call, |_, viewer| {
+        let all = viewer.require_role(Scope::AdminAll, AdminRole::SuperAdmin);
+        Ok(all.or_else(|_| viewer.require_role(Scope::PartnerAdmin, AdminRole::PartnerAdmin))?)
+    });
+    is_allowed.await
+}
+
+fn sign_in_methods(state: &ApiState, tenant: TenantId) -> SignInMethods {
+    SignInMethods {
+        has_built_in_issuer: state.identity.own().is_some(),
+        issuers: state.identity.configured_issuers(tenant),
+    }
+}
+
+/// Create or recover a tenant's administrator
+///
+/// Requires an administrator of the tenant's partner. It is refused while an administrator of the
+/// tenant can sign in or has a working key, other than with a key or an unused password that the
+/// caller issued. An administrator who has the address gets a new password, so the request can be
+/// repeated. `Idempotency-Key` is ignored, because the password is never stored.
+#[route(post, path = "/admin/tenants/{id}/administrators", tag = "people",
+    params(("id" = String, Path)), request_body = CreateAdministrator,
+    responses((status = 201, description = "The administrator.", body = CreatedAdministrator)))]
+async fn create_administrator(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+    JsonBody(new): JsonBody<CreateAdministrator>,
+) -> Result<Response, ApiError> {
+    let call = Call { remember: None, ..call };
+    require_partner_role(&state, &call).await?;
+    let tenant = path_id(&id, Noun::Tenant)?;
+    let password = state.identity.own().map(|_| generate(&state.ops));
+    let phc = match &password {
+        Some(password) => Some(passwords::hash(&state, "password", password).await?),
+        None => None,
+    };
+    let email = new.email.trim().to_owned();
+    let exists = ApiError::if_exists(format!("The user {email} already exists."));
+    let display_name = new.display_name.unwrap_or_else(|| email.clone());
+    let methods = sign_in_methods(&state, tenant);
+    let appoint = AppointAdministrator { tenant, email, display_name, phc, methods };
+    let user = match state.ops.propose(&call, appoint.clone()).await {
+        Err(OpError::Refused(Refusal::LevelTooLow { .. })) => {
+            let AppointAdministrator { email, display_name, phc, .. } = appoint;
+            let create = command::people::CreateAdministrator { tenant, email, display_name, phc };
+            state.ops.propose(&call, create).await
+        }
+        appointed => appointed,
+    };
+    let user = user.map_err(exists)?;
+    let row = state.ops.read_linearizable(move |tables| people::user(tables, tenant, user)).await?;
+    let row = row.ok_or_else(|| ApiError::not_found(Noun::User))?;
+    let user = present::people::user(tenant, user, &row, None);
+    let body = Json(CreatedAdministrator { user, password });
+    Ok((StatusCode::CREATED, [(header::CACHE_CONTROL, "no-store")], body).into_response())
+}
+
+/// Create an API key for a new or locked-out tenant
+///
+/// Has the same conditions as creating the tenant's administrator. The key belongs to a service
+/// account of the same name, by default with `files:read`, `files:write` and `tenant:admin`.
+/// Repeating the request revokes the key and returns a new one. `Idempotency-Key` is ignored,
+/// because the secret is never stored.
+#[route(post, path = "/admin/tenants/{id}/keys", tag = "tenancy",
+    params(("id" = String, Path)), request_body = CreateCredential,
+    responses((status = 201, description = "The key.", body = CreatedCredential)))]
+async fn create_tenant_key(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+    JsonBody(new): JsonBody<CreateCredential>,
+) -> Result<Response, ApiError> {
+    let call = Call { remember: None, ..call };
+    require_partner_role(&state, &call).await?;
+    let tenant = path_id(&id, Noun::Tenant)?;
+    service_accounts::refuse_limit(&new)?;
+    let (methods, request) = (sign_in_methods(&state, tenant), app_passwords::parse_request(&new)?);
+    let created =
+        state.ops.credentials().create_tenant_key(&call, (tenant, methods), request).await;
+    let (account, issued) = created.map_err(ApiError::if_exists(service_accounts::NAME_IN_USE))?;
+    app_passwords::created(&state, tenant, account, issued).await
 }

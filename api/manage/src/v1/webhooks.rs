@@ -16,8 +16,9 @@ use api_ops::{Call, OpError};
 use api_types::Time;
 use api_types::v1::PageQuery;
 use api_types::v1::webhooks::{
-    CreateWebhook, DeliveriesQuery, DeliveryStatus, PatchWebhook, RetryWebhook, SetAsideAction,
-    Webhook, WebhookDelivery, WebhookDeliveryList, WebhookList, WebhookStatus, WebhookType,
+    CreateWebhook, DeferredAction, DeliveriesQuery, DeliveryStatus, PatchWebhook, RetryWebhook,
+    SetAsideAction, Webhook, WebhookDelivery, WebhookDeliveryList, WebhookDetails, WebhookPage,
+    WebhookStatus, WebhookType,
 };
 use api_webhooks::WebhookChange;
 use axum::Json;
@@ -45,9 +46,12 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(routes!(retry_webhook))
 }
 
-fn present(WebhookState { id, row, cursor, newest, set_aside, .. }: WebhookState) -> Webhook {
+fn present(state: WebhookState) -> WebhookDetails {
+    let WebhookState { id, row, cursor, newest, set_aside, is_paused, deferred, .. } = state;
+    let deferred_error = deferred.iter().find_map(|(_, it)| it.last_error.clone());
+    let is_failing = cursor.failures > 0 || deferred_error.is_some();
     let kinds = KINDS.iter().find(|(_, stored)| *stored == row.kind);
-    Webhook {
+    let webhook = Webhook {
         id: id.to_string(),
         name: row.name,
         kind: kinds.expect("every kind is listed").0,
@@ -56,12 +60,12 @@ fn present(WebhookState { id, row, cursor, newest, set_aside, .. }: WebhookState
         enabled: row.is_enabled,
         has_secret: row.secret.is_some(),
         ca_certificate: row.ca_certificate,
-        status: match (row.is_enabled, cursor.failures) {
+        status: match (row.is_enabled && !is_paused, is_failing) {
             (false, _) => WebhookStatus::Disabled,
-            (true, 0) => WebhookStatus::Active,
-            (true, _) => WebhookStatus::Failing,
+            (true, false) => WebhookStatus::Active,
+            (true, true) => WebhookStatus::Failing,
         },
-        last_error: cursor.last_error,
+        last_error: cursor.last_error.or(deferred_error),
         last_delivered_at: cursor.delivered_at.map(Time),
         backlog: newest.saturating_sub(cursor.after),
         retrying: cursor.retries,
@@ -69,7 +73,11 @@ fn present(WebhookState { id, row, cursor, newest, set_aside, .. }: WebhookState
         unlisted_from_number: set_aside.unlisted_from,
         created_at: Time(row.created_at),
         updated_at: Time(row.updated_at),
-    }
+    };
+    let deferred = deferred
+        .into_iter()
+        .map(|(action, it)| DeferredAction::new(action, it.waiting.events, it.last_error));
+    WebhookDetails::new(webhook, is_paused, deferred.collect())
 }
 
 fn present_delivery(id: WebhookId, delivery: Delivery) -> WebhookDelivery {
@@ -99,22 +107,22 @@ async fn show(
     state: &ApiState,
     call: &Call,
     id: WebhookId,
-) -> Result<Tagged<Json<Webhook>>, OpError> {
+) -> Result<Tagged<Json<WebhookDetails>>, OpError> {
     let found = state.webhooks.get(call, id).await?;
     Ok(Tagged(found.mark, Json(present(*found))))
 }
 
 /// List webhooks and SIEM sinks
 #[route(get, path = "/webhooks", tag = "audit", params(PageQuery),
-    responses((status = 200, description = "A page of webhooks.", body = WebhookList)))]
+    responses((status = 200, description = "A page of webhooks.", body = WebhookPage)))]
 async fn list_webhooks(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(paging): Query<PageQuery>,
-) -> Result<Json<WebhookList>, ApiError> {
+) -> Result<Json<WebhookPage>, ApiError> {
     let page = bounds(paging.limit, paging.offset, limits::PAGE_MAX)?;
     let (rows, total) = part(state.ops.query(&call, query::list).await?, page);
-    Ok(Json(WebhookList { webhooks: rows.into_iter().map(present).collect(), total }))
+    Ok(Json(WebhookPage::new(rows.into_iter().map(present).collect(), total)))
 }
 
 /// Create a webhook or SIEM sink
@@ -125,11 +133,11 @@ async fn list_webhooks(
 /// after 30 s, 1 min, 5 min, 15 min, 1 h, 6 h and 24 h. The URL must be a public address, or one
 /// that the operator has allowed.
 #[route(post, path = "/webhooks", tag = "audit", request_body = CreateWebhook,
-    responses((status = 201, description = "The new webhook.", body = Webhook)))]
+    responses((status = 201, description = "The new webhook.", body = WebhookDetails)))]
 async fn create_webhook(
     State(state): State<ApiState>,
     AuthenticatedJson(call, new): AuthenticatedJson<CreateWebhook>,
-) -> Result<CreatedAs<Tagged<Json<Webhook>>>, ApiError> {
+) -> Result<CreatedAs<Tagged<Json<WebhookDetails>>>, ApiError> {
     let kinds = KINDS.iter().find(|(public, _)| *public == new.kind.unwrap_or_default());
     let kind = kinds.expect("every kind is listed").1;
     let change = WebhookChange {
@@ -146,12 +154,12 @@ async fn create_webhook(
 
 /// Get a webhook
 #[route(get, path = "/webhooks/{id}", tag = "audit",
-    responses((status = 200, description = "The webhook.", body = Webhook)))]
+    responses((status = 200, description = "The webhook.", body = WebhookDetails)))]
 async fn get_webhook(
     State(state): State<ApiState>,
     Path(id): Path<String>,
     Authenticated(call): Authenticated,
-) -> Result<Tagged<Json<Webhook>>, ApiError> {
+) -> Result<Tagged<Json<WebhookDetails>>, ApiError> {
     Ok(show(&state, &call, path_id(&id, Noun::Webhook)?).await?)
 }
 
@@ -159,12 +167,12 @@ async fn get_webhook(
 ///
 /// Events that wait for a retry are sent at once.
 #[route(patch, path = "/webhooks/{id}", tag = "audit", request_body = PatchWebhook,
-    responses((status = 200, description = "The updated webhook.", body = Webhook)))]
+    responses((status = 200, description = "The updated webhook.", body = WebhookDetails)))]
 async fn update_webhook(
     State(state): State<ApiState>,
     Path(id): Path<String>,
     AuthenticatedJson(call, patch): AuthenticatedJson<PatchWebhook>,
-) -> Result<Tagged<Json<Webhook>>, ApiError> {
+) -> Result<Tagged<Json<WebhookDetails>>, ApiError> {
     let id = path_id(&id, Noun::Webhook)?;
     let change = WebhookChange {
         name: not_null("name", patch.name)?,
@@ -239,12 +247,12 @@ async fn test_webhook(
 /// Sends the events that wait for a retry at once, and optionally replays earlier events.
 /// With `set_aside`, it resends or dismisses the events that were given up on instead.
 #[route(post, path = "/webhooks/{id}/retry", tag = "audit", request_body = RetryWebhook,
-    responses((status = 200, description = "The webhook.", body = Webhook)))]
+    responses((status = 200, description = "The webhook.", body = WebhookDetails)))]
 async fn retry_webhook(
     State(state): State<ApiState>,
     Path(id): Path<String>,
     AuthenticatedJson(call, retry): AuthenticatedJson<RetryWebhook>,
-) -> Result<Tagged<Json<Webhook>>, ApiError> {
+) -> Result<Tagged<Json<WebhookDetails>>, ApiError> {
     let id = path_id(&id, Noun::Webhook)?;
     let invalid = |field, rule: &str| Refusal::invalid(field, Invalid::Rule(rule.to_owned()));
     match (retry.set_aside, retry.event_number, retry.from_number) {

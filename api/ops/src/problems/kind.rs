@@ -77,6 +77,7 @@ kinds! {
     PreviewFailing "preview_failing" Warning,
     CertificateFailing "certificate_failing" Warning,
     CertificateRenewal "certificate_renewal_failing" Warning,
+    BelongingsPaused "belongings_paused" Warning,
     Other "other" Warning,
     LowSpace "low_space" Info,
     LayoutStaged "layout_staged" Info,
@@ -87,6 +88,8 @@ kinds! {
     JobFailed "job_failed" Info,
     ConfirmationNeeded "confirmation_needed" Info,
     EntrySkipped "directory_entry_skipped" Info,
+    BelongingsUnreviewed "belongings_unreviewed" Info,
+    OffboardingPending "offboarding_pending" Info,
     ReportMissing "report_missing" Info,
 }
 

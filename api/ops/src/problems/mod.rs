@@ -3,6 +3,7 @@
 //! Problems are derived from the current state on every request, so each lasts as long as its
 //! cause. Nodes ask each other directly, which works without a quorum and commits nothing.
 
+mod belongings;
 mod kind;
 mod replicated;
 

@@ -11,10 +11,10 @@ use raft_meta::command::connector::CONNECTOR_JOB;
 use raft_meta::command::conversion::ENCRYPTION_JOB;
 use raft_meta::command::deletion::TENANT_PURGE_JOB;
 use raft_meta::query::connector::ConnectorView;
-use raft_meta::query::{backup, clock, connector, job, mail};
+use raft_meta::query::{backup, clock, connector, job, mail, webhook};
 use raft_meta::table::backup::RunKind;
 use raft_meta::table::connector::{ConnectorRuns, RunMode, RunStatus};
-use raft_meta::table::directory_sync::{DirectoryStates, Problem as EntryProblem};
+use raft_meta::table::directory_sync::{DirectoryStates, ListKind, Problem as EntryProblem};
 use raft_meta::table::job::{Job, JobFailure, JobState, JobsByExpiry};
 use raft_meta::table::people::{Standing, Tenants};
 use raft_meta::table::webhook::{SetAsideEvents, WebhookCursors, WebhookKey, Webhooks};
@@ -43,6 +43,7 @@ pub(super) fn problems(tables: &dyn Reader, now: Timestamp) -> Problems {
     for source in [active_jobs, finished_jobs, webhooks, directories, connectors, queued_mail] {
         found.extend(source(tables)?);
     }
+    found.extend(super::belongings::problems(tables, now)?);
     Ok(found)
 }
 
@@ -146,7 +147,10 @@ fn webhooks(tables: &dyn Reader) -> Problems {
     let mut found = Vec::new();
     for (key, cursor) in table::all::<WebhookCursors>(tables, &())? {
         found.extend(set_aside(tables, key)?);
-        if cursor.failures > 0
+        let deferred = webhook::deferred(tables, key)?;
+        let deferred_error = deferred.iter().find_map(|(_, it)| it.last_error.clone());
+        if (cursor.failures > 0 || deferred_error.is_some())
+            && !webhook::is_paused(tables, key)?
             && let Some(row) = table::get::<Webhooks>(tables, &key)?.filter(|row| row.is_enabled)
             && let Some(tenant) = active_name(tables, key.0)?
         {
@@ -154,8 +158,13 @@ fn webhooks(tables: &dyn Reader) -> Problems {
                 true => (ProblemKind::SinkFailing, "SIEM sink"),
                 false => (ProblemKind::WebhookFailing, "webhook"),
             };
-            let message = format!("the {noun} '{}' of tenant {tenant} is failing", row.name);
-            found.push(Problem::new(kind, message).because(cursor.last_error.unwrap_or_default()));
+            let mut message = format!("the {noun} '{}' of tenant {tenant} is failing", row.name);
+            if !deferred.is_empty() {
+                let actions: Vec<_> = deferred.into_iter().map(|(action, _)| action).collect();
+                message = format!("{message}, and its {} events wait", actions.join(", "));
+            }
+            let cause = cursor.last_error.or(deferred_error).unwrap_or_default();
+            found.push(Problem::new(kind, message).because(cause));
         }
     }
     Ok(found)
@@ -183,6 +192,7 @@ fn set_aside(tables: &dyn Reader, key: WebhookKey) -> Result<Option<Problem>, Ta
 fn directories(tables: &dyn Reader) -> Problems {
     let mut found = Vec::new();
     for ((tenant,), state) in table::all::<DirectoryStates>(tables, &())? {
+        let relinks = raft_meta::query::directory_sync::list(tables, tenant, ListKind::Relinks)?;
         let Some((last, tenant)) = state.last.zip(active_name(tables, tenant)?) else { continue };
         let subject = format!("the directory sync of tenant {tenant}");
         // Most directories have entries that are not meant to become accounts.
@@ -195,6 +205,9 @@ fn directories(tables: &dyn Reader) -> Problems {
         if let Some(error) = last.error {
             let message = format!("{subject} is failing");
             found.push(Problem::new(ProblemKind::DirectoryFailing, message).because(error));
+        } else if relinks.is_some() {
+            let message = format!("{subject} has entries with new ids to relink");
+            found.push(Problem::new(ProblemKind::ConfirmationNeeded, message));
         } else if last.found.held_removals > 0 {
             let message = format!("{subject} holds back removals");
             found.push(Problem::new(ProblemKind::ConfirmationNeeded, message));
@@ -205,11 +218,18 @@ fn directories(tables: &dyn Reader) -> Problems {
 
 fn connectors(tables: &dyn Reader) -> Problems {
     let mut found = Vec::new();
-    for view in connector::all(tables)?.iter().filter(|view| !view.state.is_paused) {
+    for view in &connector::all(tables)? {
         let Some(tenant) = active_name(tables, view.tenant)? else { continue };
         let subject = format!("the connector '{}' of tenant {tenant}", view.row.name);
         let failing = |how| Problem::new(ProblemKind::ConnectorFailing, format!("{subject} {how}"));
-        if let Some(error) = &view.state.failure {
+        if view.has_stale_permissions() {
+            found.push(match view.state.failure.as_ref().filter(|_| !view.is_paused()) {
+                Some(error) => failing("is failing, and refreshes no permissions").because(error),
+                None => failing("is paused, and refreshes no permissions"),
+            });
+        } else if view.is_paused() {
+            continue;
+        } else if let Some(error) = &view.state.failure {
             found.push(failing("is failing").because(error));
         } else if view.state.held_deletions > 0 {
             let message = format!("{subject} holds back deletions");

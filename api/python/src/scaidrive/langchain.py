@@ -8,7 +8,7 @@ from langchain_core.retrievers import BaseRetriever
 
 from ._client import Client, Container
 from ._models import Where
-from ._retrieval import best_passages, metadata
+from ._retrieval import best_passages, metadata, require_known
 
 
 class ScaiDriveRetriever(BaseRetriever):  # type: ignore[misc, unused-ignore]
@@ -21,6 +21,10 @@ class ScaiDriveRetriever(BaseRetriever):  # type: ignore[misc, unused-ignore]
     k: int = 4
     within: Container | None = None
     where: Where | None = None
+
+    def __init__(self, **fields: Any) -> None:
+        require_known(fields, type(self).model_fields)
+        super().__init__(**fields)
 
     def _get_relevant_documents(
         self, query: str, *, run_manager: Any, k: int | None = None, **options: Any

@@ -7,7 +7,7 @@ from llama_index.core.retrievers import BaseRetriever
 from llama_index.core.schema import NodeWithScore, QueryBundle, TextNode
 
 from ._client import Client
-from ._retrieval import best_passages, metadata
+from ._retrieval import best_passages, metadata, require_known
 
 
 class ScaiDriveRetriever(BaseRetriever):  # type: ignore[misc, unused-ignore]
@@ -18,6 +18,7 @@ class ScaiDriveRetriever(BaseRetriever):  # type: ignore[misc, unused-ignore]
     """
 
     def __init__(self, client: Client, *, k: int = 4, **options: Any) -> None:
+        require_known(options)
         super().__init__()
         self._client, self._k, self._options = client, k, options
 

@@ -55,3 +55,13 @@ def test_llamaindex_gives_cited_passages_to_a_model(reader: Client) -> None:
     response = RetrieverQueryEngine.from_args(retriever, llm=MockLLM()).query("lighthouse")
     assert "[1] /Project/2022.txt" in str(response) and "painted in 2022" in str(response)
     assert [node.metadata["path"] for node in response.source_nodes] == ["/Project/2022.txt"]
+
+
+@pytest.mark.parametrize("name", ["filter", "filters", "search_kwargs"])
+def test_an_unknown_option_is_refused(client: Client, name: str) -> None:
+    options: dict[str, Any] = {name: {"year": 2021}}
+    for retriever in (langchain.ScaiDriveRetriever, llamaindex.ScaiDriveRetriever):
+        with pytest.raises(TypeError, match=f"unknown option: {name}"):
+            retriever(client=client, **options)
+    with pytest.raises(TypeError, match=f"unknown option: {name}"):
+        langchain.ScaiDriveRetriever(client=client).invoke("lighthouse", **options)

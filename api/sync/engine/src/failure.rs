@@ -35,6 +35,7 @@ const OTHERS_QUOTA_HINT: &str = "emptying your own trash does not help; the quot
     administrator has to make room, and then you can try again";
 /// For a quota in which the server found that emptying the trash does not make enough room.
 const SMALL_QUOTA_HINT: &str = "see scaidrive quota";
+const OPEN_UPLOADS_HINT: &str = "see scaidrive uploads";
 /// For macOS, where a launchd agent does not have the terminal's access to the local network.
 pub const LOCAL_NETWORK_HINT: &str = "if the server is on your local network, allow ScaiDrive in \
     System Settings, under Privacy & Security, Local Network";
@@ -42,6 +43,7 @@ pub const LOCAL_NETWORK_HINT: &str = "if the server is on your local network, al
 /// Returns the hint for an exceeded quota.
 pub(crate) fn quota_hint(reason: &Reason) -> &'static str {
     match (reason.text("owner"), reason.flag("trash_helps")) {
+        _ if reason.number("open_uploads").is_some() => OPEN_UPLOADS_HINT,
         (Some(_), _) => OTHERS_QUOTA_HINT,
         (None, Some(false)) => SMALL_QUOTA_HINT,
         (None, _) => QUOTA_HINT,
@@ -355,7 +357,8 @@ fn hint_for(error: &CallError, exit: Exit) -> Option<Message> {
              SCAIDRIVE_TOKEN"
         }
         (Some(ErrorCode::AuthzUserSuspended), _) => {
-            "a running sync keeps your changes, and continues when the suspension ends"
+            "a running sync keeps your changes, and continues when the suspension ends; if your \
+             own account was suspended, you may have to sign in again first"
         }
         (Some(ErrorCode::ScopeMissing), _) => {
             "use a token with that scope; only administrators get administrative scopes"

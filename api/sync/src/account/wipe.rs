@@ -1,6 +1,6 @@
 //! Asks the server whether it wants this device wiped, runs the wipe, and reports it.
 //!
-//! `wipe.json` holds the tokens that the server has stopped accepting, each with its order once
+//! `wipe.json` holds the rejected token or the receipt of each ended sign-in, with its order once
 //! there is one. An order stays until every folder is wiped and the server has the report.
 
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use api_client::{CallError, Client, Credentials};
 use api_language::{Message, message};
 use api_sync_engine::remote::device::Device;
-use api_types::v1::devices::{SyncedVersion, WipeReport};
+use api_types::v1::devices::{SyncedVersion, WipeCheck, WipeReport};
 use node_base::{Duration, sha256};
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Handle;
@@ -32,6 +32,8 @@ const KEPT_PATHS_MAX: usize = 100;
 const KEPT_PATH_BYTES_MAX: usize = 512;
 /// The key of the outcome for the trash of lost shares. No folder has this id.
 const LOST_SHARES: &str = "lost-shares";
+/// The same for the files that were removed from any local trash.
+const TRASHED: &str = "trashed";
 const FILE_MAX: usize = 16 * CERTIFICATES_MAX;
 
 /// A sign-in or a token, with the owner that its folders record.
@@ -90,10 +92,18 @@ impl WipeOutcome {
 
     fn add_lost_shares(&mut self) -> Result<(), Failure> {
         let kept = wipe::lost::kept(host(), self.0.values().map(|it| Path::new(&it.folder)))?;
-        if kept.kept_files > 0 {
-            self.add(LOST_SHARES, kept);
-        }
+        self.add_unless_empty(LOST_SHARES, kept);
         Ok(())
+    }
+
+    fn add_unless_empty(&mut self, id: &str, result: FolderWipe) {
+        if result != FolderWipe::default() || self.0.contains_key(id) {
+            self.add(id, result);
+        }
+    }
+
+    fn has_unfinished_trash(&self) -> bool {
+        self.0.get(TRASHED).is_some_and(|result| result.problem.is_some())
     }
 
     fn report(&self) -> WipeReport {
@@ -225,6 +235,11 @@ impl Wiper {
                 let are_stored = |versions: &[SyncedVersion]| {
                     runtime.block_on(Box::pin(self.stored_versions(&credential, versions)))
                 };
+                let is_first = order.outcome.0.is_empty();
+                if is_first || !ids.is_empty() || order.outcome.has_unfinished_trash() {
+                    let trashed = wipe::trashed::remove(host(), &ids, &are_stored)?;
+                    order.outcome.add_unless_empty(TRASHED, trashed);
+                }
                 let unfinished = wipe::run(host(), &ids, &are_stored, |id, result| {
                     if result.problem.is_none() {
                         AppFiles::locate()?.record_mode(id, false);
@@ -271,7 +286,9 @@ impl Wiper {
             entries.retain_mut(|entry| match &mut entry.order {
                 Some(order) if entry.credential == *credential => {
                     order.reported = Some(outcome.clone());
-                    !order.pending.is_empty() || order.outcome != *outcome
+                    !order.pending.is_empty()
+                        || order.outcome != *outcome
+                        || outcome.has_unfinished_trash()
                 }
                 _ => true,
             });
@@ -321,18 +338,18 @@ impl Wiper {
         }
     }
 
-    /// Remembers a sign-in that leaves synced files behind, for a later order. A token that still
-    /// gives access is not stored.
+    /// Remembers a sign-in that leaves synced files behind, for a later order. Of a token that may
+    /// still give access, only the receipt is stored.
     pub(super) async fn remember_ended(&self, saved: Saved) {
         let access_token = Some(saved.access_token.clone());
-        let credential = Credential::of_sign_in(saved);
+        let mut credential = Credential::of_sign_in(saved);
         if !self.has_folders(&credential).await {
             return;
         }
         let credentials = Credentials { access_token, ..Credentials::default() };
         let Some(client) = self.client(&credential, credentials) else { return };
         if !self.limited(client.me()).await.is_err_and(|error| error.status() == Some(401)) {
-            return;
+            credential.saved.access_token = WipeCheck::receipt(&credential.saved.access_token);
         }
         let add = move |entries: &mut Vec<Entry>| {
             entries.insert(0, Entry { credential, order: None });

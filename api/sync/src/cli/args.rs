@@ -107,6 +107,13 @@ Example:
 
 Old versions and the trash count as used space.")]
     Quota,
+    /// List or cancel your unfinished uploads, which reserve quota
+    #[command(after_help = "Example:\n  scaidrive uploads")]
+    Uploads {
+        /// Cancel the uploads with these ids
+        #[arg(long, value_name = "ID", num_args = 1..)]
+        cancel: Vec<String>,
+    },
     /// Keep a local folder and a share in sync, in both directions
     #[command(after_help = "\
 Examples:
@@ -409,6 +416,18 @@ Examples:
   scaidrive offboard ann@example.com --to bob@example.com --dry-run
   scaidrive offboard ann@example.com --to bob@example.com --revoke-links")]
     Offboard(crate::cli::offboard_args::OffboardArguments),
+    /// Adopt or end the keys, links and integrations of inactive users (administrators)
+    #[command(after_help = "Example:\n  scaidrive belongings")]
+    Belongings {
+        #[command(subcommand)]
+        command: Option<crate::cli::offboard_args::BelongingCommand>,
+    },
+    /// Sync users and groups from Active Directory or LDAP (administrators)
+    #[command(after_help = "Example:\n  scaidrive directory sync --dry-run")]
+    Directory {
+        #[command(subcommand)]
+        command: crate::cli::directory_args::DirectoryCommand,
+    },
     /// Restore a folder or share to a point in time
     #[command(after_help = "\
 Examples:
@@ -468,6 +487,9 @@ Examples:
     /// Show or change whether single sign-on is required (administrators)
     #[command(after_help = "Example:\n  scaidrive sign-in-policy --require-single-sign-on true")]
     SignInPolicy(crate::cli::device_args::SignInPolicyArguments),
+    /// Set up and recover tenants (partner administrators)
+    #[command(after_help = "Example:\n  scaidrive tenant create blue")]
+    Tenant(crate::cli::tenant_args::TenantArguments),
     /// Search, export and verify the audit log (administrators)
     #[command(after_help = "Examples:\n  scaidrive audit list\n  scaidrive audit verify")]
     Audit {

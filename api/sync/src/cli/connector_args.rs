@@ -28,15 +28,19 @@ pub(crate) enum ConnectorCommand {
         run: Option<String>,
     },
     /// Carry out the held deletions, which a dry run lists
-    #[command(after_help = "Example:\n  scaidrive connector confirm-deletions Finance --files 30")]
+    #[command(after_help = "Example:
+  scaidrive connector confirm-deletions Finance --run job_01MAJTHNB9BHY7F74PFE6EVBZH")]
     ConfirmDeletions {
         #[command(flatten)]
         name: ConnectorName,
-        /// Number of files that you reviewed; if more are held by now, none is deleted
-        #[arg(long, value_name = "COUNT")]
-        files: u64,
+        /// Run or dry run that you reviewed; if other files are held by now, none is deleted
+        #[arg(long, value_name = "ID", required_unless_present = "files")]
+        run: Option<String>,
+        /// Instead of --run: the first run since the last decision that held this many files
+        #[arg(long, value_name = "COUNT", conflicts_with = "run")]
+        files: Option<u64>,
     },
-    /// Copy the files of held deletions back from the side that still has them
+    /// Restore the files of held deletions from the trash, or copy them back
     #[command(after_help = "Example:\n  scaidrive connector reject-deletions Finance")]
     RejectDeletions(ConnectorName),
     /// Cancel the current run, and stop automatic runs

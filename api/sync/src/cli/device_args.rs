@@ -53,4 +53,7 @@ pub(crate) struct SignInPolicyArguments {
     /// Another tenant than your own
     #[arg(long, value_name = "ID")]
     pub(crate) tenant: Option<String>,
+    /// Do not ask before locking out unlinked accounts
+    #[arg(short, long)]
+    pub(crate) yes: bool,
 }

@@ -10,7 +10,7 @@ use utoipa::{IntoParams, ToSchema};
 
 pub use self::effects::{
     AffectedSource, AffectedSourceList, AffectedSourceQuery, ConnectorListType, ConnectorPathList,
-    ConnectorRunDetails, ConnectorSummary, ConnectorType,
+    ConnectorRunDetails, ConnectorSummary, ConnectorType, ReviewedRunQuery,
 };
 pub use self::mappings::{
     IdentityMapping, IdentityMappingFormat, IdentityMappingQuery, IdentityMappings,
@@ -101,7 +101,7 @@ macro_rules! connector {
             pub description: Option<String>,
             /// The folder at the source. Empty for all of it.
             pub base_path: String,
-            /// The folder in the share, created if needed. Empty for its root.
+            /// The current path of the folder in the share. Empty for its root.
             pub target_path: String,
             /// Imports the source's permissions. Off by default.
             pub sync_permissions: bool,
@@ -124,7 +124,7 @@ macro_rules! connector {
             /// `error` if the last run failed, or deletions wait for a decision.
             #[serde(deserialize_with = "crate::unknown::fallback")]
             pub status: ConnectorStatus,
-            /// The reason for `error`.
+            /// The reason for `error`, or the cause or effect of `paused`.
             pub status_message: Option<String>,
             /// Consecutive runs that failed or had errors.
             pub error_count: u32,
@@ -604,7 +604,7 @@ pub struct ConnectorRunList {
     pub total: u64,
 }
 
-/// `confirm` carries deletions out. `reject` copies the files back from the side that has them.
+/// `confirm` carries deletions out. `reject` restores the files from the trash, or copies them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DeletionDecision {

@@ -22,9 +22,10 @@ pub struct Credential {
     pub limit: Option<TokenLimit>,
 }
 
-/// A new API key or app password.
+/// A new API key or app password. An unknown field is refused, because it may be a misspelt limit.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[schema(examples(json!({"name": "Laptop", "scopes": ["files:read"]})))]
+#[serde(deny_unknown_fields)]
 pub struct CreateCredential {
     pub name: String,
     /// By default, an app password has `files:read` and `files:write`, and a key has the scopes of

@@ -1,5 +1,6 @@
 //! The places where a user is signed in, and how to cut one off or wipe it.
 
+use node_base::{Sha256, sha256};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -103,8 +104,31 @@ pub struct RevokeDevice {
 /// The question whether a revoked device must be wiped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct WipeCheck {
-    /// The device's last access token, even if it has expired, or its app password.
+    /// The device's last access token, even if it has expired, or its app password. A client that
+    /// has signed out sends a receipt instead: a JWT with an empty signature, or `sdw.` and the
+    /// SHA-256 of an app password in hexadecimal.
     pub token: String,
+}
+
+impl WipeCheck {
+    /// Starts a receipt that consists of a digest.
+    pub const RECEIPT_PREFIX: &str = "sdw.";
+
+    /// Returns a substitute for a token that finds its wipe order, but gives no access.
+    pub fn receipt(token: &str) -> String {
+        match token.split('.').collect::<Vec<_>>()[..] {
+            [header, claims, _] if header.starts_with("ey") => format!("{header}.{claims}."),
+            _ => format!("{}{}", Self::RECEIPT_PREFIX, Self::digest(token)),
+        }
+    }
+
+    /// Hashes the part of a token that cannot be rewritten without invalidating it: what a JWT
+    /// signs, the ciphertext of a sealed token, or all of an app password.
+    pub fn digest(token: &str) -> Sha256 {
+        let (start, end) = token.rsplit_once('.').unwrap_or((token, token));
+        let is_sealed = token.starts_with("sd");
+        sha256(if is_sealed { end } else { start }.as_bytes())
+    }
 }
 
 /// Whether a device must be wiped.

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use crate::Time;
 
@@ -89,7 +89,7 @@ pub struct DirectorySync {
 }
 
 /// `dry_run` reads the directory and changes nothing. `confirm_removals` also makes the removals
-/// that a normal sync holds back.
+/// that the previous sync held back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum DirectorySyncMode {
@@ -118,7 +118,7 @@ pub struct DirectorySyncRun {
     pub users: u32,
     /// The groups that the directory returned.
     pub groups: u32,
-    /// The changes made to users, groups and memberships.
+    /// The changes made to users, groups and memberships, or those that a dry run would make.
     pub changes: u32,
     /// Users, groups and memberships that are missing, and are kept until that is confirmed.
     pub held_removals: u32,
@@ -132,4 +132,84 @@ pub struct DirectorySyncRun {
 pub struct DirectorySyncProblem {
     pub name: String,
     pub message: String,
+}
+
+/// `planned` is what the last run would change, if it was a dry run. `removals` and `relinks` wait
+/// for confirmation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum DirectoryListType {
+    #[default]
+    Planned,
+    Removals,
+    Relinks,
+}
+
+/// Selects a page of a list of changes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct DirectoryChangesQuery {
+    /// The list to return; `planned` by default.
+    #[serde(default)]
+    #[param(inline)]
+    pub list: DirectoryListType,
+    /// Maximum number of entries to return.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[param(minimum = 1, maximum = 100, default = 50)]
+    pub limit: Option<u32>,
+    /// Number of entries to skip.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[param(minimum = 0, default = 0)]
+    pub offset: Option<u32>,
+}
+
+/// A page of a list of changes.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DirectoryChangeList {
+    /// Changes whenever the list does. An empty list has none.
+    pub list_id: Option<String>,
+    pub changes: Vec<DirectoryChange>,
+    /// The changes in the list, at most 100,000.
+    pub total: u64,
+    /// Further changes, which a confirmation does not cover.
+    pub omitted: u64,
+}
+
+/// A change that a sync has not made yet.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DirectoryChange {
+    /// `create_user`, `link_user`, `convert_guest`, `update_user`, `suspend_user`, `activate_user`,
+    /// `relink_user`, `create_group`, `link_group`, `update_group`, `remove_group_sids`,
+    /// `relink_group`, `add_member` or `remove_member`. More actions may be added.
+    pub action: String,
+    /// The user's address or the group's name.
+    pub name: String,
+    /// The group of a membership, or the entry's name and address in the directory.
+    pub detail: Option<String>,
+}
+
+/// Confirms a list of removals or relinks.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct ConfirmDirectoryChanges {
+    /// The id of the list that was reviewed.
+    pub list_id: String,
+    /// The `name` of each user or group that is not to be relinked. At most 1,000.
+    #[serde(default)]
+    pub except: Vec<String>,
+}
+
+/// Options for disconnecting a directory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct DisconnectDirectoryQuery {
+    /// Also forget which users and groups came from a directory.
+    #[serde(default)]
+    pub forget: bool,
 }

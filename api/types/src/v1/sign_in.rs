@@ -82,11 +82,21 @@ pub struct TenantSignIn {
 /// A tenant's rules for signing in and out.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SignInPolicy {
-    /// Only administrators can sign in with a password. Other users' password sessions end within
-    /// an hour. App passwords keep working.
+    /// Only administrators can sign in with a password. Other users' password sessions end.
+    /// App passwords keep working.
     #[serde(default)]
     pub require_single_sign_on: bool,
     /// Signing out ends the session here, and sends nothing to the tenant's own provider.
     #[serde(default)]
     pub local_sign_out: bool,
+}
+
+/// The users whom requiring single sign-on locks out: they have a password, and no provider can
+/// sign them in until an administrator links their accounts.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct UnlinkedAccounts {
+    pub total: u64,
+    /// The first 20 addresses, in alphabetical order.
+    pub emails: Vec<String>,
 }

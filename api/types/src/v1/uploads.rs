@@ -9,6 +9,27 @@ use super::error::ItemError;
 use super::files::File;
 use crate::{Hash, Time};
 
+/// An unfinished upload session, which reserves its size in the quota.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct OpenUpload {
+    pub session_id: String,
+    pub share_id: String,
+    /// Null for a new version of a file that the caller cannot read.
+    pub file_name: Option<String>,
+    pub file_size: u64,
+    pub last_active_at: Time,
+    pub expires_at: Time,
+}
+
+/// One page of open upload sessions.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct OpenUploadList {
+    pub uploads: Vec<OpenUpload>,
+    pub total: u64,
+}
+
 /// A chunk that the client declares before uploading it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DeclaredChunk {

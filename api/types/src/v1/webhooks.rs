@@ -25,7 +25,7 @@ pub enum WebhookType {
     Syslog,
 }
 
-/// The result of the latest attempt, or `disabled`.
+/// The result of the latest attempt, or `disabled`. Also `failing` while a deferred action fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum WebhookStatus {
@@ -82,6 +82,63 @@ pub struct Webhook {
 pub struct WebhookList {
     pub webhooks: Vec<Webhook>,
     pub total: u64,
+}
+
+// The next two types extend released ones and keep their schema names for generated clients.
+
+/// A webhook or SIEM sink, and what waits for it. Its secret is never returned.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+#[schema(as = Webhook)]
+pub struct WebhookDetails {
+    #[serde(flatten)]
+    #[schema(inline)]
+    pub webhook: Webhook,
+    /// Someone who set it up is no longer active. Its `status` is `disabled`, and its events wait
+    /// until an administrator adopts it.
+    #[serde(default)]
+    pub paused: bool,
+    /// The actions whose events wait while other events are delivered.
+    #[serde(default)]
+    pub deferred: Vec<DeferredAction>,
+}
+
+impl WebhookDetails {
+    pub fn new(webhook: Webhook, paused: bool, deferred: Vec<DeferredAction>) -> Self {
+        Self { webhook, paused, deferred }
+    }
+}
+
+/// A page of webhooks and sinks, oldest first.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+#[schema(as = WebhookList)]
+pub struct WebhookPage {
+    pub webhooks: Vec<WebhookDetails>,
+    pub total: u64,
+}
+
+impl WebhookPage {
+    pub fn new(webhooks: Vec<WebhookDetails>, total: u64) -> Self {
+        Self { webhooks, total }
+    }
+}
+
+/// An action whose events wait in the audit log because the receiver kept failing on it.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DeferredAction {
+    pub action: String,
+    /// The events that have not been sent yet. Neither `backlog` nor `retrying` counts them.
+    pub events: u64,
+    /// Why its latest attempt failed. `null` while it catches up.
+    pub last_error: Option<String>,
+}
+
+impl DeferredAction {
+    pub fn new(action: String, events: u64, last_error: Option<String>) -> Self {
+        Self { action, events, last_error }
+    }
 }
 
 /// A new webhook or SIEM sink.

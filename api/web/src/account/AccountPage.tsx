@@ -19,6 +19,7 @@ import { accountText as text, devicesText, formsText, guestsText, languageText }
 import { NoticeSettings } from '../notices/NoticeSettings';
 import { AppPasswords } from './Credentials';
 import { Devices } from './Devices';
+import { OpenUploads } from './OpenUploads';
 import { CodeField, SecondFactor, useHasPassword } from './SecondFactor';
 import { SignedInDevices } from './SignedInDevices';
 
@@ -147,6 +148,7 @@ export default function AccountPage() {
         </Section>
         <NoticeSettings />
         {!me.is_guest && <Storage userId={me.id} />}
+        <OpenUploads />
         <Password email={me.email ?? ''} />
         <SecondFactor />
         <AppPasswords />

@@ -1,7 +1,7 @@
 // Lists and dialogs for app passwords and API keys.
 
 import { KeyRound, Plus, Trash2 } from 'lucide-react';
-import type { ReactNode } from 'react';
+import type { ComponentType, ReactNode } from 'react';
 
 import { api, type Schemas, unwrap } from '../api/client';
 import { UserError } from '../api/errors';
@@ -19,6 +19,8 @@ import { credentialsText as text, formsText } from '../messages';
 import { FolderField, formFolder } from './FolderField';
 
 type Credential = Schemas['Credential'];
+/** Shows what only an administrator can know about a credential. */
+type Badge = ComponentType<{ id: string }>;
 type Range = { limit: number; offset: number };
 
 export const ACT_FOR_USERS = 'users:act';
@@ -54,10 +56,11 @@ interface CredentialTableProps<Page> {
   fetchPage: (range: Range) => Promise<{ data?: Page }>;
   rowsOf: (page: Page) => Credential[];
   revoke: (id: string) => Promise<unknown>;
+  Badge?: Badge;
 }
 
 export function CredentialTable<Page extends { total: number }>(props: CredentialTableProps<Page>) {
-  const { owner, words, fetchPage, rowsOf, revoke } = props;
+  const { owner, words, fetchPage, rowsOf, revoke, Badge } = props;
   const dialogs = useDialogs();
   const confirm = ({ id, name }: Credential) =>
     dialogs.confirm({
@@ -79,11 +82,12 @@ export function CredentialTable<Page extends { total: number }>(props: Credentia
         columns={[
           {
             header: formsText.name,
-            cell: ({ name, scopes, limit }) => (
+            cell: ({ id, name, scopes, limit }) => (
               <>
                 <div className="wrap-anywhere">{name}</div>
                 <div className="small muted">{accessLabel(scopes)}</div>
                 <FolderLimit limit={limit} />
+{Badge && <Badge id={id} />}
               </>
             ),
           },
@@ -196,8 +200,8 @@ export function AppPasswords() {
 }
 
 /** Lets an administrator see and revoke a user's app passwords. */
-export function UserAppPasswords(props: { id: string; name: string; onClose: () => void }) {
-  const { id, name, onClose } = props;
+export function UserAppPasswords(props: { id: string; name: string; Badge: Badge; onClose: () => void }) {
+  const { id, name, Badge, onClose } = props;
   const path = '/api/v1/admin/users/{id}/app-passwords';
   return (
     <Dialog
@@ -207,6 +211,7 @@ export function UserAppPasswords(props: { id: string; name: string; onClose: () 
     >
       <CredentialTable
         owner={id}
+        Badge={Badge}
         words={text.appPasswords}
         fetchPage={(query) => api.GET(path, { params: { path: { id }, query } })}
         rowsOf={(page) => page.app_passwords}

@@ -30,8 +30,11 @@ function Status({ device }: { device: Device }) {
   return <span className={`badge badge-${TONES[device.status]}`}>{label}</span>;
 }
 
-function WipeDialog(props: { device: Device; revoke: Revoke; onClose: () => void }) {
-  const { device, revoke, onClose } = props;
+function WipeDialog(props: { device: Device; all: Device[]; revoke: Revoke; onClose: () => void }) {
+  const { device, all, revoke, onClose } = props;
+  const passwords = all
+    .filter((it) => it.kind === 'app_password' && it.status === 'active' && it.id !== device.id)
+    .map((it) => it.name);
   return (
     <EditDialog
       danger
@@ -48,6 +51,9 @@ function WipeDialog(props: { device: Device; revoke: Revoke; onClose: () => void
         </>
       ) : (
         <p>{text.keepsUnsent}</p>
+      )}
+      {passwords.length > 0 && (
+        <p className="notice notice-warning">{text.otherPasswords(passwords.join(', '))}</p>
       )}
     </EditDialog>
   );
@@ -104,7 +110,9 @@ export function SignedInDevices({ userId: id }: { userId?: string }) {
         refreshes,
         onSubmit: () => revoke({}),
       });
-    const wipe = () => dialogs.open((onClose) => <WipeDialog {...{ device, revoke, onClose }} />);
+    const all = query.data?.devices ?? [];
+    const wipe = () =>
+      dialogs.open((onClose) => <WipeDialog {...{ device, all, revoke, onClose }} />);
     const canWipe = device.wipe_support !== 'unsupported' && !status.startsWith('wipe');
     const items = [
       !!report && {

@@ -19,6 +19,7 @@ import { Encryption } from './Encryption';
 import { Groups } from './Groups';
 import { Guests } from './Guests';
 import { Jobs } from './Jobs';
+import { Leavers } from './Leavers';
 import { LegalHolds } from './LegalHolds';
 import { Overview } from './overview/Overview';
 import { type PageName, usePages } from './pages';
@@ -42,6 +43,7 @@ const VIEWS: Record<PageName, ComponentType> = {
   'single-sign-on': SingleSignOn,
   directory: Directory,
   'service-accounts': ServiceAccounts,
+  offboarding: Leavers,
   shares: Shares,
   quotas: Quotas,
   budgets: Budgets,

@@ -3,13 +3,15 @@ import { Network, Pencil, Unplug } from 'lucide-react';
 
 import { api, type Schemas, unwrap } from '../api/client';
 import { Button } from '../components/Button';
+import { Checkbox } from '../components/Field';
 import { Page } from '../components/Page';
 import { EmptyState, Loaded } from '../components/States';
 import { Table } from '../components/Table';
 import { Time } from '../components/Time';
 import { formatDateTime, formatNumber } from '../format';
-import { type Dialogs, Facts, RowMenu, runAction, useDialogs } from '../forms/Forms';
+import { type Dialogs, EditDialog, Facts, RowMenu, runAction, useDialogs } from '../forms/Forms';
 import { directoryText as text, formsText } from '../messages';
+import { DirectoryChanges } from './DirectoryChanges';
 import { DirectoryDialog } from './DirectoryDialog';
 import { AddButton } from './parts';
 
@@ -24,19 +26,12 @@ const TONES = {
   password_rejected: 'danger',
   paused: 'warning',
 };
+const LISTS = ['relinks', 'removals', 'planned'] as const;
 const refreshes = ['directory'];
 
 const start = (mode: Schemas['DirectorySyncMode']) => api.POST(`${PATH}/sync`, { body: { mode } });
 
-function LastRun({ run, dialogs }: { run: Schemas['DirectorySyncRun']; dialogs: Dialogs }) {
-  const confirm = () =>
-    dialogs.confirm({
-      title: text.confirm,
-      message: text.confirmWarning,
-      submitLabel: text.confirm,
-      refreshes,
-      onSubmit: () => start('confirm_removals'),
-    });
+function LastRun({ run }: { run: Schemas['DirectorySyncRun'] }) {
   if (run.error) return <p className="notice notice-danger wrap-anywhere">{run.error}</p>;
   return (
     <section className="card section">
@@ -46,15 +41,12 @@ function LastRun({ run, dialogs }: { run: Schemas['DirectorySyncRun']; dialogs: 
           [text.started, <Time key="started" value={run.started_at} />],
           [text.users, formatNumber(run.users)],
           [text.groups, formatNumber(run.groups)],
-          [text.changes, formatNumber(run.changes)],
+          [run.mode === 'dry_run' ? text.lists.planned : text.changes, formatNumber(run.changes)],
           [text.problems, formatNumber(run.problem_count)],
         ]}
       />
       {run.held_removals > 0 && (
-        <div className="notice notice-warning row">
-          <p className="grow">{text.held(formatNumber(run.held_removals))}</p>
-          <Button onClick={confirm}>{text.confirm}</Button>
-        </div>
+        <p className="notice notice-warning">{text.held(formatNumber(run.held_removals))}</p>
       )}
       {run.problems.length > 0 && (
         <Table
@@ -71,6 +63,22 @@ function LastRun({ run, dialogs }: { run: Schemas['DirectorySyncRun']; dialogs: 
   );
 }
 
+function DisconnectDialog({ onClose }: { onClose: () => void }) {
+  return (
+    <EditDialog
+      danger
+      title={text.disconnectTitle}
+      submitLabel={text.disconnect}
+      refreshes={refreshes}
+      onClose={onClose}
+      onSubmit={(form) => api.DELETE(PATH, { params: { query: { forget: form.has('forget') } } })}
+    >
+      <p>{text.disconnectWarning}</p>
+      <Checkbox name="forget" label={text.forget} hint={text.forgetHint} />
+    </EditDialog>
+  );
+}
+
 function Connection({ sync, dialogs }: { sync: Schemas['DirectorySync']; dialogs: Dialogs }) {
   const { settings, status, last_run, last_success_at, next_sync_at } = sync;
   const edit = () => dialogs.open((onClose) => <DirectoryDialog {...{ settings, onClose }} />);
@@ -81,14 +89,7 @@ function Connection({ sync, dialogs }: { sync: Schemas['DirectorySync']; dialogs
       </EmptyState>
     );
   }
-  const disconnect = () =>
-    dialogs.confirm({
-      title: text.disconnectTitle,
-      message: text.disconnectWarning,
-      submitLabel: text.disconnect,
-      refreshes,
-      onSubmit: () => api.DELETE(PATH),
-    });
+  const disconnect = () => dialogs.open((onClose) => <DisconnectDialog onClose={onClose} />);
   const disabled = status !== 'idle' && status !== 'failed';
   return (
     <div className="stack">
@@ -131,7 +132,11 @@ function Connection({ sync, dialogs }: { sync: Schemas['DirectorySync']; dialogs
           </Button>
         </div>
       </section>
-      {last_run && <LastRun run={last_run} dialogs={dialogs} />}
+      {last_run &&
+        LISTS.map((list) => (
+          <DirectoryChanges key={list} startedAt={last_run.started_at} {...{ list, dialogs }} />
+        ))}
+      {last_run && <LastRun run={last_run} />}
     </div>
   );
 }

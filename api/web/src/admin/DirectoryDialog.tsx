@@ -64,6 +64,7 @@ export function DirectoryDialog(props: { settings?: Settings | null; onClose: ()
       onClose={onClose}
       onSubmit={(form) => save(form, settings)}
     >
+      {!settings && <p className="small muted">{text.earlierUsers}</p>}
       <Select
         name="type"
         label={text.type}

@@ -3,7 +3,7 @@ import { UserMinus } from 'lucide-react';
 import { useState } from 'react';
 
 import { api, type Schemas, unwrap } from '../api/client';
-import { ApiError, errorMessage } from '../api/errors';
+import { ApiError, errorMessage, UserError } from '../api/errors';
 import { useName } from '../api/names';
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
@@ -17,12 +17,15 @@ import { Name } from '../forms/Identity';
 import { type Choice, Picker } from '../forms/Picker';
 import { commonText, formsText, offboardingText as text } from '../messages';
 import { Belongings, keyOf } from './Belongings';
+import { toBatches } from './undecided';
 
 type Offboarding = Schemas['Offboarding'];
-type User = Schemas['User'];
+type User = Pick<Schemas['User'], 'id' | 'display_name' | 'email'>;
+type Options = { revokes: boolean; wipes: boolean; kept: string[] };
 
 const PATH = '/api/v1/admin/users/{id}/offboarding';
 const TRANSFER = '/api/v1/admin/users/{id}/belongings/transfer';
+const DEVICES = '/api/v1/admin/users/{id}/devices';
 const POLL_MS = 500;
 
 const isRunning = (latest?: Offboarding | null) => !!latest?.job && !latest.job.finished_at;
@@ -35,6 +38,20 @@ async function fetchLatest(id: string): Promise<Offboarding | null> {
     throw error;
   }
 }
+
+/** Orders a wipe of each of the user's sync clients, and returns their number. */
+async function orderWipes(id: string): Promise<number> {
+  const { devices } = await unwrap(api.GET(DEVICES, { params: { path: { id } } }));
+  const clients = devices.filter((one) => one.wipe_support === 'keeps_unsent' && one.status !== 'wiped');
+  const orders = clients.filter((one) => one.status !== 'wipe_pending').map(({ id: device_id }) =>
+    api.POST(`${DEVICES}/{device_id}/revoke`, { params: { path: { id, device_id } }, body: { wipe: true } }));
+  await Promise.all(orders);
+  return clients.length;
+}
+
+/** The preview does not know whether links will be revoked. */
+const withRevokedLinks = (belongings: Schemas['Belonging'][], revokes: boolean) =>
+  belongings.map((one) => (revokes && one.kind === 'link' ? { ...one, action: 'end' as const } : one));
 
 /** Returns the counts that are not zero, with their labels. */
 function factsOf<K extends string>(labels: Record<K, string>, counts: Record<NoInfer<K>, number>) {
@@ -112,31 +129,36 @@ function useOffboarding(id: string, successorId: string, onStarted: () => void) 
     enabled: successorId !== '',
     gcTime: 0,
   });
+  const [wipeCount, setWipeCount] = useState<number>();
   const start = useMutation({
-    mutationFn: async ({ revokes, kept }: { revokes: boolean; kept: string[] }) => {
-      const belongings = (preview.data?.belongings ?? [])
-        .filter((one) => kept.includes(keyOf(one)))
-        .map(({ kind, id }) => ({ kind, id }));
-      if (belongings.length > 0) {
+    mutationFn: async ({ revokes, wipes, kept }: Options) => {
+      const chosen = (preview.data?.belongings ?? []).filter((one) => kept.includes(keyOf(one)));
+      for (const belongings of toBatches(chosen)) {
         await api.POST(TRANSFER, { params: { path }, body: { ...query, belongings } });
         // If the next request fails, another attempt must not transfer them again.
         await preview.refetch();
       }
+      // A running client looks for a wipe order when its access ends, so the orders go first. If
+      // one fails, the access must still end.
+      const wiped = wipes ? await orderWipes(id).catch(() => null) : undefined;
+      if (typeof wiped === 'number') setWipeCount(wiped);
       await api.POST(PATH, { params: { path }, body: { ...query, revoke_links: revokes } });
-      await Promise.all([latest.refetch(), refresh(['users'])]);
+      await Promise.all([latest.refetch(), refresh(['users', 'belongings'])]);
       onStarted();
+      if (wiped === null) throw new UserError(text.wipeFailed);
     },
   });
-  return { latest, preview, start, error: start.error ?? preview.error ?? latest.error };
+  return { latest, preview, start, wipeCount, error: start.error ?? preview.error ?? latest.error };
 }
 
 /** Previews, starts and follows the off-boarding of a user. */
 function OffboardingDialog({ user, onClose }: { user: User; onClose: () => void }) {
   const [successor, setSuccessor] = useState<Choice | null>(null);
   const [revokes, setRevokes] = useState(false);
+  const [wipes, setWipes] = useState(false);
   const [kept, setKept] = useState<string[]>([]);
   const [repeats, setRepeats] = useState(false);
-  const { latest, preview, start, error } = useOffboarding(user.id, successor?.id ?? '', () => {
+  const { latest, preview, start, wipeCount, error } = useOffboarding(user.id, successor?.id ?? '', () => {
     setSuccessor(null);
     setRepeats(false);
   });
@@ -156,7 +178,7 @@ function OffboardingDialog({ user, onClose }: { user: User; onClose: () => void 
           variant="danger"
           busy={start.isPending}
           disabled={!preview.data}
-          onClick={() => start.mutate({ revokes, kept })}
+          onClick={() => start.mutate({ revokes, wipes, kept })}
         >
           {text.action}
         </Button>
@@ -168,6 +190,7 @@ function OffboardingDialog({ user, onClose }: { user: User; onClose: () => void 
     <Dialog title={text.title(name)} size="wide" {...{ footer, onClose }}>
       <div className="stack">
         {result && <Result latest={result} />}
+        {wipeCount !== undefined && <p>{text.wipesOrdered(formatNumber(wipeCount))}</p>}
         {result === null && (
           <>
             <p className="muted">{text.hint}</p>
@@ -178,9 +201,10 @@ function OffboardingDialog({ user, onClose }: { user: User; onClose: () => void 
               checked={revokes}
               onChange={(event) => setRevokes(event.target.checked)}
             />
+<Checkbox label={text.wipe} hint={text.wipeHint} checked={wipes} onChange={(event) => setWipes(event.target.checked)} />
             {preview.data && <Preview preview={preview.data} />}
             <Belongings
-              belongings={preview.data?.belongings ?? []}
+              belongings={withRevokedLinks(preview.data?.belongings ?? [], revokes)}
               choice={{ kept, onChange: setKept }}
             />
           </>

@@ -23,6 +23,7 @@ import { type Choice, Picker, requireChoice } from '../forms/Picker';
 import { formOptional } from '../forms/values';
 import { adminText, commonText, credentialsText, formsText } from '../messages';
 import { AddButton } from './parts';
+import { PausedBadge } from './undecided';
 
 type Account = Schemas['ServiceAccount'];
 
@@ -122,6 +123,7 @@ function KeysDialog({ account, onClose }: { account: Account; onClose: () => voi
     >
       <CredentialTable
         owner={id}
+        Badge={PausedBadge}
         words={words}
         fetchPage={(query) => api.GET(`${PATH}/keys`, { params: { path: { id }, query } })}
         rowsOf={(page) => page.keys}

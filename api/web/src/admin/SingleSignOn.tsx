@@ -11,6 +11,7 @@ import {
   type Dialogs,
   EditDialog,
   Facts,
+  runAction,
   Section,
   useDialogs,
   useOptimisticValue,
@@ -218,7 +219,19 @@ function Domains({ params, settings: { domains }, dialogs }: Props) {
   );
 }
 
+function UnlinkedNotice({ accounts }: { accounts?: Schemas['UnlinkedAccounts'] }) {
+  if (!accounts?.total) return null;
+  const { total, emails } = accounts;
+  const listed = total > emails.length ? [...emails, '…'] : emails;
+  return (
+    <p className="notice notice-warning wrap-anywhere">
+      {signInPolicyText.unlinked(total, listed.join(', '))}
+    </p>
+  );
+}
+
 function Policy({ params }: Pick<Props, 'params'>) {
+  const dialogs = useDialogs();
   const query = useQuery({
     queryKey: [...refreshes, params.path.id, 'policy'],
     queryFn: () => unwrap(api.GET(POLICY, { params })),
@@ -226,6 +239,32 @@ function Policy({ params }: Pick<Props, 'params'>) {
   const [policy, save] = useOptimisticValue(query.data, refreshes, (body = {}) =>
     api.PUT(POLICY, { params, body }),
   );
+  const countUnlinked = () =>
+    unwrap(api.GET('/api/v1/admin/tenants/{id}/unlinked-accounts', { params }));
+  const isRequired = !!policy?.require_single_sign_on;
+  const unlinked = useQuery({
+    queryKey: [...refreshes, params.path.id, 'unlinked'],
+    queryFn: countUnlinked,
+    enabled: isRequired,
+  }).data;
+  const setRequired = (require_single_sign_on: boolean) => {
+    const body = { ...policy, require_single_sign_on };
+    if (!require_single_sign_on) return save(body);
+    void runAction([], countUnlinked(), (accounts) =>
+      dialogs.open((onClose) => (
+        <EditDialog
+          title={signInPolicyText.require}
+          submitLabel={signInPolicyText.require}
+          danger={accounts.total > 0}
+          {...{ refreshes, onClose }}
+          onSubmit={() => api.PUT(POLICY, { params, body })}
+        >
+          <p>{signInPolicyText.requireWarning}</p>
+          <UnlinkedNotice accounts={accounts} />
+        </EditDialog>
+      )),
+    );
+  };
   return (
     <Section card title={signInPolicyText.title}>
       <Loaded query={query}>
@@ -234,9 +273,10 @@ function Policy({ params }: Pick<Props, 'params'>) {
             <Checkbox
               label={signInPolicyText.require}
               hint={signInPolicyText.requireHint}
-              checked={!!policy?.require_single_sign_on}
-              onChange={({ target }) => save({ ...policy, require_single_sign_on: target.checked })}
+              checked={isRequired}
+              onChange={({ target }) => setRequired(target.checked)}
             />
+            {isRequired && <UnlinkedNotice accounts={unlinked} />}
             <Checkbox
               label={signInPolicyText.signOut}
               hint={signInPolicyText.signOutHint}
@@ -246,6 +286,7 @@ function Policy({ params }: Pick<Props, 'params'>) {
           </>
         )}
       </Loaded>
+      {dialogs.element}
     </Section>
   );
 }

@@ -5,6 +5,7 @@ import {
   FolderInput,
   FolderOutput,
   Gauge,
+  KeyRound,
   LogIn,
   Pause,
   Pencil,
@@ -13,6 +14,7 @@ import {
 } from 'lucide-react';
 import { useLocation } from 'wouter';
 
+import { createCredential } from '../account/Credentials';
 import { api, fetchAll, type Schemas, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import { Button } from '../components/Button';
@@ -39,6 +41,7 @@ import { formOptional } from '../forms/values';
 import {
   adminText,
   commonText,
+  credentialsText,
   formsText,
   singleSignOnText,
   tenantTransferText,
@@ -155,10 +158,30 @@ function addAdministrator(dialogs: Dialogs, tenant: Organization): void {
       onSubmit={submit}
       onClose={onClose}
     >
-      <TextField type="email" name="email" label={formsText.email} required />
+      <p>{tenants.accessHint}</p>
+      <TextField
+        type="email"
+        name="email"
+        label={formsText.email}
+        hint={tenants.administratorHint}
+        required
+      />
       <TextField name="display_name" label={formsText.name} />
     </EditDialog>
   ));
+}
+
+function createKey(dialogs: Dialogs, { id }: Organization): void {
+  const levels = Object.entries(credentialsText.levels).filter(([scopes]) =>
+    scopes.includes('tenant:admin'),
+  );
+  createCredential(
+    dialogs,
+    credentialsText.keys,
+    Object.fromEntries(levels),
+    (body) => api.POST('/api/v1/admin/tenants/{id}/keys', { params: { path: { id } }, body }),
+    <p>{tenants.accessHint}</p>,
+  );
 }
 
 function statusAction(dialogs: Dialogs, tenant: Organization, isOwn: boolean): MenuEntry {
@@ -204,6 +227,7 @@ export function Tenants() {
       icon: UserPlus,
       onSelect: () => addAdministrator(dialogs, tenant),
     },
+    { label: credentialsText.keys.add, icon: KeyRound, onSelect: () => createKey(dialogs, tenant) },
     isSuper && {
       label: singleSignOnText.title,
       icon: LogIn,

@@ -42,6 +42,7 @@ import {
   devicesText,
   formsText,
   guestsText,
+  offboardingText,
   secondFactorText,
   welcomeText,
 } from '../messages';
@@ -49,6 +50,7 @@ import { LinkAllButton, useLinkItem } from './AccountLinks';
 import { offboardingItem } from './Offboarding';
 import { AddButton, filterOptions, NoMatch, showCredentials, StatusBadge } from './parts';
 import { rankOf } from './roles';
+import { PausedBadge, useUndecided } from './undecided';
 import { ImportButton } from './UserImport';
 import { sendWelcome, welcomeItem } from './Welcome';
 
@@ -56,7 +58,7 @@ type User = Schemas['User'];
 
 const text = adminText.users;
 const PATH = '/api/v1/admin/users/{id}';
-const refreshes = ['users', 'quota', 'me', 'name'];
+const refreshes = ['users', 'belongings', 'quota', 'me', 'name'];
 
 const nameOf = (user: User) => user.display_name ?? user.email ?? commonText.unknownPerson;
 
@@ -208,7 +210,7 @@ function UserMenu({ user, dialogs }: { user: User; dialogs: Dialogs }) {
           label: credentialsText.appPasswords.title,
           icon: Smartphone,
           onSelect: () =>
-            dialogs.open((onClose) => <UserAppPasswords id={user.id} {...{ name, onClose }} />),
+            dialogs.open((onClose) => <UserAppPasswords id={user.id} Badge={PausedBadge} {...{ name, onClose }} />),
         },
         devices,
         linkItem,
@@ -220,6 +222,14 @@ function UserMenu({ user, dialogs }: { user: User; dialogs: Dialogs }) {
       ]}
     />
   );
+}
+
+function UserStatus({ user: { id, status } }: { user: User }) {
+  const { data } = useUndecided();
+  if (status === 'suspended' && data?.offboarded_user_ids.includes(id)) {
+    return <span className="badge">{offboardingText.offboarded}</span>;
+  }
+  return <StatusBadge status={status} />;
 }
 
 export function Users() {
@@ -282,7 +292,7 @@ export function Users() {
                 text.roles[user.admin_role ?? '']
               ),
           },
-          { header: formsText.status, cell: (user) => <StatusBadge status={user.status} /> },
+          { header: formsText.status, cell: (user) => <UserStatus user={user} /> },
           {
             header: text.quota,
             hideOnPhone: true,

@@ -35,6 +35,7 @@ import { formList, formOptional } from '../forms/values';
 import { adminText, commonText, formsText, setAsideText, webhooksText as text } from '../messages';
 import { AddButton } from './parts';
 import { SetAsideDialog } from './SetAsideEvents';
+import { PausedBadge } from './undecided';
 
 type Webhook = Schemas['Webhook'];
 type Delivery = Schemas['WebhookDelivery'];
@@ -43,7 +44,7 @@ const PATH = '/api/v1/webhooks/{id}';
 const POLL_MS = 3000;
 const TONES = { active: 'success', failing: 'danger', disabled: '' };
 const RESULT_TONES = { delivered: 'success', retrying: 'warning', failed: 'danger' };
-const refreshes = ['webhooks'];
+const refreshes = ['webhooks', 'belongings'];
 
 function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose: () => void }) {
   const [type, setType] = useState<Webhook['type']>(webhook?.type ?? 'webhook');
@@ -218,7 +219,7 @@ function Actions({ webhook, dialogs }: { webhook: Webhook; dialogs: Dialogs }) {
 }
 
 function Status({
-  webhook: { status, last_error, retrying, set_aside = 0 },
+  webhook: { status, last_error, retrying, set_aside = 0, deferred = [] },
 }: {
   webhook: Webhook;
 }) {
@@ -227,6 +228,11 @@ function Status({
       <span className={`badge badge-${TONES[status]}`}>{text.statuses[status]}</span>
       {last_error && <p className="small danger wrap-anywhere">{last_error}</p>}
       {retrying > 0 && <p className="small muted">{text.retrying(retrying)}</p>}
+      {deferred.map(({ action, events }) => (
+        <p key={action} className="small muted wrap-anywhere">
+          {action}: {text.waiting(events)}
+        </p>
+      ))}
       {set_aside > 0 && <p className="small danger">{setAsideText.count(set_aside)}</p>}
     </>
   );
@@ -252,7 +258,7 @@ function WebhookTable({ webhooks, dialogs }: { webhooks: Webhook[]; dialogs: Dia
           ),
         },
         { header: text.events, hideOnPhone: true, cell: ({ events }) => events.join(', ') },
-        { header: formsText.status, cell: (webhook) => <Status webhook={webhook} /> },
+        { header: formsText.status, cell: (webhook) => <PausedBadge id={webhook.id}><Status webhook={webhook} /></PausedBadge> },
         {
           header: text.lastDelivery,
           hideOnPhone: true,

@@ -34,6 +34,7 @@ test('the reason decides, whatever the message says', () => {
   const { errors } = commonText;
   const quota = (params: Record<string, unknown>) =>
     describeError({ code: 'QUOTA_EXCEEDED', reason: 'quota_exceeded', params }, 'Reworded.');
+  expect(quota({ open_uploads: 1 })).toBe(errors.quotaReserved);
   expect(quota({ owner: 'sponsor' })).toBe(errors.quotaOfSponsor);
   expect(quota({ owner: 'share_owner' })).toBe(errors.quotaOfOwner);
   expect(quota({ trash_helps: false, needed_bytes: 1536, needs_more: true })).toBe(

@@ -19,6 +19,7 @@ const MESSAGES: Partial<Record<ErrorCode, string>> = {
 };
 
 function describeQuota(params: Reason['params'] = {}): string {
+  if (params.open_uploads) return errors.quotaReserved;
   const { owner, trash_helps, needed_bytes, needs_more } = params;
   const own = trash_helps === false ? errors.quotaTooSmall : errors.quota;
   const advice = owner === 'sponsor' ? errors.quotaOfSponsor : owner ? errors.quotaOfOwner : own;
@@ -40,6 +41,7 @@ export function describeError(
   if (code === 'QUOTA_EXCEEDED') return describeQuota(params);
   // The errors of a batch's items have no code of their own for a lock.
   if (reason === 'file_locked') return errors.locked;
+  if (reason === 'source_inactive') return errorsText.sourceInactive;
   return (
     MESSAGES[code] ?? (locale === 'en' ? english : translateError(code, reason, detail, english))
   );

@@ -66,6 +66,9 @@ pub(crate) fn run(step: &mut Step<'_>, command: &IdentityCommand) -> Result<Answ
         IdentityCommand::RecordSession { key, is_new, client, token } => {
             session::record(step, *key, *is_new, client, *token).map(|()| Answer::Done)
         }
+        IdentityCommand::RevokeExchangedToken { token, expires_at } => {
+            session::exchanged::revoke(step, *token, *expires_at).map(|()| Answer::Done)
+        }
         IdentityCommand::SignOut { token } => {
             session::sign_out(step, *token)?;
             Ok(Answer::Done)
@@ -150,6 +153,7 @@ pub(super) fn note_attempt(
     let draft = if succeeded {
         (row.failures, row.failed_at) = (0, None);
         user::note_sign_in(step, tenant, id)?;
+        belonging::source::require_usable_password(step, (tenant, id))?;
         Draft::info(Category::Authentication, "user.signed_in", id, vec![])
     } else {
         row.failures = row.failures.saturating_add(1);

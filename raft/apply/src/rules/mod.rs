@@ -233,8 +233,11 @@ fn apply_to(
         deletion::require_tenant(step, &proposal.command)?;
         credential::delegation::check(step, &proposal.command)?;
         guest::check_command(step, &proposal.command)?;
+        let only_renames = belonging::only_renames(step, &proposal.command)?;
         let answer = run(step, &proposal.command)?;
-        belonging::record(step, &proposal.command, &answer)?;
+        if !only_renames {
+            belonging::record(step, &proposal.command, &answer)?;
+        }
         Ok(answer)
     })?;
     debug_assert!(

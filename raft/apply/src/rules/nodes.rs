@@ -12,11 +12,13 @@ use std::ops::ControlFlow;
 
 use node_base::{ClusterMap, Drive, Duration, Epoch, NodeId, Release, Sha256};
 use raft_meta::query::layout::LayoutInputs;
+use raft_meta::query::source;
 use raft_schema::caller::Caller;
 use raft_schema::command::{CallerKind, ClusterCommand};
 use raft_schema::outcome::{Answer, Invalid, JoinRefusal, Noun, Refusal};
 use raft_schema::table;
 use raft_schema::table::audit::{Category, Severity};
+use raft_schema::table::belonging::Belonging;
 use raft_schema::table::cluster::{
     Authorities, Authority, Clusters, JoinToken, JoinTokens, Maps, Node, Nodes, Releases,
     RepairRate, RepairRates, Seat,
@@ -262,7 +264,9 @@ fn take_in(step: &mut Step<'_>, asks: &Asking<'_>) -> Result<Result<NodeId, Join
     let Some(token) = table::get::<JoinTokens>(step.reader(), &(asks.secret,))? else {
         return Ok(Err(JoinRefusal::UnknownToken));
     };
-    if token.expires_at <= step.now {
+    if token.expires_at <= step.now
+        || source::is_paused(step.reader(), 0.into(), Belonging::JoinToken(asks.secret))?
+    {
         return Ok(Err(JoinRefusal::ExpiredToken));
     }
     let last = nodes.last().map_or(0, |node| node.id.0);

@@ -8,13 +8,15 @@ use raft_meta::query::sign_in as query;
 use raft_schema::command::sign_in::SignInCommand;
 use raft_schema::outcome::{Answer, Refusal};
 use raft_schema::table::audit::Category;
+use raft_schema::table::identity::Passwords;
+use raft_schema::table::session::{SessionKind, Sessions};
 use raft_schema::table::sign_in::{
     SignInPolicies, SignInPolicy, TenantProvider, TenantSignIn, TenantSignIns,
 };
 use raft_schema::{field, table};
 
 use super::audit::{self, Draft};
-use super::{Step, Stop};
+use super::{Step, Stop, session};
 use crate::rules::authorize;
 
 const DOMAINS_MAX: usize = 100;
@@ -23,6 +25,10 @@ const DOMAIN_BYTES_MAX: usize = 253;
 const LABEL_BYTES_MAX: usize = 63;
 const TEXT_BYTES_MAX: usize = 512;
 const PAIRS_MAX: usize = 16;
+/// The feature level from which requiring single sign-on ends password sessions at once.
+const PASSWORD_SIGN_OUT_LEVEL: u32 = 5;
+/// The sessions that one command ends. Any others end at their next refresh, within an hour.
+const ENDED_SESSIONS_MAX: usize = 5_000;
 
 pub(crate) fn run(step: &mut Step<'_>, command: &SignInCommand) -> Result<Answer, Stop> {
     let (SignInCommand::SetProvider { tenant, .. }
@@ -80,6 +86,9 @@ fn set_policy(step: &mut Step<'_>, tenant: TenantId, policy: SignInPolicy) -> Re
     } else {
         table::put::<SignInPolicies>(step.tables, &(tenant,), &policy)?;
     }
+    if policy.requires_single_sign_on && step.level()? >= PASSWORD_SIGN_OUT_LEVEL {
+        end_password_sessions(step, tenant)?;
+    }
     let payload = vec![
         ("require_single_sign_on", policy.requires_single_sign_on.to_string()),
         ("old_require_single_sign_on", old.requires_single_sign_on.to_string()),
@@ -89,6 +98,33 @@ fn set_policy(step: &mut Step<'_>, tenant: TenantId, policy: SignInPolicy) -> Re
     let draft = Draft::info(Category::Security, "sign_in_policy.set", tenant, payload);
     audit::record(step, tenant, draft)?;
     Ok(Answer::Done)
+}
+
+fn end_password_sessions(step: &mut Step<'_>, tenant: TenantId) -> Result<(), Stop> {
+    let is_built_in = |kind: &SessionKind| matches!(kind, SessionKind::BuiltIn { .. });
+    let mut ended = 0;
+    for (user, _) in table::all::<Passwords>(step.reader(), &(tenant,))? {
+        if ended < ENDED_SESSIONS_MAX && query::must_use_provider(step.reader(), user)? {
+            let rows = table::all::<Sessions>(step.reader(), &user)?.into_iter();
+            ended += rows.filter(|(_, it)| it.ended_at.is_none() && is_built_in(&it.kind)).count();
+            session::end_all(step, user, is_built_in)?;
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a password sign-in that the policy forbids but has not ended yet, such as that of a
+/// former administrator.
+pub(super) fn refuse_password_session(step: &Step<'_>) -> Result<(), Stop> {
+    let user = step.who()?;
+    if step.user()?.password_epoch.is_some()
+        && step.level()? >= PASSWORD_SIGN_OUT_LEVEL
+        && query::must_use_provider(step.reader(), user)?
+        && table::has::<Passwords>(step.reader(), &user)?
+    {
+        return Err(Refusal::SignedOut.into());
+    }
+    Ok(())
 }
 
 pub(crate) fn check_provider(provider: &TenantProvider) -> Result<(), Refusal> {

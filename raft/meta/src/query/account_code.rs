@@ -10,6 +10,7 @@ use raft_schema::table::account_code::{
 };
 use raft_schema::table::account_link::AccountLinks;
 use raft_schema::table::acl::{Named, Trustee};
+use raft_schema::table::belonging::Belonging;
 use raft_schema::table::directory_sync::DirectoryUsers;
 use raft_schema::table::guest::Guests;
 use raft_schema::table::identity::Passwords;
@@ -176,6 +177,11 @@ pub fn open_link(
         }
         CodeKind::FromInviter(user) => is_active(user)? && is_only_of(tables, key, &row, user)?,
     };
+    if code.kind.is_passed_on()
+        && super::source::is_paused(tables, key.0, Belonging::SetupLink(key.1))?
+    {
+        return Ok(None);
+    }
     let factor = second_factor::status(tables, key)?;
     Ok(is_valid.then_some(OpenLink { email: row.email, kind: code.kind, factor }))
 }

@@ -1,25 +1,27 @@
 //! Lists what acts with a user's authority, and what an off-boarding does with each.
 
+mod describe;
+
 use std::ops::ControlFlow;
 
 use node_base::{TenantId, Timestamp, UserId};
-use raft_schema::table::backup::BackupSchedules;
 use raft_schema::table::belonging::{
-    BELONGINGS_LEVEL, Belonging, BelongingSummary, ClusterSponsors, Disposition, Sponsors,
+    BELONGINGS_LEVEL, Belonging, BelongingSummary, ClusterSponsors, Disposition, SOURCES_LEVEL,
+    Sponsors,
 };
 use raft_schema::table::cluster::{JoinToken, JoinTokens};
 use raft_schema::table::connector::Connectors;
-use raft_schema::table::credential::{CredentialKind, Credentials, ServiceAccounts};
-use raft_schema::table::directory_sync::Directories;
-use raft_schema::table::identity::Passwords;
-use raft_schema::table::people::{AdminRole, UserStatus, Users};
-use raft_schema::table::share::{InvitationState, Invitations};
-use raft_schema::table::vectorization::{ProviderKind, Providers};
+use raft_schema::table::credential::{Credentials, ServiceAccounts};
+use raft_schema::table::people::AdminRole;
+use raft_schema::table::share::Invitations;
+use raft_schema::table::vectorization::Providers;
 use raft_schema::table::webhook::Webhooks;
 use raft_schema::table::{self, level};
 use raft_schema::tables::{Reader, TableError};
 
-use super::{Denied, people, session, sign_in};
+pub use self::describe::describe;
+use self::describe::open_join_token;
+use super::{Denied, people, session};
 use crate::access::Viewer;
 
 /// A belonging with the tenant that it is in.
@@ -30,88 +32,6 @@ pub struct BelongingView {
     pub summary: BelongingSummary,
     /// Whether the viewer may hand it to a successor beforehand.
     pub is_transferable: bool,
-}
-
-/// Describes a belonging, or returns `None` if it no longer exists. Each kind states here what an
-/// off-boarding does with it.
-pub fn describe(
-    tables: &dyn Reader,
-    now: Timestamp,
-    tenant: TenantId,
-    belonging: Belonging,
-) -> Result<Option<BelongingSummary>, TableError> {
-    use Disposition::{End, HandOver, Pause};
-    let user = |id: UserId| {
-        let row = table::get::<Users>(tables, &(tenant, id))?;
-        Ok::<_, TableError>(row.filter(|row| row.status != UserStatus::Deleted))
-    };
-    let described = match belonging {
-        // Only its user's sessions describe it.
-        Belonging::Device(_) => None,
-        Belonging::Invitation(share, id) => {
-            table::get::<Invitations>(tables, &(tenant, share, id))?
-                .filter(|row| row.state == InvitationState::Pending)
-                .map(|row| ("invitation", id.to_string(), row.email, End))
-        }
-        Belonging::Password(id) if !table::has::<Passwords>(tables, &(tenant, id))? => None,
-        Belonging::Password(id) => {
-            user(id)?.map(|row| ("password", id.to_string(), row.email, End))
-        }
-        Belonging::Account(id) => {
-            user(id)?.map(|row| ("account", id.to_string(), row.email, HandOver))
-        }
-        Belonging::Guest(id) => user(id)?.map(|row| ("guest", id.to_string(), row.email, HandOver)),
-        Belonging::ServiceAccount(id) => {
-            user(id)?.map(|row| ("service_account", id.to_string(), row.display_name, HandOver))
-        }
-        Belonging::Credential(account, id) => {
-            let row = table::get::<Credentials>(tables, &(tenant, account, id))?;
-            row.zip(user(account)?).map(|(row, account)| {
-                let (kind, name) = match row.kind {
-                    CredentialKind::External(identity) => ("external_identity", identity.subject),
-                    CredentialKind::ApiKey | CredentialKind::AppPassword => ("api_key", row.name),
-                };
-                (kind, id.to_string(), format!("{name} ({})", account.display_name), End)
-            })
-        }
-        Belonging::JoinToken(secret) => open_join_token(tables, now, secret)?.map(|row| {
-            ("join_token", JoinToken::id(secret), format!("valid until {}", row.expires_at), End)
-        }),
-        Belonging::Webhook(id) => table::get::<Webhooks>(tables, &(tenant, id))?.map(|row| {
-            let kind = if row.kind.is_sink() { "sink" } else { "webhook" };
-            (kind, id.to_string(), format!("{} ({})", row.name, row.host()), Pause)
-        }),
-        Belonging::Connector(id) => table::get::<Connectors>(tables, &(tenant, id))?
-            .map(|row| ("connector", id.to_string(), row.name, Pause)),
-        Belonging::EmbeddingProvider(id) => {
-            table::get::<Providers>(tables, &(tenant, id))?.map(|row| {
-                let disposition = if row.kind == ProviderKind::Local { HandOver } else { Pause };
-                ("embedding_provider", id.to_string(), row.name, disposition)
-            })
-        }
-        // Pausing these would lock users out, keep leavers in, or leave the data unprotected.
-        Belonging::IdentityProvider => sign_in::provider(tables, tenant)?
-            .map(|row| ("identity_provider", tenant.to_string(), row.issuer, HandOver)),
-        Belonging::DirectorySync => table::has::<Directories>(tables, &(tenant,))?
-            .then(|| ("directory_sync", tenant.to_string(), "Directory sync".to_owned(), HandOver)),
-        Belonging::BackupSchedule => table::has::<BackupSchedules>(tables, &())?
-            .then(|| ("backup_schedule", "cluster".to_owned(), "Backups".to_owned(), HandOver)),
-    };
-    Ok(described.map(|(kind, id, name, disposition)| BelongingSummary {
-        kind: kind.to_owned(),
-        id,
-        name,
-        disposition,
-    }))
-}
-
-fn open_join_token(
-    tables: &dyn Reader,
-    now: Timestamp,
-    secret: node_base::Sha256,
-) -> Result<Option<JoinToken>, TableError> {
-    let row = table::get::<JoinTokens>(tables, &(secret,))?;
-    Ok(row.filter(|row| now < row.expires_at && row.uses_left > 0))
 }
 
 /// Returns the users who created or changed a belonging.
@@ -138,12 +58,14 @@ pub fn of_sponsor(
     for ((belonging,), sponsors) in table::all::<ClusterSponsors>(tables, &())? {
         found.extend(sponsors.contains(&user).then_some((own, belonging)));
     }
+    let has_shared_keys = level::agreed(tables)? >= SOURCES_LEVEL;
     table::scan::<Sponsors>(tables, &(), &mut |key, sponsors| {
         // An imported tenant's rows may name anyone, but only these are set up across tenants.
         let is_shared = matches!(
             key.1,
             Belonging::Password(_) | Belonging::Account(_) | Belonging::IdentityProvider
-        );
+        ) || has_shared_keys
+            && matches!(key.1, Belonging::Credential(..) | Belonging::ServiceAccount(_));
         let is_possible = !key.1.is_of_cluster() && (key.0 == own || is_shared);
         found.extend((is_possible && sponsors.contains(&user)).then_some(key));
         ControlFlow::Continue(())
@@ -196,7 +118,17 @@ pub fn without_sponsor(
     tables: &dyn Reader,
     viewer: &Viewer,
 ) -> Result<Vec<BelongingView>, TableError> {
-    let (tenant, all) = (viewer.tenant(), usize::MAX);
+    let with_cluster = viewer.admin_role() == Some(AdminRole::SuperAdmin);
+    unrecorded(tables, viewer.now(), viewer.tenant(), with_cluster)
+}
+
+pub(super) fn unrecorded(
+    tables: &dyn Reader,
+    now: Timestamp,
+    tenant: TenantId,
+    with_cluster: bool,
+) -> Result<Vec<BelongingView>, TableError> {
+    let all = usize::MAX;
     let mut found = vec![Belonging::IdentityProvider, Belonging::DirectorySync];
     for account in table::some::<ServiceAccounts>(tables, &(tenant,), all)? {
         let keys = table::some::<Credentials>(tables, &account, all)?.into_iter();
@@ -208,7 +140,7 @@ pub fn without_sponsor(
     found.extend(webhooks.map(|(_, id)| Belonging::Webhook(id)));
     found.extend(connectors.map(|(_, id)| Belonging::Connector(id)));
     found.extend(providers.map(|(_, id)| Belonging::EmbeddingProvider(id)));
-    if viewer.admin_role() == Some(AdminRole::SuperAdmin) {
+    if with_cluster {
         let tokens = table::some::<JoinTokens>(tables, &(), all)?.into_iter();
         found.extend(tokens.map(|(secret,)| Belonging::JoinToken(secret)));
         found.push(Belonging::BackupSchedule);
@@ -216,7 +148,7 @@ pub fn without_sponsor(
     let mut views = Vec::new();
     for belonging in found {
         if sponsors(tables, tenant, belonging)?.is_empty()
-            && let Some(summary) = describe(tables, viewer.now(), tenant, belonging)?
+            && let Some(summary) = describe(tables, now, tenant, belonging)?
         {
             let summary = BelongingSummary { disposition: Disposition::Review, ..summary };
             views.push(BelongingView { tenant, belonging, summary, is_transferable: false });

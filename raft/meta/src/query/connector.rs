@@ -1,23 +1,25 @@
 //! Connectors for their administrators, and the two trees that a run reads from the metadata.
 
 pub mod reach;
+pub mod target;
 
 use std::collections::BTreeSet;
 
-use node_base::{ConnectorId, JobId, Name, NamePolicy, ShareId, TenantId, UserId};
+use node_base::{ConnectorId, JobId, NamePolicy, ShareId, TenantId, UserId};
 use raft_schema::actor::{Actor, ConnectorActor};
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
 use raft_schema::command::connector::{ImportedAcl, ImportedEntry};
 use raft_schema::outcome::{Noun, Refusal};
 use raft_schema::table::acl::{Lists, Target};
+use raft_schema::table::belonging::Belonging;
 use raft_schema::table::change::ShareFeeds;
 use raft_schema::table::conflict::Conflicts;
 use raft_schema::table::connector::{
     AUTHORS_LEVEL, AuthoredItems, Connector, ConnectorKind, ConnectorRuns, ConnectorState,
     ConnectorStates, Connectors, DeletedFiles, IdentityMapping, IdentityMappings, PathList,
-    RecentDeletions, Run, RunPaths, RunStatus, SourcePrincipal, SourcePrincipals, StaleRecords,
-    SyncRecord, SyncRecords,
+    RecentDeletions, Run, RunMode, RunPaths, RunStatus, SourcePrincipal, SourcePrincipals,
+    StaleRecords, SyncRecord, SyncRecords,
 };
 use raft_schema::table::item::{Body, Children, File, Item, ItemId, Items, Parent};
 use raft_schema::table::job::ActiveJobs;
@@ -26,19 +28,23 @@ use raft_schema::table::restore::Integration;
 use raft_schema::table::{self, level};
 use raft_schema::tables::{Reader, TableError};
 
+use super::Denied;
 use super::departure::{self, DepartedItems};
 use super::page::{Page, Pager};
-use super::{Denied, children};
 use crate::access::Viewer;
 
 /// The error of a run whose job ended without a final report.
 pub const INTERRUPTED: &str = "The run's job was cancelled, or failed repeatedly.";
+/// Explains [`ConnectorView::is_paused_by_sponsor`].
+pub const SPONSOR_INACTIVE: &str = "The connector is paused, because a user who set it up is no \
+                                    longer active. An administrator can adopt it.";
 
 /// A connector's settings and state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConnectorView {
     pub tenant: TenantId,
     pub id: ConnectorId,
+    /// With the current path of the target folder.
     pub row: Connector,
     /// The [mark](table::mark) of `row`.
     pub mark: u64,
@@ -48,6 +54,29 @@ pub struct ConnectorView {
     pub is_paused_by_restore: bool,
     /// Its records are from a backup, so its next run deletes nothing.
     pub is_merging: bool,
+    /// A user who set it up is no longer active, and nobody has adopted it.
+    pub is_paused_by_sponsor: bool,
+}
+
+impl ConnectorView {
+    /// Returns whether this connector is paused, apart from a restore's pause of all connectors.
+    pub const fn is_paused(&self) -> bool {
+        self.state.is_paused || self.is_paused_by_sponsor
+    }
+
+    /// Returns whether it has imported permissions that it does not refresh at present.
+    pub const fn has_stale_permissions(&self) -> bool {
+        self.row.rules.permissions
+            && (self.state.last_sync_at.is_some() || self.state.files_synced > 0)
+            && (self.is_paused() || self.is_paused_by_restore || self.state.failure.is_some())
+    }
+}
+
+pub fn is_paused_by_sponsor(
+    tables: &dyn Reader,
+    (tenant, id): (TenantId, ConnectorId),
+) -> Result<bool, TableError> {
+    super::source::is_paused(tables, tenant, Belonging::Connector(id))
 }
 
 /// Returns the actor that a connector reads and writes as.
@@ -69,6 +98,7 @@ pub fn find(
     let Some((row, state)) = row.zip(table::get::<ConnectorStates>(tables, &(tenant, id))?) else {
         return Ok(None);
     };
+    let row = target::with_current_path(tables, (tenant, id), row)?;
     let (mark, is_running) = (table::mark::<Connectors>(&row)?, is_running(tables, &state)?);
     let is_paused_by_restore = super::restore::is_paused(tables, Integration::Connectors)?;
     let is_merging = super::restore::is_merging(tables, (tenant, id))?;
@@ -81,6 +111,7 @@ pub fn find(
         is_running,
         is_paused_by_restore,
         is_merging,
+        is_paused_by_sponsor: is_paused_by_sponsor(tables, (tenant, id))?,
     }))
 }
 
@@ -161,6 +192,32 @@ pub fn run_details(
         numbered.find(|(run, _)| run.job == job).ok_or(Refusal::NotFound(Noun::Job))?;
     let key = (view.tenant, view.id, view.state.last_run.saturating_sub(age));
     Ok((run, table::get::<RunPaths>(tables, &key)?.unwrap_or_default()))
+}
+
+/// Returns the lists of the run whose held deletions a confirmation covers.
+///
+/// A confirmation that gives only a number means the first run that held so many since the last
+/// decision. A later run may hold as many other files, which nobody has seen.
+pub fn reviewed_lists(
+    tables: &dyn Reader,
+    view: &ConnectorView,
+    mode: RunMode,
+) -> Result<Vec<PathList>, TableError> {
+    let Some(files) = mode.confirmed_files() else { return Ok(Vec::new()) };
+    let mut runs = table::all::<ConnectorRuns>(tables, &(view.tenant, view.id))?;
+    runs.retain(|(_, run)| matches!(run.status, RunStatus::Succeeded | RunStatus::Partial));
+    let reviewed = if let RunMode::ConfirmListed { run: job, .. } = mode {
+        runs.iter().find(|(_, run)| run.job == job)
+    } else {
+        let decision = runs.iter().rposition(|(_, run)| {
+            run.mode.confirmed_files().is_some() || run.mode == RunMode::RejectDeletions
+        });
+        let since = &runs[decision.unwrap_or(0)..];
+        let first = |files: u64| since.iter().find(|(_, run)| run.report.held_deletions == files);
+        first(files).or_else(|| first(view.state.held_deletions))
+    };
+    let Some((key, _)) = reviewed else { return Ok(Vec::new()) };
+    Ok(table::get::<RunPaths>(tables, key)?.unwrap_or_default())
 }
 
 pub fn mappings(
@@ -267,7 +324,7 @@ pub fn recently_deleted(
 }
 
 /// Reads everything below the target folder, regardless of permissions. Returns `None` if the share
-/// is deleted.
+/// is deleted, or the folder has left it.
 pub fn target_tree(
     tables: &dyn Reader,
     view: &ConnectorView,
@@ -277,12 +334,15 @@ pub fn target_tree(
     else {
         return Ok(None);
     };
+    let Some(location) = target::locate(tables, (tenant, view.id), &view.row)? else {
+        return Ok(None);
+    };
     let records = table::all::<SyncRecords>(tables, &(tenant, view.id, view.state.generation))?;
     let mut tree = TargetTree {
         policy: chain.share.settings.name_policy,
         feed_position: feed_position(tables, tenant, share)?,
-        root: None,
-        missing: Vec::new(),
+        root: location.folder,
+        missing: location.missing,
         items: Vec::new(),
         records: records.into_iter().map(|(key, record)| (key.3, record)).collect(),
         conflicted: BTreeSet::new(),
@@ -295,18 +355,6 @@ pub fn target_tree(
         let row = table::get::<Conflicts>(tables, &(tenant, conflict))?;
         if row.is_some_and(|row| row.resolved.is_none()) {
             tree.conflicted.insert(*item);
-        }
-    }
-    for text in view.row.target_path.split('/').filter(|text| !text.is_empty()) {
-        let found = match Name::new(text, tree.policy) {
-            Ok(name) if tree.missing.is_empty() => {
-                children::find(tables, (tenant, share, tree.root), &name, &chain.share, None)?
-            }
-            _ => None,
-        };
-        match found {
-            Some(ItemId::Folder(folder)) => tree.root = Some(folder),
-            _ => tree.missing.push(text.to_owned()),
         }
     }
     if tree.missing.is_empty() {

@@ -2,17 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::{GroupId, TenantId, Timestamp, UserId};
-use raft_schema::table;
+use node_base::{GroupId, Sha256, TenantId, Timestamp, UserId};
+use raft_schema::command::directory_sync::CHANGES_MAX;
 use raft_schema::table::directory_sync::{
-    Directories, Directory, DirectoryGroups, DirectoryStates, DirectoryUsers, EntryIds, SyncState,
-    UserLink,
+    ChangeList, Directories, Directory, DirectoryGroups, DirectoryListPages, DirectoryLists,
+    DirectoryStates, DirectoryUsers, EntryIds, ListKind, ListedChange, SyncState, UserLink,
 };
 use raft_schema::table::people::{
-    GroupMembers, Groups, Principal, Standing, Tenants, UserStatus, Users,
+    AdminRole, GroupMembers, Groups, Principal, Standing, Tenants, User, UserStatus, Users,
 };
+use raft_schema::table::provisioning::GroupProfiles;
 use raft_schema::table::restore::Integration;
 use raft_schema::tables::{Reader, TableError};
+use raft_schema::{field, table};
 
 use super::vectorization::administered_tenant;
 use super::{Denied, offboarding, people, restore};
@@ -136,4 +138,89 @@ pub fn sids(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<(String, Princi
         sids.extend(ids.sids.into_iter().map(|sid| (sid, Principal::Group(group))));
     }
     Ok(sids)
+}
+
+pub fn list(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    kind: ListKind,
+) -> Result<Option<ChangeList>, TableError> {
+    table::get::<DirectoryLists>(tables, &(tenant, kind as u8))
+}
+
+/// Returns a list with some of its changes, or `None` if it is empty.
+///
+/// # Errors
+/// If the viewer is no administrator.
+pub fn list_page(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    kind: ListKind,
+    (offset, limit): (u64, u32),
+) -> Result<Option<(ChangeList, Vec<ListedChange>)>, Denied> {
+    let tenant = administered_tenant(viewer)?;
+    let Some(list) = list(tables, tenant, kind)? else { return Ok(None) };
+    let (offset, limit) = (offset.min(list.total.into()) as usize, limit as usize);
+    let mut changes = Vec::new();
+    for page in offset / CHANGES_MAX..(offset + limit).div_ceil(CHANGES_MAX) {
+        let key = (tenant, kind as u8, list.id, page as u32);
+        changes.extend(table::get::<DirectoryListPages>(tables, &key)?.unwrap_or_default());
+    }
+    Ok(Some((list, changes.into_iter().skip(offset % CHANGES_MAX).take(limit).collect())))
+}
+
+/// Returns the keys of the removals and relinks that an administrator has confirmed.
+pub fn confirmed(tables: &dyn Reader, tenant: TenantId) -> Result<BTreeSet<Sha256>, TableError> {
+    let mut keys = BTreeSet::new();
+    for ((_, kind), list) in table::all::<DirectoryLists>(tables, &(tenant,))? {
+        let Some(except) = list.confirmed_except.map(BTreeSet::from_iter) else { continue };
+        for (_, mut page) in table::all::<DirectoryListPages>(tables, &(tenant, kind, list.id))? {
+            page.retain(|change| !except.contains(&field::folded(&change.name)));
+            keys.extend(page.iter().filter_map(|change| change.key));
+        }
+    }
+    Ok(keys)
+}
+
+/// A tenant's administrator chooses the directory, so it has no more power than that role.
+pub fn is_protected(user: &User) -> bool {
+    user.is_service_account || user.admin_role > Some(AdminRole::TenantAdmin)
+}
+
+/// The kind of user or group that has an address or name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NameHolder {
+    Local,
+    Guest,
+    Protected,
+    /// It is linked to an entry, or is the group of a SCIM client.
+    Managed,
+}
+
+/// A tenant's addresses and group names, folded.
+#[derive(Debug, Clone, Default)]
+pub struct TakenNames {
+    pub users: BTreeMap<String, NameHolder>,
+    pub groups: BTreeMap<String, NameHolder>,
+}
+
+pub fn taken_names(tables: &dyn Reader, tenant: TenantId) -> Result<TakenNames, TableError> {
+    let mut names = TakenNames::default();
+    for (key, row) in table::all::<Users>(tables, &(tenant,))? {
+        let holder = match row.status {
+            UserStatus::Deleted => continue,
+            _ if row.is_guest() => NameHolder::Guest,
+            _ if is_protected(&row) => NameHolder::Protected,
+            _ if table::has::<DirectoryUsers>(tables, &key)? => NameHolder::Managed,
+            _ => NameHolder::Local,
+        };
+        names.users.insert(field::folded(&row.email), holder);
+    }
+    for (key, row) in table::all::<Groups>(tables, &(tenant,))? {
+        let is_managed = table::has::<DirectoryGroups>(tables, &key)?
+            || table::has::<GroupProfiles>(tables, &key)?;
+        let holder = if is_managed { NameHolder::Managed } else { NameHolder::Local };
+        names.groups.insert(field::folded(&row.name), holder);
+    }
+    Ok(names)
 }

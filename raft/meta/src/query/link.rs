@@ -44,6 +44,8 @@ pub struct LinkState {
     pub expires_at: Option<Timestamp>,
     /// Why the link serves nobody. Limits are not included: they depend on the session.
     pub blocked: Option<LinkRefusal>,
+    /// Whether it is blocked until an administrator adopts it.
+    pub is_paused: bool,
 }
 
 /// The status that a link's owner sees.
@@ -72,9 +74,12 @@ impl LinkState {
             chain: Chain::of_target(tables, tenant, link.root)?,
             expires_at: ends.into_iter().flatten().min(),
             blocked: None,
+            is_paused: false,
             link,
         };
         state.blocked = state.find_block(tables, now)?;
+        state.is_paused = state.blocked == Some(LinkRefusal::CreatorDenied)
+            && super::source::is_paused(tables, tenant, table::belonging::Belonging::Link(id))?;
         Ok(Some(state))
     }
 

@@ -11,10 +11,11 @@ use raft_schema::table::acl::Target;
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::table::lock::{FileLock, LockScope, Locks};
 use raft_schema::table::people::Users;
+use raft_schema::table::token::TokenLocks;
 use raft_schema::tables::{Reader, TableError};
 
 use super::denied::{self, Denied};
-use super::item;
+use super::{item, token};
 use crate::access::Viewer;
 use crate::query::tree::is_below;
 
@@ -125,7 +126,7 @@ fn holder_name(
     Ok(user.map_or_else(|| "a deleted user".to_owned(), |user| user.display_name))
 }
 
-/// Reads the unexpired locks of one share.
+/// Reads the unexpired locks of one share. A lock expires early if its narrowed token ends.
 pub struct ShareLocks<'a> {
     tables: &'a dyn Reader,
     tenant: TenantId,
@@ -147,7 +148,20 @@ impl<'a> ShareLocks<'a> {
 
     fn unexpired(&self, prefix: &impl table::Key) -> Result<Vec<FileLock>, TableError> {
         let rows = table::all::<Locks>(self.tables, prefix)?;
-        Ok(rows.into_iter().map(|row| row.1).filter(|lock| lock.expires_at > self.now).collect())
+        let has_tokens = !rows.is_empty()
+            && !table::some::<TokenLocks>(self.tables, &(self.tenant, self.share), 1)?.is_empty();
+        let mut locks = Vec::new();
+        for (_, lock) in rows {
+            if lock.expires_at > self.now && !(has_tokens && self.has_token_ended(&lock)?) {
+                locks.push(lock);
+            }
+        }
+        Ok(locks)
+    }
+
+    fn has_token_ended(&self, lock: &FileLock) -> Result<bool, TableError> {
+        let binding = table::get::<TokenLocks>(self.tables, &(self.tenant, self.share, lock.id))?;
+        binding.map_or(Ok(false), |it| token::has_ended(self.tables, self.now, self.tenant, &it))
     }
 
     pub fn all(&self) -> Result<Vec<FileLock>, TableError> {

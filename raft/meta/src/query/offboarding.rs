@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use node_base::{ShareId, TenantId, UserId};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::belonging::Belonging;
 use raft_schema::table::credential::Credentials;
 use raft_schema::table::device::Devices;
 use raft_schema::table::identity::GrantKind;
@@ -28,6 +29,9 @@ use crate::query::usage::usage_of;
 const SHARES_MAX: usize = 1_000;
 /// The rows of each other table that a preview reads.
 const ROWS_MAX: usize = 100_000;
+/// Why an administrator cannot end the access of whoever set their password.
+pub const OWN_PASSWORD_RULE: &str =
+    "this user set your current password, so you would be locked out; change your password first";
 
 /// What an off-boarding would end and hand over.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -55,6 +59,31 @@ pub fn is_offboarded(
     user: UserId,
 ) -> Result<bool, TableError> {
     table::has::<Offboardings>(tables, &(tenant, user))
+}
+
+/// Returns the off-boarded users who are not deleted, without a permission check.
+pub fn offboarded_users(tables: &dyn Reader, tenant: TenantId) -> Result<Vec<UserId>, TableError> {
+    let mut users = Vec::new();
+    for key in table::some::<Offboardings>(tables, &(tenant,), ROWS_MAX)? {
+        let row = table::get::<Users>(tables, &key)?;
+        users.extend(row.filter(|row| row.status != UserStatus::Deleted).map(|_| key.1));
+    }
+    Ok(users)
+}
+
+/// Refuses if the viewer signed in with a password that would stop working with the leaver.
+fn require_own_password(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    leaver: UserId,
+) -> Result<(), Denied> {
+    let password = Belonging::Password(viewer.user());
+    if viewer.actor().as_user().is_some_and(|caller| caller.password_epoch.is_some())
+        && belonging::sponsors(tables, viewer.tenant(), password)?.contains(&leaver)
+    {
+        return Err(field::rule("user_id", OWN_PASSWORD_RULE).into());
+    }
+    Ok(())
 }
 
 /// Returns whether a user may have set up keys and integrations. Deletion removes the role.
@@ -127,6 +156,7 @@ pub fn preview(
     (leaver, successor): (UserId, UserId),
 ) -> Result<Preview, Denied> {
     let row = authorize(tables, viewer, (leaver, successor))?;
+    require_own_password(tables, viewer, leaver)?;
     let (tenant, now) = (viewer.tenant(), viewer.now());
     let key = (tenant, leaver);
     let mut grants = super::identity::grants_of(tables, tenant, leaver)?;

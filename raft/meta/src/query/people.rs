@@ -14,6 +14,7 @@ use raft_schema::field::folded;
 use raft_schema::outcome::{Noun, Refusal};
 use raft_schema::table::account_link::AccountLinks;
 use raft_schema::table::acl::Target;
+use raft_schema::table::belonging::{Belonging, InactiveSources};
 use raft_schema::table::budget::{Budgets, TenantRateLimits};
 use raft_schema::table::credential::{Credentials, ExternalIdentity, ServiceAccounts};
 use raft_schema::table::guest::{GuestRefusal, Guests};
@@ -43,10 +44,15 @@ pub fn admit(tables: &dyn Reader, caller: &UserCaller) -> Reply<()> {
     }
     let admitted = admit_user(tables, caller.tenant, caller.user)?;
     if admitted.is_ok()
-        && let Some(token) = caller.token
-        && table::has::<RevokedTokens>(tables, &(caller.tenant, caller.user, token))?
+        && super::token::is_revoked(tables, (caller.tenant, caller.user), caller.token_ids())?
     {
         return Ok(Err(Refusal::SignedOut));
+    }
+    if admitted.is_ok()
+        && let Some(credential) = super::source::credential_of(caller)
+        && super::source::is_paused(tables, caller.tenant, credential)?
+    {
+        return Ok(Err(Refusal::SourceInactive));
     }
     Ok(admitted)
 }
@@ -65,7 +71,9 @@ pub fn admit_actor(tables: &dyn Reader, now: Timestamp, actor: &Actor) -> Reply<
             if let Some(refusal) = super::link::withdrawal_for(tables, visitor)? {
                 return Ok(Err(Refusal::Link(refusal)));
             }
-            if admit_user(tables, visitor.tenant, visitor.creator)?.is_err() {
+            if admit_user(tables, visitor.tenant, visitor.creator)?.is_err()
+                || super::source::is_paused(tables, visitor.tenant, Belonging::Link(visitor.link))?
+            {
                 return Ok(Err(Refusal::PermissionDenied));
             }
             let Some(root) = Chain::of_target(tables, visitor.tenant, visitor.root)? else {
@@ -118,6 +126,7 @@ pub fn is_of_admission(key: &[u8]) -> bool {
             || limits.contains(&kind)
             || credentials.contains(&kind)
             || kind == RevokedTokens::KIND
+            || kind == InactiveSources::KIND
             || table::keys::is_cached(kind)
     })
 }

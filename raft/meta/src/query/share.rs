@@ -3,17 +3,18 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use node_base::{InvitationId, Permission, PermissionSet, Role, ShareId};
+use node_base::{InvitationId, Permission, PermissionSet, Role, ShareId, TenantId, UserId};
 use raft_schema::chain::Chain;
 use raft_schema::field::folded;
 use raft_schema::outcome::{Noun, Refusal};
 use raft_schema::table;
+use raft_schema::table::account_link::DeletedAddresses;
 use raft_schema::table::acl::{Named, Target, Trustee};
 use raft_schema::table::people::{Groups, Principal, Users};
 use raft_schema::table::quota::{QuotaTarget, Quotas, Usages};
 use raft_schema::table::share::{
-    Invitation, InvitationState, Invitations, InvitationsByEmail, Member, Members, PrincipalShares,
-    Share, Shares,
+    INVITEES_LEVEL, Invitation, InvitationState, Invitations, InvitationsByEmail, Invitees, Member,
+    Members, PrincipalShares, Share, Shares,
 };
 use raft_schema::tables::{Reader, TableError};
 
@@ -256,7 +257,28 @@ pub struct MyInvitation {
     pub invitation: Invitation,
 }
 
-/// Invitations to the viewer's address that wait for an answer.
+/// Returns whether an invitation belongs to `user`, who has the invited address.
+pub fn is_invitee(
+    tables: &dyn Reader,
+    key: (TenantId, ShareId, InvitationId),
+    row: &Invitation,
+    user: UserId,
+) -> Result<bool, TableError> {
+    if table::level::agreed(tables)? < INVITEES_LEVEL {
+        return Ok(true);
+    }
+    if let Some(invitee) = table::get::<Invitees>(tables, &key)? {
+        return Ok(invitee.is_none_or(|invitee| invitee == user));
+    }
+    // Lower levels recorded neither the account nor changes of address, so a younger account may
+    // have taken the address over.
+    let deleted_at = table::get::<DeletedAddresses>(tables, &(key.0, folded(&row.email)))?;
+    let account = table::get::<Users>(tables, &(key.0, user))?;
+    Ok(deleted_at.is_none_or(|at| at < row.sent_at)
+        && account.is_some_and(|account| account.created_at <= row.sent_at))
+}
+
+/// Returns the viewer's invitations that wait for an answer.
 pub fn my_invitations(
     tables: &dyn Reader,
     viewer: &Viewer,
@@ -274,7 +296,9 @@ pub fn my_invitations(
             row.state == InvitationState::Pending && viewer.now() < row.expires_at
         };
         let chain = Chain::root(tables, tenant, share)?.filter(|chain| !chain.is_trashed());
-        if let (Some(invitation), Some(chain)) = (row.filter(is_open), chain) {
+        if let (Some(invitation), Some(chain)) = (row.filter(is_open), chain)
+            && is_invitee(tables, (tenant, share, id), &invitation, viewer.user())?
+        {
             let share_name = chain.share.name;
             found.push(MyInvitation { id, share, share_name, invitation });
         }

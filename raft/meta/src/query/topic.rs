@@ -9,12 +9,14 @@ use std::ops::ControlFlow;
 
 use node_base::{ShareId, TenantId, UserId};
 use raft_schema::table::acl::{Listed, Named, Target, Trustee};
+use raft_schema::table::belonging::{Belonging, InactiveSources, Sponsors};
 use raft_schema::table::change::{ShareFeeds, TenantFeeds};
 use raft_schema::table::credential::Credentials;
 use raft_schema::table::device::{Devices, Preferences};
 use raft_schema::table::item::Items;
 use raft_schema::table::notice::{Inboxes, Notices};
 use raft_schema::table::people::{Partners, Principal, Tenants, UserGroups, Users};
+use raft_schema::table::session::RevokedTokens;
 use raft_schema::table::share::{Members, PrincipalShares, Shares};
 use raft_schema::table::vectorization::{Policies, Providers};
 use raft_schema::table::{self, Key, KeyReader, Table};
@@ -65,14 +67,18 @@ impl Topic {
         let (kind, parts) = table::split_kind(key)?;
         match kind {
             Partners::KIND => Some(Self::Partners),
-            Tenants::KIND | Providers::KIND | Policies::KIND => {
+            Sponsors::KIND => match prefix(parts)? {
+                (tenant, Belonging::EmbeddingProvider(_)) => Some(Self::Tenant(tenant)),
+                _ => None,
+            },
+            Tenants::KIND | Providers::KIND | Policies::KIND | InactiveSources::KIND => {
                 prefix(parts).map(|(tenant,)| Self::Tenant(tenant))
             }
             TenantFeeds::KIND => prefix(parts).map(|(tenant,)| Self::AllShares(tenant)),
             ShareFeeds::KIND | Shares::KIND | Members::KIND | Listed::KIND => {
                 prefix(parts).map(|(tenant, share)| Self::Share(tenant, share))
             }
-            Users::KIND | UserGroups::KIND | Credentials::KIND => {
+            Users::KIND | UserGroups::KIND | Credentials::KIND | RevokedTokens::KIND => {
                 prefix(parts).map(|(tenant, user)| Self::User(tenant, user))
             }
             PrincipalShares::KIND => prefix::<(TenantId, Principal)>(parts)

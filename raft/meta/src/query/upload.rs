@@ -4,12 +4,17 @@ use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use node_base::{Permission, TenantId, Timestamp, UploadId, UserId, limits};
+use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
+use raft_schema::outcome::Refusal;
 use raft_schema::table;
 use raft_schema::table::item::{ChunkRef, ItemId, ManifestPages};
-use raft_schema::table::upload::{Cutting, Destination, Upload, UploadState, Uploads, Wants};
+use raft_schema::table::upload::{
+    Cutting, Destination, OpenUploads, Upload, UploadState, Uploads, Wants,
+};
 use raft_schema::tables::{Reader, TableError};
 
+use super::denied::Denied;
 use crate::access::Viewer;
 
 /// A session as its owner may see it.
@@ -23,6 +28,56 @@ pub struct Status {
     /// Indexes to be sent, ascending: by content, the first of each different chunk.
     pub missing: Vec<u64>,
     pub expires_at: Timestamp,
+}
+
+/// Returns the sessions of a user that have not been closed, oldest first.
+pub fn open_of_user(
+    tables: &dyn Reader,
+    user: (TenantId, UserId),
+) -> Result<Vec<(UploadId, Upload)>, TableError> {
+    let mut found = Vec::new();
+    for ((tenant, _, id), _) in table::all::<OpenUploads>(tables, &user)? {
+        found.extend(table::get::<Uploads>(tables, &(tenant, id))?.map(|upload| (id, upload)));
+    }
+    Ok(found)
+}
+
+/// An entry in the list of a user's open sessions.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OpenUploadView {
+    pub id: UploadId,
+    pub upload: Upload,
+    /// `None` if the user may not read the file that is replaced.
+    pub name: Option<String>,
+}
+
+/// Lists the open sessions of the viewer's user.
+///
+/// # Errors
+/// For a narrowed token, which could otherwise take over the uploads of other tokens.
+pub fn list_open(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<OpenUploadView>, Denied> {
+    if viewer.actor().is_narrowed() {
+        return Err(Refusal::TokenLimited.into());
+    }
+    if !viewer.actor().scopes().contains(Scope::FilesRead) {
+        return Err(Refusal::ScopeMissing(Scope::FilesRead).into());
+    }
+    let mut views = Vec::new();
+    for (id, upload) in open_of_user(tables, (viewer.tenant(), viewer.user()))? {
+        let name = match &upload.destination {
+            Destination::New { name, .. } => Some(name.to_string()),
+            Destination::Replace { file, .. } => {
+                match Chain::of(tables, viewer.tenant(), ItemId::File(*file))? {
+                    Some(chain) if viewer.mask(tables, &chain)?.contains(Permission::Read) => {
+                        chain.item().map(|item| item.name.to_string())
+                    }
+                    _ => None,
+                }
+            }
+        };
+        views.push(OpenUploadView { id, upload, name });
+    }
+    Ok(views)
 }
 
 /// Returns a session of the viewer's user, unless the token's limit excludes its destination.

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use node_base::{ProviderId, ShareId, TenantId, VectorPolicyId};
 use raft_schema::caller::Scope;
 use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::belonging::Belonging;
 use raft_schema::table::people::{AdminRole, Tenants};
 use raft_schema::table::vectorization::{Policies, Policy, Provider, Providers};
 use raft_schema::table::{self, Rows, Table};
@@ -78,7 +79,8 @@ pub struct Plan {
     pub policies: Vec<Policy>,
 }
 
-/// Returns a tenant's plan, or `None` if it has no provider or has turned vectorization off.
+/// Returns a tenant's plan, or `None` if it has no provider or a paused one, or has turned
+/// vectorization off.
 ///
 /// # Errors
 /// Only when the metadata store fails.
@@ -89,6 +91,11 @@ pub fn plan(tables: &dyn Reader, tenant: TenantId) -> Result<Option<Plan>, Table
     }
     let providers = table::all::<Providers>(tables, &(tenant,))?;
     let providers: BTreeMap<_, _> = providers.into_iter().map(|(key, row)| (key.1, row)).collect();
+    for id in providers.keys() {
+        if super::source::is_paused(tables, tenant, Belonging::EmbeddingProvider(*id))? {
+            return Ok(None);
+        }
+    }
     let default = providers.iter().find(|(_, row)| row.is_default).map(|(id, _)| *id);
     let policies = table::all::<Policies>(tables, &(tenant,))?.into_iter().map(|(_, row)| row);
     let mut policies: Vec<Policy> = policies.filter(|policy| policy.is_enabled).collect();

@@ -1,22 +1,25 @@
 //! Webhooks and SIEM sinks: their state for administrators, and the work that is due for them.
 
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use node_base::{Duration, TenantId, Timestamp, WebhookId};
 use raft_schema::outcome::Noun;
 use raft_schema::table::audit::{Event, Events};
+use raft_schema::table::belonging::Belonging;
 use raft_schema::table::restore::Integration;
 use raft_schema::table::webhook::{
-    Cursor, DELIVERIES_KEPT, Delivery, RETRIES_MAX, Retry, SET_ASIDE_LEVEL, SET_ASIDE_MAX,
-    SetAsideEvents, SetAsideOverflows, Webhook, WebhookCursors, WebhookDeliveries, WebhookKey,
-    WebhookRetries, Webhooks, retry_stages,
+    Cursor, DEFERRALS_LEVEL, DELIVERIES_KEPT, Deferral, Deferrals, Delivery, RETRIES_MAX,
+    RETRIES_OVERFULL, Retry, SET_ASIDE_LEVEL, SET_ASIDE_MAX, SetAsideEvents, SetAsideOverflows,
+    WaitingRange, Webhook, WebhookCursors, WebhookDeliveries, WebhookKey, WebhookRetries, Webhooks,
+    retry_stages,
 };
 use raft_schema::table::{self, level, range};
 use raft_schema::tables::{Reader, TableError};
 
 use super::page::Page;
 use super::vectorization::{administered_tenant, marked};
-use super::{Denied, audit_log, restore};
+use super::{Denied, audit_log, restore, source};
 use crate::access::Viewer;
 
 /// New events in one round of a webhook, and retries of each stage in it.
@@ -40,6 +43,9 @@ pub struct WebhookState {
     /// The number of the tenant's newest event.
     pub newest: u64,
     pub set_aside: SetAsideSummary,
+    /// Whether someone who set it up is no longer active.
+    pub is_paused: bool,
+    pub deferred: Vec<(String, Deferral)>,
 }
 
 /// The events that a destination was given up on.
@@ -68,7 +74,25 @@ pub fn get(tables: &dyn Reader, viewer: &Viewer, id: WebhookId) -> Result<Webhoo
     let (row, mark) = marked::<Webhooks>(tables, &key, Noun::Webhook)?;
     let newest = audit_log::head(tables, key.0)?.count;
     let set_aside = set_aside_summary(tables, key)?;
-    Ok(WebhookState { id, row, mark, cursor: cursor(tables, key)?, newest, set_aside })
+    let (cursor, deferred) = (cursor(tables, key)?, deferred(tables, key)?);
+    let is_paused = is_paused(tables, key)?;
+    Ok(WebhookState { id, row, mark, cursor, newest, set_aside, is_paused, deferred })
+}
+
+/// Returns whether a destination waits because someone who set it up is no longer active.
+pub fn is_paused(tables: &dyn Reader, (tenant, id): WebhookKey) -> Result<bool, TableError> {
+    let webhook = Belonging::Webhook(id);
+    Ok(source::is_paused(tables, tenant, webhook)?
+        || source::is_disabled_by_offboarding(tables, tenant, webhook)?)
+}
+
+/// Returns a webhook's deferred actions that have waiting events.
+pub fn deferred(
+    tables: &dyn Reader,
+    key: WebhookKey,
+) -> Result<Vec<(String, Deferral)>, TableError> {
+    let rows = table::all::<Deferrals>(tables, &key)?.into_iter();
+    Ok(rows.filter(|(_, row)| row.waiting.events > 0).map(|(key, row)| (key.2, row)).collect())
 }
 
 /// Lists the destinations of the viewer's tenant, oldest first.
@@ -121,12 +145,22 @@ pub fn cursor(tables: &dyn Reader, key: WebhookKey) -> Result<Cursor, TableError
     Ok(table::get::<WebhookCursors>(tables, &key)?.unwrap_or_default())
 }
 
-/// Returns the number up to which no enabled destination of a tenant needs the events any more.
+/// Returns the number up to which no enabled or paused destination of a tenant needs the events.
 pub fn forwarded_up_to(tables: &dyn Reader, tenant: TenantId) -> Result<u64, TableError> {
     let mut least = u64::MAX;
     for (key, row) in table::all::<Webhooks>(tables, &(tenant,))? {
-        if row.is_enabled {
-            least = least.min(cursor(tables, key)?.after);
+        if !row.is_enabled && !is_paused(tables, key)? {
+            continue;
+        }
+        least = least.min(cursor(tables, key)?.after);
+        if level::agreed(tables)? >= DEFERRALS_LEVEL {
+            for (_, deferral) in deferred(tables, key)? {
+                least = least.min(deferral.waiting.after);
+            }
+            table::scan::<WebhookRetries>(tables, &key, &mut |(.., number), ()| {
+                least = least.min(number.saturating_sub(1));
+                ControlFlow::Continue(())
+            })?;
         }
     }
     Ok(least)
@@ -139,6 +173,9 @@ pub fn integration(row: &Webhook) -> Integration {
 
 /// Returns a destination unless it is disabled or paused.
 fn active(tables: &dyn Reader, key: WebhookKey) -> Result<Option<Webhook>, TableError> {
+    if is_paused(tables, key)? {
+        return Ok(None);
+    }
     let (row, paused) = (table::get::<Webhooks>(tables, &key)?, restore::paused(tables)?);
     Ok(row.filter(|row| row.is_enabled && !paused.contains(&integration(row))))
 }
@@ -148,11 +185,13 @@ pub fn due(tables: &dyn Reader, now: Timestamp) -> Result<Vec<WebhookKey>, Table
     let mut found = Vec::new();
     for (key, cursor) in table::all::<WebhookCursors>(tables, &())? {
         let has_new = cursor.after < audit_log::head(tables, key.0)?.count;
-        if !has_new && cursor.retries == 0 {
+        let has_deferred = deferred(tables, key)?.iter().any(|(_, it)| is_due(it, &cursor, now));
+        if !has_new && !has_deferred && cursor.retries == 0 {
             continue;
         }
         let Some(row) = active(tables, key)? else { continue };
-        if has_new && takes_new(&row, &cursor, now)
+        if has_deferred
+            || has_new && takes_new(tables, &row, &cursor, now)?
             || !due_retries(tables, key, &cursor, now, 1)?.is_empty()
         {
             found.push(key);
@@ -161,8 +200,20 @@ pub fn due(tables: &dyn Reader, now: Timestamp) -> Result<Vec<WebhookKey>, Table
     Ok(found)
 }
 
-fn takes_new(row: &Webhook, cursor: &Cursor, now: Timestamp) -> bool {
-    if row.kind.is_sink() { cursor.sink_due_at() <= now } else { cursor.retries < RETRIES_MAX }
+fn takes_new(
+    tables: &dyn Reader,
+    row: &Webhook,
+    cursor: &Cursor,
+    now: Timestamp,
+) -> Result<bool, TableError> {
+    if row.kind.is_sink() {
+        return Ok(cursor.sink_due_at() <= now);
+    }
+    Ok(cursor.retries < RETRIES_MAX || level::agreed(tables)? >= DEFERRALS_LEVEL)
+}
+
+fn is_due(deferral: &Deferral, cursor: &Cursor, now: Timestamp) -> bool {
+    deferral.waiting.events > 0 && cursor.deferral_due_at(deferral) <= now
 }
 
 /// Returns up to `limit` due retries of each stage. Within a stage, the oldest is due first.
@@ -194,7 +245,7 @@ pub struct DueEvent {
     pub retry: Option<Retry>,
 }
 
-/// The next round of one destination. Its fields are those of the `Settle` command.
+/// The next round of one destination. Its fields are those of the `SettleDeferred` command.
 #[derive(Debug, Clone)]
 pub struct Round {
     pub row: Webhook,
@@ -202,7 +253,8 @@ pub struct Round {
     pub after: u64,
     pub events: Vec<DueEvent>,
     pub obsolete: Vec<(u64, Retry)>,
-    /// Whether the round has looked at the tenant's newest event.
+    pub waiting: Vec<(String, WaitingRange)>,
+    /// Whether the round has looked at the tenant's newest event, and no action is catching up.
     pub is_last: bool,
     /// Whether the cluster's feature level allows [`Retry::FINAL`].
     pub can_set_aside: bool,
@@ -227,29 +279,101 @@ pub fn next_round(
             _ => obsolete.push((number, retry)),
         }
     }
+    let rows = table::all::<Deferrals>(tables, &key)?.into_iter();
+    let stored: BTreeMap<String, Deferral> = rows.map(|(key, row)| (key.2, row)).collect();
+    let mut deferrals = stored.clone();
     let (mut after, newest) = (cursor.after, audit_log::head(tables, tenant)?.count);
-    if takes_new(&row, &cursor, now) {
-        let new = if row.kind.is_sink() { SINK_ROUND_EVENTS } else { WEBHOOK_ROUND_EVENTS };
-        let (limit, mut scanned) = (events.len() + new, 0);
-        let from = (tenant, after + 1);
-        after = newest;
-        table::scan_from::<Events>(tables, &(tenant,), &from, &mut |(_, number), event| {
-            scanned += 1;
-            if row.wants(&event.action) {
-                events.push(DueEvent { number, event, retry: None });
-            }
-            if events.len() < limit && scanned < SCANNED_MAX {
-                return ControlFlow::Continue(());
-            }
-            after = number;
-            ControlFlow::Break(())
-        })?;
+    if takes_new(tables, &row, &cursor, now)? {
+        let limit = if row.kind.is_sink() { SINK_ROUND_EVENTS } else { WEBHOOK_ROUND_EVENTS };
+        let mut select = |number: u64, action: &str| {
+            row.wants(action)
+                && !deferrals.get_mut(action).is_some_and(|it| defer(&mut it.waiting, number))
+        };
+        let new;
+        (new, after) = scan(tables, tenant, (after, newest), limit, &mut select)?;
+        events.extend(new);
     }
-    let has_work = after != cursor.after || !events.is_empty() || !obsolete.is_empty();
-    let (round, is_last) = (cursor.round, after == newest);
+    let due = deferrals.iter_mut().filter(|(_, it)| is_due(it, &cursor, now));
+    let budget = if cursor.retries < RETRIES_OVERFULL { WEBHOOK_ROUND_EVENTS } else { 1 };
+    events.extend(take_deferred(tables, tenant, due.collect(), budget)?);
+    let is_catching_up = deferrals.values().any(|it| it.failures == 0 && it.waiting.events > 0);
+    deferrals.retain(|action, deferral| stored.get(action) != Some(&*deferral));
+    let waiting: Vec<_> = deferrals.into_iter().map(|(action, it)| (action, it.waiting)).collect();
+    if after == cursor.after && events.is_empty() && obsolete.is_empty() && waiting.is_empty() {
+        return Ok(None);
+    }
+    let (round, is_last) = (cursor.round, after == newest && !is_catching_up);
     let can_set_aside = level::agreed(tables)? >= SET_ASIDE_LEVEL;
     let is_crowded = cursor.retries >= RETRIES_MAX / 2
         && cursor.delivered_at.is_some_and(|at| now.since(at) < WORKING_WINDOW);
-    let planned = Round { row, round, after, events, obsolete, is_last, can_set_aside, is_crowded };
-    Ok(has_work.then_some(planned))
+    Ok(Some(Round {
+        row,
+        round,
+        after,
+        events,
+        obsolete,
+        waiting,
+        is_last,
+        can_set_aside,
+        is_crowded,
+    }))
+}
+
+/// Adds an event to those that wait. Returns `false` for a replayed event that precedes them.
+fn defer(waiting: &mut WaitingRange, number: u64) -> bool {
+    if waiting.events == 0 {
+        *waiting = WaitingRange { after: number - 1, last: number, events: 1 };
+    } else if number > waiting.last {
+        (waiting.last, waiting.events) = (number, waiting.events + 1);
+    }
+    number > waiting.after
+}
+
+/// Takes the oldest waiting events of each action: only one while the action fails.
+fn take_deferred(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    due: Vec<(&String, &mut Deferral)>,
+    budget: usize,
+) -> Result<Vec<DueEvent>, TableError> {
+    let (actions, mut events) = (due.len(), Vec::new());
+    for (action, Deferral { waiting, failures, .. }) in due {
+        let limit = if *failures > 0 { 1 } else { budget.div_ceil(actions) };
+        let range = (waiting.after, waiting.last);
+        let (taken, after) =
+            scan(tables, tenant, range, limit, &mut |_, it| it == action.as_str())?;
+        // The count is too high if events expired while the webhook was disabled.
+        let left = waiting.events.saturating_sub(taken.len() as u64);
+        (waiting.after, waiting.events) = (after, if after < waiting.last { left } else { 0 });
+        events.extend(taken);
+    }
+    Ok(events)
+}
+
+/// Returns up to `limit` selected events with a number above `after` and up to `last`, and the
+/// number up to which it has looked.
+fn scan(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    (after, last): (u64, u64),
+    limit: usize,
+    select: &mut dyn FnMut(u64, &str) -> bool,
+) -> Result<(Vec<DueEvent>, u64), TableError> {
+    let (mut events, mut scanned, mut end) = (Vec::new(), 0, last);
+    let from = (tenant, after + 1);
+    table::scan_from::<Events>(tables, &(tenant,), &from, &mut |(_, number), event| {
+        if number > last {
+            return ControlFlow::Break(());
+        }
+        scanned += 1;
+        if select(number, &event.action) {
+            events.push(DueEvent { number, event, retry: None });
+        }
+        if events.len() < limit && scanned < SCANNED_MAX {
+            return ControlFlow::Continue(());
+        }
+        end = number;
+        ControlFlow::Break(())
+    })?;
+    Ok((events, end))
 }

@@ -4,6 +4,7 @@ use node_base::{ExportId, HoldItemId, JobId, LegalHoldId, RetentionPolicyId, Tim
 
 use super::commands;
 use crate::table::acl::Target;
+use crate::table::belonging::Belonging;
 use crate::table::compliance::{ExportContents, RetentionTerms, Subject};
 
 /// The kind of the job that restores a folder or share, or undoes a restore.
@@ -42,9 +43,10 @@ commands! {
             terms: RetentionTerms,
         } -> RetentionPolicyId, level 2, by User,
             delegates WriteContent if terms.retention_days.is_some(),
-            leaves Nothing, tenant Caller, guests Checked, tokens Refused;
+            leaves Created, tenant Caller, guests Checked, tokens Refused;
         DeletePolicy { id: RetentionPolicyId } -> (), level 2, by User,
-            delegates Nothing, tenant Caller, guests Checked, tokens Refused;
+            delegates Nothing, leaves Changed(Belonging::RetentionPolicy(*id)), tenant Caller,
+            guests Checked, tokens Refused;
         /// Starts the retention job ahead of its schedule, or starts the running one over.
         RunRetention {} -> JobId, level 2, by User, delegates Nothing, tenant Caller,
             guests Checked, tokens Refused;

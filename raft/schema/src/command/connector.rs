@@ -138,6 +138,8 @@ pub enum ChangeAction {
         item: ItemId,
         source_owner: u64,
     },
+    /// Restores a synchronized item that a user has moved to the trash. Needs level 5.
+    Restore(ItemId),
 }
 
 /// The complete ACL of an item.

@@ -3,6 +3,7 @@
 use node_base::{Generation, TenantId};
 
 use super::{JobLease, LeaseStatus, commands};
+use crate::table::belonging::Belonging;
 use crate::table::deletion::DrivePass;
 
 /// The kind of the system job that purges all tenants that are due.
@@ -15,9 +16,11 @@ commands! {
     pub enum DeletionCommand in Command::Deletion {
         /// Suspends the tenant and schedules its purge, or reschedules it. `name` confirms it.
         Request { tenant: TenantId, name: String, grace_days: u32 } -> (), level 3, by User | Node,
-            delegates Nothing, tenant Loaded, guests Checked, tokens Refused;
+            delegates Nothing, leaves Changed(Belonging::TenantDeletion), tenant Loaded,
+            guests Checked, tokens Refused;
         Cancel { tenant: TenantId } -> (), level 3, by User | Node,
-            delegates Nothing, tenant Loaded, guests Checked, tokens Refused;
+            delegates Nothing, leaves Changed(Belonging::TenantDeletion), tenant Loaded,
+            guests Checked, tokens Refused;
         /// Visits about `rows` rows for the tenant's purge, if it is due and not waiting.
         Advance { lease: JobLease, tenant: TenantId, rows: u32 } -> LeaseStatus, level 3, by Node,
             delegates Nothing, tenant Lifecycle;

@@ -1,12 +1,14 @@
 //! Commands that configure and run a tenant's directory sync.
 
-use node_base::{GroupId, TenantId, UserId};
+use node_base::{GroupId, Sha256, TenantId, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::commands;
 use crate::secret::SealedSecret;
 use crate::table::belonging::Belonging;
-use crate::table::directory_sync::{DirectorySettings, EntryIds, Problem, ReadSummary, SyncMode};
+use crate::table::directory_sync::{
+    DirectorySettings, EntryIds, ListKind, ListedChange, Problem, ReadSummary, SyncMode,
+};
 
 /// The most changes in one command.
 pub const CHANGES_MAX: usize = 100;
@@ -17,7 +19,7 @@ commands! {
         Configure { settings: Box<DirectorySettings>, password: Option<SealedSecret> }
             -> (), level 3, by User, delegates Administrator,
             leaves Changed(Belonging::DirectorySync), tenant Caller, guests Checked, tokens Refused;
-        /// Users and groups stay, without their links to the directory.
+        /// Users and groups stay. Their links have no effect until a directory is connected.
         Remove {} -> (), level 3, by User, delegates Nothing, tenant Caller,
             guests Checked, tokens Refused;
         Request { mode: SyncMode } -> (), level 3, by User, delegates Nothing, tenant Caller,
@@ -29,6 +31,20 @@ commands! {
             delegates Nothing, tenant Loaded;
         Finish { tenant: TenantId, run: u64, result: Result<ReadSummary, SyncFailure> }
             -> (), level 3, by Node, delegates Nothing, tenant Loaded;
+        /// Stores a part of a list that is not published yet.
+        AddListPage {
+            tenant: TenantId, run: u64, kind: ListKind, id: Sha256, page: u32,
+            changes: Vec<ListedChange>
+        } -> (), level 5, by Node, delegates Nothing, tenant Loaded;
+        /// Replaces the list of this kind.
+        PublishList { tenant: TenantId, run: u64, kind: ListKind, id: Sha256, total: u32 }
+            -> (), level 5, by Node, delegates Nothing, tenant Loaded;
+        /// Starts a sync that makes the listed removals or relinks, if they still apply.
+        ConfirmList { id: Sha256, except: Vec<String> } -> (), level 5, by User,
+            delegates Administrator, leaves Nothing, tenant Caller, guests Checked, tokens Refused;
+        /// Like `Remove`, but also deletes the links.
+        ForgetDirectory {} -> (), level 5, by User, delegates Nothing, tenant Caller,
+            guests Checked, tokens Refused;
     }
 }
 
@@ -65,6 +81,18 @@ pub enum Change {
     Skip {
         name: String,
         problem: Problem,
+    },
+    /// Links a user to another entry. From level 5.
+    RelinkUser {
+        user: UserId,
+        guid: Vec<u8>,
+        name: String,
+    },
+    /// Links a group to another entry. From level 5.
+    RelinkGroup {
+        group: GroupId,
+        guid: Vec<u8>,
+        name: String,
     },
 }
 

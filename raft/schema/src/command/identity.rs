@@ -62,5 +62,8 @@ commands! {
         } -> (), level 4, by User, delegates Nothing, tenant Caller, guests Checked, tokens Refused;
         FinishWipe { key: SessionKey, report: Option<WipeReport> } -> (), level 4, by Node,
             delegates Nothing, tenant Loaded;
+        /// Ends an exchanged token and those that were made from it, but not its source.
+        RevokeExchangedToken { token: SessionKey, expires_at: Timestamp } -> (), level 5, by Node,
+            delegates Nothing, tenant Loaded;
     }
 }

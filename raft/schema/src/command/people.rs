@@ -3,6 +3,7 @@
 use node_base::{GroupId, PartnerId, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
+use super::credential::NewCredential;
 use super::{TenantSettingsChange, commands};
 use crate::table::acl::Target;
 use crate::table::belonging::Belonging;
@@ -130,7 +131,39 @@ commands! {
             belongings: Vec<(String, String)>,
         } -> (), level 4, by User, delegates Administrator, leaves Nothing, tenant Caller,
             guests Checked, tokens Refused;
+        /// Adopts or ends undecided belongings, and returns how many. The id `*` names all of a
+        /// kind, as far as one command takes them.
+        DecideBelongings { belongings: Vec<(String, String)>, adopts: bool } -> u32, level 5,
+            by User, delegates Administrator, leaves Nothing, tenant Caller,
+            guests Checked, tokens Refused;
+        /// A partner administrator creates an administrator, or gives one a new password, in a
+        /// tenant that is new or locked out. Replaces `CreateAdministrator`.
+        AppointAdministrator {
+            tenant: TenantId,
+            email: String,
+            display_name: String,
+            phc: Option<String>,
+            methods: SignInMethods,
+        } -> UserId, level 5, by User, delegates Administrator,
+            leaves NewUser(*tenant, phc.is_some(), true), tenant Loaded,
+            guests Checked, tokens Refused;
+        /// Creates or replaces the key of an administrative service account in such a tenant. The
+        /// account has the key's name. The rule records the sponsors of both.
+        CreateTenantKey {
+            tenant: TenantId,
+            new: NewCredential,
+            methods: SignInMethods,
+        } -> UserId, level 5, by User, delegates Administrator, leaves Nothing, tenant Loaded,
+            guests Checked, tokens Refused;
     }
+}
+
+/// The ways to sign in to a tenant that the proposing node's settings allow.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SignInMethods {
+    pub has_built_in_issuer: bool,
+    /// Does not include the tenant's own provider.
+    pub issuers: Vec<String>,
 }
 
 /// What a provider's token says about a person.

@@ -42,7 +42,7 @@ pub enum BelongingRule {
     /// Its effect is over when it returns, or is a job that checks its caller, or is an ordinary
     /// setting of the tenant that sends nothing to anyone and signs no one in.
     Nothing,
-    /// The webhook, connector or embedding provider that the command returns.
+    /// The webhook, connector, embedding provider or retention policy that the command returns.
     Created,
     /// A belonging of the caller's tenant, or of the cluster.
     Changed(Belonging),

@@ -4,7 +4,7 @@ use node_base::WebhookId;
 
 use super::commands;
 use crate::table::belonging::Belonging;
-use crate::table::webhook::{Attempt, Retry, Webhook, WebhookKey};
+use crate::table::webhook::{Attempt, Retry, WaitingRange, Webhook, WebhookKey};
 
 commands! {
     pub enum WebhookCommand in Command::Webhook {
@@ -40,5 +40,15 @@ commands! {
         /// Removes a set-aside event from the list, or all of them.
         Dismiss { id: WebhookId, number: Option<u64> } -> (), level 4, by User,
             delegates Nothing, tenant Caller, guests Checked, tokens Refused;
+        /// Like `Settle`, for a round that has deferred events or sent deferred ones.
+        SettleDeferred {
+            key: WebhookKey,
+            round: u64,
+            after: u64,
+            attempts: Vec<(Attempt, Option<Retry>)>,
+            obsolete: Vec<(u64, Retry)>,
+            /// What now waits of each action for which that has changed.
+            waiting: Vec<(String, WaitingRange)>,
+        } -> (), level 5, by Node, delegates Nothing, tenant Loaded;
     }
 }

@@ -61,6 +61,11 @@ pub enum CodeKind {
 }
 
 impl CodeKind {
+    /// Returns whether someone other than its user has seen it.
+    pub const fn is_passed_on(self) -> bool {
+        matches!(self, Self::FromAdministrator(_) | Self::FromInviter(_))
+    }
+
     pub const fn lifetime(self) -> Duration {
         match self {
             Self::Digits | Self::Verified => CODE_LIFETIME,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use node_base::TenantId;
+use node_base::{ConflictId, FileId, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::item::{ItemId, Items};
@@ -11,6 +11,8 @@ use crate::outcome::{Invalid, Refusal};
 
 /// The feature level from which items have attributes.
 pub const ATTRIBUTES_LEVEL: u32 = 4;
+/// The feature level from which a legal hold keeps the earlier attributes of a file.
+pub const KEPT_ATTRIBUTES_LEVEL: u32 = 5;
 /// The most attributes of one item.
 pub const KEYS_MAX: usize = 32;
 /// The most characters in a key.
@@ -31,6 +33,23 @@ tables! {
     ItemAttributes(800, "item_attributes"): (TenantId, ItemId) => Attributes,
         owner Tenant, archive Carried, on copy Run(Attributes), move Nothing, restore BuiltIn,
         where deleted_with Items[0, 1];
+    /// What was replaced while a file was under a legal hold, numbered in that order.
+    KeptAttributes(892, "kept_attributes"): (TenantId, FileId, u64) => ReplacedAttributes,
+        owner Tenant, archive Carried, expires Swept(Retention),
+        on copy Nothing, move Nothing, restore Nothing,
+        where child_of Items[0, 1];
+    /// The next row of [`KeptAttributes`] that expiry examines. Without one, it is the first.
+    KeptAttributeSweeps(893, "kept_attribute_sweeps"): () => (TenantId, FileId, u64),
+        owner Row(|(), row| row.0), archive Stays;
+}
+
+/// A file's attributes before a change, or those that came with the losing side of a conflict.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplacedAttributes {
+    pub attributes: Attributes,
+    pub conflict: Option<ConflictId>,
+    pub replaced_at: Timestamp,
+    pub replaced_by: UserId,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -92,6 +111,11 @@ pub struct AttributePatch(pub BTreeMap<String, Option<AttributeValue>>);
 impl AttributePatch {
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// Returns the values that the patch sets.
+    pub fn into_values(self) -> Attributes {
+        Attributes(self.0.into_iter().filter_map(|(key, value)| Some((key, value?))).collect())
     }
 
     /// Checks the rules that do not depend on the item, and returns the patch's size in bytes.

@@ -1,8 +1,8 @@
 //! Who set up each thing that acts with a user's authority. Needs feature level 4.
 
 use node_base::{
-    ConnectorId, CredentialId, InvitationId, ProviderId, SessionId, Sha256, ShareId, TenantId,
-    UserId, WebhookId,
+    ConnectorId, CredentialId, InvitationId, LinkId, ProviderId, RetentionPolicyId, SessionId,
+    Sha256, ShareId, TenantId, UserId, WebhookId,
 };
 use serde::{Deserialize, Serialize};
 
@@ -12,15 +12,28 @@ use super::tables;
 
 /// The feature level from which belongings are recorded.
 pub const BELONGINGS_LEVEL: u32 = 4;
+/// The feature level from which a belonging works only while all its sponsors are active.
+pub const SOURCES_LEVEL: u32 = 5;
+
+/// Stands among the sponsors of an integration that an off-boarding has disabled, until an
+/// administrator decides about it. No user has this id.
+pub fn offboarding_mark() -> UserId {
+    UserId::from(0)
+}
 
 tables! {
-    /// The users who created or changed a belonging. They may be of another tenant.
+    /// The users who created or changed a belonging, and the sponsors of the credentials that they
+    /// used for it. They may be of another tenant.
     Sponsors(684, "sponsors"): (TenantId, Belonging) => Vec<UserId>, owner Tenant, archive Carried;
     ClusterSponsors(685, "cluster_sponsors"): (Belonging,) => Vec<UserId>,
         owner Cluster, archive Stays;
     /// The first belongings that an off-boarding acted on. The audit log has all of them.
     SettledBelongings(686, "settled_belongings"): (TenantId, UserId) => Vec<BelongingSummary>,
         owner Tenant, archive Carried, where child_of Offboardings[0, 1];
+    /// The addresses of the users whose belongings in a tenant are paused. They may be of another
+    /// tenant. Users who left below [`SOURCES_LEVEL`] have no row, so an upgrade stops nothing.
+    InactiveSources(860, "inactive_sources"): (TenantId, UserId) => String,
+        owner Tenant, archive Carried;
 }
 
 /// Something that keeps working after the user who set it up has left. Append new kinds.
@@ -28,14 +41,15 @@ tables! {
 pub enum Belonging {
     /// Has no sponsor row: the session's key names its user.
     Device(SessionId),
-    /// Has no sponsor row: the invitation names its sender.
+    /// The invitation names its sender, so its sponsors are only those of the credential.
     Invitation(ShareId, InvitationId),
     /// Another user's password, until that user changes it.
     Password(UserId),
     /// Another user's role or address, or their link to an identity provider.
     Account(UserId),
     ServiceAccount(UserId),
-    /// A service account's key or external identity.
+    /// A service account's key or external identity, or an app password that was created under a
+    /// password which someone else had set.
     Credential(UserId, CredentialId),
     JoinToken(Sha256),
     /// A webhook or a sink.
@@ -47,9 +61,68 @@ pub enum Belonging {
     BackupSchedule,
     /// Has no sponsor row: the guest's row names its sponsor.
     Guest(UserId),
+    /// The link names its creator, so its sponsors are only those of the credential.
+    Link(LinkId),
+    /// The unused links, passed on by hand, with which a user chooses a password.
+    SetupLink(UserId),
+    /// What was shared with another sponsor's guest.
+    GuestAccess(UserId),
+    /// The scheduled deletions that this tenant's administrators have requested.
+    TenantDeletion,
+    /// One that deletes files.
+    RetentionPolicy(RetentionPolicyId),
+    CorsOrigins,
 }
 
 impl Belonging {
+    /// Returns whether it stops while a sponsor is inactive. Stopping the others would lock users
+    /// out, keep leavers in, or leave the data unprotected.
+    pub const fn can_pause(self) -> bool {
+        match self {
+            Self::Invitation(..)
+            | Self::Password(_)
+            | Self::Credential(..)
+            | Self::JoinToken(_)
+            | Self::Webhook(_)
+            | Self::Connector(_)
+            | Self::EmbeddingProvider(_)
+            | Self::Link(_)
+            | Self::SetupLink(_) => true,
+            Self::Device(_)
+            | Self::Account(_)
+            | Self::ServiceAccount(_)
+            | Self::IdentityProvider
+            | Self::DirectorySync
+            | Self::BackupSchedule
+            | Self::Guest(_)
+            | Self::GuestAccess(_)
+            | Self::TenantDeletion
+            | Self::RetentionPolicy(_)
+            | Self::CorsOrigins => false,
+        }
+    }
+
+    /// Returns the feature level at which nodes can decode it.
+    pub const fn level(self) -> u32 {
+        match self {
+            Self::Link(_)
+            | Self::SetupLink(_)
+            | Self::GuestAccess(_)
+            | Self::TenantDeletion
+            | Self::RetentionPolicy(_)
+            | Self::CorsOrigins => SOURCES_LEVEL,
+            _ => BELONGINGS_LEVEL,
+        }
+    }
+
+    /// Returns the user as whom it signs in.
+    pub const fn account(self) -> Option<UserId> {
+        match self {
+            Self::Password(user) | Self::SetupLink(user) | Self::Credential(user, _) => Some(user),
+            _ => None,
+        }
+    }
+
     /// Returns whether it belongs to the cluster and not to a tenant.
     pub const fn is_of_cluster(self) -> bool {
         matches!(self, Self::JoinToken(_) | Self::BackupSchedule)

@@ -57,6 +57,7 @@ const MODULES: &[&[TableInfo]] = &[
     share::TABLES,
     super::sharing::TABLES,
     super::sign_in::TABLES,
+    super::token::TABLES,
     super::transfer::TABLES,
     upload::TABLES,
     vectorization::TABLES,

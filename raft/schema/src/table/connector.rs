@@ -1,8 +1,8 @@
 //! Connectors, their runs, and what each has synchronized.
 
 use node_base::{
-    ConflictId, ConnectorId, Duration, JobId, Sha256, ShareId, TenantId, Timestamp, UserId,
-    VersionId,
+    ConflictId, ConnectorId, Duration, FolderId, JobId, Sha256, ShareId, TenantId, Timestamp,
+    UserId, VersionId,
 };
 use serde::{Deserialize, Serialize};
 
@@ -48,6 +48,10 @@ tables! {
     AuthoredItems(662, "connector_authored_items"): (TenantId, ItemId) => AuthoredItem,
         owner Tenant, archive Carried, on copy Nothing, move Nothing, restore Nothing,
         where deleted_with Items[0, 1];
+    /// The folder that a run found at [`Connector::target_path`]. It stays the target wherever it
+    /// moves, and the row outlives it, so that no other folder takes its place unnoticed.
+    ConnectorTargets(875, "connector_targets"): (TenantId, ConnectorId) => FolderId,
+        owner Tenant, archive Carried, where deleted_with Connectors[0, 1];
 }
 
 /// The feature level of [`RecentDeletions`].
@@ -56,6 +60,10 @@ pub const DELETION_COUNTS_LEVEL: u32 = 4;
 pub const ROLE_LIMITS_LEVEL: u32 = 4;
 /// The feature level of [`AuthoredItems`].
 pub const AUTHORS_LEVEL: u32 = 4;
+/// The feature level of [`ConnectorTargets`].
+pub const TARGETS_LEVEL: u32 = 5;
+/// The feature level from which a confirmation can name a run, and a rejection restores items.
+pub const REVIEWS_LEVEL: u32 = 5;
 /// How long the deletion guard counts a deletion.
 pub const DELETION_PERIOD: Duration = Duration::from_secs(3_600);
 
@@ -261,6 +269,21 @@ pub enum RunMode {
     ConfirmDeletions(u64),
     /// Copies what is missing on one side back from the other.
     RejectDeletions,
+    /// Like `ConfirmDeletions`, for the deletions that `run` lists. Needs [`REVIEWS_LEVEL`].
+    ConfirmListed {
+        files: u64,
+        run: JobId,
+    },
+}
+
+impl RunMode {
+    /// Returns the most files that a confirmation may delete.
+    pub const fn confirmed_files(self) -> Option<u64> {
+        match self {
+            Self::ConfirmDeletions(files) | Self::ConfirmListed { files, .. } => Some(files),
+            _ => None,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -368,6 +391,8 @@ pub enum PathListKind {
     Skipped(SkipReason),
     /// Has the names of principals instead of paths.
     Unmapped,
+    /// Has one hash of all held deletions, listed or not. Needs [`REVIEWS_LEVEL`].
+    HeldDigest,
 }
 
 /// The rule that leaves a path out.

@@ -1,6 +1,6 @@
 //! A tenant's LDAP directory, the state of its sync, and the users and groups that it manages.
 
-use node_base::{GroupId, TenantId, Timestamp, UserId};
+use node_base::{GroupId, Sha256, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::people::Groups;
@@ -16,7 +16,24 @@ tables! {
         owner Tenant, archive Carried, where child_of Directories[0];
     DirectoryGroups(348, "directory_groups"): (TenantId, GroupId) => EntryIds,
         owner Tenant, archive Carried, where deleted_with Groups[0, 1], child_of Directories[0];
+    /// The links of a disconnected directory, each with the user's revision at that time.
+    FormerDirectoryUsers(870, "former_directory_users"): (TenantId, UserId) => (UserLink, u64),
+        owner Tenant, archive Carried;
+    FormerDirectoryGroups(871, "former_directory_groups"): (TenantId, GroupId) => EntryIds,
+        owner Tenant, archive Carried, where deleted_with Groups[0, 1];
+    /// By [`ListKind`]. An empty list has no row.
+    DirectoryLists(872, "directory_lists"): (TenantId, u8) => ChangeList,
+        owner Tenant, archive Stays, where child_of Directories[0];
+    /// By [`ListKind`], list id and page number. Only a list's last page is not full.
+    DirectoryListPages(873, "directory_list_pages"):
+        (TenantId, u8, Sha256, u32) => Vec<ListedChange>,
+        owner Tenant, archive Stays, where child_of Directories[0];
 }
+
+/// From this level, a sync lists changes for review, and links outlive a disconnect.
+pub const REVIEW_LEVEL: u32 = 5;
+/// The changes in one list. It counts the rest.
+pub const LISTED_MAX: usize = 100_000;
 
 /// Problems that a report lists. It counts the rest.
 const PROBLEMS_MAX: usize = 100;
@@ -60,7 +77,7 @@ pub enum SyncMode {
     Normal,
     /// Reads the directory and changes nothing.
     DryRun,
-    /// Also makes the removals that a normal sync holds back.
+    /// Also makes the removals that the previous sync held back.
     ConfirmRemovals,
 }
 
@@ -126,6 +143,8 @@ pub enum Problem {
     UnknownStatus,
     TooManyGroups,
     InvalidValue,
+    /// From [`REVIEW_LEVEL`].
+    NewId,
 }
 
 /// What identifies an entry of the directory. Only the GUID never changes.
@@ -142,4 +161,51 @@ pub struct UserLink {
     pub ids: EntryIds,
     /// The sync lifts only its own suspensions.
     pub is_suspended_by_sync: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ListKind {
+    /// What the last run would have changed, if it was a dry run.
+    Planned = 0,
+    Removals = 1,
+    Relinks = 2,
+}
+
+/// Changes for an administrator to review.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangeList {
+    /// A hash of the changes, so that a review stays valid while syncs find the same ones.
+    pub id: Sha256,
+    /// Includes the changes beyond [`LISTED_MAX`].
+    pub total: u32,
+    /// Set from a confirmation until its sync ends: the folded names that it leaves out.
+    pub confirmed_except: Option<Vec<String>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ListedChange {
+    /// Identifies a removal or relink by ids, since names can pass to someone else.
+    pub key: Option<Sha256>,
+    pub action: ListedAction,
+    /// A user's address or a group's name.
+    pub name: String,
+    pub detail: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ListedAction {
+    CreateUser,
+    LinkUser,
+    ConvertGuest,
+    UpdateUser,
+    SuspendUser,
+    ActivateUser,
+    RelinkUser,
+    CreateGroup,
+    LinkGroup,
+    UpdateGroup,
+    RemoveGroupSids,
+    RelinkGroup,
+    AddMember,
+    RemoveMember,
 }

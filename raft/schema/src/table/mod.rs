@@ -66,6 +66,7 @@ pub mod session;
 pub mod share;
 pub mod sharing;
 pub mod sign_in;
+pub mod token;
 pub mod transfer;
 pub mod upload;
 pub mod vectorization;

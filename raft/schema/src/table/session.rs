@@ -1,6 +1,6 @@
 //! The sign-ins of users, so that each can be listed, revoked and wiped. Needs feature level 4.
 
-use node_base::{CredentialId, DeviceId, SessionId, Sha256, TenantId, Timestamp, UserId};
+use node_base::{CredentialId, DeviceId, SessionId, Sha256, TenantId, Timestamp, UserId, sha256};
 use serde::{Deserialize, Serialize};
 
 use super::device::Devices;
@@ -10,9 +10,12 @@ use crate::command::audit::ClientInfo;
 
 /// The feature level from which sign-ins are recorded.
 pub const SESSIONS_LEVEL: u32 = 4;
+/// The feature level from which a device can be wiped after its user is deleted, and can report a
+/// wipe without its app password.
+pub const LASTING_DEVICES_LEVEL: u32 = 5;
 
 tables! {
-    /// A row whose wipe is pending outlives the deletion of its user.
+    /// A row whose device can be wiped outlives the deletion of its user.
     Sessions(680, "sessions"): SessionKey => Session, owner Tenant, archive Carried;
     /// The sign-in with which a sync device last called, and the id of the token that it used.
     DeviceSessions(681, "device_sessions"): (TenantId, UserId, DeviceId) => (SessionId, SessionId),
@@ -32,6 +35,11 @@ pub fn id_of(digest: Sha256) -> SessionId {
     SessionId::from_bytes(*digest.0.first_chunk().expect("a digest has 32 bytes"))
 }
 
+/// Returns a second id for an app password. It cannot be derived from the first, which is listed.
+pub fn proof_of(digest: Sha256) -> SessionId {
+    id_of(sha256(&digest.0))
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
     pub kind: SessionKind,
@@ -42,7 +50,8 @@ pub struct Session {
     pub device: Option<DeviceLabel>,
     /// The names of other computers that have used the same token or app password.
     pub other_devices: Vec<String>,
-    /// An external provider's latest access tokens with their expiry, oldest first.
+    /// The latest access tokens, oldest first, by which a device finds its wipe. Only an external
+    /// provider's have their expiry. A revoked app password has its [`proof_of`] here.
     pub tokens: Vec<(SessionId, Timestamp)>,
     pub ended_at: Option<Timestamp>,
     pub wipe: Option<Wipe>,

@@ -11,6 +11,9 @@ use super::sharing::ShareV1;
 use super::tables;
 use crate::format::{Initial, Upgrade, Upgraded};
 
+/// The feature level from which an invitation belongs to an account instead of its address.
+pub const INVITEES_LEVEL: u32 = 5;
+
 tables! {
     Shares(20, "shares"): (TenantId, ShareId) => Share, in Upgraded<Share>,
         owner Tenant, archive Carried;
@@ -36,6 +39,10 @@ tables! {
             member.expires_at.filter(|end| *end > now)
                 .map(|end| ((end, tenant, share, principal), member.role));
     ExpiryBackfills(27, "expiry_backfills"): () => ExpiryBackfill, owner Cluster, archive Stays;
+    /// The invited account, or `None` for the first account that gets the address. An invitation
+    /// that was last sent below [`INVITEES_LEVEL`] may have no row.
+    Invitees(891, "invitees"): (TenantId, ShareId, InvitationId) => Option<UserId>,
+        owner Tenant, archive Carried, where child_of Invitations[0, 1, 2];
 }
 
 /// Progress of adding the memberships written at feature level 1 to [`MemberExpiries`].

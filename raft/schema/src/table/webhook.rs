@@ -2,7 +2,7 @@
 //!
 //! The audit log is the queue. A destination stores only its position in it, the events that wait
 //! for a retry or were set aside, and its latest attempts, so recording an event costs nothing
-//! more.
+//! more. An action that a webhook keeps failing gets a position of its own, a [`Deferral`].
 
 use node_base::{Duration, EventId, TenantId, Timestamp, WebhookId, backoff};
 use serde::{Deserialize, Serialize};
@@ -12,10 +12,17 @@ use crate::secret::SealedSecret;
 
 /// Seconds from each failed attempt of a webhook to the next. Then the event is set aside.
 const RETRY_SECONDS: [u64; 7] = [30, 60, 300, 900, 3_600, 6 * 3_600, 24 * 3_600];
-/// A sink's backoff starts at one second and doubles up to this.
-const SINK_BACKOFF_MAX: Duration = Duration::from_secs(60);
-/// Events of one webhook that wait for a retry. At this number, new events wait in the audit log.
+/// The backoff of a sink or a deferred action starts at one second and doubles up to this.
+const BACKOFF_MAX: Duration = Duration::from_secs(60);
+/// Events of one webhook that wait for a retry. At this number, an action that fails is deferred.
+/// Below [`DEFERRALS_LEVEL`], all new events wait in the audit log.
 pub const RETRIES_MAX: u32 = 2_000;
+/// At this number, any failure defers its action, and deferred events are sent one at a time.
+pub const RETRIES_OVERFULL: u32 = 2 * RETRIES_MAX;
+/// A failed attempt that took this long defers its action at once, since it delays the others.
+pub const SLOW_FAILURE_MS: u32 = 5_000;
+/// The feature level from which a webhook's other events pass those of a failing action.
+pub const DEFERRALS_LEVEL: u32 = 5;
 /// Attempts that the delivery log of one destination keeps.
 pub const DELIVERIES_KEPT: u64 = 1_000;
 /// Set-aside events that one destination lists.
@@ -40,6 +47,9 @@ tables! {
         owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];
     /// The lowest event number that was removed from a full list of [`SetAsideEvents`].
     SetAsideOverflows(671, "set_aside_overflows"): (TenantId, WebhookId) => u64,
+        owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];
+    /// By action.
+    Deferrals(890, "webhook_deferrals"): (TenantId, WebhookId, String) => Deferral,
         owner Tenant, archive Carried, where deleted_with Webhooks[0, 1];
 }
 
@@ -105,7 +115,7 @@ pub fn matches_action(pattern: &str, action: &str) -> bool {
 /// How far a destination has come.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cursor {
-    /// Events up to this number were delivered, skipped or queued for a retry.
+    /// Events up to this number were delivered, skipped, deferred or queued for a retry.
     pub after: u64,
     /// Rises with every round and every replay, so that a stale or repeated result has no effect.
     pub round: u64,
@@ -125,12 +135,17 @@ pub struct Cursor {
 impl Cursor {
     /// Returns when a sink may make its next attempt.
     pub fn sink_due_at(&self) -> Timestamp {
-        match self.failed_at.filter(|at| self.failures > 0 && *at >= self.resumed_at) {
-            Some(at) => at.after(backoff::delay(
-                Duration::from_secs(1),
-                self.failures - 1,
-                SINK_BACKOFF_MAX,
-            )),
+        self.backoff_end(self.failures, self.failed_at)
+    }
+
+    /// Returns when the next event of a deferred action may be sent.
+    pub fn deferral_due_at(&self, deferral: &Deferral) -> Timestamp {
+        self.backoff_end(deferral.failures, deferral.failed_at)
+    }
+
+    fn backoff_end(&self, failures: u32, failed_at: Option<Timestamp>) -> Timestamp {
+        match failed_at.filter(|at| failures > 0 && *at >= self.resumed_at) {
+            Some(at) => at.after(backoff::delay(Duration::from_secs(1), failures - 1, BACKOFF_MAX)),
             None => self.resumed_at,
         }
     }
@@ -141,6 +156,25 @@ impl Cursor {
         let due = retry.failed_at.after(Duration::from_secs(*seconds));
         Some(if retry.failed_at < self.resumed_at { due.min(self.resumed_at) } else { due })
     }
+}
+
+/// An action whose events wait in the audit log while the webhook's cursor moves on.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Deferral {
+    pub waiting: WaitingRange,
+    /// Consecutive rounds in which the action failed. At 0, it is catching up.
+    pub failures: u32,
+    pub failed_at: Option<Timestamp>,
+    pub last_error: Option<String>,
+}
+
+/// The unsent events of one action: those with a number above `after`, up to `last`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WaitingRange {
+    pub after: u64,
+    pub last: u64,
+    /// How many they are.
+    pub events: u64,
 }
 
 /// The values that [`Retry::failures`] has in stored rows.

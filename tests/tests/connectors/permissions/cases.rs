@@ -142,6 +142,54 @@ fn a_removed_member_loses_imported_access_and_a_deny_above_it_is_refused() {
 }
 
 #[test]
+fn permissions_follow_a_renamed_target_or_are_reported_as_stale() {
+    let settings = json!({ "base_path": "base", "target_path": "Dept/NAS" });
+    let site = Site::new(server_with(&["a.txt"]), settings);
+    site.sync();
+    let (Site { admin, connector, users, .. }, items) = (&site, site.items());
+    let (parent, file) = (route_of(&items["Dept"]), &items["Dept/NAS/a.txt"]);
+    admin.call(200, "PATCH", &parent, json!({ "name": "Sales" }));
+    admin.write(connector, "Dept/NAS/unrelated.txt", "x");
+    for path in ["Sales/NAS", "/Dept/NAS"] {
+        admin.change(connector, json!({ "target_path": path }));
+        assert_eq!(admin.get(&connector.path)["target_path"], "Sales/NAS");
+    }
+    assert!(site.downloads(BOB, file));
+    site.samba.user(Samba::ADMIN).set_acl("base/a.txt", true, &only("alice")).unwrap();
+    assert_run(&site.sync(), "succeeded", &[]);
+    assert_eq!([0, BOB].map(|user| site.downloads(user, file)), [true, false]);
+    for route in [&parent, &route_of(file)] {
+        admin.call(403, "POST", &acl_route(route), deny_read(&users[BOB]));
+    }
+    admin.write(connector, "Denied/x.txt", "x");
+    let denied = &site.items()["Denied"];
+    admin.call(201, "POST", &acl_route(&route_of(denied)), deny_read(&users[BOB]));
+    admin.call(403, "POST", &format!("{parent}/move"), json!({ "target_folder_id": denied["id"] }));
+    let other = json!({ "name": "Other", "share_type": "project", "owner_id": admin.id });
+    let other = json!({ "target_share_id": admin.call(201, "POST", "/shares", other)["id"] });
+    let refused = admin.call(422, "POST", &format!("{parent}/move"), other);
+    assert!(refused.to_string().contains("a connector imports"), "{refused}");
+
+    let expect_stale = |is_stale: bool| {
+        let message = admin.get(&connector.path)["status_message"].to_string();
+        assert_eq!(message.contains("not refreshed"), is_stale, "{message}");
+        tests::wait("the cluster's status agrees", || {
+            let status = site.server.try_command(&["status"]).output;
+            status.contains("refreshes no permissions") == is_stale
+        });
+    };
+    for (action, is_stale) in [("pause", true), ("resume", false)] {
+        admin.call(200, "POST", &format!("{}/{action}", connector.path), Value::Null);
+        expect_stale(is_stale);
+    }
+    admin.call(204, "DELETE", &parent, Value::Null);
+    assert_error(&site.sync(), "", "target folder is no longer in it");
+    expect_stale(true);
+    admin.change(connector, json!({}));
+    assert_run(&site.sync(), "succeeded", &[("pulled", 1), ("pushed", 1)]);
+}
+
+#[test]
 fn the_same_holds_for_sharepoint() {
     let (home, graph) = (tempfile::tempdir().unwrap(), Graph::start());
     let server = node(home.path());

@@ -1,10 +1,11 @@
 //! What a deletion on one side does on the other.
 
 use serde_json::{Value, json};
+use tests::Client;
 use tests_remote::{Graph, Samba};
 
 use crate::connectors::{
-    ADMIN, Admin, SMB, assert_error, assert_run, local_tree, node, put, route_of,
+    ADMIN, Admin, SMB, assert_error, assert_run, local_tree, node, put, route_of, text,
 };
 
 #[test]
@@ -46,6 +47,47 @@ fn large_deletions_wait_and_folders_with_excluded_files_stay_deleted() {
     assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 1)]);
     let paths = admin.tree(&connector).into_keys().filter(|path| path.starts_with("t/few"));
     assert_eq!(paths.collect::<Vec<_>>(), ["t/few", "t/few/sub", "t/few/sub/new"]);
+}
+
+#[test]
+fn a_confirmation_covers_the_reviewed_files_and_a_rejection_restores_the_originals() {
+    let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
+    let server = node(home.path());
+    let (admin, root) = (Admin::new(&server), samba.path());
+    for folder in ["old", "keep"] {
+        (0..25).for_each(|number| put(&root, &format!("{folder}/{number}"), folder));
+    }
+    let connector = admin.connect(SMB, samba.connector(), json!({ "name": "NAS" }));
+    admin.sync(&connector);
+    let (items, before) = (admin.items(&connector), local_tree(&root));
+    let delete = |path: &str| admin.call(204, "DELETE", &route_of(&items[path]), Value::Null);
+    let client = Client::new(&server, ADMIN);
+    let confirm = |flag: &str, value: &str| {
+        client.try_run(&["connector", "confirm-deletions", "NAS", flag, value])
+    };
+    delete("old");
+    let reviewed = admin.sync(&connector);
+    admin.call(200, "PATCH", &route_of(&items["old"]), json!({ "is_deleted": false }));
+    delete("keep/0");
+    delete("keep");
+    assert_eq!(admin.sync(&connector)["held_deletions"], 25);
+    for ran in [confirm("--files", "25"), confirm("--run", text(&reviewed["id"]))] {
+        assert!(ran.errors.contains("differ from those that were confirmed"), "{ran:?}");
+    }
+    assert_eq!(local_tree(&root), before);
+
+    let rejected = admin.run(&connector, "deletions", json!({ "decision": "reject" }));
+    assert_run(&rejected, "succeeded", &[("moved", 2)]);
+    assert!(admin.items(&connector).values().map(route_of).eq(items.values().map(route_of)));
+
+    delete("old");
+    let reviewed = admin.sync(&connector);
+    for run in ["25", text(&rejected["id"])] {
+        let route = format!("{}/deletions?run_id={run}", connector.path);
+        admin.call(422, "POST", &route, json!({ "decision": "confirm" }));
+    }
+    assert_eq!(confirm("--run", text(&reviewed["id"])).code, Some(0));
+    assert_eq!(["old", "keep/0"].map(|path| root.join(path).exists()), [false, true]);
 }
 
 /// Deletes 26 files in steps that are each too small for the guard, and restarts the node between

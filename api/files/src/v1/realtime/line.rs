@@ -238,6 +238,9 @@ impl Line {
             Err(OpError::Refused(Refusal::CredentialEnded | Refusal::SignedOut)) => {
                 Err(End::Close(super::CLOSE_BAD_TOKEN, "the token is not valid"))
             }
+            Err(OpError::Refused(Refusal::SourceInactive)) => {
+                Err(End::Close(super::CLOSE_SUSPENDED, super::SOURCE_INACTIVE))
+            }
             Err(OpError::Refused(refusal)) => {
                 // It may be the caller who is refused, not the cursor.
                 self.who.check().await?;

@@ -3,6 +3,7 @@
 
 mod error;
 mod narrowing;
+mod request;
 mod token;
 
 use api_http::error::ApiError;
@@ -16,6 +17,7 @@ use api_ops::meta::query::credential::{
 use api_ops::meta::query::{level, people};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::audit::Category;
+use api_ops::meta::table::token::TOKEN_BINDINGS_LEVEL;
 use api_ops::meta::{
     Actor, Reader, Refusal, Scope, TOKEN_LIMITS_LEVEL, TableError, TokenLimit, UserCaller,
 };
@@ -27,6 +29,7 @@ use axum::Json;
 use axum::response::{IntoResponse, Response};
 use http::{Extensions, header};
 use node_base::{Duration, Timestamp, UserId};
+use serde::Serialize;
 
 use self::error::TokenExchangeError as Error;
 use self::narrowing::{TokenAccess, narrow, permission_text};
@@ -35,10 +38,22 @@ use super::Authenticator;
 use super::credential::caller_of;
 use crate::issuer::scope_text;
 
+pub use request::read_token_request;
 pub(super) use token::EXCHANGED_PREFIX;
 
 /// How often a chain of exchanges may move to a resource further inside.
 const OUTER_ROOTS_MAX: usize = 8;
+/// How many exchanged tokens may precede one. Each costs a lookup whenever the token is used.
+const PARENTS_MAX: usize = 16;
+
+/// A token with the limit that it got, in the form of the request's parameters.
+#[derive(Serialize)]
+struct ExchangeResponse {
+    #[serde(flatten)]
+    tokens: Tokens,
+    resource: Option<String>,
+    permissions: String,
+}
 
 /// An authenticated credential, with what an exchanged token inherits from it.
 struct ExchangeSource {
@@ -178,7 +193,15 @@ impl ExchangeSource {
                  exchange an earlier token"
             )));
         }
+        let parents = self.caller.exchange.map(|it| it.ids).unwrap_or_default();
+        if parents.len() > PARENTS_MAX {
+            return Err(Error::request(format!(
+                "an exchanged token can be exchanged again at most {PARENTS_MAX} times in a row; \
+                 exchange an earlier token"
+            )));
+        }
         Ok(ExchangedToken {
+            parents,
             source: self.source,
             acts_for: caller.delegation.map(|_| caller.user),
             scopes: access.scopes,
@@ -210,7 +233,7 @@ impl Authenticator {
         extensions: &Extensions,
         request: &TokenRequest,
         client: ClientInfo,
-    ) -> Result<Tokens, Error> {
+    ) -> Result<ExchangeResponse, Error> {
         let ExchangeSubject { secret: (parameter, secret), user, root } = parse_subject(request)?;
         let source = Box::pin(self.open_source(secret)).await;
         let source = source.map_err(|error| Error::of_token(parameter, error))?;
@@ -229,11 +252,17 @@ impl Authenticator {
         let read =
             move |tables: &dyn Reader| authorize(tables, now, caller, (user.as_deref(), root));
         let caller = self.ops.read_linearizable(read).await??;
-        let token = source.into_token(&caller, root, access, now)?;
+        let mut token = source.into_token(&caller, root, access, now)?;
+        if !token.parents.is_empty()
+            && self.ops.read_local(|tables| level::agreed(tables)).await? < TOKEN_BINDINGS_LEVEL
+        {
+            // A node of an earlier release would reject a token with this field.
+            token.parents.clear();
+        }
         let access_token = Box::pin(self.seal_exchanged(&token)).await?;
         self.record_exchange(caller, &token, client);
         self.ops.audit().wait_for_audit_backlog().await;
-        Ok(Tokens {
+        let tokens = Tokens {
             access_token,
             token_type: "Bearer".to_owned(),
             expires_in: Some(access.seconds),
@@ -241,7 +270,10 @@ impl Authenticator {
             scope: Some(scope_text(access.scopes)),
             id_token: None,
             issued_token_type: Some(ACCESS_TOKEN_TYPE.to_owned()),
-        })
+        };
+        let resource = token.limit.root.map(credentials::resource_id);
+        let resource = resource.map(|id| format!("{RESOURCE_PREFIX}{id}"));
+        Ok(ExchangeResponse { tokens, resource, permissions: permission_text(access.mask) })
     }
 
     async fn open_source(&self, secret: &str) -> Result<ExchangeSource, ApiError> {
@@ -275,7 +307,8 @@ impl Authenticator {
     /// A backend may exchange once for each request, so equal exchanges count once a minute.
     fn record_exchange(&self, caller: UserCaller, token: &ExchangedToken, client: ClientInfo) {
         let action = "token.exchanged";
-        let caller = UserCaller { ip: client.ip, user_agent: client.user_agent, ..caller };
+        let ClientInfo { ip, user_agent } = client;
+        let caller = UserCaller { ip, user_agent, exchange: None, ..caller };
         let key = caller.delegation.map(|delegation| delegation.credential);
         let subject = (action, &caller, key, token.scopes, token.limit);
         if !self.ops.audit().is_first_this_minute(&subject) {

@@ -1,22 +1,29 @@
 //! The token that an exchange returns: `sdx.CIPHERTEXT`.
 //!
 //! It contains its source in sealed form, and every use authenticates that source again. It
-//! therefore ends with the source, whichever issuer that has, and needs no row. Earlier releases do
-//! not know the prefix and reject the token.
+//! therefore ends with the source, whichever issuer that has, and needs no row unless it is
+//! revoked. Earlier releases do not know the prefix and reject the token.
 
 use api_http::error::ApiError;
-use api_ops::credentials;
+use api_ops::meta::command::identity::RevokeExchangedToken;
 use api_ops::meta::query::credential::is_within;
 use api_ops::meta::query::people::admit_actor;
+use api_ops::meta::query::token::is_revoked;
 use api_ops::meta::table::acl::Target;
-use api_ops::meta::{Delegation, Reader, Refusal, Scopes, TableError, TokenLimit, UserCaller};
+use api_ops::meta::table::session::id_of;
+use api_ops::meta::{
+    Delegation, Reader, Refusal, Scopes, TableError, TokenExchange, TokenLimit, UserCaller,
+};
 use api_ops::secrets::UnsealError;
+use api_ops::{OpError, credentials};
 use api_types::v1::error::ErrorCode;
+use axum::response::{IntoResponse, Response};
 use futures_util::future::BoxFuture;
 use node_base::limits::CLOCKS_DIFFER_MAX;
-use node_base::{Duration, TenantId, Timestamp, UserId};
+use node_base::{Duration, SessionId, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
+use super::error::TokenExchangeError;
 use super::narrowing::LIFETIME_SECONDS_MAX;
 use crate::auth::Authenticator;
 use crate::auth::credential::caller_of;
@@ -39,6 +46,9 @@ pub(super) struct ExchangedToken {
     /// The roots of earlier limits. The token ends if its own root is moved out of one of them.
     pub(super) outer_roots: Vec<Target>,
     pub(super) expires_at: Timestamp,
+    /// The ids of the exchanged tokens that it was made from. It ends if one of them is revoked.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) parents: Vec<SessionId>,
 }
 
 fn invalid(message: &str) -> ApiError {
@@ -62,6 +72,9 @@ fn rejection(
     caller: &UserCaller,
     outer_roots: &[Target],
 ) -> Result<Option<ApiError>, TableError> {
+    if is_revoked(tables, (caller.tenant, caller.user), caller.token_ids())? {
+        return Ok(Some(invalid("The token was revoked, or one that it was exchanged for.")));
+    }
     if let Some(root) = caller.limit.and_then(|limit| limit.root) {
         for outer in outer_roots {
             if !is_within(tables, caller.tenant, root, *outer)? {
@@ -88,7 +101,8 @@ impl Authenticator {
         Ok(format!("{EXCHANGED_PREFIX}{}", sealed_text::encode(&sealed)))
     }
 
-    async fn unseal_exchanged(&self, text: &str) -> Result<ExchangedToken, ApiError> {
+    /// Returns the id and the content of an unexpired token.
+    async fn unseal_exchanged(&self, text: &str) -> Result<(SessionId, ExchangedToken), ApiError> {
         let unknown = || invalid("This server did not issue the token. Exchange a new one.");
         let sealed = text.strip_prefix(EXCHANGED_PREFIX).and_then(sealed_text::decode);
         let sealed = sealed.ok_or_else(unknown)?;
@@ -104,7 +118,42 @@ impl Authenticator {
         if token.expires_at <= now || token.expires_at > latest {
             return Err(invalid("The token has expired. Exchange a new one."));
         }
-        Ok(token)
+        Ok((id_of(node_base::sha256(&sealed.ciphertext)), token))
+    }
+
+    /// Revokes a token from an exchange. Returns `false` for any other kind of token.
+    ///
+    /// # Errors
+    /// The response to send if the token may still work.
+    pub async fn revoke_exchanged(&self, text: &str) -> Result<bool, Box<Response>> {
+        let text = text.trim();
+        if !text.starts_with(EXCHANGED_PREFIX) {
+            return Ok(false);
+        }
+        match Box::pin(self.try_revoke_exchanged(text)).await {
+            Ok(()) => Ok(true),
+            // An invalid token counts as revoked (RFC 7009, 2.2).
+            Err(TokenExchangeError::Failed(error)) if error.code.status() == 401 => Ok(true),
+            Err(error) => Err(Box::new(error.into_response())),
+        }
+    }
+
+    /// Does not admit the token: one whose user has left the group, for example, can work again.
+    async fn try_revoke_exchanged(&self, text: &str) -> Result<(), TokenExchangeError> {
+        let (id, token) = self.unseal_exchanged(text).await?;
+        let source = self.authenticate_source(&token.source).await?;
+        let (tenant, user) = (source.tenant, token.acts_for.unwrap_or(source.user));
+        if self.ops.read_local(move |tables| is_revoked(tables, (tenant, user), [id])).await? {
+            return Ok(());
+        }
+        let command =
+            RevokeExchangedToken { token: (tenant, user, id), expires_at: token.expires_at };
+        self.ops.propose_as_node(command).await.map_err(|error| match error {
+            OpError::Refused(refusal @ Refusal::LevelTooLow { .. }) => {
+                TokenExchangeError::Rejected("unsupported_token_type", refusal.to_string())
+            }
+            error => error.into(),
+        })
     }
 
     /// Authenticates any credential but an exchanged token.
@@ -134,7 +183,7 @@ impl Authenticator {
         &self,
         text: &str,
     ) -> Result<(UserCaller, ExchangedToken), ApiError> {
-        let token = self.unseal_exchanged(text).await?;
+        let (id, token) = self.unseal_exchanged(text).await?;
         let source = self.authenticate_source(&token.source).await;
         let ended = "The key, app password or sign-in that this token was exchanged for has ended \
                      or lost a scope.";
@@ -145,13 +194,16 @@ impl Authenticator {
             None => Some(source),
         };
         let caller = caller.ok_or_else(|| invalid(ended))?;
-        let caller = UserCaller { scopes: token.scopes, limit: Some(token.limit), ..caller };
+        let ids = token.parents.iter().copied().chain([id]).collect();
+        let exchange = Some(Box::new(TokenExchange { ids, expires_at: token.expires_at }));
+        let caller =
+            UserCaller { scopes: token.scopes, limit: Some(token.limit), exchange, ..caller };
         Box::pin(self.admit_exchanged(&caller, &token.outer_roots)).await?;
         Ok((caller, token))
     }
 
-    /// Queries and commands check a delegation again, so this node's replica may admit one. They do
-    /// not know the outer roots, which therefore need a linearizable read.
+    /// Queries and commands check delegations and revocations again, so this node's replica may
+    /// admit a token. They do not know the outer roots, which need a linearizable read.
     async fn admit_exchanged(
         &self,
         caller: &UserCaller,
@@ -159,9 +211,6 @@ impl Authenticator {
     ) -> Result<(), ApiError> {
         let now = self.world.wall();
         if outer_roots.is_empty() {
-            if caller.delegation.is_none() {
-                return Ok(());
-            }
             let caller = caller.clone();
             let local = self.ops.read_local(move |tables| rejection(tables, now, &caller, &[]));
             if local.await?.is_none() {

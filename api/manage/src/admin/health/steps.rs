@@ -110,7 +110,7 @@ const STEPS: &[(&[Kind], &str)] = &[
     (
         &[Kind::ConnectorFailing],
         "Have the tenant's administrator fix the errors on the console's Connectors page and \
-         sync again, or pause the connector.",
+         sync again. A connector that imports permissions must also be resumed.",
     ),
     (
         &[Kind::EmbeddingFailing],
@@ -159,6 +159,16 @@ const STEPS: &[(&[Kind], &str)] = &[
     (
         &[Kind::EntrySkipped],
         "Have the tenant's administrator review the problems on the console's Directory page.",
+    ),
+    (
+        &[Kind::BelongingsPaused, Kind::BelongingsUnreviewed],
+        "Have an administrator adopt or end each on the console's Off-boarding page, or with \
+         `scaidrive belongings`.",
+    ),
+    (
+        &[Kind::OffboardingPending],
+        "Have the tenant's administrator off-board those who have left, on the console's \
+         Off-boarding page.",
     ),
     (&[Kind::ReportMissing], "If this lasts, run `scaidrived status` on {node}."),
 ];

@@ -2,7 +2,7 @@
 
 use api_http::error::ApiError;
 use api_http::extract::{id, not_null};
-use api_ops::meta::query::connector::ConnectorView;
+use api_ops::meta::query::connector::{ConnectorView, SPONSOR_INACTIVE};
 use api_ops::meta::table::connector as rows;
 use api_ops::meta::table::connector::{ActionKind, Connector, RunMode, RunStatus};
 use api_ops::meta::table::restore::Integration;
@@ -125,6 +125,19 @@ pub(super) const fn matching_row(matching: IdentityMatching) -> rows::IdentityMa
 }
 
 pub(super) fn status(view: &ConnectorView) -> (ConnectorStatus, Option<String>) {
+    const STALE: &str = "Imported permissions are not refreshed, so users may keep access that \
+                         the source has withdrawn.";
+    let (status, cause) = status_and_cause(view);
+    if !view.has_stale_permissions() {
+        return (status, cause);
+    }
+    (status, Some(cause.map_or_else(|| STALE.to_owned(), |cause| format!("{cause} {STALE}"))))
+}
+
+fn status_and_cause(view: &ConnectorView) -> (ConnectorStatus, Option<String>) {
+    if view.is_paused_by_sponsor {
+        return (ConnectorStatus::Paused, Some(SPONSOR_INACTIVE.to_owned()));
+    }
     if view.is_paused_by_restore {
         return (ConnectorStatus::Paused, Some(Integration::Connectors.paused_message()));
     }
@@ -158,7 +171,9 @@ pub(super) fn run(run: rows::Run) -> ConnectorRun {
             RunMode::Scheduled => ConnectorRunTrigger::Schedule,
             RunMode::Change => ConnectorRunTrigger::Change,
             RunMode::DryRun => ConnectorRunTrigger::DryRun,
-            RunMode::ConfirmDeletions(_) => ConnectorRunTrigger::ConfirmDeletions,
+            RunMode::ConfirmDeletions(_) | RunMode::ConfirmListed { .. } => {
+                ConnectorRunTrigger::ConfirmDeletions
+            }
             RunMode::RejectDeletions => ConnectorRunTrigger::RejectDeletions,
         },
         started_at: Time(started_at),

@@ -25,7 +25,7 @@ macro_rules! connector_handlers {
         use api_types::v1::PageQuery;
         use api_types::v1::connectors::{
             ConnectorRun, ConnectorRunDetails, ConnectorRunList, ConnectorTest, DecideDeletions,
-            IdentityMappingQuery, IdentityMappings, SetIdentityMappings,
+            IdentityMappingQuery, IdentityMappings, ReviewedRunQuery, SetIdentityMappings,
         };
         use axum::Json;
         use axum::body::Body;
@@ -193,16 +193,20 @@ macro_rules! connector_handlers {
             operation_id = concat!("decide_", $slug, "_connector_deletions"),
             summary = concat!("Decide on the deletions of ", $article, " ", $name, " connector"),
             description = "Starts a run that carries out or undoes the deletions that were held \
-                back.",
+                back.\nA confirmation deletes nothing if other files than the reviewed ones are \
+                missing by now.",
             tag = "connectors",
+            params(ReviewedRunQuery),
             request_body = DecideDeletions,
             responses((status = 202, description = "The run has started.", body = ConnectorRun)))]
         async fn decide_connector_deletions(
             State(state): State<ApiState>,
             Path(id): Path<String>,
+            query: Result<Query<ReviewedRunQuery>, ApiError>,
             AuthenticatedJson(call, decision): AuthenticatedJson<DecideDeletions>,
         ) -> Result<Started, ApiError> {
-            Box::pin(connectors::decide(&state, &call, (KIND, connector_id(&id)?), decision)).await
+            let (key, Query(query)) = ((KIND, connector_id(&id)?), query?);
+            Box::pin(connectors::decide(&state, &call, key, decision, query.run_id)).await
         }
 
         #[route(post, path = concat!("/", $slug, "-connectors/{id}/pause"),

@@ -10,7 +10,7 @@ mod smb;
 
 use api_http::answer::Done;
 use api_http::error::ApiError;
-use api_http::extract::{bounds, path_id};
+use api_http::extract::{self, bounds, path_id};
 use api_http::routing::Routes;
 use api_ops::Call;
 use api_ops::meta::command::connector::{Delete, SetPaused};
@@ -108,11 +108,19 @@ async fn decide(
     call: &Call,
     (kind, id): Key,
     request: DecideDeletions,
+    run_id: Option<String>,
 ) -> Result<Started, ApiError> {
     let held = state.connectors.get(call, kind, id).await?.state.held_deletions;
-    let mode = match request.decision {
-        DeletionDecision::Confirm => RunMode::ConfirmDeletions(request.files.unwrap_or(held)),
-        DeletionDecision::Reject => RunMode::RejectDeletions,
+    let mode = match (request.decision, run_id) {
+        (DeletionDecision::Confirm, Some(run)) => {
+            let run = extract::id("query", "run_id", &run)?;
+            let mode = state.connectors.confirmation(call, (kind, id), run, request.files);
+            mode.await.map_err(api_files::v1::listing::query_error)?
+        }
+        (DeletionDecision::Confirm, None) => {
+            RunMode::ConfirmDeletions(request.files.unwrap_or(held))
+        }
+        (DeletionDecision::Reject, _) => RunMode::RejectDeletions,
     };
     start(state, call, (kind, id), mode).await
 }

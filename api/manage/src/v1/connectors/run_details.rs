@@ -16,7 +16,7 @@ use axum::Json;
 use super::{Key, fields};
 use crate::state::ApiState;
 
-fn present(list: PathList) -> ConnectorPathList {
+fn present(list: PathList) -> Option<ConnectorPathList> {
     let kind = match list.kind {
         PathListKind::Held(ActionKind::DeleteInShare) => ConnectorListType::HeldInShare,
         PathListKind::Held(_) => ConnectorListType::HeldAtSource,
@@ -32,8 +32,9 @@ fn present(list: PathList) -> ConnectorPathList {
         PathListKind::Skipped(SkipReason::FileType) => ConnectorListType::SkipFileType,
         PathListKind::Skipped(SkipReason::Pattern) => ConnectorListType::SkipPattern,
         PathListKind::Unmapped => ConnectorListType::Unmapped,
+        PathListKind::HeldDigest => return None,
     };
-    ConnectorPathList { kind, total: list.total, entries: list.paths }
+    Some(ConnectorPathList { kind, total: list.total, entries: list.paths })
 }
 
 /// A dry run from before feature level 3 has only its first actions.
@@ -62,7 +63,7 @@ pub(super) async fn get(
     }
     let skipped = lists.iter().filter(|list| matches!(list.kind, PathListKind::Skipped(_)));
     let skipped = skipped.map(|list| list.total).sum();
-    let mut lists: Vec<ConnectorPathList> = lists.into_iter().map(present).collect();
+    let mut lists: Vec<ConnectorPathList> = lists.into_iter().filter_map(present).collect();
     lists.sort_by_key(|list| list.kind);
     Ok(Json(ConnectorRunDetails { run: fields::run(run), skipped, lists }))
 }

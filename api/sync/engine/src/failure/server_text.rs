@@ -36,6 +36,11 @@ const SENTENCES: &[(&str, &str)] = &[
     ),
     (reason::ACCOUNT_SUSPENDED, "Your account is suspended. Contact your administrator."),
     (
+        reason::SOURCE_INACTIVE,
+        "This access is paused because the person who set it up is no longer \
+         active. Ask an administrator to adopt it.",
+    ),
+    (
         reason::CREDENTIAL_ENDED,
         "The API key or app password is unknown, revoked or expired. Create a new one.",
     ),
@@ -159,6 +164,13 @@ fn name_rule(reason: &Reason) -> Option<Message> {
 }
 
 fn quota(reason: &Reason) -> Option<Message> {
+    if let Some(reserved) = size(reason, "reserved_bytes") {
+        return Some(message!(
+            "This exceeds the quota, because your open uploads reserve {reserved}. Wait for them \
+             to finish, or cancel them on your account page.",
+            reserved
+        ));
+    }
     let owner = reason.text("owner");
     let quota = match owner.or(reason.text("level"))? {
         "sponsor" => "the quota of your sponsor, who invited you",

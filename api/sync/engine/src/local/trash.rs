@@ -6,13 +6,16 @@
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use node_base::Timestamp;
+use node_base::{Timestamp, sha256};
 
 use crate::host::Host;
 use crate::local::disk::{self, Displacement};
 
 /// The trash at the top of a synced folder. It is never synced.
 pub const FOLDER: &str = ".scaidrive-trash";
+
+/// Beside the trashes in the state folder. It has an index for each, with the same name and times.
+pub(crate) const INDEXES: &str = "trash-index";
 
 pub const KEPT_DAYS: i64 = 30;
 
@@ -22,6 +25,12 @@ const ATTEMPTS_MAX: u32 = 100;
 /// `2026-11-23 14.05.09`, in UTC: a time that can be part of a file name.
 pub fn time_in_name(time: Timestamp) -> String {
     time.to_string().replace('T', " ").replace(':', ".").chars().take(19).collect()
+}
+
+/// Returns the names of the subfolders for one time, in the order in which they are tried.
+pub(crate) fn batches(time: &str) -> impl Iterator<Item = String> {
+    let later = (2..=ATTEMPTS_MAX).map(move |count| format!("{time} ({count})"));
+    std::iter::once(time.to_owned()).chain(later)
 }
 
 pub struct Trash {
@@ -34,6 +43,19 @@ pub struct Trash {
 impl Trash {
     pub fn new(host: &Host, home: &Path, root: &Path, now: Timestamp) -> Self {
         Self { host: host.clone(), places: [home.to_owned(), root.join(FOLDER)], now }
+    }
+
+    fn index(&self) -> PathBuf {
+        let home = &self.places[0];
+        let indexes = home.parent().unwrap_or(home).with_file_name(INDEXES);
+        indexes.join(home.file_name().unwrap_or_default())
+    }
+
+    /// Adds a page to the index. It expires with the files that are trashed now.
+    pub(crate) fn write_index(&self, page: &[u8]) -> io::Result<()> {
+        let folder = self.index().join(time_in_name(self.now));
+        self.host.make_private_folder(&folder)?;
+        self.host.write_private(&folder.join(format!("{}.json", sha256(page))), page)
     }
 
     /// Moves `file`, which is `path` in the tree, to the trash. Returns the trash's folder.
@@ -75,8 +97,7 @@ impl Trash {
 
     fn free_path(&self, place: &Path, path: &str) -> io::Result<PathBuf> {
         let time = time_in_name(self.now);
-        for count in 1..=ATTEMPTS_MAX {
-            let batch = if count == 1 { time.clone() } else { format!("{time} ({count})") };
+        for batch in batches(&time) {
             let free = place.join(batch).join(path);
             // The file may have been protected only by the folders that it was in.
             let made = self.host.make_private_folder(free.parent().unwrap_or(place));
@@ -111,7 +132,7 @@ impl Trash {
         let shape = |name: &str| name.replace(|c: char| c.is_ascii_digit(), "0");
         let is_folder =
             |place: &&PathBuf| matches!(self.host.look(place), Ok(Some(disk::Kind::Folder { .. })));
-        for place in self.places.iter().filter(is_folder) {
+        for place in self.places.iter().chain([&self.index()]).filter(is_folder) {
             for name in self.host.list(place).into_iter().flatten().filter_map(|entry| entry.name) {
                 if shape(&name).starts_with(&shape(&oldest))
                     && name < oldest

@@ -23,6 +23,7 @@ use crate::reconcile::round::Round;
 use crate::reconcile::running::RunningTransfers;
 use crate::reconcile::{declare, server_steps, summaries};
 use crate::remote::feed::Feed;
+use crate::state::trash_index::{self, TrashedFile};
 use crate::state::{Edit, State};
 use crate::transfer::cutting;
 use crate::transfer::engine::{Engine, StepItem, TransferError};
@@ -108,6 +109,8 @@ pub(super) struct Executor<'a> {
     /// The inodes of the folders that a pass of moves creates, by their final paths.
     pub(super) new_folders: BTreeMap<String, Inode>,
     trash: Trash,
+    /// What the index of the trash still lacks.
+    unindexed: Vec<TrashedFile>,
     pub(super) replacements: Replacements,
     pub(super) done: Done,
 }
@@ -204,6 +207,7 @@ impl<'a> Executor<'a> {
             intent_keys,
             new_folders,
             trash,
+            unindexed: Vec::new(),
             replacements,
             done,
         }
@@ -301,6 +305,7 @@ impl<'a> Executor<'a> {
     }
 
     pub(super) async fn write(&mut self) -> Result<(), Failure> {
+        trash_index::add(&self.trash, &std::mem::take(&mut self.unindexed));
         self.stage();
         self.transfers.write().await
     }
@@ -372,6 +377,7 @@ impl<'a> Executor<'a> {
                     return Ok(false);
                 };
                 *self.done.trashed.entry(folder.to_owned()).or_default() += 1;
+                self.unindexed.extend(TrashedFile::from_base(&self.state, folder.to_owned(), path));
                 Ok(true)
             }
             Some(_) => Ok(false),

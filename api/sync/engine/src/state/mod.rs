@@ -10,6 +10,7 @@ pub mod peek;
 pub mod records;
 mod rows;
 pub mod status;
+pub(crate) mod trash_index;
 pub mod update;
 mod upgrade;
 pub mod view;

@@ -51,8 +51,11 @@ pub(crate) async fn run(desk: &Desk, command: ConnectorCommand) -> Result<(), Fa
             let connector = select(name)?;
             show(desk, &client.connector_run(connector.kind, connector.id, &run).await?)
         }
-        ConnectorCommand::ConfirmDeletions { name, files } => {
-            select(name)?.decide(DeletionDecision::Confirm, Some(files)).await
+        ConnectorCommand::ConfirmDeletions { name, run: Some(run), .. } => {
+            select(name)?.confirm(&run).await
+        }
+        ConnectorCommand::ConfirmDeletions { name, run: None, files } => {
+            select(name)?.decide(DeletionDecision::Confirm, files).await
         }
         ConnectorCommand::RejectDeletions(name) => {
             select(name)?.decide(DeletionDecision::Reject, None).await
@@ -113,6 +116,12 @@ impl SelectedConnector<'_> {
         self.wait(&run.id).await
     }
 
+    async fn confirm(&self, run: &str) -> Result<(), Failure> {
+        let reviewed = self.client.connector_run(self.kind, self.id, run).await?.run;
+        let run = self.client.confirm_connector_deletions(self.kind, self.id, &reviewed).await?;
+        self.wait(&run.id).await
+    }
+
     async fn list_runs(&self) -> Result<(), Failure> {
         let output = self.desk.output;
         let runs = self.client.connector_runs(self.kind, self.id).await?;
@@ -165,9 +174,14 @@ fn check_result(connector: &str, run: &ConnectorRun) -> Result<(), Failure> {
         }
         _ if run.trigger == ConnectorRunTrigger::DryRun => Ok(()),
         _ if held > 0 => {
-            Err(failed(format!("deletions that wait for a decision: {held}")).hint(format!(
-                "run scaidrive connector confirm-deletions {connector} --files {held}, or \
-                 reject-deletions"
+            let cause = match run.trigger {
+                ConnectorRunTrigger::ConfirmDeletions => "differ from those that were confirmed",
+                _ => "wait for a decision",
+            };
+            Err(failed(format!("deletions that {cause}: {held}")).hint(format!(
+                "review them, then run scaidrive connector confirm-deletions {connector} --run {}, \
+                 or reject-deletions",
+                run.id
             )))
         }
         ConnectorRunStatus::Partial => {
@@ -209,6 +223,9 @@ fn show(desk: &Desk, details: &ConnectorRunDetails) -> Result<(), Failure> {
     add("error", &errors, run.error_count.saturating_sub((run.errors.len() - errors.len()) as u64));
     if !table.is_empty() {
         desk.output.table(&table, "")?;
+    }
+    if run.held_deletions > 0 {
+        notes.push(format!("held by run {}", run.id));
     }
     let prefix = if run.trigger == ConnectorRunTrigger::DryRun { "dry run: " } else { "" };
     notes.push(format!("{prefix}{}, {skipped} skipped; {}", counts(run), size(run.bytes)));

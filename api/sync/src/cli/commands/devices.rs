@@ -42,7 +42,24 @@ pub(super) async fn run(desk: &Desk, arguments: DevicesArguments) -> Result<(), 
         DeviceStatus::WipePending => "; it is wiped when it next connects",
         DeviceStatus::Active | DeviceStatus::Revoked | DeviceStatus::Wiped => "",
     };
-    output.show(&device, || vec![format!("revoked {}{next}", device.name)])
+    output.show(&device, || vec![format!("revoked {}{next}", device.name)])?;
+    if request.wipe {
+        warn_of_app_passwords(output, &devices, &device.id);
+    }
+    Ok(())
+}
+
+/// The server cannot know where an app password is stored, so this names all that remain.
+fn warn_of_app_passwords(output: Output, devices: &[SignedInDevice], wiped_id: &str) {
+    let active = devices.iter().filter(|it| it.status == DeviceStatus::Active && it.id != wiped_id);
+    let passwords = active.filter(|it| it.kind == DeviceKind::AppPassword);
+    let names: Vec<_> = passwords.map(|it| format!("{} ({})", it.name, it.id)).collect();
+    if !names.is_empty() {
+        output.message(&format!("warning: these app passwords keep working: {}", names.join(", ")));
+        output.message(
+            "if one was created or stored on that device, end it with scaidrive devices revoke",
+        );
+    }
 }
 
 fn wipe_warning(device: &SignedInDevice, accepts_data_loss: bool) -> Result<String, Failure> {

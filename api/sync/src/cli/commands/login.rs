@@ -80,7 +80,7 @@ pub(crate) async fn logout(desk: &Desk) -> Result<(), Failure> {
     if removed.is_exchanged_token() {
         desk.output.message(
             "the token that you gave to login stays valid until it expires, within an hour; to end \
-             it sooner, revoke the source key, app password or sign-in that it was exchanged from",
+             it sooner, send it to /api/v1/auth/revoke, or revoke its source key or sign-in",
         );
     } else if removed.is_supplied_token() {
         desk.output.message(

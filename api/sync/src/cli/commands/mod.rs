@@ -4,6 +4,7 @@ mod access;
 mod acl;
 mod app_passwords;
 mod audit;
+mod belongings;
 mod change;
 mod conflicts;
 mod connectors;
@@ -11,6 +12,7 @@ mod content_rules;
 mod copy;
 mod desktop;
 mod devices;
+mod directory;
 mod docs;
 mod history;
 mod holds;
@@ -34,7 +36,9 @@ mod sign_in_policy;
 mod status;
 mod stay;
 mod sync;
+mod tenants;
 mod text;
+mod uploads;
 mod webhooks;
 mod wipe;
 
@@ -110,6 +114,7 @@ fn target(command: &Command) -> Option<&String> {
     }
 }
 
+#[expect(clippy::too_many_lines, reason = "one arm for each command")]
 async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
     // Boxed: the command with the largest future must not make every future that large.
     match command {
@@ -119,6 +124,7 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
         Command::AppPassword { command } => Box::pin(app_passwords::run(desk, command)).await,
         Command::Devices(arguments) => Box::pin(devices::run(desk, arguments)).await,
         Command::SignInPolicy(arguments) => Box::pin(sign_in_policy::run(desk, arguments)).await,
+        Command::Tenant(arguments) => Box::pin(tenants::run(desk, arguments)).await,
         Command::Logout => Box::pin(login::logout(desk)).await,
         Command::Whoami => Box::pin(login::whoami(desk)).await,
         Command::Status { folder } => Box::pin(status::status(desk, folder.as_deref())).await,
@@ -127,6 +133,7 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
         }
         Command::Resume { folder } => desktop::resume(desk, folder.as_deref()),
         Command::Quota => Box::pin(quota::quota(desk)).await,
+        Command::Uploads { cancel } => Box::pin(uploads::run(desk, &cancel)).await,
         Command::Acl { command } => Box::pin(acl::run(desk, command)).await,
         Command::Access(arguments) => Box::pin(access::run(desk, arguments)).await,
         Command::Sharing { command } => Box::pin(sharing::run(desk, command)).await,
@@ -138,6 +145,7 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
         Command::Audit { command } => Box::pin(audit::run(desk, command)).await,
         Command::Webhook { command } => Box::pin(webhooks::run(desk, command)).await,
         Command::Connector { command } => Box::pin(connectors::run(desk, command)).await,
+        Command::Directory { command } => Box::pin(directory::run(desk, command)).await,
         Command::ContentRule { command } => Box::pin(content_rules::run(desk, command)).await,
         Command::Jobs { command, scope } => Box::pin(jobs::run(desk, command, scope)).await,
         Command::Completions { shell } => docs::completions(desk.output, shell),
@@ -168,6 +176,7 @@ async fn dispatch(desk: &Desk, command: Command) -> Result<(), Failure> {
         }
         Command::Rewind(arguments) => Box::pin(rewind::run(desk, arguments)).await,
         Command::Offboard(arguments) => Box::pin(offboard::run(desk, arguments)).await,
+        Command::Belongings { command } => Box::pin(belongings::run(desk, command)).await,
         Command::Hold { command } => Box::pin(holds::run(desk, command)).await,
         Command::Retention { command } => Box::pin(retention::run(desk, command)).await,
         Command::Trash { share, purge } => Box::pin(history::trash(desk, &share, purge)).await,

@@ -2,45 +2,83 @@
 
 use std::io::{self, IsTerminal};
 
-use api_types::v1::belongings::{Belonging, BelongingAction, BelongingRef, TransferBelongings};
+use api_client::Client;
+use api_types::v1::Item;
+use api_types::v1::belongings::{
+    BELONGINGS_MAX, Belonging, BelongingAction, BelongingRef, TransferBelongings,
+};
+use api_types::v1::devices::{DeviceStatus, RevokeDevice, SignedInDevice, WipeSupport};
 use api_types::v1::offboarding::{
     Offboarding, OffboardingCounts, OffboardingPreview, OffboardingShare, StartOffboarding,
 };
 use api_types::v1::shares::MemberType;
+use serde::Serialize;
 
 use crate::cli::commands::{Desk, jobs};
 use crate::cli::offboard_args::OffboardArguments;
-use crate::cli::output::size;
+use crate::cli::output::{Output, size};
 use crate::cli::principal::Principal;
 use crate::failure::{Exit, Failure};
+
+/// A preview or a result, with the devices that `--wipe` concerns.
+#[derive(Serialize)]
+struct Report<'a, T> {
+    #[serde(flatten)]
+    offboarding: &'a T,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    wipes: Vec<SignedInDevice>,
+}
 
 pub(crate) async fn run(desk: &Desk, arguments: OffboardArguments) -> Result<(), Failure> {
     let client = desk.client()?;
     let leaver = require_user(Principal::find_with_leavers(&client, &arguments.user).await?)?;
     let successor = require_user(Principal::find(&client, &arguments.to).await?)?;
     let mut preview = client.preview_offboarding(&leaver.id, &successor.id).await?;
+    if arguments.revoke_links {
+        for link in preview.belongings.iter_mut().filter(|it| it.kind == "link") {
+            link.action = BelongingAction::End;
+        }
+    }
     let belongings = keep(&mut preview.belongings, &arguments.keep)?;
-    let mut lines = describe(&preview, arguments.revoke_links);
+    let mut wipes = Vec::new();
+    if arguments.wipe {
+        wipes = client.signed_in_devices(Some(leaver.id.as_str())).await?;
+        wipes.retain(|it| {
+            it.wipe_support != WipeSupport::Unsupported && it.status != DeviceStatus::Wiped
+        });
+    }
+    let order = RevokeDevice { wipe: true, accept_data_loss: arguments.accept_data_loss };
+    let mut lines = describe(&preview, &arguments);
+    lines.extend(wipes.iter().map(|it| describe_wipe(it, order)));
     lines.insert(0, format!("{} leaves, {} takes over", leaver.shown(), successor.shown()));
     if arguments.dry_run {
-        return desk.output.show(&preview, || lines);
+        return desk.output.show(&Report { offboarding: &preview, wipes }, || lines);
     }
     if !arguments.yes {
         let refusal = Failure::usage("off-boarding cannot be undone")
             .hint("preview it with --dry-run, then confirm with --yes");
         confirm(desk, &lines, refusal)?;
     }
-    if !belongings.is_empty() {
+    for belongings in belongings.chunks(BELONGINGS_MAX).map(<[_]>::to_vec) {
         let request = TransferBelongings { successor_id: successor.id.clone(), belongings };
         client.transfer_belongings(&leaver.id, &request).await?;
     }
+    // A running client looks for a wipe order when its access ends, so the orders go first. If one
+    // fails, the access must still end.
+    let ordered = order_wipes(desk.output, &client, &leaver.id, &mut wipes, order).await;
     let request =
         StartOffboarding { successor_id: successor.id, revoke_links: arguments.revoke_links };
     if let Some(job) = client.start_offboarding(&leaver.id, &request).await?.job {
         jobs::wait(desk, &client, job).await?;
     }
     let result = client.offboarding(&leaver.id).await?;
-    desk.output.show(&result, || summarize(leaver.shown(), &result))?;
+    let mut lines = summarize(leaver.shown(), &result);
+    for one in &result.skipped {
+        lines.push(Box::pin(describe_skipped(&client, &one.resource_id, &one.reason)).await);
+    }
+    lines.extend(wipes.iter().map(|it| describe_wipe(it, order)));
+    desk.output.show(&Report { offboarding: &result, wipes }, || lines)?;
+    ordered?;
     match result.counts.skipped {
         0 => Ok(()),
         left => Err(Failure::new(Exit::Failed, format!("items that were not handed over: {left}"))
@@ -48,22 +86,73 @@ pub(crate) async fn run(desk: &Desk, arguments: OffboardArguments) -> Result<(),
     }
 }
 
+fn needs_order(device: &SignedInDevice, order: RevokeDevice) -> bool {
+    device.status != DeviceStatus::WipePending
+        && (order.accept_data_loss || device.wipe_support == WipeSupport::KeepsUnsent)
+}
+
+/// Tries every device, and returns the last failure.
+async fn order_wipes(
+    output: Output,
+    client: &Client,
+    user_id: &str,
+    devices: &mut [SignedInDevice],
+    order: RevokeDevice,
+) -> Result<(), Failure> {
+    let mut result = Ok(());
+    for device in devices {
+        if !needs_order(device, order) {
+            continue;
+        }
+        match client.revoke_device(Some(user_id), &device.id, order).await {
+            Ok(revoked) => {
+                // The order stands even if the off-boarding then fails.
+                output.message(&format!("ordered a wipe of {}", revoked.name));
+                *device = revoked;
+            }
+            Err(error) => {
+                let hint = "a wipe was not ordered; repeat it with 'scaidrive devices wipe'";
+                result = Err(Failure::from(error).hint(hint));
+            }
+        }
+    }
+    result
+}
+
+fn describe_wipe(device: &SignedInDevice, order: RevokeDevice) -> String {
+    let name = &device.name;
+    match device.status {
+        DeviceStatus::WipePending => format!("wipe pending: {name}"),
+        _ if needs_order(device, order) => format!("to wipe: {name}"),
+        _ => format!("not wiped: {name} (a Nextcloud client needs --accept-data-loss)"),
+    }
+}
+
+/// Returns whether an argument of the form `KIND[:ID]` selects a belonging.
+pub(super) fn selects(argument: &str, kind: &str, id: &str) -> bool {
+    let (wanted_kind, wanted_id) = argument.split_once(':').unwrap_or((argument, "*"));
+    wanted_kind == kind && (wanted_id == "*" || wanted_id == id)
+}
+
 /// Returns the belongings that `--keep` names, and changes their action in the preview.
 fn keep(belongings: &mut [Belonging], names: &[String]) -> Result<Vec<BelongingRef>, Failure> {
     let hint = "--dry-run shows each KIND:ID that can be kept";
     let mut kept = Vec::new();
     for name in names {
-        let found = belongings.iter_mut().find(|it| reference(it) == *name);
-        let missing = || Failure::not_found(format!("the user has no belonging '{name}'"));
-        let found = found.ok_or_else(|| missing().hint(hint))?;
-        if found.action == BelongingAction::HandOver {
-            continue;
+        let mut found: Vec<_> =
+            belongings.iter_mut().filter(|it| selects(name, &it.kind, &it.id)).collect();
+        if found.is_empty() {
+            let message = format!("the user has no belonging '{name}'");
+            return Err(Failure::not_found(message).hint(hint));
         }
-        if !found.is_transferable {
+        found.retain(|it| it.is_transferable || it.action == BelongingAction::HandOver);
+        if found.is_empty() {
             return Err(Failure::usage(format!("'{name}' cannot be handed over")).hint(hint));
         }
-        found.action = BelongingAction::HandOver;
-        kept.push(BelongingRef { kind: found.kind.clone(), id: found.id.clone() });
+        for belonging in found.into_iter().filter(|it| it.action != BelongingAction::HandOver) {
+            belonging.action = BelongingAction::HandOver;
+            kept.push(BelongingRef { kind: belonging.kind.clone(), id: belonging.id.clone() });
+        }
     }
     Ok(kept)
 }
@@ -110,7 +199,7 @@ pub(super) fn confirm(desk: &Desk, preview: &[String], refusal: Failure) -> Resu
     Err(Failure::new(Exit::Failed, "cancelled; nothing was changed"))
 }
 
-fn describe(preview: &OffboardingPreview, revokes_links: bool) -> Vec<String> {
+fn describe(preview: &OffboardingPreview, arguments: &OffboardArguments) -> Vec<String> {
     let OffboardingPreview { sessions, devices, app_passwords, locks, links, .. } = preview;
     let (folders, files, used) = (preview.folders, preview.files, size(preview.used_bytes));
     let names = |shares: &[OffboardingShare]| {
@@ -126,7 +215,7 @@ fn describe(preview: &OffboardingPreview, revokes_links: bool) -> Vec<String> {
     if !preview.shares.is_empty() {
         lines.push(format!("shares to hand over: {}", names(&preview.shares)));
     }
-    if revokes_links {
+    if arguments.revoke_links {
         lines.push(format!("links to revoke: {links}"));
     } else if *links > 0 {
         lines.push(format!(
@@ -134,8 +223,16 @@ fn describe(preview: &OffboardingPreview, revokes_links: bool) -> Vec<String> {
         ));
     }
     lines.extend(preview.belongings.iter().map(|it| describe_belonging(it, false)));
-    if *devices > 0 {
-        lines.push("synced files stay on the devices; see `scaidrive devices wipe`".to_owned());
+    if *devices > 0 && !arguments.wipe {
+        lines.push("synced files stay on the devices; see --wipe".to_owned());
+    }
+    let ending = preview.belongings.iter().filter(|it| it.action == BelongingAction::End);
+    let passwords = ending.filter(|it| it.kind == "password").count();
+    if passwords > 0 {
+        lines.push(format!(
+            "warning: other users who lose their password until it is reset: {passwords} (or \
+             --keep password)"
+        ));
     }
     if !preview.other_shares.is_empty() {
         let names = names(&preview.other_shares);
@@ -149,6 +246,26 @@ fn describe(preview: &OffboardingPreview, revokes_links: bool) -> Vec<String> {
         lines.push("there may be more shares or locks than this preview shows".to_owned());
     }
     lines
+}
+
+/// Names a skipped item and the next step. A link or a conflict has only its id.
+async fn describe_skipped(client: &Client, id: &str, reason: &str) -> String {
+    let place = match client.item(id).await {
+        Ok(Item::File(file)) => Some((file.share_id, file.path)),
+        Ok(Item::Folder(folder)) => Some((folder.share_id, folder.path)),
+        Err(_) => None,
+    };
+    let mut line = format!("skipped {id}: {reason}");
+    if let Some((share, path)) = place {
+        let name = client.share(&share).await.map(|share| share.name);
+        line += &format!(" at {}:{path}", name.unwrap_or(share));
+    }
+    line + match reason {
+        "no_access" => "; give the successor access",
+        "mirrored_permissions" => "; give the successor access at the connector's source, and sync",
+        "limit_reached" => "; remove permission entries, or links of the successor",
+        _ => "",
+    }
 }
 
 fn summarize(leaver: &str, result: &Offboarding) -> Vec<String> {
@@ -168,7 +285,8 @@ fn summarize(leaver: &str, result: &Offboarding) -> Vec<String> {
         lines.extend((count > 0).then(|| format!("{label}: {count}")));
     }
     lines.extend(result.belongings.iter().map(|it| describe_belonging(it, true)));
-    let skipped = result.skipped.iter();
-    lines.extend(skipped.map(|one| format!("skipped {}: {}", one.resource_id, one.reason)));
+    if result.belongings.iter().any(|it| it.action == BelongingAction::Pause) {
+        lines.push("adopt or end what is paused with `scaidrive belongings`".to_owned());
+    }
     lines
 }

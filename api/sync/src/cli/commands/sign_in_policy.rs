@@ -1,10 +1,12 @@
 //! `scaidrive sign-in-policy`.
 
-use api_types::v1::sign_in::SignInPolicy;
+use std::io::{self, IsTerminal};
+
+use api_types::v1::sign_in::{SignInPolicy, UnlinkedAccounts};
 
 use crate::cli::commands::Desk;
 use crate::cli::device_args::SignInPolicyArguments;
-use crate::failure::Failure;
+use crate::failure::{Exit, Failure};
 
 pub(super) async fn run(desk: &Desk, arguments: SignInPolicyArguments) -> Result<(), Failure> {
     let client = desk.client()?;
@@ -19,6 +21,13 @@ pub(super) async fn run(desk: &Desk, arguments: SignInPolicyArguments) -> Result
             .unwrap_or(old.require_single_sign_on),
         local_sign_out: arguments.local_sign_out.unwrap_or(old.local_sign_out),
     };
+    if policy.require_single_sign_on {
+        let is_confirmed = arguments.yes || old.require_single_sign_on;
+        match client.unlinked_accounts(&tenant_id).await {
+            Err(error) if error.is_unknown_route() => {}
+            unlinked => confirm_lockout(desk, &unlinked?, is_confirmed)?,
+        }
+    }
     if policy != old {
         client.set_sign_in_policy(&tenant_id, policy).await?;
     }
@@ -28,4 +37,31 @@ pub(super) async fn run(desk: &Desk, arguments: SignInPolicyArguments) -> Result
             format!("local sign-out          {}", policy.local_sign_out),
         ]
     })
+}
+
+/// Names the accounts that cannot sign in under the policy, and asks on a terminal.
+fn confirm_lockout(
+    desk: &Desk,
+    unlinked: &UnlinkedAccounts,
+    is_confirmed: bool,
+) -> Result<(), Failure> {
+    let (output, total) = (desk.output, unlinked.total);
+    if total == 0 {
+        return Ok(());
+    }
+    let more = if total > unlinked.emails.len() as u64 { ", ..." } else { "" };
+    output.message(&format!(
+        "warning: requiring single sign-on locks out unlinked accounts ({total}): {}{more}",
+        unlinked.emails.join(", ")
+    ));
+    output.message("Link them under Users in the console, or with 'scaidrived user link'.");
+    if is_confirmed || output.json || !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+        return Ok(());
+    }
+    output.message("Continue? [y/N]");
+    let reply = io::stdin().lines().next().and_then(Result::ok).unwrap_or_default();
+    if matches!(reply.trim().to_lowercase().as_str(), "y" | "yes") {
+        return Ok(());
+    }
+    Err(Failure::new(Exit::Failed, "cancelled; nothing was changed"))
 }

@@ -5,7 +5,8 @@ use std::path::Path;
 use api_client::Client;
 use api_types::v1::PageQuery;
 use api_types::v1::webhooks::{
-    CreateWebhook, RetryWebhook, SetAsideAction, WebhookSecret, WebhookType,
+    CreateWebhook, RetryWebhook, SetAsideAction, WebhookDetails, WebhookSecret, WebhookStatus,
+    WebhookType,
 };
 
 use crate::cli::audit_args::{NewWebhook, ProtocolArgument, SetAsideSelection, WebhookCommand};
@@ -98,22 +99,38 @@ async fn add(desk: &Desk, client: &Client, new: NewWebhook) -> Result<(), Failur
 }
 
 async fn list(desk: &Desk, client: &Client) -> Result<(), Failure> {
-    let webhooks = client.webhooks().await?;
+    let webhooks = client.webhook_details().await?;
     if desk.output.json {
         return webhooks.iter().try_for_each(|webhook| desk.output.document(webhook));
     }
-    let mut table = Table::new(&["ID", "NAME", "TYPE", "STATUS", "EVENTS", "SET ASIDE", "ERROR"]);
-    for webhook in &webhooks {
-        let (kind, status) = (variant_name(webhook.kind), variant_name(webhook.status));
+    let mut table =
+        Table::new(&["ID", "NAME", "TYPE", "STATUS", "EVENTS", "SET ASIDE", "ERROR", "WAITING"]);
+    for details in &webhooks {
+        let (webhook, waiting) = (&details.webhook, describe_waiting(details));
+        let (id, name, kind) = (&webhook.id, &webhook.name, variant_name(webhook.kind));
+        let status =
+            if details.paused { "paused".to_owned() } else { variant_name(webhook.status) };
         let (events, error) = (webhook.events.join(","), webhook.last_error.as_deref());
         let set_aside = match webhook.unlisted_from_number {
             Some(from) => format!("{}, and more from number {from}", webhook.set_aside),
             None => webhook.set_aside.to_string(),
         };
         let error = error.unwrap_or("-");
-        table.row(&[&webhook.id, &webhook.name, &kind, &status, &events, &set_aside, error]);
+        table.row(&[id, name, &kind, &status, &events, &set_aside, error, &waiting]);
     }
     desk.output.table(&table, "No webhooks. Add one: scaidrive webhook add URL")
+}
+
+fn describe_waiting(WebhookDetails { webhook, deferred, .. }: &WebhookDetails) -> String {
+    let mut parts: Vec<_> =
+        deferred.iter().map(|it| format!("{} {}", it.events, it.action)).collect();
+    if webhook.retrying > 0 {
+        parts.push(format!("{} to retry", webhook.retrying));
+    }
+    if webhook.backlog > 0 && webhook.status != WebhookStatus::Active {
+        parts.push(format!("up to {} new", webhook.backlog));
+    }
+    if parts.is_empty() { "-".to_owned() } else { parts.join(", ") }
 }
 
 async fn log(desk: &Desk, client: &Client, id: &str, set_aside: bool) -> Result<(), Failure> {

@@ -79,6 +79,16 @@ pub struct ConnectorRunDetails {
     pub lists: Vec<ConnectorPathList>,
 }
 
+/// Names the deletions that a confirmation covers.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct ReviewedRunQuery {
+    /// The run or dry run whose held deletions were reviewed. Defaults to the first one that held
+    /// `files` deletions since the last decision.
+    pub run_id: Option<String>,
+}
+
 /// A deletion or move that is about to be made.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]

@@ -15,7 +15,7 @@ function commonSettings(form: FormData) {
   return {
     name: formText(form, 'name'),
     base_path: formText(form, 'base_path'),
-    target_path: formText(form, 'target_path'),
+    target_path: form.has('target_path') ? formText(form, 'target_path') : undefined,
     conflict_resolution: formText(form, 'conflict_resolution') as Schemas['Strategy'],
     identity_matching: formText(form, 'identity_matching') as Schemas['IdentityMatching'],
     sync_interval_minutes: formNumber(form, 'sync_interval_minutes') ?? 0,
@@ -232,6 +232,8 @@ export function ConnectorDialog(props: { connector?: Connector; onClose: () => v
     [`scaidrive_to_${kind}`]: text.directions.out,
   };
   const save = async (form: FormData) => {
+    // The folder may have been renamed since the dialog opened.
+    if (form.get('target_path') === connector?.target_path) form.delete('target_path');
     await (kind === 'smb' ? saveSmb(form, connector?.id) : saveSharePoint(form, connector?.id));
     if (!connector) toast(text.created);
   };

@@ -19,20 +19,26 @@ import {
 } from '../../forms/Forms';
 import { adminText, connectorsText as text, formsText } from '../../messages';
 import { AddButton } from '../parts';
+import { PausedBadge } from '../undecided';
 import { ConnectorDialog } from './ConnectorDialog';
 import { MappingsDialog } from './Mappings';
 import { type Connector, fetchConnectors, locationOf, POLL_MS, refreshes, routeOf } from './model';
-import { HeldDeletions } from './RunLists';
+import { RunLists, useHeldDeletions } from './RunLists';
 import { CurrentProgress, RunDialog, RunsDialog } from './Runs';
 
 const TONES = { idle: 'success', running: 'accent', paused: '', error: 'danger' };
 
 function DeletionsDialog({ connector, onClose }: { connector: Connector; onClose: () => void }) {
   const { path, params } = routeOf(connector);
-  const files = connector.held_deletions;
+  const held = useHeldDeletions(connector);
+  const run = held.data?.run;
+  const files = (run ?? connector).held_deletions;
   const decide = (form: FormData) => {
     const decision = form.get('decision') === 'confirm' ? 'confirm' : 'reject';
-    return api.POST(`${path}/deletions`, { params, body: { decision, files } });
+    return api.POST(`${path}/deletions`, {
+      params: { ...params, query: { run_id: run?.id } },
+      body: { decision, files },
+    });
   };
   return (
     <EditDialog
@@ -42,7 +48,7 @@ function DeletionsDialog({ connector, onClose }: { connector: Connector; onClose
       {...{ refreshes, onClose }}
     >
       <p>{text.reviewHint(files)}</p>
-      <HeldDeletions connector={connector} />
+      <Loaded query={held}>{({ lists }) => <RunLists lists={lists} />}</Loaded>
       <Checkbox type="radio" name="decision" value="reject" label={text.reject} required />
       <Checkbox
         type="radio"
@@ -50,6 +56,7 @@ function DeletionsDialog({ connector, onClose }: { connector: Connector; onClose
         value="confirm"
         label={text.confirm}
         hint={text.confirmHint}
+        disabled={!run}
       />
     </EditDialog>
   );
@@ -116,7 +123,7 @@ function Status({ connector }: { connector: Connector }) {
   const problem = status !== 'error' && (status_message ?? (error_count > 0 && text.hasErrors));
   return (
     <>
-      <span className={`badge badge-${TONES[status]}`}>{text.statuses[status]}</span>
+      <PausedBadge id={connector.id}><span className={`badge badge-${TONES[status]}`}>{text.statuses[status]}</span></PausedBadge>
       {status === 'running' ? (
         <CurrentProgress connector={connector} />
       ) : (

@@ -3,7 +3,6 @@
 import { useQuery } from '@tanstack/react-query';
 
 import { api, type Schemas, unwrap } from '../../api/client';
-import { Loaded } from '../../components/States';
 import { formatNumber } from '../../format';
 import { connectorsText as text } from '../../messages';
 import { type Connector, routeOf } from './model';
@@ -58,19 +57,19 @@ export function RunLists({ lists }: { lists: List[] }) {
   });
 }
 
-/** Lists the deletions that the connector's last complete run held. */
-export function HeldDeletions({ connector }: { connector: Connector }) {
+/** Loads the deletions that the last complete run held. They stay the same during a review. */
+export function useHeldDeletions(connector: Connector) {
   const { path, params } = routeOf(connector);
-  const held = useQuery({
+  return useQuery({
     queryKey: ['connectors', connector.id, 'held'],
     gcTime: 0,
+    staleTime: Infinity,
     queryFn: async () => {
       const { runs } = await unwrap(
         api.GET(`${path}/runs`, { params: { ...params, query: { limit: 100 } } }),
       );
       const run = runs.find(({ status, trigger }) => status === 'partial' && trigger !== 'dry_run');
-      return run ? (await fetchRun(connector, run.id)).lists.filter(isHeld) : [];
+      return { run, lists: run ? (await fetchRun(connector, run.id)).lists.filter(isHeld) : [] };
     },
   });
-  return <Loaded query={held}>{(lists) => <RunLists lists={lists} />}</Loaded>;
 }

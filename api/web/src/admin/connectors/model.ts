@@ -8,7 +8,7 @@ export type Connector =
 export type Kind = Connector['kind'];
 
 export const POLL_MS = 2000;
-export const refreshes = ['connectors'];
+export const refreshes = ['connectors', 'belongings'];
 
 /** Returns the path and parameters of a connector's routes. */
 export function routeOf({ kind, id }: Connector) {

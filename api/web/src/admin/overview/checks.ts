@@ -2,10 +2,11 @@
 
 import { api, fetchAll, type Schemas, unwrap } from '../../api/client';
 import { formatBytes } from '../../format';
-import { backupsText, overviewText as text } from '../../messages';
+import { backupsText, leaversText, overviewText as text } from '../../messages';
 import { describeProblem, fetchClusterHealth } from '../Cluster';
 import { fetchConnectors } from '../connectors/model';
 import type { PageName } from '../pages';
+import { fetchUndecided } from '../undecided';
 
 export interface Finding {
   kind: 'danger' | 'warning' | 'setup';
@@ -41,6 +42,7 @@ function problemTitle(kind: string) {
   if (['chunks_lost', 'content_unchecked'].includes(kind)) return text.problems.content;
   if (kind.startsWith('backup_')) return text.problems.backups;
   if (/^(key|vault)_/.test(kind)) return text.problems.key;
+  if (kind === 'belongings_paused') return leaversText.pausedProblem;
   if (kind === 'clock') return text.problems.clock;
   if (/^(job|loop|search)_/.test(kind)) return text.problems.background;
   if (kind.endsWith('_failing') && kind !== 'drive_failing') return text.problems.integration;
@@ -67,9 +69,23 @@ export const CHECKS: Partial<Record<PageName, Check>> = {
 
   async directory() {
     const { status, last_run: run } = await unwrap(api.GET('/api/v1/admin/directory'));
+    const params = { query: { list: 'relinks', limit: 1 } } as const;
+    const relinks = run && (await unwrap(api.GET('/api/v1/admin/directory/changes', { params })));
     return [
       ['failed', 'password_rejected'].includes(status) && danger(text.directoryFailed, run?.error),
       !!run?.held_removals && warning(text.removalsHeld),
+      !!relinks?.total && warning(text.relinksHeld),
+    ];
+  },
+
+  async offboarding() {
+    const { items, awaiting_offboarding } = await fetchUndecided();
+    const names = (isPaused: boolean) => items.filter((one) => one.is_paused === isPaused).map((one) => one.name);
+    const users = awaiting_offboarding.map((user) => user.email);
+    return [
+      counted(() => leaversText.pausedProblem, names(true)),
+      counted(() => leaversText.workingProblem, names(false)),
+      counted(() => leaversText.awaitingProblem, users),
     ];
   },
 
@@ -112,6 +128,8 @@ export const CHECKS: Partial<Record<PageName, Check>> = {
 
   async connectors() {
     return (await fetchConnectors()).map(({ name, status, ...one }) => {
+      if (status === 'paused' && one.sync_permissions && one.last_sync_at)
+        return warning(text.connectorStale(name));
       if (one.held_deletions > 0) return warning(text.deletionsHeld(name));
       if (status === 'error') return danger(text.connectorFailed(name), one.status_message);
       return status !== 'paused' && one.error_count > 0 && warning(text.connectorPartial(name));

@@ -9,6 +9,13 @@ export const accountText = {
   storage: 'Speicher',
   storageHint:
     'Ihre eigenen Dateien zählen samt alten Versionen und Papierkorb zu Ihrem Kontingent.',
+  openUploads: 'Offene Uploads',
+  openUploadsHint:
+    'Ein unfertiger Upload reserviert seine Größe bis zu einen Tag lang in Ihrem Kontingent.',
+  uploadReserved: 'Reserviert',
+  uploadLastActive: 'Zuletzt aktiv',
+  cancelUpload: 'Upload abbrechen',
+  cancelUploadWarning: 'Die bisher gesendeten Daten werden verworfen.',
   shares: 'Speicher nach Bereich',
   share: 'Bereich',
   files: 'Dateien',

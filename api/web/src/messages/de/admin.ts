@@ -109,6 +109,10 @@ export const adminText = {
     nameHint: 'Ein Kurzname wie „acme“. Er lässt sich später nicht ändern.',
     addAdministrator: 'Administrator hinzufügen',
     administratorOf: (name: string) => `Administrator zu „${name}“ hinzufügen`,
+    accessHint:
+      'Nur für neue Mandanten oder wenn sich kein Administrator anmelden kann. Der Vorgang wird' +
+      ' im Mandanten protokolliert.',
+    administratorHint: 'Ein vorhandener Administrator erhält ein neues Passwort.',
     administratorAdded: 'Der Administrator kann sich jetzt über den Identitätsanbieter anmelden.',
     suspendWarning:
       'Bis zur Reaktivierung können seine Benutzer weder sich anmelden noch synchronisieren.',

@@ -27,6 +27,8 @@ export const commonText = {
     notFound: 'Das Element existiert nicht mehr, oder Sie haben keinen Zugriff.',
     trashed: 'Das Element liegt im Papierkorb. Stellen Sie es zuerst wieder her.',
     locked: 'Das Element oder etwas darin ist gesperrt. Ein Schloss in der Liste zeigt, von wem.',
+    quotaReserved:
+      'Offene Uploads belegen den Platz. Warten Sie, oder brechen Sie sie in Ihrem Konto ab.',
     quotaTooSmall: 'Der Speicher reicht nicht aus. Bitten Sie einen Administrator um mehr.',
     spaceNeeded: (size: string) => `Benötigter Platz: ${size}.`,
     quotaOfOwner:

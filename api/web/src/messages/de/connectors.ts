@@ -88,7 +88,7 @@ export const connectorsText = {
     `Eine Seite hat ${plural(files, 'Datei', 'Dateien')} verloren. Das kann ein Versehen ` +
     'oder ein nicht eingebundenes Laufwerk sein. Auf der anderen Seite wurde daher nichts ' +
     'gelöscht.',
-  reject: 'Dateien zurückkopieren',
+  reject: 'Dateien wiederherstellen',
   confirm: 'Auch auf der anderen Seite löschen',
   confirmHint: 'ScaiDrive verschiebt sie in den Papierkorb. Ein Dateiserver hat eventuell keinen.',
   apply: 'Anwenden',

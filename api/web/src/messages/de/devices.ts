@@ -33,6 +33,9 @@ export const devicesText = {
   deletesAll:
     'Ein Nextcloud-Client löscht auch Änderungen, die er nicht hochgeladen hat. Andere ' +
     'Programme ignorieren die Löschung.',
+  otherPasswords: (names: string) =>
+    `Diese App-Passwörter bleiben gültig: ${names}. ` +
+    'Widerrufen Sie alle, die auf diesem Gerät erstellt oder gespeichert wurden.',
   acceptLoss: 'Ich nehme in Kauf, dass nicht gesendete Änderungen verloren gehen',
   report: 'Löschbericht',
   reportTitle: (name: string) => `Löschung von „${name}“`,

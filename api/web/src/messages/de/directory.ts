@@ -67,6 +67,43 @@ export const directoryText = {
     'Bind-Kontos.',
   confirm: 'Löschungen bestätigen',
   confirmWarning:
-    'Benutzer, die das Verzeichnis nicht mehr liefert, werden deaktiviert. Fehlende ' +
-    'Mitgliedschaften enden.',
+    'Nur die aufgeführten Löschungen erfolgen: Benutzer werden deaktiviert, Mitgliedschaften ' +
+    'enden.',
+  relink: 'Neu verknüpfen',
+  relinkHint:
+    'Wählen Sie Einträge ab, die eine andere Person oder Gruppe mit gleicher Adresse oder ' +
+    'gleichem Namen sind.',
+  relinkWarning:
+    'Die gewählten Einträge übernehmen die vorhandenen Konten und Gruppen samt Dateien und ' +
+    'Zugriff.',
+  earlierUsers:
+    'Benutzer aus einem früheren Verzeichnis werden deaktiviert, wenn sie in diesem fehlen.',
+  forget: 'Vergessen, welche Benutzer und Gruppen aus dem Verzeichnis stammen',
+  forgetHint:
+    'Andernfalls deaktiviert das nächste verbundene Verzeichnis die Benutzer, die darin ' +
+    'fehlen.',
+  change: 'Änderung',
+  detail: 'Details',
+  omitted: (count: string) => `Weitere, nicht aufgeführte Änderungen: ${count}`,
+  lists: {
+    planned: 'Geplante Änderungen',
+    removals: 'Zurückgehaltene Löschungen',
+    relinks: 'Einträge mit neuen IDs',
+  },
+  actions: {
+    create_user: 'Benutzer erstellen',
+    link_user: 'Konto verknüpfen',
+    convert_guest: 'Gast in Benutzer umwandeln',
+    update_user: 'Benutzer aktualisieren',
+    suspend_user: 'Benutzer deaktivieren',
+    activate_user: 'Benutzer aktivieren',
+    relink_user: 'Benutzer neu verknüpfen',
+    create_group: 'Gruppe erstellen',
+    link_group: 'Gruppe verknüpfen',
+    update_group: 'Gruppe aktualisieren',
+    remove_group_sids: 'SIDs der Gruppe entfernen',
+    relink_group: 'Gruppe neu verknüpfen',
+    add_member: 'Zur Gruppe hinzufügen',
+    remove_member: 'Aus Gruppe entfernen',
+  },
 };

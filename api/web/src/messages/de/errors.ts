@@ -10,6 +10,9 @@ export const errorsText = {
   invalidEmail: 'Diese E-Mail-Adresse ist ungültig.',
   wrongPassword: 'Das Passwort ist falsch.',
   wrongCode: 'Der Code ist falsch oder wurde schon verwendet.',
+  sourceInactive:
+    'Dieser Zugang ist pausiert, weil die Person, die ihn eingerichtet hat, nicht mehr ' +
+    'aktiv ist. Bitten Sie einen Administrator, ihn zu übernehmen.',
   codes: {
     PERMISSION_DENIED:
       'Dafür fehlt Ihnen die Berechtigung. Fragen Sie den Eigentümer oder einen ' +

@@ -11,6 +11,11 @@ export const offboardingText = {
   successor: 'Nachfolger',
   revokeLinks: 'Externe Links des Benutzers widerrufen',
   revokeLinksHint: 'Sonst funktionieren die Links weiter, auch für den ausscheidenden Benutzer.',
+  wipe: 'Geräte aus der Ferne löschen',
+  wipeHint: 'Synchronisierte Dateien werden bei der nächsten Verbindung entfernt, auch auf ' + 'abgemeldeten Geräten. Nextcloud-Clients löschen Sie unter „Geräte“.',
+  wipesOrdered: (count: string) => `Geräte, die gelöscht werden: ${count}`,
+  wipeFailed: 'Eine Löschung ließ sich nicht anordnen. Ordnen Sie sie unter „Geräte“ an.',
+  offboarded: 'Ausgeschieden',
   preview: {
     sessions: 'Sitzungen',
     devices: 'Geräte',
@@ -60,6 +65,8 @@ export const belongingsText = {
   keepHint:
     'Was Sie behalten, funktioniert für den Nachfolger weiter. Der ausscheidende Benutzer ' +
     'kennt womöglich noch das Geheimnis.',
+  keepKind: (name: string, count: string) => `Alle behalten: ${name} (${count})`,
+  passwordsEnd: (count: string) => `Andere Benutzer, die ihr Passwort verlieren: ${count}. Behalten Sie diese ` + 'Passwörter, oder setzen Sie sie danach zurück.',
   planned: {
     end: 'Wird beendet',
     pause: 'Wird pausiert',
@@ -88,6 +95,35 @@ export const belongingsText = {
     embedding_provider: 'Embedding-Anbieter',
     identity_provider: 'Identitätsanbieter',
     directory_sync: 'Verzeichnisabgleich',
+    link: 'Externer Link',
+    setup_link: 'Einrichtungslink',
+    app_password: 'App-Passwort',
+    guest_access: 'Einem Gast erteilter Zugriff',
+    tenant_deletion: 'Geplante Löschung eines Mandanten',
+    retention_policy: 'Aufbewahrungsrichtlinie',
+    cors_origins: 'Zugriff von anderen Websites',
     backup_schedule: 'Sicherungszeitplan',
   },
+};
+
+export const leaversText = {
+  title: 'Offboarding',
+  description: 'Schlüssel, Links und Integrationen pausieren, wenn ihr Ersteller nicht mehr aktiv ' + 'ist. Übernehmen oder beenden Sie sie.',
+  none: 'Keine Entscheidung nötig',
+  awaiting: 'Offboarding ausstehend',
+  source: (name: string) => `Eingerichtet von ${name}`,
+  noSource: 'Der Ersteller ist unbekannt oder ausgeschieden',
+  working: 'Noch aktiv',
+  pausedBadge: 'Bis zur Übernahme pausiert',
+  adopt: 'Übernehmen',
+  adoptAll: 'Alle übernehmen',
+  adoptTitle: (name: string) => `„${name}“ übernehmen?`,
+  adoptWarning: 'Was Sie übernehmen, läuft unter Ihrer Verantwortung. Der Ersteller kennt womöglich ' + 'noch das Geheimnis oder erhält die Daten.',
+  end: 'Beenden',
+  endAll: 'Alle beenden',
+  endTitle: (name: string) => `„${name}“ beenden?`,
+  endWarning: 'Schlüssel, Passwörter, Links und Einladungen werden endgültig widerrufen. ' + 'Integrationen werden deaktiviert.',
+  pausedProblem: 'Zugangsdaten oder Integrationen sind pausiert, weil ihr Ersteller nicht mehr aktiv ' + 'ist.',
+  workingProblem: 'Zugangsdaten oder Integrationen funktionieren ohne bekannten, aktiven Ersteller.',
+  awaitingProblem: 'Für deaktivierte oder gelöschte Benutzer steht das Offboarding aus.',
 };

@@ -37,9 +37,12 @@ export const overviewText = {
     `Der Text von ${plural(count, 'Datei', 'Dateien')} ist nicht vollständig durchsuchbar.`,
   connectorFailed: (name: string) => `Der Konnektor „${name}“ ist fehlgeschlagen.`,
   connectorPartial: (name: string) => `Der Konnektor „${name}“ gleicht nicht alle Dateien ab.`,
+  connectorStale: (name: string) =>
+    `Der Konnektor „${name}“ ist pausiert. Importierte Berechtigungen können veraltet sein.`,
   deletionsHeld: (name: string) =>
     `Der Konnektor „${name}“ wartet darauf, dass Sie Löschungen bestätigen.`,
   directoryFailed: 'Der letzte Verzeichnisabgleich ist fehlgeschlagen.',
+  relinksHeld: 'Verzeichniseinträge haben neue IDs und müssen neu verknüpft werden.',
   removalsHeld: 'Der Verzeichnisabgleich wartet darauf, dass Sie Löschungen bestätigen.',
   webhookFailing: (name: string) => `Der Webhook „${name}“ stellt seine Ereignisse nicht zu.`,
   jobsFailed: (count: number) => `${plural(count, 'Auftrag ist', 'Aufträge sind')} fehlgeschlagen.`,

@@ -64,6 +64,9 @@ export const signInPolicyText = {
   requireHint:
     'Nur Administratoren können sich für Notfälle noch mit einem Passwort anmelden. ' +
     'App-Passwörter funktionieren weiter.',
+  requireWarning: 'Passwortsitzungen enden jetzt, außer denen von Administratoren und Gästen.',
+  unlinked: (count: number, emails: string) =>
+    `Konten ohne Zugang, bis Sie sie unter „Benutzer“ verknüpfen (${count}): ${emails}`,
   signOut: 'Auch beim Identitätsanbieter abmelden',
   signOutHint: 'Sonst beendet das Abmelden nur die Sitzung hier.',
 };

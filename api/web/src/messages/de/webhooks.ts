@@ -52,6 +52,7 @@ export const webhooksText = {
     'Im PEM-Format. Ersetzt für dieses Ziel die öffentlichen Zertifizierungsstellen.',
   statuses: { active: 'Aktiv', failing: 'Gestört', disabled: 'Pausiert' },
   retrying: (count: number) => `${plural(count, 'Ereignis', 'Ereignisse')} erneut zu senden`,
+  waiting: (count: number) => `${plural(count, 'Ereignis', 'Ereignisse')} ausstehend`,
   lastDelivery: 'Letzte Zustellung',
   test: 'Testen',
   testOf: (name: string) => `${name} testen`,

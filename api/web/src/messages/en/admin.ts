@@ -99,6 +99,10 @@ export const adminText = {
     nameHint: 'A short name, such as “acme”. It cannot be changed later.',
     addAdministrator: 'Add administrator',
     administratorOf: (name: string) => `Add an administrator to “${name}”`,
+    accessHint:
+      'Only for a new tenant, or one where no administrator can sign in. The tenant’s audit log' +
+      ' records this.',
+    administratorHint: 'An existing administrator gets a new password.',
     administratorAdded: 'The administrator can now sign in through the identity provider.',
     suspendWarning: 'None of its users can sign in or sync until it is reactivated.',
     ownTenant: 'Your own account belongs to this tenant.',

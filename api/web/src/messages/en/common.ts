@@ -26,6 +26,8 @@ export const commonText = {
     notFound: 'It no longer exists, or you do not have access to it.',
     trashed: 'It is in the trash. Restore it first.',
     locked: 'It is locked, or contains something locked. A padlock in the list shows by whom.',
+    quotaReserved:
+      'Your open uploads reserve the space. Wait, or cancel them on your account page.',
     quotaTooSmall: 'There is not enough storage. Ask an administrator for more.',
     spaceNeeded: (size: string) => `Space needed: ${size}.`,
     quotaOfOwner:

@@ -85,7 +85,7 @@ export const connectorsText = {
   review: 'Review deletions',
   reviewHint: (files: number) =>
     `One side has lost ${plural(files, 'file')}. That can be an accident or a disk that is not mounted, so nothing has been deleted on the other side.`,
-  reject: 'Copy the files back',
+  reject: 'Restore the files',
   confirm: 'Delete them on the other side too',
   confirmHint: 'ScaiDrive moves them to the trash. A file server may have no trash.',
   apply: 'Apply',

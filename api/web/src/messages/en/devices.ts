@@ -30,6 +30,9 @@ export const devicesText = {
   deletesAll:
     'A Nextcloud client also deletes changes that it has not uploaded. Other programs ignore ' +
     'the wipe.',
+  otherPasswords: (names: string) =>
+    `These app passwords keep working: ${names}. ` +
+    'Revoke any that were created or stored on this device.',
   acceptLoss: 'I accept that unsent changes are lost',
   report: 'Wipe report',
   reportTitle: (name: string) => `Wipe of “${name}”`,

@@ -59,6 +59,39 @@ export const directoryText = {
     `Removals held back: ${count}. The directory may have returned only some of its entries. ` +
     'Check the filters and the permissions of the bind account.',
   confirm: 'Confirm removals',
-  confirmWarning:
-    'Users that the directory no longer returns are suspended, and missing memberships end.',
+  confirmWarning: 'Only the listed removals are made: users are suspended, and memberships end.',
+  relink: 'Relink',
+  relinkHint:
+    'Clear the box of any entry that is a different person or group with the same address or ' +
+    'name.',
+  relinkWarning:
+    'The selected entries take over the existing accounts and groups, with their files and ' +
+    'access.',
+  earlierUsers: 'Users from an earlier directory are suspended if this one lacks them.',
+  forget: 'Forget which users and groups came from the directory',
+  forgetHint: 'Otherwise, the next directory that you connect suspends the users that it lacks.',
+  change: 'Change',
+  detail: 'Details',
+  omitted: (count: string) => `Further changes that are not listed: ${count}`,
+  lists: {
+    planned: 'Planned changes',
+    removals: 'Held removals',
+    relinks: 'Entries with new ids',
+  },
+  actions: {
+    create_user: 'Create user',
+    link_user: 'Link account',
+    convert_guest: 'Convert guest to user',
+    update_user: 'Update user',
+    suspend_user: 'Suspend user',
+    activate_user: 'Activate user',
+    relink_user: 'Relink user',
+    create_group: 'Create group',
+    link_group: 'Link group',
+    update_group: 'Update group',
+    remove_group_sids: 'Remove the group’s SIDs',
+    relink_group: 'Relink group',
+    add_member: 'Add to group',
+    remove_member: 'Remove from group',
+  },
 };

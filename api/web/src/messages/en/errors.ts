@@ -9,6 +9,9 @@ export const errorsText = {
   invalidEmail: 'This is not a valid e-mail address.',
   wrongPassword: 'The password is wrong.',
   wrongCode: 'The code is wrong or was already used.',
+  sourceInactive:
+    'This access is paused because the person who set it up is no longer active. Ask an ' +
+    'administrator to adopt it.',
   codes: {
     PERMISSION_DENIED: 'You do not have permission to do this. Ask the owner or an administrator.',
     KEY_UNAVAILABLE: 'The server cannot get its encryption key. Try again later.',

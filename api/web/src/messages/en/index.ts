@@ -37,7 +37,7 @@ export { locksText } from './locks';
 export { lostFilesText } from './lostFiles';
 export { newFileText } from './newFile';
 export { noticesText } from './notices';
-export { belongingsText, offboardingText } from './offboarding';
+export { belongingsText, leaversText, offboardingText } from './offboarding';
 export { outsideText } from './outside';
 export { overviewText } from './overview';
 export { peopleText, restrictionText } from './people';

@@ -9,6 +9,11 @@ export const offboardingText = {
   successor: 'Successor',
   revokeLinks: 'Revoke their external links',
   revokeLinksHint: 'Otherwise the links keep working, also for the user who leaves.',
+  wipe: 'Wipe their devices',
+  wipeHint: 'Synced files are removed when each device next connects, even a signed-out one. Wipe' + ' Nextcloud clients under Devices.',
+  wipesOrdered: (count: string) => `Devices that will be wiped: ${count}`,
+  wipeFailed: 'A wipe could not be ordered. Order it under Devices.',
+  offboarded: 'Off-boarded',
   preview: {
     sessions: 'Sessions',
     devices: 'Devices',
@@ -54,6 +59,8 @@ export const belongingsText = {
   keepHint:
     'What you keep goes on working for the successor. The user who leaves may still know its ' +
     'secret.',
+  keepKind: (name: string, count: string) => `Keep all: ${name} (${count})`,
+  passwordsEnd: (count: string) => `Other users who will lose their password: ${count}. Keep these passwords, or reset ` + 'them afterwards.',
   planned: {
     end: 'Will end',
     pause: 'Will be paused',
@@ -82,6 +89,35 @@ export const belongingsText = {
     embedding_provider: 'Embedding provider',
     identity_provider: 'Identity provider',
     directory_sync: 'Directory sync',
+    link: 'External link',
+    setup_link: 'Set-up link',
+    app_password: 'App password',
+    guest_access: 'Access given to a guest',
+    tenant_deletion: 'Scheduled tenant deletion',
+    retention_policy: 'Retention policy',
+    cors_origins: 'Access from other websites',
     backup_schedule: 'Backup schedule',
   },
+};
+
+export const leaversText = {
+  title: 'Off-boarding',
+  description: 'Keys, links and integrations pause when the person who set them up is no longer ' + 'active. Adopt or end each.',
+  none: 'Nothing needs a decision',
+  awaiting: 'Awaiting off-boarding',
+  source: (name: string) => `Set up by ${name}`,
+  noSource: 'Its creator is unknown or off-boarded',
+  working: 'Still working',
+  pausedBadge: 'Paused until adopted',
+  adopt: 'Adopt',
+  adoptAll: 'Adopt all',
+  adoptTitle: (name: string) => `Adopt “${name}”?`,
+  adoptWarning: 'What you adopt works under your responsibility. Its creator may still know its ' + 'secret or receive its data.',
+  end: 'End',
+  endAll: 'End all',
+  endTitle: (name: string) => `End “${name}”?`,
+  endWarning: 'Keys, passwords, links and invitations are revoked permanently. Integrations are ' + 'disabled.',
+  pausedProblem: 'Credentials or integrations are paused because their creator is no longer active.',
+  workingProblem: 'Credentials or integrations work without a known, active creator.',
+  awaitingProblem: 'Suspended or deleted users await off-boarding.',
 };

@@ -34,8 +34,11 @@ export const overviewText = {
   unreadable: (count: number) => `The text of ${plural(count, 'file')} is not fully searchable.`,
   connectorFailed: (name: string) => `The connector “${name}” has failed.`,
   connectorPartial: (name: string) => `The connector “${name}” cannot sync some files.`,
+  connectorStale: (name: string) =>
+    `The connector “${name}” is paused, so its imported permissions may be out of date.`,
   deletionsHeld: (name: string) => `The connector “${name}” waits for you to confirm deletions.`,
   directoryFailed: 'The last directory sync failed.',
+  relinksHeld: 'Directory entries have new ids and wait for you to relink them.',
   removalsHeld: 'The directory sync waits for you to confirm removals.',
   webhookFailing: (name: string) => `The webhook “${name}” does not deliver its events.`,
   jobsFailed: (count: number) => `${plural(count, 'job has', 'jobs have')} failed.`,

@@ -54,6 +54,9 @@ export const signInPolicyText = {
   requireHint:
     'Only administrators can still sign in with a password, for emergencies. App passwords ' +
     'keep working.',
+  requireWarning: 'Password sessions end now, except those of administrators and guests.',
+  unlinked: (count: number, emails: string) =>
+    `Accounts that cannot sign in until you link them under Users (${count}): ${emails}`,
   signOut: 'Sign out at the identity provider too',
   signOutHint: 'Otherwise, signing out ends only the session here.',
 };

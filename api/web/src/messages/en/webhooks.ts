@@ -45,6 +45,7 @@ export const webhooksText = {
   certificateHint: 'In PEM format. It replaces the public authorities for this destination.',
   statuses: { active: 'Active', failing: 'Failing', disabled: 'Paused' },
   retrying: (count: number) => `${plural(count, 'event')} to retry`,
+  waiting: (count: number) => `${plural(count, 'event')} waiting`,
   lastDelivery: 'Last delivery',
   test: 'Test',
   testOf: (name: string) => `Test ${name}`,

@@ -9,6 +9,13 @@ export const accountText = {
   storage: 'Almacenamiento',
   storageHint:
     'Tus archivos cuentan para tu cuota, incluidas sus versiones anteriores y la papelera.',
+  openUploads: 'Subidas pendientes',
+  openUploadsHint:
+    'Una subida sin terminar reserva su tamaño en tu cuota durante un día como máximo.',
+  uploadReserved: 'Reservado',
+  uploadLastActive: 'Última actividad',
+  cancelUpload: 'Cancelar subida',
+  cancelUploadWarning: 'Los datos enviados hasta ahora se descartan.',
   shares: 'Uso por espacio',
   share: 'Espacio',
   files: 'Archivos',

@@ -109,6 +109,10 @@ export const adminText = {
     nameHint: 'Un nombre corto, como «acme». No se podrá cambiar.',
     addAdministrator: 'Añadir administrador',
     administratorOf: (name: string) => `Añadir un administrador a «${name}»`,
+    accessHint:
+      'Solo para una organización nueva o en la que ningún administrador puede iniciar sesión. ' +
+      'Queda en su registro de auditoría.',
+    administratorHint: 'Un administrador existente recibe una contraseña nueva.',
     administratorAdded: 'El administrador ya puede iniciar sesión con el proveedor de identidad.',
     suspendWarning: 'Sus usuarios no podrán iniciar sesión ni sincronizar hasta que se reactive.',
     ownTenant: 'Tu cuenta pertenece a esta organización.',

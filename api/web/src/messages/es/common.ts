@@ -29,6 +29,7 @@ export const commonText = {
     locked:
       'El elemento o parte de su contenido está bloqueado. Un candado en la lista indica por ' +
       'quién.',
+    quotaReserved: 'Tus subidas pendientes reservan el espacio. Espera o cancélalas en tu cuenta.',
     quotaTooSmall: 'No hay espacio suficiente. Pide más a un administrador.',
     spaceNeeded: (size: string) => `Espacio necesario: ${size}.`,
     quotaOfOwner:

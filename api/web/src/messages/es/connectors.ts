@@ -100,7 +100,7 @@ export const connectorsText = {
   reviewHint: (files: number) =>
     `Un lado perdió ${plural(files, 'archivo', 'archivos')}. Puede ser un accidente o un ` +
     'disco sin montar, así que no se eliminó nada en el otro.',
-  reject: 'Volver a copiar los archivos',
+  reject: 'Restaurar los archivos',
   confirm: 'Eliminarlos también en el otro lado',
   confirmHint: 'ScaiDrive los mueve a la papelera. Un servidor de archivos puede no tenerla.',
   apply: 'Aplicar',

@@ -1,4 +1,4 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
-export default import.meta.glob<object>('./{auditEvents,backups,cluster,connectors,providers}.ts', {
+export default import.meta.glob<object>('./{auditEvents,backups,cluster,connectors,offboarding,providers}.ts', {
   eager: true,
 });

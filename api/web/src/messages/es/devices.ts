@@ -35,6 +35,9 @@ export const devicesText = {
   deletesAll:
     'Un cliente de Nextcloud también elimina los cambios que no ha subido. Otros programas ' +
     'ignoran el borrado.',
+  otherPasswords: (names: string) =>
+    `Estas contraseñas de aplicación siguen funcionando: ${names}. ` +
+    'Revoca las que se crearon o guardaron en este dispositivo.',
   acceptLoss: 'Acepto que se pierdan los cambios sin enviar',
   report: 'Informe de borrado',
   reportTitle: (name: string) => `Borrado de «${name}»`,

@@ -64,6 +64,41 @@ export const directoryText = {
     'entradas. Revisa los filtros y los permisos de la cuenta de conexión.',
   confirm: 'Confirmar bajas',
   confirmWarning:
-    'Se suspenderá a los usuarios que el directorio ya no devuelve y se quitará de los ' +
-    'grupos a los miembros que falten.',
+    'Solo se aplican las bajas de la lista: se suspende a los usuarios y se quita a los ' +
+    'miembros de los grupos.',
+  relink: 'Volver a vincular',
+  relinkHint:
+    'Desmarca las entradas que sean otra persona u otro grupo con la misma dirección o el ' +
+    'mismo nombre.',
+  relinkWarning:
+    'Las entradas seleccionadas asumen las cuentas y los grupos existentes, con sus archivos ' +
+    'y su acceso.',
+  earlierUsers: 'Se suspenderá a los usuarios de un directorio anterior que no estén en este.',
+  forget: 'Olvidar qué usuarios y grupos proceden del directorio',
+  forgetHint:
+    'Si no, el próximo directorio que conectes suspenderá a los usuarios que no contenga.',
+  change: 'Cambio',
+  detail: 'Detalles',
+  omitted: (count: string) => `Otros cambios que no aparecen en la lista: ${count}`,
+  lists: {
+    planned: 'Cambios previstos',
+    removals: 'Bajas en espera',
+    relinks: 'Entradas con ID nuevos',
+  },
+  actions: {
+    create_user: 'Crear usuario',
+    link_user: 'Vincular cuenta',
+    convert_guest: 'Convertir invitado en usuario',
+    update_user: 'Actualizar usuario',
+    suspend_user: 'Suspender usuario',
+    activate_user: 'Activar usuario',
+    relink_user: 'Volver a vincular usuario',
+    create_group: 'Crear grupo',
+    link_group: 'Vincular grupo',
+    update_group: 'Actualizar grupo',
+    remove_group_sids: 'Quitar los SID del grupo',
+    relink_group: 'Volver a vincular grupo',
+    add_member: 'Añadir al grupo',
+    remove_member: 'Quitar del grupo',
+  },
 };

@@ -9,6 +9,9 @@ export const errorsText = {
   invalidEmail: 'Esta dirección de correo no es válida.',
   wrongPassword: 'La contraseña es incorrecta.',
   wrongCode: 'El código es incorrecto o ya se usó.',
+  sourceInactive:
+    'Este acceso está en pausa porque quien lo creó ya no está activo. Pide a un ' +
+    'administrador que lo asuma.',
   codes: {
     PERMISSION_DENIED:
       'No tienes permiso para hacer esto. Consulta al propietario o a un administrador.',

@@ -38,8 +38,11 @@ export const overviewText = {
     `No se puede buscar en todo el texto de ${plural(count, 'archivo', 'archivos')}.`,
   connectorFailed: (name: string) => `El conector «${name}» falló.`,
   connectorPartial: (name: string) => `El conector «${name}» no sincroniza algunos archivos.`,
+  connectorStale: (name: string) =>
+    `El conector «${name}» está en pausa. Los permisos importados pueden estar desactualizados.`,
   deletionsHeld: (name: string) => `El conector «${name}» espera que confirmes eliminaciones.`,
   directoryFailed: 'La última sincronización del directorio falló.',
+  relinksHeld: 'Hay entradas del directorio con ID nuevos que debes volver a vincular.',
   removalsHeld: 'La sincronización del directorio espera que confirmes bajas.',
   webhookFailing: (name: string) => `El webhook «${name}» no entrega sus eventos.`,
   jobsFailed: (count: number) => `${plural(count, 'tarea fallida', 'tareas fallidas')}.`,

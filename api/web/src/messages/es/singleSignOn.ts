@@ -64,6 +64,10 @@ export const signInPolicyText = {
   requireHint:
     'Solo los administradores podrán iniciar sesión con contraseña, para emergencias. Las ' +
     'contraseñas de aplicación siguen funcionando.',
+  requireWarning:
+    'Las sesiones con contraseña se cierran ahora, salvo las de administradores e invitados.',
+  unlinked: (count: number, emails: string) =>
+    `Cuentas sin acceso hasta que las vincules en Usuarios (${count}): ${emails}`,
   signOut: 'Cerrar sesión también en el proveedor de identidad',
   signOutHint: 'Si no, solo se cierra la sesión aquí.',
 };

@@ -48,6 +48,7 @@ export const webhooksText = {
   certificateHint: 'En formato PEM. Reemplaza a las autoridades públicas para este destino.',
   statuses: { active: 'Activo', failing: 'Con errores', disabled: 'En pausa' },
   retrying: (count: number) => `${plural(count, 'evento', 'eventos')} por reenviar`,
+  waiting: (count: number) => `${plural(count, 'evento', 'eventos')} en espera`,
   lastDelivery: 'Última entrega',
   test: 'Probar',
   testOf: (name: string) => `Probar ${name}`,

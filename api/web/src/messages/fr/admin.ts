@@ -109,6 +109,10 @@ export const adminText = {
     nameHint: 'Un nom court, comme «\u00a0acme\u00a0». Il ne pourra plus être modifié.',
     addAdministrator: 'Ajouter un administrateur',
     administratorOf: (name: string) => `Ajouter un administrateur à «\u00a0${name}\u00a0»`,
+    accessHint:
+      'Uniquement pour une nouvelle organisation, ou si aucun administrateur ne peut se ' +
+      'connecter. Son journal d’audit le consigne.',
+    administratorHint: 'Un administrateur existant reçoit un nouveau mot de passe.',
     administratorAdded:
       'L’administrateur peut maintenant se connecter via le fournisseur d’identité.',
     suspendWarning:

@@ -29,6 +29,8 @@ export const commonText = {
     locked:
       'Cet élément ou une partie de son contenu est verrouillé. Un cadenas dans la liste ' +
       'indique par qui.',
+    quotaReserved:
+      'Vos envois en cours réservent l’espace. Patientez ou annulez-les dans votre compte.',
     quotaTooSmall: 'L’espace est insuffisant. Demandez-en plus à un administrateur.',
     spaceNeeded: (size: string) => `Il faut ${size}.`,
     quotaOfOwner:

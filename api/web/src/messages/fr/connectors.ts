@@ -98,7 +98,7 @@ export const connectorsText = {
   reviewHint: (files: number) =>
     `Un côté a perdu ${plural(files, 'fichier', 'fichiers')}. Il peut s’agir d’un accident ` +
     'ou d’un disque non monté\u00a0: rien n’a donc été supprimé de l’autre côté.',
-  reject: 'Recopier les fichiers',
+  reject: 'Restaurer les fichiers',
   confirm: 'Les supprimer aussi de l’autre côté',
   confirmHint: 'ScaiDrive les met à la corbeille. Un serveur de fichiers n’en a pas toujours.',
   apply: 'Appliquer',

@@ -31,6 +31,9 @@ export const devicesText = {
   deletesAll:
     'Un client Nextcloud supprime aussi les modifications non envoyées. Les autres programmes ' +
     'ignorent l’effacement.',
+  otherPasswords: (names: string) =>
+    `Ces mots de passe d’application restent valides (${names}). ` +
+    'Révoquez ceux qui ont été créés ou enregistrés sur cet appareil.',
   acceptLoss: 'J’accepte la perte des modifications non envoyées',
   report: 'Rapport d’effacement',
   reportTitle: (name: string) => `Effacement de «\u00a0${name}\u00a0»`,

@@ -69,6 +69,42 @@ export const directoryText = {
     'de ses entrées. Vérifiez les filtres et les autorisations du compte de liaison.',
   confirm: 'Confirmer les retraits',
   confirmWarning:
-    'Les utilisateurs que l’annuaire ne renvoie plus seront suspendus et les appartenances ' +
-    'manquantes prendront fin.',
+    'Seuls les retraits listés sont effectués. Les utilisateurs sont suspendus et les ' +
+    'appartenances prennent fin.',
+  relink: 'Lier à nouveau',
+  relinkHint:
+    'Décochez toute entrée qui désigne une autre personne ou un autre groupe de même adresse ' +
+    'ou de même nom.',
+  relinkWarning:
+    'Les entrées sélectionnées reprennent les comptes et groupes existants, avec leurs ' +
+    'fichiers et leurs accès.',
+  earlierUsers:
+    'Les utilisateurs d’un ancien annuaire seront suspendus s’ils sont absents de celui-ci.',
+  forget: 'Oublier quels utilisateurs et groupes proviennent de l’annuaire',
+  forgetHint:
+    'Sinon, le prochain annuaire connecté suspendra les utilisateurs qu’il ne contient pas.',
+  change: 'Modification',
+  detail: 'Détails',
+  omitted: (count: string) => `Autres modifications non listées\u00a0: ${count}`,
+  lists: {
+    planned: 'Modifications prévues',
+    removals: 'Retraits en attente',
+    relinks: 'Entrées avec un nouvel identifiant',
+  },
+  actions: {
+    create_user: 'Créer l’utilisateur',
+    link_user: 'Lier le compte',
+    convert_guest: 'Convertir l’invité en utilisateur',
+    update_user: 'Mettre à jour l’utilisateur',
+    suspend_user: 'Suspendre l’utilisateur',
+    activate_user: 'Activer l’utilisateur',
+    relink_user: 'Lier à nouveau l’utilisateur',
+    create_group: 'Créer le groupe',
+    link_group: 'Lier le groupe',
+    update_group: 'Mettre à jour le groupe',
+    remove_group_sids: 'Retirer les SID du groupe',
+    relink_group: 'Lier à nouveau le groupe',
+    add_member: 'Ajouter au groupe',
+    remove_member: 'Retirer du groupe',
+  },
 };

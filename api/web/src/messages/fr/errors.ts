@@ -9,6 +9,9 @@ export const errorsText = {
   invalidEmail: 'Cette adresse e-mail n’est pas valide.',
   wrongPassword: 'Le mot de passe est incorrect.',
   wrongCode: 'Le code est incorrect ou a déjà servi.',
+  sourceInactive:
+    'Cet accès est suspendu, car la personne qui l’a créé n’est plus active. Demandez à ' +
+    'un administrateur de le reprendre.',
   codes: {
     PERMISSION_DENIED:
       'Vous n’avez pas l’autorisation requise. Contactez le propriétaire ou un ' +

@@ -37,9 +37,12 @@ export const overviewText = {
   connectorFailed: (name: string) => `Le connecteur «\u00a0${name}\u00a0» a échoué.`,
   connectorPartial: (name: string) =>
     `Le connecteur «\u00a0${name}\u00a0» ne peut pas synchroniser certains fichiers.`,
+  connectorStale: (name: string) =>
+    `Le connecteur «\u00a0${name}\u00a0» est en pause. Ses autorisations importées peuvent être obsolètes.`,
   deletionsHeld: (name: string) =>
     `Le connecteur «\u00a0${name}\u00a0» attend que vous confirmiez des suppressions.`,
   directoryFailed: 'La dernière synchronisation de l’annuaire a échoué.',
+  relinksHeld: 'Des entrées de l’annuaire ont changé d’identifiant et sont à lier à nouveau.',
   removalsHeld: 'La synchronisation de l’annuaire attend que vous confirmiez des retraits.',
   webhookFailing: (name: string) =>
     `Le webhook «\u00a0${name}\u00a0» ne transmet pas ses événements.`,

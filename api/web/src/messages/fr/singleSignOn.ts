@@ -65,6 +65,11 @@ export const signInPolicyText = {
   requireHint:
     'Seuls les administrateurs peuvent encore se connecter par mot de passe, en cas ' +
     'd’urgence. Les mots de passe d’application restent valables.',
+  requireWarning:
+    'Les sessions par mot de passe prennent fin, sauf celles des administrateurs et des ' +
+    'invités.',
+  unlinked: (count: number, emails: string) =>
+    `Comptes sans accès tant que vous ne les liez pas dans Utilisateurs (${count}) : ${emails}`,
   signOut: 'Déconnecter aussi du fournisseur d’identité',
   signOutHint: 'Sinon, la déconnexion ne ferme que la session ici.',
 };

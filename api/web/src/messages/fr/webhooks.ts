@@ -51,6 +51,7 @@ export const webhooksText = {
   certificateHint: 'Au format PEM. Remplace les autorités publiques pour cette destination.',
   statuses: { active: 'Actif', failing: 'En échec', disabled: 'En pause' },
   retrying: (count: number) => `${plural(count, 'événement', 'événements')} à renvoyer`,
+  waiting: (count: number) => `${plural(count, 'événement', 'événements')} en attente`,
   lastDelivery: 'Dernier envoi',
   test: 'Tester',
   testOf: (name: string) => `Tester ${name}`,

@@ -9,6 +9,12 @@ export const accountText = {
   storage: 'Opslag',
   storageHint:
     'Je eigen bestanden tellen mee voor je quotum, inclusief oude versies en de prullenbak.',
+  openUploads: 'Openstaande uploads',
+  openUploadsHint: 'Een onvoltooide upload reserveert maximaal een dag ruimte in je quotum.',
+  uploadReserved: 'Gereserveerd',
+  uploadLastActive: 'Laatst actief',
+  cancelUpload: 'Upload annuleren',
+  cancelUploadWarning: 'De gegevens die al zijn verzonden, worden verwijderd.',
   shares: 'Opslag per ruimte',
   share: 'Ruimte',
   files: 'Bestanden',

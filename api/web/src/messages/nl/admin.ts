@@ -108,6 +108,10 @@ export const adminText = {
     nameHint: 'Een korte naam, zoals ‘acme’. Je kunt die later niet wijzigen.',
     addAdministrator: 'Beheerder toevoegen',
     administratorOf: (name: string) => `Beheerder toevoegen aan ‘${name}’`,
+    accessHint:
+      'Alleen voor een nieuwe organisatie, of als geen beheerder kan inloggen. Dit komt in het ' +
+      'auditlogboek van de organisatie.',
+    administratorHint: 'Een bestaande beheerder krijgt een nieuw wachtwoord.',
     administratorAdded: 'De beheerder kan nu inloggen via de identiteitsprovider.',
     suspendWarning:
       'De gebruikers kunnen niet inloggen of synchroniseren tot de organisatie is ' +

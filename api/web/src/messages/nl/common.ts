@@ -27,6 +27,8 @@ export const commonText = {
     notFound: 'Het item bestaat niet meer of je hebt er geen toegang toe.',
     trashed: 'Het item staat in de prullenbak. Herstel het eerst.',
     locked: 'Het item of iets erin is vergrendeld. Een slotje in de lijst toont door wie.',
+    quotaReserved:
+      'Je openstaande uploads reserveren de ruimte. Wacht of annuleer ze op je accountpagina.',
     quotaTooSmall: 'Er is niet genoeg opslag. Vraag een beheerder om meer.',
     spaceNeeded: (size: string) => `Benodigde ruimte: ${size}.`,
     quotaOfOwner:

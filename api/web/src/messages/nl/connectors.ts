@@ -92,7 +92,7 @@ export const connectorsText = {
     `Aan één kant: ${plural(files, 'bestand', 'bestanden')} verdwenen. Dat kan een ` +
     'vergissing of een niet-gekoppelde schijf zijn, dus aan de andere kant is niets ' +
     'verwijderd.',
-  reject: 'Bestanden terugkopiëren',
+  reject: 'Bestanden herstellen',
   confirm: 'Ook aan de andere kant verwijderen',
   confirmHint:
     'ScaiDrive verplaatst ze naar de prullenbak. Een bestandsserver heeft die mogelijk ' + 'niet.',

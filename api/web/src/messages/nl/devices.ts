@@ -32,6 +32,9 @@ export const devicesText = {
   deletesAll:
     'Een Nextcloud-client verwijdert ook wijzigingen die nog niet zijn geüpload. Andere ' +
     'programma’s negeren het wissen.',
+  otherPasswords: (names: string) =>
+    `Deze app-wachtwoorden blijven werken: ${names}. ` +
+    'Trek de wachtwoorden in die op dit apparaat zijn gemaakt of opgeslagen.',
   acceptLoss: 'Ik accepteer dat niet-verzonden wijzigingen verloren gaan',
   report: 'Wisrapport',
   reportTitle: (name: string) => `Wissen van ‘${name}’`,

@@ -63,6 +63,41 @@ export const directoryText = {
     'de gegevens terug. Controleer de filters en de rechten van het bind-account.',
   confirm: 'Verwijderen bevestigen',
   confirmWarning:
-    'Gebruikers die de directory niet meer teruggeeft, worden geblokkeerd. Ontbrekende ' +
+    'Alleen de vermelde verwijderingen worden uitgevoerd: gebruikers worden geblokkeerd en ' +
     'lidmaatschappen vervallen.',
+  relink: 'Opnieuw koppelen',
+  relinkHint:
+    'Vink vermeldingen uit die een andere persoon of groep met hetzelfde adres of dezelfde ' +
+    'naam zijn.',
+  relinkWarning:
+    'De geselecteerde vermeldingen nemen de bestaande accounts en groepen over, met hun ' +
+    'bestanden en toegang.',
+  earlierUsers: 'Gebruikers uit een eerdere directory worden geblokkeerd als ze in deze ontbreken.',
+  forget: 'Vergeten welke gebruikers en groepen uit de directory komen',
+  forgetHint:
+    'Anders blokkeert de volgende directory die je verbindt de gebruikers die erin ontbreken.',
+  change: 'Wijziging',
+  detail: 'Details',
+  omitted: (count: string) => `Overige wijzigingen die niet zijn vermeld: ${count}`,
+  lists: {
+    planned: 'Geplande wijzigingen',
+    removals: 'Tegengehouden verwijderingen',
+    relinks: 'Vermeldingen met nieuwe ID’s',
+  },
+  actions: {
+    create_user: 'Gebruiker maken',
+    link_user: 'Account koppelen',
+    convert_guest: 'Gast omzetten in gebruiker',
+    update_user: 'Gebruiker bijwerken',
+    suspend_user: 'Gebruiker blokkeren',
+    activate_user: 'Gebruiker activeren',
+    relink_user: 'Gebruiker opnieuw koppelen',
+    create_group: 'Groep maken',
+    link_group: 'Groep koppelen',
+    update_group: 'Groep bijwerken',
+    remove_group_sids: 'SID’s van de groep verwijderen',
+    relink_group: 'Groep opnieuw koppelen',
+    add_member: 'Aan groep toevoegen',
+    remove_member: 'Uit groep verwijderen',
+  },
 };

@@ -10,6 +10,9 @@ export const errorsText = {
   invalidEmail: 'Dit is geen geldig e-mailadres.',
   wrongPassword: 'Het wachtwoord is onjuist.',
   wrongCode: 'De code is onjuist of al gebruikt.',
+  sourceInactive:
+    'Deze toegang is gepauzeerd omdat degene die hem heeft ingesteld niet meer actief is. ' +
+    'Vraag een beheerder om hem over te nemen.',
   codes: {
     PERMISSION_DENIED: 'Je hebt hier geen rechten voor. Vraag het de eigenaar of een beheerder.',
     KEY_UNAVAILABLE: 'De server kan zijn sleutel niet ophalen. Probeer het later opnieuw.',

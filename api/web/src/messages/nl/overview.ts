@@ -37,8 +37,11 @@ export const overviewText = {
     `De tekst van ${plural(count, 'bestand', 'bestanden')} is niet volledig doorzoekbaar.`,
   connectorFailed: (name: string) => `De connector ‘${name}’ heeft een storing.`,
   connectorPartial: (name: string) => `De connector ‘${name}’ kan niet alles synchroniseren.`,
+  connectorStale: (name: string) =>
+    `De connector ‘${name}’ is gepauzeerd. De geïmporteerde rechten kunnen verouderd zijn.`,
   deletionsHeld: (name: string) => `De connector ‘${name}’ wacht tot je verwijderingen bevestigt.`,
   directoryFailed: 'De laatste directorysync is mislukt.',
+  relinksHeld: 'Directoryvermeldingen hebben nieuwe ID’s en moeten opnieuw worden gekoppeld.',
   removalsHeld: 'De directorysync wacht tot je verwijderingen bevestigt.',
   webhookFailing: (name: string) => `De webhook ‘${name}’ levert geen gebeurtenissen af.`,
   jobsFailed: (count: number) => `${plural(count, 'taak is', 'taken zijn')} mislukt.`,

@@ -64,6 +64,9 @@ export const signInPolicyText = {
   requireHint:
     'Alleen beheerders kunnen voor noodgevallen nog met een wachtwoord inloggen. ' +
     'App-wachtwoorden blijven werken.',
+  requireWarning: 'Wachtwoordsessies eindigen nu, behalve die van beheerders en gasten.',
+  unlinked: (count: number, emails: string) =>
+    `Accounts zonder toegang totdat je ze koppelt onder Gebruikers (${count}): ${emails}`,
   signOut: 'Ook uitloggen bij de identiteitsprovider',
   signOutHint: 'Anders beëindigt uitloggen alleen de sessie hier.',
 };

@@ -52,6 +52,7 @@ export const webhooksText = {
   statuses: { active: 'Actief', failing: 'Storing', disabled: 'Gepauzeerd' },
   retrying: (count: number) =>
     `${plural(count, 'gebeurtenis', 'gebeurtenissen')} opnieuw te sturen`,
+  waiting: (count: number) => `${plural(count, 'gebeurtenis', 'gebeurtenissen')} in de wachtrij`,
   lastDelivery: 'Laatste aflevering',
   test: 'Testen',
   testOf: (name: string) => `${name} testen`,

@@ -19,7 +19,7 @@ use raft_schema::table::account_code::{
     LINK_LIFETIME, OneTimeCode,
 };
 use raft_schema::table::audit::Category;
-use raft_schema::table::belonging::{Belonging, Sponsors};
+use raft_schema::table::belonging::{Belonging, SOURCES_LEVEL, Sponsors};
 use raft_schema::table::identity::Passwords;
 use raft_schema::table::mail::{Mail, MailContent};
 use raft_schema::table::people::{Tenants, User, Users};
@@ -27,6 +27,7 @@ use raft_schema::table::{self, guest};
 use raft_schema::tables::TableError;
 
 use super::audit::{self, Draft};
+use super::belonging;
 use super::credential::{self, delegation};
 use super::people::user;
 use super::{Step, Stop, identity, mail};
@@ -78,6 +79,10 @@ fn update(
     new.codes.retain(|code| step.now < code.expires_at);
     new.mailed_at.retain(|at| step.now.since(*at) < DAY);
     change(&mut new);
+    let has_link = |state: &AccountCodeState| state.codes.iter().any(|it| it.kind.is_passed_on());
+    if has_link(&old) && !has_link(&new) {
+        belonging::forget(step, key.0, Belonging::SetupLink(key.1))?;
+    }
     if new == old {
         Ok(())
     } else if new == AccountCodeState::default() {
@@ -90,6 +95,29 @@ fn update(
 /// Ends all codes and links of an account.
 pub(crate) fn revoke(step: &mut Step<'_>, key: AccountKey) -> Result<(), TableError> {
     update(step, key, |state| state.codes.clear())
+}
+
+/// Makes another user responsible for the links that `from` has passed on.
+pub(crate) fn replace_issuer(
+    step: &mut Step<'_>,
+    key: AccountKey,
+    from: UserId,
+    to: UserId,
+) -> Result<(), TableError> {
+    update(step, key, |state| {
+        // A member's link is valid only for what that member has shared.
+        state.codes.retain(|code| code.kind != CodeKind::FromInviter(from));
+        for code in &mut state.codes {
+            if code.kind == CodeKind::FromAdministrator(Some(from)) {
+                code.kind = CodeKind::FromAdministrator(Some(to));
+            }
+        }
+    })
+}
+
+/// Ends the links that were passed on by hand.
+pub(crate) fn revoke_passed_on(step: &mut Step<'_>, key: AccountKey) -> Result<(), TableError> {
+    update(step, key, |state| state.codes.retain(|code| !code.kind.is_passed_on()))
 }
 
 /// Ends the codes of an account whose address changes. Codes go to the new address only if the
@@ -142,7 +170,12 @@ fn add_code(
     (key, row): (AccountKey, &User),
     digest: Sha256,
     kind: CodeKind,
-) -> Result<(), TableError> {
+) -> Result<(), Stop> {
+    // The links of one account have their sponsors in common.
+    let link = Belonging::SetupLink(key.1);
+    if kind.is_passed_on() && raft_meta::query::source::is_paused(step.reader(), key.0, link)? {
+        revoke_passed_on(step, key)?;
+    }
     let account = codes::fingerprint(step.reader(), key, row)?;
     let expires_at = step.now.after(kind.lifetime());
     update(step, key, |state| {
@@ -153,7 +186,8 @@ fn add_code(
         {
             state.codes.remove(oldest);
         }
-    })
+    })?;
+    if kind.is_passed_on() { belonging::sponsor(step, key.0, link) } else { Ok(()) }
 }
 
 /// Queues a message. Returns false if the account or its tenant has had too many.
@@ -320,10 +354,17 @@ fn redeem_link(
     if link.kind != CodeKind::Verified || codes::state(step.reader(), key)?.vouched_by.is_some() {
         credential::revoke_app_passwords(step, key.0, key.1)?;
     }
+    let mut sponsors =
+        raft_meta::query::belonging::sponsors(step.reader(), key.0, Belonging::SetupLink(key.1))?;
     identity::set_password(step, key.0, key.1, phc)?;
     update(step, key, |state| (state.is_welcomed, state.vouched_by) = (false, voucher))?;
-    if let Some(sponsor) = sponsor {
-        // The sponsor may have used the link, so the password ends with their off-boarding.
+    if let Some(sponsor) = sponsor
+        && step.level()? >= SOURCES_LEVEL
+    {
+        // The password is the user's own. A sponsor may have used the link, so it is reviewed.
+        sponsors.extend((!sponsors.contains(&sponsor)).then_some(sponsor));
+        belonging::add_sponsors(step, key.0, Belonging::Account(key.1), &sponsors)?;
+    } else if let Some(sponsor) = sponsor {
         table::put::<Sponsors>(step.tables, &(key.0, Belonging::Password(key.1)), &vec![sponsor])?;
     }
     let payload = vec![("method", method.to_owned())];

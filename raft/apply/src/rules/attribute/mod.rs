@@ -3,6 +3,7 @@
 //! Attributes belong to the item, not to a version. A change gives the item a new revision, and
 //! leaves its modification time and author alone.
 
+pub(crate) mod kept;
 #[cfg(test)]
 mod tests;
 
@@ -81,13 +82,16 @@ pub(crate) fn keep_in_conflict(
 /// conflict's content has become, if there is one.
 pub(crate) fn take_from_conflict(
     step: &mut Step<'_>,
-    conflict: ConflictId,
+    (conflict, item): (ConflictId, ItemId),
     file: Option<ItemView>,
 ) -> Result<(), Stop> {
     let key = (step.who()?.0, conflict);
     let Some(patch) = table::get::<ConflictAttributes>(step.reader(), &key)? else { return Ok(()) };
     table::delete::<ConflictAttributes>(step.tables, &key)?;
-    file.map_or(Ok(()), |mut view| merge(step, &mut view, &patch))
+    match file {
+        Some(mut view) => merge(step, &mut view, &patch),
+        None => kept::keep_if_held(step, item, patch.into_values(), Some(conflict)),
+    }
 }
 
 /// Merges a patch into an item that the caller may write or has just created, and updates its view.
@@ -116,6 +120,7 @@ pub(crate) fn merge(
     // Values are left out: like content, they are only for those who may read the item.
     let changed = patch.0.keys().filter(|key| old.0.get(*key) != new.0.get(*key));
     let keys = changed.map(String::as_str).collect::<Vec<_>>().join(", ");
+    kept::keep_if_held(step, view.id, old, None)?;
     place::record(step, tenant, action, view.id, vec![("keys", keys)])
 }
 

@@ -1,3 +1,5 @@
+mod held;
+
 use std::collections::BTreeMap;
 
 use node_base::{PermissionSet, UserId};

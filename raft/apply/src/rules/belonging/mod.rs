@@ -1,32 +1,43 @@
 //! Records who sets up each belonging, and ends, pauses or hands over those of a leaver.
 
 #[cfg(test)]
+mod model;
+pub(super) mod source;
+#[cfg(test)]
 mod tests;
 
 use node_base::plant::{self, Bug};
 use node_base::{TenantId, UserId};
 use raft_meta::query::belonging::{self as query, BelongingView};
+use raft_meta::query::link::LinkState;
 use raft_meta::query::offboarding;
+use raft_meta::query::source::{credential_of, is_disabled_by_offboarding, is_enabled};
 use raft_schema::caller::Caller;
 use raft_schema::command::{BelongingRule, Command};
 use raft_schema::outcome::{Answer, Invalid, Refusal};
 use raft_schema::table::audit::Category;
 use raft_schema::table::belonging::{
-    BELONGINGS_LEVEL, Belonging, BelongingSummary, ClusterSponsors, Disposition, SettledBelongings,
-    Sponsors,
+    BELONGINGS_LEVEL, Belonging, BelongingSummary, ClusterSponsors, Disposition, SOURCES_LEVEL,
+    SettledBelongings, Sponsors, offboarding_mark,
 };
 use raft_schema::table::cluster::JoinTokens;
 use raft_schema::table::credential::{CredentialKind, Credentials};
-use raft_schema::table::share::{Invitation, Invitations};
+use raft_schema::table::offboarding::Offboardings;
+use raft_schema::table::share::Invitations;
 use raft_schema::tables::TableError;
 use raft_schema::{field, table};
 
 use super::audit::{self, Draft};
 use super::job::restore::stop;
-use super::{Step, Stop, connector, credential, identity, share, vectorization, webhook};
+use super::{
+    Step, Stop, account_code, connector, credential, identity, link, share, vectorization, webhook,
+};
 
 /// The belongings of one transfer, and those that an off-boarding lists.
 const LISTED_MAX: usize = 1_000;
+/// The id that names all belongings of a kind, and how many a transfer takes that way.
+const ALL: &str = "*";
+const KEPT_MAX: usize = 10_000;
 /// The passwords that one command ends. Each costs a scan of the built-in issuer's grants.
 const PASSWORDS_MAX: usize = 20;
 
@@ -37,22 +48,69 @@ pub(super) fn record(step: &mut Step<'_>, command: &Command, answer: &Answer) ->
     if matches!(rule, BelongingRule::Nothing) || step.level()? < BELONGINGS_LEVEL {
         return Ok(());
     }
-    // What a key sets up also carries the authority of the key's sponsors.
-    let key = caller.credential().map(|id| Belonging::Credential(caller.user, id));
-    let inherited = key.map(|key| query::sponsors(step.reader(), caller.tenant, key));
-    let mut new = vec![caller.user];
-    new.extend(inherited.transpose()?.unwrap_or_default());
     let (tenant, belongings) = left_by(step, caller.tenant, rule, answer)?;
-    for belonging in belongings {
-        let mut sponsors = query::sponsors(step.reader(), tenant, belonging)?;
-        sponsors.retain(|sponsor| !new.contains(sponsor));
-        sponsors.extend(&new);
-        if query::describe(step.reader(), step.now, tenant, belonging)?.is_none() {
-            sponsors.clear();
-        }
-        store(step, tenant, belonging, &sponsors)?;
+    belongings.into_iter().try_for_each(|belonging| sponsor(step, tenant, belonging))
+}
+
+/// Returns whether a command that has yet to run gives its caller no part in what it changes.
+pub(super) fn only_renames(step: &Step<'_>, command: &Command) -> Result<bool, TableError> {
+    let only_renames = match command {
+        Command::Webhook(command) => webhook::only_renames(step, command)?,
+        Command::Connector(command) => connector::only_renames(step, command)?,
+        _ => false,
+    };
+    Ok(only_renames && step.level()? >= SOURCES_LEVEL)
+}
+
+/// Returns the caller, and then everyone else who may know the caller's credential.
+fn chain(step: &Step<'_>) -> Result<Vec<UserId>, TableError> {
+    let Caller::User(caller) = step.caller else { return Ok(Vec::new()) };
+    let credential = if step.level()? >= SOURCES_LEVEL {
+        credential_of(caller)
+    } else {
+        caller.credential().map(|id| Belonging::Credential(caller.user, id))
+    };
+    let inherited = credential.map(|it| query::sponsors(step.reader(), caller.tenant, it));
+    Ok([vec![caller.user], inherited.transpose()?.unwrap_or_default()].concat())
+}
+
+/// Makes a belonging depend on the caller, and on the sponsors of the caller's credential.
+pub(super) fn sponsor(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    belonging: Belonging,
+) -> Result<(), Stop> {
+    let new = chain(step)?;
+    add_sponsors(step, tenant, belonging, &new)
+}
+
+/// The same for a belonging whose own row names the caller.
+pub(super) fn inherit(step: &mut Step<'_>, belonging: Belonging) -> Result<(), Stop> {
+    if step.level()? < SOURCES_LEVEL {
+        return Ok(());
     }
-    Ok(())
+    let ((tenant, user), mut new) = (step.who()?, chain(step)?);
+    new.retain(|it| *it != user);
+    add_sponsors(step, tenant, belonging, &new)
+}
+
+pub(super) fn add_sponsors(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    belonging: Belonging,
+    new: &[UserId],
+) -> Result<(), Stop> {
+    if new.is_empty() || step.level()? < belonging.level() {
+        return Ok(());
+    }
+    let mut sponsors = query::sponsors(step.reader(), tenant, belonging)?;
+    let keeps_mark = is_disabled_by_offboarding(step.reader(), tenant, belonging)?;
+    sponsors.retain(|it| !new.contains(it) && (keeps_mark || *it != offboarding_mark()));
+    sponsors.extend(new);
+    if query::describe(step.reader(), step.now, tenant, belonging)?.is_none() {
+        sponsors.clear();
+    }
+    Ok(store(step, tenant, belonging, &sponsors)?)
 }
 
 fn left_by(
@@ -70,6 +128,9 @@ fn left_by(
         (BelongingRule::Created, Answer::Webhook(id)) => vec![Belonging::Webhook(*id)],
         (BelongingRule::Created, Answer::Connector(id)) => vec![Belonging::Connector(*id)],
         (BelongingRule::Created, Answer::Provider(id)) => vec![Belonging::EmbeddingProvider(*id)],
+        (BelongingRule::Created, Answer::RetentionPolicy(id)) => {
+            vec![Belonging::RetentionPolicy(*id)]
+        }
         (BelongingRule::ApiKey(account), Answer::Credential(id)) => {
             vec![Belonging::Credential(account, *id)]
         }
@@ -131,9 +192,15 @@ pub(super) fn forget_account(
     tenant: TenantId,
     user: UserId,
 ) -> Result<(), TableError> {
-    [Belonging::Password(user), Belonging::Account(user), Belonging::ServiceAccount(user)]
-        .into_iter()
-        .try_for_each(|belonging| forget(step, tenant, belonging))
+    [
+        Belonging::Password(user),
+        Belonging::Account(user),
+        Belonging::ServiceAccount(user),
+        Belonging::SetupLink(user),
+        Belonging::GuestAccess(user),
+    ]
+    .into_iter()
+    .try_for_each(|belonging| forget(step, tenant, belonging))
 }
 
 /// Hands chosen belongings to the successor, so that an off-boarding leaves them working.
@@ -149,13 +216,27 @@ pub(super) fn transfer(
         return Err(Refusal::invalid("belongings", too_many).into());
     }
     let views = query::of_sponsor(step.reader(), &viewer, leaver)?;
+    let mut kept = Vec::new();
     for (kind, id) in chosen {
-        let view = views.iter().find(|view| view.summary.kind == *kind && view.summary.id == *id);
-        let Some(view) = view.filter(|view| view.is_transferable) else {
+        let mut of_kind = views.iter().filter(|view| view.summary.kind == *kind);
+        if id == ALL && step.level()? >= SOURCES_LEVEL {
+            kept.extend(of_kind.filter(|view| view.is_transferable).take(KEPT_MAX + 1));
+        } else if let Some(view) =
+            of_kind.find(|view| view.summary.id == *id).filter(|view| view.is_transferable)
+        {
+            kept.push(view);
+        } else {
             let rule = format!("has no transferable {kind:.40} {id:.40}; see the preview");
             return Err(field::rule("belongings", &rule).into());
-        };
-        replace_sponsor(step, view, leaver, Some(successor))?;
+        }
+        if kept.len() > KEPT_MAX {
+            let rule =
+                format!("are more than {KEPT_MAX}; suspend the user, and adopt them by kind");
+            return Err(field::rule("belongings", &rule).into());
+        }
+    }
+    for view in kept {
+        replace_sponsor(step, view, leaver, successor)?;
         let summary =
             BelongingSummary { disposition: Disposition::HandOver, ..view.summary.clone() };
         note(step, (viewer.tenant(), leaver), &summary)?;
@@ -167,25 +248,28 @@ fn replace_sponsor(
     step: &mut Step<'_>,
     view: &BelongingView,
     leaver: UserId,
-    successor: Option<UserId>,
+    successor: UserId,
 ) -> Result<(), Stop> {
-    if let (Belonging::Guest(guest), Some(successor)) = (view.belonging, successor) {
+    if let Belonging::Guest(guest) = view.belonging {
         return super::guest::set_sponsor(step, (view.tenant, guest), successor);
     }
+    if let Belonging::SetupLink(user) = view.belonging {
+        account_code::replace_issuer(step, (view.tenant, user), leaver, successor)?;
+    }
+    // The user whom a belonging itself names is not among its sponsors.
+    let mut named = view.belonging.account();
+    let mut sponsors = query::sponsors(step.reader(), view.tenant, view.belonging)?;
     if let Belonging::Invitation(share, id) = view.belonging {
         let key = (view.tenant, share, id);
-        let row = table::get::<Invitations>(step.reader(), &key)?;
-        let Some((row, invited_by)) = row.zip(successor) else { return Ok(()) };
-        return Ok(table::put::<Invitations>(
-            step.tables,
-            &key,
-            &Invitation { invited_by, ..row },
-        )?);
+        let Some(mut row) = table::get::<Invitations>(step.reader(), &key)? else { return Ok(()) };
+        if row.invited_by == leaver {
+            row.invited_by = successor;
+            table::put::<Invitations>(step.tables, &key, &row)?;
+        }
+        named = Some(row.invited_by);
     }
-    let mut sponsors = query::sponsors(step.reader(), view.tenant, view.belonging)?;
-    sponsors.retain(|sponsor| *sponsor != leaver && Some(*sponsor) != successor);
-    // A user's own password is no one else's belonging.
-    sponsors.extend(successor.filter(|user| view.belonging != Belonging::Password(*user)));
+    sponsors.retain(|sponsor| ![leaver, successor].contains(sponsor));
+    sponsors.extend((named != Some(successor)).then_some(successor));
     if query::describe(step.reader(), step.now, view.tenant, view.belonging)?.is_none() {
         sponsors.clear();
     }
@@ -201,12 +285,8 @@ pub(super) fn begin(
     if step.level()? < BELONGINGS_LEVEL {
         return Ok(());
     }
-    let (viewer, caller) = (step.viewer()?, step.user()?);
-    let own_password = query::sponsors(step.reader(), leaver.0, Belonging::Password(caller.user))?;
-    if caller.password_epoch.is_some() && own_password.contains(&leaver.1) {
-        let rule = "set your password, which would end with them; change your password first";
-        return Err(field::rule("user_id", rule).into());
-    }
+    source::require_own_password(step, leaver.1)?;
+    let viewer = step.viewer()?;
     let mut views = query::devices(step.reader(), step.now, leaver)?;
     if was_administrator {
         views.extend(query::without_sponsor(step.reader(), &viewer)?);
@@ -240,7 +320,10 @@ pub(super) fn settle(
     let mut views = query::of_sponsor(step.reader(), &step.viewer()?, leaver.1)?;
     // What gives the most access goes first.
     views.sort_by_key(|view| match view.belonging {
-        Belonging::Invitation(..) | Belonging::Account(_) | Belonging::Guest(_) => 2,
+        Belonging::Invitation(..)
+        | Belonging::Account(_)
+        | Belonging::Guest(_)
+        | Belonging::Link(_) => 2,
         Belonging::Password(_) => 1,
         _ => 0,
     });
@@ -251,11 +334,25 @@ pub(super) fn settle(
         !is_password || passwords <= PASSWORDS_MAX
     });
     views.truncate(LISTED_MAX);
-    for view in &views {
+    let revokes_links =
+        table::get::<Offboardings>(step.reader(), &leaver)?.is_some_and(|it| it.revokes_links);
+    // Embedding providers share one switch.
+    let enabled = views.iter().map(|it| is_enabled(step.reader(), it.tenant, it.belonging));
+    let enabled: Vec<bool> = enabled.collect::<Result<_, _>>()?;
+    for (view, was_enabled) in views.iter_mut().zip(enabled) {
+        if revokes_links && matches!(view.belonging, Belonging::Link(_)) {
+            view.summary.disposition = Disposition::End;
+        }
+        let is_stopped = view.summary.disposition == Disposition::Pause
+            && step.level()? >= SOURCES_LEVEL
+            && was_enabled;
         if view.summary.disposition != Disposition::HandOver {
             disable(step, view.tenant, view.belonging)?;
         }
-        replace_sponsor(step, view, leaver.1, Some(successor))?;
+        replace_sponsor(step, view, leaver.1, successor)?;
+        if is_stopped {
+            add_sponsors(step, view.tenant, view.belonging, &[offboarding_mark()])?;
+        }
         note(step, leaver, &view.summary)?;
     }
     let is_done = views.len() == count;
@@ -285,8 +382,15 @@ fn disable(step: &mut Step<'_>, tenant: TenantId, belonging: Belonging) -> Resul
         Belonging::Webhook(id) => webhook::pause(step, (tenant, id)),
         Belonging::Connector(id) => connector::set_paused(step, id, true),
         Belonging::EmbeddingProvider(_) => vectorization::set_enabled(step, tenant, false),
+        Belonging::SetupLink(user) => Ok(account_code::revoke_passed_on(step, (tenant, user))?),
+        Belonging::Link(id) => LinkState::read(step.reader(), step.now, (tenant, id))?
+            .map_or(Ok(()), |state| link::revoke(step, state)),
         Belonging::Device(_)
         | Belonging::Account(_)
+        | Belonging::GuestAccess(_)
+        | Belonging::TenantDeletion
+        | Belonging::RetentionPolicy(_)
+        | Belonging::CorsOrigins
         | Belonging::Guest(_)
         | Belonging::ServiceAccount(_)
         | Belonging::IdentityProvider
@@ -295,17 +399,21 @@ fn disable(step: &mut Step<'_>, tenant: TenantId, belonging: Belonging) -> Resul
     }
 }
 
+fn payload(summary: &BelongingSummary) -> Vec<(&'static str, String)> {
+    vec![
+        ("kind", summary.kind.clone()),
+        ("belonging_id", summary.id.clone()),
+        ("name", summary.name.clone()),
+        ("disposition", summary.disposition.name().to_owned()),
+    ]
+}
+
 fn note(
     step: &mut Step<'_>,
     (tenant, leaver): (TenantId, UserId),
     summary: &BelongingSummary,
 ) -> Result<(), Stop> {
-    let payload = vec![
-        ("kind", summary.kind.clone()),
-        ("belonging_id", summary.id.clone()),
-        ("name", summary.name.clone()),
-        ("disposition", summary.disposition.name().to_owned()),
-    ];
+    let payload = payload(summary);
     let draft = Draft::info(Category::Admin, "offboarding.belonging_settled", leaver, payload);
     audit::record(step, tenant, draft)
 }

@@ -1,12 +1,14 @@
-//! Corrects the starts of guests' history, and the second stage of the trash.
+//! Corrects the tables of feature level 5, such as guests' history and the trash's second stage.
 
 use node_base::TenantId;
 use raft_schema::table;
+use raft_schema::table::attribute::KeptAttributes;
 use raft_schema::table::history::{AccessStarts, GuestGroupChanges, HistoryBarriers};
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::table::recovery::{
     RemovalCause, RetainedByAge, RetainedItems, Retention, TokenEdits,
 };
+use raft_schema::table::webhook::Deferrals;
 
 use super::correction::{Correction, Pass};
 use crate::rules::{Step, Stop};
@@ -23,6 +25,8 @@ pub(super) const PASSES: &[Pass] = &[
     |scan| scan.edit::<GuestGroupChanges>(Correction::clamp),
     |scan| scan.edit::<TokenEdits>(Correction::clamp),
     |scan| scan.visit::<RetainedItems>(correct_retention),
+    |scan| scan.edit::<KeptAttributes>(|fix, row| fix.clamp(&mut row.replaced_at)),
+    |scan| scan.edit::<Deferrals>(|fix, row| fix.clamp_some(&mut row.failed_at)),
 ];
 
 fn correct_retention(

@@ -60,11 +60,12 @@ pub(crate) fn run(step: &mut Step<'_>, command: &Command) -> Result<Answer, Stop
 }
 
 /// Starts the retention jobs that are due, and deletes up to `limit` rows each of retired rules, of
-/// expired restores and of comment texts that are no longer protected. Returns the number of rows.
+/// expired restores and of unprotected comment texts and attributes. Returns the number of rows.
 pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
     retention::start_due(step)?;
     let rows = binding::clean(step, limit as usize)?
         + restore::expire(step, limit as usize)?
+        + super::attribute::kept::expire(step, limit as usize)?
         + super::comment::expire(step, limit as usize)?;
     Ok(u32::try_from(rows).unwrap_or(u32::MAX))
 }

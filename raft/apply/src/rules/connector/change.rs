@@ -2,7 +2,7 @@
 //! one step under the run's lease, so a node that has lost the lease changes nothing, and no
 //! imported item is ever visible without its ACL.
 
-use node_base::{ConflictId, Generation, Sha256, TenantId};
+use node_base::{ConflictId, Generation, Sha256, ShareId, TenantId};
 use raft_meta::query::connector::actor;
 use raft_schema::caller::Caller;
 use raft_schema::chain::Chain;
@@ -16,18 +16,19 @@ use raft_schema::table::connector::{
     AUTHORS_LEVEL, AuthoredItem, AuthoredItems, ConnectorRuns, ConnectorStates, DeletedFiles,
     RunCounts, SyncRecord, SyncRecords,
 };
-use raft_schema::table::item::{Body, Children, ItemId, Items};
+use raft_schema::table::item::{Body, Children, ItemId, ItemState, Items};
 use raft_schema::table::save::{Departures, SaveSign};
 use raft_schema::table::share::ConflictStrategy;
 use raft_schema::tables::TableError;
 
-use super::{deletions, runs};
+use super::{deletions, runs, target};
 use crate::rules::save::departure;
 use crate::rules::{self, Step, Stop, permission};
 
 /// What all changes of one command share.
 struct Scope {
     lease: RunLease,
+    share: ShareId,
     generation: u32,
     strategy: ConflictStrategy,
 }
@@ -51,6 +52,7 @@ pub(super) fn apply_all(
         );
     }
     let (row, mut state, mut run) = runs::held(step, lease)?;
+    runs::require_sponsors(step, (lease.tenant, lease.connector))?;
     let mut strategy = row.rules.conflicts;
     // After a restore, neither side's content may replace the other's.
     if strategy != ConflictStrategy::Manual
@@ -58,7 +60,7 @@ pub(super) fn apply_all(
     {
         strategy = ConflictStrategy::KeepBoth;
     }
-    let scope = Scope { lease, generation: state.generation, strategy };
+    let scope = Scope { lease, share: row.share, generation: state.generation, strategy };
     let account = actor(lease.tenant, lease.connector, &state);
     raft_meta::query::people::admit_actor(step.reader(), step.now, &account)??;
     let (account, before) = (Caller::from(account), run.counts);
@@ -89,6 +91,7 @@ pub(super) fn apply_all(
         }));
     }
     step.ids_given = inner.ids_given;
+    target::bind(step, (lease.tenant, lease.connector), &row, &state)?;
     deletions::add(step, (lease.tenant, lease.connector), deleted)?;
     let files = run.counts.pulled + run.counts.pushed - before.pulled - before.pushed;
     state.files_synced = state.files_synced.saturating_add(files);
@@ -161,6 +164,10 @@ fn act(
             departure::bring_back(step, scope.key(item), to, &name)?;
             return Ok((item, None, Vec::new()));
         }
+        ChangeAction::Restore(item) => {
+            require_restorable(step, scope, item)?;
+            Command::Item(ItemCommand::Restore { item })
+        }
         ChangeAction::ForgetDeparture(item) => {
             table::delete::<Departures>(step.tables, &scope.key(item))?;
             return Ok((item, None, Vec::new()));
@@ -183,6 +190,20 @@ fn act(
         }
         _ => Err(TableError::Invariant("a connector's change returned no item").into()),
     }
+}
+
+/// Requires that an item is in the trash, and would return to the folder that its record names.
+fn require_restorable(step: &Step<'_>, scope: &Scope, id: ItemId) -> Result<(), Stop> {
+    let chain = Chain::of(step.reader(), scope.lease.tenant, id)?;
+    let record = table::get::<SyncRecords>(step.reader(), &scope.key(id))?;
+    let (chain, record) = chain.zip(record).ok_or(Refusal::PreconditionFailed)?;
+    let is_in_place = chain.item().is_some_and(|item| {
+        item.state != ItemState::Live && (item.share, item.parent) == (scope.share, record.parent)
+    });
+    if !is_in_place || chain.parent().is_trashed() {
+        return Err(Refusal::PreconditionFailed.into());
+    }
+    Ok(())
 }
 
 /// An item that was purged during the run gets no row.

@@ -4,12 +4,15 @@ mod change;
 mod deletions;
 mod runs;
 mod settings;
+mod target;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeSet;
 
 use node_base::{ConnectorId, TenantId, UserId};
+use raft_meta::query::connector::target::with_current_path;
+use raft_schema::caller::Caller;
 use raft_schema::command::connector::{ConnectorCommand, MAPPINGS_MAX};
 use raft_schema::outcome::{Answer, Invalid, Noun, Refusal};
 use raft_schema::table::audit::Category;
@@ -54,6 +57,25 @@ pub(crate) fn run(step: &mut Step<'_>, command: &ConnectorCommand) -> Result<Ans
         }
     }
     Ok(Answer::Done)
+}
+
+/// Returns whether a command is about to change no more than a connector's name and description.
+pub(super) fn only_renames(
+    step: &Step<'_>,
+    command: &ConnectorCommand,
+) -> Result<bool, TableError> {
+    let (ConnectorCommand::Update { id, row, .. }, Caller::User(caller)) = (command, step.caller)
+    else {
+        return Ok(false);
+    };
+    let key = (caller.tenant, *id);
+    let Some(old) = table::get::<Connectors>(step.reader(), &key)? else { return Ok(false) };
+    if target::is_replaced(step, key, &old, row)? {
+        return Ok(false);
+    }
+    let Connector { name, description, target_path, created_at, updated_at, .. } = old.clone();
+    Ok(old
+        == Connector { name, description, target_path, created_at, updated_at, ..(**row).clone() })
 }
 
 fn load(step: &Step<'_>, key: Key) -> Result<(Connector, ConnectorState), Stop> {
@@ -108,8 +130,9 @@ fn create(step: &mut Step<'_>, new: &Connector) -> Result<ConnectorId, Stop> {
 
 fn update(step: &mut Step<'_>, id: ConnectorId, base: u64, new: &Connector) -> Result<(), Stop> {
     let (key, old, mut state) = administered(step, id)?;
-    authorize::require_row::<Connectors>(step, &old)?;
-    if table::mark::<Connectors>(&old)? != base {
+    let shown = with_current_path(step.reader(), key, old.clone())?;
+    authorize::require_row::<Connectors>(step, &shown)?;
+    if table::mark::<Connectors>(&shown)? != base {
         return Err(Refusal::PreconditionFailed.into());
     }
     if new.share != old.share {
@@ -117,12 +140,20 @@ fn update(step: &mut Step<'_>, id: ConnectorId, base: u64, new: &Connector) -> R
             field::rule("target_share_id", "cannot change; create another connector").into()
         );
     }
-    settings::check(step, key, new)?;
-    if !old.rules.permissions || old.target_path != new.target_path {
-        permission::mirrored::check_new_target(step, key.0, new)?;
+    target::bind(step, key, &old, &state)?;
+    let has_new_target = target::is_replaced(step, key, &old, new)?;
+    let mut row = Connector { created_at: old.created_at, updated_at: step.now, ..new.clone() };
+    if has_new_target {
+        target::unbind(step, key)?;
+    } else {
+        row.target_path.clone_from(&old.target_path);
     }
-    let row = Connector { created_at: old.created_at, updated_at: step.now, ..new.clone() };
-    let has_moved = settings::location(&row) != settings::location(&old);
+    settings::check(step, key, &row)?;
+    if !old.rules.permissions || has_new_target {
+        let current = with_current_path(step.reader(), key, row.clone())?;
+        permission::mirrored::check_new_target(step, key.0, &current)?;
+    }
+    let has_moved = has_new_target || settings::location(&row) != settings::location(&old);
     if has_moved || row.rules != old.rules || row.source != old.source || row.secret != old.secret {
         runs::cancel(step, key, &mut state, "The connector's settings were changed.")?;
     }
@@ -192,6 +223,7 @@ fn put_account(
 /// Files stay on both sides. The account stays too, inactive, because it owns imported items.
 fn delete(step: &mut Step<'_>, id: ConnectorId) -> Result<(), Stop> {
     let (key, row, mut state) = administered(step, id)?;
+    let row = with_current_path(step.reader(), key, row)?;
     authorize::require_row::<Connectors>(step, &row)?;
     runs::cancel(step, key, &mut state, "The connector was deleted.")?;
     table::delete_children::<Connectors>(step.tables, &key)?;

@@ -1,7 +1,7 @@
 //! Starts, cancels and ends runs. Each run is one job, and a connector has one run at a time.
 
 use node_base::{Duration, JobId, Timestamp};
-use raft_meta::query::connector::{INTERRUPTED, is_running};
+use raft_meta::query::connector::{INTERRUPTED, is_paused_by_sponsor, is_running};
 use raft_schema::caller::Caller;
 use raft_schema::command::connector::{CONNECTOR_JOB, PRINCIPALS_MAX, RunEnd, RunLease};
 use raft_schema::command::{JobCommand, JobReport};
@@ -14,7 +14,7 @@ use raft_schema::table::restore::{Integration, MergingConnectors};
 use raft_schema::tables::TableError;
 use raft_schema::{field, table};
 
-use super::{Key, deletions, load, record};
+use super::{Key, deletions, load, record, target};
 use crate::rules::{Step, Stop, authorize, job};
 
 /// The runs that a connector's history keeps.
@@ -23,6 +23,13 @@ const RUNS_KEPT: u64 = 100;
 pub(super) fn next_time(step: &Step<'_>, row: &Connector) -> Option<Timestamp> {
     let interval = Duration::from_secs(u64::from(row.interval_minutes) * 60);
     (row.interval_minutes > 0).then(|| step.now.after(interval))
+}
+
+pub(super) fn require_sponsors(step: &Step<'_>, key: Key) -> Result<(), Stop> {
+    if is_paused_by_sponsor(step.reader(), key)? {
+        return Err(Refusal::SourceInactive.into());
+    }
+    Ok(())
 }
 
 pub(super) fn start(step: &mut Step<'_>, key: Key, mode: RunMode) -> Result<JobId, Stop> {
@@ -37,6 +44,7 @@ pub(super) fn start(step: &mut Step<'_>, key: Key, mode: RunMode) -> Result<JobI
     if raft_meta::query::restore::is_paused(step.reader(), Integration::Connectors)? {
         return Err(field::rule("id", &Integration::Connectors.paused_message()).into());
     }
+    require_sponsors(step, key)?;
     if is_running(step.reader(), &state)? {
         return Err(Refusal::AlreadyExists.into());
     }
@@ -45,20 +53,24 @@ pub(super) fn start(step: &mut Step<'_>, key: Key, mode: RunMode) -> Result<JobI
         return Err(Refusal::PreconditionFailed.into());
     }
     let decision = match mode {
-        RunMode::ConfirmDeletions(files) => Some(("connector.deletions_confirmed", files)),
         RunMode::RejectDeletions => Some(("connector.deletions_rejected", state.held_deletions)),
-        _ => None,
+        _ => mode.confirmed_files().map(|files| ("connector.deletions_confirmed", files)),
     };
     if let Some((action, files)) = decision {
         if state.held_deletions == 0 {
             return Err(field::rule("id", "no deletions are waiting for a decision").into());
         }
-        record(step, key, action, vec![("files", files.to_string())])?;
+        let mut payload = vec![("files", files.to_string())];
+        if let RunMode::ConfirmListed { run, .. } = mode {
+            payload.push(("run_id", run.to_string()));
+        }
+        record(step, key, action, payload)?;
     }
     // During the run, the count says how much of the confirmation is used up.
-    if matches!(mode, RunMode::ConfirmDeletions(_)) {
+    if mode.confirmed_files().is_some() {
         deletions::reset(step, key)?;
     }
+    target::bind(step, key, &row, &state)?;
     close_interrupted(step, key, &mut state, INTERRUPTED)?;
     let job = job::create(step, CONNECTOR_JOB, Some(key.0), None, key.1.to_bytes().to_vec())?;
     (state.job, state.last_run) = (Some(job), state.last_run + 1);
@@ -161,7 +173,7 @@ pub(super) fn report(
     }
     job::run(step, &JobCommand::Report { lease: lease.lease, report: job_report })?;
     state.job = None;
-    if matches!(run.mode, RunMode::ConfirmDeletions(_)) {
+    if run.mode.confirmed_files().is_some() {
         deletions::reset(step, key)?;
     }
     if run.mode != RunMode::DryRun {

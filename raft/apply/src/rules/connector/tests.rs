@@ -173,3 +173,37 @@ fn changes_need_the_current_lease_and_spare_what_users_added() {
     assert!(table::all::<Departures>(&fixture.tables, &()).unwrap().is_empty());
     assert!(table::all::<SyncRecords>(&fixture.tables, &()).unwrap().is_empty());
 }
+
+#[test]
+fn a_target_that_was_renamed_before_level_5_is_found_through_its_records() {
+    use raft_schema::command::connector::{ReportRun, RunEnd};
+    use raft_schema::table::connector::{ConnectorTargets, RunReport, TARGETS_LEVEL};
+
+    let mut fixture = at_level(4);
+    let mut row = settings(&fixture);
+    row.target_path = "in".to_owned();
+    let id = connect(&mut fixture, row).unwrap();
+    let run = start_run(&mut fixture, id, RunMode::Manual);
+    let create = ConnectorChange { record: None, ..new_folder(&fixture, "in", None) };
+    let item = apply(&mut fixture, run, create.clone()).unwrap();
+    let ItemId::Folder(folder) = item else { panic!("{item:?}") };
+    let to = ParentRef { share: fixture.share, parent: None };
+    let mut child = new_folder(&fixture, "child", None);
+    let parent = ParentRef { parent: Some(folder), ..to };
+    child.action = ChangeAction::CreateFolder { parent, name: "child".to_owned() };
+    child.record.as_mut().unwrap().parent = Some(folder);
+    let rename = ChangeAction::Move { item, to, name: "renamed".to_owned() };
+    for change in [child, rename.into(), create] {
+        apply(&mut fixture, run, change).unwrap();
+    }
+    let (report, end) = (RunReport::default(), Some(RunEnd::default()));
+    as_node(&mut fixture, ReportRun { run, report, end }).unwrap();
+    assert!(table::all::<ConnectorTargets>(&fixture.tables, &()).unwrap().is_empty());
+
+    table::put::<table::cluster::AgreedLevels>(&mut fixture.tables, &(), &TARGETS_LEVEL).unwrap();
+    start_run(&mut fixture, id, RunMode::Manual);
+    let view = raft_meta::query::connector::find(&fixture.tables, fixture.tenant, id).unwrap();
+    assert_eq!(view.unwrap().row.target_path, "renamed");
+    fixture.run(fixture.root, Delete { id }.into_command()).unwrap();
+    assert!(table::all::<ConnectorTargets>(&fixture.tables, &()).unwrap().is_empty());
+}

@@ -5,6 +5,7 @@ use raft_schema::caller::{Scope, Scopes};
 use raft_schema::command::credential::NewCredential;
 use raft_schema::outcome::{Answer, Invalid, Noun, Refusal};
 use raft_schema::table::audit::Category;
+use raft_schema::table::belonging::Belonging;
 use raft_schema::table::credential::{
     CredentialKind, Credentials, CredentialsByDigest, ExternalIdentity, ServiceAccount,
     ServiceAccounts,
@@ -18,7 +19,7 @@ use raft_schema::{field, table};
 use super::{insert, remove, scope_list};
 use crate::rules::audit::{self, Draft};
 use crate::rules::people::user;
-use crate::rules::{Step, Stop, authorize};
+use crate::rules::{Step, Stop, authorize, belonging};
 
 /// The service accounts of one tenant.
 const ACCOUNTS_MAX: usize = 1_000;
@@ -34,6 +35,53 @@ pub(super) fn create(
 ) -> Result<Answer, Stop> {
     authorize::require_admin(step)?;
     let (tenant, _) = step.who()?;
+    let user = add(step, (tenant, name), scopes, external, acts_for)?;
+    Ok(Answer::User { user, created: true })
+}
+
+/// Creates an administrative key, and a service account of the same name unless it exists. Revokes
+/// the account's earlier keys of that name. The caller checks permissions.
+pub(in crate::rules) fn replace_tenant_key(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    new: &NewCredential,
+) -> Result<Answer, Stop> {
+    let default = Scopes::parse("files:read files:write tenant:admin");
+    let scopes = new.scopes.or(default).expect("the default names known scopes");
+    if role_for(step, scopes)?.is_none() {
+        return Err(field::rule("scopes", "must include tenant:admin").into());
+    }
+    let existing = find_by_name(step, tenant, None, &new.name)?;
+    let user = match &existing {
+        Some((user, row, account))
+            if row.status == UserStatus::Active
+                && row.admin_role == Some(AdminRole::TenantAdmin)
+                && account.scopes.includes(scopes) =>
+        {
+            *user
+        }
+        Some(_) => return Err(Refusal::AlreadyExists.into()),
+        None => add(step, (tenant, &new.name), scopes, None, None)?,
+    };
+    for (key, row) in table::all::<Credentials>(step.reader(), &(tenant, user))? {
+        let is_namesake = field::folded(&row.name) == field::folded(&new.name);
+        if is_namesake && row.kind == CredentialKind::ApiKey {
+            remove(step, key, row)?;
+        }
+    }
+    let id = insert(step, (tenant, user), CredentialKind::ApiKey, new, None)?;
+    belonging::sponsor(step, tenant, Belonging::ServiceAccount(user))?;
+    belonging::sponsor(step, tenant, Belonging::Credential(user, id))?;
+    Ok(Answer::User { user, created: existing.is_none() })
+}
+
+fn add(
+    step: &mut Step<'_>,
+    (tenant, name): (TenantId, &str),
+    scopes: Scopes,
+    external: Option<&ExternalIdentity>,
+    acts_for: Option<GroupId>,
+) -> Result<UserId, Stop> {
     let accounts = table::some::<ServiceAccounts>(step.reader(), &(tenant,), ACCOUNTS_MAX)?;
     if accounts.len() >= ACCOUNTS_MAX {
         return Err(Refusal::invalid("name", Invalid::TooMany { max: ACCOUNTS_MAX as u64 }).into());
@@ -66,7 +114,7 @@ pub(super) fn create(
     payload.extend(acts_for.map(|group| ("acts_for_group_id", group.to_string())));
     let draft = Draft::info(Category::Admin, "service_account.created", id, payload);
     audit::record(step, tenant, draft)?;
-    Ok(Answer::User { user: id, created: true })
+    Ok(id)
 }
 
 /// Returns a service account that the caller administers.
@@ -158,14 +206,27 @@ fn check_name(
     name: &str,
 ) -> Result<(), Stop> {
     field::display_name("name", name)?;
+    match find_by_name(step, tenant, own, name)? {
+        Some(_) => Err(Refusal::AlreadyExists.into()),
+        None => Ok(()),
+    }
+}
+
+/// Returns the service account with a name, other than `own`.
+fn find_by_name(
+    step: &Step<'_>,
+    tenant: TenantId,
+    own: Option<UserId>,
+    name: &str,
+) -> Result<Option<(UserId, User, ServiceAccount)>, TableError> {
     let folded = field::folded(name);
-    for (key, _) in table::all::<ServiceAccounts>(step.reader(), &(tenant,))? {
+    for (key, account) in table::all::<ServiceAccounts>(step.reader(), &(tenant,))? {
         let other = table::get::<Users>(step.reader(), &key)?.filter(|_| Some(key.1) != own);
-        if other.is_some_and(|other| field::folded(&other.display_name) == folded) {
-            return Err(Refusal::AlreadyExists.into());
+        if let Some(row) = other.filter(|other| field::folded(&other.display_name) == folded) {
+            return Ok(Some((key.1, row, account)));
         }
     }
-    Ok(())
+    Ok(None)
 }
 
 /// Returns an unused address in a domain that cannot receive mail (RFC 2606).

@@ -28,6 +28,8 @@ use super::audit::{self, Draft};
 use super::people::user;
 use super::{Step, Stop, belonging, session};
 
+pub(super) use account::replace_tenant_key;
+
 /// The credentials of one user or service account.
 const CREDENTIALS_MAX: usize = 200;
 
@@ -89,6 +91,7 @@ fn create_app_password(
     limit: Option<TokenLimit>,
 ) -> Result<Answer, Stop> {
     require_sign_in(&step.viewer()?)?;
+    super::sign_in::refuse_password_session(step)?;
     let (held, scopes) = (step.user()?.scopes, new.scopes.unwrap_or(Scopes::DEFAULT));
     let mut needed = scopes.iter().chain([Scope::FilesWrite]);
     if let Some(missing) = needed.find(|scope| !held.contains(*scope)) {
@@ -98,7 +101,9 @@ fn create_app_password(
         check_limit(step, scopes, limit)?;
     }
     let (owner, new) = (step.who()?, NewCredential { scopes: Some(scopes), ..new.clone() });
-    insert(step, owner, CredentialKind::AppPassword, &new, limit).map(Answer::Credential)
+    let id = insert(step, owner, CredentialKind::AppPassword, &new, limit)?;
+    belonging::inherit(step, Belonging::Credential(owner.1, id))?;
+    Ok(Answer::Credential(id))
 }
 
 fn check_limit(step: &Step<'_>, scopes: Scopes, limit: TokenLimit) -> Result<(), Stop> {

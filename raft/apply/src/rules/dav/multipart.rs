@@ -4,7 +4,7 @@
 //! all parts, and the upload is discarded afterwards.
 
 use node_base::{TenantId, UploadId, UserId};
-use raft_meta::query::{Denied, dav};
+use raft_meta::query::{Denied, dav, token};
 use raft_schema::caller::Scope;
 use raft_schema::command::NewChunk;
 use raft_schema::outcome::{Answer, Invalid, Noun, Refusal};
@@ -15,10 +15,11 @@ use raft_schema::table::dav::{
 };
 use raft_schema::table::item::ChunkRef;
 use raft_schema::table::people::Tenants;
+use raft_schema::table::token::TokenUploads;
 use raft_schema::tables::TableError;
 
 use crate::rules::content::{self, Adoption};
-use crate::rules::{Step, Stop};
+use crate::rules::{Step, Stop, token_limit};
 
 type UploadKey = (TenantId, UserId, String);
 
@@ -29,10 +30,13 @@ pub(super) fn start(step: &mut Step<'_>, name: &str) -> Result<(), Stop> {
     }
     let (tenant, user) = (key.0, key.1);
     let max = MULTIPART_UPLOADS_MAX;
-    if table::some::<MultipartUploads>(step.reader(), &(tenant, user), max)?.len() >= max {
+    if table::some::<MultipartUploads>(step.reader(), &(tenant, user), max)?.len() >= max
+        && end_abandoned(step, &key)? == 0
+    {
         return Err(Refusal::invalid("uploads", Invalid::TooMany { max: max as u64 }).into());
     }
     let upload = MultipartUpload { id: step.new_id(), parts: 0, bytes: 0, active_at: step.now };
+    token_limit::bind_upload(step, upload.id)?;
     let due = (upload.expires_at(), tenant, upload.id);
     table::put::<MultipartDue>(step.tables, &due, &(user, key.2.clone()))?;
     Ok(table::put::<MultipartUploads>(step.tables, &key, &upload)?)
@@ -73,15 +77,31 @@ pub(super) fn put_part(
     }
     table::put::<UploadParts>(step.tables, &(tenant, upload.id, part.to_owned()), &row)?;
     table::put::<MultipartUploads>(step.tables, &key, &upload)?;
+    token_limit::bind_upload(step, upload.id)?;
     if step.level()? >= 3 {
         make_room(step, &key)?;
     }
     Ok(Answer::Received { superfluous })
 }
 
+/// Ends the user's other uploads that narrowed tokens have abandoned, and returns their number.
+fn end_abandoned(step: &mut Step<'_>, keep: &UploadKey) -> Result<usize, TableError> {
+    let mut ended = 0;
+    for (key, upload) in table::all::<MultipartUploads>(step.reader(), &(keep.0, keep.1))? {
+        let MultipartUpload { id, active_at, .. } = upload;
+        if key != *keep
+            && token::is_upload_abandoned(step.reader(), step.now, (key.0, id), active_at)?
+        {
+            end(step, &key, id)?;
+            ended += 1;
+        }
+    }
+    Ok(ended)
+}
+
 /// Ends the user's other uploads, longest idle first, until all parts fit into the free space.
 /// They could not all be completed, and abandoned parts must not block a file that fits.
-/// A narrowed token ends only uploads that were started under the same limit.
+/// A narrowed token ends only uploads that are abandoned or were started under the same limit.
 fn make_room(step: &mut Step<'_>, keep: &UploadKey) -> Result<(), Stop> {
     let viewer = step.viewer()?;
     let mut uploads = table::all::<MultipartUploads>(step.reader(), &(keep.0, keep.1))?;
@@ -93,7 +113,12 @@ fn make_room(step: &mut Step<'_>, keep: &UploadKey) -> Result<(), Stop> {
         let (key, upload) = match dav::check_space(step.reader(), &viewer, None, staged) {
             Ok(()) => return Ok(()),
             Err(Denied::Failed(error)) => return Err(error.into()),
-            Err(Denied::Refused(refusal)) => uploads.pop().ok_or(refusal)?,
+            Err(Denied::Refused(refusal)) => {
+                if end_abandoned(step, keep)? > 0 {
+                    return make_room(step, keep);
+                }
+                uploads.pop().ok_or(refusal)?
+            }
         };
         end(step, &key, upload.id)?;
         staged -= upload.bytes;
@@ -185,7 +210,10 @@ pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError>
                     let chunks = release_part(step, &part)?.map_or(0, |part| part.chunks.len());
                     worked += u32::try_from(chunks).unwrap_or(limit);
                 }
-                None => table::delete::<MultipartDue>(step.tables, &due)?,
+                None => {
+                    table::delete::<TokenUploads>(step.tables, &(tenant, id))?;
+                    table::delete::<MultipartDue>(step.tables, &due)?;
+                }
             },
         }
     }

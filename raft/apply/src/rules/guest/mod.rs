@@ -14,6 +14,7 @@ use raft_schema::field;
 use raft_schema::outcome::{Answer, Invalid, Noun, Refusal};
 use raft_schema::table;
 use raft_schema::table::audit::Category;
+use raft_schema::table::belonging::Belonging;
 use raft_schema::table::guest::{
     self, GUESTS_LEVEL, Guest, GuestPolicies, GuestPolicy, Guests, InvitationCount,
     SponsorInvitations, TenantInvitations,
@@ -22,6 +23,7 @@ use raft_schema::table::people::{Principal, ProvisioningSource, Tenants, User, U
 use raft_schema::tables::TableError;
 
 use super::audit::{self, Draft};
+use super::belonging;
 use super::job::restore::stop;
 use super::people::user;
 use super::{Step, Stop, account_code, identity, quota, session};
@@ -176,6 +178,11 @@ pub(crate) fn check_grant(
     if guest::is_guest(step.reader(), tenant, user)? {
         renew(step, (tenant, user), "principal_id")?;
         account_code::check_grant(step, (tenant, user))?;
+        if load(step, (tenant, user))?.1.sponsor == step.who()?.1 {
+            belonging::inherit(step, Belonging::GuestAccess(user))?;
+        } else {
+            belonging::sponsor(step, tenant, Belonging::GuestAccess(user))?;
+        }
         let (target, payload) =
             (access::id_text(chain.target()), vec![("user_id", user.to_string())]);
         let draft = Draft::info(Category::Sharing, "guest.access_granted", target, payload);

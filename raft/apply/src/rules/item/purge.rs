@@ -225,6 +225,7 @@ fn remove(
     let target = Target::Item(id);
     let mut forgotten = people::user::forget_favorite(step, tenant, target, limit)?;
     forgotten += crate::rules::comment::forget(step, tenant, id, limit - forgotten)?;
+    forgotten += crate::rules::attribute::kept::forget(step, tenant, id, limit - forgotten)?;
     if forgotten == limit {
         return Ok((forgotten, false));
     }

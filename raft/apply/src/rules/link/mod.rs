@@ -16,6 +16,7 @@ use raft_schema::command::{LinkCommand, People};
 use raft_schema::outcome::{Answer, Noun, Refusal};
 use raft_schema::table::acl::Target;
 use raft_schema::table::audit::Category;
+use raft_schema::table::belonging::Belonging;
 use raft_schema::table::item::ItemId;
 use raft_schema::table::link::{
     LIFETIME_DAYS_MAX, Link, LinkAccesses, LinkAttempts, LinkChange, LinkCounts, LinkGrants,
@@ -25,6 +26,7 @@ use raft_schema::table::link::{
 use raft_schema::{field, table};
 
 use super::audit::{self, Draft};
+use super::belonging;
 use super::{Step, Stop, people};
 use crate::rules::authorize;
 
@@ -122,6 +124,7 @@ fn create(
     table::put::<LinksByCreator>(step.tables, &(tenant, creator, id), &())?;
     let payload = vec![("link_type", kind_name(kind))];
     let payload = audit::with_changes(step, payload, None, Some(&link.settings))?;
+    belonging::inherit(step, Belonging::Link(id))?;
     record(step, "link.created", (tenant, id), root, payload)?;
     Ok(Answer::Link(id))
 }
@@ -292,6 +295,13 @@ fn regenerate(step: &mut Step<'_>, id: LinkId, secrets: &LinkSecrets) -> Result<
     link.secrets = secrets.clone();
     table::put::<Links>(step.tables, &(tenant, id), &link)?;
     table::delete::<LinkAttempts>(step.tables, &(tenant, id))?;
+    // Those who knew the old URL have no part in the new one.
+    belonging::forget(step, tenant, Belonging::Link(id))?;
+    if step.who()?.1 == link.creator {
+        belonging::inherit(step, Belonging::Link(id))?;
+    } else {
+        belonging::sponsor(step, tenant, Belonging::Link(id))?;
+    }
     record(step, "link.regenerated", (tenant, id), link.root, Vec::new())?;
     Ok(Answer::Link(id))
 }
@@ -306,6 +316,7 @@ pub(super) fn revoke(step: &mut Step<'_>, state: LinkState) -> Result<(), Stop> 
     table::put::<Links>(step.tables, &(tenant, id), &link)?;
     table::delete::<LinkAttempts>(step.tables, &(tenant, id))?;
     count_link(step, (tenant, link.creator), -1)?;
+    belonging::forget(step, tenant, Belonging::Link(id))?;
     record(step, "link.revoked", (tenant, id), link.root, Vec::new())
 }
 

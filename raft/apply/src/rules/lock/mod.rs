@@ -21,10 +21,11 @@ use raft_schema::table::lock::{
     CO_EDITORS_MAX, EDITOR_ID_MAX, FileLock, LockOrigin, LockScope, Locks, LocksDue, OWNER_MAX,
     SHARE_LOCKS_MAX, TIMEOUT_SECONDS_MAX, USER_LOCKS_MAX,
 };
+use raft_schema::table::token::TokenLocks;
 use raft_schema::tables::TableError;
 
 use super::audit::{self, Draft};
-use super::{Step, Stop};
+use super::{Step, Stop, token_limit};
 use crate::rules::authorize;
 
 pub(crate) use enforce::{
@@ -49,8 +50,7 @@ pub(super) fn run(step: &mut Step<'_>, command: &LockCommand) -> Result<Answer, 
                 return Err(Refusal::PermissionDenied.into());
             }
             let lock = FileLock { expires_at: expiry(step, *timeout_seconds), ..old.clone() };
-            remove(step, tenant, &old)?;
-            insert(step, tenant, &lock)?;
+            let lock = grant(step, Some(&old), lock)?;
             answer(step, &chain, lock)
         }
         LockCommand::Release { share, lock } => {
@@ -101,7 +101,7 @@ fn find(step: &Step<'_>, share: ShareId, id: LockId) -> Result<FileLock, Stop> {
 }
 
 fn acquire(step: &mut Step<'_>, chain: &Chain, new: &NewLock) -> Result<FileLock, Stop> {
-    let (tenant, user) = step.who()?;
+    let (_, user) = step.who()?;
     require_length("owner", &new.owner, OWNER_MAX)?;
     if let LockOrigin::Editor(id) = &new.origin {
         require_length("lock", id, EDITOR_ID_MAX)?;
@@ -119,11 +119,11 @@ fn acquire(step: &mut Step<'_>, chain: &Chain, new: &NewLock) -> Result<FileLock
         created_at: step.now,
         expires_at: expiry(step, new.timeout_seconds),
     };
-    if let Some(old) = check_conflicts(step, chain, &lock)? {
+    let old = check_conflicts(step, chain, &lock)?;
+    if let Some(old) = &old {
         (lock.id, lock.created_at) = (old.id, old.created_at);
-        remove(step, tenant, &old)?;
     }
-    insert(step, tenant, &lock)?;
+    let lock = grant(step, old.as_ref(), lock)?;
     record(step, &lock, "lock.acquired")?;
     Ok(lock)
 }
@@ -241,8 +241,13 @@ fn require_length(field: &str, text: &str, max: usize) -> Result<(), Refusal> {
     Ok(())
 }
 
+/// A lock lasts no longer than the exchanged token that takes or refreshes it.
 fn expiry(step: &Step<'_>, timeout_seconds: u32) -> Timestamp {
-    step.now.after(Duration::from_secs(timeout_seconds.clamp(1, TIMEOUT_SECONDS_MAX).into()))
+    let mut timeout = Duration::from_secs(timeout_seconds.min(TIMEOUT_SECONDS_MAX).into());
+    if let Some(exchange) = step.user().ok().and_then(|user| user.exchange.as_ref()) {
+        timeout = timeout.min(exchange.expires_at.since(step.now));
+    }
+    step.now.after(timeout.max(Duration::from_secs(1)))
 }
 
 fn answer(step: &Step<'_>, chain: &Chain, lock: FileLock) -> Result<Answer, Stop> {
@@ -262,6 +267,27 @@ fn record(step: &mut Step<'_>, lock: &FileLock, action: &'static str) -> Result<
     audit::record(step, tenant, Draft::info(Category::FileModification, action, resource, payload))
 }
 
+/// Stores a lock that the caller takes or refreshes.
+fn grant(step: &mut Step<'_>, old: Option<&FileLock>, mut new: FileLock) -> Result<FileLock, Stop> {
+    let (tenant, mut binding) = (step.who()?.0, token_limit::binding(step)?);
+    let key = (tenant, new.share, new.id);
+    if let Some(old) = old {
+        // A narrowed token does not shorten a lock that its user took.
+        if binding.is_some()
+            && old.expires_at >= new.expires_at
+            && !table::has::<TokenLocks>(step.reader(), &key)?
+        {
+            (new.expires_at, binding) = (old.expires_at, None);
+        }
+        remove(step, tenant, old)?;
+    }
+    if let Some(binding) = binding {
+        table::put::<TokenLocks>(step.tables, &key, &binding)?;
+    }
+    insert(step, tenant, &new)?;
+    Ok(new)
+}
+
 fn insert(step: &mut Step<'_>, tenant: TenantId, lock: &FileLock) -> Result<(), TableError> {
     let FileLock { id, share, target, expires_at, .. } = *lock;
     table::put::<Locks>(step.tables, &(tenant, share, target, id), lock)?;
@@ -271,6 +297,7 @@ fn insert(step: &mut Step<'_>, tenant: TenantId, lock: &FileLock) -> Result<(), 
 fn remove(step: &mut Step<'_>, tenant: TenantId, lock: &FileLock) -> Result<(), TableError> {
     let FileLock { id, share, target, expires_at, .. } = *lock;
     table::delete::<Locks>(step.tables, &(tenant, share, target, id))?;
+    table::delete::<TokenLocks>(step.tables, &(tenant, share, id))?;
     table::delete::<LocksDue>(step.tables, &(expires_at, tenant, share, target, id))
 }
 
@@ -284,6 +311,7 @@ pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, TableError>
         }
         table::delete::<LocksDue>(step.tables, &key)?;
         table::delete::<Locks>(step.tables, &(tenant, share, target, id))?;
+        table::delete::<TokenLocks>(step.tables, &(tenant, share, id))?;
         deleted += 1;
     }
     Ok(deleted)

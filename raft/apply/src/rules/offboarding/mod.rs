@@ -45,7 +45,7 @@ pub(super) fn start(
     let mut new = old.clone();
     if old.status != UserStatus::Deleted {
         (new.status, new.admin_role, new.revision) = (UserStatus::Suspended, None, step.index);
-        table::put::<Users>(step.tables, &key, &new)?;
+        belonging::source::put_user(step, key, &new)?;
         // Activating the account must revive nothing that the user could sign in with.
         identity::remove_password(step, key)?;
         table::delete::<SecondFactors>(step.tables, &key)?;

@@ -10,6 +10,7 @@ pub(crate) mod group;
 mod language;
 pub(crate) mod provisioning;
 pub(crate) mod tenant;
+mod tenant_setup;
 #[cfg(test)]
 mod tests;
 pub(crate) mod user;
@@ -21,17 +22,7 @@ use super::{Step, Stop};
 use crate::rules::authorize;
 
 pub(crate) fn run(step: &mut Step<'_>, command: &People) -> Result<Answer, Stop> {
-    // SCIM shares the code of these commands, but its scope does not allow them.
-    if matches!(
-        command,
-        People::CreateUser { .. }
-            | People::UpdateUser { .. }
-            | People::SetSuspended { .. }
-            | People::LinkAccounts { .. }
-    ) && step.user().is_ok()
-    {
-        authorize::require_admin(step)?;
-    }
+    refuse_provisioner(step, command)?;
     match command {
         People::CreatePartner { name, display_name } => {
             tenant::create_partner(step, name, display_name)
@@ -62,7 +53,13 @@ pub(crate) fn run(step: &mut Step<'_>, command: &People) -> Result<Answer, Stop>
         }
         People::ResetPassword { user, phc } => user::reset_password(step, *user, phc),
         People::CreateAdministrator { tenant, email, display_name, phc } => {
-            user::create_administrator(step, *tenant, (email, display_name), phc.as_deref())
+            tenant_setup::create_first(step, *tenant, (email, display_name), phc.as_deref())
+        }
+        People::AppointAdministrator { tenant, email, display_name, phc, methods } => {
+            tenant_setup::appoint(step, (*tenant, methods), (email, display_name), phc.as_deref())
+        }
+        People::CreateTenantKey { tenant, new, methods } => {
+            tenant_setup::create_key(step, (*tenant, methods), new)
         }
         People::SignIn { tenant, claims } => account_link::sign_in(step, *tenant, claims),
         People::LinkAccount { user, issuer, subject, role_max } => {
@@ -83,7 +80,25 @@ pub(crate) fn run(step: &mut Step<'_>, command: &People) -> Result<Answer, Stop>
         People::TransferBelongings { user, successor, belongings } => {
             super::belonging::transfer(step, (*user, *successor), belongings)
         }
+        People::DecideBelongings { belongings, adopts } => {
+            super::belonging::source::decide(step, belongings, *adopts)
+        }
         People::SetLanguage { chosen, browser } => language::set(step, [chosen, browser]),
         People::SetFavorite { target, favorite } => user::set_favorite(step, *target, *favorite),
     }
+}
+
+/// SCIM shares the code of these commands, but its scope does not allow them.
+fn refuse_provisioner(step: &Step<'_>, command: &People) -> Result<(), Stop> {
+    if matches!(
+        command,
+        People::CreateUser { .. }
+            | People::UpdateUser { .. }
+            | People::SetSuspended { .. }
+            | People::LinkAccounts { .. }
+    ) && step.user().is_ok()
+    {
+        authorize::require_admin(step)?;
+    }
+    Ok(())
 }

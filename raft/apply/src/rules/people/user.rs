@@ -39,42 +39,7 @@ pub(super) fn create(step: &mut Step<'_>, new: &NewUser) -> Result<Answer, Stop>
     insert(step, new)
 }
 
-/// An administrator can read the tenant's files, so a partner cannot add one to a tenant that
-/// manages itself.
-pub(super) fn create_administrator(
-    step: &mut Step<'_>,
-    tenant: TenantId,
-    (email, name): (&str, &str),
-    phc: Option<&str>,
-) -> Result<Answer, Stop> {
-    let own = step.viewer()?.tenant();
-    let partner_of = |tenant| table::get::<Tenants>(step.reader(), &(tenant,));
-    let own = partner_of(own)?.map(|row| row.partner);
-    let partner = partner_of(tenant)?.map(|row| row.partner);
-    authorize::require_partner_admin(step, own)?;
-    if partner.is_none() || authorize::require_partner_admin(step, partner).is_err() {
-        return Err(Refusal::NotFound(Noun::Tenant).into());
-    }
-    let users = table::all::<Users>(step.reader(), &(tenant,))?;
-    if users.iter().any(|(_, row)| row.admin_role.is_some() && row.status == UserStatus::Active) {
-        let reason = "cannot be added: the tenant already has an administrator, who can add others";
-        return Err(field::rule("email", reason).into());
-    }
-    let new = NewUser {
-        tenant,
-        email: email.to_owned(),
-        name: name.to_owned(),
-        display_name: name.to_owned(),
-        admin_role: Some(AdminRole::TenantAdmin),
-        source: ProvisioningSource::Admin,
-        is_service_account: false,
-        subject: None,
-        password: phc.map(str::to_owned),
-    };
-    insert(step, &new)
-}
-
-fn insert(step: &mut Step<'_>, new: &NewUser) -> Result<Answer, Stop> {
+pub(super) fn insert(step: &mut Step<'_>, new: &NewUser) -> Result<Answer, Stop> {
     if new.source == ProvisioningSource::Guest {
         return Err(
             field::rule("source", "cannot be guest; share something with the address").into()
@@ -329,6 +294,7 @@ pub(super) fn update(
             if table::get::<UsersByEmail>(step.reader(), &old)? == Some(user) {
                 table::delete::<UsersByEmail>(step.tables, &old)?;
             }
+            share::invitation::follow_address(step, (tenant, user), &row.email, email)?;
             credential::keep_user_name(step, (tenant, user), &row.email)?;
             crate::rules::account_code::note_new_address(step, (tenant, user))?;
         }
@@ -347,7 +313,7 @@ pub(super) fn update(
         payload.push(("admin_role", role.text()));
     }
     row.revision = step.index;
-    table::put::<Users>(step.tables, &(tenant, user), &row)?;
+    belonging::source::put_user(step, (tenant, user), &row)?;
     let payload = audit::with_changes(step, payload, Some(&old), Some(&row))?;
     audit::record(step, tenant, Draft::info(Category::Admin, "user.updated", user, payload))?;
     Ok(Answer::User { user, created: false })
@@ -372,7 +338,7 @@ pub(super) fn set_suspended(
     }
     row.status = if suspended { UserStatus::Suspended } else { UserStatus::Active };
     row.revision = step.index;
-    table::put::<Users>(step.tables, &(tenant, user), &row)?;
+    belonging::source::put_user(step, (tenant, user), &row)?;
     if suspended {
         identity::end_grants(step, tenant, user)?;
         session::end_all(step, (tenant, user), |kind| *kind == SessionKind::Provider)?;
@@ -409,14 +375,15 @@ pub(crate) fn delete(step: &mut Step<'_>, user: UserId) -> Result<Answer, Stop> 
     authorize::require_revision(step, row.revision)?;
     require_other(step, user)?;
     table::delete::<UsersByEmail>(step.tables, &(tenant, field::folded(&row.email)))?;
+    share::invitation::revoke_all(step, tenant, &row.email)?;
     guest::forget(step, (tenant, user))?;
     crate::rules::notice::forget_follower(step.tables, (tenant, user))?;
     table::delete_children::<Users>(step.tables, &(tenant, user))?;
     for ((_, _, group), ()) in table::all::<UserGroups>(step.reader(), &(tenant, user))? {
         super::group::unlink(step, tenant, group, user)?;
     }
-    credential::forget(step, tenant, user)?;
     session::forget(step, (tenant, user))?;
+    credential::forget(step, tenant, user)?;
     belonging::forget_account(step, tenant, user)?;
     if step.level()? >= ADDRESS_HISTORY_LEVEL {
         table::put::<DeletedAddresses>(
@@ -438,7 +405,7 @@ pub(crate) fn delete(step: &mut Step<'_>, user: UserId) -> Result<Answer, Stop> 
     row.status = UserStatus::Deleted;
     row.admin_role = None;
     row.revision = step.index;
-    table::put::<Users>(step.tables, &(tenant, user), &row)?;
+    belonging::source::put_user(step, (tenant, user), &row)?;
     audit::record(step, tenant, Draft::warning(Category::Admin, "user.deleted", user, Vec::new()))?;
     Ok(Answer::Done)
 }

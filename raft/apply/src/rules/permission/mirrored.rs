@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use node_base::{Name, Permission, PermissionSet, TenantId};
 use raft_meta::query::children;
-use raft_meta::query::connector::{self, ConnectorView};
+use raft_meta::query::connector::{self, ConnectorView, target};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::Refusal;
 use raft_schema::table::acl::{AppliesTo, Effect, Entry, Lists, Target, Trustee};
 use raft_schema::table::connector::{
     AUTHORS_LEVEL, Connector, ConnectorKind, Connectors, Direction, ROLE_LIMITS_LEVEL, SyncRecord,
-    SyncRecords,
+    SyncRecords, TARGETS_LEVEL,
 };
 use raft_schema::table::item::{Item, ItemId};
 use raft_schema::tables::{Reader, TableError};
@@ -36,7 +36,8 @@ impl Mirror {
             if row.share == chain.share_id
                 && row.rules.permissions
                 && step.level()? >= 3
-                && let Some(depth) = depth_below(tables, tenant, chain, &row.target_path)?
+                && let Some(location) = target::locate(tables, (tenant, id), &row)?
+                && let Some(depth) = depth_below(tables, tenant, chain, &location.path)?
             {
                 let view = connector::find(tables, tenant, id)?;
                 let view = view.filter(|view| view.state.account != user);
@@ -114,16 +115,26 @@ fn folders_above(
 /// Checks a restriction of all that is below the chain's bottom. Imported items do not inherit it.
 pub(super) fn check_restriction(step: &Step<'_>, chain: &Chain) -> Result<(), Stop> {
     let (tables, (tenant, _)) = (step.reader(), step.who()?);
-    for (_, row) in table::all::<Connectors>(tables, &(tenant,))? {
+    for (key, row) in table::all::<Connectors>(tables, &(tenant,))? {
         if row.share == chain.share_id
             && row.rules.permissions
             && step.level()? >= ROLE_LIMITS_LEVEL
-            && folders_above(tables, tenant, &row)?.contains(&chain.target())
+            && folders_above(tables, tenant, &target::with_current_path(tables, key, row)?)?
+                .contains(&chain.target())
         {
             return Err(Refusal::RestrictionAboveMirror.into());
         }
     }
     Ok(())
+}
+
+fn denies_contents(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    folder: Target,
+) -> Result<bool, TableError> {
+    let denies = |it: &Entry| it.effect == Effect::Deny && it.applies_to != AppliesTo::ThisOnly;
+    Ok(table::get::<Lists>(tables, &(tenant, folder))?.iter().flatten().any(denies))
 }
 
 /// Refuses to start importing permissions below a deny entry, which would stop applying there.
@@ -135,9 +146,8 @@ pub(crate) fn check_new_target(
     if !row.rules.permissions || step.level()? < ROLE_LIMITS_LEVEL {
         return Ok(());
     }
-    let denies = |it: &Entry| it.effect == Effect::Deny && it.applies_to != AppliesTo::ThisOnly;
     for folder in folders_above(step.reader(), tenant, row)? {
-        if table::get::<Lists>(step.reader(), &(tenant, folder))?.iter().flatten().any(denies) {
+        if denies_contents(step.reader(), tenant, folder)? {
             let rule = "would override a deny entry on the share or on a folder above target_path; \
                         remove the entry and restrict the files at the source, or choose another \
                         target";
@@ -147,10 +157,41 @@ pub(crate) fn check_new_target(
     Ok(())
 }
 
+/// Keeps a target folder in its share, where runs refresh its permissions, and out of folders whose
+/// deny entries would not reach it.
+fn check_target_move(step: &Step<'_>, id: ItemId, chain: &Chain, to: &Chain) -> Result<(), Stop> {
+    let (tables, (tenant, _)) = (step.reader(), step.who()?);
+    for (key, row) in table::all::<Connectors>(tables, &(tenant,))? {
+        if row.share == chain.share_id
+            && row.rules.permissions
+            && step.level()? >= TARGETS_LEVEL
+            && let Some(Some(folder)) = target::existing(tables, key, &row)?
+            && let Some(target) = Chain::of(tables, tenant, ItemId::Folder(folder))?
+            && target.items.iter().any(|(above, _)| *above == id)
+        {
+            let rule = "must stay the same, because a connector imports permissions into this \
+                        folder or one below it; ask an administrator to change the connector";
+            if to.share_id != chain.share_id {
+                return Err(field::rule("target_share_id", rule).into());
+            }
+            for (above, _) in &to.items {
+                let is_new = chain.items.iter().all(|(old, _)| old != above);
+                if is_new && denies_contents(tables, tenant, Target::Item(*above))? {
+                    return Err(Refusal::RestrictionAboveMirror.into());
+                }
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Checks a move of the chain's bottom into the folder `to`. At the source, a moved item keeps its
 /// permissions, unless it is in SharePoint and only inherits.
 pub(crate) fn check_move(step: &Step<'_>, chain: &Chain, to: &Chain) -> Result<(), Stop> {
     let Some((id, item)) = chain.items.first() else { return Ok(()) };
+    if matches!(id, ItemId::Folder(_)) {
+        check_target_move(step, *id, chain, to)?;
+    }
     let Some(mirror) = Mirror::find(step, to)? else { return Ok(()) };
     let (tables, tenant, row) = (step.reader(), mirror.view.tenant, &mirror.view.row);
     let Some(record) = mirror.record(tables, *id)? else { return Ok(()) };

@@ -12,7 +12,7 @@ use raft_schema::table::save::DeclaredPredecessor;
 use super::{folder_chain, history, readable, successor};
 use crate::rules::item::place::{live, name, target};
 use crate::rules::permission::restrict::{self, Age};
-use crate::rules::{Step, Stop};
+use crate::rules::{Step, Stop, token_limit};
 
 /// Long enough for an upload that is interrupted and resumed.
 const DECLARATION_KEPT: Duration = Duration::from_secs(7 * 24 * 3_600);
@@ -28,6 +28,9 @@ pub(super) fn run(
 ) -> Result<Vec<DeclarationStatus>, Stop> {
     if !step.user()?.scopes.contains(Scope::FilesWrite) {
         return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
+    }
+    if token_limit::is_bound(step)? {
+        return Err(Refusal::TokenLimited.into());
     }
     if declarations.len() > DECLARATIONS_MAX {
         return Err(too_many(DECLARATIONS_MAX).into());

@@ -6,6 +6,7 @@ use node_base::plant::{self, Bug};
 use node_base::{Name, TenantId, save_names};
 use raft_meta::query::tree::holder;
 use raft_schema::chain::{Chain, parent_of, policy};
+use raft_schema::outcome::Refusal;
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::connector::Connectors;
@@ -15,7 +16,7 @@ use raft_schema::table::save::{FormerItem, NameHistories};
 use super::{LEVEL, chain_of, history, readable, tenant};
 use crate::rules::item::place::bottom;
 use crate::rules::permission::restrict::{self, Age};
-use crate::rules::{Step, Stop};
+use crate::rules::{Step, Stop, token_limit};
 
 /// The most siblings that are compared with a name such as `plan.bak`.
 const STEM_SIBLINGS_MAX: usize = 16;
@@ -94,8 +95,19 @@ pub(crate) fn succeed(
         return Ok(());
     }
     let chain = chain_of(step, id)?;
-    let Some(predecessor) = predecessor else { return restrict::make_private(step, &chain, age) };
+    // A narrowed token could otherwise lock a colleague out of their file by renaming it.
+    let is_protected = age == Age::Existing
+        && token_limit::is_bound(step)?
+        && bottom(&chain)?.1.owner != step.who()?.1;
+    let predecessor = match predecessor {
+        Some(predecessor) => predecessor,
+        None if is_protected => return Err(Refusal::TokenLimited.into()),
+        None => return restrict::make_private(step, &chain, age),
+    };
     let Some(source) = readable(step, predecessor)? else { return Ok(()) };
+    if is_protected && restrict::would_narrow(step, &source, &chain)? {
+        return Err(Refusal::TokenLimited.into());
+    }
     if matches!((id, predecessor), (ItemId::Folder(_), ItemId::Folder(_))) && source.is_trashed() {
         let key = history::folder_key(tenant(step)?, Target::Item(id));
         history::add_former(step, &key, FormerItem { item: predecessor, until: None })?;

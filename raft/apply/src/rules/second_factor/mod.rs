@@ -113,6 +113,7 @@ fn use_code(
 fn sign_in(step: &mut Step<'_>, attempt: &CodeAttempt, method: &str) -> Result<(), Stop> {
     let (tenant, id) = attempt.user;
     user::note_sign_in(step, tenant, id)?;
+    super::belonging::source::require_usable_password(step, (tenant, id))?;
     let payload = vec![("second_factor", method.to_owned())];
     let draft = Draft::info(Category::Authentication, "user.signed_in", id, payload);
     record(step, attempt, true, draft)

@@ -2,6 +2,7 @@
 //!
 //! Ending a session revokes its access tokens by id, and removes what renews them.
 
+pub(super) mod exchanged;
 #[cfg(test)]
 mod tests;
 mod wipe;
@@ -19,8 +20,8 @@ use raft_schema::table::device::Device;
 use raft_schema::table::identity::Grants;
 use raft_schema::table::people::{UserStatus, Users};
 use raft_schema::table::session::{
-    DeviceLabel, DeviceSessions, RevokedTokens, SESSIONS_LEVEL, Session, SessionKey, SessionKind,
-    Sessions, Wipe, id_of,
+    DeviceLabel, DeviceSessions, LASTING_DEVICES_LEVEL, RevokedTokens, SESSIONS_LEVEL, Session,
+    SessionKey, SessionKind, Sessions, Wipe, id_of, proof_of,
 };
 use raft_schema::tables::TableError;
 
@@ -40,7 +41,7 @@ const OTHER_DEVICES_MAX: usize = 16;
 const REVOCATION_MARGIN: Duration = Duration::from_secs(3 * 3_600);
 /// For a token whose expiry is unknown. The operator's tokens last up to 366 days.
 const REVOCATION_MAX: Duration = Duration::from_secs(368 * 24 * 3_600);
-/// The revoked tokens that each revocation checks for expiry.
+/// The neighbouring rows that each revocation or deletion checks for expiry.
 const PRUNED_MAX: usize = 64;
 
 fn is_recorded(step: &Step<'_>) -> Result<bool, TableError> {
@@ -281,9 +282,13 @@ pub(super) fn note_revoked_app_password(
         return Ok(());
     }
     let (key, ended_at) = ((credential.0, credential.1, id_of(row.digest)), Some(step.now));
+    let has_proof = step.level()? >= LASTING_DEVICES_LEVEL;
+    let tokens = Vec::from_iter(has_proof.then(|| (proof_of(row.digest), step.now)));
     match table::get::<Sessions>(step.reader(), &key)? {
-        Some(row) => table::put::<Sessions>(step.tables, &key, &Session { ended_at, ..row }),
-        None => insert(step, key, &Session { ended_at, ..unstored }),
+        Some(row) => {
+            table::put::<Sessions>(step.tables, &key, &Session { ended_at, tokens, ..row })
+        }
+        None => insert(step, key, &Session { ended_at, tokens, ..unstored }),
     }
 }
 
@@ -345,11 +350,38 @@ fn revoke_token(step: &mut Step<'_>, key: SessionKey, until: Timestamp) -> Resul
     table::put::<RevokedTokens>(step.tables, &key, &until)
 }
 
-/// Removes the sessions of a deleted user, except those that wait for a wipe.
+/// Removes the sessions of a deleted user, except those whose devices can be wiped. Call it while
+/// the user's app passwords still exist.
 pub(super) fn forget(step: &mut Step<'_>, user: (TenantId, UserId)) -> Result<(), TableError> {
+    let keeps_devices = step.level()? >= LASTING_DEVICES_LEVEL;
+    if keeps_devices {
+        prune_around(step, user)?;
+        for (key, row) in table::all::<Credentials>(step.reader(), &user)? {
+            note_revoked_app_password(step, key, &row)?;
+        }
+    }
     for (key, row) in table::all::<Sessions>(step.reader(), &user)? {
-        if !matches!(row.wipe, Some(Wipe::Pending { .. })) {
+        if keeps_devices && row.is_wipeable() {
+            let ended_at = row.ended_at.or(Some(step.now));
+            table::put::<Sessions>(step.tables, &key, &Session { ended_at, ..row })?;
+        } else if !matches!(row.wipe, Some(Wipe::Pending { .. })) {
             delete(step, key, &row)?;
+        }
+    }
+    Ok(())
+}
+
+/// A deleted user never signs in again, so later deletions drop their obsolete sessions.
+fn prune_around(step: &mut Step<'_>, (tenant, user): (TenantId, UserId)) -> Result<(), TableError> {
+    let start = (tenant, user, SessionId::from(0));
+    for is_reversed in [false, true] {
+        let (tables, from) = (step.reader(), Some(&start));
+        let rows =
+            table::range::read::<Sessions>(tables, &(tenant,), from, is_reversed, PRUNED_MAX)?;
+        for (key, row) in rows {
+            if row.ended_at.is_some() && query::is_obsolete(step.reader(), step.now, &row)? {
+                delete(step, key, &row)?;
+            }
         }
     }
     Ok(())

@@ -119,3 +119,21 @@ fn a_shared_token_is_wiped_once_every_computer_has_reported() {
     assert_eq!(row.name(), "b, a");
     assert!(matches!(row.wipe, Some(Wipe::Done { report: Some(it), .. }) if it.removed_files == 4));
 }
+
+#[test]
+fn a_deleted_users_device_can_be_wiped_for_90_days() {
+    for (days, is_kept) in [(89, true), (91, false)] {
+        let mut fixture = Fixture::new();
+        record(&mut fixture, 1, 100, true).unwrap();
+        record(&mut fixture, 2, 200, true).unwrap();
+        register(&mut fixture, 100).unwrap();
+        fixture.run(fixture.root, DeleteUser { user: fixture.ann }.into_command()).unwrap();
+        assert_eq!(record(&mut fixture, 1, 101, false), Err(Refusal::SignedOut));
+        fixture.pass(HOUR * 24 * days);
+        fixture.run(fixture.root, DeleteUser { user: fixture.bob }.into_command()).unwrap();
+        assert_eq!(session_count(&fixture), usize::from(is_kept));
+        assert_eq!(revoke(&mut fixture, 1, true).is_ok(), is_kept);
+        let order = query::session::open_wipe(&fixture.tables, 100.into()).unwrap();
+        assert_eq!(order.is_some(), is_kept);
+    }
+}

@@ -1,22 +1,32 @@
-//! Invitations: by address, answered by the user who has it.
+//! Invitations to shares. An invitation belongs to the account that has the invited address, or to
+//! the first that gets it. It follows that account to a new address, and ends with it.
 
 use std::ops::ControlFlow;
 
 use node_base::{Duration, InvitationId, Role, ShareId, TenantId, Timestamp, UserId, limits};
+use raft_meta::query::share::is_invitee;
+use raft_meta::query::source;
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Answer, Expired, Invalid, Noun, Refusal};
+use raft_schema::table::account_link::DeletedAddresses;
+use raft_schema::table::belonging::Belonging;
 use raft_schema::table::people::{Principal, Users, UsersByEmail};
-use raft_schema::table::share::{Invitation, InvitationState, Invitations, InvitationsByEmail};
+use raft_schema::table::share::{
+    INVITEES_LEVEL, Invitation, InvitationState, Invitations, InvitationsByEmail, Invitees,
+};
 use raft_schema::table::sharing::GRANTS_LEVEL;
+use raft_schema::tables::TableError;
 use raft_schema::{field, table};
 
 use super::{manageable, member, record};
 use crate::rules::item::{Sweep, sweep};
 use crate::rules::permission::own_end;
-use crate::rules::{Step, Stop, authorize, guest, mail};
+use crate::rules::{Step, Stop, authorize, belonging, guest, mail};
 
 const DAYS_MAX: u64 = 365;
+
+type InvitationKey = (TenantId, ShareId, InvitationId);
 
 /// What an invitation says.
 pub(super) struct Invite<'a> {
@@ -41,6 +51,7 @@ pub(super) fn invite(
     field::email("email", invite.email)?;
     field::description("message", invite.message.unwrap_or_default())?;
     field::within("expires_in_days", u64::from(invite.days), 1, DAYS_MAX)?;
+    remove_unusable(step, tenant, share, invite.email)?;
     require_new(step, tenant, share, invite.email)?;
     own_end::require_none(step, &chain, "email")?;
     provide_account(step, &chain, invite.email, invite.role)?;
@@ -58,9 +69,109 @@ pub(super) fn invite(
     table::put::<Invitations>(step.tables, &(tenant, share, invitation), &row)?;
     let by_email = (tenant, field::folded(invite.email), invitation);
     table::put::<InvitationsByEmail>(step.tables, &by_email, &share)?;
+    record_invitee(step, (tenant, share, invitation), &row)?;
+    belonging::inherit(step, Belonging::Invitation(share, invitation))?;
     note(step, tenant, share, "share.invitation_created", &row)?;
     mail::invite(step, tenant, &chain.share.name, &row)?;
     Ok(Answer::Invitation { share, invitation })
+}
+
+fn record_invitee(
+    step: &mut Step<'_>,
+    key: InvitationKey,
+    row: &Invitation,
+) -> Result<(), TableError> {
+    if step.level()? < INVITEES_LEVEL {
+        return Ok(());
+    }
+    let holder = table::get::<UsersByEmail>(step.reader(), &(key.0, field::folded(&row.email)))?;
+    table::put::<Invitees>(step.tables, &key, &holder)
+}
+
+/// Returns the unanswered invitations to an address, or none below [`INVITEES_LEVEL`].
+fn pending(
+    step: &Step<'_>,
+    tenant: TenantId,
+    email: &str,
+) -> Result<Vec<(InvitationKey, Invitation)>, TableError> {
+    let (prefix, mut found) = ((tenant, field::folded(email)), Vec::new());
+    if step.level()? >= INVITEES_LEVEL {
+        for ((_, _, id), share) in table::all::<InvitationsByEmail>(step.reader(), &prefix)? {
+            let key = (tenant, share, id);
+            found.extend(table::get::<Invitations>(step.reader(), &key)?.map(|row| (key, row)));
+        }
+    }
+    found.retain(|(_, row)| row.state == InvitationState::Pending);
+    Ok(found)
+}
+
+/// Moves a user's unanswered invitations to their new address.
+pub(in crate::rules) fn follow_address(
+    step: &mut Step<'_>,
+    (tenant, user): (TenantId, UserId),
+    old: &str,
+    new: &str,
+) -> Result<(), TableError> {
+    for (key, row) in pending(step, tenant, old)? {
+        if is_invitee(step.reader(), key, &row, user)? {
+            let (_, share, id) = key;
+            let row = Invitation { email: new.to_owned(), ..row };
+            table::delete::<InvitationsByEmail>(step.tables, &(tenant, field::folded(old), id))?;
+            table::put::<InvitationsByEmail>(
+                step.tables,
+                &(tenant, field::folded(new), id),
+                &share,
+            )?;
+            table::put::<Invitations>(step.tables, &key, &row)?;
+            table::put::<Invitees>(step.tables, &key, &Some(user))?;
+        }
+    }
+    Ok(())
+}
+
+/// Revokes the unanswered invitations to the address of an account that is being deleted.
+pub(in crate::rules) fn revoke_all(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    email: &str,
+) -> Result<(), Stop> {
+    pending(step, tenant, email)?.into_iter().try_for_each(|(key, _)| remove(step, key))
+}
+
+/// Revokes the invitations that cannot be accepted but would block a new one.
+fn remove_unusable(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    share: ShareId,
+    email: &str,
+) -> Result<(), Stop> {
+    let holder = table::get::<UsersByEmail>(step.reader(), &(tenant, field::folded(email)))?;
+    for (key, row) in pending(step, tenant, email)?.into_iter().filter(|(key, _)| key.1 == share) {
+        let is_theirs = holder.map_or(Ok(true), |it| is_invitee(step.reader(), key, &row, it))?;
+        if !is_theirs || is_paused(step, key)? {
+            remove(step, key)?;
+        }
+    }
+    Ok(())
+}
+
+fn is_paused(step: &Step<'_>, (tenant, share, id): InvitationKey) -> Result<bool, TableError> {
+    source::is_paused(step.reader(), tenant, Belonging::Invitation(share, id))
+}
+
+/// Deletes an invitation's rows, without an audit event.
+pub(in crate::rules) fn delete(
+    step: &mut Step<'_>,
+    key: InvitationKey,
+    email: &str,
+) -> Result<(), TableError> {
+    let (tenant, share, id) = key;
+    table::delete::<Invitations>(step.tables, &key)?;
+    table::delete::<InvitationsByEmail>(step.tables, &(tenant, field::folded(email), id))?;
+    if step.level()? >= INVITEES_LEVEL {
+        table::delete::<Invitees>(step.tables, &key)?;
+    }
+    belonging::forget(step, tenant, Belonging::Invitation(share, id))
 }
 
 /// Creates a guest for an address without an account, so that its owner can sign in and accept.
@@ -136,7 +247,17 @@ pub(super) fn resend(
     let mut row = load(step, tenant, share, invitation)?;
     require_pending(&row)?;
     own_end::require_none(step, &chain, "email")?;
+    if is_paused(step, (tenant, share, invitation))? {
+        return Err(Refusal::SourceInactive.into());
+    }
+    let deleted_at =
+        table::get::<DeletedAddresses>(step.reader(), &(tenant, field::folded(&row.email)))?;
+    if step.level()? >= INVITEES_LEVEL && deleted_at.is_some_and(|at| at > row.sent_at) {
+        let rule = "was invited before its account was deleted; create a new invitation";
+        return Err(field::rule("email", rule).into());
+    }
     provide_account(step, &chain, &row.email, row.role)?;
+    record_invitee(step, (tenant, share, invitation), &row)?;
     let good_for = row.expires_at.since(row.sent_at);
     row.sent_at = step.now;
     row.expires_at = step.now.after(good_for);
@@ -158,14 +279,10 @@ pub(super) fn revoke(
 }
 
 /// Revokes an invitation, without a permission check.
-pub(in crate::rules) fn remove(
-    step: &mut Step<'_>,
-    key: (TenantId, ShareId, InvitationId),
-) -> Result<(), Stop> {
-    let (tenant, share, id) = key;
+pub(in crate::rules) fn remove(step: &mut Step<'_>, key: InvitationKey) -> Result<(), Stop> {
+    let (tenant, share, _) = key;
     let Some(row) = table::get::<Invitations>(step.reader(), &key)? else { return Ok(()) };
-    table::delete::<Invitations>(step.tables, &key)?;
-    table::delete::<InvitationsByEmail>(step.tables, &(tenant, field::folded(&row.email), id))?;
+    delete(step, key, &row.email)?;
     note(step, tenant, share, "share.invitation_revoked", &row)
 }
 
@@ -180,15 +297,13 @@ pub(in crate::rules) fn withdraw(
     let folded = field::folded(&user.email);
     for ((_, _, id), row) in table::all::<Invitations>(step.reader(), &(tenant, share))? {
         if row.state == InvitationState::Pending && field::folded(&row.email) == folded {
-            table::delete::<Invitations>(step.tables, &(tenant, share, id))?;
-            table::delete::<InvitationsByEmail>(step.tables, &(tenant, folded.clone(), id))?;
-            note(step, tenant, share, "share.invitation_revoked", &row)?;
+            remove(step, (tenant, share, id))?;
         }
     }
     Ok(())
 }
 
-/// Only who has the invited address answers; to all others the invitation is not there. It takes
+/// Only the invited account answers; to all others the invitation is not there. It takes
 /// the scope that leaving the share takes.
 pub(super) fn answer(
     step: &mut Step<'_>,
@@ -207,10 +322,17 @@ pub(super) fn answer(
     let chain = Chain::root(step.reader(), tenant, share)?.filter(|chain| !chain.is_trashed());
     let chain = chain.ok_or(Refusal::NotFound(Noun::Invitation))?;
     let mut row = load(step, tenant, share, invitation)?;
+    if !is_invitee(step.reader(), (tenant, share, invitation), &row, user)? {
+        return Err(Refusal::NotFound(Noun::Invitation).into());
+    }
     require_pending(&row)?;
     if row.expires_at <= step.now {
         return Err(Refusal::Expired(Expired::Invitation).into());
     }
+    if accept && is_paused(step, (tenant, share, invitation))? {
+        return Err(Refusal::SourceInactive.into());
+    }
+    belonging::forget(step, tenant, Belonging::Invitation(share, invitation))?;
     let at = step.now;
     if accept {
         enter(step, tenant, &chain, user, row.role)?;
@@ -254,9 +376,7 @@ pub(crate) fn expire(step: &mut Step<'_>, limit: u32) -> Result<u32, Stop> {
             ControlFlow::Continue(())
         })?;
         for (id, email) in &old {
-            table::delete::<Invitations>(step.tables, &(tenant, share, *id))?;
-            let by_email = (tenant, field::folded(email), *id);
-            table::delete::<InvitationsByEmail>(step.tables, &by_email)?;
+            delete(step, (tenant, share, *id), email)?;
         }
         Ok(u32::try_from(old.len()).unwrap_or(u32::MAX))
     })

@@ -1,5 +1,7 @@
 //! Shares, members and invitations, by the real commands.
 
+mod invitees;
+
 use node_base::{Duration, Role, ShareId, UserId};
 use raft_meta::query;
 use raft_meta::query::feed::{Since, Stream, changes};

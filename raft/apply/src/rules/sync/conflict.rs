@@ -245,7 +245,7 @@ pub(super) fn resolve(
         // The losing version counts as replaced just now, but may be older than a guest's access.
         history::hide_past_if_shared_since(step, tenant, row.item, row.created_at)?;
     }
-    attribute::take_from_conflict(step, id, current)?;
+    attribute::take_from_conflict(step, (id, row.item), current)?;
     row.resolved = Some(Resolved { at: step.now, by: user, strategy });
     table::put::<Conflicts>(step.tables, &(tenant, id), &row)?;
     let payload = vec![("conflict", id.to_string())];

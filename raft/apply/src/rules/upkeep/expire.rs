@@ -6,6 +6,7 @@ use raft_schema::table;
 use raft_schema::table::audit::{Answers, Outcomes, OutcomesByAge};
 use raft_schema::table::expiry::{Sweep, due, sweeps};
 use raft_schema::table::identity::{Grants, GrantsByAge};
+use raft_schema::table::token::TokenUploads;
 use raft_schema::table::upload::{UploadState, Uploads, UploadsDue};
 use raft_schema::tables::TableError;
 
@@ -65,6 +66,7 @@ fn session(step: &mut Step<'_>, tenant: TenantId, id: UploadId) -> Result<(), Ta
         upload::give_up(step, (tenant, id), row, UploadState::Expired)?;
         step.now.after(limits::UPLOAD_IDLE_MAX)
     } else {
+        table::delete::<TokenUploads>(step.tables, &(tenant, id))?;
         return table::delete::<Uploads>(step.tables, &(tenant, id));
     };
     table::put::<UploadsDue>(step.tables, &(next, tenant, id), &())

@@ -6,7 +6,7 @@ use raft_schema::table::change::{ChangeAssistants, ChangeKind, Changes, Turns};
 use raft_schema::table::conflict::{Conflicts, ItemConflicts, ShareConflicts};
 use raft_schema::table::item::Purges;
 use raft_schema::table::quota::QuotaTarget;
-use raft_schema::table::share::{Invitations, InvitationsByEmail, Members, PurgedShares, Shares};
+use raft_schema::table::share::{Invitations, Members, PurgedShares, Shares};
 use raft_schema::table::{self, Key, Table};
 use raft_schema::tables::{Reader, TableError};
 
@@ -103,10 +103,8 @@ fn invitations(
     let keys = table::some::<Invitations>(step.reader(), &key, limit as usize)?;
     for at in &keys {
         if let Some(row) = table::get::<Invitations>(step.reader(), at)? {
-            let email = row.email.to_lowercase();
-            table::delete::<InvitationsByEmail>(step.tables, &(at.0, email, at.2))?;
+            share::invitation::delete(step, *at, &row.email)?;
         }
-        table::delete::<Invitations>(step.tables, at)?;
     }
     Ok(count(keys.len()))
 }

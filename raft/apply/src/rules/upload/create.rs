@@ -1,11 +1,13 @@
 //! Opening a session: what can be refused early is refused before a byte is sent.
 
 use node_base::{FileId, Name, Permission, Sha256, ShareId, Timestamp, UploadId, limits};
+use raft_meta::query;
 use raft_schema::chain::Chain;
 use raft_schema::command::{Declared, FileDestination};
 use raft_schema::outcome::{Answer, Invalid, Noun, Refusal, UploadAnswer};
 use raft_schema::table::item::{Body, ItemId, Manifest, Manifests};
 use raft_schema::table::people::Tenants;
+use raft_schema::table::token::TOKEN_BINDINGS_LEVEL;
 use raft_schema::table::upload::{
     Cutting, Destination, OpenUploads, Promised, Upload, UploadState, Uploads, UploadsDue, Writer,
     Writers,
@@ -15,7 +17,7 @@ use raft_schema::{media_type, table};
 
 use super::declare;
 use super::pages::PAGE;
-use crate::rules::{Step, Stop, authorize, content, quota};
+use crate::rules::{Step, Stop, authorize, content, quota, token_limit};
 
 /// Sessions that one user may have open.
 const OPEN_MAX: usize = 1_000;
@@ -41,7 +43,8 @@ pub(super) fn run(step: &mut Step<'_>, new: &New<'_>) -> Result<Answer, Stop> {
         Destination::New { .. } => user,
         Destination::Replace { .. } => chain.item().map_or(user, |item| item.owner),
     };
-    let promised = promise(step, Promised { share: chain.share_id, owner, size: new.size })?;
+    let promised = Promised { share: chain.share_id, owner, size: new.size };
+    make_room(step, promised)?;
     insert(step, new, (destination, cutting), promised)
 }
 
@@ -109,11 +112,39 @@ fn insert(
     table::put::<UploadsDue>(step.tables, &(upload.expires_at(), tenant, id), &())?;
     let missing = declare::declare(step, (tenant, id), &mut upload, 0, new.chunks)?;
     table::put::<Uploads>(step.tables, &(tenant, id), &upload)?;
+    token_limit::bind_upload(step, id)?;
     Ok(answer(id, &upload, missing))
 }
 
+/// Checks that a new session fits, if necessary after ending those that narrowed tokens abandoned.
+fn make_room(step: &mut Step<'_>, new: Promised) -> Result<(), Stop> {
+    match promise(step, new) {
+        Err(Stop::Refused(_)) if step.level()? >= TOKEN_BINDINGS_LEVEL => {}
+        result => return result,
+    }
+    let (tenant, user) = step.who()?;
+    quota::would_fit(step, tenant, &[new])?;
+    let (mut uploads, mut bytes) = (0, 0_u64);
+    for (id, row) in query::upload::open_of_user(step.reader(), (tenant, user))? {
+        let key = (tenant, id);
+        if query::token::is_upload_abandoned(step.reader(), step.now, key, row.active_at)? {
+            super::give_up(step, key, row, UploadState::Expired)?;
+        } else {
+            uploads += 1;
+            bytes = bytes.saturating_add(row.size);
+        }
+    }
+    let can_cancel = step.user().is_ok() && step.caller.connector().is_none();
+    match promise(step, new) {
+        Err(Stop::Refused(Refusal::QuotaExceeded { level, filled })) if can_cancel => {
+            Err(Refusal::QuotaReserved { level, filled, uploads, bytes }.into())
+        }
+        result => result,
+    }
+}
+
 /// Whether the caller may open another session: all that are open have to fit together.
-fn promise(step: &Step<'_>, new: Promised) -> Result<Promised, Stop> {
+fn promise(step: &Step<'_>, new: Promised) -> Result<(), Stop> {
     let (tenant, user) = step.who()?;
     let open = table::all::<OpenUploads>(step.reader(), &(tenant, user))?;
     if open.len() >= OPEN_MAX {
@@ -123,8 +154,7 @@ fn promise(step: &Step<'_>, new: Promised) -> Result<Promised, Stop> {
         return Err(content::rule("upload", &rule).into());
     }
     let promised: Vec<Promised> = open.into_iter().map(|(_, row)| row).chain([new]).collect();
-    quota::would_fit(step, tenant, &promised)?;
-    Ok(new)
+    quota::would_fit(step, tenant, &promised)
 }
 
 /// What a session says of itself when chunks have been declared to it.

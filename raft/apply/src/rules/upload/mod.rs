@@ -25,7 +25,7 @@ use raft_schema::table;
 use raft_schema::table::upload::{OpenUploads, Upload, UploadState, Uploads, Writers};
 use raft_schema::tables::TableError;
 
-use super::{Step, Stop, content};
+use super::{Step, Stop, content, token_limit};
 
 pub(crate) fn run(step: &mut Step<'_>, command: &UploadCommand) -> Result<Answer, Stop> {
     match command {
@@ -52,9 +52,13 @@ pub(crate) fn run(step: &mut Step<'_>, command: &UploadCommand) -> Result<Answer
             create::run(step, &new)
         }
         UploadCommand::Declare { upload, first, chunks } => {
+            token_limit::bind_upload(step, *upload)?;
             declare::run(step, *upload, *first, chunks)
         }
-        UploadCommand::Receive { upload, chunks } => receive::run(step, *upload, chunks),
+        UploadCommand::Receive { upload, chunks } => {
+            token_limit::bind_upload(step, *upload)?;
+            receive::run(step, *upload, chunks)
+        }
         UploadCommand::Complete { upload, computed, declared } => complete::run(
             step,
             *upload,

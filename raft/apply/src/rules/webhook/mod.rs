@@ -1,5 +1,6 @@
 //! Webhooks and SIEM sinks: administration, and the results of delivery attempts.
 
+mod deferral;
 mod set_aside;
 #[cfg(test)]
 mod tests;
@@ -10,8 +11,8 @@ use raft_schema::command::webhook::WebhookCommand;
 use raft_schema::outcome::{Answer, Invalid, Noun, Refusal};
 use raft_schema::table::audit::Category;
 use raft_schema::table::webhook::{
-    Attempt, Cursor, DELIVERIES_KEPT, Delivery, Retry, Webhook, WebhookCursors, WebhookDeliveries,
-    WebhookKey, WebhookRetries, Webhooks,
+    Attempt, Cursor, DELIVERIES_KEPT, Delivery, Retry, WaitingRange, Webhook, WebhookCursors,
+    WebhookDeliveries, WebhookKey, WebhookRetries, Webhooks,
 };
 use raft_schema::tables::TableError;
 use raft_schema::{field, table};
@@ -63,12 +64,13 @@ pub(crate) fn run(step: &mut Step<'_>, command: &WebhookCommand) -> Result<Answe
             table::put::<WebhookCursors>(step.tables, &key, &cursor)?;
         }
         WebhookCommand::Settle { key, round, after, attempts, obsolete } => {
-            let cursor = table::get::<WebhookCursors>(step.reader(), key)?;
-            if let Some(mut cursor) = cursor.filter(|cursor| cursor.round == *round) {
-                for (number, retry) in obsolete {
-                    remove_retry(step, *key, &mut cursor, *number, *retry)?;
-                }
-                settle(step, *key, cursor, *after, attempts)?;
+            if let Some(cursor) = open_round(step, *key, *round, obsolete)? {
+                settle(step, *key, cursor, (*after, &[]), attempts)?;
+            }
+        }
+        WebhookCommand::SettleDeferred { key, round, after, attempts, obsolete, waiting } => {
+            if let Some(cursor) = open_round(step, *key, *round, obsolete)? {
+                settle(step, *key, cursor, (*after, waiting.as_slice()), attempts)?;
             }
         }
         WebhookCommand::Resend { id, number } => {
@@ -114,6 +116,26 @@ pub(super) fn pause(step: &mut Step<'_>, key: WebhookKey) -> Result<(), Stop> {
     record(step, key, Some(&old), &row, "webhook.updated")
 }
 
+/// Enables a disabled destination, which then receives the events that it missed.
+pub(super) fn enable(step: &mut Step<'_>, key: WebhookKey) -> Result<(), Stop> {
+    let old = table::get::<Webhooks>(step.reader(), &key)?;
+    let Some(old) = old.filter(|row| !row.is_enabled) else { return Ok(()) };
+    put(step, key, Webhook { is_enabled: true, ..old }, "webhook.updated")?;
+    resume(step, key, None)
+}
+
+/// Returns whether a command that has not run yet does no more than rename or disable.
+pub(super) fn only_renames(step: &Step<'_>, command: &WebhookCommand) -> Result<bool, TableError> {
+    let (WebhookCommand::Update { id, row, .. }, Ok((tenant, _))) = (command, step.who()) else {
+        return Ok(false);
+    };
+    Ok(table::get::<Webhooks>(step.reader(), &(tenant, *id))?.is_some_and(|old| {
+        (old.is_enabled || !row.is_enabled)
+            && (&old.url, &old.ca_certificate) == (&row.url, &row.ca_certificate)
+            && (&old.events, &old.secret) == (&row.events, &row.secret)
+    }))
+}
+
 fn check(row: &Webhook) -> Result<(), Refusal> {
     field::line("url", &row.url, URL_BYTES_MAX)?;
     field::line("name", &row.name, limits::DISPLAY_NAME_MAX)?;
@@ -148,6 +170,12 @@ fn delete(step: &mut Step<'_>, key: WebhookKey) -> Result<(), Stop> {
 fn resume(step: &mut Step<'_>, key: WebhookKey, from: Option<u64>) -> Result<(), Stop> {
     let mut cursor = query::webhook::cursor(step.reader(), key)?;
     cursor.resumed_at = step.now;
+    let Some(row) = table::get::<Webhooks>(step.reader(), &key)? else { return Ok(()) };
+    let is_replayed = |waiting: WaitingRange| from.is_some_and(|from| from <= waiting.after + 1);
+    if deferral::remove(step, key, |action, it| !row.wants(action) || is_replayed(it.waiting))? {
+        // A round that is under way would store them again.
+        cursor.round += 1;
+    }
     if let Some(from) = from {
         field::within("from_number", from, 1, cursor.after + 1)?;
         set_aside::clear_overflow(step, key, from)?;
@@ -177,11 +205,26 @@ fn record(
     audit::record(step, tenant, Draft::info(Category::Admin, action, id, payload))
 }
 
+/// Removes a round's obsolete retries and returns the cursor, unless the round is stale.
+fn open_round(
+    step: &mut Step<'_>,
+    key: WebhookKey,
+    round: u64,
+    obsolete: &[(u64, Retry)],
+) -> Result<Option<Cursor>, TableError> {
+    let cursor = table::get::<WebhookCursors>(step.reader(), &key)?;
+    let Some(mut cursor) = cursor.filter(|cursor| cursor.round == round) else { return Ok(None) };
+    for (number, retry) in obsolete {
+        remove_retry(step, key, &mut cursor, *number, *retry)?;
+    }
+    Ok(Some(cursor))
+}
+
 fn settle(
     step: &mut Step<'_>,
     key: WebhookKey,
     mut cursor: Cursor,
-    after: u64,
+    (after, waiting): (u64, &[(String, WaitingRange)]),
     attempts: &[(Attempt, Option<Retry>)],
 ) -> Result<(), TableError> {
     let row = table::get::<Webhooks>(step.reader(), &key)?;
@@ -221,6 +264,9 @@ fn settle(
     }
     if attempts.iter().any(|(attempt, _)| attempt.error.is_some()) {
         set_aside::trim(step, key)?;
+    }
+    if !is_sink {
+        deferral::settle(step, key, &cursor, attempts, waiting)?;
     }
     cursor.round += 1;
     table::put::<WebhookCursors>(step.tables, &key, &cursor)

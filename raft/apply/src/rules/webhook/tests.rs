@@ -1,5 +1,7 @@
 //! The retry schedules, and that no event is skipped.
 
+mod waiting;
+
 use node_base::{Duration, Timestamp};
 use raft_meta::query::webhook::{self, due, next_round};
 use raft_schema::actor::Actor;
@@ -62,12 +64,16 @@ fn listed(fixture: &Fixture, key: WebhookKey) -> Vec<(u64, u32, String)> {
 }
 
 fn record_events(fixture: &mut Fixture, count: usize) {
+    record_action(fixture, "user.signed_in", count);
+}
+
+fn record_action(fixture: &mut Fixture, action: &str, count: usize) {
     let event = BufferedEvent {
         tenant: fixture.tenant,
         occurred_at: fixture.now,
         category: Category::Authentication,
         severity: Severity::Info,
-        action: "user.signed_in".to_owned(),
+        action: action.to_owned(),
         origin: Actor::User(fixture.caller(fixture.ann)).into(),
         resource: None,
         payload: Vec::new(),

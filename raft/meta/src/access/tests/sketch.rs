@@ -178,6 +178,7 @@ impl Sketch {
             token: None,
             limit: None,
             delegation: None,
+            exchange: None,
         };
         Viewer::of(tables, NOW, &caller).expect("memory")
     }

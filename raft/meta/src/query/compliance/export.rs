@@ -5,10 +5,11 @@ use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
 use raft_schema::field;
 use raft_schema::outcome::{Noun, Refusal};
+use raft_schema::table::attribute::{Attributes, ItemAttributes, KeptAttributes};
 use raft_schema::table::compliance::{Export, Exports, LegalHold, RuleId, Subject};
-use raft_schema::table::conflict::{Conflicts, ItemConflicts};
+use raft_schema::table::conflict::{ConflictAttributes, Conflicts, ItemConflicts};
 use raft_schema::table::item::{ItemId, Version, Versions};
-use raft_schema::table::{self, Rows};
+use raft_schema::table::{self, Rows, range};
 use raft_schema::tables::Reader;
 
 use super::coverage::Coverage;
@@ -19,6 +20,8 @@ use crate::query::comment::records;
 
 /// Files that one query examines.
 const PAGE_FILES: usize = 250;
+/// Earlier sets of attributes in one page.
+const PAGE_ATTRIBUTES: usize = 250;
 
 /// A file under a legal hold.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,6 +37,18 @@ pub struct HeldFile {
     pub versions: Vec<HeldVersion>,
     /// Whether it has ever had a comment.
     pub is_commented: bool,
+    /// Whether [`held_attributes`] may return anything.
+    pub has_attributes: bool,
+}
+
+/// The current or earlier attributes of a held file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HeldAttributes {
+    pub attributes: Attributes,
+    /// The conflict with whose content they were sent. The file never had them.
+    pub conflict: Option<ConflictId>,
+    /// When they were replaced, and the e-mail address of the user who did it.
+    pub replaced: Option<(Timestamp, String)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -81,6 +96,18 @@ pub fn require_active(hold: &LegalHold) -> Result<(), Refusal> {
     }
 }
 
+fn require_exportable(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    hold: LegalHoldId,
+) -> Result<(), Denied> {
+    require_active(&super::hold(tables, viewer, hold)?.row)?;
+    if !viewer.actor().scopes().contains(Scope::FilesRead) {
+        return Err(Refusal::ScopeMissing(Scope::FilesRead).into());
+    }
+    Ok(())
+}
+
 /// Returns the next files under a hold, with the versions and conflicts created until `until`.
 ///
 /// # Errors
@@ -91,10 +118,7 @@ pub fn held_files(
     (hold, until): (LegalHoldId, Timestamp),
     after: Option<FileId>,
 ) -> Result<HeldFiles, Denied> {
-    require_active(&super::hold(tables, viewer, hold)?.row)?;
-    if !viewer.actor().scopes().contains(Scope::FilesRead) {
-        return Err(Refusal::ScopeMissing(Scope::FilesRead).into());
-    }
+    require_exportable(tables, viewer, hold)?;
     let tenant = viewer.tenant();
     let email = |user: UserId| {
         subject_name(tables, tenant, Subject::User(user)).map(Option::unwrap_or_default)
@@ -124,6 +148,9 @@ pub fn held_files(
                 versions.push(HeldVersion { number: 0, conflict: Some(conflict), author, row });
             }
         }
+        let has_attributes = versions.iter().any(|version| version.conflict.is_some())
+            || table::has::<ItemAttributes>(tables, &key)?
+            || !table::some::<KeptAttributes>(tables, &(tenant, id), 1)?.is_empty();
         files.push(HeldFile {
             id,
             path: path(&chain),
@@ -133,7 +160,54 @@ pub fn held_files(
             owner: email(item.owner)?,
             versions,
             is_commented: records::is_commented(tables, (tenant, id))?,
+            has_attributes,
         });
     }
     Ok(HeldFiles { files, next: page.next })
+}
+
+/// Returns a page of a held file's attributes as they were known at `until`, oldest first, and the
+/// `start` of the next page. The first page starts at 0.
+///
+/// # Errors
+/// As [`held_files`].
+pub fn held_attributes(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (hold, until): (LegalHoldId, Timestamp),
+    (file, start): (FileId, u64),
+) -> Result<(Vec<HeldAttributes>, Option<u64>), Denied> {
+    require_exportable(tables, viewer, hold)?;
+    let tenant = viewer.tenant();
+    let (key, first) = ((tenant, ItemId::File(file)), (tenant, file, start));
+    let (limit, mut found) = (PAGE_ATTRIBUTES + 1, Vec::new());
+    let rows = range::read::<KeptAttributes>(tables, &(tenant, file), Some(&first), false, limit)?;
+    let mut current = table::get::<ItemAttributes>(tables, &key)?.unwrap_or_default();
+    for (index, ((_, _, number), row)) in rows.into_iter().enumerate() {
+        if index == PAGE_ATTRIBUTES {
+            return Ok((found, Some(number)));
+        }
+        if row.replaced_at <= until {
+            let user = subject_name(tables, tenant, Subject::User(row.replaced_by))?;
+            let (attributes, conflict) = (row.attributes, row.conflict);
+            let replaced = Some((row.replaced_at, user.unwrap_or_default()));
+            found.push(HeldAttributes { attributes, conflict, replaced });
+        } else if row.conflict.is_none() {
+            current = row.attributes;
+            break;
+        }
+    }
+    if start > 0 || !found.is_empty() || !current.is_empty() {
+        found.push(HeldAttributes { attributes: current, conflict: None, replaced: None });
+    }
+    for ((_, _, id), ()) in table::all::<ItemConflicts>(tables, &key)? {
+        if let Some(patch) = table::get::<ConflictAttributes>(tables, &(tenant, id))?
+            && let Some(conflict) = table::get::<Conflicts>(tables, &(tenant, id))?
+            && conflict.created_at <= until
+        {
+            let attributes = patch.into_values();
+            found.push(HeldAttributes { attributes, conflict: Some(id), replaced: None });
+        }
+    }
+    Ok((found, None))
 }

@@ -1,15 +1,14 @@
 //! Which connectors carry a deletion in a share to their source.
 
-use node_base::{Name, TenantId};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::Target;
-use raft_schema::table::connector::{Connector, ConnectorKind, Connectors, Direction};
+use raft_schema::table::connector::{ConnectorKind, Connectors, Direction};
 use raft_schema::table::item::ItemId;
 use raft_schema::tables::{Reader, TableError};
 
 use crate::access::Viewer;
-use crate::query::{Denied, children, denied};
+use crate::query::{Denied, denied};
 
 /// What a user is about to do with some items.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,8 +50,9 @@ pub fn affected_sources(
         Removal::Delete | Removal::DeleteContents => None,
     };
     let mut sources = Vec::new();
-    for (_, row) in connectors {
-        let Some(root) = target_folder(tables, tenant, &row)? else { continue };
+    for (key, row) in connectors {
+        let Some(root) = super::target::existing(tables, key, &row)? else { continue };
+        let root = root.map_or(Target::Share(row.share), |id| Target::Item(ItemId::Folder(id)));
         if destination.as_ref().is_some_and(|chain| is_within(chain, root)) {
             continue;
         }
@@ -62,7 +62,7 @@ pub fn affected_sources(
                 is_within(chain, root)
                     || visible_root.as_ref().is_some_and(|root| is_within(root, chain.target()))
             }
-            // Without its target folder, a connector stops and deletes nothing.
+            // A connector follows its target folder, or stops without it. It deletes nothing.
             Removal::Delete | Removal::MoveTo(_) => {
                 chain.target() != root && is_within(chain, root)
             }
@@ -96,23 +96,4 @@ fn is_within(chain: &Chain, folder: Target) -> bool {
         Target::Share(share) => chain.share_id == share,
         Target::Item(folder) => chain.items.iter().any(|(id, _)| *id == folder),
     }
-}
-
-fn target_folder(
-    tables: &dyn Reader,
-    tenant: TenantId,
-    row: &Connector,
-) -> Result<Option<Target>, TableError> {
-    let Some(Chain { share, .. }) = Chain::root(tables, tenant, row.share)? else {
-        return Ok(None);
-    };
-    let mut parent = None;
-    for text in row.target_path.split('/').filter(|text| !text.is_empty()) {
-        let Ok(name) = Name::new(text, share.settings.name_policy) else { return Ok(None) };
-        match children::find(tables, (tenant, row.share, parent), &name, &share, None)? {
-            Some(ItemId::Folder(folder)) => parent = Some(folder),
-            _ => return Ok(None),
-        }
-    }
-    Ok(Some(parent.map_or(Target::Share(row.share), |id| Target::Item(ItemId::Folder(id)))))
 }

@@ -14,6 +14,7 @@ use crate::local::disk::{Entry, Kind, Seen};
 use crate::local::filter::IGNORE_FILE;
 use crate::local::scan;
 use crate::local::trash::{self, Trash};
+use crate::state::trash_index::{self, TrashedFile};
 use crate::state::view::View;
 use crate::state::{Chunk, State, StateError};
 use crate::transfer::cutting;
@@ -23,8 +24,8 @@ const KEPT_PATHS_MAX: usize = 100;
 /// What file managers leave in a folder. It is no reason to keep the folder of a lost share.
 const VIEW_SETTINGS: [&str; 5] = [".DS_Store", ".directory", "Icon\r", "Thumbs.db", "desktop.ini"];
 
-/// `live` lists the folders that are still synced, and so must stay as they are. The local trash
-/// stays too, and is reported: it holds discarded conflict copies and files deleted on the server.
+/// `live` lists the folders that are still synced, and so must stay as they are. What is left in
+/// the local trash stays too, and is reported.
 /// With `disposal`, the files go there instead of being deleted.
 pub(super) fn remove_synced(
     state: &State,
@@ -44,6 +45,7 @@ pub(super) fn remove_synced(
         disposal,
         candidates: Vec::new(),
         ignore_file: None,
+        unindexed: Vec::new(),
         result,
     };
     let own = state.host.own_folders()?;
@@ -63,10 +65,11 @@ pub(super) fn remove_synced(
     }
     walk.remove_stored(1, are_stored)?;
     match walk.ignore_file.take() {
-        Some((file, ..)) if walk.result.kept_files > 0 => walk.keep(&file),
-        Some((file, seen, chunks)) => walk.remove_if_equal(&file, seen, &chunks),
+        Some((_, file, ..)) if walk.result.kept_files > 0 => walk.keep(&file),
+        Some(candidate) => walk.remove_if_equal(&candidate),
         None => {}
     }
+    walk.write_index();
     for folder in synced.iter().rev() {
         // A mount point, for example, stays.
         drop(state.host.remove_empty(folder));
@@ -74,14 +77,18 @@ pub(super) fn remove_synced(
     Ok(walk.result)
 }
 
+type Candidate = (SyncedVersion, PathBuf, Seen, Vec<Chunk>);
+
 struct Walk<'a> {
     state: &'a State,
     view: View,
     disposal: Option<&'a Trash>,
     /// Synced files, with their content. Each goes once the server confirms its version.
-    candidates: Vec<(SyncedVersion, PathBuf, Seen, Vec<Chunk>)>,
+    candidates: Vec<Candidate>,
     /// That of a lost share stays with any other file, which it may keep from being uploaded.
-    ignore_file: Option<(PathBuf, Seen, Vec<Chunk>)>,
+    ignore_file: Option<Candidate>,
+    /// What the index of `disposal` still lacks.
+    unindexed: Vec<TrashedFile>,
     result: FolderWipe,
 }
 
@@ -110,26 +117,20 @@ impl Walk<'_> {
                     subfolders.push((file, path, entry.is_some_and(|(base, _)| base.is_folder())));
                 }
                 (Some(Kind::File { seen, .. }), Some((Base::File(base), chunks))) => {
+                    let (file_id, version_id) = (base.id.clone(), base.version_id.clone());
+                    let version = SyncedVersion { file_id, version_id };
                     match self.server_content(base, chunks.as_deref())? {
                         Some(chunks) if self.disposal.is_some() && path == IGNORE_FILE => {
-                            self.ignore_file = Some((file, seen, chunks));
+                            self.ignore_file = Some((version, file, seen, chunks));
                         }
-                        Some(chunks) => {
-                            let (file_id, version_id) = (base.id.clone(), base.version_id.clone());
-                            self.candidates.push((
-                                SyncedVersion { file_id, version_id },
-                                file,
-                                seen,
-                                chunks,
-                            ));
-                        }
+                        Some(chunks) => self.candidates.push((version, file, seen, chunks)),
                         None => self.keep(&file),
                     }
                 }
                 (Some(Kind::File { seen, .. }), None)
                     if self.disposal.is_some() && VIEW_SETTINGS.contains(&&*shown) =>
                 {
-                    drop(self.remove(&file, seen));
+                    drop(self.remove(&file, seen, None));
                 }
                 _ => self.keep(&file),
             }
@@ -177,20 +178,27 @@ impl Walk<'_> {
         for batch in std::mem::take(&mut self.candidates).chunks(WipeCandidates::VERSIONS_MAX) {
             let versions: Vec<_> = batch.iter().map(|(version, ..)| version.clone()).collect();
             let mut stored = are_stored(&versions)?.into_iter();
-            for (_, file, seen, chunks) in batch {
+            for candidate in batch {
                 match stored.next() {
-                    Some(true) => self.remove_if_equal(file, *seen, chunks),
-                    _ => self.keep(file),
+                    Some(true) => self.remove_if_equal(candidate),
+                    _ => self.keep(&candidate.1),
                 }
             }
+            self.write_index();
         }
         Ok(())
     }
 
-    fn remove_if_equal(&mut self, file: &Path, seen: Seen, chunks: &[Chunk]) {
-        let host = &self.state.host;
-        let removed = match cutting::consists_of(host, file, chunks) {
-            Ok(true) => self.remove(file, seen),
+    fn write_index(&mut self) {
+        if let Some(trash) = self.disposal {
+            trash_index::add(trash, &std::mem::take(&mut self.unindexed));
+        }
+    }
+
+    fn remove_if_equal(&mut self, candidate: &Candidate) {
+        let (_, file, seen, chunks) = candidate;
+        let removed = match cutting::consists_of(&self.state.host, file, chunks) {
+            Ok(true) => self.remove(file, *seen, Some(candidate)),
             other => other,
         };
         match removed {
@@ -204,13 +212,18 @@ impl Walk<'_> {
     }
 
     /// Returns `false` if the file has changed.
-    fn remove(&self, file: &Path, seen: Seen) -> io::Result<bool> {
+    fn remove(&mut self, file: &Path, seen: Seen, synced: Option<&Candidate>) -> io::Result<bool> {
         let Some(trash) = self.disposal else {
             return self.state.host.remove_unchanged(file, seen);
         };
         let root = Path::new(&self.result.folder);
         let path = file.strip_prefix(root.parent().unwrap_or(root)).map_err(io::Error::other)?;
-        Ok(trash.put_unchanged(file, &path.to_string_lossy(), seen)?.is_some())
+        let path = path.to_string_lossy().into_owned();
+        let Some(place) = trash.put_unchanged(file, &path, seen)? else { return Ok(false) };
+        if let Some((version, _, _, chunks)) = synced.cloned() {
+            self.unindexed.push(TrashedFile { place: place.to_owned(), path, version, chunks });
+        }
+        Ok(true)
     }
 
     fn keep(&mut self, file: &Path) {

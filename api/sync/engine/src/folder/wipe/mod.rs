@@ -8,6 +8,7 @@
 
 mod files;
 pub mod lost;
+pub mod trashed;
 
 use std::path::{Path, PathBuf};
 

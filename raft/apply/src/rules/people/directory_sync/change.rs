@@ -9,7 +9,7 @@ use raft_schema::table::directory_sync::{
     DirectoryGroups, DirectorySettings, DirectoryUsers, EntryIds, Problem, SIDS_MAX, SyncMode,
     SyncReport, UserLink,
 };
-use raft_schema::table::people::{AdminRole, GroupsByName, User, UserStatus, Users};
+use raft_schema::table::people::{GroupsByName, User, UserStatus, Users};
 use raft_schema::table::provisioning::GroupProfiles;
 use raft_schema::tables::TableError;
 use raft_schema::{field, table};
@@ -46,6 +46,8 @@ pub(super) fn apply(
         Change::AddUser { email: name, .. }
         | Change::UpdateUser { email: name, .. }
         | Change::SaveGroup { name, .. }
+        | Change::RelinkUser { name, .. }
+        | Change::RelinkGroup { name, .. }
         | Change::Skip { name, .. } => report.add_problem(name, problem),
         Change::SetActive { user, .. } | Change::SetMember { user, .. } => {
             let row = table::get::<Users>(step.reader(), &(tenant, *user))?;
@@ -61,6 +63,7 @@ fn make(
     settings: &DirectorySettings,
     change: &Change,
 ) -> Result<(), Stop> {
+    let relinked = || vec![("relinked", true.to_string())];
     match change {
         Change::AddUser { ids, email, name, is_active } => {
             let user = link_user(step, tenant, ids, (email, name))?;
@@ -87,6 +90,24 @@ fn make(
             provisioning::set_membership(step, tenant, *group, *user, *is_member)
         }
         Change::Skip { .. } => Ok(()),
+        Change::RelinkUser { user, guid, .. } => {
+            let link = table::get::<DirectoryUsers>(step.reader(), &(tenant, *user))?;
+            let mut link = link.ok_or(Refusal::NotFound(Noun::User))?;
+            link.ids.guid.clone_from(guid);
+            check_ids(&link.ids)?;
+            table::put::<DirectoryUsers>(step.tables, &(tenant, *user), &link)?;
+            let draft = Draft::warning(Category::Admin, "directory.user_linked", *user, relinked());
+            audit::record(step, tenant, draft)
+        }
+        Change::RelinkGroup { group, guid, .. } => {
+            let ids = table::get::<DirectoryGroups>(step.reader(), &(tenant, *group))?;
+            let ids = EntryIds { guid: guid.clone(), ..ids.ok_or(Refusal::NotFound(Noun::Group))? };
+            check_ids(&ids)?;
+            table::put::<DirectoryGroups>(step.tables, &(tenant, *group), &ids)?;
+            let draft =
+                Draft::warning(Category::Admin, "directory.group_linked", *group, relinked());
+            audit::record(step, tenant, draft)
+        }
     }
 }
 
@@ -96,10 +117,9 @@ fn check_ids(ids: &EntryIds) -> Result<(), Refusal> {
     ids.sids.iter().try_for_each(|sid| field::line("sids", sid, limits::SUBJECT_MAX))
 }
 
-/// A tenant's administrator chooses the directory, so it has no more power than that role.
 fn managed_user(step: &Step<'_>, tenant: TenantId, user: UserId) -> Result<(User, UserLink), Stop> {
     let row = user::load(step, tenant, user)?;
-    if row.is_service_account || row.admin_role > Some(AdminRole::TenantAdmin) {
+    if raft_meta::query::directory_sync::is_protected(&row) {
         return Err(Refusal::RoleMissing.into());
     }
     let link = table::get::<DirectoryUsers>(step.reader(), &(tenant, user))?;

@@ -1,18 +1,20 @@
 //! The settings of a directory sync, and the course of its runs.
 
 mod change;
+mod links;
+mod lists;
 #[cfg(test)]
 mod tests;
 
-use node_base::{Duration, TenantId};
+use node_base::{Duration, Sha256, TenantId};
 use raft_meta::query;
 use raft_schema::command::directory_sync::{CHANGES_MAX, DirectorySyncCommand, SyncFailure};
 use raft_schema::outcome::{Answer, Refusal};
 use raft_schema::secret::SealedSecret;
 use raft_schema::table::audit::Category;
 use raft_schema::table::directory_sync::{
-    Directories, Directory, DirectoryGroups, DirectorySettings, DirectoryStates, DirectoryUsers,
-    ReadSummary, SyncMode, SyncReport, SyncState,
+    ChangeList, Directories, Directory, DirectoryListPages, DirectorySettings, DirectoryStates,
+    ListKind, ReadSummary, SyncMode, SyncReport, SyncState,
 };
 use raft_schema::table::restore::Integration;
 use raft_schema::{field, table};
@@ -31,7 +33,30 @@ pub(crate) fn run(step: &mut Step<'_>, command: &DirectorySyncCommand) -> Result
             configure(step, settings, password.as_ref())?;
         }
         DirectorySyncCommand::Remove {} => remove(step)?,
-        DirectorySyncCommand::Request { mode } => request(step, *mode)?,
+        DirectorySyncCommand::Request { mode } => {
+            let (tenant, _, _) = load_for_admin(step)?;
+            let held = query::directory_sync::list(step.reader(), tenant, ListKind::Removals)?;
+            match held.filter(|_| *mode == SyncMode::ConfirmRemovals) {
+                Some(list) => confirm(step, list.id, &[])?,
+                None => request(step, *mode, None)?,
+            }
+        }
+        DirectorySyncCommand::ConfirmList { id, except } => confirm(step, *id, except)?,
+        DirectorySyncCommand::ForgetDirectory {} => {
+            remove(step)?;
+            links::forget(step)?;
+        }
+        DirectorySyncCommand::AddListPage { tenant, run, kind, id, page, changes } => {
+            field::within("changes", changes.len() as u64, 1, CHANGES_MAX as u64)?;
+            take_run(step, *tenant, *run)?;
+            let key = (*tenant, *kind as u8, *id, *page);
+            table::put::<DirectoryListPages>(step.tables, &key, changes)?;
+        }
+        DirectorySyncCommand::PublishList { tenant, run, kind, id, total } => {
+            take_run(step, *tenant, *run)?;
+            let list = ChangeList { id: *id, total: *total, confirmed_except: None };
+            lists::replace(step, *tenant, *kind, (*total > 0).then_some(&list))?;
+        }
         DirectorySyncCommand::Begin { tenant } => return begin(step, *tenant).map(Answer::Lease),
         DirectorySyncCommand::Apply { tenant, run, changes } => {
             field::within("changes", changes.len() as u64, 0, CHANGES_MAX as u64)?;
@@ -78,6 +103,8 @@ fn configure(
     (state.requested, state.running) = (None, None);
     state.next_at = (settings.interval_minutes > 0).then_some(step.now);
     table::put::<Directories>(step.tables, &(tenant,), &row)?;
+    links::restore(step, tenant)?;
+    lists::end_confirmations(step, tenant)?;
     table::put::<DirectoryStates>(step.tables, &(tenant,), &state)?;
     let payload = audit::with_changes(step, Vec::new(), old.as_ref(), Some(&row))?;
     let draft = Draft::info(Category::Admin, "directory.configured", tenant, payload);
@@ -107,11 +134,9 @@ fn check(settings: &DirectorySettings) -> Result<(), Refusal> {
 
 fn remove(step: &mut Step<'_>) -> Result<(), Stop> {
     let (tenant, Some(old), _) = load_for_admin(step)? else { return Ok(()) };
-    for key in table::some::<DirectoryUsers>(step.reader(), &(tenant,), usize::MAX)? {
-        table::delete::<DirectoryUsers>(step.tables, &key)?;
-    }
-    for key in table::some::<DirectoryGroups>(step.reader(), &(tenant,), usize::MAX)? {
-        table::delete::<DirectoryGroups>(step.tables, &key)?;
+    links::set_aside(step, tenant)?;
+    for kind in [ListKind::Planned, ListKind::Removals, ListKind::Relinks] {
+        lists::replace(step, tenant, kind, None)?;
     }
     table::delete::<DirectoryStates>(step.tables, &(tenant,))?;
     table::delete::<Directories>(step.tables, &(tenant,))?;
@@ -120,7 +145,13 @@ fn remove(step: &mut Step<'_>) -> Result<(), Stop> {
     audit::record(step, tenant, draft)
 }
 
-fn request(step: &mut Step<'_>, mode: SyncMode) -> Result<(), Stop> {
+fn confirm(step: &mut Step<'_>, id: Sha256, except: &[String]) -> Result<(), Stop> {
+    let (tenant, _, _) = load_for_admin(step)?;
+    let mode = lists::confirm(step, tenant, id, except)?;
+    request(step, mode, Some(id))
+}
+
+fn request(step: &mut Step<'_>, mode: SyncMode, confirmed: Option<Sha256>) -> Result<(), Stop> {
     let (tenant, Some(_), mut state) = load_for_admin(step)? else {
         return Err(field::rule("directory", "is not configured; connect one first").into());
     };
@@ -130,15 +161,19 @@ fn request(step: &mut Step<'_>, mode: SyncMode) -> Result<(), Stop> {
     if state.is_password_rejected {
         return Err(field::rule("password", "was rejected by the directory; enter it again").into());
     }
-    if state.requested.is_some_and(|waiting| waiting != mode) {
+    if confirmed.is_some() {
+        // A sync that began earlier would replace the list without acting on it.
+        state.running = None;
+    } else if state.requested.is_some_and(|waiting| waiting != mode) {
         return Err(field::rule("mode", "differs from that of a sync that waits to start").into());
     }
     state.requested = Some(mode);
     table::put::<DirectoryStates>(step.tables, &(tenant,), &state)?;
-    let payload = vec![
+    let mut payload = vec![
         ("dry_run", (mode == SyncMode::DryRun).to_string()),
         ("confirm_removals", (mode == SyncMode::ConfirmRemovals).to_string()),
     ];
+    payload.extend(confirmed.map(|id| ("list_id", id.to_string())));
     let draft = Draft::info(Category::Admin, "directory.sync_requested", tenant, payload);
     audit::record(step, tenant, draft)
 }
@@ -154,6 +189,7 @@ fn begin(step: &mut Step<'_>, tenant: TenantId) -> Result<u64, Stop> {
     let (run, started_at) = (step.index, step.now);
     state.running = Some(SyncReport { run, mode, started_at, ..SyncReport::default() });
     table::put::<DirectoryStates>(step.tables, &(tenant,), state)?;
+    lists::replace(step, tenant, ListKind::Planned, None)?;
     Ok(run)
 }
 
@@ -182,6 +218,10 @@ fn finish(
             report.error = Some(message[..message.floor_char_boundary(ERROR_BYTES_MAX)].to_owned());
             state.is_password_rejected = *is_password_rejected;
         }
+    }
+    lists::end_confirmations(step, tenant)?;
+    if let Some(planned) = query::directory_sync::list(step.reader(), tenant, ListKind::Planned)? {
+        report.changes = planned.total;
     }
     if report.mode != SyncMode::DryRun {
         let interval = Duration::from_secs(u64::from(settings.interval_minutes) * 60);

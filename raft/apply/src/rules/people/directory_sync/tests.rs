@@ -3,12 +3,12 @@ use proptest::prelude::{ProptestConfig, any, prop, proptest};
 use proptest::test_runner::RngSeed;
 use raft_meta::query::{self, directory_sync};
 use raft_schema::command::directory_sync::{
-    Apply, Begin, Change, Configure, Finish, Remove, SyncFailure,
+    Apply, Begin, Change, Configure, ConfirmList, Finish, PublishList, Remove, SyncFailure,
 };
 use raft_schema::command::{Command, People, TypedCommand};
 use raft_schema::outcome::{Outcome, Refusal};
 use raft_schema::secret::{KeySource, SealedSecret};
-use raft_schema::table::directory_sync::{DirectorySettings, EntryIds, ReadSummary};
+use raft_schema::table::directory_sync::{DirectorySettings, EntryIds, ListKind, ReadSummary};
 use raft_schema::table::people::AdminRole;
 
 use crate::fixture::Fixture;
@@ -65,6 +65,27 @@ fn the_schedule_continues_after_any_result_but_a_rejected_password() {
         configure(&mut fixture, has_password);
         assert_eq!(is_due(&fixture), has_password);
     }
+}
+
+#[test]
+fn a_confirmation_cancels_the_running_sync_and_ends_with_its_own() {
+    let mut fixture = Fixture::new();
+    let (tenant, kind, id) = (fixture.tenant, ListKind::Removals, node_base::sha256(b"list"));
+    let is_confirmed = |at: &Fixture| {
+        directory_sync::list(&at.tables, tenant, kind).unwrap().unwrap().confirmed_except.is_some()
+    };
+    configure(&mut fixture, true);
+    let run = begin(&mut fixture);
+    let publish = PublishList { tenant, run, kind, id, total: 1 }.into_command();
+    fixture.run_node(publish.clone()).unwrap();
+    fixture.run(fixture.root, ConfirmList { id, except: Vec::new() }.into_command()).unwrap();
+    assert_eq!(fixture.run_node(publish), Err(Refusal::LeaseLost));
+    let (run, result) = (begin(&mut fixture), Ok(ReadSummary::default()));
+    assert!(is_confirmed(&fixture));
+    fixture.run_node(Finish { tenant, run, result }.into_command()).unwrap();
+    assert!(!is_confirmed(&fixture));
+    fixture.run(fixture.root, Remove {}.into_command()).unwrap();
+    assert_eq!(query::audit::recount(&fixture.tables, tenant).unwrap(), []);
 }
 
 fn check_changes(steps: Vec<(u8, usize, bool)>) {

@@ -24,7 +24,7 @@ fn open_sessions_have_to_fit_together() {
         let first = opened(drives.create(to.clone(), 600, None, &[]));
         let second = drives.create(to.clone(), 401, None, &[]);
         assert!(
-            matches!(second, Err(Refusal::QuotaExceeded { level: at, .. }) if at == level),
+            matches!(second, Err(Refusal::QuotaReserved { level: at, .. }) if at == level),
             "{second:?}"
         );
         let abort = |upload| UploadCommand::Abort { upload };

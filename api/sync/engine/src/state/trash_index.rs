@@ -1,0 +1,44 @@
+//! Records which version each file in the local trash is, so that a wipe can ask the server for it.
+//!
+//! The index is outside the database, which the trash of a lost share outlives.
+
+use std::io;
+use std::path::PathBuf;
+
+use api_sync_core::Base;
+use api_types::v1::devices::{SyncedVersion, WipeCandidates};
+use serde::{Deserialize, Serialize};
+
+use super::{Chunk, State};
+use crate::local::trash::Trash;
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct TrashedFile {
+    /// The trash's folder.
+    pub(crate) place: PathBuf,
+    /// Below the subfolder for the time of the deletion.
+    pub(crate) path: String,
+    pub(crate) version: SyncedVersion,
+    pub(crate) chunks: Vec<Chunk>,
+}
+
+impl TrashedFile {
+    /// Returns `None` if the synced content of `path` is unknown.
+    pub(crate) fn from_base(state: &State, place: PathBuf, path: &str) -> Option<Self> {
+        let Base::File(base) = state.view().ok()?.base(path).ok()?? else { return None };
+        let chunks = state.chunks(path).ok()?.or((base.stamp.size == 0).then(Vec::new))?;
+        let version = SyncedVersion { file_id: base.id, version_id: base.version_id };
+        Some(Self { place, path: path.to_owned(), version, chunks })
+    }
+}
+
+/// Adds files to the index, in pages that each fit one request. A failure does not stop the sync:
+/// a wipe keeps and reports the files that the index lacks.
+pub(crate) fn add(trash: &Trash, files: &[TrashedFile]) {
+    for page in files.chunks(WipeCandidates::VERSIONS_MAX) {
+        let page = serde_json::to_vec(page).map_err(io::Error::from);
+        if let Err(error) = page.and_then(|page| trash.write_index(&page)) {
+            tracing::debug!(%error, "cannot write the index of the local trash");
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Keeps the earlier attributes of files under a legal hold, until the hold ends.
+
+use node_base::{ConflictId, FileId, TenantId};
+use raft_meta::query::compliance::coverage::Coverage;
+use raft_schema::table::attribute::{
+    Attributes, KEPT_ATTRIBUTES_LEVEL, KeptAttributeSweeps, KeptAttributes, ReplacedAttributes,
+};
+use raft_schema::table::compliance::RuleId;
+use raft_schema::table::item::{ItemId, Items};
+use raft_schema::table::{self, range};
+use raft_schema::tables::{Reader, TableError};
+
+use crate::rules::{Step, Stop};
+
+/// The most rows that one round of expiry examines.
+const SWEEP_MAX: usize = 256;
+
+fn is_held(tables: &dyn Reader, tenant: TenantId, file: FileId) -> Result<bool, TableError> {
+    let Some(mut coverage) = Coverage::of(tables, tenant)? else { return Ok(false) };
+    let Some(item) = table::get::<Items>(tables, &(tenant, ItemId::File(file)))? else {
+        return Ok(false);
+    };
+    Ok(coverage.of_file(tables, file, &item)?.keys().any(|rule| matches!(rule, RuleId::Hold(..))))
+}
+
+/// Keeps attributes that are about to be lost. Refusing the change would reveal the hold.
+pub(super) fn keep_if_held(
+    step: &mut Step<'_>,
+    item: ItemId,
+    attributes: Attributes,
+    conflict: Option<ConflictId>,
+) -> Result<(), Stop> {
+    let ItemId::File(file) = item else { return Ok(()) };
+    let (tenant, replaced_by) = step.who()?;
+    if step.level()? < KEPT_ATTRIBUTES_LEVEL || !is_held(step.reader(), tenant, file)? {
+        return Ok(());
+    }
+    let newest = range::read::<KeptAttributes>(step.reader(), &(tenant, file), None, true, 1)?;
+    let number = newest.first().map_or(0, |(key, _)| key.2.saturating_add(1));
+    let row = ReplacedAttributes { attributes, conflict, replaced_at: step.now, replaced_by };
+    Ok(table::put::<KeptAttributes>(step.tables, &(tenant, file, number), &row)?)
+}
+
+/// Examines the next rows, deletes those of files that are no longer held, and returns how many.
+pub(crate) fn expire(step: &mut Step<'_>, limit: usize) -> Result<usize, TableError> {
+    let start = table::get::<KeptAttributeSweeps>(step.reader(), &())?;
+    let limit = limit.min(SWEEP_MAX);
+    let rows = range::read::<KeptAttributes>(step.reader(), &(), start.as_ref(), false, limit + 1)?;
+    match rows.get(limit) {
+        Some((next, _)) => table::put::<KeptAttributeSweeps>(step.tables, &(), next)?,
+        None if start.is_some() => table::delete::<KeptAttributeSweeps>(step.tables, &())?,
+        None => {}
+    }
+    let mut deleted = 0;
+    for (key, _) in rows.iter().take(limit) {
+        if !is_held(step.reader(), key.0, key.1)? {
+            table::delete::<KeptAttributes>(step.tables, key)?;
+            deleted += 1;
+        }
+    }
+    Ok(deleted)
+}
+
+/// Removes up to `limit` rows of a purged file, and returns how many.
+pub(crate) fn forget(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    item: ItemId,
+    limit: usize,
+) -> Result<usize, TableError> {
+    let ItemId::File(file) = item else { return Ok(0) };
+    // This lookup is cached for a tenant without rows.
+    if limit == 0 || table::some::<KeptAttributes>(step.reader(), &(tenant,), 1)?.is_empty() {
+        return Ok(0);
+    }
+    let keys = table::some::<KeptAttributes>(step.reader(), &(tenant, file), limit)?;
+    for key in &keys {
+        table::delete::<KeptAttributes>(step.tables, key)?;
+    }
+    Ok(keys.len())
+}

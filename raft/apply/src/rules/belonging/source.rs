@@ -1,0 +1,217 @@
+//! Records which sources are inactive, and applies the decisions about their belongings.
+
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
+
+use node_base::{TenantId, UserId};
+use raft_meta::query::belonging::{BelongingView, sponsors};
+use raft_meta::query::source::{self as query, SourceState, Undecided};
+use raft_schema::caller::{Caller, Scope};
+use raft_schema::outcome::{Answer, Invalid, Refusal};
+use raft_schema::table::audit::Category;
+use raft_schema::table::belonging::{
+    Belonging, Disposition, InactiveSources, SOURCES_LEVEL, Sponsors,
+};
+use raft_schema::table::people::{AdminRole, Tenants, User, Users};
+use raft_schema::tables::TableError;
+use raft_schema::{field, table};
+
+use super::{ALL, LISTED_MAX, PASSWORDS_MAX, disable, payload, replace_sponsor, sponsor};
+use crate::rules::audit::{self, Draft};
+use crate::rules::{Step, Stop, authorize, connector, vectorization, webhook};
+
+/// Stores a user whose status or role may have changed, which pauses or resumes their belongings.
+pub(in crate::rules) fn put_user(
+    step: &mut Step<'_>,
+    key: (TenantId, UserId),
+    new: &User,
+) -> Result<(), Stop> {
+    let old = table::get::<Users>(step.reader(), &key)?;
+    table::put::<Users>(step.tables, &key, new)?;
+    let Some(old) = old else { return Ok(()) };
+    if step.level()? < SOURCES_LEVEL || (old.status, old.admin_role) == (new.status, new.admin_role)
+    {
+        return Ok(());
+    }
+    let has_left = query::has_left(new);
+    if has_left {
+        require_own_password(step, key.1)?;
+    }
+    set_inactive(step, key, has_left.then_some(&new.email))?;
+    // Only administrators set anything up in other tenants, and only a higher role reaches them.
+    let partner = Some(AdminRole::PartnerAdmin);
+    if old.admin_role >= partner && new.admin_role < partner || has_left && old.admin_role.is_some()
+    {
+        for tenant in other_tenants(step, key)? {
+            set_inactive(step, (tenant, key.1), Some(&new.email))?;
+        }
+    } else if !has_left && new.admin_role >= partner {
+        for (tenant,) in table::some::<Tenants>(step.reader(), &(), usize::MAX)? {
+            set_inactive(step, (tenant, key.1), None)?;
+        }
+    }
+    Ok(())
+}
+
+fn set_inactive(
+    step: &mut Step<'_>,
+    key: (TenantId, UserId),
+    address: Option<&String>,
+) -> Result<(), TableError> {
+    match address {
+        Some(address) => table::put::<InactiveSources>(step.tables, &key, address),
+        None if table::has::<InactiveSources>(step.reader(), &key)? => {
+            table::delete::<InactiveSources>(step.tables, &key)
+        }
+        None => Ok(()),
+    }
+}
+
+/// Returns the other tenants in which something depends on a user.
+fn other_tenants(
+    step: &Step<'_>,
+    (own, user): (TenantId, UserId),
+) -> Result<Vec<TenantId>, TableError> {
+    let (mut named, mut tenants) = (BTreeSet::new(), Vec::new());
+    table::scan::<Sponsors>(step.reader(), &(), &mut |(tenant, _), sponsors| {
+        named.extend((tenant != own && sponsors.contains(&user)).then_some(tenant));
+        ControlFlow::Continue(())
+    })?;
+    for tenant in named {
+        // One that is being purged must get no new row.
+        tenants.extend(table::has::<Tenants>(step.reader(), &(tenant,))?.then_some(tenant));
+    }
+    Ok(tenants)
+}
+
+/// Keeps administrators from locking themselves out together with a leaver.
+pub(super) fn require_own_password(step: &Step<'_>, leaver: UserId) -> Result<(), Stop> {
+    if let Caller::User(caller) = step.caller
+        && caller.password_epoch.is_some()
+        && sponsors(step.reader(), caller.tenant, Belonging::Password(caller.user))?
+            .contains(&leaver)
+    {
+        let rule = match step.level()? >= SOURCES_LEVEL {
+            true => raft_meta::query::offboarding::OWN_PASSWORD_RULE,
+            false => "set your password, which would end with them; change your password first",
+        };
+        return Err(field::rule("user_id", rule).into());
+    }
+    Ok(())
+}
+
+/// Refuses a sign-in with a password that an inactive user has set.
+pub(in crate::rules) fn require_usable_password(
+    step: &Step<'_>,
+    (tenant, user): (TenantId, UserId),
+) -> Result<(), Stop> {
+    if query::is_paused(step.reader(), tenant, Belonging::Password(user))? {
+        return Err(Refusal::SourceInactive.into());
+    }
+    Ok(())
+}
+
+/// Adopts or ends the chosen belongings.
+pub(in crate::rules) fn decide(
+    step: &mut Step<'_>,
+    chosen: &[(String, String)],
+    adopts: bool,
+) -> Result<Answer, Stop> {
+    authorize::require_admin(step)?;
+    let ((tenant, caller), mut count) = (step.who()?, 0);
+    for Undecided { belonging, mut summary, .. } in select(step, chosen, adopts)? {
+        let is_disabled = query::is_disabled_by_offboarding(step.reader(), tenant, belonging)?;
+        summary.disposition = if adopts { Disposition::HandOver } else { Disposition::End };
+        let view = BelongingView { tenant, belonging, summary, is_transferable: true };
+        for user in query::sources(step.reader(), tenant, belonging)? {
+            if query::state(step.reader(), tenant, user)? != SourceState::Active {
+                replace_sponsor(step, &view, user, caller)?;
+            }
+        }
+        if matches!(belonging, Belonging::Invitation(..)) {
+            super::inherit(step, belonging)?;
+        } else if belonging.account() != Some(caller) {
+            sponsor(step, tenant, belonging)?;
+        }
+        match belonging {
+            _ if !adopts => disable(step, tenant, belonging)?,
+            _ if !is_disabled => {}
+            Belonging::Webhook(id) => webhook::enable(step, (tenant, id))?,
+            Belonging::Connector(id) => connector::set_paused(step, id, false)?,
+            _ => vectorization::set_enabled(step, tenant, true)?,
+        }
+        let action = if adopts { "belonging.adopted" } else { "belonging.ended" };
+        let draft =
+            Draft::warning(Category::Security, action, &view.summary.id, payload(&view.summary));
+        audit::record(step, tenant, draft)?;
+        count += 1;
+    }
+    Ok(Answer::Worked(count))
+}
+
+/// Returns those of the chosen belongings that one command takes.
+fn select(
+    step: &Step<'_>,
+    chosen: &[(String, String)],
+    adopts: bool,
+) -> Result<Vec<Undecided>, Stop> {
+    if chosen.len() > LISTED_MAX {
+        return Err(
+            Refusal::invalid("belongings", Invalid::TooMany { max: LISTED_MAX as u64 }).into()
+        );
+    }
+    let mut open = BTreeSet::from_iter(chosen.iter().cloned());
+    let (mut named, mut by_kind) = (Vec::new(), Vec::new());
+    for it in query::undecided(step.reader(), step.now, step.who()?.0)? {
+        let kind = &it.summary.kind;
+        if open.remove(&(kind.clone(), it.summary.id.clone())) {
+            check_decision(step, &it, adopts)??;
+            named.push(it);
+        } else if open.contains(&(kind.clone(), ALL.to_owned()))
+            && check_decision(step, &it, adopts)?.is_ok()
+        {
+            by_kind.push(it);
+        }
+    }
+    if let Some((kind, id)) = open.into_iter().find(|it| it.1 != ALL) {
+        let rule = format!("no {kind:.40} {id:.40} awaits a decision; load the list again");
+        return Err(field::rule("belongings", &rule).into());
+    }
+    let mut passwords = 0..if adopts { LISTED_MAX } else { PASSWORDS_MAX };
+    let mut fits = |it: &Undecided| {
+        !matches!(it.belonging, Belonging::Password(_)) || passwords.next().is_some()
+    };
+    if !named.iter().all(&mut fits) {
+        let rule = format!("can name {PASSWORDS_MAX} passwords to end; the id * ends all");
+        return Err(field::rule("belongings", &rule).into());
+    }
+    Ok(named.into_iter().chain(by_kind.into_iter().filter(fits)).take(LISTED_MAX).collect())
+}
+
+fn check_decision(
+    step: &Step<'_>,
+    Undecided { belonging, summary, .. }: &Undecided,
+    adopts: bool,
+) -> Result<Result<(), Refusal>, Stop> {
+    let viewer = step.viewer()?;
+    let owner = belonging
+        .account()
+        .map(|user| table::get::<Users>(step.reader(), &(viewer.tenant(), user)));
+    Ok(if owner.transpose()?.flatten().and_then(|it| it.admin_role) > viewer.admin_role() {
+        Err(Refusal::RoleMissing)
+    } else if !adopts && !belonging.can_pause() {
+        let rule = format!(
+            "{} is not ended here; change it in its own settings, or adopt it",
+            summary.kind
+        );
+        Err(field::rule("belongings", &rule))
+    } else if belonging.account() == Some(viewer.user())
+        && summary.disposition == Disposition::Review
+    {
+        Err(field::rule("belongings", "a service account cannot decide about its own keys"))
+    } else if belonging.is_of_cluster() {
+        viewer.require_role(Scope::AdminAll, AdminRole::SuperAdmin)
+    } else {
+        Ok(())
+    })
+}

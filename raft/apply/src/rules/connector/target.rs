@@ -1,0 +1,80 @@
+//! Binds a connector to the id of its target folder.
+
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
+
+use node_base::FolderId;
+use raft_meta::query::connector::target::{existing, locate};
+use raft_schema::table;
+use raft_schema::table::connector::{
+    Connector, ConnectorState, ConnectorTargets, SyncRecords, TARGETS_LEVEL,
+};
+use raft_schema::table::item::ItemId;
+use raft_schema::tables::TableError;
+
+use super::Key;
+use crate::rules::Step;
+
+/// Stores the target's id, once the folder exists.
+pub(super) fn bind(
+    step: &mut Step<'_>,
+    key: Key,
+    row: &Connector,
+    state: &ConnectorState,
+) -> Result<(), TableError> {
+    if row.target_path.is_empty()
+        || step.level()? < TARGETS_LEVEL
+        || table::has::<ConnectorTargets>(step.reader(), &key)?
+    {
+        return Ok(());
+    }
+    let at_path = existing(step.reader(), key, row)?.flatten();
+    match recorded_root(step, key, state)?.or(at_path) {
+        Some(folder) => table::put::<ConnectorTargets>(step.tables, &key, &folder),
+        None => Ok(()),
+    }
+}
+
+/// Returns the one folder that all records are below. If they were written before
+/// [`TARGETS_LEVEL`], the path may lead elsewhere by now.
+fn recorded_root(
+    step: &Step<'_>,
+    (tenant, id): Key,
+    state: &ConnectorState,
+) -> Result<Option<FolderId>, TableError> {
+    let (mut parents, mut folders) = (BTreeSet::<FolderId>::new(), BTreeSet::new());
+    table::scan::<SyncRecords>(step.reader(), &(tenant, id, state.generation), &mut |key, row| {
+        parents.extend(row.parent);
+        if let ItemId::Folder(folder) = key.3 {
+            folders.insert(folder);
+        }
+        ControlFlow::Continue(())
+    })?;
+    let mut roots = parents.difference(&folders).copied();
+    Ok(roots.next().filter(|_| roots.next().is_none()))
+}
+
+/// Returns whether an update chooses another folder. Both the configured and the current path mean
+/// the same one, because a client may send all settings again after a user has renamed a folder.
+/// Saving a connector unchanged replaces a target that is gone.
+pub(super) fn is_replaced(
+    step: &Step<'_>,
+    key: Key,
+    old: &Connector,
+    new: &Connector,
+) -> Result<bool, TableError> {
+    let has_other_path = new.target_path != old.target_path;
+    Ok(match locate(step.reader(), key, old)? {
+        Some(current) => has_other_path && new.target_path != current.path,
+        None => {
+            has_other_path || new == old && table::has::<ConnectorTargets>(step.reader(), &key)?
+        }
+    })
+}
+
+pub(super) fn unbind(step: &mut Step<'_>, key: Key) -> Result<(), TableError> {
+    if step.level()? < TARGETS_LEVEL {
+        return Ok(());
+    }
+    table::delete::<ConnectorTargets>(step.tables, &key)
+}

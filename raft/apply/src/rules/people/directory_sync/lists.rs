@@ -1,0 +1,78 @@
+//! The lists of changes that an administrator reviews, and their confirmation.
+
+use std::collections::BTreeSet;
+
+use node_base::{Sha256, TenantId};
+use raft_schema::table::directory_sync::{
+    ChangeList, DirectoryListPages, DirectoryLists, ListKind, SyncMode,
+};
+use raft_schema::tables::TableError;
+use raft_schema::{field, table};
+
+use crate::rules::{Step, Stop};
+
+const EXCEPTIONS_MAX: u64 = 1_000;
+
+/// Also deletes the pages that an interrupted sync left.
+pub(super) fn replace(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    kind: ListKind,
+    list: Option<&ChangeList>,
+) -> Result<(), TableError> {
+    let key = (tenant, kind as u8);
+    for page in table::some::<DirectoryListPages>(step.reader(), &key, usize::MAX)? {
+        if list.is_none_or(|list| list.id != page.2) {
+            table::delete::<DirectoryListPages>(step.tables, &page)?;
+        }
+    }
+    if let Some(list) = list {
+        table::put::<DirectoryLists>(step.tables, &key, list)?;
+    } else if table::has::<DirectoryLists>(step.reader(), &key)? {
+        table::delete::<DirectoryLists>(step.tables, &key)?;
+    }
+    Ok(())
+}
+
+/// Returns the mode of the sync that acts on the confirmation.
+pub(super) fn confirm(
+    step: &mut Step<'_>,
+    tenant: TenantId,
+    id: Sha256,
+    except: &[String],
+) -> Result<SyncMode, Stop> {
+    let mut lists = table::all::<DirectoryLists>(step.reader(), &(tenant,))?.into_iter();
+    let found = lists.find(|(key, list)| list.id == id && key.1 != ListKind::Planned as u8);
+    let Some((key, mut list)) = found else {
+        let rule = "is not the current list of removals or relinks; review the list again";
+        return Err(field::rule("list_id", rule).into());
+    };
+    let is_removal = key.1 == ListKind::Removals as u8;
+    field::within("except", except.len() as u64, 0, EXCEPTIONS_MAX)?;
+    let except: Vec<String> = except.iter().map(|name| field::folded(name)).collect();
+    if !except.is_empty() {
+        // The next sync would make the few remaining removals without asking.
+        if is_removal {
+            return Err(field::rule("except", "applies only to relinks").into());
+        }
+        let pages = table::all::<DirectoryListPages>(step.reader(), &(tenant, key.1, id))?;
+        let changes = pages.iter().flat_map(|(_, page)| page);
+        let names: BTreeSet<String> = changes.map(|change| field::folded(&change.name)).collect();
+        if let Some(name) = except.iter().find(|name| !names.contains(*name)) {
+            let rule = format!("names '{name:.255}', which is not in the list");
+            return Err(field::rule("except", &rule).into());
+        }
+    }
+    list.confirmed_except = Some(except);
+    table::put::<DirectoryLists>(step.tables, &key, &list)?;
+    Ok(if is_removal { SyncMode::ConfirmRemovals } else { SyncMode::Normal })
+}
+
+pub(super) fn end_confirmations(step: &mut Step<'_>, tenant: TenantId) -> Result<(), TableError> {
+    for (key, mut list) in table::all::<DirectoryLists>(step.reader(), &(tenant,))? {
+        if list.confirmed_except.take().is_some() {
+            table::put::<DirectoryLists>(step.tables, &key, &list)?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,39 @@
+//! Revokes a token from a token exchange.
+
+use node_base::Timestamp;
+use raft_meta::query::token;
+use raft_meta::query::upload::open_of_user;
+use raft_schema::table;
+use raft_schema::table::audit::Category;
+use raft_schema::table::people::{UserStatus, Users};
+use raft_schema::table::session::{RevokedTokens, SessionKey};
+use raft_schema::table::upload::UploadState;
+
+use super::{REVOCATION_MARGIN, revoke_token};
+use crate::rules::audit::{self, Draft};
+use crate::rules::{Step, Stop, upload};
+
+/// Also aborts the token's upload sessions. Readers of locks check the revocation themselves.
+pub(crate) fn revoke(
+    step: &mut Step<'_>,
+    key: SessionKey,
+    expires_at: Timestamp,
+) -> Result<(), Stop> {
+    let (tenant, user, revoked) = key;
+    let row = table::get::<Users>(step.reader(), &(tenant, user))?;
+    if row.is_none_or(|row| row.status == UserStatus::Deleted)
+        || table::has::<RevokedTokens>(step.reader(), &key)?
+    {
+        return Ok(());
+    }
+    revoke_token(step, key, expires_at.max(step.now).after(REVOCATION_MARGIN))?;
+    for (id, row) in open_of_user(step.reader(), (tenant, user))? {
+        let binding = token::of_upload(step.reader(), (tenant, id), row.active_at)?;
+        if binding.is_some_and(|it| it.token_ids.contains(&revoked)) {
+            upload::give_up(step, (tenant, id), row, UploadState::Aborted)?;
+        }
+    }
+    let payload = vec![("expires_at", expires_at.to_string())];
+    let draft = Draft::info(Category::Authentication, "token.revoked", user, payload);
+    audit::record(step, tenant, draft)
+}

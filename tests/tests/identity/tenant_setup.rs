@@ -1,0 +1,128 @@
+//! A partner sets up and recovers a tenant, and stays out of one that manages itself (P12).
+
+use serde_json::{Value, json};
+use tests::{Client, Server};
+
+use super::tenants::Platform;
+use super::{call, get, sign_in_for_tokens, text};
+
+const BOSS: &str = "boss@blue.example";
+
+/// Returns the token and the id of a new partner administrator.
+fn partner(server: &Server, email: &str) -> (String, String) {
+    server.token(email);
+    server.command(&["user", "role", email, "partner_admin"]);
+    let token = server.token(email);
+    let id = text(&get(server, &token, "/users/me", 200)["id"]);
+    (token, id)
+}
+
+#[track_caller]
+fn appoint(server: &Server, token: &str, tenant: &str, email: &str, status: u16) -> Value {
+    let request = format!("POST /admin/tenants/{tenant}/administrators");
+    call(server, token, &request, &json!({"email": email}), status)
+}
+
+#[track_caller]
+fn assert_kept_out(server: &Server, token: &str, tenant: &str) {
+    appoint(server, token, tenant, BOSS, 422);
+    appoint(server, token, tenant, "other@blue.example", 422);
+    let request = format!("POST /admin/tenants/{tenant}/keys");
+    call(server, token, &request, &json!({"name": "backend"}), 422);
+}
+
+fn sign_in(server: &Server, created: &Value) -> String {
+    text(&sign_in_for_tokens(server, BOSS, &text(&created["password"]))["access_token"])
+}
+
+#[test]
+fn a_backend_sets_up_a_tenant_and_can_repeat_every_request() {
+    let platform = Platform::new();
+    let (server, root) = (&platform.server, &platform.root);
+    let (pat, _) = partner(server, "pat@example.com");
+    let new = json!({"name": "Backend", "scopes": ["partner:admin", "files:write"]});
+    let backend = text(&call(server, &pat, "POST /users/me/app-passwords", &new, 201)["secret"]);
+    let client = Client::new(server, "pat@example.com").with_token(backend);
+    let [lost, (tenant, key, boss)] = [(); 2].map(|()| {
+        let tenant = text(&client.json(&["tenant", "create", "blue"])["id"]);
+        let key = text(&client.json(&["tenant", "create-key", "blue", "backend"])["secret"]);
+        (tenant, key, client.json(&["tenant", "add-admin", "blue", BOSS]))
+    });
+    assert_eq!((&lost.0, &lost.2["user"]["id"]), (&tenant, &boss["user"]["id"]));
+    get(server, &lost.1, "/users/me", 401);
+    assert_eq!(get(server, &key, "/admin/service-accounts", 200)["total"], 1);
+    let ann = json!({"email": "ann@blue.example", "display_name": "Ann"});
+    assert_eq!(call(server, &key, "POST /admin/users", &ann, 201)["tenant_id"], *tenant);
+    appoint(server, &pat, &tenant, "ann@blue.example", 409);
+
+    let keys = format!("POST /admin/tenants/{tenant}/keys");
+    for scope in ["files:read", "partner:admin"] {
+        call(server, &pat, &keys, &json!({"name": "other", "scopes": [scope]}), 422);
+    }
+    let new = json!({"name": "No files", "scopes": ["partner:admin"]});
+    let weak = text(&call(server, &pat, "POST /users/me/app-passwords", &new, 201)["secret"]);
+    for token in [&weak, &key] {
+        call(server, token, &keys, &json!({"name": "other"}), 403);
+    }
+    assert_kept_out(server, root, &tenant);
+
+    // A key that was created inside the tenant is the tenant's own.
+    let account = text(&get(server, &key, "/users/me", 200)["id"]);
+    let own_keys = format!("/admin/service-accounts/{account}/keys");
+    let own = call(server, &key, &format!("POST {own_keys}"), &json!({"name": "own"}), 201);
+    assert_kept_out(server, &pat, &tenant);
+    call(server, &key, &format!("DELETE {own_keys}/{}", text(&own["id"])), &json!({}), 204);
+
+    sign_in(server, &boss);
+    assert_kept_out(server, &pat, &tenant);
+    let suspend = format!("PATCH /admin/tenants/{tenant}");
+    call(server, &pat, &suspend, &json!({"status": "suspended"}), 200);
+    assert_kept_out(server, &pat, &tenant);
+}
+
+#[test]
+fn a_tenant_is_recovered_when_its_only_password_is_paused_or_ended() {
+    let platform = Platform::new();
+    let (server, root) = (&platform.server, &platform.root);
+    let [pat, sam, kim] =
+        ["pat", "sam", "kim"].map(|it| partner(server, &format!("{it}@example.com")));
+    let suspend =
+        |id| call(server, root, &format!("POST /admin/users/{id}/suspend"), &json!({}), 200);
+    let client = Client::new(server, "root@example.com");
+    let tenant = text(&client.json(&["tenant", "create", "blue"])["id"]);
+    let keys = format!("POST /admin/tenants/{tenant}/keys");
+    let key = text(&call(server, &pat.0, &keys, &json!({"name": "backend"}), 201)["secret"]);
+    sign_in(server, &appoint(server, &pat.0, &tenant, BOSS, 201));
+    assert_kept_out(server, &sam.0, &tenant);
+
+    suspend(&pat.1);
+    get(server, &key, "/users/me", 403);
+    appoint(server, &sam.0, &tenant, BOSS, 201);
+    sign_in(server, &appoint(server, &sam.0, &tenant, BOSS, 201));
+    assert_kept_out(server, &kim.0, &tenant);
+
+    client.run(&["offboard", "sam@example.com", "--to", "root@example.com", "--yes"]);
+    let created = appoint(server, &kim.0, &tenant, BOSS, 201);
+    let change =
+        json!({"current_password": created["password"], "new_password": "chosen by me alone"});
+    call(server, &sign_in(server, &created), "POST /users/me/password", &change, 204);
+    suspend(&kim.1);
+    assert_kept_out(server, root, &tenant);
+
+    let boss = server.command(&["token", "--user", BOSS, "--tenant", &tenant]);
+    let log = client.with_token(boss.trim().to_owned()).run(&["audit", "list", "--json"]).output;
+    assert_eq!(log.matches("tenant.access_issued").count(), 5, "{log}");
+    assert!(log.contains("kim@example.com"), "{log}");
+}
+
+#[test]
+fn a_linked_administrator_keeps_the_partner_out_while_the_provider_exists() {
+    let platform = Platform::new();
+    let (server, root, tenant) = (&platform.server, &platform.root, platform.tenant("blue"));
+    platform.sign_in(&tenant, &json!({"email": BOSS}), 200);
+    server.command(&["user", "role", BOSS, "tenant_admin", "--tenant", &tenant]);
+    assert_kept_out(server, root, &tenant);
+    let remove = format!("DELETE /admin/tenants/{tenant}/identity-provider");
+    call(server, root, &remove, &json!({}), 204);
+    sign_in(server, &appoint(server, root, &tenant, BOSS, 201));
+}
