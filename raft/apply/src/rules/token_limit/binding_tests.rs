@@ -142,6 +142,6 @@ fn a_token_cannot_restrict_the_file_of_a_colleague() {
     let rename = |name: &str| TransferByName {
         transfer: NameTransfer { item, to, name: name.to_owned(), replaces: None, is_move: true },
     };
-    assert_eq!(run(&mut tree, &token, rename("pay.txt.bak")), Err(Refusal::TokenLimited));
+    assert_eq!(run(&mut tree, &token, rename("pay.txt.orig")), Err(Refusal::TokenLimited));
     run(&mut tree, &token, rename("other.txt")).unwrap();
 }
