@@ -89,7 +89,7 @@ impl Authenticator {
 
     /// Adds the client's address and user agent to the session that the built-in issuer recorded.
     /// The token's id lets the device report a wipe when the signing key is gone.
-    pub(super) async fn describe_built_in_session(&self, tokens: &Tokens, client: ClientInfo) {
+    pub(crate) async fn describe_built_in_session(&self, tokens: &Tokens, client: ClientInfo) {
         let describe = async {
             let caller = self.authenticate(&tokens.access_token).await.ok()?;
             self.records_sessions().await.ok().filter(|is_on| *is_on)?;

@@ -89,7 +89,12 @@ pub(super) async fn token(
         return Ok(OAuthError::new("invalid_target", what).into_response());
     }
     Ok(match exchange(issuer, &state.ops, &request, None).await {
-        Ok(tokens) => ([(header::CACHE_CONTROL, "no-store")], Json(tokens)).into_response(),
+        Ok(tokens) => {
+            if !is_assistant {
+                Box::pin(state.identity.describe_built_in_session(&tokens, client)).await;
+            }
+            ([(header::CACHE_CONTROL, "no-store")], Json(tokens)).into_response()
+        }
         Err(error) => error.into_response(),
     })
 }
