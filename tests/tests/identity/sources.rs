@@ -152,7 +152,7 @@ fn an_offboarding_ends_or_names_what_the_leaver_created_indirectly() {
     let tenants = format!("/admin/partners/{}/tenants", text(&it.me(root, 200)["partner_id"]));
     let tenant = text(&it.create(root, &tenants, &json!({"name": "other"}))["id"]);
     let deletion = format!("PUT /admin/tenants/{tenant}/deletion");
-    call(server, leaver, &deletion, &json!({"confirm_name": "other"}), 200);
+    call(server, leaver, &deletion, &json!({"confirm_name": "other"}), 204);
     assert!(opens(&link));
     for credential in &ended {
         it.me(&text(&credential["secret"]), 200);
@@ -189,10 +189,11 @@ fn a_suspension_or_a_scim_deletion_pauses_the_whole_chain() {
         it.me(&unrelated, 200);
         assert_eq!(opens(&link), !is_paused);
         let listing = it.listing();
-        let expected = ["api_key", "link", "password"].into_iter().filter(|_| is_paused);
+        let expected = ["account", "api_key", "link", "password"].into_iter().filter(|_| is_paused);
         assert_eq!(kinds(&listing["items"]), BTreeSet::from_iter(expected));
         for item in listing["items"].as_array().expect("a list") {
-            assert!(item["is_paused"] == true && item["sources"] == json!([LEAVER]), "{item}");
+            assert_eq!(item["is_paused"], item["kind"] != "account", "{item}");
+            assert_eq!(item["sources"], json!([LEAVER]), "{item}");
         }
         assert_eq!(listing["awaiting_offboarding"].to_string().contains(LEAVER), is_paused);
     };

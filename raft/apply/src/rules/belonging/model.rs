@@ -8,13 +8,13 @@ mod departure;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::{LEVELS, Sha256, TenantId, UserId, sha256};
+use node_base::{Duration, LEVELS, Sha256, TenantId, UserId, sha256};
 use raft_meta::query::link::LinkState;
 use raft_meta::query::source::{self, Undecided};
 use raft_meta::query::{self, belonging};
 use raft_schema::caller::{Caller, Scopes, UserCaller};
 use raft_schema::command::identity::ChangePassword;
-use raft_schema::command::people::{DecideBelongings, SetLanguage};
+use raft_schema::command::people::DecideBelongings;
 use raft_schema::command::{CommandOutput, TypedCommand, cluster, connector, share};
 use raft_schema::table;
 use raft_schema::table::belonging::{Belonging, SOURCES_LEVEL, Sponsors};
@@ -192,7 +192,8 @@ impl Model {
         let holder = item.holder.as_ref();
         match item.belonging {
             Belonging::Device(_) | Belonging::Password(_) | Belonging::Credential(..) => {
-                self.attempt(holder, SetLanguage { chosen: None, browser: None }).is_ok()
+                let actor = raft_schema::Actor::User(holder.unwrap().clone());
+                query::people::admit_actor(tables, now, &actor).unwrap().is_ok()
             }
             Belonging::SetupLink(user) => {
                 let (account, digest) = ((tenant, user), setup_digest(user));
@@ -268,6 +269,10 @@ impl Model {
             let context = || format!("seed {}: {item:?} after {:#?}", self.seed, self.events);
             let should_work = is_held && !is_paused && item.state == State::Live;
             assert_eq!(works, should_work, "whether it works, {}", context());
+            // An ended integration is only disabled, and is listed again if another source leaves.
+            if item.state == State::Ended && rule(item.belonging) == Rule::Integration {
+                continue;
+            }
             let mut listed = lists[&item.tenant].iter();
             let is_listed = listed.any(|it| it.belonging == item.belonging && it.is_paused);
             assert!(!is_held || is_listed == is_paused, "listed: {is_listed}, {}", context());
@@ -282,6 +287,10 @@ impl Model {
         let (summary, decider) = (entry.unwrap().summary, self.deciders[&tenant].clone());
         let belongings = vec![(summary.kind, summary.id)];
         assert_eq!(self.run(Some(&decider), DecideBelongings { belongings, adopts }), 1);
+        if matches!(belonging, Belonging::Connector(_)) {
+            // Its next run becomes due.
+            self.fixture.pass(Duration::from_secs(3_600));
+        }
         if adopts {
             // The active sources may still know the secret, so they remain.
             self.items[index].sources.retain(|source| !self.departed.contains_key(source));

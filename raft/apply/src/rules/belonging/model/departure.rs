@@ -153,6 +153,8 @@ impl Model {
 
     fn expect_offboarding(&mut self, (tenant, leaver): (TenantId, UserId), revokes_links: bool) {
         let successor = self.deciders[&tenant].clone();
+        // The links that a deleted user created are handed over disabled.
+        let is_deleted = self.user(tenant, leaver).status == UserStatus::Deleted;
         for index in 0..self.items.len() {
             let item = &mut self.items[index];
             let is_holder = item.holder.as_ref().is_some_and(|holder| holder.user == leaver);
@@ -165,7 +167,7 @@ impl Model {
                 }
                 Rule::Secret => self.end(index),
                 Rule::Link if revokes_links => self.end(index),
-                Rule::Link if is_holder => item.holder = Some(successor.clone()),
+                Rule::Link if is_holder && !is_deleted => item.holder = Some(successor.clone()),
                 Rule::Integration => item.state = State::Disabled,
                 Rule::Link | Rule::Named | Rule::Own => {}
             }
