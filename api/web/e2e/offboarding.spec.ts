@@ -37,14 +37,23 @@ test('off-boarding a user, and a hold afterwards', async ({
   await expect(row(page, '1 file, 1 version')).toBeVisible();
 });
 
-test('deciding about what a suspended administrator set up', async ({ page, newPage, startNode, createUser, consoleErrors }) => {
+test('deciding about what a suspended administrator set up', async ({
+  page,
+  newPage,
+  startNode,
+  createUser,
+  consoleErrors,
+}) => {
   consoleErrors.allow(/404.*\/offboarding$/);
   // The sign-in with a paused password.
   consoleErrors.allow(/403.*authorize/);
   const node = await startNode();
   const admin = await createUser({ name: 'Site Admin', role: 'tenant_admin' }, node);
   const leaver = await createUser({ name: 'Old Admin', role: 'tenant_admin' }, node);
-  const robot = await leaver.api('POST', '/admin/service-accounts', { name: 'Robot', scopes: ['files:read'] });
+  const robot = await leaver.api('POST', '/admin/service-accounts', {
+    name: 'Robot',
+    scopes: ['files:read'],
+  });
   for (const name of ['Export', 'Import', 'Report']) {
     await leaver.api('POST', `/admin/service-accounts/${robot.id}/keys`, { name });
   }
@@ -78,14 +87,19 @@ test('deciding about what a suspended administrator set up', async ({ page, newP
   await button(keys, 'End all').click();
   await submit(dialog(page, 'End “API key (2)”?'), 'End');
   await expect(keys).toBeHidden();
-  expect(await admin.api('GET', `/admin/service-accounts/${robot.id}/keys`)).toMatchObject({ keys: [{ name: 'Export' }] });
+  expect(await admin.api('GET', `/admin/service-accounts/${robot.id}/keys`)).toMatchObject({
+    keys: [{ name: 'Export' }],
+  });
 
   await choose(page, 'Old Admin', 'Off-board');
   const form = dialog(page, 'Off-board Old Admin');
   await pick(form, 'Successor', 'Site Admin');
   await expect(form).toContainText('will lose their password: 2');
   await checkScreen(page, 'offboarding-passwords');
-  await fill(form, { 'Keep all: Password set for another user (2)': true, 'Wipe their devices': true });
+  await fill(form, {
+    'Keep all: Password set for another user (2)': true,
+    'Wipe their devices': true,
+  });
   await expect(form).not.toContainText('will lose their password');
   await button(form, 'Off-board').click();
   await expect(form).toContainText('Devices that will be wiped: 1');

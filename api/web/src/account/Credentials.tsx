@@ -87,7 +87,7 @@ export function CredentialTable<Page extends { total: number }>(props: Credentia
                 <div className="wrap-anywhere">{name}</div>
                 <div className="small muted">{accessLabel(scopes)}</div>
                 <FolderLimit limit={limit} />
-{Badge && <Badge id={id} />}
+                {Badge && <Badge id={id} />}
               </>
             ),
           },
@@ -200,7 +200,12 @@ export function AppPasswords() {
 }
 
 /** Lets an administrator see and revoke a user's app passwords. */
-export function UserAppPasswords(props: { id: string; name: string; Badge: Badge; onClose: () => void }) {
+export function UserAppPasswords(props: {
+  id: string;
+  name: string;
+  Badge: Badge;
+  onClose: () => void;
+}) {
   const { id, name, Badge, onClose } = props;
   const path = '/api/v1/admin/users/{id}/app-passwords';
   return (

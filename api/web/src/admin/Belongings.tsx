@@ -20,11 +20,15 @@ const canKeep = (one: Belonging) => one.is_transferable && one.action !== 'hand_
 
 /** Warns of passwords that end, and keeps all belongings of a kind at once. */
 function KindChoices({ belongings, choice: { kept, onChange } }: Required<Props>) {
-  const passwords = belongings.filter((one) => one.kind === 'password' && !kept.includes(keyOf(one)));
+  const passwords = belongings.filter(
+    (one) => one.kind === 'password' && !kept.includes(keyOf(one)),
+  );
   const kinds = groupByKind(belongings.filter(canKeep)).filter(([, all]) => all.length > 1);
   return (
     <>
-      {passwords.length > 0 && <p className="notice notice-warning">{text.passwordsEnd(formatNumber(passwords.length))}</p>}
+      {passwords.length > 0 && (
+        <p className="notice notice-warning">{text.passwordsEnd(formatNumber(passwords.length))}</p>
+      )}
       {kinds.map(([kind, all]) => {
         const keys = all.map(keyOf);
         const others = kept.filter((key) => !keys.includes(key));

@@ -7,7 +7,14 @@ import { EmptyState, Loaded } from '../components/States';
 import type { Column } from '../components/Table';
 import { formatNumber } from '../format';
 import { labelOf } from '../forms/Fields';
-import { actionsColumn, type Dialogs, EditDialog, RowMenu, Section, useDialogs } from '../forms/Forms';
+import {
+  actionsColumn,
+  type Dialogs,
+  EditDialog,
+  RowMenu,
+  Section,
+  useDialogs,
+} from '../forms/Forms';
 import { Identity } from '../forms/Identity';
 import { PagedTable } from '../forms/PagedTable';
 import { adminText, belongingsText, formsText, leaversText as text } from '../messages';
@@ -21,13 +28,19 @@ const ENDED_PASSWORDS_MAX = 20;
 const refreshes = ['belongings', 'credentials', 'service-accounts', 'webhooks', 'connectors'];
 
 /** Pages through rows that are already loaded. */
-function Rows<Row extends { id: string }>(props: { label: string; rows: Row[]; columns: Column<Row>[] }) {
+function Rows<Row extends { id: string }>(props: {
+  label: string;
+  rows: Row[];
+  columns: Column<Row>[];
+}) {
   const { label, rows, columns } = props;
   return (
     <PagedTable
       {...{ label, columns }}
       queryKey={['leavers', rows]}
-      fetchPage={({ limit, offset }) => Promise.resolve({ data: { total: rows.length, rows: rows.slice(offset, offset + limit) } })}
+      fetchPage={({ limit, offset }) =>
+        Promise.resolve({ data: { total: rows.length, rows: rows.slice(offset, offset + limit) } })
+      }
       rowsOf={(page) => page.rows}
       rowKey={(row) => row.id}
       empty={null}
@@ -44,24 +57,48 @@ function decide(dialogs: Dialogs, action: 'adopt' | 'end', name: string, chosen:
     }
   };
   dialogs.open((onClose) => (
-    <EditDialog title={text[`${action}Title`](name)} submitLabel={text[action]} danger={action === 'end'} {...{ refreshes, onSubmit, onClose }}>
+    <EditDialog
+      title={text[`${action}Title`](name)}
+      submitLabel={text[action]}
+      danger={action === 'end'}
+      {...{ refreshes, onSubmit, onClose }}
+    >
       <p>{text[`${action}Warning`]}</p>
     </EditDialog>
   ));
 }
 
-function KindSection({ kind, rows, dialogs }: { kind: string; rows: Belonging[]; dialogs: Dialogs }) {
+function KindSection({
+  kind,
+  rows,
+  dialogs,
+}: {
+  kind: string;
+  rows: Belonging[];
+  dialogs: Dialogs;
+}) {
   const title = labelOf(belongingsText.kinds, kind);
   const all = `${title} (${formatNumber(rows.length)})`;
   const actions = rows.length > 1 && (
     <>
       <Button onClick={() => decide(dialogs, 'adopt', all, rows)}>{text.adoptAll}</Button>
-      {rows.every((one) => one.can_end) && <Button onClick={() => decide(dialogs, 'end', all, rows)}>{text.endAll}</Button>}
+      {rows.every((one) => one.can_end) && (
+        <Button onClick={() => decide(dialogs, 'end', all, rows)}>{text.endAll}</Button>
+      )}
     </>
   );
   const menuOf = (one: Belonging) => [
-    { label: text.adopt, icon: UserCheck, onSelect: () => decide(dialogs, 'adopt', one.name, [one]) },
-    one.can_end && { label: text.end, icon: Ban, danger: true, onSelect: () => decide(dialogs, 'end', one.name, [one]) },
+    {
+      label: text.adopt,
+      icon: UserCheck,
+      onSelect: () => decide(dialogs, 'adopt', one.name, [one]),
+    },
+    one.can_end && {
+      label: text.end,
+      icon: Ban,
+      danger: true,
+      onSelect: () => decide(dialogs, 'end', one.name, [one]),
+    },
   ];
   const columns: Column<Belonging>[] = [
     {
@@ -69,7 +106,9 @@ function KindSection({ kind, rows, dialogs }: { kind: string; rows: Belonging[];
       cell: ({ name, sources }) => (
         <>
           <span className="identity-name wrap-anywhere">{name}</span>
-          <p className="small muted wrap-anywhere">{sources.length > 0 ? text.source(sources.join(', ')) : text.noSource}</p>
+          <p className="small muted wrap-anywhere">
+            {sources.length > 0 ? text.source(sources.join(', ')) : text.noSource}
+          </p>
         </>
       ),
     },
@@ -77,7 +116,9 @@ function KindSection({ kind, rows, dialogs }: { kind: string; rows: Belonging[];
       header: formsText.status,
       align: 'end',
       cell: ({ is_paused }) => (
-        <span className={is_paused ? 'badge badge-warning' : 'badge'}>{is_paused ? belongingsText.taken.pause : text.working}</span>
+        <span className={is_paused ? 'badge badge-warning' : 'badge'}>
+          {is_paused ? belongingsText.taken.pause : text.working}
+        </span>
       ),
     },
     { ...actionsColumn, cell: (one) => <RowMenu name={one.name} items={menuOf(one)} /> },
@@ -97,9 +138,21 @@ function Awaiting({ rows, dialogs }: { rows: Schemas['InactiveUser'][]; dialogs:
         label={text.awaiting}
         rows={users}
         columns={[
-          { header: adminText.users.user, cell: (user) => <Identity type="user" name={user.display_name} detail={user.email} /> },
-          { header: formsText.status, align: 'end', cell: (user) => <StatusBadge status={user.is_deleted ? 'deleted' : 'suspended'} /> },
-          { ...actionsColumn, cell: (user) => <RowMenu name={user.display_name} items={[offboardingItem(user, dialogs)]} /> },
+          {
+            header: adminText.users.user,
+            cell: (user) => <Identity type="user" name={user.display_name} detail={user.email} />,
+          },
+          {
+            header: formsText.status,
+            align: 'end',
+            cell: (user) => <StatusBadge status={user.is_deleted ? 'deleted' : 'suspended'} />,
+          },
+          {
+            ...actionsColumn,
+            cell: (user) => (
+              <RowMenu name={user.display_name} items={[offboardingItem(user, dialogs)]} />
+            ),
+          },
         ]}
       />
     </Section>
@@ -115,8 +168,12 @@ export function Leavers() {
       <Loaded query={query}>
         {({ items, awaiting_offboarding: users }) => (
           <>
-            {items.length + users.length === 0 && <EmptyState icon={CircleCheck} title={text.none} />}
-            {groupByKind(items).map(([kind, rows]) => <KindSection key={kind} {...{ kind, rows, dialogs }} />)}
+            {items.length + users.length === 0 && (
+              <EmptyState icon={CircleCheck} title={text.none} />
+            )}
+            {groupByKind(items).map(([kind, rows]) => (
+              <KindSection key={kind} {...{ kind, rows, dialogs }} />
+            ))}
             {users.length > 0 && <Awaiting rows={users} dialogs={dialogs} />}
           </>
         )}

@@ -42,16 +42,26 @@ async function fetchLatest(id: string): Promise<Offboarding | null> {
 /** Orders a wipe of each of the user's sync clients, and returns their number. */
 async function orderWipes(id: string): Promise<number> {
   const { devices } = await unwrap(api.GET(DEVICES, { params: { path: { id } } }));
-  const clients = devices.filter((one) => one.wipe_support === 'keeps_unsent' && one.status !== 'wiped');
-  const orders = clients.filter((one) => one.status !== 'wipe_pending').map(({ id: device_id }) =>
-    api.POST(`${DEVICES}/{device_id}/revoke`, { params: { path: { id, device_id } }, body: { wipe: true } }));
+  const clients = devices.filter(
+    (one) => one.wipe_support === 'keeps_unsent' && one.status !== 'wiped',
+  );
+  const orders = clients
+    .filter((one) => one.status !== 'wipe_pending')
+    .map(({ id: device_id }) =>
+      api.POST(`${DEVICES}/{device_id}/revoke`, {
+        params: { path: { id, device_id } },
+        body: { wipe: true },
+      }),
+    );
   await Promise.all(orders);
   return clients.length;
 }
 
 /** The preview does not know whether links will be revoked. */
 const withRevokedLinks = (belongings: Schemas['Belonging'][], revokes: boolean) =>
-  belongings.map((one) => (revokes && one.kind === 'link' ? { ...one, action: 'end' as const } : one));
+  belongings.map((one) =>
+    revokes && one.kind === 'link' ? { ...one, action: 'end' as const } : one,
+  );
 
 /** Returns the counts that are not zero, with their labels. */
 function factsOf<K extends string>(labels: Record<K, string>, counts: Record<NoInfer<K>, number>) {
@@ -158,10 +168,14 @@ function OffboardingDialog({ user, onClose }: { user: User; onClose: () => void 
   const [wipes, setWipes] = useState(false);
   const [kept, setKept] = useState<string[]>([]);
   const [repeats, setRepeats] = useState(false);
-  const { latest, preview, start, wipeCount, error } = useOffboarding(user.id, successor?.id ?? '', () => {
-    setSuccessor(null);
-    setRepeats(false);
-  });
+  const { latest, preview, start, wipeCount, error } = useOffboarding(
+    user.id,
+    successor?.id ?? '',
+    () => {
+      setSuccessor(null);
+      setRepeats(false);
+    },
+  );
   const result = repeats ? null : latest.data;
   const repeat = () => {
     setRevokes(result?.revoke_links ?? false);
@@ -201,7 +215,12 @@ function OffboardingDialog({ user, onClose }: { user: User; onClose: () => void 
               checked={revokes}
               onChange={(event) => setRevokes(event.target.checked)}
             />
-<Checkbox label={text.wipe} hint={text.wipeHint} checked={wipes} onChange={(event) => setWipes(event.target.checked)} />
+            <Checkbox
+              label={text.wipe}
+              hint={text.wipeHint}
+              checked={wipes}
+              onChange={(event) => setWipes(event.target.checked)}
+            />
             {preview.data && <Preview preview={preview.data} />}
             <Belongings
               belongings={withRevokedLinks(preview.data?.belongings ?? [], revokes)}

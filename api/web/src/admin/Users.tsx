@@ -210,7 +210,9 @@ function UserMenu({ user, dialogs }: { user: User; dialogs: Dialogs }) {
           label: credentialsText.appPasswords.title,
           icon: Smartphone,
           onSelect: () =>
-            dialogs.open((onClose) => <UserAppPasswords id={user.id} Badge={PausedBadge} {...{ name, onClose }} />),
+            dialogs.open((onClose) => (
+              <UserAppPasswords id={user.id} Badge={PausedBadge} {...{ name, onClose }} />
+            )),
         },
         devices,
         linkItem,

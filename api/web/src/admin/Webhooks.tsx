@@ -258,7 +258,14 @@ function WebhookTable({ webhooks, dialogs }: { webhooks: Webhook[]; dialogs: Dia
           ),
         },
         { header: text.events, hideOnPhone: true, cell: ({ events }) => events.join(', ') },
-        { header: formsText.status, cell: (webhook) => <PausedBadge id={webhook.id}><Status webhook={webhook} /></PausedBadge> },
+        {
+          header: formsText.status,
+          cell: (webhook) => (
+            <PausedBadge id={webhook.id}>
+              <Status webhook={webhook} />
+            </PausedBadge>
+          ),
+        },
         {
           header: text.lastDelivery,
           hideOnPhone: true,

@@ -123,7 +123,9 @@ function Status({ connector }: { connector: Connector }) {
   const problem = status !== 'error' && (status_message ?? (error_count > 0 && text.hasErrors));
   return (
     <>
-      <PausedBadge id={connector.id}><span className={`badge badge-${TONES[status]}`}>{text.statuses[status]}</span></PausedBadge>
+      <PausedBadge id={connector.id}>
+        <span className={`badge badge-${TONES[status]}`}>{text.statuses[status]}</span>
+      </PausedBadge>
       {status === 'running' ? (
         <CurrentProgress connector={connector} />
       ) : (

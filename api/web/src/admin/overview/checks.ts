@@ -80,7 +80,8 @@ export const CHECKS: Partial<Record<PageName, Check>> = {
 
   async offboarding() {
     const { items, awaiting_offboarding } = await fetchUndecided();
-    const names = (isPaused: boolean) => items.filter((one) => one.is_paused === isPaused).map((one) => one.name);
+    const names = (isPaused: boolean) =>
+      items.filter((one) => one.is_paused === isPaused).map((one) => one.name);
     const users = awaiting_offboarding.map((user) => user.email);
     return [
       counted(() => leaversText.pausedProblem, names(true)),

@@ -12,7 +12,9 @@ export const offboardingText = {
   revokeLinks: 'Externe Links des Benutzers widerrufen',
   revokeLinksHint: 'Sonst funktionieren die Links weiter, auch für den ausscheidenden Benutzer.',
   wipe: 'Geräte aus der Ferne löschen',
-  wipeHint: 'Synchronisierte Dateien werden bei der nächsten Verbindung entfernt, auch auf ' + 'abgemeldeten Geräten. Nextcloud-Clients löschen Sie unter „Geräte“.',
+  wipeHint:
+    'Synchronisierte Dateien werden bei der nächsten Verbindung entfernt, auch auf ' +
+    'abgemeldeten Geräten. Nextcloud-Clients löschen Sie unter „Geräte“.',
   wipesOrdered: (count: string) => `Geräte, die gelöscht werden: ${count}`,
   wipeFailed: 'Eine Löschung ließ sich nicht anordnen. Ordnen Sie sie unter „Geräte“ an.',
   offboarded: 'Ausgeschieden',
@@ -66,7 +68,9 @@ export const belongingsText = {
     'Was Sie behalten, funktioniert für den Nachfolger weiter. Der ausscheidende Benutzer ' +
     'kennt womöglich noch das Geheimnis.',
   keepKind: (name: string, count: string) => `Alle behalten: ${name} (${count})`,
-  passwordsEnd: (count: string) => `Andere Benutzer, die ihr Passwort verlieren: ${count}. Behalten Sie diese ` + 'Passwörter, oder setzen Sie sie danach zurück.',
+  passwordsEnd: (count: string) =>
+    `Andere Benutzer, die ihr Passwort verlieren: ${count}. Behalten Sie diese ` +
+    'Passwörter, oder setzen Sie sie danach zurück.',
   planned: {
     end: 'Wird beendet',
     pause: 'Wird pausiert',
@@ -108,7 +112,9 @@ export const belongingsText = {
 
 export const leaversText = {
   title: 'Offboarding',
-  description: 'Schlüssel, Links und Integrationen pausieren, wenn ihr Ersteller nicht mehr aktiv ' + 'ist. Übernehmen oder beenden Sie sie.',
+  description:
+    'Schlüssel, Links und Integrationen pausieren, wenn ihr Ersteller nicht mehr aktiv ' +
+    'ist. Übernehmen oder beenden Sie sie.',
   none: 'Keine Entscheidung nötig',
   awaiting: 'Offboarding ausstehend',
   source: (name: string) => `Eingerichtet von ${name}`,
@@ -118,12 +124,18 @@ export const leaversText = {
   adopt: 'Übernehmen',
   adoptAll: 'Alle übernehmen',
   adoptTitle: (name: string) => `„${name}“ übernehmen?`,
-  adoptWarning: 'Was Sie übernehmen, läuft unter Ihrer Verantwortung. Der Ersteller kennt womöglich ' + 'noch das Geheimnis oder erhält die Daten.',
+  adoptWarning:
+    'Was Sie übernehmen, läuft unter Ihrer Verantwortung. Der Ersteller kennt womöglich ' +
+    'noch das Geheimnis oder erhält die Daten.',
   end: 'Beenden',
   endAll: 'Alle beenden',
   endTitle: (name: string) => `„${name}“ beenden?`,
-  endWarning: 'Schlüssel, Passwörter, Links und Einladungen werden endgültig widerrufen. ' + 'Integrationen werden deaktiviert.',
-  pausedProblem: 'Zugangsdaten oder Integrationen sind pausiert, weil ihr Ersteller nicht mehr aktiv ' + 'ist.',
-  workingProblem: 'Zugangsdaten oder Integrationen funktionieren ohne bekannten, aktiven Ersteller.',
+  endWarning:
+    'Schlüssel, Passwörter, Links und Einladungen werden endgültig widerrufen. ' +
+    'Integrationen werden deaktiviert.',
+  pausedProblem:
+    'Zugangsdaten oder Integrationen sind pausiert, weil ihr Ersteller nicht mehr aktiv ' + 'ist.',
+  workingProblem:
+    'Zugangsdaten oder Integrationen funktionieren ohne bekannten, aktiven Ersteller.',
   awaitingProblem: 'Für deaktivierte oder gelöschte Benutzer steht das Offboarding aus.',
 };

@@ -10,7 +10,9 @@ export const offboardingText = {
   revokeLinks: 'Revoke their external links',
   revokeLinksHint: 'Otherwise the links keep working, also for the user who leaves.',
   wipe: 'Wipe their devices',
-  wipeHint: 'Synced files are removed when each device next connects, even a signed-out one. Wipe' + ' Nextcloud clients under Devices.',
+  wipeHint:
+    'Synced files are removed when each device next connects, even a signed-out one. Wipe' +
+    ' Nextcloud clients under Devices.',
   wipesOrdered: (count: string) => `Devices that will be wiped: ${count}`,
   wipeFailed: 'A wipe could not be ordered. Order it under Devices.',
   offboarded: 'Off-boarded',
@@ -60,7 +62,9 @@ export const belongingsText = {
     'What you keep goes on working for the successor. The user who leaves may still know its ' +
     'secret.',
   keepKind: (name: string, count: string) => `Keep all: ${name} (${count})`,
-  passwordsEnd: (count: string) => `Other users who will lose their password: ${count}. Keep these passwords, or reset ` + 'them afterwards.',
+  passwordsEnd: (count: string) =>
+    `Other users who will lose their password: ${count}. Keep these passwords, or reset ` +
+    'them afterwards.',
   planned: {
     end: 'Will end',
     pause: 'Will be paused',
@@ -102,7 +106,9 @@ export const belongingsText = {
 
 export const leaversText = {
   title: 'Off-boarding',
-  description: 'Keys, links and integrations pause when the person who set them up is no longer ' + 'active. Adopt or end each.',
+  description:
+    'Keys, links and integrations pause when the person who set them up is no longer ' +
+    'active. Adopt or end each.',
   none: 'Nothing needs a decision',
   awaiting: 'Awaiting off-boarding',
   source: (name: string) => `Set up by ${name}`,
@@ -112,12 +118,17 @@ export const leaversText = {
   adopt: 'Adopt',
   adoptAll: 'Adopt all',
   adoptTitle: (name: string) => `Adopt “${name}”?`,
-  adoptWarning: 'What you adopt works under your responsibility. Its creator may still know its ' + 'secret or receive its data.',
+  adoptWarning:
+    'What you adopt works under your responsibility. Its creator may still know its ' +
+    'secret or receive its data.',
   end: 'End',
   endAll: 'End all',
   endTitle: (name: string) => `End “${name}”?`,
-  endWarning: 'Keys, passwords, links and invitations are revoked permanently. Integrations are ' + 'disabled.',
-  pausedProblem: 'Credentials or integrations are paused because their creator is no longer active.',
+  endWarning:
+    'Keys, passwords, links and invitations are revoked permanently. Integrations are ' +
+    'disabled.',
+  pausedProblem:
+    'Credentials or integrations are paused because their creator is no longer active.',
   workingProblem: 'Credentials or integrations work without a known, active creator.',
   awaitingProblem: 'Suspended or deleted users await off-boarding.',
 };

@@ -11,7 +11,9 @@ export const offboardingText = {
   revokeLinks: 'Revocar sus enlaces externos',
   revokeLinksHint: 'Si no, los enlaces seguirán funcionando, también para quien se va.',
   wipe: 'Borrar sus dispositivos',
-  wipeHint: 'Los archivos sincronizados se eliminan cuando cada dispositivo se conecte, aunque ' + 'haya cerrado sesión. Borra los clientes de Nextcloud en Dispositivos.',
+  wipeHint:
+    'Los archivos sincronizados se eliminan cuando cada dispositivo se conecte, aunque ' +
+    'haya cerrado sesión. Borra los clientes de Nextcloud en Dispositivos.',
   wipesOrdered: (count: string) => `Dispositivos que se borrarán: ${count}`,
   wipeFailed: 'No se pudo ordenar un borrado. Ordénalo en Dispositivos.',
   offboarded: 'De baja',
@@ -61,7 +63,9 @@ export const belongingsText = {
     'Lo que conserves seguirá funcionando para el sucesor. Quien se va puede conocer aún su ' +
     'secreto.',
   keepKind: (name: string, count: string) => `Conservar todo: ${name} (${count})`,
-  passwordsEnd: (count: string) => `Otros usuarios que perderán su contraseña: ${count}. Conserva esas contraseñas o ` + 'restablécelas después.',
+  passwordsEnd: (count: string) =>
+    `Otros usuarios que perderán su contraseña: ${count}. Conserva esas contraseñas o ` +
+    'restablécelas después.',
   planned: {
     end: 'Finalizará',
     pause: 'Se pausará',
@@ -103,7 +107,9 @@ export const belongingsText = {
 
 export const leaversText = {
   title: 'Bajas',
-  description: 'Las claves, los enlaces y las integraciones se pausan cuando su autor deja de estar ' + 'activo. Asúmelos o finalízalos.',
+  description:
+    'Las claves, los enlaces y las integraciones se pausan cuando su autor deja de estar ' +
+    'activo. Asúmelos o finalízalos.',
   none: 'No hay nada que decidir',
   awaiting: 'Pendientes de baja',
   source: (name: string) => `Creado por ${name}`,
@@ -113,11 +119,15 @@ export const leaversText = {
   adopt: 'Asumir',
   adoptAll: 'Asumir todo',
   adoptTitle: (name: string) => `¿Asumir «${name}»?`,
-  adoptWarning: 'Lo que asumas funciona bajo tu responsabilidad. Su autor puede conocer aún su ' + 'secreto o recibir sus datos.',
+  adoptWarning:
+    'Lo que asumas funciona bajo tu responsabilidad. Su autor puede conocer aún su ' +
+    'secreto o recibir sus datos.',
   end: 'Finalizar',
   endAll: 'Finalizar todo',
   endTitle: (name: string) => `¿Finalizar «${name}»?`,
-  endWarning: 'Las claves, contraseñas, enlaces e invitaciones se revocan definitivamente. Las ' + 'integraciones se desactivan.',
+  endWarning:
+    'Las claves, contraseñas, enlaces e invitaciones se revocan definitivamente. Las ' +
+    'integraciones se desactivan.',
   pausedProblem: 'Hay credenciales o integraciones en pausa porque su autor ya no está activo.',
   workingProblem: 'Hay credenciales o integraciones que funcionan sin un autor conocido y activo.',
   awaitingProblem: 'Hay usuarios suspendidos o eliminados pendientes de baja.',

@@ -1,4 +1,7 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
-export default import.meta.glob<object>('./{auditEvents,backups,cluster,connectors,offboarding,providers}.ts', {
-  eager: true,
-});
+export default import.meta.glob<object>(
+  './{auditEvents,backups,cluster,connectors,offboarding,providers}.ts',
+  {
+    eager: true,
+  },
+);

@@ -12,7 +12,9 @@ export const offboardingText = {
   revokeLinks: 'Révoquer ses liens externes',
   revokeLinksHint: 'Sinon, les liens restent valables, y compris pour la personne qui part.',
   wipe: 'Effacer ses appareils',
-  wipeHint: 'Les fichiers synchronisés sont supprimés à la prochaine connexion de chaque ' + 'appareil, même déconnecté. Effacez les clients Nextcloud sous Appareils.',
+  wipeHint:
+    'Les fichiers synchronisés sont supprimés à la prochaine connexion de chaque ' +
+    'appareil, même déconnecté. Effacez les clients Nextcloud sous Appareils.',
   wipesOrdered: (count: string) => `Appareils qui seront effacés\u00a0: ${count}`,
   wipeFailed: 'Un effacement n’a pas pu être demandé. Demandez-le sous Appareils.',
   offboarded: 'Départ traité',
@@ -63,7 +65,9 @@ export const belongingsText = {
     'Ce que vous conservez continue de fonctionner pour le successeur. La personne qui part ' +
     'peut encore en connaître le secret.',
   keepKind: (name: string, count: string) => `Tout conserver\u00a0: ${name} (${count})`,
-  passwordsEnd: (count: string) => `Autres utilisateurs qui perdront leur mot de passe\u00a0: ${count}. Conservez ces ` + 'mots de passe ou réinitialisez-les ensuite.',
+  passwordsEnd: (count: string) =>
+    `Autres utilisateurs qui perdront leur mot de passe\u00a0: ${count}. Conservez ces ` +
+    'mots de passe ou réinitialisez-les ensuite.',
   planned: {
     end: 'Prendra fin',
     pause: 'Sera suspendu',
@@ -105,7 +109,9 @@ export const belongingsText = {
 
 export const leaversText = {
   title: 'Départs',
-  description: 'Les clés, liens et intégrations sont suspendus quand leur auteur n’est plus actif. ' + 'Reprenez-les ou mettez-y fin.',
+  description:
+    'Les clés, liens et intégrations sont suspendus quand leur auteur n’est plus actif. ' +
+    'Reprenez-les ou mettez-y fin.',
   none: 'Aucune décision à prendre',
   awaiting: 'Départs à traiter',
   source: (name: string) => `Créé par ${name}`,
@@ -115,12 +121,17 @@ export const leaversText = {
   adopt: 'Reprendre',
   adoptAll: 'Tout reprendre',
   adoptTitle: (name: string) => `Reprendre «\u00a0${name}\u00a0»\u00a0?`,
-  adoptWarning: 'Ce que vous reprenez fonctionne sous votre responsabilité. Son auteur peut encore en' + ' connaître le secret ou en recevoir les données.',
+  adoptWarning:
+    'Ce que vous reprenez fonctionne sous votre responsabilité. Son auteur peut encore en' +
+    ' connaître le secret ou en recevoir les données.',
   end: 'Mettre fin',
   endAll: 'Mettre fin à tout',
   endTitle: (name: string) => `Mettre fin à «\u00a0${name}\u00a0»\u00a0?`,
-  endWarning: 'Les clés, mots de passe, liens et invitations sont révoqués définitivement. Les ' + 'intégrations sont désactivées.',
-  pausedProblem: 'Des identifiants ou des intégrations sont suspendus, car leur auteur n’est plus ' + 'actif.',
+  endWarning:
+    'Les clés, mots de passe, liens et invitations sont révoqués définitivement. Les ' +
+    'intégrations sont désactivées.',
+  pausedProblem:
+    'Des identifiants ou des intégrations sont suspendus, car leur auteur n’est plus ' + 'actif.',
   workingProblem: 'Des identifiants ou des intégrations fonctionnent sans auteur connu et actif.',
   awaitingProblem: 'Le départ d’utilisateurs suspendus ou supprimés reste à traiter.',
 };

@@ -11,7 +11,9 @@ export const offboardingText = {
   revokeLinks: 'Externe links van de gebruiker intrekken',
   revokeLinksHint: 'Anders blijven de links werken, ook voor de vertrekkende gebruiker.',
   wipe: 'Apparaten wissen',
-  wipeHint: 'Gesynchroniseerde bestanden worden bij de volgende verbinding verwijderd, ook op ' + 'afgemelde apparaten. Wis Nextcloud-clients onder Apparaten.',
+  wipeHint:
+    'Gesynchroniseerde bestanden worden bij de volgende verbinding verwijderd, ook op ' +
+    'afgemelde apparaten. Wis Nextcloud-clients onder Apparaten.',
   wipesOrdered: (count: string) => `Apparaten die worden gewist: ${count}`,
   wipeFailed: 'Een wisopdracht is mislukt. Geef die opnieuw onder Apparaten.',
   offboarded: 'Uit dienst',
@@ -64,7 +66,9 @@ export const belongingsText = {
     'Wat je behoudt, blijft werken voor de opvolger. De vertrekkende gebruiker kent het ' +
     'geheim mogelijk nog.',
   keepKind: (name: string, count: string) => `Alles behouden: ${name} (${count})`,
-  passwordsEnd: (count: string) => `Andere gebruikers die hun wachtwoord verliezen: ${count}. Behoud deze wachtwoorden ` + 'of stel ze daarna opnieuw in.',
+  passwordsEnd: (count: string) =>
+    `Andere gebruikers die hun wachtwoord verliezen: ${count}. Behoud deze wachtwoorden ` +
+    'of stel ze daarna opnieuw in.',
   planned: {
     end: 'Wordt beëindigd',
     pause: 'Wordt gepauzeerd',
@@ -106,7 +110,9 @@ export const belongingsText = {
 
 export const leaversText = {
   title: 'Offboarding',
-  description: 'Sleutels, links en integraties pauzeren als de maker niet meer actief is. Neem ze ' + 'over of beëindig ze.',
+  description:
+    'Sleutels, links en integraties pauzeren als de maker niet meer actief is. Neem ze ' +
+    'over of beëindig ze.',
   none: 'Er valt niets te beslissen',
   awaiting: 'Wacht op offboarding',
   source: (name: string) => `Ingesteld door ${name}`,
@@ -116,11 +122,15 @@ export const leaversText = {
   adopt: 'Overnemen',
   adoptAll: 'Alles overnemen',
   adoptTitle: (name: string) => `‘${name}’ overnemen?`,
-  adoptWarning: 'Wat je overneemt, werkt onder jouw verantwoordelijkheid. De maker kent mogelijk nog ' + 'het geheim of ontvangt de gegevens.',
+  adoptWarning:
+    'Wat je overneemt, werkt onder jouw verantwoordelijkheid. De maker kent mogelijk nog ' +
+    'het geheim of ontvangt de gegevens.',
   end: 'Beëindigen',
   endAll: 'Alles beëindigen',
   endTitle: (name: string) => `‘${name}’ beëindigen?`,
-  endWarning: 'Sleutels, wachtwoorden, links en uitnodigingen worden definitief ingetrokken. ' + 'Integraties worden uitgeschakeld.',
+  endWarning:
+    'Sleutels, wachtwoorden, links en uitnodigingen worden definitief ingetrokken. ' +
+    'Integraties worden uitgeschakeld.',
   pausedProblem: 'Inloggegevens of integraties zijn gepauzeerd omdat de maker niet meer actief is.',
   workingProblem: 'Inloggegevens of integraties werken zonder bekende, actieve maker.',
   awaitingProblem: 'Geblokkeerde of verwijderde gebruikers wachten op offboarding.',
