@@ -56,6 +56,10 @@ impl Topic {
     /// Returns the topic that deleting `key` belongs to. A removed grant has none: the readers that
     /// lose access are already watching its share.
     pub fn of_delete(key: &[u8]) -> Option<Self> {
+        // What was paused resumes. A pause needs no topic, because each use checks for it.
+        if let Some((InactiveSources::KIND, parts)) = table::split_kind(key) {
+            return <(TenantId,)>::read(&mut KeyReader::new(parts)).map(|it| Self::Tenant(it.0));
+        }
         Self::of_put(key).filter(|topic| !matches!(topic, Self::Grants(..)))
     }
 
@@ -71,7 +75,7 @@ impl Topic {
                 (tenant, Belonging::EmbeddingProvider(_)) => Some(Self::Tenant(tenant)),
                 _ => None,
             },
-            Tenants::KIND | Providers::KIND | Policies::KIND | InactiveSources::KIND => {
+            Tenants::KIND | Providers::KIND | Policies::KIND => {
                 prefix(parts).map(|(tenant,)| Self::Tenant(tenant))
             }
             TenantFeeds::KIND => prefix(parts).map(|(tenant,)| Self::AllShares(tenant)),
