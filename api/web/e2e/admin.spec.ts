@@ -186,7 +186,9 @@ test('users, groups, tenants, partners and the audit log', async ({ page, admin,
   await submit(dialog(page, 'Quota of'), 'Save', { Limit: '2', 'Unit of Limit': 'TiB' });
   await expect(row(page, 'Customer')).toContainText('0 B of 2 TiB');
   await checkScreen(page, 'admin-tenants');
-  await choose(page, 'Customer', 'Create key');
+  await button(page, 'Add tenant').click();
+  await submit(dialog(page, 'Add tenant'), 'Add tenant', { Name: 'shop', 'Display name': 'Shop' });
+  await choose(page, 'Shop', 'Create key');
   await submit(dialog(page, 'Create key'), 'Create key', { Name: 'Backend' });
   await expect(page.getByRole('textbox', { name: 'API key' })).toHaveValue(/^sdk_/);
   await button(page, 'Done').click();

@@ -75,9 +75,10 @@ fn a_rollback_is_remembered_until_a_run_has_handled_it() {
     // The run that receives the signal fails after its scan, and then the node is killed.
     roll_back();
     let folder = admin.route(&connector, "Library");
-    admin.call(200, "PATCH", &folder, json!({ "name": "Moved" }));
+    admin.call(204, "DELETE", &folder, Value::Null);
     assert_run(&admin.sync(&connector), "failed", &[]);
-    admin.call(200, "PATCH", &folder, json!({ "name": "Library" }));
+    let restore = format!("{}/restore", folder.replace("/folders/", "/trash/folder/"));
+    admin.call(200, "POST", &restore, Value::Null);
     let server = server.kill().ready();
     admin.token = server.token(ADMIN);
     admin.turn_to(&server);

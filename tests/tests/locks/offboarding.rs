@@ -338,7 +338,7 @@ fn paused_belongings_are_a_problem_until_an_administrator_decides() {
     let listed = admin.run(&["belongings"]).output;
     assert!(listed.contains(&format!("paused\t{ANN}\t{name}")), "{listed}");
 
-    assert_eq!(admin.json(&["belongings", "adopt", &name, "link"])["count"], 2);
+    assert_eq!(admin.json(&["belongings", "adopt", &name, "link", "connector"])["count"], 2);
     assert_ne!(admin.try_run(&["belongings", "adopt", &name]).code, Some(0));
     assert_eq!(admin.try_run(&["belongings", "end", "api_key"]).code, Some(2));
     assert_eq!(admin.json(&["belongings", "end", "api_key", "--yes"])["count"], 1);

@@ -89,7 +89,7 @@ async fn decide(
 
 /// Adopt belongings
 ///
-/// Makes the caller the source of undecided belongings, and resumes them. Whoever set them up may
+/// Makes the caller the source of undecided belongings, and resumes them. Their creators may
 /// still know their secrets.
 #[route(post, path = "/admin/belongings/adopt", tag = "people", request_body = DecideBelongings,
     responses((status = 200, description = "How many were adopted.", body = DecidedBelongings)))]

@@ -49,8 +49,11 @@ fn select(
     mut items: Vec<UndecidedBelonging>,
     names: &[String],
 ) -> Result<Vec<UndecidedBelonging>, Failure> {
-    for name in names {
-        if !items.iter().any(|it| offboard::selects(name, &it.kind, &it.id)) {
+    let is_found = |name: &String| items.iter().any(|it| offboard::selects(name, &it.kind, &it.id));
+    let has_any = names.iter().any(is_found);
+    // Of several kinds, some may be empty.
+    for name in names.iter().filter(|name| name.contains(':') || !has_any) {
+        if !is_found(name) {
             return Err(Failure::not_found(format!("no belonging '{name}' needs a decision"))
                 .hint("'scaidrive belongings list' shows each KIND:ID"));
         }

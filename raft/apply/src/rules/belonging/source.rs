@@ -38,6 +38,9 @@ pub(in crate::rules) fn put_user(
         require_own_password(step, key.1)?;
     }
     set_inactive(step, key, has_left.then_some(&new.email))?;
+    if !has_left && old.admin_role.is_some() && new.admin_role.is_none() {
+        end_role(step, key, &new.email)?;
+    }
     // Only administrators set anything up in other tenants, and only a higher role reaches them.
     let partner = Some(AdminRole::PartnerAdmin);
     if old.admin_role >= partner && new.admin_role < partner || has_left && old.admin_role.is_some()
@@ -51,6 +54,27 @@ pub(in crate::rules) fn put_user(
         }
     }
     Ok(())
+}
+
+/// Pauses what a user set up as an administrator. The user stays active, so the lost role becomes
+/// an inactive source with an id of its own.
+fn end_role(
+    step: &mut Step<'_>,
+    (tenant, user): (TenantId, UserId),
+    address: &String,
+) -> Result<(), Stop> {
+    require_own_password(step, user)?;
+    let mut rows = table::all::<Sponsors>(step.reader(), &(tenant,))?;
+    rows.retain(|(key, sponsors)| key.1.can_pause() && sponsors.contains(&user));
+    if rows.is_empty() {
+        return Ok(());
+    }
+    let role: UserId = step.new_id();
+    for (key, mut sponsors) in rows {
+        sponsors.push(role);
+        table::put::<Sponsors>(step.tables, &key, &sponsors)?;
+    }
+    Ok(set_inactive(step, (tenant, role), Some(address))?)
 }
 
 fn set_inactive(

@@ -2,7 +2,7 @@ use node_base::UserId;
 use raft_schema::caller::UserCaller;
 use raft_schema::command::identity::ChangePassword;
 use raft_schema::command::job::{Claim, Offboard};
-use raft_schema::command::people::ResetPassword;
+use raft_schema::command::people::{DecideBelongings, ResetPassword, UpdateUser};
 use raft_schema::command::{Command, JobCommand, JobLease, TypedCommand};
 use raft_schema::outcome::{Answer, Outcome, Refusal};
 use raft_schema::table::belonging::Sponsors;
@@ -71,4 +71,20 @@ fn an_administrator_does_not_end_their_own_password() {
     fixture.run(boss, ChangePassword { phc: PHC.to_owned() }.into_command()).unwrap();
     let after = caller(&fixture, 2);
     assert!(offboard(&mut fixture, after, leaver).is_ok());
+}
+
+#[test]
+fn what_a_demoted_administrator_set_up_is_paused_until_it_is_adopted() {
+    let mut fixture = Fixture::new();
+    let (user, ann, root) = (leaver(&mut fixture), fixture.ann, fixture.root);
+    reset(&mut fixture, user, ann);
+    let caller = UserCaller { password_epoch: Some(1), ..fixture.caller(ann) };
+    let admit = |it: &Fixture| raft_meta::query::people::admit(&it.tables, &caller).unwrap();
+    assert_eq!(admit(&fixture), Ok(()));
+    let demote = UpdateUser { user, display_name: None, email: None, admin_role: Some(None) };
+    fixture.run(root, demote.into_command()).unwrap();
+    assert_eq!(admit(&fixture), Err(Refusal::SourceInactive));
+    let belongings = vec![("password".to_owned(), ann.to_string())];
+    fixture.run(root, DecideBelongings { belongings, adopts: true }.into_command()).unwrap();
+    assert_eq!(admit(&fixture), Ok(()));
 }
