@@ -196,7 +196,7 @@ fn the_page_on_tokens_works() {
     let sandbox = follow("deploy/manual/user/tokens.md", "# Tokens for one folder or one user", 74);
     assert_eq!(
         sandbox.output,
-        "[\"Inbox\",[\"READ\",\"CREATE\"]]\n/Inbox/scan.txt\nann@example.com\n"
+        "[\"Inbox\",[\"READ\",\"CREATE\"]]\n/Inbox/scan.txt\nann@example.com\ntrue\n"
     );
 }
 

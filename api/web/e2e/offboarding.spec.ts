@@ -108,4 +108,5 @@ test('deciding about what a suspended administrator set up', async ({
   await colleague.locator('[name=password]').fill('ann@example.com');
   await button(colleague, 'Sign in').click();
   await expect(colleague.getByRole('link', { name: 'Trash' })).toBeVisible();
+  await colleague.close();
 });

@@ -14,7 +14,7 @@ use raft_schema::field::folded;
 use raft_schema::outcome::{Noun, Refusal};
 use raft_schema::table::account_link::AccountLinks;
 use raft_schema::table::acl::Target;
-use raft_schema::table::belonging::{Belonging, InactiveSources};
+use raft_schema::table::belonging::{Belonging, InactiveSources, Sponsors};
 use raft_schema::table::budget::{Budgets, TenantRateLimits};
 use raft_schema::table::credential::{Credentials, ExternalIdentity, ServiceAccounts};
 use raft_schema::table::guest::{GuestRefusal, Guests};
@@ -127,8 +127,16 @@ pub fn is_of_admission(key: &[u8]) -> bool {
             || credentials.contains(&kind)
             || kind == RevokedTokens::KIND
             || kind == InactiveSources::KIND
+            || kind == Sponsors::KIND && names_credential(key)
             || table::keys::is_cached(kind)
     })
+}
+
+/// Returns whether a key of [`Sponsors`] is that of a credential. A new link invalidates no cache.
+fn names_credential(key: &[u8]) -> bool {
+    let read =
+        |(_, parts)| <(TenantId, Belonging) as table::Key>::read(&mut table::KeyReader::new(parts));
+    table::split_kind(key).and_then(read).is_some_and(|it| it.1.account().is_some())
 }
 
 /// Whether the viewer administers this partner, or, without one, all of them. To who administers
