@@ -69,7 +69,7 @@ export const signInPolicyText = {
     'Les sessions par mot de passe prennent fin, sauf celles des administrateurs et des ' +
     'invités.',
   unlinked: (count: number, emails: string) =>
-    `Comptes sans accès tant que vous ne les liez pas dans Utilisateurs (${count}) : ${emails}`,
+    `Comptes sans accès tant que vous ne les liez pas dans Utilisateurs (${count})\u00a0: ${emails}`,
   signOut: 'Déconnecter aussi du fournisseur d’identité',
   signOutHint: 'Sinon, la déconnexion ne ferme que la session ici.',
 };
