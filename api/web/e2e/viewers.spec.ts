@@ -93,6 +93,7 @@ test('a PDF opens at the search hit, and has find, zoom, pages, links and print'
   await page.goto('/conflicts');
   await page.getByRole('link', { name: 'book.pdf' }).click();
   await expect(page.locator('.textLayer').getByText('Other')).toBeVisible();
+  await expect(page.locator('.textLayer').getByText('One').first()).toBeVisible();
   await page.getByLabel('Find in document').first().fill('current end');
   await expect(selected).toHaveText('Current end');
   await checkScreen(page, 'pdf-conflict');
