@@ -43,7 +43,7 @@ pub const PERMISSIONS_MIRRORED: &str = "permissions_mirrored";
 pub const MOVE_OUT_OF_SHARE: &str = "move_out_of_share";
 /// The account is suspended.
 pub const ACCOUNT_SUSPENDED: &str = "account_suspended";
-/// Whoever set up the credential or invitation is inactive. An administrator can adopt it.
+/// A source of the credential or invitation is inactive. An administrator can adopt it.
 pub const SOURCE_INACTIVE: &str = "source_inactive";
 /// The API key or app password is unknown, revoked or expired.
 pub const CREDENTIAL_ENDED: &str = "credential_ended";

@@ -169,7 +169,7 @@ impl AdministratorCheck<'_> {
             let is_paused = source::is_paused(tables, tenant, Belonging::Password(user))?;
             return Ok(!is_replaceable && !is_paused);
         }
-        // The user had a password, which ended with whoever set it.
+        // The user had a password, which ended when its source was off-boarded.
         if self.has_built_in_issuer && identity::password_epoch(tables, tenant, user)? > 0 {
             return Ok(false);
         }

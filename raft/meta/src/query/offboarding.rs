@@ -29,7 +29,7 @@ use crate::query::usage::usage_of;
 const SHARES_MAX: usize = 1_000;
 /// The rows of each other table that a preview reads.
 const ROWS_MAX: usize = 100_000;
-/// Why an administrator cannot end the access of whoever set their password.
+/// Why an administrator cannot end the access of the user who set their password.
 pub const OWN_PASSWORD_RULE: &str =
     "this user set your current password, so you would be locked out; change your password first";
 
