@@ -9,9 +9,14 @@ use std::task::{Context, Poll};
 use quinn::udp::{RecvMeta, Transmit};
 use quinn::{AsyncUdpSocket, UdpPoller};
 
+use super::settings::PACKET_MAX;
+
 /// Datagrams per receive call. Each may hold 64 KiB of packets, so quinn's 32 exceed a core's cache
 /// before they are decrypted. Four give 1.1 times the throughput on loopback.
 const BATCH_MAX: usize = 4;
+/// quinn zeroes room for this many of the largest packets in each of its 32 datagrams. The kernel
+/// joins up to 64 packets, but only as many as the 16-bit length of a datagram allows.
+const SEGMENTS_MAX: usize = u16::MAX.div_ceil(PACKET_MAX) as usize;
 
 #[derive(Debug)]
 pub(super) struct SmallBatchSocket(pub(super) Arc<dyn AsyncUdpSocket>);
@@ -44,7 +49,7 @@ impl AsyncUdpSocket for SmallBatchSocket {
     }
 
     fn max_receive_segments(&self) -> usize {
-        self.0.max_receive_segments()
+        self.0.max_receive_segments().min(SEGMENTS_MAX)
     }
 
     fn may_fragment(&self) -> bool {
