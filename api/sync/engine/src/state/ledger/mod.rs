@@ -285,9 +285,18 @@ impl State {
 struct Overlay<'a> {
     view: &'a View,
     changes: BTreeMap<String, Option<Base>>,
+    /// How many of the batch's rows are in `changes`.
+    applied: usize,
 }
 
 impl Overlay<'_> {
+    /// Applies the batch's new rows. Most batches only add entries, and never need this.
+    fn catch_up(&mut self, rows: &[Row]) {
+        let added = rows[self.applied..].iter().filter(|it| !it.is_removed);
+        self.changes.extend(added.map(|it| (it.path.clone(), Some(it.base.clone()))));
+        self.applied = rows.len();
+    }
+
     /// Removes and returns the entries at and below a path.
     fn take(&mut self, path: &str) -> Result<Vec<(String, Base)>, StateError> {
         let top = self.changes.insert(path.to_owned(), None);
@@ -303,16 +312,18 @@ impl Overlay<'_> {
 }
 
 fn rows_of(view: &View, edits: &[Edit], written_at: i64) -> Result<Vec<Row>, StateError> {
-    let (mut overlay, mut rows) = (Overlay { view, changes: BTreeMap::new() }, Vec::new());
+    let mut overlay = Overlay { view, changes: BTreeMap::new(), applied: 0 };
+    let mut rows = Vec::new();
     let row = |(path, base), is_removed| Row { path, base, written_at, is_removed };
     for edit in edits {
-        let known = rows.len();
         match edit {
             Edit::Base { path, base, .. } => rows.push(row((path.clone(), base.clone()), false)),
             Edit::Forget { path } | Edit::Exclude { path } | Edit::LeftBehind { path } => {
+                overlay.catch_up(&rows);
                 rows.extend(overlay.take(path)?.into_iter().map(|entry| row(entry, true)));
             }
             Edit::Rebase(paths) => {
+                overlay.catch_up(&rows);
                 for from in paths.keys() {
                     for (path, base) in overlay.take(from)? {
                         let to = rebased(paths, &path);
@@ -321,11 +332,8 @@ fn rows_of(view: &View, edits: &[Edit], written_at: i64) -> Result<Vec<Row>, Sta
                     }
                 }
             }
-
             _ => {}
         }
-        let added = rows[known..].iter().filter(|it| !it.is_removed);
-        overlay.changes.extend(added.map(|it| (it.path.clone(), Some(it.base.clone()))));
     }
     Ok(rows)
 }
