@@ -54,7 +54,7 @@ impl Drive {
             refused_bytes: 0.into(),
             sync_failed: AtomicBool::new(false),
             is_torn: found.is_torn,
-            lacks_pack: found.lacks_pack,
+            missing_packs: found.missing,
             compaction: Mutex::new(CompactionState::new(found.unreadable)),
             _lock: lock,
         })
@@ -64,7 +64,7 @@ impl Drive {
 #[derive(Default)]
 struct PackDamage {
     is_torn: bool,
-    lacks_pack: bool,
+    missing: Vec<u32>,
     /// Packs with record headers that could not be read.
     unreadable: BTreeSet<u32>,
 }
@@ -76,11 +76,14 @@ fn load(
     index: &mut Index,
 ) -> io::Result<(super::Appender, PackDamage)> {
     let (packs, missing) = pack_numbers(world, folder)?;
+    for pack in &missing {
+        // A crash while a pack is created or removed leaves the same trace.
+        tracing::warn!(path = %pack_path(folder, *pack).display(), "a pack file is missing");
+    }
     // The number of a missing pack stays free, so that an operator can put the file back.
-    let after_missing = missing.map(|pack| pack.saturating_add(1));
+    let after_missing = missing.iter().max().map(|pack| pack.saturating_add(1));
     let mut last = packs.last().copied().max(after_missing).unwrap_or(0);
-    let (mut open, mut damage) =
-        (None, PackDamage { lacks_pack: missing.is_some(), ..PackDamage::default() });
+    let (mut open, mut damage) = (None, PackDamage { missing, ..PackDamage::default() });
     for pack in packs {
         let loaded = load_pack(world, folder, codec, pack, pack == last, index)?;
         damage.is_torn |= loaded.is_torn;
@@ -141,21 +144,13 @@ fn complete_hints(
     Ok(())
 }
 
-/// Returns the numbers of the packs in order, and the highest number that has only a hint file.
-/// Such hints are removed.
-pub(super) fn pack_numbers(world: &World, folder: &Path) -> io::Result<(Vec<u32>, Option<u32>)> {
+/// Returns the numbers of the packs in order, and the numbers that have only a hint file.
+pub(super) fn pack_numbers(world: &World, folder: &Path) -> io::Result<(Vec<u32>, Vec<u32>)> {
     let number = |name: &str, ending: &str| name.strip_suffix(ending)?.parse::<u32>().ok();
     let entries = world.disk().list(&folder.join("packs"))?;
     let packs: Vec<u32> = entries.iter().filter_map(|entry| number(&entry.name, ".pack")).collect();
-    let mut missing = None;
-    for pack in entries.iter().filter_map(|entry| number(&entry.name, ".hint")) {
-        if !packs.contains(&pack) {
-            // A crash while a pack is created or removed leaves the same trace.
-            tracing::warn!(path = %pack_path(folder, pack).display(), "a pack file is missing");
-            missing = missing.max(Some(pack));
-            world.disk().remove(&hint_path(folder, pack))?;
-        }
-    }
+    let hints = entries.iter().filter_map(|entry| number(&entry.name, ".hint"));
+    let missing = hints.filter(|pack| !packs.contains(pack)).collect();
     Ok((packs, missing))
 }
 

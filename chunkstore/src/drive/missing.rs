@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
-use super::{Drive, lock, pack_path};
+use super::{Drive, hint_path, lock, pack_path};
 
 impl Drive {
     /// Returns whether a pack with live shards has disappeared since the last call. Blocks.
@@ -37,6 +37,14 @@ impl Drive {
             }
         }
         Ok(is_found)
+    }
+
+    /// Removes the hint files of the packs that were missing at the start. Blocks.
+    pub(crate) fn remove_orphaned_hints(&self) {
+        for pack in &self.missing_packs {
+            // A hint that stays only makes the next start check the content again.
+            drop(self.world.disk().remove(&hint_path(&self.folder, *pack)));
+        }
     }
 
     fn stop_appending_to(&self, pack: u32) -> io::Result<()> {

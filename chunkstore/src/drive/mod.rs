@@ -84,8 +84,8 @@ pub(crate) struct Drive {
     sync_failed: AtomicBool,
     /// A pack had a torn or corrupt record when the drive was opened.
     pub(crate) is_torn: bool,
-    /// A hint file had no pack file when the drive was opened.
-    pub(crate) lacks_pack: bool,
+    /// The packs that had only a hint file when the drive was opened.
+    pub(crate) missing_packs: Vec<u32>,
     compaction: Mutex<compact::CompactionState>,
     _lock: Box<dyn Send + Sync>,
 }

@@ -12,6 +12,7 @@ use node_base::NodeId;
 
 use super::error::GetError;
 use super::{Store, lock};
+use crate::drive::Drive;
 
 /// Further failed reads make a content check due instead.
 const FAILED_READS_MAX: usize = 10_000;
@@ -65,6 +66,16 @@ impl Store {
     /// Returns whether a pack (shard data) file has gone missing since the last call.
     pub fn take_missing_pack(&self) -> bool {
         self.0.evidence.is_pack_missing.swap(false, Ordering::Relaxed)
+    }
+
+    /// Call this once the shards of the missing packs are accounted for. Until then, every start
+    /// reports these packs again.
+    pub async fn forget_missing_packs(&self) {
+        for drive in &self.0.drives {
+            if !drive.missing_packs.is_empty() {
+                drop(drive.write(Drive::remove_orphaned_hints).await);
+            }
+        }
     }
 
     /// From now on, the store does not report full redundancy while a content check is due.

@@ -116,6 +116,7 @@ impl Store {
         settings.check()?;
         let (here, wanted) = (world.clone(), settings.clone());
         let drives = world.blocking(move || open_drives(&here, folders, &wanted)).await?;
+        let lacks_pack = drives.iter().any(|drive| !drive.missing_packs.is_empty());
         let store = Self(Arc::new(Inner {
             world: world.clone(),
             peers: Peers::default(),
@@ -135,7 +136,7 @@ impl Store {
             corrupt_before_restart: Mutex::default(),
             recent_writes: recent_writes::RecentWrites::default(),
             active_writes: recent_writes::ActiveWrites::default(),
-            losses: AtomicU64::new(u64::from(drives.iter().any(|drive| drive.is_torn))),
+            losses: AtomicU64::new(u64::from(lacks_pack || drives.iter().any(|it| it.is_torn))),
             lost: losses::LostChunks::default(),
             uncommitted: losses::UncommittedChunks::default(),
             partly_trashed: losses::PartlyTrashed::default(),
@@ -148,7 +149,7 @@ impl Store {
             drives,
             settings,
         }));
-        if store.0.drives.iter().any(|drive| drive.lacks_pack) {
+        if lacks_pack {
             store.0.evidence.note_missing_pack();
         }
         // Until the cluster's layout is known, only local drives are used.

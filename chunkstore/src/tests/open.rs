@@ -137,6 +137,29 @@ fn an_index_rebuilt_from_hints_or_packs_equals_the_original() {
     }
 }
 
+/// P9: neither an offline check nor an interrupted start hides the loss from the next start.
+#[test]
+fn a_missing_pack_is_reported_until_it_is_accounted_for() {
+    simulate(3, async |sim| {
+        let world = sim.world(NODE);
+        let here = world.clone();
+        on(&world, async move {
+            drop(open(&here, 1).await);
+            here.disk().remove(Path::new("/drive-0/packs/00000000.pack")).expect("it is there");
+            for is_accounted_for in [false, false, true] {
+                let store = open(&here, 1).await;
+                assert!(store.take_missing_pack());
+                assert_eq!(store.0.drives[0].pack_numbers(), [1]);
+                if is_accounted_for {
+                    store.forget_missing_packs().await;
+                }
+            }
+            assert!(!open(&here, 1).await.take_missing_pack());
+        })
+        .await;
+    });
+}
+
 fn copy_drive(world: &World, from: &str, to: &str, hints: bool) {
     let disk = world.disk();
     disk.create_folder(&Path::new(to).join("packs")).expect("free space");

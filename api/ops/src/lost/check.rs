@@ -166,6 +166,7 @@ async fn clear_counted_pack(ops: &Ops) -> Result<(), OpError> {
         None => !node.is_needed || node.row.is_out,
     });
     if is_counted && !status.collecting.is_check_pending {
+        Box::pin(ops.store.forget_missing_packs()).await;
         ops.state::<UncountedPack>().0.store(false, Ordering::Relaxed);
     }
     Ok(())
