@@ -56,11 +56,10 @@ impl Settings {
     pub fn check(&self) -> Result<(), SettingsError> {
         // A batch is never split, so a pack can exceed its configured size.
         let pack_max = PACK_MAX - 4 * BATCH_BYTES_MAX as u64;
-        let interval_ms = u64::try_from(self.maintenance_interval.as_millis()).unwrap_or(u64::MAX);
         let checks = [
             ("pack_bytes", PACK_BYTES_MIN, pack_max, self.pack_bytes),
             ("in_flight_bytes", 16 << 20, 1 << 30, u64::from(self.in_flight_bytes)),
-            ("care_seconds in milliseconds", 10, 24 * 3600 * 1000, interval_ms),
+            ("care_seconds", 1, 24 * 3600, self.maintenance_interval.as_secs()),
         ];
         for (setting, min, max, value) in checks {
             if !(min..=max).contains(&value) {
@@ -73,7 +72,7 @@ impl Settings {
 
 #[cfg(test)]
 mod tests {
-    use super::{Settings, SettingsError};
+    use super::{Duration, Settings, SettingsError};
 
     #[test]
     fn the_error_states_the_bounds() {
@@ -88,5 +87,8 @@ mod tests {
             error.to_string(),
             "in_flight_bytes must be between 16777216 and 1073741824, not 5"
         );
+        let short = Settings { maintenance_interval: Duration::ZERO, ..Settings::default() };
+        let error = short.check().expect_err("too short");
+        assert_eq!(error.to_string(), "care_seconds must be between 1 and 86400, not 0");
     }
 }
