@@ -233,7 +233,12 @@ fn when_the_leader_is_gone_another_takes_over_and_it_catches_up_later() {
         let rows = cluster.rows(leader).await;
         assert_eq!(rows, cluster.rows(other).await);
         assert_eq!(rows.len(), 220);
-        assert!(!cluster.nodes[leader].1.status().is_leader || cluster.leader() != Some(leader));
+        let successor = cluster.leader().expect("a leader exists");
+        assert_ne!(successor, leader);
+        for (at, (_, raft)) in cluster.nodes.iter().enumerate() {
+            assert_eq!(raft.status().leader, Some(NodeId(successor as u64 + 1)), "node {at}");
+            assert_eq!(raft.status().is_leader, at == successor, "node {at}");
+        }
     });
 }
 
