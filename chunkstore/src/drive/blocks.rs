@@ -146,6 +146,7 @@ impl Drive {
         let len = ((run.iter().map(end_of).max()? - offset) as usize).next_multiple_of(BLOCK);
         let mut memory = buffers.take(len + BLOCK);
         let start = memory.as_ref().as_ptr().addr().wrapping_neg() % BLOCK;
+        let _running = self.begin_read();
         let file = self.pack_file(first.pack).ok()?;
         file.read_uncached_at(&mut memory.as_mut()[start..start + len], offset).ok()?;
         let blocks = memory.freeze(start + len).slice(start..);

@@ -1,32 +1,41 @@
-//! Puts a deadline on writes to a drive, and detects a drive that hangs.
+//! Puts a deadline on reads and writes, and detects a drive that hangs.
 //!
 //! A system call cannot be cancelled. The caller stops waiting, and the drive counts as hung until
-//! the call returns.
+//! the call returns. Reads avoid it only if it is *stalled*, which means that a read hangs: a
+//! frozen file system can still be read.
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use node_base::Duration;
 use node_world::{Instant, OpenMode};
 
 use super::{Drive, lock};
 
-/// A drive with a write of this age is reported, and other drives take its shards.
-const HUNG_AFTER: Duration = Duration::from_secs(10);
-/// Writes that have no other drive fail after this time, like those to a peer.
-const DEADLINE: Duration = Duration::from_secs(45);
+/// A drive with a call of this age is reported, and other drives take its place.
+pub(crate) const HUNG_AFTER: Duration = Duration::from_secs(10);
+/// Calls that have no other drive fail after this time, like those to a peer.
+pub(crate) const DEADLINE: Duration = Duration::from_secs(45);
 /// Waits are counted in steps, so that a pause of this process is not blamed on the drive.
-const STEP: Duration = Duration::from_secs(1);
+pub(crate) const STEP: Duration = Duration::from_secs(1);
 
-/// The start times of the running writes, oldest first.
-pub(super) type RunningWrites = BTreeMap<u64, Instant>;
+/// The start times of the running reads or writes, oldest first.
+pub(super) type RunningCalls = BTreeMap<u64, Instant>;
 
 struct RunningWrite(Arc<Drive>, u64);
 
 impl Drop for RunningWrite {
     fn drop(&mut self) {
-        lock(&self.0.running).remove(&self.1);
+        lock(&self.0.writes).remove(&self.1);
+    }
+}
+
+pub(crate) struct RunningRead<'a>(&'a Drive, u64);
+
+impl Drop for RunningRead<'_> {
+    fn drop(&mut self) {
+        lock(&self.0.reads).remove(&self.1);
     }
 }
 
@@ -40,9 +49,9 @@ impl Drive {
         work: impl FnOnce(&Self) -> T + Send + 'static,
     ) -> io::Result<T> {
         // Each further attempt would block one more thread.
-        if self.has_write_older_than(DEADLINE) {
+        if self.has_call_older_than(&self.writes, DEADLINE) {
             self.world.sleep(STEP).await;
-            if self.has_write_older_than(DEADLINE) {
+            if self.has_call_older_than(&self.writes, DEADLINE) {
                 return Err(io::ErrorKind::TimedOut.into());
             }
         }
@@ -75,7 +84,12 @@ impl Drive {
     }
 
     pub(crate) fn is_hung(&self) -> bool {
-        self.has_write_older_than(HUNG_AFTER)
+        self.has_call_older_than(&self.writes, HUNG_AFTER) || self.is_stalled(HUNG_AFTER)
+    }
+
+    /// Whether a read has been running for `timeout`.
+    pub(crate) fn is_stalled(&self, timeout: Duration) -> bool {
+        self.has_call_older_than(&self.reads, timeout)
     }
 
     /// Ready once the drive has been hung for a step.
@@ -90,14 +104,22 @@ impl Drive {
     }
 
     fn begin_write(self: &Arc<Self>) -> RunningWrite {
-        let mut running = lock(&self.running);
-        let number = running.last_key_value().map_or(0, |(last, _)| last + 1);
-        running.insert(number, self.world.now());
-        RunningWrite(Arc::clone(self), number)
+        RunningWrite(Arc::clone(self), self.begin_call(&self.writes))
     }
 
-    fn has_write_older_than(&self, age: Duration) -> bool {
-        let oldest = lock(&self.running).values().next().copied();
+    pub(crate) fn begin_read(&self) -> RunningRead<'_> {
+        RunningRead(self, self.begin_call(&self.reads))
+    }
+
+    fn begin_call(&self, calls: &Mutex<RunningCalls>) -> u64 {
+        let mut running = lock(calls);
+        let number = running.last_key_value().map_or(0, |(last, _)| last + 1);
+        running.insert(number, self.world.now());
+        number
+    }
+
+    fn has_call_older_than(&self, calls: &Mutex<RunningCalls>, age: Duration) -> bool {
+        let oldest = lock(calls).values().next().copied();
         oldest.is_some_and(|started| self.world.now().since(started) >= age)
     }
 }

@@ -15,7 +15,7 @@
 mod append;
 mod blocks;
 mod compact;
-mod deadline;
+pub(crate) mod deadline;
 mod hint;
 pub(crate) mod identity;
 pub(crate) mod index;
@@ -76,7 +76,8 @@ pub(crate) struct Drive {
     rewriting: tokio::sync::Mutex<()>,
     pub(crate) compaction_requests: tokio::sync::Notify,
     suspect_until: Mutex<Option<Instant>>,
-    running: Mutex<deadline::RunningWrites>,
+    reads: Mutex<deadline::RunningCalls>,
+    writes: Mutex<deadline::RunningCalls>,
     /// The size of the last write that did not fit.
     refused_bytes: AtomicU64,
     /// When the file system last refused a write despite free bytes, as it does without inodes.
@@ -242,6 +243,7 @@ impl Drive {
         shard_id: ShardId,
         buffer_for: impl FnOnce(&ShardHeader) -> Option<&'body mut [u8]>,
     ) -> Result<ShardHeader, ReadError> {
+        let _running = self.begin_read();
         let (file, slot, header) = self.read_header(shard_id)?;
         if let Some(body) = buffer_for(&header)
             && let Err(error) = read_body(&*file, body, slot.at())

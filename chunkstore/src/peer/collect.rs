@@ -15,6 +15,7 @@ use node_base::{Duration, NodeId};
 use node_world::{BoxFuture, Class};
 
 use super::{Reply, Request, Shard};
+use crate::drive::deadline::{DEADLINE, HUNG_AFTER};
 use crate::store::{Inner, lock};
 
 const BACKGROUND_HEDGE_DELAY: Duration = Duration::from_secs(5);
@@ -25,7 +26,7 @@ pub(crate) struct CollectResult {
     /// The shards found, and the number that decoding needs (unknown without any shard).
     pub(crate) intact: usize,
     pub(crate) needed: Option<usize>,
-    /// The number of nodes that did not respond.
+    /// The number of nodes that did not respond, including this one if a needed drive hangs.
     pub(crate) unresponsive: usize,
     /// A shard was corrupt, or absent from its target node.
     pub(crate) is_damaged: bool,
@@ -108,7 +109,7 @@ impl Inner {
 
 impl ClusterRead {
     async fn run(mut self) -> CollectResult {
-        self.read_local().await;
+        let mut has_skipped_drive = self.read_local(HUNG_AFTER).await;
         let mut running = FuturesUnordered::new();
         let mut hedges = 0;
         loop {
@@ -120,6 +121,14 @@ impl ClusterRead {
                 let mut again = std::mem::take(&mut self.responders);
                 again.retain(|node| self.asked_for_more.insert(*node));
                 self.queue.extend(again.into_iter().map(|node| (node, true)));
+            }
+            if has_skipped_drive && running.is_empty() && self.queue.is_empty() {
+                // The other shards do not suffice, and the drive may only be slow.
+                has_skipped_drive = false;
+                if self.read_local(DEADLINE).await {
+                    self.unresponsive += 1;
+                }
+                continue;
             }
             let wanted = self.gather.missing_count().unwrap_or(self.needed_guess).max(1) + hedges;
             while running.len() < wanted {
@@ -143,15 +152,16 @@ impl ClusterRead {
         }
     }
 
-    async fn read_local(&mut self) {
-        let (inner, key) = (Arc::clone(&self.inner), self.key);
-        let read = move || inner.read_local_up_to(&key, &[], usize::from(u8::MAX), false);
-        let (shards, is_damaged) = self.inner.world.blocking(read).await;
-        self.is_damaged |= is_damaged;
+    /// Returns whether a shard was left out because its drive has not responded for `timeout`.
+    async fn read_local(&mut self, timeout: Duration) -> bool {
+        let skip = self.gather.indexes();
+        let local = self.inner.read_responsive(self.key, skip, u8::MAX, false, timeout).await;
+        self.is_damaged |= local.is_damaged;
         let own = self.inner.settings.node;
-        for (header, body) in shards {
+        for (header, body) in local.shards {
             self.gather.add(own, header, body);
         }
+        local.is_partial
     }
 
     fn call(&self, node: NodeId, check: bool) -> BoxFuture<PeerResponse> {
@@ -245,7 +255,7 @@ impl Inner {
         let (inner, key) = (Arc::clone(self), *key);
         let verify = move || {
             for (at, local) in inner.sources(&key) {
-                if local.shard_id.index() == index {
+                if local.shard_id.index() == index && !inner.drives[at].is_stalled(HUNG_AFTER) {
                     // The read marks the shard if it is corrupt.
                     drop(crate::store::read::read_checked(&inner.drives[at], &local));
                 }

@@ -15,8 +15,10 @@ use node_world::{BoxFuture, Class, Handler, Refusal};
 use tokio::sync::Semaphore;
 
 use super::wire::{self, PutStatus, Reply, Request, SHARDS_MAX, Shard, ShardInfo, WantedShards};
+use crate::drive::deadline::{DEADLINE, HUNG_AFTER};
 use crate::drive::index::Marker;
 use crate::drive::{AppendError, Drive, LocalShard, Prefetched, ReadError, shard_record};
+use crate::store::read::stalled::LocalShards;
 use crate::store::read::{BUFFER_BYTES_MAX, read_checked};
 use crate::store::{Inner, Store, recent_writes, stats};
 
@@ -66,7 +68,7 @@ impl Handler for Server {
             }
             // The semaphore is never closed.
             let _in_flight = in_flight.acquire_many(bytes.min(IN_FLIGHT_BYTES_MAX)).await;
-            Ok(inner.respond(request, shards).await)
+            inner.respond(request, shards).await
         })
     }
 }
@@ -115,7 +117,11 @@ impl Inner {
         sources.iter().take(usize::from(*count)).map(|(_, local)| local.slot.record_len()).sum()
     }
 
-    async fn respond(self: Arc<Self>, request: Request, shards: Vec<Shard>) -> Vec<Bytes> {
+    async fn respond(
+        self: Arc<Self>,
+        request: Request,
+        shards: Vec<Shard>,
+    ) -> Result<Vec<Bytes>, Refusal> {
         let (reply, shards) = match request {
             Request::Put { drives, needs_scan } => {
                 if needs_scan {
@@ -133,13 +139,13 @@ impl Inner {
                 (Reply::Put(statuses), Vec::new())
             }
             Request::Get { key, skip, count, check } => {
-                (Reply::Get, self.read_for_peer(key.into(), skip, count, check).await)
+                (Reply::Get, self.read_for_peer(key.into(), skip, count, check).await?)
             }
             Request::GetMany { wanted } => {
                 let inner = Arc::clone(&self);
                 let (reply, damaged) = self.world.blocking(move || inner.read_many(&wanted)).await;
                 damaged.into_iter().for_each(|key| self.spawn_repair(key));
-                return reply;
+                return Ok(reply);
             }
             Request::Find { keys } => {
                 let keys: Vec<ChunkKey> = keys.into_iter().map(ChunkKey::from).collect();
@@ -164,7 +170,7 @@ impl Inner {
                 (Reply::Summary(stats.into()), Vec::new())
             }
         };
-        wire::encode(self.settings.cluster, &reply, &shards)
+        Ok(wire::encode(self.settings.cluster, &reply, &shards))
     }
 
     /// Makes shards durable on this node's drives, and returns the result for each.
@@ -206,14 +212,17 @@ impl Inner {
         skip: Vec<u8>,
         count: u8,
         check: bool,
-    ) -> Vec<Shard> {
-        let inner = Arc::clone(self);
-        let read = move || inner.read_local_up_to(&key, &skip, usize::from(count), check);
-        let (shards, is_damaged) = self.world.blocking(read).await;
+    ) -> Result<Vec<Shard>, Refusal> {
+        let LocalShards { shards, is_damaged, is_partial } =
+            self.read_responsive(key, skip, count, check, DEADLINE).await;
         if is_damaged {
             self.spawn_repair(key);
         }
-        shards
+        // After an empty or a verified reply, the peer concludes that there are no more shards.
+        if is_partial && shards.len() < usize::from(count) && (check || shards.is_empty()) {
+            return Err(Refusal("a drive does not respond".to_owned()));
+        }
+        Ok(shards)
     }
 
     /// Returns the wanted shards that fit one reply, each with its drive, and an upper bound of
@@ -226,7 +235,7 @@ impl Inner {
             for (drive, local) in self.sources(&key) {
                 let (index, len) = (local.shard_id.index(), local.slot.record_len());
                 let fits = selected.len() < end && bytes + len <= REPLY_BYTES_MAX;
-                if fits && !skip.contains(&index) {
+                if fits && !skip.contains(&index) && !self.drives[drive].is_stalled(HUNG_AFTER) {
                     skip.push(index);
                     selected.push((key, drive, local));
                     bytes += len;
@@ -253,21 +262,26 @@ impl Inner {
         (wire::encode(self.settings.cluster, &Reply::Get, &shards), damaged)
     }
 
-    /// Returns up to `count` local shards of a chunk, and whether a read failed. Blocks.
+    /// Returns up to `count` shards of a chunk, without reading the `stalled` drives. Blocks.
     pub(crate) fn read_local_up_to(
         &self,
         key: &ChunkKey,
         skip: &[u8],
-        count: usize,
+        count: u8,
         check: bool,
-    ) -> (Vec<Shard>, bool) {
-        let (mut shards, mut is_damaged) = (Vec::<Shard>::new(), false);
+        stalled: &[usize],
+    ) -> LocalShards {
+        let (mut shards, mut is_damaged, mut is_partial) = (Vec::<Shard>::new(), false, false);
         for (at, local) in self.sources(key) {
             let index = local.shard_id.index();
-            if shards.len() == count {
+            if shards.len() == usize::from(count) {
                 break;
             }
             if skip.contains(&index) || shards.iter().any(|(header, _)| header.index == index) {
+                continue;
+            }
+            if stalled.contains(&at) {
+                is_partial = true;
                 continue;
             }
             let drive = &self.drives[at];
@@ -285,7 +299,7 @@ impl Inner {
                 }
             }
         }
-        (shards, is_damaged)
+        LocalShards { shards, is_damaged, is_partial }
     }
 
     /// Looks up a chunk's shards in the local indexes, without I/O.

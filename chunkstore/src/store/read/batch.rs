@@ -226,7 +226,10 @@ impl Inner {
         let (positions, mut fetches) =
             if self.has_peers() { batch.predict_fetches(profile) } else { Default::default() };
         let inner = Arc::clone(self);
-        let local = pin!(self.world.blocking(move || inner.read_local_shards(batch)));
+        let count = batch.chunks.len();
+        let unread = move || LocalPass { results: vec![None; count], ..LocalPass::default() };
+        let local = self.try_read(move || inner.read_local_shards(batch));
+        let local = pin!(async move { local.await.unwrap_or_else(unread) });
         if fetches.is_empty() {
             return local.await;
         }

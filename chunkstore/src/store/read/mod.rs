@@ -5,6 +5,7 @@
 //! checksum, which was computed together with the SHA-256. Damage triggers a background repair.
 
 mod batch;
+pub(crate) mod stalled;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -80,13 +81,17 @@ impl Store {
         let inner = Arc::clone(&self.0);
         let sources: Vec<_> = keys.iter().map(|key| inner.sources(key)).collect();
         let in_flight = self.0.admit_read(sources.iter().map(|of| local_bytes(of)).sum()).await;
+        let wanted = keys.clone();
         let read = move || {
             let prefetched = inner.prefetch(sources.iter().map(Vec::as_slice));
-            let each = keys.into_iter().zip(sources);
+            let each = wanted.into_iter().zip(sources);
             each.map(|(key, of)| (key, inner.read_prefetched(&key, &of, &prefetched))).collect()
         };
-        let read: Vec<(ChunkKey, (_, bool))> = self.0.world.blocking(read).await;
+        let read: Option<Vec<(ChunkKey, (_, bool))>> = self.0.try_read(read).await;
         drop(in_flight);
+        let Some(read) = read else {
+            return join_all(keys.into_iter().map(|key| self.get_from_cluster(key))).await;
+        };
         let (mut chunks, mut retries) = (Vec::with_capacity(read.len()), Vec::new());
         for (position, (key, (chunk, is_damaged))) in read.into_iter().enumerate() {
             if is_damaged {
@@ -104,7 +109,8 @@ impl Store {
         chunks
     }
 
-    /// Reads one chunk, with peers if needed. Also the path for chunks that no cached key decrypts.
+    /// Reads one chunk, with peers if needed. Also the path beside a stalled drive, and for chunks
+    /// that no cached key decrypts.
     async fn get_from_cluster(&self, key: ChunkKey) -> Result<VerifiedChunk, GetError> {
         let sources = self.0.sources(&key);
         // Assume as many remote bytes as local ones.
@@ -165,7 +171,7 @@ impl Inner {
     ) -> (Result<VerifiedChunk, GetError>, bool) {
         let inner = Arc::clone(self);
         let read = move || inner.is_enough(&sources).then(|| inner.read_chunk(&key, &sources));
-        if let Some((Ok(plain), is_damaged)) = self.world.blocking(read).await {
+        if let Some((Ok(plain), is_damaged)) = self.try_read(read).await.flatten() {
             return (Ok(plain), is_damaged);
         }
         let collected = self.collect(key, Class::ShardForeground).await;

@@ -1,4 +1,4 @@
-//! P9: writes, repair and reports beside drives that are full, hang or are drained.
+//! P9: reads, writes, repair and reports beside drives that are full, hang or are drained.
 
 use std::path::Path;
 
@@ -6,8 +6,9 @@ use node_base::{Duration, NodeId};
 use simulator_world::DiskFaults;
 
 use super::{Cluster, noise};
+use crate::drive::deadline::{DEADLINE, HUNG_AFTER};
 use crate::tests::simulate;
-use crate::{ChunkKey, DriveCondition, Reencoding};
+use crate::{ChunkKey, DriveCondition, GetError, Reencoding};
 
 const LEN: usize = 100_000;
 
@@ -168,6 +169,43 @@ fn a_hung_drive_is_reported_and_holds_up_no_write() {
             for key in keys {
                 cluster.assert_placed(key, 3).await;
             }
+        });
+    }
+}
+
+/// A simulated read cannot block, so the test registers one that does not end.
+#[test]
+fn reads_avoid_a_stalled_drive_and_never_count_its_shards_as_lost() {
+    for (nodes, drives, stalled, is_readable) in
+        [(1, 1, 1, false), (1, 3, 1, true), (3, 1, 1, true), (3, 1, 2, false)]
+    {
+        simulate(9, async |sim| {
+            let cluster = Cluster::start(&sim, nodes, drives).await;
+            let keys = cluster.put_some().await;
+            cluster.repair_all().await;
+            let stores: Vec<_> = (1..=stalled).map(|node| cluster.store(node)).collect();
+            let reads: Vec<_> = stores.iter().map(|it| it.0.drives[0].begin_read()).collect();
+            let endless = std::future::pending::<()>();
+            assert_eq!(stores[0].0.unless_stalled(&[], HUNG_AFTER, endless).await, Err(0));
+            assert_eq!(stores[0].stats().drives[0].condition, DriveCondition::Hung);
+            assert!(cluster.get(1, keys[0]).await.is_ok(), "a needed drive has until the deadline");
+            sim.sleep(DEADLINE).await;
+            for node in 1..=nodes {
+                let wanted = keys.clone();
+                let read = cluster.on(node, |store| async move { store.get_many(wanted).await });
+                let results = read.await;
+                assert_eq!(results.len(), keys.len());
+                for (n, result) in (0..).zip(results) {
+                    match result {
+                        Ok(content) => assert!(is_readable && content == noise(n, LEN)),
+                        Err(GetError::Unresponsive { .. }) => assert!(!is_readable),
+                        Err(error) => panic!("{error}"),
+                    }
+                }
+            }
+            drop(reads);
+            assert!(cluster.get(1, keys[0]).await.is_ok());
+            assert_eq!(stores[0].stats().drives[0].corrupt_shards, 0);
         });
     }
 }

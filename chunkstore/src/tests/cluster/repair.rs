@@ -223,7 +223,7 @@ async fn set_conflicting_layouts(cluster: &mut Cluster) -> ChunkKey {
     };
     cluster.commit_layout(|layout| on_only(layout, 1));
     let key = cluster.put(1, 1, 3_000).await;
-    let shards = cluster.store(1).0.read_local_up_to(&key, &[], 1, true).0;
+    let shards = cluster.store(1).0.read_local_up_to(&key, &[], 1, true, &[]).shards;
     let (drive, store) = (cluster.store(2).0.drives[0].id, cluster.store(2));
     let kept =
         cluster.on(2, |_| async move { store.0.store_shards(vec![drive], shards, true).await });
@@ -275,7 +275,7 @@ fn a_shard_is_dropped_only_for_one_that_survives_a_power_loss() {
             let mut cluster = Cluster::start(&sim, 2, 1).await;
             let key = set_conflicting_layouts(&mut cluster).await;
             // Rewrites the shard without syncing it.
-            let shards = cluster.store(2).0.read_local_up_to(&key, &[], 1, true).0;
+            let shards = cluster.store(2).0.read_local_up_to(&key, &[], 1, true, &[]).shards;
             let store = cluster.store(2);
             cluster
                 .on(2, |_| async move {
@@ -486,7 +486,7 @@ fn the_receiver_of_a_moved_shard_rebuilds_the_missing_one() {
         let spare = (1..=5).find(|node| !targets.contains(node)).expect("two spares");
 
         // The first target's shard is on a spare, and the second target's is missing.
-        let shards = cluster.store(targets[0]).0.read_local_up_to(&key, &[], 1, true).0;
+        let shards = cluster.store(targets[0]).0.read_local_up_to(&key, &[], 1, true, &[]).shards;
         let (store, drive) = (cluster.store(spare), cluster.store(spare).0.drives[0].id);
         store.0.request_scan();
         cluster
