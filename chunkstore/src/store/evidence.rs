@@ -91,6 +91,11 @@ impl Store {
         (checked != events).then_some(events)
     }
 
+    /// Whether chunks may be lost that the caller has not checked yet.
+    pub fn has_unchecked_content(&self) -> bool {
+        self.due_content_check().is_some() || !self.failed_reads(1).is_empty()
+    }
+
     pub fn finish_content_check(&self, number: u64) {
         *lock(&self.0.evidence.checked) = Some(number);
     }

@@ -47,6 +47,8 @@ pub struct DriveReport {
 pub struct NodeReport {
     pub drives: Vec<DriveReport>,
     pub redundancy: RedundancyReport,
+    /// See [`Store::has_unchecked_content`].
+    pub has_unchecked_content: bool,
 }
 
 impl Store {
@@ -105,6 +107,8 @@ impl Store {
 impl Inner {
     pub(crate) async fn report(self: &Arc<Self>, down: &[NodeId]) -> NodeReport {
         let redundancy = self.report_redundancy(down).await;
-        NodeReport { drives: Store(Arc::clone(self)).drive_reports(), redundancy }
+        let store = Store(Arc::clone(self));
+        let has_unchecked_content = store.has_unchecked_content();
+        NodeReport { drives: store.drive_reports(), redundancy, has_unchecked_content }
     }
 }

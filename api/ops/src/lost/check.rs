@@ -152,8 +152,7 @@ pub(crate) fn has_uncounted_pack(ops: &Ops) -> bool {
 /// Whether chunks may be lost with a missing or replaced drive of this node. The node records no
 /// loss until the layouts with that drive are retired.
 pub(crate) fn has_unchecked_drive_loss(ops: &Ops) -> bool {
-    !ops.store.searched_nodes().contains(&ops.node)
-        && (ops.store.due_content_check().is_some() || !ops.store.failed_reads(1).is_empty())
+    !ops.store.searched_nodes().contains(&ops.node) && ops.store.has_unchecked_content()
 }
 
 async fn clear_counted_pack(ops: &Ops) -> Result<(), OpError> {

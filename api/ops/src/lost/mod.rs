@@ -123,17 +123,16 @@ impl LossOps<'_> {
             .await
     }
 
-    /// Returns whether this node suspects a loss that [`Self::files`] does not list. Call it first,
+    /// Returns whether any node suspects a loss that [`Self::files`] does not list. Call it first,
     /// so that a list that counts as complete includes all that the checks have found.
     ///
     /// # Errors
     /// If the metadata cannot be read.
     pub async fn is_list_incomplete(self) -> Result<bool, OpError> {
         let ops = self.ops;
-        if ops.store.due_content_check().is_some()
-            || !ops.store.failed_reads(1).is_empty()
-            || ops.read_local(lost::pending_check).await?.is_some()
-        {
+        let reports = Box::pin(ops.store.reports(&[])).await;
+        let is_unchecked = reports.values().any(|report| report.has_unchecked_content);
+        if is_unchecked || ops.read_local(lost::pending_check).await?.is_some() {
             return Ok(true);
         }
         let catch_up = Box::pin(ops.read_linearizable(lost::pending_check));

@@ -130,6 +130,21 @@ fn a_report_counts_two_shards_on_one_node_as_one_failure() {
 }
 
 #[test]
+fn a_report_shows_the_unfinished_content_check_of_a_peer() {
+    simulate(10, async |sim| {
+        let cluster = Cluster::start(&sim, 2, 1).await;
+        let peer = cluster.store(2);
+        peer.require_content_checks();
+        let check = peer.due_content_check().unwrap();
+        for is_due in [true, false] {
+            let reports = cluster.on(1, |store| async move { store.reports(&[]).await }).await;
+            assert_eq!(reports[&NodeId(2)].has_unchecked_content, is_due);
+            peer.finish_content_check(check);
+        }
+    });
+}
+
+#[test]
 fn a_drain_uses_the_other_drive_of_a_node_with_a_full_one() {
     simulate(6, async |sim| {
         let mut cluster = Cluster::start(&sim, 4, 2).await;
