@@ -120,17 +120,19 @@ pub(crate) fn apply(mut change: LayoutChange, flags: &ChangeFlags) -> Result<(),
     let mut text =
         format!("The change has begun. Follow it with: scaidrived status{}", admin.flags());
     if !flags.no_wait {
-        follow(admin, "chunks moved:", |cluster| {
-            let left = match cluster.chunks_to_recode {
-                0 => sum(cluster, |drives| drives.misplaced_shards),
-                chunks => chunks,
-            };
-            Ok((cluster.maps > 1 || cluster.chunks_to_recode > cluster.lost_chunks).then_some(left))
-        })?;
+        follow(admin, "chunks moved:", |cluster| Ok(left_to_move(cluster)))?;
         text =
             format!("The data has moved. See the drives: scaidrived drive list{}", admin.flags());
     }
     if admin.json { print_json(&applied) } else { print_line(&text) }
+}
+
+/// Returns the remaining work of a change, or `None` once it is complete.
+pub(crate) fn left_to_move(cluster: &ClusterLine) -> Option<u64> {
+    match cluster.reencodable_chunks {
+        0 => (cluster.maps > 1).then(|| sum(cluster, |drives| drives.misplaced_shards)),
+        chunks => Some(chunks),
+    }
 }
 
 fn describe(it: &LayoutPreview) -> Vec<String> {

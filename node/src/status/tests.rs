@@ -154,6 +154,22 @@ fn a_rebuilt_node_is_named_for_removal() {
 }
 
 #[test]
+fn with_one_of_two_nodes_down_not_all_files_are_known_to_be_readable() {
+    let edits = r#"nodes/1/role="learner" nodes/1/state="down" nodes/1/drives=null"#;
+    let summary = assess(&status(2, "1+1", edits), "").summary;
+    assert!(summary.contains("except any that only the unreachable side"), "{summary}");
+}
+
+#[test]
+fn a_layout_change_waits_for_every_chunk_that_is_not_lost() {
+    let mut cluster = status(3, "2+1", "chunks_to_recode=3 lost_chunks=5").cluster;
+    for (chunks, layouts, left) in [(2, 1, Some(2)), (0, 2, Some(0)), (0, 1, None)] {
+        (cluster.reencodable_chunks, cluster.maps) = (chunks, layouts);
+        assert_eq!(crate::layout::left_to_move(&cluster), left);
+    }
+}
+
+#[test]
 fn a_replacement_is_recognized_and_the_dead_node_counts_once() {
     let edits = format!(r#"{DOWN} maps=2 chunks={{"2+1":7}} nodes/3/role="learner""#);
     let replacing = |more: &str| status(4, "2+2", &format!("{edits} {more}"));

@@ -50,6 +50,9 @@ pub struct ClusterLine {
     /// The number of chunks with each profile.
     pub chunks: BTreeMap<String, u64>,
     pub chunks_to_recode: u64,
+    /// Those of them that are not lost.
+    #[serde(default)]
+    pub reencodable_chunks: u64,
     /// The limit per node, in bytes per second.
     pub repair_rate: Option<u64>,
     pub lost_chunks: u64,
@@ -90,6 +93,7 @@ pub(super) async fn overview(state: &ApiState) -> Result<ClusterLine, ApiError> 
         tolerance_limit: report.tolerance_limit.map(|failures| failures as u64),
         is_counted: report.is_counted,
     };
+    let (_, reencodable_chunks) = Box::pin(state.ops.coding()).await?;
     let coded = status.coded.iter();
     Ok(ClusterLine {
         nodes,
@@ -99,6 +103,7 @@ pub(super) async fn overview(state: &ApiState) -> Result<ClusterLine, ApiError> 
         profile: status.profile.map(|profile| profile.to_string()),
         chunks: coded.map(|(profile, count)| (profile.to_string(), *count)).collect(),
         chunks_to_recode: status.chunks_to_recode,
+        reencodable_chunks,
         repair_rate: status.repair_rate,
         lost_chunks: status.lost_chunks(),
         is_content_check_pending: status.collecting.is_check_pending,
