@@ -10,7 +10,7 @@ use node_world::OpenMode;
 use serde_json::json;
 
 use crate::cluster::runtime;
-use crate::failure::{Exit, Failure, warn};
+use crate::failure::{Exit, Failure};
 use crate::input::path_parser;
 use crate::layout::{ChangeFlags, apply};
 use crate::output::{print_json, print_line, print_lines, size, table};
@@ -38,6 +38,9 @@ pub(crate) enum DriveCommand {
         /// The data directory, with the new drive mounted
         #[arg(value_parser = path_parser())]
         dir: PathBuf,
+        /// Accept a directory that is not a mount point
+        #[arg(long)]
+        force: bool,
         #[command(flatten)]
         admin: AdminClient,
     },
@@ -55,7 +58,7 @@ pub(crate) fn run(command: DriveCommand) -> Result<(), Failure> {
     let mut change = LayoutChange::default();
     let (drives, DriveArgs { drive, flags }) = match command {
         DriveCommand::List(admin) => return list(&admin),
-        DriveCommand::Replace { dir, admin } => return replace(&dir, &admin),
+        DriveCommand::Replace { dir, force, admin } => return replace(&dir, force, &admin),
         DriveCommand::Drain(args) => (&mut change.drain_drives, args),
         DriveCommand::Resume(args) => (&mut change.resume_drives, args),
     };
@@ -101,7 +104,7 @@ fn list(admin: &AdminClient) -> Result<(), Failure> {
     print_lines(&lines)
 }
 
-fn replace(dir: &Path, admin: &AdminClient) -> Result<(), Failure> {
+fn replace(dir: &Path, force: bool, admin: &AdminClient) -> Result<(), Failure> {
     let (runtime, shown) = (runtime()?, dir.display().to_string());
     let world = RealWorld::client(runtime.handle());
     let failed = |error: std::io::Error| Failure::because(&format!("cannot use {shown}"), &error);
@@ -116,12 +119,11 @@ fn replace(dir: &Path, admin: &AdminClient) -> Result<(), Failure> {
         let failure = Failure::new(Exit::Conflict, format!("{shown} is a drive that is in use"));
         return Err(failure.hint("stop the node, and mount the new drive there first"));
     }
-    let total_bytes = |path| world.disk().space(path).map(|space| space.total).ok();
-    if total_bytes(dir) == total_bytes(Path::new("/")) {
-        warn(&format!(
-            "{shown} seems to be on the root file system. If a drive belongs there, delete \
-             {REPLACEMENT_MARK} from it, mount the drive, and repeat this command"
-        ));
+    let total_bytes = |path: &Path| world.disk().space(path).map(|space| space.total).ok();
+    if !force && total_bytes(dir) == total_bytes(&dir.join("..")) {
+        let message = format!("no drive seems to be mounted at {shown}");
+        let hint = "mount the new drive there, or use --force if the directory is already on it";
+        return Err(Failure::new(Exit::Conflict, message).hint(hint));
     }
     world.disk().open(&dir.join(REPLACEMENT_MARK), OpenMode::Create).map_err(failed)?;
     world.disk().sync_folder(dir).map_err(failed)?;

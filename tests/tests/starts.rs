@@ -232,6 +232,12 @@ fn drives_that_are_unmounted_are_neither_counted_nor_replaced() {
     assert_eq!(server.status()["health"]["tolerated_drive_failures"], 1);
     let replace = server.try_command(&["drive", "replace", &start.data_dirs[1].to_string_lossy()]);
     assert!(replace.code == Some(5) && replace.errors.contains("in use"), "{replace:?}");
+    let empty = tempfile::tempdir().expect("a temporary folder");
+    let (path, mark) = (empty.path().display().to_string(), empty.path().join("replace-drive"));
+    let replace = server.try_command(&["drive", "replace", &path]);
+    assert!(replace.code == Some(5) && !mark.exists(), "{replace:?}");
+    server.command(&["drive", "replace", &path, "--force"]);
+    assert!(mark.exists());
     unmount(1);
     let health = &server.status()["health"];
     assert!(health["tolerated_drive_failures"] == 0 && health["is_settled"] == false, "{health}");
