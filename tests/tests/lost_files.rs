@@ -215,7 +215,7 @@ fn unreachable_nodes_are_no_loss_and_a_recovery_without_them_is_never_healthy() 
     fs::remove_file(first_pack(&bench.members[1].start.data_dirs[0])).unwrap();
     // P9: an offline check leaves the trace of the pack for the next start.
     let checked = bench.members[1].start.form(&["check"]);
-    assert!(checked.output.contains("Raft log"), "{checked:?}");
+    assert!(checked.json()["drives"].is_array(), "{checked:?}");
     bench.start(1);
     let scrub = bench.server(0).try_command(&["scrub", "--json"]);
     assert_eq!(scrub.json()["is_incomplete"], true, "{scrub:?}");
