@@ -22,7 +22,7 @@ use crate::state::HttpState;
 pub struct ReplaySlot(Arc<OnceLock<KeyedCall>>);
 
 #[derive(Debug)]
-struct KeyedCall {
+pub(crate) struct KeyedCall {
     call: Call,
     /// Whether the request's digest includes the body. It does not if the handler reads the body.
     covers_body: bool,
@@ -36,11 +36,18 @@ impl ReplaySlot {
             let _ = self.0.set(KeyedCall { call, covers_body });
         }
     }
+
+    pub(crate) fn keyed_call(&self) -> Option<&KeyedCall> {
+        self.0.get()
+    }
 }
 
 /// Returns the response to send: the stored one for a retry, otherwise `response`.
-pub async fn store_or_replay(state: &HttpState, slot: &ReplaySlot, response: Response) -> Response {
-    let Some(keyed_call) = slot.0.get() else { return response };
+pub(crate) async fn store_or_replay(
+    state: &HttpState,
+    keyed_call: &KeyedCall,
+    response: Response,
+) -> Response {
     let (status, call) = (response.status(), &keyed_call.call);
     if status.is_success() && call.needs_stored_response() {
         return store(state, call, response).await;

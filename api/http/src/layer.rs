@@ -27,7 +27,7 @@ use crate::etag::EntityTags;
 use crate::idempotency::{self, ReplaySlot};
 use crate::page::brand;
 use crate::proxy::ClientAddress;
-use crate::request::{RequestId, RequestTenant};
+use crate::request::RequestTenant;
 use crate::serve::PeerAddress;
 use crate::state::HttpState;
 use crate::{compression, decompress, language, limits};
@@ -146,7 +146,6 @@ async fn run<F: Future<Output = Response>>(
     // A route that reads its body without naming a limit fails at the first byte.
     DefaultBodyLimit::max(0).apply(&mut request);
     let request_tenant = RequestTenant::default();
-    request.extensions_mut().insert(RequestId(id.clone()));
     request.extensions_mut().insert(request_tenant.clone());
     let warning = crate::json::FieldWarning::default();
     request.extensions_mut().insert(warning.clone());
@@ -171,7 +170,10 @@ async fn run<F: Future<Output = Response>>(
         }
         Err(error) => error.into_response(),
     };
-    let response = Box::pin(idempotency::store_or_replay(state, &slot, response)).await;
+    let response = match slot.keyed_call() {
+        Some(call) => Box::pin(idempotency::store_or_replay(state, call, response)).await,
+        None => response,
+    };
     let response = check_if_match(response, &method, if_match.as_ref());
     let response = check_if_none_match(response, &method, if_none_match.as_ref());
     let code = response.extensions().get::<ApiError>().map(|error| error.code);
@@ -271,6 +273,7 @@ fn add_common_headers(response: &mut Response, id: &str) {
     headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("private, no-cache"));
 }
 
+/// Returns the client's `X-Request-Id` if that is valid, otherwise a random id.
 fn request_id(request: &Request, world: &World) -> String {
     let given = request.headers().get("x-request-id").and_then(|value| value.to_str().ok());
     let is_valid = |id: &&str| {

@@ -4,10 +4,6 @@ use std::sync::{Arc, OnceLock};
 
 use node_base::TenantId;
 
-/// The client's `X-Request-Id` if that is valid, otherwise a random id.
-#[derive(Debug, Clone)]
-pub struct RequestId(pub String);
-
 /// The caller's tenant. Authentication sets it, and the middleware reads it after the handler.
 #[derive(Debug, Clone, Default)]
 pub struct RequestTenant(Arc<OnceLock<TenantId>>);

@@ -28,13 +28,13 @@ pub struct PathRoutes<S> {
 
 /// A router that can also describe its routes.
 pub struct Routes<S> {
-    router: Router<S>,
+    handlers: Vec<(String, MethodRouter<S>)>,
     operations: Vec<(String, DescribeFn)>,
 }
 
 impl<S: Clone + Send + Sync + 'static> Default for Routes<S> {
     fn default() -> Self {
-        Self { router: Router::new(), operations: Vec::new() }
+        Self { handlers: Vec::new(), operations: Vec::new() }
     }
 }
 
@@ -46,29 +46,36 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
             assert_eq!(declaration.path, path, "one `routes!` takes the handlers of one path");
             self.operations.extend(declaration.describe.map(|it| (path.to_owned(), it)));
         }
-        self.router = self.router.route(path, added.handlers);
+        self.handlers.push((path.to_owned(), added.handlers));
         self
     }
 
     #[must_use]
     pub fn merge(mut self, other: Self) -> Self {
         self.operations.extend(other.operations);
-        self.router = self.router.merge(other.router);
+        self.handlers.extend(other.handlers);
         self
     }
 
-    /// Moves all routes below `prefix`. Their handlers see the URI without it.
+    /// Moves all routes below `prefix`. Unlike [`Router::nest`], this adds no layer that rewrites
+    /// the URI of each request.
     #[must_use]
     pub fn below(mut self, prefix: &str) -> Self {
         for (path, _) in &mut self.operations {
             path.insert_str(0, prefix);
         }
-        self.router = Router::new().nest(prefix, self.router);
+        for (path, _) in &mut self.handlers {
+            path.insert_str(0, prefix);
+        }
         self
     }
 
     pub fn into_router(self) -> Router<S> {
-        self.router
+        let mut router = Router::new();
+        for (path, handlers) in self.handlers {
+            router = router.route(&path, handlers);
+        }
+        router
     }
 
     /// Adds the operations of these routes, and their schemas, to a document.

@@ -99,6 +99,8 @@ fn idempotency(parts: &Parts, body: &[u8]) -> Result<Option<IdempotencyKey>, Api
     let Some(key) = idempotency_key(&parts.headers)? else { return Ok(None) };
     let body = node_base::sha256(body).0;
     let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
+    // Stored digests, and those that nodes of other releases compute, omit the prefix.
+    let path = path.strip_prefix("/api/v1").unwrap_or(path);
     let request = [parts.method.as_str().as_bytes(), b" ", path.as_bytes(), &body].concat();
     Ok(Some(IdempotencyKey::new(key.to_owned(), node_base::sha256(&request))))
 }
@@ -150,4 +152,20 @@ fn with_body(
         register_for_replay(&parts, &call, true);
         Ok((call, parts, bytes))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use node_base::sha256;
+
+    use super::idempotency;
+
+    #[test]
+    fn the_digest_of_a_request_omits_the_api_prefix() {
+        let request = http::Request::post("/api/v1/folders?a=b").header("idempotency-key", "k");
+        let (parts, ()) = request.body(()).unwrap().into_parts();
+        let key = idempotency(&parts, b"{}").ok().flatten().unwrap();
+        let released = [b"POST /folders?a=b".as_slice(), &sha256(b"{}").0].concat();
+        assert_eq!(key.request, sha256(&released));
+    }
 }

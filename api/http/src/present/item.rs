@@ -33,8 +33,9 @@ pub const fn item_type(id: ItemId) -> ResourceType {
 
 /// A path from the share's root, with a leading slash.
 pub fn path(names: &[Option<String>]) -> String {
-    let names = names.iter().map(|name| format!("/{}", name.as_deref().unwrap_or(HIDDEN)));
-    let path: String = names.collect();
+    let parts = names.iter().flat_map(|name| ["/", name.as_deref().unwrap_or(HIDDEN)]);
+    let mut path = String::with_capacity(parts.clone().map(str::len).sum());
+    path.extend(parts);
     if path.is_empty() { "/".to_owned() } else { path }
 }
 
