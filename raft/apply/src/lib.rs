@@ -32,6 +32,9 @@ pub static STATE_MACHINE: StateMachine = StateMachine {
     take_over: recover::take_over,
 };
 
+/// Room for an outcome that shows one item.
+const OUTCOME_BYTES: usize = 256;
+
 fn apply_encoded(
     tables: &mut dyn Writer,
     index: u64,
@@ -41,5 +44,6 @@ fn apply_encoded(
     let proposal = Proposal::decode(proposal)
         .map_err(|_| TableError::Invariant("cannot decode a proposal in the Raft log"))?;
     let outcome = apply(tables, index, &proposal)?;
-    Ok(postcard::to_stdvec(&outcome).expect("an outcome is plain data"))
+    let bytes = Vec::<u8>::with_capacity(OUTCOME_BYTES);
+    Ok(postcard::to_extend(&outcome, bytes).expect("an outcome is plain data"))
 }

@@ -1,7 +1,8 @@
 //! The rows and short ranges that recent commands used.
 //!
-//! The cache is direct-mapped: a key's hash selects its one slot, and it evicts the row there. That
-//! bounds memory without bookkeeping, and keys that are chosen to collide only cause misses.
+//! The cache is two-way set-associative: a key's hash selects two slots. That bounds memory, and
+//! keys that are chosen to collide only cause misses. A row that was never reused is evicted first,
+//! so the events and index entries that each command appends do not displace its folders.
 
 use std::sync::Arc;
 
@@ -39,7 +40,10 @@ pub(super) struct Slot {
     exists: bool,
     /// The clock at a write that only this slot holds.
     pub(super) dirty_at: Option<u64>,
+    /// Whether this value has been read.
     pub(super) was_read: bool,
+    /// Whether a read has found this key here, with any value.
+    pub(super) was_reused: bool,
     pub(super) decoded: Decoded,
 }
 
@@ -55,7 +59,7 @@ impl Slot {
         &self.bytes[..self.key_len.unwrap_or(0)]
     }
 
-    pub(super) fn holds(&self, key: &[u8]) -> bool {
+    fn holds(&self, key: &[u8]) -> bool {
         self.key_len == Some(key.len()) && self.key() == key
     }
 
@@ -89,14 +93,19 @@ impl RowCache {
         }
     }
 
-    pub(super) fn position(&self, key: &[u8]) -> usize {
-        position(key, self.slots.len())
+    /// Returns the position of the key's slot and `true`, or else the one to evict and `false`.
+    pub(super) fn find(&self, key: &[u8]) -> (usize, bool) {
+        let pair @ [first, second] = positions(key, self.slots.len());
+        if let Some(at) = pair.into_iter().find(|at| self.slots[*at].holds(key)) {
+            return (at, true);
+        }
+        let rank = |at: usize| (self.slots[at].was_reused, self.slots[at].key_len.is_some());
+        (if rank(second) < rank(first) { second } else { first }, false)
     }
 
     /// Removes a row, with its write.
     pub(super) fn forget(&mut self, key: &[u8]) {
-        let at = self.position(key);
-        if self.slots[at].holds(key) {
+        if let (at, true) = self.find(key) {
             self.slots[at] = Slot::default();
         }
     }
@@ -116,13 +125,21 @@ impl RowCache {
     }
 
     pub(super) fn range(&self, from: &[u8], to: &[u8]) -> Option<RangeRows> {
-        let range = self.ranges[position(from, self.ranges.len())].as_ref()?;
-        (range.from == from && range.to == to && self.last_write(from, to) <= range.read_at)
-            .then(|| Arc::clone(&range.rows))
+        positions(from, self.ranges.len()).into_iter().find_map(|at| {
+            let range = self.ranges[at].as_ref()?;
+            (range.from == from && range.to == to && self.last_write(from, to) <= range.read_at)
+                .then(|| Arc::clone(&range.rows))
+        })
     }
 
+    /// Takes an unused slot or that of an outdated copy, or else evicts the older range.
     pub(super) fn insert_range(&mut self, from: &[u8], to: &[u8], rows: RangeRows) {
-        let (at, read_at) = (position(from, self.ranges.len()), self.clock);
+        let ([first, second], read_at) = (positions(from, self.ranges.len()), self.clock);
+        let rank = |at: usize| {
+            let range = self.ranges[at].as_ref()?;
+            (range.from != from || range.to != to).then_some(range.read_at)
+        };
+        let at = if rank(second) < rank(first) { second } else { first };
         self.ranges[at] = Some(CachedRange { from: from.to_vec(), to: to.to_vec(), read_at, rows });
     }
 }
@@ -132,8 +149,8 @@ fn only_table(from: &[u8], to: &[u8]) -> Option<Kind> {
     (first == last || (parts.is_empty() && first.checked_add(1) == Some(last))).then_some(first)
 }
 
-/// Hashes a key to a number below `count`.
-fn position(key: &[u8], count: usize) -> usize {
+/// Hashes a key to a pair of numbers below `count`. The last of an odd count pairs with itself.
+fn positions(key: &[u8], count: usize) -> [usize; 2] {
     let mix = |hash: u64, word: u64| {
         let product = u128::from(hash ^ word) * 0x9E37_79B9_7F4A_7C15;
         (product >> 64) as u64 ^ product as u64
@@ -141,5 +158,6 @@ fn position(key: &[u8], count: usize) -> usize {
     let (words, rest) = key.as_chunks::<8>();
     let hash = words.iter().map(|word| u64::from_le_bytes(*word)).fold(0, mix);
     let hash = mix(hash, rest.iter().fold(1, |word, byte| word << 8 | u64::from(*byte)));
-    ((u128::from(hash) * count as u128) >> 64) as usize
+    let first = ((u128::from(hash) * count as u128) >> 64) as usize;
+    [first, (first ^ 1).min(count - 1)]
 }

@@ -91,9 +91,9 @@ impl<'a> Transaction<'a> {
     fn write(&mut self, key: &[u8], value: Option<&[u8]>) {
         let (cache, ordered) = (self.cache.get_mut(), self.ordered.get_mut());
         cache.note_write(key);
-        let at = cache.position(key);
+        let (at, is_cached) = cache.find(key);
         let slot = &mut cache.slots[at];
-        let dirty_at = slot.dirty_at.filter(|_| slot.holds(key));
+        let dirty_at = slot.dirty_at.filter(|_| is_cached);
         // Only the first write after a savepoint needs to be undone.
         if self.savepoints.last().is_some_and(|last| dirty_at.is_none_or(|at| at <= last.clock)) {
             let previous = match dirty_at {
@@ -119,6 +119,7 @@ impl<'a> Transaction<'a> {
             }
         }
         slot.fill(key, value);
+        slot.was_reused &= is_cached;
         slot.dirty_at = Some(cache.clock);
     }
 
@@ -151,9 +152,9 @@ impl Reader for Transaction<'_> {
 
     fn with_value(&self, key: &[u8], visit: ValueVisitor<'_>) -> Result<(), TableError> {
         let mut cache = self.cache.borrow_mut();
-        let at = cache.position(key);
+        let (at, is_cached) = cache.find(key);
         let slot = &mut cache.slots[at];
-        if !slot.holds(key) {
+        if !is_cached {
             let written = self.ordered.borrow().get(key).cloned();
             let value = written.map_or_else(|| self.base.get(key), Ok)?;
             if !fits(key, value.as_deref()) {
@@ -170,7 +171,7 @@ impl Reader for Transaction<'_> {
             // A counter is read once between writes, so its decoded form is not worth keeping.
             visit(value, slot.was_read.then_some(&mut decoded));
         }
-        (slot.was_read, slot.decoded) = (true, decoded);
+        (slot.was_read, slot.was_reused, slot.decoded) = (true, is_cached, decoded);
         Ok(())
     }
 

@@ -109,7 +109,7 @@ proptest! {
     #[test]
     fn results_depend_on_neither_batches_nor_the_cache(
         batches in vec(vec(action(), 0..80), 1..5),
-        slots in select(&[1, 4, 256][..]),
+        slots in select(&[1, 3, 4, 8, 256][..]),
     ) {
         let (mut stored, mut model) = (MemoryTables::default(), MemoryTables::default());
         let mut cache = RowCache::new(slots);
@@ -122,6 +122,28 @@ proptest! {
             assert_eq!(stored, model);
         }
     }
+}
+
+#[test]
+fn appended_rows_do_not_evict_a_reused_one() {
+    let stored = Counted::new(MemoryTables::default());
+    let mut tables = Transaction::new(&stored, RowCache::new(2));
+    assert_eq!(read(&tables, &[1, 1]), None);
+    for number in 0..50 {
+        assert_eq!(read(&tables, &[1, 1]), None);
+        tables.put(&[2, number], &[number]).unwrap();
+    }
+    assert_eq!(stored.reads.take(), 1);
+}
+
+#[test]
+fn two_ranges_with_the_same_hash_are_both_cached() {
+    let stored = Counted::new(MemoryTables::default());
+    let tables = Transaction::new(&stored, RowCache::new(8));
+    for end in [2, 3, 2, 3] {
+        assert!(scan(&tables, [&[1], &[end]], false, 1).is_empty());
+    }
+    assert_eq!(stored.scans.take(), 2);
 }
 
 #[test]
