@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use api_ops::meta::command::directory_sync::{
-    AddListPage, Apply, CHANGES_MAX, Change, PublishList,
+    AddListPage, Apply, CHANGES_MAX, Change, NotePasswordStamp, PublishList,
 };
+use api_ops::meta::query::directory_sign_in::{UsedPassword, stamped_phc};
 use api_ops::meta::query::directory_sync::{self, LinkedEntries};
 use api_ops::meta::query::level;
 use api_ops::meta::table::directory_sync::{
@@ -108,6 +109,21 @@ impl SyncRun<'_> {
             }
         }
         Ok(summary)
+    }
+
+    /// Signs out the users whose password has changed. `used` must have been read before `source`.
+    pub(crate) async fn note_new_passwords(
+        &self,
+        used: Vec<UsedPassword>,
+        source: &Snapshot,
+    ) -> Result<(), OpError> {
+        for UsedPassword { user, guid, phc: old_phc } in used {
+            let stamp = source.password_stamps.get(&guid).copied();
+            if self.mode != SyncMode::DryRun && stamped_phc(&old_phc, stamp) != old_phc {
+                self.ops.propose_as_node(NotePasswordStamp { user, old_phc, stamp }).await?;
+            }
+        }
+        Ok(())
     }
 
     async fn relink(

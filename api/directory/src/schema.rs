@@ -2,7 +2,7 @@
 
 use api_ops::meta::field;
 use api_ops::meta::table::directory_sync::{DirectoryKind, EntryIds, SIDS_MAX};
-use node_base::{Timestamp, limits};
+use node_base::{Sha256, Timestamp, limits, sha256};
 
 use crate::ldap::Entry;
 
@@ -16,7 +16,7 @@ pub(crate) struct Schema {
 const ACTIVE_DIRECTORY: Schema = Schema {
     user_filter: "(objectCategory=person)(objectClass=user)(!(isCriticalSystemObject=TRUE))",
     user_attributes: "objectGUID objectSid sIDHistory mail userPrincipalName displayName cn \
-        userAccountControl accountExpires primaryGroupID",
+        userAccountControl accountExpires primaryGroupID pwdLastSet",
     // Security groups, except the built-in ones: each file server has its own of those.
     group_filter: "(objectClass=group)(groupType:1.2.840.113556.1.4.803:=2147483648)\
         (!(groupType:1.2.840.113556.1.4.803:=1))",
@@ -26,7 +26,8 @@ const ACTIVE_DIRECTORY: Schema = Schema {
 const LDAP: Schema = Schema {
     user_filter: "(|(objectClass=inetOrgPerson)(objectClass=nsPerson))",
     user_attributes: "entryUUID nsUniqueId ipaUniqueID sambaSID mail displayName cn uid gidNumber \
-        nsAccountLock pwdAccountLockedTime pwdStartTime pwdEndTime krbPrincipalExpiration",
+        nsAccountLock pwdAccountLockedTime pwdStartTime pwdEndTime krbPrincipalExpiration \
+        pwdChangedTime krbLastPwdChange pwdUpdateTime",
     group_filter: "(|(objectClass=groupOfNames)(objectClass=groupOfUniqueNames)\
         (objectClass=posixGroup))",
     group_attributes: "entryUUID nsUniqueId ipaUniqueID sambaSID cn gidNumber member \
@@ -35,6 +36,10 @@ const LDAP: Schema = Schema {
 
 pub(crate) const GUID_ATTRIBUTES: [&str; 4] =
     ["objectGUID", "nsUniqueId", "entryUUID", "ipaUniqueID"];
+/// When the password was set: in Active Directory, under slapo-ppolicy, in FreeIPA and in 389
+/// Directory Server.
+const PASSWORD_TIMES: [&str; 4] =
+    ["pwdLastSet", "pwdChangedTime", "krbLastPwdChange", "pwdUpdateTime"];
 /// The `ipaUniqueID` of every staged user in FreeIPA.
 const PLACEHOLDER_GUID: &[u8] = b"autogenerate";
 /// A bit of `userAccountControl`.
@@ -127,6 +132,13 @@ pub(crate) fn is_active(entry: &Entry, kind: DirectoryKind, now: Timestamp) -> O
         }
     };
     Some(!is_disabled)
+}
+
+/// Returns a value that changes with the entry's password. The times are not compared by order:
+/// a reset that forces a change sets `pwdLastSet` to 0.
+pub(crate) fn password_stamp(entry: &Entry) -> Option<Sha256> {
+    let times: Vec<&str> = PASSWORD_TIMES.iter().filter_map(|name| entry.text(name)).collect();
+    (!times.is_empty()).then(|| sha256(times.join(" ").as_bytes()))
 }
 
 /// Parses a generalized time (RFC 4517, 3.3.13), without the fraction of its last unit.

@@ -6,11 +6,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use api_ops::OpError;
 use api_ops::meta::query::directory_sync::{self, DirectoryView};
 use api_ops::meta::table::directory_sync::{DirectoryKind, DirectorySettings};
-use node_base::{Duration, TenantId, Timestamp};
+use node_base::{Duration, Sha256, TenantId, Timestamp};
 use tokio::sync::Semaphore;
 
 use crate::error::ReadError;
-use crate::ldap::Session;
+use crate::ldap::{Entry, Session};
 use crate::{DirectorySync, read, schema};
 
 /// For one check, including its wait for a connection.
@@ -26,7 +26,8 @@ const REFUSALS: [u32; 3] = [19, 48, 53];
 /// The result of checking a password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PasswordVerdict {
-    Right,
+    /// With a stamp that changes with the password, if a directory records such changes.
+    Right(Option<Sha256>),
     Wrong,
     /// It is right, but must be changed first.
     Expired,
@@ -101,11 +102,11 @@ impl DirectorySync {
             self.sign_ins.with(tenant, |it| it.rejected = Some((view.mark, now)));
         }
         let mut session = session?;
-        let Some(dn) = find_dn(&mut session, &row.settings, guid, now).await? else {
+        let Some(entry) = find_entry(&mut session, &row.settings, guid, now).await? else {
             return Ok(PasswordVerdict::Wrong);
         };
-        Ok(match session.bind(&dn, password).await {
-            Ok(()) => PasswordVerdict::Right,
+        Ok(match session.bind(&entry.dn, password).await {
+            Ok(()) => PasswordVerdict::Right(schema::password_stamp(&entry)),
             Err(ReadError::PasswordExpired(_)) => PasswordVerdict::Expired,
             Err(ReadError::PasswordRejected(_) | ReadError::AccountRestricted(_)) => {
                 PasswordVerdict::Wrong
@@ -118,13 +119,13 @@ impl DirectorySync {
     }
 }
 
-/// Returns the DN of the only entry with this id, unless it is disabled or filtered out by now.
-async fn find_dn(
+/// Returns the only entry with this id, unless it is disabled or filtered out by now.
+async fn find_entry(
     session: &mut Session,
     settings: &DirectorySettings,
     guid: &[u8],
     now: Timestamp,
-) -> Result<Option<String>, ReadError> {
+) -> Result<Option<Entry>, ReadError> {
     let schema = schema::of(settings.kind);
     let id = guid.iter().map(|byte| format!("\\{byte:02x}")).collect::<Vec<_>>().concat();
     let by_id = match settings.kind {
@@ -140,5 +141,5 @@ async fn find_dn(
     let is_usable = !entry.dn.is_empty()
         && schema::guids(entry).any(|other| other.as_slice() == guid)
         && schema::is_active(entry, settings.kind, now) != Some(false);
-    Ok(is_usable.then(|| entry.dn.clone()))
+    Ok(is_usable.then(|| entry.clone()))
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api_ops::meta::query::directory_sync::LinkedEntries;
 use api_ops::meta::table::directory_sync::{DirectoryKind, DirectorySettings, EntryIds};
-use node_base::Timestamp;
+use node_base::{Sha256, Timestamp};
 
 use crate::error::ReadError;
 use crate::ldap::Entry;
@@ -93,6 +93,8 @@ impl<'a> IdOwners<'a> {
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Snapshot {
     pub(crate) users: Vec<SourceUser>,
+    /// By the user's GUID.
+    pub(crate) password_stamps: BTreeMap<Vec<u8>, Sha256>,
     /// By GUID.
     pub(crate) groups: BTreeMap<Vec<u8>, SourceGroup>,
     pub(crate) skipped_users: SkippedEntries,
@@ -126,6 +128,8 @@ impl Snapshot {
             taken.extend(emails.first().map(|email| email.to_lowercase()));
             if let Some(ids) = ids {
                 let is_active = schema::is_active(&entry, settings.kind, now);
+                let stamp = schema::password_stamp(&entry);
+                snapshot.password_stamps.extend(stamp.map(|stamp| (ids.guid.clone(), stamp)));
                 snapshot.users.push(SourceUser {
                     ids,
                     name: schema::name(&entry),

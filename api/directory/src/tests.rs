@@ -87,6 +87,22 @@ fn an_account_in_active_directory_can_be_disabled_expired_or_unreadable() {
 }
 
 #[test]
+fn the_time_of_a_password_change_is_requested_and_changes_the_stamp() {
+    let times = ["20260101000000Z", "20260101000001Z"];
+    for (kind, name, values) in [
+        (DirectoryKind::ActiveDirectory, "pwdLastSet", ["116444736010000000", "0"]),
+        (DirectoryKind::Ldap, "pwdChangedTime", times),
+        (DirectoryKind::Ldap, "krbLastPwdChange", times),
+        (DirectoryKind::Ldap, "pwdUpdateTime", times),
+    ] {
+        assert!(schema::of(kind).user_attributes.split(' ').any(|it| it == name), "{name}");
+        let [old, new] = values.map(|it| schema::password_stamp(&entry("", &[(name, it)])));
+        assert_ne!(old.unwrap(), new.unwrap(), "{name}");
+    }
+    assert_eq!(schema::password_stamp(&Entry::default()), None);
+}
+
+#[test]
 fn only_complete_domain_sids_are_kept() {
     let sid = |first| vec![1, 2, 0, 0, 0, 0, 0, 5, first, 0, 0, 0, 32, 2, 0, 0];
     let values = [

@@ -7,6 +7,7 @@ use api_ops::OpError;
 use api_ops::jobs::{HeldJob, Worker};
 use api_ops::meta::command::directory_sync::{Begin, Finish, SyncFailure};
 use api_ops::meta::command::{JobReport, LeaseStatus};
+use api_ops::meta::query::directory_sign_in::used_passwords;
 use api_ops::meta::query::directory_sync;
 use api_ops::meta::table::directory_sync::Directory;
 use api_ops::meta::{Reader, TableError, query};
@@ -109,6 +110,7 @@ impl DirectorySync {
             held_before: view.state.last.map_or(0, |last| last.found.held_removals as usize),
             links_existing_groups: row.settings.link_existing_groups,
         };
+        let used = self.ops.read_local(move |tables| used_passwords(tables, tenant)).await?;
         let is_private = view.is_private;
         let search = async {
             let mut session = self.connect(tenant, &row, is_private).await?;
@@ -126,7 +128,10 @@ impl DirectorySync {
             Err(error) => Err(error),
         };
         let result = match source {
-            Ok((source, linked)) => Ok(Box::pin(sync.reconcile(source, linked)).await?),
+            Ok((source, linked)) => {
+                Box::pin(sync.note_new_passwords(used, &source)).await?;
+                Ok(Box::pin(sync.reconcile(source, linked)).await?)
+            }
             Err(error) => {
                 let message: String =
                     error.to_string().trim().chars().take(ERROR_CHARS_MAX).collect();

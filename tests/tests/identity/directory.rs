@@ -120,6 +120,33 @@ fn the_directory_password_replaces_a_local_one_with_the_same_second_factor_and_l
     });
 }
 
+/// P12.
+#[test]
+fn a_new_directory_password_ends_older_sessions_at_the_next_sign_in_or_sync() {
+    let slapd = Slapd::start();
+    let site = Site::start(&slapd, 0);
+    let check = |token: &str, status| get(&site.server, token, "/users/me", status);
+    let sync = |mode: &str| {
+        site.call("POST /admin/directory/sync", &json!({"mode": mode}), 202);
+        wait("the sync ends", || site.get("/admin/directory")["status"] == "idle");
+    };
+    let first = site.token(ANN, PASSWORD);
+    slapd.replace("Ann", "userPassword", Some("a new password"));
+    let second = site.token(ANN, "a new password");
+    check(&first, 401);
+
+    let zoe = site.token(ZOE, PASSWORD);
+    let new = json!({"name": "Phone", "scopes": ["files:read"]});
+    let app = text(&call(&site.server, &zoe, "POST /users/me/app-passwords", &new, 201)["secret"]);
+    slapd.replace(r"Zoë\, *)(uid\=* \\", "userPassword", Some("a new password"));
+    for (mode, status) in [("dry_run", 200), ("normal", 401)] {
+        sync(mode);
+        check(&zoe, status);
+        check(&app, status);
+        check(&second, 200);
+    }
+}
+
 #[test]
 fn an_entry_takes_no_local_administrator_and_an_outage_stops_none() {
     let slapd = Slapd::start();

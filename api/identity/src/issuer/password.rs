@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use api_directory::PasswordVerdict;
 use api_ops::meta::command::audit::ClientInfo;
+use api_ops::meta::command::directory_sync::NotePasswordStamp;
 use api_ops::meta::command::second_factor::AcceptPassword;
 use api_ops::meta::query::second_factor::FactorStatus;
 use api_ops::meta::table::identity::{DIRECTORY_PHC, Password};
@@ -15,7 +16,7 @@ use argon2::Argon2;
 use argon2::password_hash::phc::PasswordHash;
 use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use futures_util::future::join_all;
-use node_base::{Duration, TenantId, Timestamp, UserId, limits};
+use node_base::{Duration, Sha256, TenantId, Timestamp, UserId, limits};
 
 use super::{OwnIssuer, grant};
 use crate::sign_in_audit::record_throttled;
@@ -135,6 +136,22 @@ async fn accept(
     }
 }
 
+/// Records which of a directory's passwords was accepted. A new one ends the older sessions.
+async fn note_stamp(
+    ops: &Ops,
+    user: (TenantId, UserId),
+    old: Password,
+    stamp: Option<Sha256>,
+) -> Result<KnownPassword, OpError> {
+    // Accepting the password has removed a local one.
+    let old_phc = if old.is_in_directory() { old.phc } else { DIRECTORY_PHC.to_owned() };
+    let phc = query::directory_sign_in::stamped_phc(&old_phc, stamp);
+    if phc != old_phc {
+        ops.propose_as_node(NotePasswordStamp { user, old_phc, stamp }).await?;
+    }
+    Ok(KnownPassword { user, phc })
+}
+
 /// The response does not wait for this, since its timing would reveal that the user exists.
 fn record_wrong_password(ops: &Ops, user: (TenantId, UserId), client: &ClientInfo) {
     let (world, ops, client) = (&ops.world, ops.clone(), client.clone());
@@ -240,7 +257,7 @@ impl OwnIssuer {
         let mut found = ops.read_linearizable(move |tables| candidates(tables, &named)).await?;
         found
             .retain(|candidate| only.is_none_or(|only| only == (candidate.tenant, candidate.user)));
-        if found.iter().all(|candidate| candidate.password.phc == DIRECTORY_PHC) {
+        if found.iter().all(|candidate| candidate.password.is_in_directory()) {
             // Takes as long as a wrong password.
             self.hash(ops, password).await;
         }
@@ -257,21 +274,25 @@ impl OwnIssuer {
                 record_throttled(ops, (tenant, user), client);
                 continue;
             }
-            let (verdict, phc) = match entry {
+            let verdict = match &entry {
                 Some(entry) => {
                     let typed = only.is_none().then(|| email.clone());
                     let asked =
                         self.ask_directory(ops, (tenant, entry.as_slice()), typed, password);
-                    (Box::pin(asked).await?, DIRECTORY_PHC.to_owned())
+                    Box::pin(asked).await?
                 }
-                None if is_match => (PasswordVerdict::Right, row.phc),
-                None => (PasswordVerdict::Wrong, row.phc),
+                None if is_match => PasswordVerdict::Right(None),
+                None => PasswordVerdict::Wrong,
             };
             let user = (tenant, user);
             match verdict {
-                PasswordVerdict::Right => match Box::pin(accept(ops, user, &status, client)).await?
+                PasswordVerdict::Right(stamp) => match Box::pin(accept(ops, user, &status, client))
+                    .await?
                 {
-                    None => return Ok((KnownPassword { user, phc }, status)),
+                    None if entry.is_some() => {
+                        return Ok((Box::pin(note_stamp(ops, user, row, stamp)).await?, status));
+                    }
+                    None => return Ok((KnownPassword { user, phc: row.phc }, status)),
                     Some(why) => (refused, has_match) = (why, true),
                 },
                 PasswordVerdict::Wrong => wrong.push(user),

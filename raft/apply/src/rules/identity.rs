@@ -111,11 +111,33 @@ pub(super) fn accepted_password(
     key: (TenantId, UserId),
     mut row: Password,
 ) -> Result<Password, Abort> {
-    if row.phc != DIRECTORY_PHC && directory_sign_in::applies_to(txn.reader(), key)? {
+    if !row.is_in_directory() && directory_sign_in::applies_to(txn.reader(), key)? {
         store_password(txn, key, DIRECTORY_PHC)?;
         (row.phc, row.changed_at) = (DIRECTORY_PHC.to_owned(), txn.now);
     }
     Ok(Password { failures: 0, failed_at: None, ..row })
+}
+
+/// A directory does not tell a change from a reset, so the app passwords end too.
+pub(super) fn note_password_stamp(
+    txn: &mut Txn<'_>,
+    key: (TenantId, UserId),
+    old_phc: &str,
+    stamp: Option<Sha256>,
+) -> Result<(), Abort> {
+    let phc = directory_sign_in::stamped_phc(old_phc, stamp);
+    let row = table::get::<Passwords>(txn.reader(), &key)?;
+    let Some(row) = row.filter(|row| row.is_in_directory() && row.phc == old_phc) else {
+        return Ok(());
+    };
+    if phc == old_phc || !directory_sign_in::applies_to(txn.reader(), key)? {
+        return Ok(());
+    }
+    if old_phc == DIRECTORY_PHC {
+        return Ok(table::put::<Passwords>(txn.tables, &key, &Password { phc, ..row })?);
+    }
+    credential::revoke_app_passwords(txn, key.0, key.1)?;
+    store_password(txn, key, &phc).map(drop)
 }
 
 fn store_password(

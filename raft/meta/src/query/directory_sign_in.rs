@@ -1,7 +1,7 @@
 //! Decides which users sign in with their LDAP password. The callers check permissions.
 
 use node_base::plant::{self, Bug};
-use node_base::{TenantId, Timestamp};
+use node_base::{Sha256, TenantId, Timestamp};
 use raft_schema::table;
 use raft_schema::table::account_code::AccountKey;
 use raft_schema::table::account_link::AccountLinks;
@@ -46,7 +46,7 @@ pub fn entry_id(tables: &dyn Reader, key: AccountKey) -> Result<Option<Vec<u8>>,
         // A matching address is not enough: the account must have come from the directory, or
         // have used it before it got the role.
         Some(AdminRole::TenantAdmin) => match table::get::<Passwords>(tables, &key)? {
-            Some(row) => row.phc == DIRECTORY_PHC,
+            Some(row) => row.is_in_directory(),
             None => {
                 user.source == ProvisioningSource::Scim
                     && !table::has::<UserProfiles>(tables, &key)?
@@ -65,8 +65,42 @@ pub fn usable_password(
 ) -> Result<Option<Password>, TableError> {
     let row = table::get::<Passwords>(tables, &key)?;
     if !applies_to(tables, key)? {
-        return Ok(row.filter(|row| row.phc != DIRECTORY_PHC));
+        return Ok(row.filter(|row| !row.is_in_directory()));
     }
     let (phc, changed_at) = (DIRECTORY_PHC.to_owned(), Timestamp::default());
     Ok(row.or(Some(Password { phc, changed_at, failures: 0, failed_at: None })))
+}
+
+/// Returns what replaces `old_phc` once the directory has shown this stamp. A server hides what the
+/// bind account may not read, so a stamp that disappears is no change.
+pub fn stamped_phc(old_phc: &str, stamp: Option<Sha256>) -> String {
+    match stamp {
+        Some(stamp) => format!("{DIRECTORY_PHC}${stamp}"),
+        None if old_phc == DIRECTORY_PHC => format!("{DIRECTORY_PHC}$"),
+        None => old_phc.to_owned(),
+    }
+}
+
+/// A directory's password that a user has signed in with.
+#[derive(Debug)]
+pub struct UsedPassword {
+    pub user: AccountKey,
+    pub guid: Vec<u8>,
+    pub phc: String,
+}
+
+pub fn used_passwords(
+    tables: &dyn Reader,
+    tenant: TenantId,
+) -> Result<Vec<UsedPassword>, TableError> {
+    let mut used = Vec::new();
+    for (user, row) in table::all::<Passwords>(tables, &(tenant,))? {
+        if row.is_in_directory()
+            && row.phc != DIRECTORY_PHC
+            && let Some(guid) = entry_id(tables, user)?
+        {
+            used.push(UsedPassword { user, guid, phc: row.phc });
+        }
+    }
+    Ok(used)
 }

@@ -59,6 +59,11 @@ commands! {
         SetDirectorySignIn { is_enabled: bool } -> (), feature_level 5, by User,
             escalates_to Administrator, outlives_caller Changed(Belonging::DirectorySync),
             tenant_alive ViaCaller, guests IfPermitted, scoped_tokens Refused;
+        /// Records the *stamp* of a user's password: the digest of its change time, if the entry
+        /// has one. A new stamp acts as a reset. `old_phc` was stored before the entry was read,
+        /// so that a slow read cannot undo a later one.
+        NotePasswordStamp { user: (TenantId, UserId), old_phc: String, stamp: Option<Sha256> }
+            -> (), feature_level 5, by Node, escalates_to Nothing, tenant_alive ViaRows;
     }
 }
 

@@ -25,6 +25,7 @@ tables! {
 }
 
 /// Takes the place of the hash when a directory checks the password. It matches no password.
+/// From the first sign-in on, `$` and the directory's stamp of that password follow.
 pub const DIRECTORY_PHC: &str = "$directory";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +36,12 @@ pub struct Password {
     /// Consecutive failed sign-ins.
     pub failures: u32,
     pub failed_at: Option<Timestamp>,
+}
+
+impl Password {
+    pub fn is_in_directory(&self) -> bool {
+        self.phc.starts_with(DIRECTORY_PHC)
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -25,7 +25,7 @@ use raft_schema::table::restore::Integration;
 use raft_schema::{field, table};
 
 use crate::rules::audit::{self, Draft};
-use crate::rules::{Abort, Txn, authorize};
+use crate::rules::{Abort, Txn, authorize, identity};
 
 const SETTING_BYTES_MAX: usize = 2_048;
 const CERTIFICATE_BYTES_MAX: usize = 32 << 10;
@@ -50,6 +50,9 @@ pub(crate) fn run(
                 return Err(field::rule("directory", "is not configured; connect one first").into());
             };
             access::set_sign_in(txn, *is_enabled)?;
+        }
+        DirectorySyncCommand::NotePasswordStamp { user, old_phc, stamp } => {
+            identity::note_password_stamp(txn, *user, old_phc, *stamp)?;
         }
         DirectorySyncCommand::Remove {} => remove(txn)?,
         DirectorySyncCommand::Request { mode } => {

@@ -3,8 +3,10 @@ use proptest::prelude::{ProptestConfig, any, prop, proptest};
 use proptest::test_runner::RngSeed;
 use raft_meta::query::{self, directory_sync};
 use raft_schema::command::directory_sync::{
-    Apply, Begin, Change, Configure, ConfirmList, Finish, PublishList, Remove, SyncFailure,
+    Apply, Begin, Change, Configure, ConfirmList, Finish, NotePasswordStamp, PublishList, Remove,
+    SetDirectorySignIn, SyncFailure,
 };
+use raft_schema::command::identity::NoteAttempt;
 use raft_schema::command::{Command, DirectoryCommand, TypedCommand};
 use raft_schema::outcome::{Outcome, Refusal};
 use raft_schema::secret::{KeySource, SealedSecret};
@@ -112,6 +114,43 @@ fn a_confirmation_without_an_id_covers_no_list_that_changed_unseen() {
         fixture.run(user, Request { mode: SyncMode::ConfirmRemovals }.into_command()).unwrap();
         let list = directory_sync::list(&fixture.tables, tenant, kind).unwrap().unwrap();
         assert_eq!(list.confirmed_except.is_some(), covers, "{found}");
+    }
+}
+
+/// P12.
+#[test]
+fn only_a_new_password_stamp_ends_tokens() {
+    let mut fixture = Fixture::new();
+    let (tenant, user) = (fixture.tenant, fixture.ann);
+    fixture.allow_password(user);
+    configure(&mut fixture, true);
+    let run = begin(&mut fixture);
+    let email = query::people::user(&fixture.tables, tenant, user).unwrap().unwrap().email;
+    let ids = EntryIds { guid: vec![1], ..EntryIds::default() };
+    let add = Change::AddUser { ids, email, name: "Ann".into(), is_active: true };
+    apply(&mut fixture, run, vec![add]).unwrap();
+    fixture.run(fixture.root, SetDirectorySignIn { is_enabled: true }.into_command()).unwrap();
+    let mut old_phc = String::new();
+    // The entry's change time, whether it was read before the previous step, and the resets so far.
+    for (time, is_late, resets) in [
+        (Some(1), false, 0),
+        (Some(1), false, 0),
+        (None, false, 0),
+        (Some(2), false, 1),
+        (Some(3), true, 1),
+        (Some(2), false, 1),
+        (Some(0), false, 2),
+    ] {
+        fixture.run_node(NoteAttempt { tenant, user, succeeded: true }.into_command()).unwrap();
+        if !is_late {
+            old_phc =
+                query::identity::password(&fixture.tables, tenant, user).unwrap().unwrap().phc;
+        }
+        let stamp = time.map(|time: u8| node_base::sha256(&[time]));
+        let note = NotePasswordStamp { user: (tenant, user), old_phc: old_phc.clone(), stamp };
+        fixture.run_node(note.into_command()).unwrap();
+        let epoch = query::identity::password_epoch(&fixture.tables, tenant, user).unwrap();
+        assert_eq!(epoch, resets, "{time:?}");
     }
 }
 
