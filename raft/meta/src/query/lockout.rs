@@ -184,8 +184,21 @@ impl AdministratorCheck<'_> {
     fn is_withdrawn(&self, (tenant, user): AccountKey) -> Result<bool, TableError> {
         let action = table::get::<PartnerActions>(self.tables, &(tenant, user))?;
         Ok(action == Some(PartnerAction::Ended)
+            || self.has_missed_link((tenant, user))?
             || self.is_paused_from_outside(tenant, Belonging::Password(user))?
             || self.is_paused_from_outside(tenant, Belonging::SetupLink(user))?)
+    }
+
+    /// Returns whether a user who cannot sign in has left a set-up link unused. A partner can
+    /// suspend a tenant until the link has expired.
+    fn has_missed_link(&self, key: AccountKey) -> Result<bool, TableError> {
+        let account = (key.0, Belonging::Account(key.1));
+        if self.is_new_tenant && is_issued_by(self.tables, account, self.partner_admin)? {
+            return Ok(false);
+        }
+        let state = account_code::state(self.tables, key)?;
+        Ok(state.is_welcomed
+            || state.codes.iter().any(|it| it.kind.is_passed_on() && it.expires_at <= self.now))
     }
 
     /// Returns whether a belonging has an inactive source that is not a user of its tenant.

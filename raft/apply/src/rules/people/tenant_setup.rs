@@ -19,8 +19,9 @@ use crate::rules::{Abort, Txn, authorize, credential, identity};
 
 const ADMINISTERED: &str =
     "cannot be added: the tenant already has an administrator, who can add others";
-const WITHDRAWN: &str = "cannot be added: the tenant's password or key has expired, or its issuer \
-    has left; activate the issuer, or ask a super administrator to recover the tenant";
+const WITHDRAWN: &str = "cannot be added: the tenant's password, key or set-up link has expired, \
+    or its issuer has left; activate the issuer, or ask a super administrator to recover the \
+    tenant";
 
 fn require_partner_of(txn: &Txn<'_>, tenant: TenantId) -> Result<(), Abort> {
     let own = txn.viewer()?.tenant();
@@ -161,4 +162,46 @@ pub(super) fn create_key(
     enter(txn, (tenant, methods), ("name", &new.name))?;
     let answer = credential::replace_tenant_key(txn, tenant, new)?;
     record_issuer(txn, tenant, answer)
+}
+
+#[cfg(test)]
+mod tests {
+    use raft_schema::command::TypedCommand;
+    use raft_schema::command::account::{CreateLink, NewLink};
+    use raft_schema::command::people::{AppointAdministrator, CreateTenant, SignInMethods};
+    use raft_schema::field;
+    use raft_schema::outcome::CommandOutput;
+    use raft_schema::table::account_code::LINK_LIFETIME;
+    use raft_schema::table::people::AdminRole;
+
+    use super::{ADMINISTERED, WITHDRAWN};
+    use crate::fixture::Fixture;
+
+    /// P12.
+    #[test]
+    fn a_partner_cannot_wait_for_a_setup_link_to_expire() {
+        let mut fixture = Fixture::new();
+        let reseller = fixture.user("reseller", Some(AdminRole::PartnerAdmin));
+        let operator = fixture.user("operator", Some(AdminRole::SuperAdmin));
+        let (partner, name) = (fixture.partner, "blue".to_owned());
+        let create = CreateTenant { partner, name: name.clone(), display_name: name };
+        let created = fixture.run_node(create.into_command());
+        let Ok(CommandOutput::Tenant(tenant)) = created else { panic!("{created:?}") };
+        let home = std::mem::replace(&mut fixture.tenant, tenant);
+        let user = fixture.user("boss", Some(AdminRole::TenantAdmin));
+        fixture.allow_password(user);
+        fixture.tenant = home;
+        let link = NewLink::PassOn { digest: node_base::sha256(b"link") };
+        fixture.run_node(CreateLink { user, link }.into_command()).unwrap();
+
+        let methods = SignInMethods { has_built_in_issuer: true, issuers: Vec::new() };
+        let [email, display_name] = ["new@blue.example", "New"].map(String::from);
+        let appoint = AppointAdministrator { tenant, email, display_name, phc: None, methods };
+        let appoint = appoint.into_command();
+        for rule in [ADMINISTERED, WITHDRAWN] {
+            assert_eq!(fixture.run(reseller, appoint.clone()), Err(field::rule("email", rule)));
+            fixture.pass(LINK_LIFETIME);
+        }
+        fixture.run(operator, appoint).unwrap();
+    }
 }
