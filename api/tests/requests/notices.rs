@@ -4,6 +4,8 @@ use std::sync::{Arc, Mutex};
 
 use api_ops::mail::{DeliveryError, DeliveryErrorKind, MailTransport, Mailer, OutgoingMail};
 use api_ops::meta::Scopes;
+use api_ops::meta::command::mail::Enqueue;
+use api_ops::meta::table::mail::{Mail, MailContent};
 use api_ops::{Background, BackgroundSettings};
 use axum::body::Body;
 use futures_util::StreamExt;
@@ -250,6 +252,26 @@ fn a_spent_quota_pauses_the_whole_queue() {
         let refusals = scene.outbox.over_quota.lock().unwrap().take().unwrap();
         assert!(refusals <= 16, "{refusals} attempts, where each message alone would make 8");
         assert_eq!(scene.mail_after(100).await.len(), 10);
+    });
+}
+
+#[test]
+fn a_code_that_met_a_spent_quota_still_goes_before_the_backlog() {
+    run(|fixture| async move {
+        let scene = Box::pin(Scene::new(fixture)).await;
+        *scene.outbox.over_quota.lock().unwrap() = Some(0);
+        for number in 0..10 {
+            scene.share_with_bob(&format!("folder {number}"), "").await;
+        }
+        assert_eq!(scene.mail_after(20).await, []);
+        let [to, code] = ["visitor@example.net", "123456"].map(String::from);
+        let content = MailContent::LinkCode { code, link_name: None, valid_minutes: 10 };
+        let enqueue = Enqueue { tenant: scene.desk.fixture.tenant, mail: Mail { to, content } };
+        scene.desk.fixture.state.ops.propose_as_node(enqueue).await.unwrap();
+        assert_eq!(scene.mail_after(20).await, []);
+        *scene.outbox.over_quota.lock().unwrap() = None;
+        let sent = scene.mail_after(60).await;
+        assert_eq!((sent[0].to.as_str(), sent.len()), ("visitor@example.net", 11));
     });
 }
 

@@ -27,6 +27,8 @@ const SENDING_MAX: usize = 8;
 const POLL: Duration = Duration::from_millis(100);
 /// The job waits for a retry that is due within this; for a later one, a new job is started.
 const LINGER: Duration = Duration::from_secs(60);
+/// The interval at which a code is tried while the sender's quota is spent.
+const CODE_RETRY: Duration = Duration::from_secs(15);
 
 pub(crate) struct MailWorker(pub(crate) Ops);
 
@@ -90,29 +92,34 @@ async fn drain(ops: &Ops) -> Result<(), OpError> {
         }
         tokio::select! {
             biased;
-            Some(settled) = sending.next() => settled?,
+            Some(unsettled) = sending.next() => {
+                if let Some(key) = unsettled? {
+                    started.remove(&key);
+                }
+            }
             () = ops.world.sleep(POLL) => {}
         }
     }
 }
 
 /// Returns how many messages may be on their way, including this one. While the quota is spent,
-/// one message tests it after each pause. A new code does not wait, because it expires in minutes.
+/// one message tests it after each pause. A code does not wait, because it expires in minutes.
 fn sending_max(ops: &Ops, row: &QueuedMail) -> usize {
-    let is_new_code = row.mail.content.is_code() && row.failed_attempts == 0;
     let pause = *ops.mail().quota_pause();
     match pause {
-        Some(pause) if !is_new_code => usize::from(ops.world.now() >= pause.until),
+        Some(pause) if !row.mail.content.is_code() => usize::from(ops.world.now() >= pause.until),
         _ => SENDING_MAX,
     }
 }
 
+/// Returns the message's key if it keeps its place in the queue for another attempt.
 async fn deliver(
     ops: &Ops,
     mailer: &Mailer,
     (key, row): (MailKey, QueuedMail),
     now: Timestamp,
-) -> Result<(), OpError> {
+) -> Result<Option<MailKey>, OpError> {
+    let is_code = row.mail.content.is_code();
     let result = if now >= row.mail.content.expires_at(row.created_at) {
         let (tenant, to, attempts) = (row.tenant, &row.mail.to, row.failed_attempts);
         tracing::warn!(%tenant, ?to, attempts, "dropped an e-mail that was not delivered in time");
@@ -131,11 +138,17 @@ async fn deliver(
             }
         }
     };
+    // A deferred code would go behind the paused backlog, and expire there.
+    let is_paused = ops.mail().quota_pause().is_some();
+    if is_code && is_paused && result == DeliveryResult::Deferred {
+        ops.world.sleep(CODE_RETRY).await;
+        return Ok(Some(key));
+    }
     // Giving up here would send the message again.
     loop {
         match ops.propose_as_node(Settle { key, result }).await {
             Err(OpError::Unavailable { .. } | OpError::Unknown) => ops.world.sleep(POLL).await,
-            settled => return settled,
+            settled => return settled.map(|()| None),
         }
     }
 }

@@ -9,7 +9,7 @@ mod tests;
 
 use std::ops::ControlFlow;
 
-use node_base::{Duration, TenantId, Timestamp, UserId, backoff};
+use node_base::{Duration, ShareId, TenantId, Timestamp, UserId, backoff};
 use raft_meta::query;
 use raft_meta::query::mail::{current_allowance, is_open};
 use raft_schema::caller::Caller;
@@ -17,6 +17,7 @@ use raft_schema::command::mail::{DeliveryResult, MailCommand};
 use raft_schema::outcome::{CommandOutput, Refusal};
 use raft_schema::table;
 use raft_schema::table::account_code::AccountMail;
+use raft_schema::table::acl::Target;
 use raft_schema::table::mail::{
     MAIL_DETAILS_LEVEL, Mail, MailAllowances, MailContent, MailCounters, MailKey, MailQueue,
     MailSenders, QueuedMail, UsageWarning,
@@ -182,9 +183,10 @@ pub(super) fn discard_notices(tables: &mut dyn Writer) -> Result<(), TableError>
     Ok(())
 }
 
+/// Queues an invitation. If there is no room for it, the user who sends it gets a notice.
 pub(crate) fn invite(
     txn: &mut Txn<'_>,
-    tenant: TenantId,
+    (tenant, share): (TenantId, ShareId),
     share_name: &str,
     row: &Invitation,
 ) -> Result<(), TableError> {
@@ -196,7 +198,15 @@ pub(crate) fn invite(
         message: row.message.clone(),
         expires_at: row.expires_at,
     };
-    enqueue(txn, tenant, Some(row.invited_by), Mail { to: row.email.clone(), content }).map(drop)
+    if enqueue(txn, tenant, Some(row.invited_by), Mail { to: row.email.clone(), content })?
+        || !query::mail::is_configured(txn.reader())?
+        || txn.level()? < MAIL_DETAILS_LEVEL
+    {
+        return Ok(());
+    }
+    let sender = txn.user().map_or(row.invited_by, |caller| caller.user);
+    let origin = (sender, Target::Share(share), row.email.clone());
+    super::notice::notify_undelivered(txn, tenant, origin)
 }
 
 /// Queues a warning for the people who are responsible for a quota or a periodic usage limit.

@@ -1,9 +1,14 @@
-use node_base::Duration;
+use node_base::{Duration, Role};
 use raft_meta::query::mail::{self, HOUR, HOURLY_MAX, QUEUED_MAX};
-use raft_schema::command::TypedCommand;
 use raft_schema::command::mail::{DeliveryResult, Enqueue, SetSender, Settle};
+use raft_schema::command::{Command, ShareCommand, TypedCommand};
 use raft_schema::outcome::CommandOutput;
-use raft_schema::table::mail::{LinkActivity, Mail, MailContent, MailKey};
+use raft_schema::table;
+use raft_schema::table::mail::{
+    LinkActivity, Mail, MailAllowance, MailAllowances, MailContent, MailKey,
+};
+use raft_schema::table::notice::{NoticeKind, Notices};
+use raft_schema::table::people::Principal;
 
 use crate::fixture::Fixture;
 
@@ -89,4 +94,23 @@ fn a_flood_of_notifications_is_bounded_and_leaves_room_for_codes() {
     fixture.pass(HOUR + Duration::from_secs(1));
     assert!(enqueue(&mut fixture, activity()));
     assert_eq!(mail::totals(&fixture.tables).unwrap().dropped, 3);
+}
+
+#[test]
+fn the_sender_learns_of_an_invitation_that_the_queue_has_no_room_for() {
+    let mut fixture = configured();
+    let (tenant, ann) = (fixture.tenant, fixture.ann);
+    let share = fixture.project(ann, "Invited");
+    let nearly_full = MailAllowance { queued: QUEUED_MAX - 1, ..MailAllowance::default() };
+    let invitations = (tenant, 2);
+    table::put::<MailAllowances>(&mut fixture.tables, &invitations, &nearly_full).unwrap();
+    for email in ["fits@example.net", "late@example.net"].map(String::from) {
+        let invite =
+            ShareCommand::Invite { share, email, role: Role::Reader, message: None, days: 7 };
+        fixture.run(ann, Command::Share(invite)).unwrap();
+    }
+    let notices = table::all::<Notices>(&fixture.tables, &(tenant,)).unwrap();
+    let notices: Vec<_> = notices.into_iter().map(|(key, row)| (key.1, row.kind)).collect();
+    let address = "late@example.net".to_owned();
+    assert_eq!(notices, [(Principal::User(ann), NoticeKind::Undelivered { address })]);
 }

@@ -31,7 +31,7 @@ use super::audit::{self, Draft};
 use super::{Abort, Txn};
 
 pub(crate) use follow::{forget_follower, limit_digest_time};
-pub(super) use undelivered::report_undelivered;
+pub(super) use undelivered::{notify_undelivered, report_undelivered};
 
 /// Notices that one command marks by number.
 const MARKS_MAX: usize = 100;

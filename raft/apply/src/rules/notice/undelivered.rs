@@ -37,12 +37,21 @@ pub(crate) fn report_undelivered(
         return Ok(());
     }
     let tenant = row.tenant;
-    for (user, target, address) in origins(txn.reader(), tenant, &row.mail.to, &row.mail.content)? {
-        if query::people::admit_user(txn.reader(), tenant, user)?.is_ok() {
-            let kind = NoticeKind::Undelivered { address };
-            let notice = Notice { at: txn.now, author: None, target, kind };
-            store(txn, (tenant, Principal::User(user), DIRECT), &notice)?;
-        }
+    for origin in origins(txn.reader(), tenant, &row.mail.to, &row.mail.content)? {
+        notify_undelivered(txn, tenant, origin)?;
+    }
+    Ok(())
+}
+
+pub(crate) fn notify_undelivered(
+    txn: &mut Txn<'_>,
+    tenant: TenantId,
+    (user, target, address): Origin,
+) -> Result<(), TableError> {
+    if query::people::admit_user(txn.reader(), tenant, user)?.is_ok() {
+        let kind = NoticeKind::Undelivered { address };
+        let notice = Notice { at: txn.now, author: None, target, kind };
+        store(txn, (tenant, Principal::User(user), DIRECT), &notice)?;
     }
     Ok(())
 }

@@ -71,7 +71,7 @@ pub(super) fn invite(
     record_invitee(txn, (tenant, share, invitation), &row)?;
     belonging::inherit(txn, Belonging::Invitation(share, invitation))?;
     audit_event(txn, tenant, share, "share.invitation_created", &row)?;
-    mail::invite(txn, tenant, &chain.share.name, &row)?;
+    mail::invite(txn, (tenant, share), &chain.share.name, &row)?;
     Ok(CommandOutput::Invitation { share, invitation })
 }
 
@@ -257,7 +257,7 @@ pub(super) fn resend(
     row.expires_at = txn.now.after(lifetime);
     table::put::<Invitations>(txn.tables, &(tenant, share, invitation), &row)?;
     audit_event(txn, tenant, share, "share.invitation_resent", &row)?;
-    mail::invite(txn, tenant, &chain.share.name, &row)?;
+    mail::invite(txn, (tenant, share), &chain.share.name, &row)?;
     Ok(CommandOutput::Invitation { share, invitation })
 }
 
