@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_sync_core::{Base, BaseFile, Inode, join, parked_name, rebased, split};
+use api_sync_core::{Base, BaseFile, Inode, Stamp, join, parked_name, rebased, split};
 use node_base::plant::{self, Bug};
 
 use crate::failure::Failure;
@@ -43,8 +43,9 @@ pub(super) async fn settle(
     // A pass changes the server before the disk.
     batches.sort_by_key(|(_, it)| !matches!(it.intents.first(), Some(Intent::Confirmed { .. })));
     let wanted = batches.iter().flat_map(|(_, it)| &it.intents).filter_map(item_id).collect();
+    let parts = batches.iter().flat_map(|(_, it)| &it.intents).filter_map(complete_part).collect();
     let (paths, folders, group) = (None, None, GroupSync::new(usize::MAX));
-    let mut recovery = Recovery { engine, pair, state, wanted, paths, folders, group };
+    let mut recovery = Recovery { engine, pair, state, wanted, parts, paths, folders, group };
     let mut has_changed_server = false;
     for (key, IntentBatch { at, intents }) in batches {
         let is_recent = (engine.world.wall().millis() - at).abs() < IN_TRANSIT_MS;
@@ -52,6 +53,7 @@ pub(super) async fn settle(
         for intent in intents {
             match &intent {
                 _ if is_forgotten(&intent) => {}
+                Intent::CompletePart { .. } => {}
                 Intent::Remote(_) => open.extend(is_recent.then_some(intent)),
                 Intent::Confirmed { effect, id, node } => recovery.remote(effect, id, node)?,
                 Intent::Local { place, effect } => recovery.local(place, effect, at).await?,
@@ -88,6 +90,11 @@ fn item_id(intent: &Intent) -> Option<String> {
     }
 }
 
+fn complete_part(intent: &Intent) -> Option<((String, Inode), Stamp)> {
+    let Intent::CompletePart { version_id, stamp } = intent else { return None };
+    Some(((version_id.clone(), stamp.inode), *stamp))
+}
+
 fn is_forgotten(intent: &Intent) -> bool {
     match intent {
         Intent::Confirmed { effect: RemoteEffect::Upload(_), .. } => {
@@ -110,6 +117,8 @@ struct Recovery<'a> {
     state: &'a State,
     /// The ids of the files that may have to be searched for.
     wanted: BTreeSet<String>,
+    /// The stamps of complete downloads, by version id and inode.
+    parts: BTreeMap<(String, Inode), Stamp>,
     /// The base paths of those files and of all folders by id, once a search was needed.
     paths: Option<BTreeMap<String, String>>,
     /// The local folders by inode, once a search was needed.
@@ -293,7 +302,8 @@ impl Recovery<'_> {
             (LocalEffect::Download(download), Some(Kind::File { seen, executable })) => {
                 let (id, version_id) = (download.id.clone(), download.version_id.clone());
                 let file = BaseFile { id, version_id, stamp: seen.stamp, executable };
-                self.downloaded(download, (path, &disk), file).await?;
+                self.downloaded(download, (path.clone(), &disk), file.clone()).await?;
+                self.edited_download(path, file).await?;
             }
             (LocalEffect::Folder { id }, Some(Kind::Folder { inode })) if is_new(inode) => {
                 // What the user deleted in it stays deleted, as under its own name.
@@ -324,6 +334,22 @@ impl Recovery<'_> {
                 }
             }
             (_, _) => {}
+        }
+        Ok(())
+    }
+
+    /// Records the downloaded version if `file` has its inode, so that an edit becomes the next.
+    async fn edited_download(&mut self, path: String, file: BaseFile) -> Result<(), Failure> {
+        let key = (file.version_id.clone(), file.stamp.inode);
+        let Some(mut stamp) = self.parts.get(&key).copied() else { return Ok(()) };
+        if self.base(&path)?.is_some_and(|base| base.inode() == stamp.inode) {
+            return Ok(());
+        }
+        // The edit may have kept the size and the time.
+        stamp.modified = stamp.modified.wrapping_add(1);
+        let chunks = version_chunks(&self.engine.client, &file.id, &file.version_id).await?;
+        if chunks.is_some() {
+            self.write(Edit::Base { path, base: Base::File(BaseFile { stamp, ..file }), chunks })?;
         }
         Ok(())
     }

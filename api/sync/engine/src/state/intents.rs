@@ -49,6 +49,12 @@ pub enum Intent {
     Exclusion {
         path: String,
     },
+    /// A download of this batch is complete under its temporary name. Its inode shows that it got
+    /// its real name, also after an edit.
+    CompletePart {
+        version_id: String,
+        stamp: Stamp,
+    },
 }
 
 /// The id of a share's root is empty.
@@ -165,6 +171,16 @@ pub(super) fn store(
         table.insert(key, postcard::to_allocvec(batch)?.as_slice()).map_err(failed)?;
     }
     Ok(())
+}
+
+pub(super) fn add(write: &WriteTransaction, key: u64, more: &[Intent]) -> Result<(), StateError> {
+    let mut batch: IntentBatch = {
+        let table = write.open_table(INTENTS).map_err(failed)?;
+        let Some(row) = table.get(key).map_err(failed)? else { return Ok(()) };
+        postcard::from_bytes(row.value())?
+    };
+    batch.intents.extend_from_slice(more);
+    store(write, key, &batch)
 }
 
 pub(super) fn clear(write: &WriteTransaction) -> Result<(), StateError> {

@@ -137,6 +137,11 @@ pub enum Edit {
         key: u64,
         batch: intents::IntentBatch,
     },
+    /// Adds to a batch, unless it is closed.
+    AddIntents {
+        key: u64,
+        more: Vec<intents::Intent>,
+    },
     ForgetIntents,
     /// Sets the base entries at and below the path aside, until they are included again.
     Exclude {
@@ -430,6 +435,7 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
         }
         Edit::Filters(filters) => set_meta(write, "filters", &serde_json::to_string(filters)?),
         Edit::Intents { key, batch } => intents::store(write, *key, batch),
+        Edit::AddIntents { key, more } => intents::add(write, *key, more),
         Edit::ForgetIntents => intents::clear(write),
         Edit::Exclude { path } => exclude(write, path),
         Edit::Held(ids) => set_meta(write, "held", &serde_json::to_string(ids)?),

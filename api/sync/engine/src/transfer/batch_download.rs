@@ -7,8 +7,10 @@ use std::io;
 use std::sync::Arc;
 
 use api_client::{BATCH_DOWNLOAD_FILE_MAX, CallError};
+use api_sync_core::Stamp;
 use api_types::v1::download::BatchDownloadEntry;
 use bytes::Bytes;
+use futures_util::future::join;
 use node_base::sha256_each;
 
 use crate::host::{Host, Platform};
@@ -17,6 +19,7 @@ use crate::state::Chunk;
 use crate::transfer::chunking::SMALL_MAX;
 use crate::transfer::download::{self, DownloadSpec, Fetched};
 use crate::transfer::engine::{Engine, TransferError};
+use crate::transfer::intent;
 
 /// The largest file in a batch, in bytes.
 pub const FILE_MAX: u64 = BATCH_DOWNLOAD_FILE_MAX;
@@ -100,12 +103,22 @@ impl Received {
         // The semaphore is never closed.
         let permit = Arc::clone(&engine.host.process.writers).acquire_owned().await.ok();
         let host = engine.host.clone();
-        let write = move || {
-            let fetched = store(&host, &files, contents);
+        let write = move || (write_parts(&host, &files, contents), files);
+        let (written, files) = engine.world.blocking(write).await;
+        let intents =
+            Vec::from_iter(written.iter().filter_map(|it| {
+                intent::complete_part(files[it.at].version_id.as_deref(), it.stamp)
+            }));
+        let sync = move || (Part::sync_all(written.iter().map(|it| &it.part)).is_ok(), written);
+        let ((is_durable, written), ()) =
+            Box::pin(join(engine.world.blocking(sync), engine.store_parts(intents))).await;
+        let host = engine.host.clone();
+        let rename = move || {
+            let fetched = place_parts(&host, &files, written, is_durable);
             drop(permit);
             files.into_iter().zip(fetched).collect::<Vec<_>>()
         };
-        let results = engine.world.blocking(write).await;
+        let results = engine.world.blocking(rename).await;
         for (wanted, _) in results.iter().filter(|(_, fetched)| fetched.is_some()) {
             engine.count_file(wanted.size);
             engine.progress.inc(wanted.size);
@@ -208,12 +221,21 @@ fn verify(contents: &mut [Option<Content>]) {
     }
 }
 
-/// Verifies, writes, syncs and renames the files. Returns a result for each.
-fn store(
+/// A file under its temporary name.
+struct WrittenPart {
+    /// Its position in the batch.
+    at: usize,
+    part: Part,
+    stamp: Stamp,
+    chunks: Vec<Chunk>,
+}
+
+/// Verifies the files, and writes them beside their targets.
+fn write_parts(
     host: &Host,
     files: &[DownloadSpec],
     mut contents: Vec<Option<Content>>,
-) -> Vec<Option<Fetched>> {
+) -> Vec<WrittenPart> {
     verify(&mut contents);
     let mut written = Vec::with_capacity(files.len());
     for (at, (wanted, content)) in files.iter().zip(contents).enumerate() {
@@ -222,14 +244,23 @@ fn store(
             continue;
         }
         let Ok(part) = Part::create(host, &wanted.part, wanted.over.is_some()) else { continue };
-        match write_part(wanted, &part, &bytes) {
-            Ok(()) => written.push((at, part, chunks)),
+        match write_part(wanted, &part, &bytes).and_then(|()| part.stamp()) {
+            Ok(stamp) => written.push(WrittenPart { at, part, stamp, chunks }),
             Err(_) => part.discard(),
         }
     }
-    let is_durable = Part::sync_all(written.iter().map(|(_, part, _)| part)).is_ok();
+    written
+}
+
+/// Renames the parts if they are durable. Returns a result for each file.
+fn place_parts(
+    host: &Host,
+    files: &[DownloadSpec],
+    written: Vec<WrittenPart>,
+    is_durable: bool,
+) -> Vec<Option<Fetched>> {
     let mut results = vec![None; files.len()];
-    for (at, part, chunks) in written {
+    for WrittenPart { at, part, chunks, .. } in written {
         let place = || download::place(host, &files[at], &part, part.stamp().ok()?).ok()?;
         let placed = if is_durable { place() } else { None };
         match placed {

@@ -25,6 +25,7 @@ use crate::local::disk::{FileStat, Part, Reader};
 use crate::state::Chunk;
 use crate::transfer::chunking::{self, SMALL_MAX};
 use crate::transfer::engine::{Engine, TransferError};
+use crate::transfer::intent;
 use writer::RangeWriter;
 
 /// Adjacent chunks are requested together, up to this many bytes.
@@ -106,10 +107,7 @@ pub async fn fetch(
         }
         other => other?,
     };
-    let last = Arc::clone(&wanted);
-    let stamp =
-        blocking(engine, &wanted, "writing", move |host: &Host| finish_part(host, &last, &part))
-            .await?;
+    let stamp = Box::pin(finish_part(engine, &wanted, part)).await?;
     let (stamp, ctime_ms) =
         stamp.ok_or_else(|| TransferError::ChangedLocally(wanted.path.clone()))?;
     engine.count_file(wanted.size);
@@ -158,13 +156,18 @@ async fn blocking<T: Send + 'static>(
 }
 
 /// Syncs the part and renames it. Returns its stamp and change time.
-fn finish_part(
-    host: &Host,
-    wanted: &DownloadSpec,
-    part: &Part,
-) -> io::Result<Option<(Stamp, i64)>> {
-    let stamp = part.finish(wanted.size, wanted.modified, wanted.executable, &wanted.target)?;
-    place(host, wanted, part, stamp)
+async fn finish_part(
+    engine: &Engine,
+    wanted: &Arc<DownloadSpec>,
+    part: Arc<Part>,
+) -> Result<Option<(Stamp, i64)>, TransferError> {
+    let (spec, file) = (Arc::clone(wanted), Arc::clone(&part));
+    let sync = move |_: &Host| file.finish(spec.size, spec.modified, spec.executable, &spec.target);
+    let stamp = blocking(engine, wanted, "writing", sync).await?;
+    let complete = intent::complete_part(wanted.version_id.as_deref(), stamp);
+    engine.store_parts(Vec::from_iter(complete)).await;
+    let spec = Arc::clone(wanted);
+    blocking(engine, wanted, "writing", move |host: &Host| place(host, &spec, &part, stamp)).await
 }
 
 /// Renames a durable part to its target. Returns `None` if the target has changed.

@@ -1,5 +1,6 @@
-//! Stores the intent of an upload once its content is hashed, and before it is committed.
+//! Stores the intent of a transfer once its content is known, and before it takes effect.
 
+use api_sync_core::Stamp;
 use api_types::v1::folders::ROOT;
 use node_base::Sha256;
 
@@ -34,7 +35,22 @@ pub(super) fn upload(
     Intent::Remote(RemoteEffect::Upload(Box::new(upload)))
 }
 
+pub(super) fn complete_part(version_id: Option<&str>, stamp: Stamp) -> Option<Intent> {
+    // Without a birth time, a user's file could pass for a discarded part.
+    let version_id = version_id.filter(|_| stamp.inode.born != 0)?.to_owned();
+    Some(Intent::CompletePart { version_id, stamp })
+}
+
 impl Engine {
+    /// Adds [`complete_part`]s to the job's intents. A failure costs at most a conflict copy.
+    pub(super) async fn store_parts(&self, more: Vec<Intent>) {
+        let Some((state, key)) = self.job.as_ref().filter(|_| !more.is_empty()) else { return };
+        state.queue([Edit::AddIntents { key: *key, more }]);
+        if let Err(error) = self.flush_state().await {
+            tracing::debug!(%error, "cannot store the inodes of downloads");
+        }
+    }
+
     /// Makes the intents durable, if this is a job of a synced folder.
     pub(super) async fn store_intents(&self, intents: Vec<Intent>) -> Result<(), StateError> {
         if let Some((state, key)) = &self.job {
