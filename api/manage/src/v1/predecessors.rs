@@ -24,7 +24,8 @@ pub(crate) fn routes() -> Routes<ApiState> {
 /// Declare where new content comes from
 ///
 /// The file or folder that the caller next creates under a declared name, within seven days, is no
-/// more open than its predecessor. An item that already has the name is restricted at once.
+/// more open than its predecessor. An item that already has the name is restricted at once. From
+/// feature level 5, a declaration also covers a file that the caller moves from another share.
 #[route(post, path = "/sync/predecessors", tag = "sync", request_body = DeclarePredecessors,
     responses((status = 200, description = "One status per declaration.",
         body = DeclaredPredecessors)))]

@@ -329,3 +329,28 @@ async fn changes_in_an_excluded_folder_reach_their_items_when_it_is_included() {
     assert_eq!([two.team.find("a"), two.team.find("old")], [two.id, old]);
     assert_eq!(two.team.files()["a"], b"edited");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_that_is_dragged_over_a_restricted_one_keeps_its_id_and_is_never_open() {
+    for can_declare in [true, false] {
+        let two = TwoFolders::new().await;
+        two.archive.write("secret", b"secret");
+        two.archive.restrict("secret");
+        two.target.sync().await;
+        let (dragged, replaced) = (two.team.find("keep"), two.archive.find("secret"));
+        if !can_declare {
+            let route = format!("/sharing/file/{replaced}");
+            for share in [&two.team, &two.archive] {
+                share.proxy.refuse(route.clone(), ErrorCode::PermissionDenied);
+            }
+        }
+        two.drag("keep", "secret");
+        // The source's round leaves it under a temporary name.
+        two.source.sync().await;
+        assert!(two.archive.list("file").keys().all(|path| two.archive.is_restricted(path)));
+        two.check(&["pay/a", "pay/old/b"], &["secret"]).await;
+        assert_eq!(two.archive.find("secret"), if can_declare { dragged } else { replaced });
+        assert_eq!(two.archive.files()["secret"], b"keep");
+        assert!(two.archive.is_restricted("secret"));
+    }
+}

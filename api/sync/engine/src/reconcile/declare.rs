@@ -3,14 +3,16 @@
 
 use std::collections::BTreeMap;
 
+use api_client::{CallError, Client};
 use api_language::message;
 use api_sync_core::split;
-use api_types::v1::folders::ROOT;
+use api_types::v1::ResourceType;
+use api_types::v1::folders::{ROOT, Target};
 use api_types::v1::predecessors::{
     DeclarePredecessors, PREDECESSORS_MAX, PredecessorDeclaration, PredecessorStatus,
 };
 
-use crate::failure::{Exit, Failure, item_status};
+use crate::failure::{Exit, Failure, is_outage, item_status};
 use crate::reconcile::execute::Executor;
 use crate::reconcile::protection::{Origin, Origins};
 use crate::remote::restrictions::is_unsupported;
@@ -73,6 +75,33 @@ pub(super) async fn send(
         }
     }
     Ok(refused)
+}
+
+/// Declares that the file which is about to come from another share replaces the file `replaced`.
+/// Returns whether the server will restrict it as part of the move.
+pub(super) async fn arrival(
+    client: &Client,
+    target: Target,
+    replaced: &str,
+) -> Result<bool, CallError> {
+    let declaration = PredecessorDeclaration {
+        parent_id: target.target_folder_id,
+        name: target.name.unwrap_or_default(),
+        predecessor_id: Some(replaced.to_owned()),
+    };
+    let share_id = target.target_share_id.unwrap_or_default();
+    let request = DeclarePredecessors { share_id, declarations: vec![declaration] };
+    let declare = async {
+        // This field shows feature level 5, below which a move ignores declarations.
+        if !client.sharing_details(ResourceType::File, replaced).await?.can_hide_history {
+            return Ok::<_, CallError>(false);
+        }
+        Ok(client.declare_predecessors(&request).await?.results == [PredecessorStatus::Restricted])
+    };
+    match Box::pin(declare).await {
+        Err(error) if !is_outage(&error) => Ok(false),
+        other => other,
+    }
 }
 
 /// Reports the restrictions that the user may not expect.

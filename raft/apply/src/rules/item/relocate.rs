@@ -25,6 +25,7 @@ use super::tree::{
 };
 use super::{hooks, trash, version};
 use crate::rules::quota::{self, Delta};
+use crate::rules::save::successor;
 use crate::rules::{Abort, Txn, authorize, content, feed, history, lock, permission, recovery};
 
 /// The most chunks and conflicts that one command moves to another share.
@@ -196,6 +197,7 @@ pub(crate) fn finish(
     draft.subtree = matches!(id, ItemId::Folder(_));
     feed::append(txn, tenant, to, draft)?;
     feed::record_arrivals(txn, tenant, to, below.iter().copied().chain([id]))?;
+    successor::inherit_declared(txn, id, (&mover.transfer.target, &mover.transfer.name))?;
     record_change(txn, action(id), &mover.transfer.source, vec![("from_share", from.to_string())])
 }
 

@@ -23,6 +23,9 @@ use crate::rules::{Abort, Txn, token_limit};
 /// The most siblings that are compared with a name such as `plan.bak`.
 const STEM_SIBLINGS_MAX: usize = 16;
 
+/// From this feature level, a declaration also restricts a file that comes from another share.
+const ARRIVALS_LEVEL: u32 = 5;
+
 /// `None` stands for a restricted item whose permissions are unknown.
 type Predecessors = BTreeSet<Option<ItemId>>;
 
@@ -71,6 +74,22 @@ pub(crate) fn inherit_after_move(txn: &mut Txn<'_>, before: &Chain) -> Result<()
         inherit(txn, id, (&folder, &name), Age::Existing)?;
     }
     Ok(())
+}
+
+/// Restricts a file that has come from another share, as the caller has declared for its new name.
+pub(crate) fn inherit_declared(
+    txn: &mut Txn<'_>,
+    id: ItemId,
+    (folder, name): (&Chain, &Name),
+) -> Result<(), Abort> {
+    if !matches!(id, ItemId::File(_)) || txn.level()? < ARRIVALS_LEVEL {
+        return Ok(());
+    }
+    let found = declared(txn, folder, name)?;
+    if !found.is_empty() {
+        mark_filled(txn, folder, name)?;
+    }
+    found.into_iter().try_for_each(|predecessor| restrict_to(txn, id, predecessor, Age::Existing))
 }
 
 /// Restricts a backup that has been overwritten. It may be older than its document's restrictions.

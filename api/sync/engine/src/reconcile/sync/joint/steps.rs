@@ -20,7 +20,7 @@ use crate::failure::{Exit, Failure, TransferError, call_message};
 use crate::reconcile::arrivals::handover::{self, Effect, Handover};
 use crate::reconcile::arrivals::{IN_FLIGHT, is_final};
 use crate::reconcile::exclusion::{changed_locally, moved_to_unsynced};
-use crate::reconcile::filters;
+use crate::reconcile::{declare, filters};
 
 use crate::reconcile::outcome::{Drag, DragEnd, DragKind, Review, Suspects};
 use crate::reconcile::questions::{Questions, Verdict, find_ambiguities, prepare_undo};
@@ -152,7 +152,13 @@ impl JointTree<'_> {
                 let answered = drag.clone().filter(|_| is_own && verdict != Verdict::Wait);
                 decisions.answered.extend(answered.map(|it| (id.clone(), it)));
                 has_changed |= match verdict {
-                    Verdict::Allow => self.is_copy(crossing) && decisions.copied.insert(id),
+                    Verdict::Allow => {
+                        let is_copy = match self.restricted_occupant(crossing) {
+                            Some((to, old)) => !declare::arrival(&engine.client, to, old).await?,
+                            None => self.is_copy(crossing),
+                        };
+                        is_copy && decisions.copied.insert(id)
+                    }
                     Verdict::Undo => {
                         drag.iter().try_for_each(|it| self.prepare_undo(&crossing.paths[0], it))?;
                         decisions.undone.insert(id)
@@ -296,6 +302,21 @@ impl JointTree<'_> {
             && locate(to).0 != locate(crossing.paths.last()?).0
             && !decisions.undone.contains(&crossing.item.id))
         .then(|| self.disk(split(to).0))
+    }
+
+    /// Returns where a file enters another share, and the restricted item that it replaces there.
+    fn restricted_occupant<'c>(&self, crossing: &'c Crossing) -> Option<(Target, &'c str)> {
+        let (kind, _, target) = self.request(crossing)?;
+        let (id, to) = (crossing.occupant.as_deref()?, crossing.step.as_ref()?.0.path());
+        let marks = &self.members[locate(to).0].run.history.restrictions;
+        let is_known = marks.contains(id) && !marks.is_lost(id);
+        let share = |path: &str| &self.members[locate(path).0].run.pair.device.share_id;
+        let Some((Step::MoveRemote { from, .. }, _)) = &crossing.step else { return None };
+        (matches!(kind, ItemType::File)
+            && is_known
+            && crossing.base_move.is_some()
+            && share(from) != share(to))
+        .then_some((target, id))
     }
 
     /// Returns whether an item is better uploaded than moved.
