@@ -67,6 +67,7 @@ function Preview({ preview }: { preview: Schemas['RestorePreview'] }) {
   return (
     <>
       <Facts facts={facts} />
+      {preview.counts.skipped > 0 && <p className="notice notice-warning">{text.skippedHint}</p>}
       {!preview.is_complete && <p className="notice notice-warning">{text.incomplete}</p>}
       {preview.sample.length > 0 && (
         <Table

@@ -63,5 +63,8 @@ fn describe(preview: &RestorePreview) -> Vec<String> {
     }
     let bound = if preview.is_complete { "" } else { "at least " };
     lines.push(format!("dry run: {bound}{}", summary(preview.counts)));
+    if preview.counts.skipped > 0 {
+        lines.push(format!("some items would not be restored: {LEFT_HINT}"));
+    }
     lines
 }

@@ -422,8 +422,9 @@ pub fn preview(
         })
     };
     for (id, decision) in decisions {
-        // Hidden items are absent from the plan. The job reports those that it cannot restore.
+        // Hidden items are never named. The share's admins can take access, so they get a count.
         if decision.target.is_some() && !may_read(id)? {
+            counts.skipped += u64::from(is_admin);
             continue;
         }
         counts.include(decision.counts);

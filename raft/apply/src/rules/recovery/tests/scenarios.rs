@@ -1,6 +1,7 @@
 //! The bound of the second stage, and the access to what comes back from it.
 
 use node_base::{PermissionSet, UserId};
+use raft_meta::query::compliance::restore;
 use raft_meta::query::quota;
 use raft_schema::command::item::{
     CommitFile, CreateFolder, Delete, PrepareRecovery, Purge, Restore,
@@ -11,7 +12,7 @@ use raft_schema::command::{FileDestination, NewFile, ParentRef, share};
 use raft_schema::outcome::{CommandOutput, Outcome, Refusal};
 use raft_schema::table;
 use raft_schema::table::acl::Target;
-use raft_schema::table::compliance::Subject;
+use raft_schema::table::compliance::{RestoreCounts, Subject};
 use raft_schema::table::item::{ItemId, folder_of};
 use raft_schema::table::quota::{Quota, QuotaTarget, Quotas};
 
@@ -129,6 +130,24 @@ fn the_owner_undoes_the_removal_of_a_folder_that_a_member_has_closed() {
         scene.run(ann, Restore { item }).unwrap();
         assert!(!scene.chain(item).unwrap().is_trashed());
     }
+}
+
+/// P10.
+#[test]
+fn a_rewind_and_its_preview_report_what_a_member_has_closed() {
+    let mut scene = Scene::new();
+    let (ann, bob, target) = (scene.ann, scene.bob, Target::Share(scene.share));
+    let (_, place) = scene.private_folder(bob);
+    let new = FileDestination::New { place, name: "plan".to_owned() };
+    let ItemId::File(file) = id_of(scene.write(bob, new, 1)) else { panic!("no file") };
+    let at = scene.tree.fixture.now;
+    scene.overwrite(bob, file, 2).unwrap();
+    let (viewer, expected) =
+        (scene.tree.viewer(ann), RestoreCounts { skipped: 1, ..RestoreCounts::default() });
+    let preview = restore::preview(&scene.tree.fixture.tables, &viewer, target, at).unwrap();
+    assert_eq!((preview.counts, preview.sample.len()), (expected, 0));
+    let job = scene.rewind(at);
+    assert_eq!(restore::get(&scene.tree.fixture.tables, &viewer, job).unwrap().0.counts, expected);
 }
 
 #[test]
