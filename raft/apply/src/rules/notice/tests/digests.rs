@@ -108,6 +108,26 @@ fn a_digest_lists_each_readable_item_that_others_changed_once() {
     tree.check();
 }
 
+/// P11.
+#[test]
+fn a_guests_digest_has_nothing_from_a_time_without_access() {
+    let (mut tree, folder) = scene();
+    let (ann, target) = (tree.fixture.ann, target(folder));
+    let guest = tree.fixture.guest(ann, "guest");
+    let (principal, old) = (Principal::User(guest), tree.file(Some(folder), "old", 1));
+    share(&mut tree, target, principal, "first");
+    run(&mut tree, guest, Follow { target });
+    run(&mut tree, ann, RemoveGrant { target, principal });
+    rename(&mut tree, ItemId::File(old), "secret");
+    tree.run(ann, ItemCommand::Delete { item: ItemId::File(old) }).unwrap();
+    tree.fixture.pass(Duration::from_secs(1));
+    share(&mut tree, target, principal, "second");
+    tree.fixture.pass(Duration::from_secs(1));
+    tree.file(Some(folder), "new", 2);
+    end_period(&mut tree);
+    assert_eq!(listed(&tree, guest), [[created("new")]]);
+}
+
 #[test]
 fn two_leaders_make_one_digest() {
     let (mut tree, folder) = scene();
