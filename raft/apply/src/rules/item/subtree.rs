@@ -14,6 +14,7 @@ use raft_schema::table::item::{ItemId, Items};
 use raft_schema::tables::{Reader, TableError};
 
 use super::tree::{ITEMS_MAX, leaf};
+use crate::rules::save::scratch;
 use crate::rules::{Abort, Txn};
 
 /// Whether an operation checks the caller's permission on an item's descendants.
@@ -81,7 +82,9 @@ fn shortcut(txn: &Txn<'_>, chain: &Chain, permission: Permission) -> Result<Opti
         Ok(filter.inherited_masks().iter().all(|mask| mask.contains(permission)))
     };
     if !passes_down(chain)? {
-        return Ok(None);
+        let is_scratch = permission == Permission::Delete
+            && scratch::is_removable(txn, chain, viewer.verdict(tables, chain)?.listed)?;
+        return Ok(is_scratch.then_some(true));
     }
     let Some(below) = acls_below(tables, viewer.tenant(), chain.share_id, id)? else {
         return Ok(None);

@@ -40,7 +40,7 @@ pub(crate) fn plan(txn: &mut Txn<'_>, id: ItemId) -> Result<Chain, Abort> {
 }
 
 /// Keeps a recipient from removing the very item that was shared with them, unless they own it.
-pub(super) fn require_not_shared_item(txn: &Txn<'_>, chain: &Chain) -> Result<(), Abort> {
+pub(crate) fn require_not_shared_item(txn: &Txn<'_>, chain: &Chain) -> Result<(), Abort> {
     let (_, user) = txn.author()?;
     if chain.item().is_none_or(|item| !item.has_own_entries || item.owner == user)
         || txn.user().is_err()
@@ -63,8 +63,13 @@ pub(crate) fn delete_with(
 ) -> Result<(), Abort> {
     let chain = plan(txn, id)?;
     descendants.require(txn, &chain, Permission::Delete)?;
+    execute(txn, &chain)
+}
+
+/// Moves a live item to the trash, without a permission check.
+pub(crate) fn execute(txn: &mut Txn<'_>, chain: &Chain) -> Result<(), Abort> {
     let (tenant, user) = txn.author()?;
-    let (_, mut item) = leaf(&chain)?;
+    let (id, mut item) = leaf(chain)?;
     crate::rules::lock::release_subtree(txn, chain.share_id, id)?;
     let trashed = Trashed { at: txn.now, by: user };
     unlist(txn, tenant, id, &item)?;

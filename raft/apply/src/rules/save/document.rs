@@ -9,6 +9,7 @@ use raft_schema::command::ParentRef;
 use raft_schema::outcome::ItemView;
 use raft_schema::table::item::{Checksum, Content, Item, ItemId};
 use raft_schema::table::save::{Deletion, SAVE_WINDOW, Vacancy};
+use raft_schema::table::sharing::LIMITED_ROLES_LEVEL;
 
 use super::{chain_of, folder_of, history, readable, split_move, successor, tenant};
 use crate::rules::item::commit::{self, Prepared};
@@ -19,6 +20,8 @@ use crate::rules::{Abort, Txn, lock};
 
 /// Like [`SAVE_WINDOW`], after a deletion, which only a rename can follow.
 const DELETION_WINDOW: Duration = Duration::from_secs(30);
+/// Ends the name that [`set_aside_in_place`] gives a document.
+const IN_PLACE_SUFFIX: &str = "-before-save.bak";
 
 /// Returns whether a file in `folder` under `name` is where programs set `original` aside.
 pub(super) fn is_set_aside(folder: &Chain, name: &Name, original: &str) -> bool {
@@ -49,6 +52,14 @@ pub(super) fn vacate(
     let mut row = history::read(txn, &key)?;
     row.vacancy = Some(vacancy);
     Ok(history::write(txn, &key, row)?)
+}
+
+/// Frees the name of a document by a rename. The program has a copy as its backup.
+pub(super) fn set_aside_in_place(txn: &mut Txn<'_>, document: &Chain) -> Result<(), Abort> {
+    let ((id, row), folder) = (leaf(document)?, document.parent());
+    let name = parse_name(&format!("{}.{}{IN_PLACE_SUFFIX}", row.name, txn.index), &folder)?;
+    move_to(txn, id, &folder, &name)?;
+    vacate(txn, (id, &row), None)
 }
 
 pub(super) fn delete(txn: &mut Txn<'_>, file: FileId) -> Result<(), Abort> {
@@ -104,8 +115,10 @@ pub(super) fn bring_back(
     if let Some(deletion) = &vacancy.deletion {
         lock::reinstate(txn, tenant(txn)?, &deletion.locks)?;
     }
-    if !aside.is_trashed() {
-        let (_, backup) = leaf(&aside)?;
+    let (_, backup) = leaf(&aside)?;
+    let has_copy =
+        backup.name.as_str().ends_with(IN_PLACE_SUFFIX) && txn.level()? >= LIMITED_ROLES_LEVEL;
+    if !aside.is_trashed() && !has_copy {
         let copy = copy::item(txn, document, folder_of(&backup), Some(backup.name.as_str()))?;
         successor::restrict_to(txn, copy.id, Some(document), Age::New)?;
     }

@@ -10,7 +10,7 @@ use raft_schema::outcome::{ItemView, Refusal};
 use raft_schema::table::item::ItemId;
 use raft_schema::table::save::{SAVE_WINDOW, Vacancy};
 
-use super::{chain_of, document, folder_chain, successor, tenant};
+use super::{chain_of, document, folder_chain, scratch, successor, tenant};
 use crate::rules::dav::{copy_properties, overwrite};
 use crate::rules::item::subtree::Descendants;
 use crate::rules::item::tree::{id_string, leaf, load_live, parse_name, record};
@@ -44,6 +44,11 @@ pub(super) fn run(txn: &mut Txn<'_>, command: &NameTransfer) -> Result<ItemView,
         && !document::is_temporary_folder(&source.parent())
         && document::is_set_aside(&folder, &name, row.name.as_str());
     let transfer = ResolvedTransfer { command, source, folder, name };
+    if sets_aside && transfer.needs_backup_copy(txn)? {
+        let backup = run(txn, &NameTransfer { is_move: false, ..command.clone() })?;
+        document::set_aside_in_place(txn, &transfer.source)?;
+        return Ok(backup);
+    }
     if is_file
         && !sets_aside
         && let Some((document, vacancy)) = transfer.saved_document(txn)?
@@ -59,6 +64,23 @@ pub(super) fn run(txn: &mut Txn<'_>, command: &NameTransfer) -> Result<ItemView,
 }
 
 impl ResolvedTransfer<'_> {
+    /// Returns whether an editor sets a document aside in a way that needs DELETE: into a temporary
+    /// folder, or over its earlier backup. A copy and a rename do the same within the role.
+    fn needs_backup_copy(&self, txn: &Txn<'_>) -> Result<bool, Abort> {
+        match self.command.replaces {
+            None => Ok(document::is_temporary_folder(&self.folder)
+                && scratch::must_stay(txn, &self.source)?),
+            Some(ItemId::Folder(_)) => Ok(false),
+            Some(file @ ItemId::File(_)) => {
+                let (backup, (_, row)) = (chain_of(txn, file)?, leaf(&self.source)?);
+                Ok(self.source.parent().target() == self.folder.target()
+                    && save_names::is_derived_from(self.name.as_str(), row.name.as_str())
+                    && scratch::must_stay(txn, &backup)?
+                    && !restrict::is_more_restricted(txn, &self.source, &backup)?)
+            }
+        }
+    }
+
     /// Returns the document that the source is the next version of.
     fn saved_document(&self, txn: &Txn<'_>) -> Result<Option<(ItemId, Option<Vacancy>)>, Abort> {
         let (document, vacancy) = match self.command.replaces {
@@ -163,7 +185,7 @@ impl ResolvedTransfer<'_> {
         if self.is_temporary()? && self.is_fresh(txn)? && txn.attempt(purge)?.is_ok() {
             return Ok(true);
         }
-        trash::delete(txn, id).map(|()| false)
+        scratch::delete_draft(txn, id).map(|()| false)
     }
 
     /// Puts the source, or a copy of it, at the name. What was there goes to the trash.

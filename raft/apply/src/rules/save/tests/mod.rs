@@ -6,16 +6,19 @@ use node_base::{Duration, Permission, PermissionSet, Role, UserId};
 use raft_schema::caller::{Caller, UserCaller};
 use raft_schema::command::lock::{LockCommand, NewLock};
 use raft_schema::command::save::{Declaration, DeclarationStatus, NameTransfer, SaveCommand};
+use raft_schema::command::sharing::SharingCommand;
 use raft_schema::command::{
     Command, EntryFilter, FileDestination, ItemCommand, MaintenanceCommand, NewFile, ParentRef,
     PermissionCommand,
 };
-use raft_schema::outcome::{CommandOutput, Outcome};
+use raft_schema::outcome::{CommandOutput, Outcome, Refusal};
 use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
 use raft_schema::table::cluster::ActiveLevels;
 use raft_schema::table::item::{Body, Item, ItemId, ItemState, Trash};
 use raft_schema::table::lock::{LockOrigin, LockScope, Locks};
+use raft_schema::table::people::Principal;
 use raft_schema::table::save::{NameHistories, RestrictionOrigins, TrashBackfills};
+use raft_schema::table::sharing::LimitedRole;
 use raft_schema::table::{self, Table};
 
 use crate::fixture::follower::Tree;
@@ -98,6 +101,12 @@ impl Script {
             ("rm" | "rm-by-id", Some(item)) => Command::Item(ItemCommand::Delete { item }),
             ("deny", _) => self.deny(last, bob, PermissionSet::ALL),
             ("deny-cleo-delete", _) => self.deny(last, cleo, Permission::Delete.into()),
+            ("make-cleo-editor", _) => Command::Sharing(SharingCommand::SetLimitedRole {
+                target: Target::Share(place.share),
+                principal: Principal::User(cleo),
+                role: LimitedRole::Editor,
+                expires_at: None,
+            }),
             ("lift", Some(item)) => {
                 let which = EntryFilter::Of(Trustee::User(bob), Effect::Deny);
                 Command::Permission(PermissionCommand::RemoveEntries {
@@ -159,7 +168,7 @@ impl Script {
 }
 
 /// `version` is the document's at `pay.txt`, or 0 if it is not there. `open` is what Bob can read.
-fn check(steps: &str, version: u32, open: &str) {
+fn check(steps: &str, version: u32, open: &str) -> Script {
     let mut script = Script::new();
     let document = script.id("pay.txt");
     script.run(steps);
@@ -172,6 +181,7 @@ fn check(steps: &str, version: u32, open: &str) {
         (version, open),
         "{steps}"
     );
+    script
 }
 
 #[test]
@@ -195,6 +205,51 @@ fn a_recognized_save_keeps_the_document() {
     }
     let word = "put 0.tmp; mv pay.txt 1.tmp; mv 0.tmp pay.txt; rm 1.tmp";
     check(&format!("deny-cleo-delete pay.txt; as cleo; {word}"), 2, "");
+}
+
+#[test]
+fn an_editor_saves_without_the_right_to_delete() {
+    let macos = "mkdir a.sb-1; put a.sb-1/new";
+    for (save, live) in [
+        ("put draft; mv draft pay.txt", 1),
+        ("put pay.txt.Xk2p9Q; mv pay.txt.Xk2p9Q pay.txt", 1),
+        ("put 4913; rm 4913; mv pay.txt pay.txt~; put pay.txt; rm pay.txt~", 1),
+        ("mv pay.txt pay.txt.old; put pay.txt; rm pay.txt.old", 1),
+        ("mv pay.txt pay.txt~; put pay.txt; wait 90000", 2),
+        ("MACOS; mv pay.txt a.sb-1/old; mv a.sb-1/new pay.txt; rm a.sb-1", 1),
+        ("MACOS; mv pay.txt a.sb-2; mv a.sb-1/new pay.txt; rm a.sb-2; rm a.sb-1", 1),
+    ] {
+        let steps = format!("make-cleo-editor; as cleo; {save}; {save}").replace("MACOS", macos);
+        let items = check(&steps, 3, "").tree.items();
+        let left = items.iter().filter(|(_, it)| (it.parent, it.state) == (None, ItemState::Live));
+        assert_eq!(left.count(), live, "{save}");
+    }
+}
+
+#[test]
+fn the_steps_of_a_save_let_an_editor_remove_no_document() {
+    for (steps, refused) in [
+        ("as cleo; put draft", "rm pay.txt"),
+        ("as cleo; put draft", "rm draft"),
+        ("put other; as cleo", "mv other pay.txt"),
+        ("as cleo; put other; wait 90000", "mv other pay.txt"),
+        ("as cleo; mv pay.txt pay.txt~", "rm pay.txt~"),
+        ("mkdir a; put a/x; as cleo; mv a a.sb-1", "rm a.sb-1/x"),
+        ("as cleo; mkdir a.sb-1; as bob; put a.sb-1/x; as cleo", "rm a.sb-1"),
+        ("as cleo; mkdir a", "mv pay.txt a/pay.txt~"),
+        // Bob could read the document in the older backup.
+        ("put pay.bak; lift pay.bak; as cleo", "mv pay.txt pay.bak"),
+    ] {
+        let mut script = Script::new();
+        script.run(&format!("make-cleo-editor; {steps}"));
+        let command = script.command(&refused.split(' ').collect::<Vec<_>>());
+        assert_eq!(script.apply(command), Err(Refusal::PermissionDenied), "{steps}");
+    }
+    let mut script = Script::new();
+    let document = script.id("pay.txt");
+    script.run("make-cleo-editor; as cleo; mkdir a.sb-1; mv pay.txt a.sb-1/old; rm a.sb-1");
+    let (_, item) = script.tree.items().into_iter().find(|(id, _)| *id == document).unwrap();
+    assert_eq!((item.parent, item.state), (None, ItemState::Live));
 }
 
 #[test]
