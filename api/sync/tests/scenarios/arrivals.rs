@@ -336,7 +336,7 @@ async fn a_file_that_is_dragged_over_a_restricted_one_keeps_its_id_and_is_never_
         let two = TwoFolders::new().await;
         two.archive.write("secret", b"secret");
         two.archive.restrict("secret");
-        two.target.sync().await;
+        two.target.sync_with(|pair| pair.memory.is_continuous = true).await;
         let (dragged, replaced) = (two.team.find("keep"), two.archive.find("secret"));
         if !can_declare {
             let route = format!("/sharing/file/{replaced}");
@@ -347,10 +347,35 @@ async fn a_file_that_is_dragged_over_a_restricted_one_keeps_its_id_and_is_never_
         two.drag("keep", "secret");
         // The source's round leaves it under a temporary name.
         two.source.sync().await;
-        assert!(two.archive.list("file").keys().all(|path| two.archive.is_restricted(path)));
+        let files = two.archive.list("file");
+        assert_eq!(files.len(), 1 + usize::from(can_declare));
+        assert!(files.keys().all(|path| two.archive.is_restricted(path)));
         two.check(&["pay/a", "pay/old/b"], &["secret"]).await;
         assert_eq!(two.archive.find("secret"), if can_declare { dragged } else { replaced });
         assert_eq!(two.archive.files()["secret"], b"keep");
         assert!(two.archive.is_restricted("secret"));
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_returning_file_that_the_server_cannot_describe_does_not_fail_every_round() {
+    let TwoFolders { team, source, .. } = TwoFolders::new().await;
+    source.write("pay/large", &super::noise(9401, 2 << 20));
+    source.sync().await;
+    let (folder, large) = (team.find("pay"), team.find("pay/large"));
+    source.rename("pay", "../outside");
+    source.sync().await;
+    source.rename("../outside", "pay");
+    team.proxy.refuse(format!("{large}/manifest"), ErrorCode::Internal);
+    assert!(source.try_sync(|_| ()).await.is_err());
+    // This dates the restore to 1970.
+    let record = source.database.with_extension("ledger").join("restored");
+    fs::write(record, format!(r#"{{"{folder}":0}}"#)).expect("written");
+    source.write("other", b"other");
+    source.sync_with(|_| ()).await;
+    assert_eq!(team.files()["other"], b"other");
+    team.proxy.clear_faults();
+    source.sync().await;
+    assert_synced(&source, &team);
+    assert_eq!(team.find("pay/large"), large);
 }

@@ -473,3 +473,31 @@ async fn downloads_that_a_killed_run_did_not_record_are_not_taken_for_local_chan
     assert_eq!(share.files().into_keys().collect::<Vec<_>>(), ["edited", "elsewhere"]);
     assert_eq!(ann.files()["edited"], b"second");
 }
+
+/// C3. A round whose folder has left its path records nothing more, as after a kill.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_edit_of_a_download_that_was_not_recorded_is_its_next_version() {
+    // One file travels alone, and two in a batch. Another inode may be a file of the user's own.
+    for (count, written, copies) in [(1, "0", 0), (2, "0", 0), (1, "own", 1)] {
+        let share = Share::new().await;
+        let ann = Person::new(&share);
+        (0..count).for_each(|at| share.write(&format!("{at}"), b"theirs"));
+        let away = ann.root.with_file_name("away");
+        let (from, to) = (ann.root.clone(), away.clone());
+        let engine = ann.engine().with_listener(std::sync::Arc::new(move |_, _| {
+            drop(std::fs::rename(&from, &to));
+        }));
+        assert!(sync::once(&engine, &ann.pair(), &ann.state()).await.is_err());
+        engine.world.close().await;
+        std::fs::rename(away, &ann.root).expect("moved back");
+        assert!(!ann.state().intents().expect("read").is_empty());
+        assert_eq!(ann.files()["0"], b"theirs");
+
+        ann.write(written, b"edited");
+        ann.rename(written, "0");
+        ann.sync().await;
+        assert_synced(&ann, &share);
+        assert_eq!(share.files().len(), count + copies);
+        assert_eq!(share.files()["0"], if copies == 0 { b"edited" } else { b"theirs" });
+    }
+}

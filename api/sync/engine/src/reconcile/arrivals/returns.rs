@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_client::{CallError, Client};
 use api_sync_core::{Base, Remote, join, split};
 use api_types::v1::{Item, ItemType};
-use futures_util::future::try_join_all;
+use futures_util::future::join_all;
 
 use super::trace::Trace;
 use super::{IN_FLIGHT, IN_TRANSIT_MS, verdict};
@@ -84,9 +84,18 @@ pub(in crate::reconcile) async fn reinstate(
     }
     for id in by_path.into_values() {
         let mut edits = Vec::new();
+        let is_overdue = (engine.world.wall().millis() - open[&id]).abs() >= IN_TRANSIT_MS;
         for batch in former_entries(pair, state, &id)?.chunks(IN_FLIGHT) {
             let requests = Vec::from_iter(batch.iter().map(|it| with_chunks(engine, it)));
-            edits.extend(try_join_all(requests).await?.into_iter().flatten());
+            for result in join_all(requests).await {
+                match result {
+                    // One file must not fail every round. Without its entry, both sides merge.
+                    Err(error) if is_overdue && matches!(item_status(&error), Some(500..)) => {
+                        tracing::debug!(%error, id, "a restored file gets no base entry");
+                    }
+                    other => edits.extend(other?),
+                }
+            }
         }
         state.write(&edits)?;
         open.remove(&id);
