@@ -97,6 +97,19 @@ fn an_uploader_adds_files_and_neither_sees_nor_replaces_any() {
     bob.cli.run(&["put", "-r", "bid", "Team:/"]);
     assert_eq!(ann.read(&at("bid/annex/a.txt")), "annex");
 
+    // C2 and C5: sync says why it cannot work, and keeps the files from an earlier role too.
+    let sync = ["sync", "bid", "Team:/", "--once"];
+    let refuse = |kept: &str| {
+        let ran = bob.cli.try_run(&sync);
+        assert!(ran.code != Some(0) && ran.errors.contains("but not read it"), "{}", ran.errors);
+        assert!(bob.cli.path(kept).exists());
+    };
+    refuse("bid/annex/a.txt");
+    ann.cli.run(&["sharing", "change", "Team", &bob.email, "--role", "editor"]);
+    bob.cli.run(&sync);
+    ann.cli.run(&["sharing", "change", "Team", &bob.email, "--role", "uploader"]);
+    refuse("bid/secret.txt");
+
     ann.cli.run(&["sharing", "remove", "Team", &bob.email]);
     assert!(!bob.list("/dav").body.contains("Team"));
 }

@@ -235,6 +235,9 @@ fn the_only_file_may_be_deleted_but_not_most_files_piece_by_piece() {
         it.app.wait_for("/folders/0/held_deletions/files", end - 30);
     }
     assert_eq!(count(&mine), 30);
+    wait("the sent ones are reported", || {
+        it.app.state().to_string().contains("reached the server")
+    });
     let state = it.app.state();
     let decision = json!({"id": state["folders"][0]["held_deletions"]["id"], "action": "delete"});
     it.app.call(&format!("POST {}/deletions", folder_route(&state, "My files")), decision);

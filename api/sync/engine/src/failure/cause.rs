@@ -53,6 +53,7 @@ pub enum Cause {
     OwnerUnknown,
     RemoteGone(String),
     RemoteChanged,
+    UploadOnly,
     /// `namesake` is the place of another shared item, which may have replaced this one.
     AccessLost {
         place: String,
@@ -157,7 +158,7 @@ impl Cause {
             | Self::NameTaken(_)
             | Self::MovingTooFast => Exit::Conflict,
             Self::InUse(_) | Self::NotRunning => Exit::Unavailable,
-            Self::DeletionDenied { .. } => Exit::NotAllowed,
+            Self::DeletionDenied { .. } | Self::UploadOnly => Exit::NotAllowed,
             Self::Unsynced { exit, .. } => *exit,
             _ => Exit::Failed,
         }
@@ -202,6 +203,10 @@ impl Cause {
                 "work with it there; to keep it in another place, move its synced folder, or \
                  leave it out of the one that contains it"
             }
+            Self::UploadOnly => {
+                "your local files are kept; upload them in the web app, or ask the folder's owner \
+                 for permission to edit"
+            }
             Self::MovingTooFast | Self::RemoteChanged => "sync again",
             Self::ReplacementUnsent { .. } => {
                 "to delete it anyway, run sync with --once --accept-deletions"
@@ -234,6 +239,7 @@ impl From<Cause> for Failure {
             cause,
             Cause::StateGone
                 | Cause::RemoteGone(_)
+                | Cause::UploadOnly
                 | Cause::InvalidExclude(_)
                 | Cause::UnknownSelection(_)
         );

@@ -76,6 +76,9 @@ impl Cause {
             Self::RemoteChanged => {
                 "the synced item was moved on the server, or its permissions changed".into()
             }
+            Self::UploadOnly => {
+                "this folder cannot be synced, because you may upload to it but not read it".into()
+            }
             Self::AccessLost { place, namesake } => lost_message(place, namesake.as_deref()),
             Self::SyncedElsewhere { place, path } => message!(
                 "{place} is already synced on this computer, at {path}",

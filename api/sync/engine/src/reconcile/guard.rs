@@ -19,6 +19,8 @@ const RECORD: &str = "deletions";
 const PAUSE_MS: i64 = 15 * 60_000;
 /// Whatever follows this many deletions in a series is held.
 const FILES_MAX: usize = 100_000;
+const ALREADY_SENT: &str = "some deletions reached the server before the rest was held. If they \
+    were an accident too, restore those files from the trash in the web app";
 
 /// Local deletions without a long pause between them.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,6 +48,11 @@ impl DeletionSeries {
             self.latest_ms = now_ms;
         }
         counts
+    }
+
+    fn has_reached_server(&self, state: &State) -> Result<bool, StateError> {
+        let nodes = state.view()?.nodes;
+        Ok(self.files.keys().any(|id| matches!(nodes.get(id), Ok(None))))
     }
 
     /// A failure is no reason to stop: deleting must work on a full disk.
@@ -84,6 +91,9 @@ pub(super) async fn plan(
     }
     if !is_mass {
         return Ok(plan);
+    }
+    if series.has_reached_server(state)? {
+        engine.warn(ALREADY_SENT.into());
     }
     let mut options = options.clone();
     let lost = plan.lost_files.iter().filter_map(|path| trees.base.get(path));

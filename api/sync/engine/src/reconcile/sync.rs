@@ -25,7 +25,7 @@ use futures_util::future::BoxFuture;
 use node_base::{Duration, Timestamp};
 
 use self::review::Reviews;
-use crate::failure::{Failure, skip_message};
+use crate::failure::{Cause, Failure, skip_message};
 use crate::host::{Host, Platform};
 use crate::local::disk::{self, FsCapabilities};
 
@@ -46,6 +46,7 @@ use crate::reconcile::round::{self, Round};
 use crate::reconcile::running::RunningTransfers;
 use crate::reconcile::{answers, filters, guard, protection, restore};
 use crate::remote::feed::{Feed, FetchedPage};
+use crate::remote::items;
 use crate::state::{Edit, State};
 use crate::transfer::engine::Engine;
 
@@ -354,6 +355,7 @@ impl<'a> Run<'a> {
         scanned: i64,
         is_other_folder: bool,
     ) -> Result<(Result<Progress, Failure>, bool, Comparison), Failure> {
+        Box::pin(refuse_upload_only(self.engine, self.pair, &round)).await?;
         let mut is_idle = true;
         loop {
             self.state.check_anchor()?;
@@ -578,6 +580,20 @@ impl<'a> Run<'a> {
         }));
         outcome.left_alone.sort_by(|a, b| a.path.cmp(&b.path));
     }
+}
+
+/// An uploader sees an empty folder, so a plan would delete the synced files and never see the new
+/// ones arrive.
+async fn refuse_upload_only(engine: &Engine, pair: &Pair, round: &Round) -> Result<(), Failure> {
+    let (share_id, folder_id) = (&pair.device.share_id, pair.folder_id.as_deref());
+    if pair.file.is_none()
+        && round.trees.remote.is_empty()
+        && !round.trees.local.is_empty()
+        && items::is_upload_only(&engine.client, share_id, folder_id).await?
+    {
+        return Err(Cause::UploadOnly.into());
+    }
+    Ok(())
 }
 
 /// Lets the deletions of tools pass, also those that were held while the tool was still running.

@@ -1,15 +1,45 @@
 //! Where the server's items are, as far as the user can see.
 
 use api_client::{CallError, Client};
-use api_types::v1::Item;
 use api_types::v1::files::File;
 use api_types::v1::folders::{Folder, FolderQuery};
+use api_types::v1::permissions::{EffectiveQuery, PermissionName};
 use api_types::v1::shared_items::{FOLDER_NAME, SharedItem};
 use api_types::v1::shares::NamePolicyName;
+use api_types::v1::{Item, ResourceType};
 use node_base::NamePolicy;
 use node_base::limits::DEPTH_MAX;
 
 use crate::failure::item_status;
+
+/// Returns whether the user has the role "upload only" on a folder, or else on the share. That
+/// role is a pair of entries for one principal: one to create items, and one to open the folder.
+pub(crate) async fn is_upload_only(
+    client: &Client,
+    share_id: &str,
+    folder_id: Option<&str>,
+) -> Result<bool, CallError> {
+    let query = EffectiveQuery {
+        resource_type: folder_id.map_or(ResourceType::Share, |_| ResourceType::Folder),
+        resource_id: folder_id.unwrap_or(share_id).to_owned(),
+        principal_id: None,
+    };
+    let Some(own) = if_readable(client.effective_permissions(&query).await)? else {
+        return Ok(false);
+    };
+    let [read, create] = [PermissionName::Read, PermissionName::Create].map(|permission| {
+        own.explain.iter().find(|it| {
+            it.permission == permission
+                && it.allowed
+                && it.ace_id.is_some()
+                && it.resource_id.as_ref() == Some(&query.resource_id)
+        })
+    });
+    let is_pair = read.zip(create).is_some_and(|(read, create)| {
+        read.ace_id != create.ace_id && read.principal_id == create.principal_id
+    });
+    Ok(is_pair && !own.can_write && !own.can_delete)
+}
 
 pub fn share_id(item: &Item) -> &str {
     match item {

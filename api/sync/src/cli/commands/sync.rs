@@ -1,7 +1,6 @@
 //! `scaidrive sync`: sets up a synced folder, and runs a single round for `--once`.
 
 use api_client::Client;
-use api_types::v1::permissions::PermissionName;
 use futures_util::future::join;
 
 use crate::cli::commands::{Cli, install, watch};
@@ -43,9 +42,6 @@ pub(crate) async fn sync(cli: &Cli, arguments: SyncArguments) -> Result<(), Fail
         sync_once(cli, client.clone(), &folder).await
     };
     let (warned, synced) = join(Box::pin(warning), Box::pin(synced)).await;
-    if synced.is_err() {
-        Box::pin(warn_if_upload_only(cli.output, &client, &id)).await;
-    }
     synced.and(warned)
 }
 
@@ -72,20 +68,7 @@ pub(super) async fn open(
 ) -> Result<SyncedFolder, Failure> {
     let (target, records) = Box::pin(find(cli, client, arguments)).await?;
     warn_about_contents(cli.output, client, (item_id(&target), &target.place)).await?;
-    Box::pin(warn_if_upload_only(cli.output, client, item_id(&target))).await;
     Box::pin(open_target(cli, client, arguments, target, &records)).await
-}
-
-async fn warn_if_upload_only(output: Output, client: &Client, id: &str) {
-    let Some((kind, _)) = super::sharing::stated_id(id) else { return };
-    let Ok(sharing) = client.sharing_details(kind, id).await else { return };
-    let grants = &sharing.effective_grants;
-    if !grants.is_empty() && grants.iter().all(|it| it.permissions == [PermissionName::Create]) {
-        output.message(
-            "warning: you can only upload to this folder, so sync skips the contents of subfolders \
-             and reports errors; use scaidrive put -r instead",
-        );
-    }
 }
 
 fn item_id(target: &Target) -> &str {
