@@ -5,7 +5,7 @@ use api_types::Patch;
 use api_types::v1::ResourceType;
 use api_types::v1::permissions::PrincipalType;
 use api_types::v1::shares::{AddMember, MemberType, PatchMember, RoleName};
-use api_types::v1::sharing::{AccessGrant, GrantUpdate, LimitedRoleName};
+use api_types::v1::sharing::{AccessGrant, LimitedRoleName};
 use api_types::v1::users::MyShareDetails;
 
 use crate::cli::args::RoleArgument;
@@ -95,12 +95,6 @@ pub(crate) async fn add(
         RoleArgument::Contributor => RoleName::Contributor,
         RoleArgument::Admin => RoleName::Admin,
     };
-    // A membership alone would leave the limited role active.
-    if has_limited_role(client, &share.id, &principal.id).await? {
-        let mut update = GrantUpdate::default();
-        update.role = Some(new);
-        client.update_grant_with(ResourceType::Share, &share.id, &principal.id, &update).await?;
-    }
     let member = AddMember {
         principal_type: principal.principal_type,
         principal_id: principal.id.clone(),

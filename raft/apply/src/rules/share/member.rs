@@ -1,8 +1,10 @@
 //! Adds, changes and removes share members: users or groups with a role and an optional expiry.
 //! Changes reach the change feed and the audit log. Only a transfer changes the owner's membership.
+//! Each change also ends the principal's limited role on the share, which consists of ACL entries.
 
 use node_base::{Role, ShareId, TenantId, Timestamp, limits};
 use raft_meta::access;
+use raft_meta::query::grant::limited;
 use raft_schema::chain::Chain;
 use raft_schema::field;
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
@@ -12,6 +14,7 @@ use raft_schema::table::share::{self, Member, Members, PrincipalShares};
 use raft_schema::tables::TableError;
 
 use super::{expiry, invitation, load, manageable, record};
+use crate::rules::permission::grant::{self, Edit};
 use crate::rules::permission::{self, own_end};
 use crate::rules::{Abort, Txn, audit, authorize, guest, history, sharing};
 
@@ -84,6 +87,22 @@ fn terms(member: &Member) -> own_end::Terms {
     (member.role.permissions(), member.expires_at)
 }
 
+fn has_limited_role(txn: &Txn<'_>, root: &Chain, principal: Principal) -> Result<bool, Abort> {
+    Ok(limited::direct(txn.reader(), (txn.author()?.0, txn.now), root, principal)?.is_some())
+}
+
+/// Removes the entries of an editor or uploader of the share, without a permission check.
+pub(crate) fn end_limited_role(
+    txn: &mut Txn<'_>,
+    root: &Chain,
+    principal: Principal,
+) -> Result<(), Abort> {
+    if has_limited_role(txn, root, principal)? {
+        grant::edit(txn, root, &[(principal, Edit::Remove)])?;
+    }
+    Ok(())
+}
+
 pub(super) fn add(
     txn: &mut Txn<'_>,
     share: ShareId,
@@ -123,6 +142,7 @@ pub(crate) fn set_member(
     let member = Member { role, expires_at, added_by, added_at: txn.now };
     put_member(txn, tenant, share, principal, &member)?;
     announce(txn, tenant, root, principal, Some(before))?;
+    end_limited_role(txn, root, principal)?;
     log_event(txn, tenant, share, "share.member_updated", principal, Some(role), Some(old))
 }
 
@@ -147,6 +167,7 @@ pub(super) fn join(
     let before = live_role(txn, tenant, share, principal)?;
     put_member(txn, tenant, share, principal, &member)?;
     announce(txn, tenant, chain, principal, before)?;
+    end_limited_role(txn, chain, principal)?;
     log_event(txn, tenant, share, "share.member_added", principal, Some(role), old)
 }
 
@@ -202,6 +223,7 @@ pub(super) fn update(
     put_member(txn, tenant, share, principal, &member)?;
     announce(txn, tenant, &chain, principal, before)?;
     log_event(txn, tenant, share, "share.member_updated", principal, Some(member.role), Some(old))?;
+    end_limited_role(txn, &chain, principal)?;
     Ok(CommandOutput::Done)
 }
 
@@ -212,18 +234,19 @@ pub(super) fn remove(
     principal: Principal,
 ) -> Result<CommandOutput, Abort> {
     let caller = txn.user()?;
+    let root = Chain::root(txn.reader(), caller.tenant, share)?;
+    let is_limited = root.map_or(Ok(false), |root| has_limited_role(txn, &root, principal))?;
     let leaves = principal == Principal::User(caller.user)
         && caller.scopes.contains(raft_schema::caller::Scope::FilesWrite)
-        && live_role(txn, caller.tenant, share, principal)?.is_some();
+        && (is_limited || live_role(txn, caller.tenant, share, principal)?.is_some());
     let (tenant, chain) = if leaves { load(txn, share)? } else { manageable(txn, share)? };
-    let old = load_member(txn, tenant, share, principal)?;
-    let before = live_role(txn, tenant, share, principal)?;
-    drop_member_row(txn, tenant, share, principal)?;
     if let (Principal::User(user), false) = (principal, leaves) {
         invitation::withdraw(txn, tenant, share, user)?;
     }
-    announce(txn, tenant, &chain, principal, before)?;
-    log_event(txn, tenant, share, "share.member_removed", principal, None, Some(old))?;
+    if !is_limited || table::has::<Members>(txn.reader(), &(tenant, share, principal))? {
+        expel(txn, tenant, &chain, principal)?;
+    }
+    end_limited_role(txn, &chain, principal)?;
     Ok(CommandOutput::Done)
 }
 

@@ -26,7 +26,9 @@ use crate::rules::authorize;
 pub(crate) use expiry::{expire as expire_memberships, retract as retract_expiry};
 pub(crate) use invitation::expire as expire_invitations;
 pub(crate) use lifecycle::{create_personal, set_contributor_sharing};
-pub(crate) use member::{drop_member, drop_member_row, expel, put_member, set_member};
+pub(crate) use member::{
+    drop_member, drop_member_row, end_limited_role, expel, put_member, set_member,
+};
 
 pub(crate) fn run(txn: &mut Txn<'_>, command: &ShareCommand) -> Result<CommandOutput, Abort> {
     match command {

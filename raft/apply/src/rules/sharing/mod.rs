@@ -280,8 +280,7 @@ impl Granter {
         match role {
             GrantRole::Standard(role) if is_share => {
                 return principals.iter().try_for_each(|principal| {
-                    share::set_member(txn, &self.chain, *principal, role, expires_at)?;
-                    self.remove_limited_role(txn, *principal)
+                    share::set_member(txn, &self.chain, *principal, role, expires_at)
                 });
             }
             GrantRole::Limited(role) if !role.applies_to(self.chain.target()) => {
@@ -351,16 +350,8 @@ impl Granter {
         if !self.chain.items.is_empty() {
             return grant::edit(txn, &self.chain, &[(principal, Edit::Remove)]);
         }
-        self.remove_limited_role(txn, principal)?;
+        share::end_limited_role(txn, &self.chain, principal)?;
         self.remove_membership(txn, principal)
-    }
-
-    fn remove_limited_role(&self, txn: &mut Txn<'_>, principal: Principal) -> Result<(), Abort> {
-        let at = (txn.author()?.0, txn.now);
-        if query::grant::limited::direct(txn.reader(), at, &self.chain, principal)?.is_some() {
-            grant::edit(txn, &self.chain, &[(principal, Edit::Remove)])?;
-        }
-        Ok(())
     }
 
     fn remove_membership(&self, txn: &mut Txn<'_>, principal: Principal) -> Result<(), Abort> {

@@ -11,8 +11,10 @@ use raft_meta::query::grant::{self, Invitee, Marks};
 use raft_meta::query::notice::{self, NoticeFilter};
 use raft_schema::command::maintenance::Expire;
 use raft_schema::command::permission::AddEntry;
-use raft_schema::command::share::{AddMember, Invite};
-use raft_schema::command::sharing::{ChangeGrant, Granted, Recipient, RemoveGrant, ShareWith};
+use raft_schema::command::share::{AddMember, Invite, RemoveMember, UpdateMember};
+use raft_schema::command::sharing::{
+    ChangeGrant, Granted, Recipient, RemoveGrant, ShareWith, ShareWithLimitedRole,
+};
 use raft_schema::command::{TypedCommand, TypedOutput, people};
 use raft_schema::format::{Format, Initial};
 use raft_schema::outcome::{Refusal, ResourceKind};
@@ -22,6 +24,7 @@ use raft_schema::table::cluster::ActiveLevels;
 use raft_schema::table::item::ItemId;
 use raft_schema::table::notice::NoticeKind;
 use raft_schema::table::people::Principal;
+use raft_schema::table::sharing::LimitedRole;
 
 use crate::fixture::Fixture;
 use crate::fixture::follower::Tree;
@@ -260,5 +263,35 @@ fn an_entry_without_a_grant_has_the_released_bytes() {
             let bytes = Initial::<Entry>::encode(&entry).unwrap().bytes;
             assert_eq!(Initial::<Entry>::decode(&bytes).unwrap(), entry);
         }
+    }
+}
+
+#[test]
+fn every_change_of_a_membership_ends_a_limited_role() {
+    for role in LimitedRole::ALL {
+        let mut scene = Scene::new();
+        let Fixture { ann, cleo, share, .. } = scene.tree.fixture;
+        let (target, principal, expires_at) = (Target::Share(share), Principal::User(cleo), None);
+        let recipients = vec![Recipient::Principal(principal)];
+        let give = ShareWithLimitedRole { target, recipients, role, message: None, expires_at };
+        let give = give.into_command();
+        // Unlike `give`, this keeps the membership.
+        let allow = entry(target, Trustee::User(cleo), Effect::Allow, role.permissions());
+        let allow = allow.into_command();
+        let add = AddMember { share, principal, role: Role::Reader, expires_at };
+        let update = UpdateMember { share, principal, role: Some(Role::Reader), expires_at: None };
+        let remove = || RemoveMember { share, principal }.into_command();
+        for (before, user, change, expected) in [
+            (&give, ann, add.into_command(), READ),
+            (&allow, ann, update.into_command(), READ),
+            (&allow, ann, remove(), NONE),
+            (&give, ann, remove(), NONE),
+            (&give, cleo, remove(), NONE),
+        ] {
+            scene.tree.fixture.run(ann, before.clone()).unwrap();
+            scene.tree.fixture.run(user, change.clone()).unwrap();
+            assert_eq!(scene.tree.fixture.mask(cleo, None), expected, "{role:?} {change:?}");
+        }
+        scene.tree.check();
     }
 }
