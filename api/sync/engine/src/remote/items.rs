@@ -24,8 +24,9 @@ pub(crate) async fn is_upload_only(
         resource_id: folder_id.unwrap_or(share_id).to_owned(),
         principal_id: None,
     };
-    let Some(own) = if_readable(client.effective_permissions(&query).await)? else {
-        return Ok(false);
+    let own = match client.effective_permissions(&query).await {
+        Err(error) if matches!(item_status(&error), Some(400 | 403..=422)) => return Ok(false),
+        other => other?,
     };
     let [read, create] = [PermissionName::Read, PermissionName::Create].map(|permission| {
         own.explain.iter().find(|it| {
