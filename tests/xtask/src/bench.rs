@@ -14,6 +14,7 @@ pub(crate) mod http;
 mod jobs;
 mod link_downloads;
 mod listing;
+mod nextcloud;
 mod page;
 mod process;
 mod processor;
@@ -146,6 +147,10 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
         let start = Instant::now();
         let result = data::in_empty_folder(&scratch, |scratch| {
             let measured = measure(scratch)?;
+            if measured.is_empty() {
+                // A skipped scenario keeps its section of the page.
+                return Ok(());
+            }
             print!("{}", row::table(&measured));
             rows.extend_from_slice(&measured);
             origin.iter().try_for_each(|it| page::write(project, options, it, name, &measured))

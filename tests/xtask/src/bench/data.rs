@@ -22,6 +22,8 @@ pub(crate) struct Sizes {
     pub(crate) small_files: u64,
     /// Bytes of a small file.
     pub(crate) small: u64,
+    /// C headers in the comparison with Nextcloud.
+    pub(crate) headers: u64,
     /// Files in the large share.
     pub(crate) many_files: u64,
     /// Megabytes of the source tree.
@@ -47,6 +49,7 @@ impl Sizes {
             edit: 2_000_000 / by,
             small_files: 10_000 / by,
             small: 4096,
+            headers: 1_000 / by,
             many_files: 1_000_000 / by,
             tree_megabytes: (200 / by).max(1),
             commits: 30_000 / by,
@@ -167,7 +170,8 @@ pub(crate) fn visit_files(
 
 /// Fails unless two folders hold the same files, and prints those that differ.
 pub(crate) fn compare_folders(original: &Path, copy: &Path) -> Result<(), Failure> {
-    let flags = ["--recursive", "--brief", "--exclude=.scaidrive*"];
+    // Our client and Nextcloud's keep their state in the synced folder.
+    let flags = ["--recursive", "--brief", "--exclude=.scaidrive*", "--exclude=.sync_*.db*"];
     run(Command::new("diff").args(flags).arg(original).arg(copy))
 }
 
