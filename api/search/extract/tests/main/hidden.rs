@@ -42,9 +42,10 @@ fn xlsx(state: &str, column: &str, row: &str) -> Vec<u8> {
     ])
 }
 
-fn xlsb() -> Vec<u8> {
+fn xlsb(state: u8) -> Vec<u8> {
     let string = |text: &str| [vec![text.len() as u8, 0, 0, 0], wide(text)].concat();
-    let book = record(&[0x9c, 1], 1, &[vec![0; 8], string("r1"), string("S")].concat());
+    let book =
+        record(&[0x9c, 1], 1, &[vec![state], vec![0; 7], string("r1"), string("S")].concat());
     let mut sheet = record(&[60], 1, &[1, 0, 0, 0, 1, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 1, 0]);
     for (texts, row) in TABLE.iter().zip(0_u8..) {
         let flags = if row == 1 { 0x10 } else { 0 };
@@ -59,10 +60,10 @@ fn xlsb() -> Vec<u8> {
     ])
 }
 
-fn xls() -> Vec<u8> {
+fn xls(state: u8) -> Vec<u8> {
     let record = |kind: u16, data: &[&[u8]]| record(&kind.to_le_bytes(), 2, &data.concat());
     let begin = |kind: u8| record(0x809, &[&[0, 6, kind, 0], &[0; 12]]);
-    let entry = record(0x85, &[&[37, 0, 0, 0, 0, 0, 1, 0, b'S']]);
+    let entry = record(0x85, &[&[37, 0, 0, 0, state, 0, 1, 0, b'S']]);
     let mut stream = [begin(5), entry, record(0x0a, &[]), begin(0x10)].concat();
     stream.extend(record(0x7d, &[&[1, 0, 1, 0, 0, 9, 0, 0, 1, 0, 0, 0]]));
     stream.extend(record(0x208, &[&[1, 0, 0, 0, 3, 0, 255, 0, 0, 0, 0, 0, 0x20, 1, 0, 0]]));
@@ -94,8 +95,8 @@ async fn hidden_rows_and_columns_are_omitted() {
         ("a.xlsx", xlsx("visible", "hidden='1'", "hidden='true'")),
         ("zero.xlsx", xlsx("visible", "width='0'", "ht='0'")),
         ("renamed.docx", xlsx("visible", "hidden='1'", "hidden='1'")),
-        ("a.xlsb", xlsb()),
-        ("a.xls", xls()),
+        ("a.xlsb", xlsb(0)),
+        ("a.xls", xls(0)),
         ("a.ods", open_document(&ods)),
         ("a.fods", ods.into_bytes()),
         ("xml.xls", xml.into_bytes()),
@@ -186,15 +187,28 @@ async fn hidden_text_and_deletions_reach_rules_but_no_preview() {
 async fn pages_have_no_hidden_text_and_no_deletions() {
     assert_only_shown("rtf", &converted_text("rtf", RTF.into()).await);
     let (office, extractor) = (LibreOffice::find().unwrap(), extractor(Limits::default()));
-    let converted = office.convert(&extractor, "doc", "<html><p hidden>secret".into()).await;
-    assert!(converted.unwrap_err().to_string().contains("hidden text"));
+    let ods = "<style name='h'><table-properties display='false'/></style>";
+    for (extension, content) in [
+        ("doc", b"<html><p hidden>secret".to_vec()),
+        ("xlsx", xlsx("hidden", "", "")),
+        ("docx", xlsx("veryHidden", "", "")),
+        ("xlsx", xlsx("visible", "width='0'", "")),
+        ("xlsx", xlsx("visible", "", "ht='0'")),
+        ("xlsb", xlsb(1)),
+        ("xls", xls(2)),
+        ("ods", open_document(ods)),
+        ("fods", ods.into()),
+    ] {
+        let error = office.convert(&extractor, extension, content).await.unwrap_err();
+        assert!(error.to_string().contains("hidden text"), "{extension}: {error}");
+    }
 }
 
 #[test]
 fn the_first_bytes_give_the_format() {
     for (content, expected) in [
         (docx(), Format::Archive),
-        (xls(), Format::Office),
+        (xls(0), Format::Office),
         (format!("\u{feff}\n{RTF}").into(), Format::Office),
         ([b"junk\n".to_vec(), pdf(&[""], "")].concat(), Format::Pdf),
         ("Subject: a\r\n b\r\nFrom: c\r\n\r\nText".into(), Format::Email),

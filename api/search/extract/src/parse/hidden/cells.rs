@@ -1,4 +1,5 @@
-//! The hidden rows and columns of Excel workbooks, which the Office library does not report.
+//! The hidden rows and columns of Excel workbooks, which the Office library does not report,
+//! and the hidden cells that LibreOffice may print.
 
 use std::ops::Range;
 
@@ -7,12 +8,15 @@ use quick_xml::events::BytesStart;
 use crate::error::ExtractError;
 use crate::parse::archive::Archive;
 use crate::parse::binary::Fields;
+use crate::parse::compound::Compound;
 use crate::parse::office_parts::related;
 use crate::parse::office_records::xls_sheet;
 use crate::parse::xml::{self, XmlEvent};
+use crate::parse::{COMPOUND_FILE, ZIP_FILE, decode_markup};
 
 // Record types of [MS-XLS].
 const XLS_END: usize = 0x0a;
+const XLS_ENCRYPTION: usize = 0x2f;
 const XLS_COLUMNS: usize = 0x7d;
 const XLS_SHEET: usize = 0x85;
 const XLS_ROW: usize = 0x208;
@@ -20,6 +24,7 @@ const XLS_BEGIN: usize = 0x809;
 // Record types of [MS-XLSB].
 const XLSB_ROW: usize = 0;
 const XLSB_COLUMNS: usize = 60;
+const XLSB_SHEET: usize = 156;
 
 /// The hidden rows, or the hidden columns, of a sheet. They are counted from 0.
 #[derive(Default)]
@@ -152,6 +157,69 @@ impl HiddenCells {
     }
 }
 
+/// Returns whether this is a workbook whose pages may show hidden cells. LibreOffice prints a
+/// hidden sheet that has a print area or is the active one, and rows and columns of size zero.
+pub(super) fn may_be_printed(content: &[u8]) -> Result<bool, ExtractError> {
+    if content.starts_with(COMPOUND_FILE) {
+        let mut file = Compound::open(content)?;
+        let root = file.storage(0);
+        let streams = [file.stream(&root, "workbook")?, file.stream(&root, "book")?];
+        return Ok(streams.iter().flatten().any(|stream| xls_hides_sheet(stream)));
+    }
+    if !content.starts_with(ZIP_FILE) {
+        return Ok(xml_hides_cells(&decode_markup(content).unwrap_or_default()));
+    }
+    let mut archive = Archive::open(content)?;
+    for name in archive.names() {
+        let lower = name.to_lowercase();
+        let is_found = if lower.ends_with("workbook.bin") {
+            xlsb_hides_sheet(&archive.bytes(&name)?.unwrap_or_default())
+        } else {
+            let is_excel = lower.contains("workbook") || lower.contains("sheet");
+            ((is_excel && lower.ends_with(".xml")) || name == "content.xml")
+                && xml_hides_cells(&archive.required_text(&name)?)
+        };
+        if is_found {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// LibreOffice decrypts a workbook that has Excel's default password. Any sheet may be hidden then.
+fn xls_hides_sheet(stream: &[u8]) -> bool {
+    let mut rest = Fields(stream);
+    std::iter::from_fn(|| rest.int(2).zip(rest.sized(2))).any(|(kind, data)| {
+        kind == XLS_ENCRYPTION
+            || (kind == XLS_SHEET && data.get(4).is_some_and(|state| state & 3 != 0))
+    })
+}
+
+fn xlsb_hides_sheet(workbook: &[u8]) -> bool {
+    let mut rest = Fields(workbook);
+    std::iter::from_fn(|| rest.varint().zip(rest.varint_sized()))
+        .any(|(kind, data)| kind == XLSB_SHEET && data.first() != Some(&0))
+}
+
+fn xml_hides_cells(text: &str) -> bool {
+    let mut is_found =
+        is_xml_workbook(text) && (text.contains("SheetHidden") || text.contains("SheetVeryHidden"));
+    // The text need not be XML.
+    let _ = xml::walk(text, |event| {
+        let XmlEvent::Start(name, tag) = event else { return };
+        is_found |= match name {
+            "sheet" => xml::attribute(tag, "state").is_some_and(|it| it != "visible"),
+            "table-properties" => xml::attribute(tag, "display").is_some_and(|it| it == "false"),
+            "row" => is_zero(tag, "ht") && !is_set(tag, "hidden"),
+            "col" => is_zero(tag, "width") && !is_set(tag, "hidden"),
+            "Row" => is_hidden(tag, "Hidden", "Height"),
+            "Column" => is_hidden(tag, "Hidden", "Width"),
+            _ => false,
+        };
+    });
+    is_found
+}
+
 /// Reads a `ColInfo` or `BrtColInfo` record, whose leading fields have `width` bytes each.
 fn hidden_columns(mut record: Fields<'_>, width: usize) -> Option<Range<usize>> {
     let (first, last, size) = (record.int(width)?, record.int(width)?, record.int(width)?);
@@ -165,8 +233,15 @@ pub(crate) fn number(tag: &BytesStart<'_>, name: &str) -> Option<usize> {
 
 /// Returns whether a row or column has the attribute `flag` set, or a `size` of zero.
 pub(crate) fn is_hidden(tag: &BytesStart<'_>, flag: &str, size: &str) -> bool {
+    is_set(tag, flag) || is_zero(tag, size)
+}
+
+fn is_set(tag: &BytesStart<'_>, flag: &str) -> bool {
     xml::attribute(tag, flag).is_some_and(|it| matches!(it.trim(), "1" | "true" | "True"))
-        || xml::attribute(tag, size).is_some_and(|it| it.parse::<f64>().is_ok_and(|it| it <= 0.0))
+}
+
+fn is_zero(tag: &BytesStart<'_>, size: &str) -> bool {
+    xml::attribute(tag, size).is_some_and(|it| it.parse::<f64>().is_ok_and(|it| it <= 0.0))
 }
 
 /// Returns whether markup is in the XML format of Excel 2003.

@@ -21,9 +21,14 @@ pub(crate) enum PrintRisk {
     Deletions,
     /// It is a web page with hidden elements.
     HiddenMarkup,
+    /// It is a workbook with a hidden sheet, or with rows or columns of size zero.
+    HiddenCells,
 }
 
 pub(crate) fn print_risk(content: &[u8]) -> Result<PrintRisk, ExtractError> {
+    if cells::may_be_printed(content)? {
+        return Ok(PrintRisk::HiddenCells);
+    }
     let has = |word: &[u8]| content.windows(word.len()).any(|bytes| bytes == word);
     let start = content.strip_prefix(b"\xef\xbb\xbf").unwrap_or(content).trim_ascii_start();
     let has_deletions = if content.starts_with(ZIP_FILE) {
