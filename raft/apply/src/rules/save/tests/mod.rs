@@ -238,7 +238,7 @@ fn the_steps_of_a_save_let_an_editor_remove_no_document() {
         ("as cleo; mkdir a.sb-1; as bob; put a.sb-1/x; as cleo", "rm a.sb-1"),
         ("as cleo; mkdir a", "mv pay.txt a/pay.txt~"),
         // Bob could read the document in the older backup.
-        ("put pay.bak; lift pay.bak; as cleo", "mv pay.txt pay.bak"),
+        ("put x; mv-by-id x pay.bak; as cleo", "mv pay.txt pay.bak"),
     ] {
         let mut script = Script::new();
         script.run(&format!("make-cleo-editor; {steps}"));
