@@ -106,7 +106,7 @@ impl Options {
         if options.profile.is_empty() {
             // Cargo names the folder of its binaries after their profile.
             let profile = match &options.binaries {
-                Some(folder) if folder.ends_with("release") => "release",
+                Some(folder) if folder.ends_with("dist") => "dist",
                 Some(folder) if folder.ends_with("debug") => "dev",
                 Some(folder) if options.page && !folder.ends_with(DIST_PROFILE) => {
                     return Err(Failure::Usage);

@@ -100,7 +100,7 @@ usage: cargo xtask TASK
                             run the Windows client under Wine beside a Linux client
   python                    install the tests' Python tools in target/python
 
-dist and bench build with the dist profile by default.
+dist and bench build with the release profile by default.
 
 example: cargo xtask bench --only delta";
 

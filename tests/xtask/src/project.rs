@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use crate::failure::Failure;
 
-/// The Cargo profile of packages and benchmarks.
-pub(crate) const DIST_PROFILE: &str = "dist";
+/// The Cargo profile of packages and benchmarks, which reuse the build of `deploy/start`.
+pub(crate) const DIST_PROFILE: &str = "release";
 
 pub(crate) struct Project {
     /// The folder of the workspace's Cargo.toml.

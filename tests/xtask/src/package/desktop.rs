@@ -21,8 +21,9 @@ const SHARED: [(&str, &str); 4] = [
 const EMBLEMS: [&str; 4] = ["synced", "syncing", "paused", "problem"];
 
 pub(super) fn compile(project: &Project, profile: &str) -> Result<PathBuf, Failure> {
+    // Unlike --package, --bin keeps the features of the server's build, and reuses its libraries.
     run(cargo(&["build", "--locked", "--profile", profile])
-        .args(CRATES)
+        .args(["--bin=scaidrive-desktop", "--bin=scaidrive"])
         .current_dir(&project.root))?;
     Ok(project.target.join(if profile == "dev" { "debug" } else { profile }))
 }
@@ -40,7 +41,9 @@ pub(super) fn pack_debian(staging: &Staging, binaries: &Path) -> Result<(), Fail
         let target = share.join("icons/hicolor/scalable/emblems").join(&name);
         staging.copy(&format!("deploy/desktop/nautilus/{name}"), &target)?;
     }
-    let notices = notices::collect(&staging.sources, &CRATES)?;
+    // The server's features can add dependencies to the libraries that both use.
+    let crates = [&CRATES[..], &["--package=node"]].concat();
+    let notices = notices::collect(&staging.sources, &crates)?;
     write(&share.join("doc/scaidrive-desktop").join(notices::FILE), &notices)?;
     let scripts = ["preinst", "postrm"];
     debian::pack(staging, "scaidrive-desktop", &staging.folder, "deploy/desktop", &scripts)
