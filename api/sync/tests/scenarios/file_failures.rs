@@ -477,8 +477,8 @@ async fn downloads_that_a_killed_run_did_not_record_are_not_taken_for_local_chan
 /// C3. A round whose folder has left its path records nothing more, as after a kill.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_edit_of_a_download_that_was_not_recorded_is_its_next_version() {
-    // One file travels alone, and two in a batch. Another inode may be a file of the user's own.
-    for (count, written, copies) in [(1, "0", 0), (2, "0", 0), (1, "own", 1)] {
+    // One file travels alone, and two in a batch. Beside its part, a file is the user's own.
+    for (count, written, copies) in [(1, "0", 0), (2, "0", 0), (2, "saved", 0), (1, "own", 1)] {
         let share = Share::new().await;
         let ann = Person::new(&share);
         (0..count).for_each(|at| share.write(&format!("{at}"), b"theirs"));
@@ -493,6 +493,9 @@ async fn an_edit_of_a_download_that_was_not_recorded_is_its_next_version() {
         assert!(!ann.state().intents().expect("read").is_empty());
         assert_eq!(ann.files()["0"], b"theirs");
 
+        if copies > 0 {
+            ann.rename("0", &api_sync_engine::local::scan::part_name("0", &share.version_id("0")));
+        }
         ann.write(written, b"edited");
         ann.rename(written, "0");
         ann.sync().await;

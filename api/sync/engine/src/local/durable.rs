@@ -55,7 +55,7 @@ impl GroupSync {
         self.unflushed.values().try_for_each(|item| item.sync())
     }
 
-    fn add_folder(&mut self, host: &Host, path: &Path) -> io::Result<()> {
+    pub(super) fn add_folder(&mut self, host: &Host, path: &Path) -> io::Result<()> {
         if host.platform() == Platform::MacOs
             && let Ok(folder) = host.files().open(path, OpenMode::Read)
             && self.write_back(&folder.into())?

@@ -13,6 +13,7 @@ use node_base::plant::{self, Bug};
 use crate::failure::Failure;
 use crate::local::disk::{self, Kind};
 use crate::local::durable::GroupSync;
+use crate::local::scan::part_name;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::running::lasting;
 use crate::reconcile::{restore, resumption};
@@ -38,18 +39,22 @@ pub(super) async fn settle(
     state: &Arc<State>,
     is_running: impl Fn(u64) -> bool,
 ) -> Result<bool, Failure> {
+    // A cancelled transfer may have left its intents in the queue.
+    state.flush(&engine.world).await?;
     let mut batches: Vec<(u64, IntentBatch)> = state.intents()?.into_iter().collect();
     batches.retain(|(key, _)| !is_running(*key));
     // A pass changes the server before the disk.
     batches.sort_by_key(|(_, it)| !matches!(it.intents.first(), Some(Intent::Confirmed { .. })));
     let wanted = batches.iter().flat_map(|(_, it)| &it.intents).filter_map(item_id).collect();
-    let parts = batches.iter().flat_map(|(_, it)| &it.intents).filter_map(complete_part).collect();
+    let parts = BTreeMap::new();
     let (paths, folders, group) = (None, None, GroupSync::new(usize::MAX));
     let mut recovery = Recovery { engine, pair, state, wanted, parts, paths, folders, group };
     let mut has_changed_server = false;
     for (key, IntentBatch { at, intents }) in batches {
         let is_recent = (engine.world.wall().millis() - at).abs() < IN_TRANSIT_MS;
         let (count, mut open) = (intents.len(), Vec::new());
+        recovery.parts.clear();
+        recovery.parts.extend(intents.iter().filter_map(complete_part));
         for intent in intents {
             match &intent {
                 _ if is_forgotten(&intent) => {}
@@ -76,7 +81,13 @@ pub(super) async fn settle(
         }
         if open.len() < count {
             tracing::debug!(key, settled = count - open.len(), "settled open intents");
-            recovery.write(Edit::intents(key, at, open))?;
+            let rest = Edit::intents(key, at, open);
+            if recovery.parts.is_empty() {
+                recovery.write(rest)?;
+            } else {
+                // The pass may remove leftover parts, which would look renamed after a crash.
+                state.write(&[rest])?;
+            }
         }
     }
     Ok(has_changed_server)
@@ -85,14 +96,15 @@ pub(super) async fn settle(
 fn item_id(intent: &Intent) -> Option<String> {
     match intent {
         Intent::Confirmed { id, .. }
+        | Intent::Local { effect: LocalEffect::Download(PlannedDownload { id, .. }), .. }
         | Intent::Local { effect: LocalEffect::Move { id, .. }, .. } => Some(id.clone()),
         _ => None,
     }
 }
 
-fn complete_part(intent: &Intent) -> Option<((String, Inode), Stamp)> {
-    let Intent::CompletePart { version_id, stamp } = intent else { return None };
-    Some(((version_id.clone(), stamp.inode), *stamp))
+fn complete_part(intent: &Intent) -> Option<(String, Option<Stamp>)> {
+    let Intent::CompletePart { name, stamp } = intent else { return None };
+    Some((name.clone(), *stamp))
 }
 
 fn is_forgotten(intent: &Intent) -> bool {
@@ -117,8 +129,8 @@ struct Recovery<'a> {
     state: &'a State,
     /// The ids of the files that may have to be searched for.
     wanted: BTreeSet<String>,
-    /// The stamps of complete downloads, by version id and inode.
-    parts: BTreeMap<(String, Inode), Stamp>,
+    /// The stamps of the current batch's complete downloads, by temporary name.
+    parts: BTreeMap<String, Option<Stamp>>,
     /// The base paths of those files and of all folders by id, once a search was needed.
     paths: Option<BTreeMap<String, String>>,
     /// The local folders by inode, once a search was needed.
@@ -303,7 +315,11 @@ impl Recovery<'_> {
                 let (id, version_id) = (download.id.clone(), download.version_id.clone());
                 let file = BaseFile { id, version_id, stamp: seen.stamp, executable };
                 self.downloaded(download, (path.clone(), &disk), file.clone()).await?;
-                self.edited_download(path, file).await?;
+                let part = part_name(&place.path, &download.version_id);
+                if download.over != Some(seen.stamp.inode) {
+                    self.edited_download(download, path, (parent.as_path(), part.as_str()), file)
+                        .await?;
+                }
             }
             (LocalEffect::Folder { id }, Some(Kind::Folder { inode })) if is_new(inode) => {
                 // What the user deleted in it stays deleted, as under its own name.
@@ -338,11 +354,38 @@ impl Recovery<'_> {
         Ok(())
     }
 
-    /// Records the downloaded version if `file` has its inode, so that an edit becomes the next.
-    async fn edited_download(&mut self, path: String, file: BaseFile) -> Result<(), Failure> {
-        let key = (file.version_id.clone(), file.stamp.inode);
-        let Some(mut stamp) = self.parts.get(&key).copied() else { return Ok(()) };
-        if self.base(&path)?.is_some_and(|base| base.inode() == stamp.inode) {
+    /// Records the downloaded version if its part has left the folder `parent`, so that `file`
+    /// becomes the next version.
+    async fn edited_download(
+        &mut self,
+        download: &PlannedDownload,
+        path: String,
+        (parent, part): (&Path, &str),
+        file: BaseFile,
+    ) -> Result<(), Failure> {
+        let Some(mut stamp) = self.parts.get(part).copied().flatten() else { return Ok(()) };
+        // A batch stays open until its last file ends, so the base may be further on.
+        let is_unrecorded = match self.base(&path)? {
+            Some(Base::File(was)) => {
+                let is_older = was.id == file.id && was.stamp.inode.born < stamp.inode.born;
+                was.version_id != file.version_id
+                    && download.over.map_or(is_older, |over| over == was.stamp.inode)
+            }
+            Some(Base::Folder { .. }) => false,
+            None => {
+                self.find(&file.id, &path)?.is_none()
+                    && self.state.view()?.nodes.get(&file.id)?.is_some()
+            }
+        };
+        // The part is also gone if the user has replaced its folder.
+        let (host, folder) = (&self.pair.host, split(&path).0);
+        let inodes = self.base(folder)?.map(|it| it.inode()).zip(host.inode_and_mtime(parent));
+        let is_same_folder =
+            folder.is_empty() || inodes.is_some_and(|(was, now)| was.may_be(now.0));
+        if !is_unrecorded
+            || !is_same_folder
+            || host.has_part(parent, part, stamp.size).unwrap_or(true)
+        {
             return Ok(());
         }
         // The edit may have kept the size and the time.

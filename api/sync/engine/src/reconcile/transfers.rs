@@ -121,12 +121,12 @@ impl Executor<'_> {
         Ok(())
     }
 
-    /// Prepares a job. The intents of its downloads are durable after the next write.
-    fn context(&mut self, steps: &[&Step]) -> JobContext {
+    /// Prepares a job. The intents of its downloads need no commit before that of its parts.
+    fn context(&self, steps: &[&Step]) -> JobContext {
         let (intent_key, seen) = (self.state.new_intent_key(), self.round.seen);
         let intents = self.local_intents(steps.iter().copied());
         if !intents.is_empty() {
-            self.edits.push(Edit::intents(intent_key, seen.millis(), intents));
+            self.state.queue([Edit::intents(intent_key, seen.millis(), intents)]);
         }
         let files = steps.iter().map(|step| ((*step).clone(), self.target(step))).collect();
         JobContext { files, intent_key, seen, on_success: None }

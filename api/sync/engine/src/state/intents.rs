@@ -49,11 +49,11 @@ pub enum Intent {
     Exclusion {
         path: String,
     },
-    /// A download of this batch is complete under its temporary name. Its inode shows that it got
-    /// its real name, also after an edit.
+    /// A download of this batch is durable under this temporary name. If that name is gone, it got
+    /// its real one. A later entry without a `stamp` withdraws this.
     CompletePart {
-        version_id: String,
-        stamp: Stamp,
+        name: String,
+        stamp: Option<Stamp>,
     },
 }
 
@@ -225,6 +225,9 @@ impl State {
     /// Makes the queued edits durable. Callers that wait together share one transaction.
     pub(crate) async fn flush(self: &Arc<Self>, scope: &Scope) -> Result<(), StateError> {
         let (turn, state) = (self.take_turn().await, Arc::clone(self));
+        if self.shared.queued.lock().unwrap_or_else(PoisonError::into_inner).is_empty() {
+            return Ok(());
+        }
         let write = move || {
             let queued = || state.shared.queued.lock().unwrap_or_else(PoisonError::into_inner);
             let edits = std::mem::take(&mut *queued());

@@ -10,7 +10,6 @@ use api_client::{BATCH_DOWNLOAD_FILE_MAX, CallError};
 use api_sync_core::Stamp;
 use api_types::v1::download::BatchDownloadEntry;
 use bytes::Bytes;
-use futures_util::future::join;
 use node_base::sha256_each;
 
 use crate::host::{Host, Platform};
@@ -105,20 +104,21 @@ impl Received {
         let host = engine.host.clone();
         let write = move || (write_parts(&host, &files, contents), files);
         let (written, files) = engine.world.blocking(write).await;
-        let intents =
-            Vec::from_iter(written.iter().filter_map(|it| {
-                intent::complete_part(files[it.at].version_id.as_deref(), it.stamp)
-            }));
-        let sync = move || (Part::sync_all(written.iter().map(|it| &it.part)).is_ok(), written);
-        let ((is_durable, written), ()) =
-            Box::pin(join(engine.world.blocking(sync), engine.store_parts(intents))).await;
+        let complete = Vec::from_iter(
+            written.iter().map(|it| intent::complete_part(&files[it.at], Some(it.stamp))),
+        );
+        let is_stored = Box::pin(engine.store_parts(complete)).await.is_ok();
         let host = engine.host.clone();
-        let rename = move || {
-            let fetched = place_parts(&host, &files, written, is_durable);
-            drop(permit);
-            files.into_iter().zip(fetched).collect::<Vec<_>>()
-        };
-        let results = engine.world.blocking(rename).await;
+        let rename = move || (place_parts(&host, &files, written, is_stored), files);
+        let ((fetched, left), files) = engine.world.blocking(rename).await;
+        // A part that is removed before its intent is withdrawn would look renamed.
+        let withdrawn =
+            Vec::from_iter(left.iter().map(|it| intent::complete_part(&files[it.at], None)));
+        if !left.is_empty() && Box::pin(engine.store_parts(withdrawn)).await.is_ok() {
+            engine.world.blocking(move || left.into_iter().for_each(|it| it.part.discard())).await;
+        }
+        drop(permit);
+        let results = Vec::from_iter(files.into_iter().zip(fetched));
         for (wanted, _) in results.iter().filter(|(_, fetched)| fetched.is_some()) {
             engine.count_file(wanted.size);
             engine.progress.inc(wanted.size);
@@ -230,7 +230,7 @@ struct WrittenPart {
     chunks: Vec<Chunk>,
 }
 
-/// Verifies the files, and writes them beside their targets.
+/// Verifies the files, and makes them durable beside their targets.
 fn write_parts(
     host: &Host,
     files: &[DownloadSpec],
@@ -244,31 +244,40 @@ fn write_parts(
             continue;
         }
         let Ok(part) = Part::create(host, &wanted.part, wanted.over.is_some()) else { continue };
-        match write_part(wanted, &part, &bytes).and_then(|()| part.stamp()) {
-            Ok(stamp) => written.push(WrittenPart { at, part, stamp, chunks }),
+        match write_part(wanted, &part, &bytes) {
+            Ok(()) => written.push((at, part, chunks)),
             Err(_) => part.discard(),
         }
     }
-    written
+    let is_durable = Part::sync_all(written.iter().map(|(_, part, _)| part)).is_ok();
+    let mut durable = Vec::with_capacity(written.len());
+    for (at, part, chunks) in written {
+        match part.stamp() {
+            Ok(stamp) if is_durable => durable.push(WrittenPart { at, part, stamp, chunks }),
+            _ => part.discard(),
+        }
+    }
+    durable
 }
 
-/// Renames the parts if they are durable. Returns a result for each file.
+/// Renames the parts if their intents are stored. Returns a result for each file, and the parts
+/// that are left.
 fn place_parts(
     host: &Host,
     files: &[DownloadSpec],
     written: Vec<WrittenPart>,
-    is_durable: bool,
-) -> Vec<Option<Fetched>> {
-    let mut results = vec![None; files.len()];
-    for WrittenPart { at, part, chunks, .. } in written {
-        let place = || download::place(host, &files[at], &part, part.stamp().ok()?).ok()?;
-        let placed = if is_durable { place() } else { None };
-        match placed {
-            Some((stamp, ctime_ms)) => results[at] = Some(Fetched { stamp, ctime_ms, chunks }),
-            None => part.discard(),
+    is_stored: bool,
+) -> (Vec<Option<Fetched>>, Vec<WrittenPart>) {
+    let (mut results, mut left) = (vec![None; files.len()], Vec::new());
+    for file in written {
+        match is_stored.then(|| download::place(host, &files[file.at], &file.part, file.stamp)) {
+            Some(Ok(Some((stamp, ctime_ms)))) => {
+                results[file.at] = Some(Fetched { stamp, ctime_ms, chunks: file.chunks });
+            }
+            _ => left.push(file),
         }
     }
-    results
+    (results, left)
 }
 
 fn write_part(wanted: &DownloadSpec, part: &Part, bytes: &[u8]) -> io::Result<()> {

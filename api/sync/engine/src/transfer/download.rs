@@ -162,12 +162,24 @@ async fn finish_part(
     part: Arc<Part>,
 ) -> Result<Option<(Stamp, i64)>, TransferError> {
     let (spec, file) = (Arc::clone(wanted), Arc::clone(&part));
-    let sync = move |_: &Host| file.finish(spec.size, spec.modified, spec.executable, &spec.target);
+    let is_recorded = engine.job.is_some();
+    let sync = move |host: &Host| -> io::Result<Stamp> {
+        let stamp = file.finish(spec.size, spec.modified, spec.executable, &spec.target)?;
+        // A name that a power loss takes away would look renamed.
+        if let Some(folder) = spec.part.parent().filter(|_| is_recorded) {
+            host.sync_folder(folder)?;
+        }
+        Ok(stamp)
+    };
     let stamp = blocking(engine, wanted, "writing", sync).await?;
-    let complete = intent::complete_part(wanted.version_id.as_deref(), stamp);
-    engine.store_parts(Vec::from_iter(complete)).await;
+    engine.store_parts(vec![intent::complete_part(wanted, Some(stamp))]).await?;
     let spec = Arc::clone(wanted);
-    blocking(engine, wanted, "writing", move |host: &Host| place(host, &spec, &part, stamp)).await
+    let rename = move |host: &Host| place(host, &spec, &part, stamp);
+    let placed = blocking(engine, wanted, "writing", rename).await;
+    if !matches!(placed, Ok(Some(_))) {
+        engine.store_parts(vec![intent::complete_part(wanted, None)]).await?;
+    }
+    placed
 }
 
 /// Renames a durable part to its target. Returns `None` if the target has changed.

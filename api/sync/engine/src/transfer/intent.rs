@@ -6,6 +6,7 @@ use node_base::Sha256;
 
 use crate::state::intents::{Intent, PlannedUpload, RemoteEffect, UploadTarget};
 use crate::state::{Chunk, Edit, StateError};
+use crate::transfer::download::DownloadSpec;
 use crate::transfer::engine::Engine;
 use crate::transfer::upload::Source;
 
@@ -35,20 +36,20 @@ pub(super) fn upload(
     Intent::Remote(RemoteEffect::Upload(Box::new(upload)))
 }
 
-pub(super) fn complete_part(version_id: Option<&str>, stamp: Stamp) -> Option<Intent> {
-    // Without a birth time, a user's file could pass for a discarded part.
-    let version_id = version_id.filter(|_| stamp.inode.born != 0)?.to_owned();
-    Some(Intent::CompletePart { version_id, stamp })
+/// Without a `stamp`, it says that the part was not renamed.
+pub(super) fn complete_part(wanted: &DownloadSpec, stamp: Option<Stamp>) -> Intent {
+    let name = wanted.part.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    Intent::CompletePart { name, stamp }
 }
 
 impl Engine {
-    /// Adds [`complete_part`]s to the job's intents. A failure costs at most a conflict copy.
-    pub(super) async fn store_parts(&self, more: Vec<Intent>) {
-        let Some((state, key)) = self.job.as_ref().filter(|_| !more.is_empty()) else { return };
+    /// Adds [`complete_part`]s to the job's intents, and makes all of them durable.
+    pub(super) async fn store_parts(&self, more: Vec<Intent>) -> Result<(), StateError> {
+        let Some((state, key)) = self.job.as_ref().filter(|_| !more.is_empty()) else {
+            return Ok(());
+        };
         state.queue([Edit::AddIntents { key: *key, more }]);
-        if let Err(error) = self.flush_state().await {
-            tracing::debug!(%error, "cannot store the inodes of downloads");
-        }
+        self.flush_state().await
     }
 
     /// Makes the intents durable, if this is a job of a synced folder.

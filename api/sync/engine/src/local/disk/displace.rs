@@ -165,6 +165,18 @@ impl Host {
         Ok(old.remove(|hidden| self.remove_file(hidden))?.is_some())
     }
 
+    /// Returns whether a part of this size may still be in the folder, also under a hidden name.
+    pub(crate) fn has_part(&self, folder: &Path, name: &str, size: u64) -> io::Result<bool> {
+        for entry in self.files().names(folder)? {
+            let path = folder.join(entry?.0);
+            let is_hidden = Displacement::parse(self, &path).is_some();
+            if path.ends_with(name) || (is_hidden && self.files().stat(&path)?.size == size) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Removes a part, unless another run is writing it. If a killed run displaced a user's change,
     /// this brings it back.
     pub fn clear_part(&self, path: &Path) -> io::Result<()> {

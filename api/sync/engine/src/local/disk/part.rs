@@ -1,5 +1,6 @@
 //! A partial download: a locked file beside its target, which is renamed once it is durable.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -162,11 +163,17 @@ impl Part {
         Ok(())
     }
 
-    /// Makes parts durable together. Pass them in the order in which they were opened.
+    /// Makes parts and their names durable. Pass them in the order in which they were opened.
     pub fn sync_all<'a>(parts: impl ExactSizeIterator<Item = &'a Self>) -> io::Result<()> {
-        let mut group = GroupSync::new(parts.len());
+        let (mut group, mut folders) = (GroupSync::new(parts.len()), BTreeMap::new());
         for part in parts {
             group.add_file(&part.file, &part.path)?;
+            if let Some(folder) = part.path.parent() {
+                folders.insert(folder, &part.host);
+            }
+        }
+        for (folder, host) in folders {
+            group.add_folder(host, folder)?;
         }
         group.flush()
     }
