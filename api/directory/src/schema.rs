@@ -1,8 +1,9 @@
 //! What the attributes of users and groups mean in each kind of directory.
 
+use api_ops::meta::command::directory_sync::PasswordStamp;
 use api_ops::meta::field;
 use api_ops::meta::table::directory_sync::{DirectoryKind, EntryIds, SIDS_MAX};
-use node_base::{Sha256, Timestamp, limits, sha256};
+use node_base::{Timestamp, limits};
 
 use crate::ldap::Entry;
 
@@ -27,7 +28,7 @@ const LDAP: Schema = Schema {
     user_filter: "(|(objectClass=inetOrgPerson)(objectClass=nsPerson))",
     user_attributes: "entryUUID nsUniqueId ipaUniqueID sambaSID mail displayName cn uid gidNumber \
         nsAccountLock pwdAccountLockedTime pwdStartTime pwdEndTime krbPrincipalExpiration \
-        pwdChangedTime krbLastPwdChange pwdUpdateTime",
+        pwdChangedTime krbLastPwdChange pwdUpdateTime pwdReset",
     group_filter: "(|(objectClass=groupOfNames)(objectClass=groupOfUniqueNames)\
         (objectClass=posixGroup))",
     group_attributes: "entryUUID nsUniqueId ipaUniqueID sambaSID cn gidNumber member \
@@ -36,10 +37,8 @@ const LDAP: Schema = Schema {
 
 pub(crate) const GUID_ATTRIBUTES: [&str; 4] =
     ["objectGUID", "nsUniqueId", "entryUUID", "ipaUniqueID"];
-/// When the password was set: in Active Directory, under slapo-ppolicy, in FreeIPA and in 389
-/// Directory Server.
-const PASSWORD_TIMES: [&str; 4] =
-    ["pwdLastSet", "pwdChangedTime", "krbLastPwdChange", "pwdUpdateTime"];
+/// When the password was set: under slapo-ppolicy, in FreeIPA and in 389 Directory Server.
+const PASSWORD_TIMES: [&str; 3] = ["pwdChangedTime", "krbLastPwdChange", "pwdUpdateTime"];
 /// The `ipaUniqueID` of every staged user in FreeIPA.
 const PLACEHOLDER_GUID: &[u8] = b"autogenerate";
 /// A bit of `userAccountControl`.
@@ -134,11 +133,14 @@ pub(crate) fn is_active(entry: &Entry, kind: DirectoryKind, now: Timestamp) -> O
     Some(!is_disabled)
 }
 
-/// Returns a value that changes with the entry's password. The times are not compared by order:
-/// a reset that forces a change sets `pwdLastSet` to 0.
-pub(crate) fn password_stamp(entry: &Entry) -> Option<Sha256> {
-    let times: Vec<&str> = PASSWORD_TIMES.iter().filter_map(|name| entry.text(name)).collect();
-    (!times.is_empty()).then(|| sha256(times.join(" ").as_bytes()))
+pub(crate) fn password_stamp(entry: &Entry) -> Option<PasswordStamp> {
+    if let Some(at) = entry.number("pwdLastSet") {
+        let changed_at = Timestamp::from_millis(at / 10_000 - MILLIS_FROM_1601_TO_1970);
+        return Some(PasswordStamp { changed_at, is_reset: at == 0 });
+    }
+    let times = PASSWORD_TIMES.iter().filter_map(|name| parse_time(entry.text(name)?));
+    let is_reset = entry.texts("pwdReset").any(|flag| flag.eq_ignore_ascii_case("true"));
+    Some(PasswordStamp { changed_at: times.max()?, is_reset })
 }
 
 /// Parses a generalized time (RFC 4517, 3.3.13), without the fraction of its last unit.

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use api_ops::OpError;
+use api_ops::meta::command::directory_sync::PasswordStamp;
 use api_ops::meta::query::directory_sync::{self, DirectoryView};
 use api_ops::meta::table::directory_sync::{DirectoryKind, DirectorySettings};
-use node_base::{Duration, Sha256, TenantId, Timestamp};
+use node_base::{Duration, TenantId, Timestamp};
 use tokio::sync::Semaphore;
 
 use crate::error::ReadError;
@@ -27,7 +28,7 @@ const REFUSALS: [u32; 3] = [19, 48, 53];
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PasswordVerdict {
     /// With a stamp that changes with the password, if a directory records such changes.
-    Right(Option<Sha256>),
+    Right(Option<PasswordStamp>),
     Wrong,
     /// It is right, but must be changed first.
     Expired,

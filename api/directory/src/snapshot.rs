@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use api_ops::meta::command::directory_sync::PasswordStamp;
 use api_ops::meta::query::directory_sync::LinkedEntries;
 use api_ops::meta::table::directory_sync::{DirectoryKind, DirectorySettings, EntryIds};
-use node_base::{Sha256, Timestamp};
+use node_base::Timestamp;
 
 use crate::error::ReadError;
 use crate::ldap::Entry;
@@ -94,7 +95,7 @@ impl<'a> IdOwners<'a> {
 pub(crate) struct Snapshot {
     pub(crate) users: Vec<SourceUser>,
     /// By the user's GUID.
-    pub(crate) password_stamps: BTreeMap<Vec<u8>, Sha256>,
+    pub(crate) password_stamps: BTreeMap<Vec<u8>, PasswordStamp>,
     /// By GUID.
     pub(crate) groups: BTreeMap<Vec<u8>, SourceGroup>,
     pub(crate) skipped_users: SkippedEntries,

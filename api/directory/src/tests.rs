@@ -97,7 +97,9 @@ fn the_time_of_a_password_change_is_requested_and_changes_the_stamp() {
     ] {
         assert!(schema::of(kind).user_attributes.split(' ').any(|it| it == name), "{name}");
         let [old, new] = values.map(|it| schema::password_stamp(&entry("", &[(name, it)])));
-        assert_ne!(old.unwrap(), new.unwrap(), "{name}");
+        let (old, new) = (old.unwrap(), new.unwrap());
+        assert_ne!(old.changed_at, new.changed_at, "{name}");
+        assert_eq!((old.is_reset, new.is_reset), (false, values[1] == "0"), "{name}");
     }
     assert_eq!(schema::password_stamp(&Entry::default()), None);
 }

@@ -130,15 +130,20 @@ fn a_new_directory_password_ends_older_sessions_at_the_next_sign_in_or_sync() {
         site.call("POST /admin/directory/sync", &json!({"mode": mode}), 202);
         wait("the sync ends", || site.get("/admin/directory")["status"] == "idle");
     };
-    let first = site.token(ANN, PASSWORD);
+    let new = json!({"name": "Phone", "scopes": ["files:read"]});
+    let [(first, kept), (zoe, app)] = [ANN, ZOE].map(|email| {
+        let token = site.token(email, PASSWORD);
+        let created = call(&site.server, &token, "POST /users/me/app-passwords", &new, 201);
+        (token, text(&created["secret"]))
+    });
     slapd.replace("Ann", "userPassword", Some("a new password"));
     let second = site.token(ANN, "a new password");
     check(&first, 401);
+    check(&kept, 200);
 
-    let zoe = site.token(ZOE, PASSWORD);
-    let new = json!({"name": "Phone", "scopes": ["files:read"]});
-    let app = text(&call(&site.server, &zoe, "POST /users/me/app-passwords", &new, 201)["secret"]);
-    slapd.replace(r"Zoë\, *)(uid\=* \\", "userPassword", Some("a new password"));
+    for (name, value) in [("userPassword", "a new password"), ("pwdReset", "TRUE")] {
+        slapd.replace(r"Zoë\, *)(uid\=* \\", name, Some(value));
+    }
     for (mode, status) in [("dry_run", 200), ("normal", 401)] {
         sync(mode);
         check(&zoe, status);

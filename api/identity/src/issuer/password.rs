@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use api_directory::PasswordVerdict;
 use api_ops::meta::command::audit::ClientInfo;
-use api_ops::meta::command::directory_sync::NotePasswordStamp;
+use api_ops::meta::command::directory_sync::{NotePasswordStamp, PasswordStamp};
 use api_ops::meta::command::second_factor::AcceptPassword;
 use api_ops::meta::query::second_factor::FactorStatus;
 use api_ops::meta::table::identity::{DIRECTORY_PHC, Password};
@@ -16,7 +16,7 @@ use argon2::Argon2;
 use argon2::password_hash::phc::PasswordHash;
 use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use futures_util::future::join_all;
-use node_base::{Duration, Sha256, TenantId, Timestamp, UserId, limits};
+use node_base::{Duration, TenantId, Timestamp, UserId, limits};
 
 use super::{OwnIssuer, grant};
 use crate::sign_in_audit::record_throttled;
@@ -141,7 +141,7 @@ async fn note_stamp(
     ops: &Ops,
     user: (TenantId, UserId),
     old: Password,
-    stamp: Option<Sha256>,
+    stamp: Option<PasswordStamp>,
 ) -> Result<KnownPassword, OpError> {
     // Accepting the password has removed a local one.
     let old_phc = if old.is_in_directory() { old.phc } else { DIRECTORY_PHC.to_owned() };

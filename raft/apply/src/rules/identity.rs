@@ -7,6 +7,7 @@ use node_base::{CredentialId, Duration, Sha256, TenantId, UserId};
 use raft_meta::query::{self, directory_sign_in};
 use raft_schema::command::IdentityCommand;
 use raft_schema::command::audit::Origin;
+use raft_schema::command::directory_sync::PasswordStamp;
 use raft_schema::outcome::{CommandOutput, Expired, Refusal, ResourceKind};
 use raft_schema::table::audit::Category;
 use raft_schema::table::belonging::Belonging;
@@ -25,6 +26,8 @@ use super::{Abort, Txn, belonging, credential, session};
 
 /// The lifetime of an unused refresh token.
 pub(super) const REFRESH_KEPT: Duration = Duration::from_secs(30 * 24 * 3600);
+/// How far a directory's clock may be behind. Kerberos allows as much.
+const DIRECTORY_SKEW_MAX: Duration = Duration::from_secs(300);
 /// In bytes.
 const KID_MAX: usize = 64;
 const KEY_MAX: usize = 4_096;
@@ -118,12 +121,12 @@ pub(super) fn accepted_password(
     Ok(Password { failures: 0, failed_at: None, ..row })
 }
 
-/// A directory does not tell a change from a reset, so the app passwords end too.
+/// As with a local password, a change ends the sessions, and a reset also the app passwords.
 pub(super) fn note_password_stamp(
     txn: &mut Txn<'_>,
     key: (TenantId, UserId),
     old_phc: &str,
-    stamp: Option<Sha256>,
+    stamp: Option<PasswordStamp>,
 ) -> Result<(), Abort> {
     let phc = directory_sign_in::stamped_phc(old_phc, stamp);
     let row = table::get::<Passwords>(txn.reader(), &key)?;
@@ -133,10 +136,17 @@ pub(super) fn note_password_stamp(
     if phc == old_phc || !directory_sign_in::applies_to(txn.reader(), key)? {
         return Ok(());
     }
-    if old_phc == DIRECTORY_PHC {
-        return Ok(table::put::<Passwords>(txn.tables, &key, &Password { phc, ..row })?);
+    let is_reset = stamp.is_some_and(|it| it.is_reset);
+    // A first stamp may only have become readable. The row has the time of the first sign-in.
+    let predates_sign_in = old_phc == directory_sign_in::stamped_phc(DIRECTORY_PHC, None)
+        && stamp.is_some_and(|it| it.changed_at.after(DIRECTORY_SKEW_MAX) < row.changed_at);
+    if old_phc == DIRECTORY_PHC || (predates_sign_in && !is_reset) {
+        let row = Password { phc, changed_at: txn.now, ..row };
+        return Ok(table::put::<Passwords>(txn.tables, &key, &row)?);
     }
-    credential::revoke_app_passwords(txn, key.0, key.1)?;
+    if is_reset {
+        credential::revoke_app_passwords(txn, key.0, key.1)?;
+    }
     store_password(txn, key, &phc).map(drop)
 }
 
@@ -488,6 +498,7 @@ fn revoke_grant(txn: &mut Txn<'_>, secret: Sha256) -> Result<CommandOutput, Abor
 mod tests {
     use node_base::{Duration, Sha256, sha256};
     use raft_meta::query;
+    use raft_schema::command::directory_sync::PasswordStamp;
     use raft_schema::command::{Command, IdentityCommand};
     use raft_schema::outcome::{CommandOutput, Expired, Outcome, Refusal, ResourceKind};
     use raft_schema::table::identity::{Grant, GrantKind};

@@ -1,7 +1,8 @@
 //! Decides which users sign in with their LDAP password. The callers check permissions.
 
 use node_base::plant::{self, Bug};
-use node_base::{Sha256, TenantId, Timestamp};
+use node_base::{TenantId, Timestamp};
+use raft_schema::command::directory_sync::PasswordStamp;
 use raft_schema::table;
 use raft_schema::table::account_code::AccountKey;
 use raft_schema::table::account_link::AccountLinks;
@@ -73,9 +74,9 @@ pub fn usable_password(
 
 /// Returns what replaces `old_phc` once the directory has shown this stamp. A server hides what the
 /// bind account may not read, so a stamp that disappears is no change.
-pub fn stamped_phc(old_phc: &str, stamp: Option<Sha256>) -> String {
+pub fn stamped_phc(old_phc: &str, stamp: Option<PasswordStamp>) -> String {
     match stamp {
-        Some(stamp) => format!("{DIRECTORY_PHC}${stamp}"),
+        Some(stamp) => format!("{DIRECTORY_PHC}${}", stamp.changed_at.millis()),
         None if old_phc == DIRECTORY_PHC => format!("{DIRECTORY_PHC}$"),
         None => old_phc.to_owned(),
     }

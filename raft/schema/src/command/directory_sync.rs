@@ -3,7 +3,7 @@
 //! confirmation. A `Belonging` is something that keeps working after the user who set it up has
 //! left.
 
-use node_base::{GroupId, Sha256, TenantId, UserId};
+use node_base::{GroupId, Sha256, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::commands;
@@ -59,12 +59,23 @@ commands! {
         SetDirectorySignIn { is_enabled: bool } -> (), feature_level 5, by User,
             escalates_to Administrator, outlives_caller Changed(Belonging::DirectorySync),
             tenant_alive ViaCaller, guests IfPermitted, scoped_tokens Refused;
-        /// Records the *stamp* of a user's password: the digest of its change time, if the entry
-        /// has one. A new stamp acts as a reset. `old_phc` was stored before the entry was read,
-        /// so that a slow read cannot undo a later one.
-        NotePasswordStamp { user: (TenantId, UserId), old_phc: String, stamp: Option<Sha256> }
-            -> (), feature_level 5, by Node, escalates_to Nothing, tenant_alive ViaRows;
+        /// Records the stamp of a user's password, if the entry has one. `old_phc` was stored
+        /// before the entry was read, so that a slow read cannot undo a later one.
+        NotePasswordStamp {
+            user: (TenantId, UserId),
+            old_phc: String,
+            stamp: Option<PasswordStamp>,
+        } -> (), feature_level 5, by Node, escalates_to Nothing, tenant_alive ViaRows;
     }
+}
+
+/// What a directory shows of the last change of a password.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PasswordStamp {
+    /// Active Directory shows the year 1601 after a reset, so a later change can be earlier.
+    pub changed_at: Timestamp,
+    /// An administrator has set the password, and the user must change it.
+    pub is_reset: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

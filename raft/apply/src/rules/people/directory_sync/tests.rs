@@ -3,8 +3,8 @@ use proptest::prelude::{ProptestConfig, any, prop, proptest};
 use proptest::test_runner::RngSeed;
 use raft_meta::query::{self, directory_sync};
 use raft_schema::command::directory_sync::{
-    Apply, Begin, Change, Configure, ConfirmList, Finish, NotePasswordStamp, PublishList, Remove,
-    SetDirectorySignIn, SyncFailure,
+    Apply, Begin, Change, Configure, ConfirmList, Finish, NotePasswordStamp, PasswordStamp,
+    PublishList, Remove, SetDirectorySignIn, SyncFailure,
 };
 use raft_schema::command::identity::NoteAttempt;
 use raft_schema::command::{Command, DirectoryCommand, TypedCommand};
@@ -120,6 +120,22 @@ fn a_confirmation_without_an_id_covers_no_list_that_changed_unseen() {
 /// P12.
 #[test]
 fn only_a_new_password_stamp_ends_tokens() {
+    check_stamps(&[
+        (Some(1), false, 0),
+        (Some(1), false, 0),
+        (None, false, 0),
+        (Some(2), false, 1),
+        (Some(3), true, 1),
+        (Some(2), false, 1),
+        (Some(0), false, 2),
+    ]);
+    check_stamps(&[(None, false, 0), (Some(-60), false, 0), (Some(1), false, 1)]);
+    check_stamps(&[(None, false, 0), (Some(-1), false, 1)]);
+}
+
+/// A step has the entry's change time in minutes after the first sign-in, whether it was read
+/// before the previous step, and the sign-outs so far.
+fn check_stamps(steps: &[(Option<i64>, bool, u64)]) {
     let mut fixture = Fixture::new();
     let (tenant, user) = (fixture.tenant, fixture.ann);
     fixture.allow_password(user);
@@ -130,27 +146,21 @@ fn only_a_new_password_stamp_ends_tokens() {
     let add = Change::AddUser { ids, email, name: "Ann".into(), is_active: true };
     apply(&mut fixture, run, vec![add]).unwrap();
     fixture.run(fixture.root, SetDirectorySignIn { is_enabled: true }.into_command()).unwrap();
-    let mut old_phc = String::new();
-    // The entry's change time, whether it was read before the previous step, and the resets so far.
-    for (time, is_late, resets) in [
-        (Some(1), false, 0),
-        (Some(1), false, 0),
-        (None, false, 0),
-        (Some(2), false, 1),
-        (Some(3), true, 1),
-        (Some(2), false, 1),
-        (Some(0), false, 2),
-    ] {
+    let (mut old_phc, start) = (String::new(), fixture.now.millis());
+    for &(time, is_late, sign_outs) in steps {
         fixture.run_node(NoteAttempt { tenant, user, succeeded: true }.into_command()).unwrap();
         if !is_late {
             old_phc =
                 query::identity::password(&fixture.tables, tenant, user).unwrap().unwrap().phc;
         }
-        let stamp = time.map(|time: u8| node_base::sha256(&[time]));
+        let stamp = time.map(|minutes| PasswordStamp {
+            changed_at: node_base::Timestamp::from_millis(start + minutes * 60_000),
+            is_reset: false,
+        });
         let note = NotePasswordStamp { user: (tenant, user), old_phc: old_phc.clone(), stamp };
         fixture.run_node(note.into_command()).unwrap();
         let epoch = query::identity::password_epoch(&fixture.tables, tenant, user).unwrap();
-        assert_eq!(epoch, resets, "{time:?}");
+        assert_eq!(epoch, sign_outs, "{time:?}");
     }
 }
 
