@@ -20,8 +20,15 @@ pub(crate) const DEADLINE: Duration = Duration::from_secs(45);
 /// Waits are counted in steps, so that a pause of this process is not blamed on the drive.
 pub(crate) const STEP: Duration = Duration::from_secs(1);
 
-/// The start times of the running reads or writes, oldest first.
-pub(super) type RunningCalls = BTreeMap<u64, Instant>;
+/// The running reads or writes, oldest first.
+pub(super) type RunningCalls = BTreeMap<u64, RunningCall>;
+
+#[derive(Debug)]
+pub(super) struct RunningCall {
+    started: Instant,
+    /// When a read was first seen to be older than [`HUNG_AFTER`].
+    overdue_since: Option<Instant>,
+}
 
 struct RunningWrite(Arc<Drive>, u64);
 
@@ -49,9 +56,9 @@ impl Drive {
         work: impl FnOnce(&Self) -> T + Send + 'static,
     ) -> io::Result<T> {
         // Each further attempt would block one more thread.
-        if self.has_call_older_than(&self.writes, DEADLINE) {
+        if self.has_write_older_than(DEADLINE) {
             self.world.sleep(STEP).await;
-            if self.has_call_older_than(&self.writes, DEADLINE) {
+            if self.has_write_older_than(DEADLINE) {
                 return Err(io::ErrorKind::TimedOut.into());
             }
         }
@@ -84,12 +91,17 @@ impl Drive {
     }
 
     pub(crate) fn is_hung(&self) -> bool {
-        self.has_call_older_than(&self.writes, HUNG_AFTER) || self.is_stalled(HUNG_AFTER)
+        self.has_write_older_than(HUNG_AFTER) || self.is_stalled(HUNG_AFTER)
     }
 
-    /// Whether a read has been running for `timeout`.
+    /// Whether a read has been running for `timeout`. The time until it is first seen to be overdue
+    /// counts as no more than [`HUNG_AFTER`], because this process may have been paused or starved.
     pub(crate) fn is_stalled(&self, timeout: Duration) -> bool {
-        self.has_call_older_than(&self.reads, timeout)
+        let mut reads = lock(&self.reads);
+        let Some(oldest) = reads.values_mut().next() else { return false };
+        let (now, rest) = (self.world.now(), timeout.saturating_sub(HUNG_AFTER).max(STEP));
+        now.since(oldest.started) >= HUNG_AFTER
+            && now.since(*oldest.overdue_since.get_or_insert(now)) >= rest
     }
 
     /// Ready once the drive has been hung for a step.
@@ -114,12 +126,12 @@ impl Drive {
     fn begin_call(&self, calls: &Mutex<RunningCalls>) -> u64 {
         let mut running = lock(calls);
         let number = running.last_key_value().map_or(0, |(last, _)| last + 1);
-        running.insert(number, self.world.now());
+        running.insert(number, RunningCall { started: self.world.now(), overdue_since: None });
         number
     }
 
-    fn has_call_older_than(&self, calls: &Mutex<RunningCalls>, age: Duration) -> bool {
-        let oldest = lock(calls).values().next().copied();
+    fn has_write_older_than(&self, age: Duration) -> bool {
+        let oldest = lock(&self.writes).values().next().map(|call| call.started);
         oldest.is_some_and(|started| self.world.now().since(started) >= age)
     }
 }

@@ -75,11 +75,8 @@ impl Inner {
         }
         let stalled = async {
             loop {
-                let earlier = self.find_stalled(excluded, timeout);
                 self.world.sleep(STEP).await;
-                if let Some(at) = earlier
-                    && self.drives[at].is_stalled(timeout)
-                {
+                if let Some(at) = self.find_stalled(excluded, timeout) {
                     return at;
                 }
             }

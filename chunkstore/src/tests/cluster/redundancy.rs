@@ -225,6 +225,19 @@ fn reads_avoid_a_stalled_drive_and_never_count_its_shards_as_lost() {
     }
 }
 
+/// Nothing looks at the drive during the sleep, as in a paused process.
+#[test]
+fn a_read_that_spans_a_pause_stalls_no_drive() {
+    simulate(9, async |sim| {
+        let cluster = Cluster::start(&sim, 1, 1).await;
+        let (key, store) = (cluster.put(1, 1, LEN).await, cluster.store(1));
+        let _read = store.0.drives[0].begin_read();
+        sim.sleep(2 * DEADLINE).await;
+        assert_ne!(store.stats().drives[0].condition, DriveCondition::Hung);
+        assert!(cluster.get(1, key).await.is_ok());
+    });
+}
+
 #[test]
 fn shards_that_re_encoding_replaces_move_only_if_it_stops() {
     simulate(8, async |sim| {
