@@ -16,6 +16,7 @@ use office_oxide::{DocumentFormat, DocumentIR, OfficeError};
 use super::archive::Archive;
 use super::cells::{CellReader, Spellings};
 use super::hidden::elements::shown_slide;
+use super::hidden::shapes::may_hide_text;
 use super::office_parts::{Part, PartReader, listed, related};
 use super::supplement::Supplement;
 use super::{office_records, xps};
@@ -125,6 +126,9 @@ pub(super) fn read_binary(
     records: &[u8],
     out: &mut DocumentBuilder,
 ) -> Result<(), ExtractError> {
+    if out.is_preview() && format == DocumentFormat::Ppt && may_hide_text(records) {
+        return Err(ExtractError::Limit("its preview would show hidden text".to_owned()));
+    }
     let document = open(format, content, out.coverage)?;
     if out.is_preview() {
         read_shown(&document, out);

@@ -1,7 +1,7 @@
 //! P11: previews omit what an author has hidden or deleted, and content rules still read it.
 
 use api_search_extract::{Format, LibreOffice, Limits, detect_format};
-use api_search_types::preview::Preview;
+use api_search_types::preview::{Preview, PreviewKind};
 
 use crate::conversions::converted_text;
 use crate::documents::{extractor, open_document, pdf};
@@ -42,14 +42,25 @@ fn xlsx(state: &str, column: &str, row: &str) -> Vec<u8> {
     ])
 }
 
-fn xlsb(state: u8) -> Vec<u8> {
+/// The middle column and row have a size of zero if so requested, and are hidden otherwise.
+fn xlsb(state: u8, is_narrow: bool, is_flat: bool) -> Vec<u8> {
     let string = |text: &str| [vec![text.len() as u8, 0, 0, 0], wide(text)].concat();
     let book =
         record(&[0x9c, 1], 1, &[vec![state], vec![0; 7], string("r1"), string("S")].concat());
-    let mut sheet = record(&[60], 1, &[1, 0, 0, 0, 1, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 1, 0]);
+    let (width, flags) = if is_narrow { (0, 2) } else { (9, 1) };
+    let mut sheet =
+        record(&[60], 1, &[1, 0, 0, 0, 1, 0, 0, 0, 0, width, 0, 0, 0, 0, 0, 0, flags, 0]);
     for (texts, row) in TABLE.iter().zip(0_u8..) {
-        let flags = if row == 1 { 0x10 } else { 0 };
-        sheet.extend(record(&[0], 1, &[row, 0, 0, 0, 0, 0, 0, 0, 44, 1, 0, flags, 0, 0, 0, 0, 0]));
+        let (height, flags) = match row {
+            1 if is_flat => (0, 0x20),
+            1 => (1, 0x10),
+            _ => (1, 0),
+        };
+        sheet.extend(record(
+            &[0],
+            1,
+            &[row, 0, 0, 0, 0, 0, 0, 0, 0, height, 0, flags, 0, 0, 0, 0, 0],
+        ));
         for (text, column) in texts.iter().zip(0_u8..) {
             sheet.extend(record(&[6], 1, &[vec![column], vec![0; 7], string(text)].concat()));
         }
@@ -60,13 +71,14 @@ fn xlsb(state: u8) -> Vec<u8> {
     ])
 }
 
-fn xls(state: u8) -> Vec<u8> {
+fn xls(state: u8, is_flat: bool) -> Vec<u8> {
     let record = |kind: u16, data: &[&[u8]]| record(&kind.to_le_bytes(), 2, &data.concat());
     let begin = |kind: u8| record(0x809, &[&[0, 6, kind, 0], &[0; 12]]);
     let entry = record(0x85, &[&[37, 0, 0, 0, state, 0, 1, 0, b'S']]);
     let mut stream = [begin(5), entry, record(0x0a, &[]), begin(0x10)].concat();
     stream.extend(record(0x7d, &[&[1, 0, 1, 0, 0, 9, 0, 0, 1, 0, 0, 0]]));
-    stream.extend(record(0x208, &[&[1, 0, 0, 0, 3, 0, 255, 0, 0, 0, 0, 0, 0x20, 1, 0, 0]]));
+    let (height, flags) = if is_flat { (0, 0x40) } else { (255, 0x20) };
+    stream.extend(record(0x208, &[&[1, 0, 0, 0, 3, 0, height, 0, 0, 0, 0, 0, flags, 1, 0, 0]]));
     for (texts, row) in TABLE.iter().zip(0_u8..) {
         for (text, column) in texts.iter().zip(0_u8..) {
             let header = [row, 0, column, 0, 0, 0, text.len() as u8, 0, 0];
@@ -95,8 +107,10 @@ async fn hidden_rows_and_columns_are_omitted() {
         ("a.xlsx", xlsx("visible", "hidden='1'", "hidden='true'")),
         ("zero.xlsx", xlsx("visible", "width='0'", "ht='0'")),
         ("renamed.docx", xlsx("visible", "hidden='1'", "hidden='1'")),
-        ("a.xlsb", xlsb(0)),
-        ("a.xls", xls(0)),
+        ("a.xlsb", xlsb(0, false, false)),
+        ("zero.xlsb", xlsb(0, true, true)),
+        ("zero.xls", xls(0, true)),
+        ("a.xls", xls(0, false)),
         ("a.ods", open_document(&ods)),
         ("a.fods", ods.into_bytes()),
         ("xml.xls", xml.into_bytes()),
@@ -150,6 +164,20 @@ fn pptx() -> Vec<u8> {
     ])
 }
 
+/// Returns a slide whose hidden shape has a record with this header.
+fn ppt(header: &[u8]) -> Vec<u8> {
+    let hidden = record(b"\x13\0\x0b\xf0", 4, &[0xbf, 3, 2, 0, 2, 0]);
+    let shape = record(b"\x0f\0\x04\xf0", 4, &[hidden, record(header, 4, &[])].concat());
+    compound(&[("PowerPoint Document", &record(b"\x0f\0\xee\x03", 4, &shape))])
+}
+
+#[tokio::test]
+async fn a_ppt_with_a_hidden_text_box_is_not_shown_as_text() {
+    let (extractor, content) = (extractor(Limits::default()), ppt(b"\x0f\0\x0d\xf0"));
+    let shown = extractor.preview(Format::Office, PreviewKind::Document, content).await;
+    assert!(shown.unwrap_err().to_string().contains("hidden text"));
+}
+
 fn assert_only_shown(name: &str, text: &str) {
     let is_right = text.contains("shown") && text.contains("end") && !text.contains("secret");
     assert!(is_right, "{name}: {text}");
@@ -194,8 +222,12 @@ async fn pages_have_no_hidden_text_and_no_deletions() {
         ("docx", xlsx("veryHidden", "", "")),
         ("xlsx", xlsx("visible", "width='0'", "")),
         ("xlsx", xlsx("visible", "", "ht='0'")),
-        ("xlsb", xlsb(1)),
-        ("xls", xls(2)),
+        ("xlsb", xlsb(1, false, false)),
+        ("xlsb", xlsb(0, true, false)),
+        ("xlsb", xlsb(0, false, true)),
+        ("xls", xls(2, false)),
+        ("xls", xls(0, true)),
+        ("ppt", ppt(b"\x01\0\x09\xf0")),
         ("ods", open_document(ods)),
         ("fods", ods.into()),
     ] {
@@ -208,7 +240,7 @@ async fn pages_have_no_hidden_text_and_no_deletions() {
 fn the_first_bytes_give_the_format() {
     for (content, expected) in [
         (docx(), Format::Archive),
-        (xls(0), Format::Office),
+        (xls(0, false), Format::Office),
         (format!("\u{feff}\n{RTF}").into(), Format::Office),
         ([b"junk\n".to_vec(), pdf(&[""], "")].concat(), Format::Pdf),
         ("Subject: a\r\n b\r\nFrom: c\r\n\r\nText".into(), Format::Email),

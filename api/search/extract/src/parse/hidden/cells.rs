@@ -113,7 +113,7 @@ impl HiddenCells {
         let (mut rows, mut columns, mut rest) = (Vec::new(), Vec::new(), Fields(sheet));
         while let Some((kind, data)) = rest.varint().zip(rest.varint_sized()) {
             match kind {
-                XLSB_ROW if data.get(11).is_some_and(|flags| flags & 0x10 != 0) => {
+                XLSB_ROW if has_flag(data, 11, 0x10) || is_flat_xlsb_row(data) => {
                     rows.extend(Fields(data).int(4).map(|row| row..row + 1));
                 }
                 XLSB_COLUMNS => columns.extend(hidden_columns(Fields(data), 4)),
@@ -140,7 +140,7 @@ impl HiddenCells {
                     sheets.push((start, hidden));
                     depth = 0;
                 }
-                XLS_ROW if data.get(12).is_some_and(|flags| flags & 0x20 != 0) => {
+                XLS_ROW if has_flag(data, 12, 0x20) || is_flat_xls_row(data) => {
                     rows.extend(Fields(data).int(2).map(|row| row..row + 1));
                 }
                 XLS_COLUMNS => columns.extend(hidden_columns(Fields(data), 2)),
@@ -164,7 +164,7 @@ pub(super) fn may_be_printed(content: &[u8]) -> Result<bool, ExtractError> {
         let mut file = Compound::open(content)?;
         let root = file.storage(0);
         let streams = [file.stream(&root, "workbook")?, file.stream(&root, "book")?];
-        return Ok(streams.iter().flatten().any(|stream| xls_hides_sheet(stream)));
+        return Ok(streams.iter().flatten().any(|stream| xls_hides_cells(stream)));
     }
     if !content.starts_with(ZIP_FILE) {
         return Ok(xml_hides_cells(&decode_markup(content).unwrap_or_default()));
@@ -174,6 +174,8 @@ pub(super) fn may_be_printed(content: &[u8]) -> Result<bool, ExtractError> {
         let lower = name.to_lowercase();
         let is_found = if lower.ends_with("workbook.bin") {
             xlsb_hides_sheet(&archive.bytes(&name)?.unwrap_or_default())
+        } else if lower.contains("sheets/") && lower.ends_with(".bin") {
+            xlsb_hides_cells(&archive.bytes(&name)?.unwrap_or_default())
         } else {
             let is_excel = lower.contains("workbook") || lower.contains("sheet");
             ((is_excel && lower.ends_with(".xml")) || name == "content.xml")
@@ -187,11 +189,12 @@ pub(super) fn may_be_printed(content: &[u8]) -> Result<bool, ExtractError> {
 }
 
 /// LibreOffice decrypts a workbook that has Excel's default password. Any sheet may be hidden then.
-fn xls_hides_sheet(stream: &[u8]) -> bool {
+fn xls_hides_cells(stream: &[u8]) -> bool {
     let mut rest = Fields(stream);
     std::iter::from_fn(|| rest.int(2).zip(rest.sized(2))).any(|(kind, data)| {
         kind == XLS_ENCRYPTION
-            || (kind == XLS_SHEET && data.get(4).is_some_and(|state| state & 3 != 0))
+            || (kind == XLS_SHEET && has_flag(data, 4, 3))
+            || (kind == XLS_ROW && is_flat_xls_row(data))
     })
 }
 
@@ -199,6 +202,28 @@ fn xlsb_hides_sheet(workbook: &[u8]) -> bool {
     let mut rest = Fields(workbook);
     std::iter::from_fn(|| rest.varint().zip(rest.varint_sized()))
         .any(|(kind, data)| kind == XLSB_SHEET && data.first() != Some(&0))
+}
+
+fn xlsb_hides_cells(sheet: &[u8]) -> bool {
+    let mut rest = Fields(sheet);
+    std::iter::from_fn(|| rest.varint().zip(rest.varint_sized())).any(|(kind, data)| match kind {
+        XLSB_ROW => is_flat_xlsb_row(data),
+        XLSB_COLUMNS => hidden_columns(Fields(data), 4).is_some() && !has_flag(data, 16, 1),
+        _ => false,
+    })
+}
+
+/// Returns whether a row has a manual height of zero, without being marked as hidden.
+fn is_flat_xls_row(row: &[u8]) -> bool {
+    matches!(row.get(6..13), Some([0, 0, .., flags]) if flags & 0x60 == 0x40)
+}
+
+fn is_flat_xlsb_row(row: &[u8]) -> bool {
+    matches!(row.get(8..12), Some([0, 0, _, flags]) if flags & 0x30 == 0x20)
+}
+
+fn has_flag(record: &[u8], offset: usize, mask: u8) -> bool {
+    record.get(offset).is_some_and(|flags| flags & mask != 0)
 }
 
 fn xml_hides_cells(text: &str) -> bool {

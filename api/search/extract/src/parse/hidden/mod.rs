@@ -3,6 +3,7 @@
 pub(crate) mod cells;
 pub(super) mod elements;
 pub(super) mod html;
+pub(super) mod shapes;
 
 use serde::{Deserialize, Serialize};
 
@@ -23,6 +24,8 @@ pub(crate) enum PrintRisk {
     HiddenMarkup,
     /// It is a workbook with a hidden sheet, or with rows or columns of size zero.
     HiddenCells,
+    /// It is a ppt presentation with a hidden group of shapes.
+    HiddenGroup,
 }
 
 pub(crate) fn print_risk(content: &[u8]) -> Result<PrintRisk, ExtractError> {
@@ -34,8 +37,14 @@ pub(crate) fn print_risk(content: &[u8]) -> Result<PrintRisk, ExtractError> {
     let has_deletions = if content.starts_with(ZIP_FILE) {
         package_has_deletions(&mut Archive::open(content)?)?
     } else if content.starts_with(COMPOUND_FILE) {
+        let mut file = Compound::open(content)?;
+        let root = file.storage(0);
+        let slides = file.stream(&root, "powerpoint document")?.unwrap_or_default();
+        if shapes::has_hidden_group(&slides) {
+            return Ok(PrintRisk::HiddenGroup);
+        }
         // The Office library does not report whether a binary document has tracked changes.
-        Compound::open(content)?.storage(0).contains_key("worddocument")
+        root.contains_key("worddocument")
     } else if start.starts_with(b"{\\rt") {
         has(br"\deleted") || has(br"\mvf")
     } else {
