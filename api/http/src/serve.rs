@@ -15,6 +15,8 @@ use std::sync::Arc;
 use axum::Router;
 use axum::body::Body;
 use axum::serve::Listener;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
@@ -219,7 +221,7 @@ impl ConnectionContext {
         let ended = tokio::select! {
             biased;
             ended = connection.as_mut() => ended,
-            reason = close_reason => {
+            reason = poll_when_woken(close_reason) => {
                 connection.as_mut().graceful_shutdown();
                 match reason {
                     CloseReason::Stopped => connection.await,
@@ -246,6 +248,13 @@ impl ConnectionContext {
             tracing::debug!(%address, error = &*error, "a connection ended early");
         }
     }
+}
+
+/// Gives `future` its own waker, so that the task's other events do not poll it.
+async fn poll_when_woken<F: Future>(future: F) -> F::Output {
+    let mut set = FuturesUnordered::new();
+    set.push(future);
+    set.next().await.expect("the set holds one future")
 }
 
 fn protocols(settings: &ServeSettings) -> auto::Builder<TokioExecutor> {

@@ -12,6 +12,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::sync::{Mutex, PoisonError};
 
 const BLOCK_BYTES: usize = 32 << 10;
+const BLOCK_ENTRIES: usize = 512;
 const BUCKETS_MIN: usize = 16;
 /// The most writes whose buckets are loaded together.
 pub(super) const PREFETCH_MAX: usize = 32;
@@ -23,7 +24,7 @@ pub(super) type Write<'a> = (&'a [u8], Option<&'a [u8]>);
 pub(super) struct Memtable {
     keys: Blocks,
     values: Blocks,
-    entries: Vec<Entry>,
+    entries: Entries,
     /// The hash index, with linear probing. Its size is a power of two, and at most half is used.
     buckets: Vec<Bucket>,
     /// Keyed, because users choose parts of keys. No result or order depends on it.
@@ -80,6 +81,32 @@ struct Order {
 struct Entry {
     key: Span,
     latest: Version,
+}
+
+/// A list in blocks of [`BLOCK_ENTRIES`]. One vector would copy megabytes to new pages as it grows.
+#[derive(Default)]
+struct Entries(Vec<Vec<Entry>>);
+
+impl Entries {
+    fn len(&self) -> usize {
+        self.0.split_last().map_or(0, |(last, full)| full.len() * BLOCK_ENTRIES + last.len())
+    }
+
+    fn push(&mut self, entry: Entry) {
+        let block = self.len() / BLOCK_ENTRIES;
+        if block == self.0.len() {
+            self.0.push(Vec::with_capacity(BLOCK_ENTRIES));
+        }
+        self.0[block].push(entry);
+    }
+
+    fn get(&self, entry: u32) -> &Entry {
+        &self.0[entry as usize / BLOCK_ENTRIES][entry as usize % BLOCK_ENTRIES]
+    }
+
+    fn get_mut(&mut self, entry: u32) -> &mut Entry {
+        &mut self.0[entry as usize / BLOCK_ENTRIES][entry as usize % BLOCK_ENTRIES]
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -151,7 +178,7 @@ fn occupy(buckets: &mut [Bucket], bucket: Bucket) {
 
 impl Memtable {
     fn key(&self, entry: u32) -> &[u8] {
-        self.keys.get(self.entries[entry as usize].key)
+        self.keys.get(self.entries.get(entry).key)
     }
 
     /// Returns the key's entry, or else its hash.
@@ -208,7 +235,7 @@ impl Memtable {
     pub(super) fn insert(&mut self, (key, value): Write<'_>, at: u64, seen: u64) -> bool {
         match self.find(key) {
             Ok(entry) => {
-                let latest = &mut self.entries[entry as usize].latest;
+                let latest = &mut self.entries.get_mut(entry).latest;
                 if latest.at <= seen {
                     self.older.push(*latest);
                     latest.previous = Some(narrow(self.older.len() - 1));
@@ -233,7 +260,7 @@ impl Memtable {
     }
 
     fn write_at(&self, entry: u32, at: u64) -> Option<Write<'_>> {
-        let entry = &self.entries[entry as usize];
+        let entry = self.entries.get(entry);
         let mut version = &entry.latest;
         while version.at > at {
             version = &self.older[version.previous? as usize];
@@ -296,7 +323,7 @@ mod tests {
     use proptest::prelude::{Strategy, any, proptest};
     use proptest::sample::select;
 
-    use super::{KeyHasher, Memtable};
+    use super::{BLOCK_ENTRIES, KeyHasher, Memtable};
 
     fn key() -> impl Strategy<Value = Vec<u8>> {
         vec(select(&[0, 1, 254][..]), 0..5)
@@ -311,6 +338,21 @@ mod tests {
             let buckets: BTreeSet<u32> = (0..1_024).map(|n| hasher.hash(&key(n)) % 2_048).collect();
             // A random function fills 806 on average.
             assert!(buckets.len() > 750, "{} for {before} and {after}", buckets.len());
+        }
+    }
+
+    #[test]
+    fn entries_are_found_and_replaced_in_every_block() {
+        let keys: Vec<_> = (0..=2 * BLOCK_ENTRIES).map(usize::to_be_bytes).collect();
+        let mut table = Memtable::default();
+        for key in &keys {
+            table.insert((&key[..], Some(&key[..])), 1, 0);
+        }
+        for key in &keys {
+            let key = &key[..];
+            table.insert((key, None), 2, 1);
+            assert_eq!(table.get(key, 1), Some((key, Some(key))));
+            assert_eq!(table.get(key, 2), Some((key, None)));
         }
     }
 
