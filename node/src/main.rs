@@ -61,6 +61,7 @@ fn main() -> ExitCode {
     // One small live object keeps an entire huge page resident, which costs uploads 50% more
     // memory. The call fails on kernels without huge pages.
     let _ = rustix::thread::disable_transparent_huge_pages(true);
+    node_allocator::shorten_purge_delay();
     // Every connection and shard file needs a descriptor, and the soft limit is often only 1,024.
     let files = rustix::process::getrlimit(rustix::process::Resource::Nofile);
     let raised = rustix::process::Rlimit { current: files.maximum, ..files };

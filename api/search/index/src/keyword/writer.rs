@@ -67,6 +67,7 @@ impl Writer {
         self.ids.insert(id);
         let stored = document.get_first(self.fields.stored).and_then(|value| value.as_bytes());
         self.batch_bytes += stored.map_or(0, <[u8]>::len);
+        let document = Box::new(document);
         self.push(UserOperation::Add(QueuedDocument { document, receipt: None }))
     }
 
@@ -118,7 +119,8 @@ impl Writer {
 }
 
 struct QueuedDocument {
-    document: TantivyDocument,
+    /// Boxed, because tantivy's queue has room for 40,000 of these even while it is empty.
+    document: Box<TantivyDocument>,
     /// Set in the last document of a batch.
     receipt: Option<SyncSender<()>>,
 }
@@ -133,7 +135,7 @@ impl Document for QueuedDocument {
 
     fn into_tantivy_document(self) -> TantivyDocument {
         drop(self.receipt);
-        self.document
+        *self.document
     }
 }
 
