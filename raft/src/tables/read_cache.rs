@@ -2,8 +2,10 @@
 //!
 //! Nearly every command reads the same few rows, such as its tenant, user and ACLs, and an engine
 //! lookup costs many times a cache hit. The view is immutable, so the cache is never stale.
+//! A row is cached on its second read: a listing or a batch reads thousands of rows once, and
+//! copying those would cost almost as much as the lookups, and evict the hot rows.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError, RwLock};
 
 use raft_meta::tables::Visitor;
@@ -15,6 +17,8 @@ use super::{Engine, Snapshot};
 const CACHE_BYTES_MAX: usize = 4 << 20;
 /// Larger rows are not cached.
 const ROW_BYTES_MAX: usize = 64 << 10;
+/// How many first reads are remembered.
+const MISSED_MAX: usize = 4_096;
 
 pub(super) struct CachedView {
     tables: Box<dyn Snapshot>,
@@ -25,6 +29,8 @@ pub(super) struct CachedView {
 struct Cache {
     rows: BTreeMap<Vec<u8>, Vec<u8>>,
     bytes: usize,
+    /// The checksums of the keys that missed recently. A collision only caches a row early.
+    missed: BTreeSet<u32>,
 }
 
 impl CachedView {
@@ -37,6 +43,12 @@ impl Cache {
     fn put(&mut self, key: &[u8], value: &[u8]) {
         let bytes = key.len() + value.len() + ROW_BYTES;
         if bytes > ROW_BYTES_MAX {
+            return;
+        }
+        if self.missed.insert(crc32c::crc32c(key)) {
+            if self.missed.len() > MISSED_MAX {
+                self.missed.clear();
+            }
             return;
         }
         if self.bytes + bytes > CACHE_BYTES_MAX {
@@ -82,7 +94,17 @@ impl Snapshot for CachedView {
 mod tests {
     use super::super::memory::Memory;
     use super::super::{Engine, Writer};
-    use super::{CACHE_BYTES_MAX, CachedView, ROW_BYTES_MAX, Reader};
+    use super::{CACHE_BYTES_MAX, Cache, CachedView, MISSED_MAX, ROW_BYTES_MAX, Reader};
+
+    #[test]
+    fn only_a_row_that_is_read_again_is_cached() {
+        let mut cache = Cache::default();
+        for row in [0_usize].into_iter().chain(0..2 * MISSED_MAX) {
+            cache.put(&row.to_be_bytes(), b"value");
+        }
+        assert!(cache.missed.len() <= MISSED_MAX);
+        assert_eq!(Vec::from_iter(cache.rows.into_keys()), [0_usize.to_be_bytes().to_vec()]);
+    }
 
     #[test]
     fn the_cache_is_bounded_and_returns_the_stored_values() {

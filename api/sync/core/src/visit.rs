@@ -45,10 +45,8 @@ impl<'a> Visit<'a> {
     /// follow, then folders bottom-up, since a folder is kept for its contents.
     pub(crate) fn all(&mut self) {
         let trees = self.trees;
-        let mut paths: BTreeSet<&str> = BTreeSet::new();
-        paths.extend(trees.local.keys().map(String::as_str));
-        paths.extend(trees.remote.keys().map(String::as_str));
-        paths.extend(trees.base.keys().map(String::as_str));
+        let paths = trees.local.keys().chain(trees.remote.keys()).chain(trees.base.keys());
+        let paths: BTreeSet<&str> = paths.map(String::as_str).collect();
         for &path in &paths {
             if !self.is_settled(path) {
                 self.clash(path);

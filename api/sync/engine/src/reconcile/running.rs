@@ -290,9 +290,11 @@ impl RunningTransfers {
             return Err(Cause::TransferPanicked.into());
         }
         let mut is_certain = results.is_ok();
-        let mut targets: BTreeMap<Step, Target> = job.context.files.drain(..).collect();
+        let mut targets = VecDeque::from(std::mem::take(&mut job.context.files));
         for (step, result) in results.unwrap_or_default() {
-            let Some(target) = targets.remove(&step) else { continue };
+            // Results are almost always in the order of their steps.
+            let at = targets.iter().position(|(planned, _)| *planned == step);
+            let Some((_, target)) = at.and_then(|at| targets.remove(at)) else { continue };
             if !matches!((&step, &result), (Step::MarkRemote { .. }, _) | (_, Ok(Moved::Deferred)))
             {
                 self.engine.count_ended();
@@ -352,7 +354,10 @@ impl RunningTransfers {
                 return self.edits.extend(job.context.on_success.take());
             }
             (Moved::Down(remote, fetched), _) => {
-                self.touched.extend(target.path.parent().map(PathBuf::from));
+                // Neighbours share their folder, and a search compares paths name by name.
+                let last = self.touched.last().map(|it| it.as_os_str());
+                let folder = target.path.parent().filter(|it| Some(it.as_os_str()) != last);
+                self.touched.extend(folder.map(PathBuf::from));
                 self.edits.push(Edit::Own { path: path.clone(), ctime_ms: fetched.ctime_ms });
                 let stamp = lasting(fetched.stamp, Timestamp::from_millis(fetched.ctime_ms));
                 let (id, version_id) = (remote.id, remote.version_id);

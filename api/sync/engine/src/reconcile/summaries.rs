@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_sync_core::{Local, LocalFile, Step, split};
+use api_sync_core::{BaseFile, Local, LocalFile, Step, split};
 
 use crate::local::disk::FileStat;
 use crate::local::index::{self, CONFLICT_MARK};
@@ -35,7 +35,7 @@ pub(super) fn settled(
     if completed.len() != files || !done.failed.is_empty() || !done.raced.is_empty() {
         return None;
     }
-    let Scan { mut tree, mut seen, blocked, .. } = std::mem::take(&mut round.scan);
+    let Scan { tree, mut seen, blocked, .. } = std::mem::take(&mut round.scan);
     let parent = |path: &String| split(path).0.to_owned();
     let mut unsettled: BTreeSet<String> =
         blocked.iter().chain(&round.trees.left_there).map(parent).collect();
@@ -43,15 +43,12 @@ pub(super) fn settled(
         !round.trees.local.contains_key(*path) && !round.trees.remote.contains_key(*path)
     };
     unsettled.extend(tree.keys().filter(is_unplanned).map(parent));
-    let mut downloaded = BTreeSet::new();
+    let mut downloads: BTreeMap<&str, Vec<(&String, &BaseFile, i64)>> = BTreeMap::new();
     for (path, file, ctime_ms) in completed {
-        let (stamp, executable) = (file.stamp, file.executable);
         if let Some(ctime_ms) = *ctime_ms {
-            let local = LocalFile { stamp, executable, same_as_base: None, same_as_remote: None };
-            tree.insert(path.clone(), Local::File(local));
-            seen.insert(path.clone(), FileStat { stamp, ctime_ms });
-            downloaded.insert(path);
-        } else if seen.get(path).is_none_or(|it| it.stamp != stamp) {
+            seen.remove(path);
+            downloads.entry(split(path).0).or_default().push((path, file, ctime_ms));
+        } else if seen.get(path).is_none_or(|it| it.stamp != file.stamp) {
             unsettled.insert(parent(path));
         }
     }
@@ -66,9 +63,15 @@ pub(super) fn settled(
             listing.tree.insert(path, local);
         }
     }
-    let summaries = listings.into_iter().filter_map(|(folder, listing)| {
-        let others = listing.seen.iter().filter(|(path, _)| !downloaded.contains(path));
-        let changed_at = others.map(|(_, seen)| seen.ctime_ms).max().unwrap_or_default();
+    let summaries = listings.into_iter().filter_map(|(folder, mut listing)| {
+        // The change times of the client's own writes do not count.
+        let changed_at = listing.seen.values().map(|it| it.ctime_ms).max().unwrap_or_default();
+        for (path, file, ctime_ms) in downloads.remove(folder).unwrap_or_default() {
+            let (stamp, executable) = (file.stamp, file.executable);
+            let local = LocalFile { stamp, executable, same_as_base: None, same_as_remote: None };
+            listing.tree.insert(path.clone(), Local::File(local));
+            listing.seen.insert(path.clone(), FileStat { stamp, ctime_ms });
+        }
         let summary = Summary { digest: index::digest(&listing), changed_at };
         // A file can be written again within one tick of the clock.
         (changed_at < scanned).then(|| (folder.to_owned(), Some(summary)))
