@@ -127,3 +127,43 @@ async fn an_interrupted_eviction_deletes_nothing_on_the_server() {
     ann.sync_with(|pair| pair.filters.exclude = Some(Vec::new())).await;
     assert_eq!(Vec::from_iter(share.files().into_keys()), ["a/x", "a/y"]);
 }
+
+/// C3: a device sends only what its user did.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_the_users_own_edit_of_the_ignore_file_publishes_ignored_files() {
+    const FILE: &str = ".scaidriveignore";
+    for change in ["deleted", "replaced", "conflict", "missing", "truncated"] {
+        let share = Share::new().await;
+        let ann = Person::new(&share);
+        ann.write("d/synced.key", b"old");
+        ann.write("x", b"x");
+        ann.sync().await;
+        ann.write(FILE, b"*.key\n");
+        ann.write("d/private.key", b"private");
+        ann.sync().await;
+        match change {
+            "deleted" => {
+                share.delete(FILE);
+            }
+            "missing" => ann.rename(FILE, ".scaidriveignore~"),
+            "truncated" => ann.write(FILE, b""),
+            _ => {
+                share.write(FILE, b"*.o\n");
+            }
+        }
+        if change == "conflict" {
+            ann.write(FILE, b"*.key\n*.log\n");
+        }
+        ann.write("d/synced.key", b"edited");
+        for _ in 0..2 {
+            ann.sync_with(without_flags).await;
+        }
+        assert!(!share.files().contains_key("d/private.key"), "{change}");
+        assert_eq!(share.files()["d/synced.key"], ann.files()["d/synced.key"], "{change}");
+        for text in ["# again\n*.key\n", "# nothing\n"] {
+            ann.write(FILE, text.as_bytes());
+            ann.sync_with(without_flags).await;
+        }
+        assert!(share.files().contains_key("d/private.key"), "{change}");
+    }
+}

@@ -9,7 +9,7 @@ use crate::folder::locate;
 use crate::folder::registry::{Record, Registry};
 use crate::host::Host;
 use crate::local::disk::{self, FsCapabilities};
-use crate::local::filter::{IGNORE_FILE, Selection};
+use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns};
 use crate::local::scan;
 use crate::reconcile::pair::FilterChange;
 use crate::state::status;
@@ -190,7 +190,7 @@ fn feeds_itself(host: &Host, outer: &(&Record, Selection), inner: &(&Record, Sel
 pub(super) fn takes(host: &Host, root: &Path, selection: &Selection, folder: &Path) -> bool {
     let (mut selection, mut path) = (selection.clone(), String::new());
     if let Ok(Some(patterns)) = host.read_small(&root.join(IGNORE_FILE), 1 << 20) {
-        selection.ignore(&String::from_utf8_lossy(&patterns));
+        selection.ignore(&decode_patterns(&patterns));
     }
     folder.iter().all(|name| {
         path = scan::path_of(&path, &name.to_string_lossy());

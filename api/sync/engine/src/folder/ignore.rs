@@ -139,6 +139,7 @@ pub(super) fn replace(pair: &Pair, state: &State, new: &IgnorePatterns) -> Resul
         if !written.map_err(|error| Failure::file("writing", &path, &error))? {
             return Err(Cause::PatternsChanged.into());
         }
+        text.clone_into(&mut filters.ignore_file);
     }
     let exclusions = Edit::intents(state.new_intent_key(), 0, exclusions);
     Ok(state.write(&[exclusions, Edit::Filters(filters)])?)

@@ -14,7 +14,7 @@ use crate::folder::open::SyncedFolder;
 use crate::folder::report::{Report, SyncState};
 use crate::host::Host;
 use crate::local::disk::{Entry, Kind};
-use crate::local::filter::{IGNORE_FILE, Selection};
+use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns};
 use crate::local::index::CONFLICT_MARK;
 use crate::local::{scan, trash};
 use crate::state::State;
@@ -130,7 +130,7 @@ impl ItemStates {
                 .for_single_file(known.file_name.as_deref())
                 .skipping_leftovers(has_defaults);
         if let Ok(Some(bytes)) = ignored {
-            selection.ignore(&String::from_utf8_lossy(&bytes));
+            selection.ignore(&decode_patterns(&bytes));
         }
         let policy = slot.as_ref().map_or(NamePolicy::Portable, |open| open.policy);
         let mut problems = problem_paths(report);

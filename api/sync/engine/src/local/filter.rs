@@ -25,6 +25,18 @@ pub fn normalised(text: &str) -> Cow<'_, str> {
     }
 }
 
+/// Returns the text of an ignore file. Some Windows shells write UTF-16 with a byte order mark.
+pub(crate) fn decode_patterns(bytes: &[u8]) -> String {
+    let unit: fn([u8; 2]) -> u16 = match bytes {
+        [0xff, 0xfe, ..] => u16::from_le_bytes,
+        [0xfe, 0xff, ..] => u16::from_be_bytes,
+        // Their `>>` appends UTF-16 to a file of any encoding.
+        _ => return String::from_utf8_lossy(bytes).replace('\0', ""),
+    };
+    let units: Vec<u16> = bytes.as_chunks::<2>().0.iter().copied().map(unit).collect();
+    String::from_utf16_lossy(&units)
+}
+
 /// A `--select` argument as a path of the tree; empty for the whole folder.
 pub fn folder_path(argument: &str) -> String {
     let names = argument.split(std::path::is_separator).filter(|name| !matches!(*name, "" | "."));
@@ -207,7 +219,7 @@ impl Selection {
 
 #[cfg(test)]
 mod tests {
-    use super::Selection;
+    use super::{Selection, decode_patterns};
 
     fn selection(exclude: &[&str], select: &[&str]) -> Selection {
         let owned = |texts: &[&str]| texts.iter().map(|&text| text.to_owned()).collect::<Vec<_>>();
@@ -233,6 +245,16 @@ mod tests {
             &["target", "a/target/b", "a/b.tmp", "docs/x.pdf"],
         );
         assert!(Selection::new(&["[".to_owned()], &[]).is_err());
+    }
+
+    #[test]
+    fn the_ignore_file_may_be_utf_16() {
+        let files: [&[u8]; 3] = [b"\xff\xfex\0\r\0\n\0", b"\xfe\xff\0x\0\n", b"z\nx\0\r\0\n\0"];
+        for bytes in files {
+            let mut ignoring = Selection::default();
+            ignoring.ignore(&decode_patterns(bytes));
+            check(&ignoring, &["y"], &["x"]);
+        }
     }
 
     #[test]

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use api_language::message;
 use api_sync_core::{Base, Inode, Step, rename, split};
@@ -11,13 +12,13 @@ use node_base::sha256;
 use crate::failure::{Cause, Failure, SkipCause};
 use crate::local::disk;
 use crate::local::disk::Kind;
-use crate::local::filter::{IGNORE_FILE, Selection, folder_path, normalised};
+use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns, folder_path, normalised};
 use crate::local::index::Index;
 use crate::local::scan::SkippedItem;
 
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
-use crate::reconcile::unchecked;
+use crate::reconcile::{ignore_file, unchecked};
 use crate::state::records::{Filters, SelectedFolder};
 use crate::state::view::View;
 use crate::state::{Edit, State, StateError};
@@ -42,7 +43,17 @@ pub(super) struct ActiveFilters {
 }
 
 impl ActiveFilters {
-    pub(super) fn load(pair: &Pair, state: &State) -> Result<Self, Failure> {
+    pub(super) async fn load(
+        engine: &Engine,
+        pair: &Pair,
+        state: &Arc<State>,
+    ) -> Result<Self, Failure> {
+        let ignored = read_ignore_file(pair)?;
+        ignore_file::adopt(engine, pair, state, ignored.as_deref().unwrap_or_default()).await?;
+        Self::new(pair, state, ignored)
+    }
+
+    fn new(pair: &Pair, state: &State, ignored: Option<String>) -> Result<Self, Failure> {
         let stored = state.filters()?;
         let mut current = changed(&stored, pair);
         let (view, root) = (state.view()?, pair.root_id());
@@ -77,7 +88,6 @@ impl ActiveFilters {
             .for_single_file(pair.file.as_ref().map(|file| file.name.as_str()))
             .skipping_leftovers(!current.no_default_excludes);
         selection.unchecked = current.unchecked.iter().map(|it| it.path.clone()).collect();
-        let ignored = ignore_file(pair)?;
         paths.sort();
         paths.dedup();
         let patterns = (&current.exclude, current.no_default_excludes, &ignored);
@@ -206,11 +216,14 @@ fn changed(stored: &Filters, pair: &Pair) -> Filters {
     });
     let mut exclude = change.exclude.clone().unwrap_or_else(|| stored.exclude.clone());
     // A service keeps passing the old patterns. The added ones last until the user removes any.
-    let is_kept = |it: &String| exclude.contains(it) || stored.followed.contains(it);
-    let is_intact = !exclude.is_empty() && stored.exclude.iter().all(is_kept);
+    let kept: BTreeSet<&String> = exclude.iter().chain(&stored.followed).collect();
+    let before: BTreeSet<&String> = stored.exclude.iter().collect();
+    let is_intact = !exclude.is_empty() && before.is_subset(&kept);
+    drop(kept);
     let mut followed = stored.followed.clone();
-    followed.retain(|pattern| is_intact && stored.exclude.contains(pattern));
-    exclude.retain(|pattern| !followed.contains(pattern));
+    followed.retain(|pattern| is_intact && before.contains(pattern));
+    let added: BTreeSet<String> = followed.iter().cloned().collect();
+    exclude.retain(|pattern| !added.contains(pattern));
     exclude.extend_from_slice(&followed);
     Filters {
         exclude,
@@ -219,6 +232,7 @@ fn changed(stored: &Filters, pair: &Pair) -> Filters {
         no_default_excludes: change.no_default_excludes.unwrap_or(stored.no_default_excludes),
         unchecked: stored.unchecked.clone(),
         elsewhere: BTreeSet::new(),
+        ignore_file: stored.ignore_file.clone(),
     }
 }
 
@@ -252,13 +266,13 @@ fn synced(view: &View, root: &str, id: &str) -> Result<Option<(String, Base)>, S
 }
 
 /// An ignore file that cannot be read stops the round: it may list files that must not be sent.
-fn ignore_file(pair: &Pair) -> Result<Option<String>, Failure> {
+fn read_ignore_file(pair: &Pair) -> Result<Option<String>, Failure> {
     let path = pair.root.join(IGNORE_FILE);
     if !matches!(pair.host.follow(&path), Some(disk::Kind::File { .. })) {
         return Ok(None);
     }
     match pair.host.read_small(&path, IGNORE_FILE_MAX) {
-        Ok(Some(bytes)) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
+        Ok(Some(bytes)) => Ok(Some(decode_patterns(&bytes))),
         Ok(None) => {
             let error = std::io::Error::other("it is larger than 1 MiB");
             Err(Failure::file("reading", &path, &error))

@@ -63,7 +63,7 @@ pub(super) async fn first(
     slice_entries: usize,
     may_import: bool,
 ) -> Result<(Round, Comparison), Failure> {
-    let mut filters = ActiveFilters::load(pair, state)?;
+    let mut filters = Box::pin(ActiveFilters::load(engine, pair, state)).await?;
     let (slice, comparison) = loop {
         let mut comparison = Comparison {
             index: index(pair, state, &filters, capabilities)?,

@@ -14,12 +14,15 @@ pub struct Filters {
     pub no_default_excludes: bool,
     #[serde(default)]
     pub unchecked: Vec<UncheckedFolder>,
-    /// The patterns in `exclude` that sync added when a colleague moved a folder.
+    /// The patterns in `exclude` that sync added when a folder moved or the ignore file changed.
     #[serde(default)]
     pub followed: Vec<String>,
     /// The ids of the shared items that are left to other synced folders.
     #[serde(default)]
     pub elsewhere: BTreeSet<String>,
+    /// The text of the ignore file that was last in effect.
+    #[serde(default)]
+    pub ignore_file: String,
 }
 
 /// A folder that is left out in the desktop client. Each of its paths has an exclude pattern.

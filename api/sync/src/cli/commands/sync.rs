@@ -1,5 +1,7 @@
 //! `scaidrive sync`: sets up a synced folder, and runs a single round for `--once`.
 
+use std::path::Path;
+
 use api_client::Client;
 use futures_util::future::join;
 
@@ -13,7 +15,7 @@ use crate::failure::{Exit, Failure};
 use crate::folder::registry::{Record, Registry};
 use crate::folder::target::Target;
 use crate::folder::{SyncedFolder, check, claim};
-use crate::local::filter::Selection;
+use crate::local::filter::{Selection, folder_path};
 use crate::native::host;
 use crate::place::{Found, Place};
 use crate::reconcile::pair::FilterChange;
@@ -21,7 +23,12 @@ use crate::reconcile::sync;
 use crate::state::{CACHE_BYTES, State};
 use crate::transfer::scope::Scope;
 
-pub(crate) async fn sync(cli: &Cli, arguments: SyncArguments) -> Result<(), Failure> {
+pub(crate) async fn sync(cli: &Cli, mut arguments: SyncArguments) -> Result<(), Failure> {
+    for pattern in arguments.exclude.clone() {
+        let anchored = anchor_local_path(&arguments.folder, &pattern);
+        let added = anchored.filter(|it| !arguments.exclude.contains(it));
+        arguments.exclude.extend(added);
+    }
     if arguments.install {
         return Box::pin(install::install(cli, &arguments)).await;
     }
@@ -210,6 +217,21 @@ async fn look_up(client: &Client, typed: &str) -> Result<Target, Failure> {
     })
 }
 
+/// Returns the pattern for an `--exclude` that starts with the synced folder's own path, as a shell
+/// completes it. As given, it would match nothing.
+fn anchor_local_path(folder: &Path, pattern: &str) -> Option<String> {
+    let (root, path) = (host().absolute(folder).ok()?, Path::new(pattern));
+    let start = path.ancestors().find(|it| host().absolute(it).is_ok_and(|it| it == root))?;
+    // In the folder `app`, `app/x` can also mean an item of a subfolder `app`.
+    let exists = |path: &Path| matches!(host().lookup(path), Ok(Some(_)));
+    let has_namesake = || !start.starts_with("..") && exists(&root.join(start));
+    if path.is_relative() && (!exists(path) || has_namesake()) {
+        return None;
+    }
+    let rest = folder_path(path.strip_prefix(start).ok()?.to_str()?);
+    (!rest.is_empty()).then(|| format!("/{rest}"))
+}
+
 fn filter_change(arguments: &SyncArguments) -> FilterChange {
     let is_reset = arguments.reset_filters;
     let given = |values: &Vec<String>| (is_reset || !values.is_empty()).then(|| values.clone());
@@ -233,4 +255,27 @@ fn announce_filters(state: &State, change: &FilterChange, output: Output) -> Res
         output.message(&format!("Using remembered filters (--reset-filters clears them): {flags}"));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::anchor_local_path;
+
+    /// Tests run in the package's folder.
+    #[test]
+    fn an_exclude_may_start_with_the_path_of_the_synced_folder() {
+        for (folder, pattern, expected) in [
+            ("src", concat!(env!("CARGO_MANIFEST_DIR"), "/src/new/*.key"), Some("/new/*.key")),
+            ("src", "./src/cli/", Some("/cli")),
+            ("src", "src/**", None),
+            ("src", "src", None),
+            ("src", "/cli", None),
+            (".", "./src", None),
+        ] {
+            let anchored = anchor_local_path(Path::new(folder), pattern);
+            assert_eq!(anchored.as_deref(), expected, "{pattern}");
+        }
+    }
 }

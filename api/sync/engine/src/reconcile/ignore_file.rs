@@ -1,0 +1,129 @@
+//! Keeps ignored local items private when the ignore file changes without an edit by this user.
+//!
+//! Any member can replace or delete that file, and it is missing or empty during some saves.
+
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use api_language::message;
+use api_sync_core::Base;
+use node_base::NamePolicy;
+
+use crate::failure::{Cause, Failure};
+use crate::host::Host;
+use crate::local::disk::Kind;
+use crate::local::filter::{IGNORE_FILE, Selection};
+use crate::local::scan;
+use crate::reconcile::pair::Pair;
+use crate::reconcile::unchecked::{literal_path, pattern_for};
+use crate::state::{Edit, State};
+use crate::transfer::engine::{Engine, WarningCause};
+
+/// The most items that one change of the file warns about. The device's patterns list all.
+const WARNINGS_MAX: usize = 20;
+
+/// Records `text` as the ignore file in effect. Unless the user wrote it here, each local item that
+/// it would publish gets a pattern of this device.
+pub(super) async fn adopt(
+    engine: &Engine,
+    pair: &Pair,
+    state: &Arc<State>,
+    text: &str,
+) -> Result<(), Failure> {
+    let stored = state.filters()?;
+    if stored.ignore_file == text {
+        return Ok(());
+    }
+    let mut exposed = Vec::new();
+    let may_include = !stored.ignore_file.is_empty() || text.contains('!');
+    if may_include && (text.is_empty() || is_from_server(pair, state)?) {
+        let mut before = Selection::new(&stored.exclude, &[])
+            .map_err(Cause::InvalidExclude)?
+            .skipping_leftovers(!stored.no_default_excludes);
+        let mut after = before.clone();
+        before.ignore(&stored.ignore_file);
+        after.ignore(text);
+        let (host, root, state) = (pair.host.clone(), pair.root.clone(), Arc::clone(state));
+        let search = Box::new(Search { host, root, policy: pair.policy, before, after });
+        exposed = engine.world.blocking(move || search.find_exposed(&state)).await?;
+    }
+    let (mut filters, mut ignored) = (state.filters()?, Selection::default());
+    ignored.ignore(text);
+    let is_ignored_again = |pattern: &mut String| {
+        literal_path(pattern).is_some_and(|path| {
+            let kind = pair.host.lookup(&pair.root.join(&path));
+            !ignored.takes(&path, matches!(kind, Ok(Some(Kind::Folder { .. }))))
+        })
+    };
+    let needless: BTreeSet<String> = filters.followed.extract_if(.., is_ignored_again).collect();
+    filters.exclude.retain(|pattern| !needless.contains(pattern));
+    for path in &exposed {
+        filters.exclude.push(pattern_for(path));
+        filters.followed.push(pattern_for(path));
+    }
+    for path in exposed.iter().take(WARNINGS_MAX) {
+        engine.warn_about(
+            WarningCause::Past,
+            message!("{path} stays excluded on this device after the ignore file changed", path),
+        );
+    }
+    text.clone_into(&mut filters.ignore_file);
+    Ok(state.write(&[Edit::Filters(filters)])?)
+}
+
+/// A local edit takes effect before it is uploaded, so a new text that is in sync was received.
+fn is_from_server(pair: &Pair, state: &State) -> Result<bool, Failure> {
+    let Some(seen) = pair.host.seen(&pair.root.join(IGNORE_FILE)) else {
+        // A link's target may be a synced file.
+        return Ok(true);
+    };
+    let Some(Base::File(base)) = state.view()?.base(IGNORE_FILE)? else { return Ok(false) };
+    Ok((base.stamp.size, base.stamp.modified) == (seen.stamp.size, seen.stamp.modified))
+}
+
+struct Search {
+    host: Host,
+    root: PathBuf,
+    policy: NamePolicy,
+    before: Selection,
+    after: Selection,
+}
+
+impl Search {
+    /// Returns the topmost local items that only `after` takes, and that were never synced.
+    fn find_exposed(&self, state: &State) -> Result<Vec<String>, Failure> {
+        let (view, mut exposed) = (state.view()?, Vec::new());
+        let mut open = vec![(self.root.clone(), String::new(), true)];
+        while let Some((folder, parent, was_parent_taken)) = open.pop() {
+            let entries = match self.host.list(&folder) {
+                Ok(entries) => entries,
+                Err(error) if parent.is_empty() => {
+                    return Err(Failure::file("listing", &folder, &error));
+                }
+                Err(error) => {
+                    // An unreadable folder may hold such items.
+                    exposed.extend((error.kind() != ErrorKind::NotFound).then_some(parent));
+                    continue;
+                }
+            };
+            for entry in entries {
+                let path = scan::path_of(&parent, &scan::normalize_name(&entry.shown, self.policy));
+                let is_folder = matches!(entry.kind, Ok(Kind::Folder { .. }));
+                let is_own = entry.shown.starts_with(".scaidrive");
+                if is_own || entry.name.is_none() || !self.after.takes(&path, is_folder) {
+                    continue;
+                }
+                let was_taken = was_parent_taken && self.before.takes(&path, is_folder);
+                if !was_taken && view.excluded(&path)?.is_none() && view.base(&path)?.is_none() {
+                    exposed.push(path);
+                } else if is_folder {
+                    open.push((folder.join(&entry.shown), path, was_taken));
+                }
+            }
+        }
+        exposed.sort();
+        Ok(exposed)
+    }
+}
