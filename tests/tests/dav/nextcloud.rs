@@ -19,6 +19,35 @@ fn an_app_signs_in_finds_changes_and_uploads() {
     ann.call("PROPFIND", HOME, &[], "").expect(401);
 }
 
+/// C2: unless the fingerprint of its root changes, a client deletes what a restored backup lacks.
+#[test]
+fn a_restore_changes_the_data_fingerprint_of_every_folder() {
+    let home = tempfile::tempdir().expect("a folder");
+    let server = Start::at(&home.path().join("live")).ready();
+    let (mut ann, _) = team(&server);
+    ann.call("MKCOL", &format!("{HOME}/Team/a"), &[], "").expect(201);
+    let wanted = "<propfind xmlns='DAV:' xmlns:o='http://owncloud.org/ns'><prop>\
+        <o:data-fingerprint/></prop></propfind>";
+    let fingerprints = |user: &User| {
+        ["", "/Team", "/Team/a"].map(|path| {
+            let found = user.call("PROPFIND", &format!("{HOME}{path}"), &[("depth", "0")], wanted);
+            found.expect(207).between("<oc:data-fingerprint>", "<")
+        })
+    };
+    let (before, backups) = (fingerprints(&ann), home.path().join("backups").display().to_string());
+    server.command(&["backup", "--to", &backups]);
+    ann.put(&format!("{HOME}/Team/a/new"), "1").expect(201);
+    assert_eq!(fingerprints(&ann), before);
+
+    let start = crate::cluster::node(home.path(), 2);
+    crate::cluster::succeeded(&start.form(&["restore", "--from", &backups]));
+    let restored = start.ready();
+    ann.url.clone_from(&restored.url);
+    for (old, new) in before.into_iter().zip(fingerprints(&ann)) {
+        assert_ne!(old, new);
+    }
+}
+
 /// Runs login flow v2 and returns the app password.
 fn sign_in(server: &Server, ann: &User) -> String {
     let get = |path: &str| send("GET", &format!("{}{path}", server.url), &[], "");

@@ -11,7 +11,7 @@ use raft_schema::chain::Chain;
 use raft_schema::command::ParentRef;
 use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table::acl::Target;
-use raft_schema::table::change::{Changes, ShareFeeds, VisibilityChanges};
+use raft_schema::table::change::{Changes, ShareFeeds, TenantFeeds, VisibilityChanges};
 use raft_schema::table::dav::{FolderStamps, ItemProperties, Properties, SharedFolder};
 use raft_schema::table::item::{Body, Children, File, Item, ItemId, ItemState, Items};
 use raft_schema::table::{self, level};
@@ -104,7 +104,8 @@ pub struct Location {
     pub is_shared: bool,
     /// The shared item that the path leads to or through.
     pub shared_mount: Option<SharedMount>,
-    /// Changes when the root's share is restored from a backup. Only the root has one.
+    /// Changes with a restore from a backup. Every folder has one, because a client can sync any
+    /// folder as its root.
     pub incarnation: Option<u64>,
     /// Whether a share's folder name is not stored yet.
     pub has_new_names: bool,
@@ -149,9 +150,24 @@ pub fn locate(
     layout: Layout,
     segments: &[String],
 ) -> Result<Location, Denied> {
-    if let Some(root) = viewer.limit().and_then(|limit| limit.root) {
-        return super::token_tree::locate(tables, viewer, root, segments);
+    let mut location = match viewer.limit().and_then(|limit| limit.root) {
+        Some(root) => super::token_tree::locate(tables, viewer, root, segments)?,
+        None => locate_in_user_tree(tables, viewer, layout, segments)?,
+    };
+    let is_folder = location.entry.as_ref().is_some_and(|entry| entry.file.is_none());
+    if is_folder && location.incarnation.is_none() {
+        let feed = table::get::<TenantFeeds>(tables, &(viewer.tenant(),))?;
+        location.incarnation = Some(feed.unwrap_or_default().incarnation);
     }
+    Ok(location)
+}
+
+fn locate_in_user_tree(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    layout: Layout,
+    segments: &[String],
+) -> Result<Location, Denied> {
     let top = Top::of(tables, viewer, layout)?;
     let Some((first, below)) = segments.split_first() else {
         return root(tables, viewer, layout, &top);
