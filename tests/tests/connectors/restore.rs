@@ -164,12 +164,17 @@ pub(super) fn wait_for_rounds(server: &Server) {
 }
 
 fn assert_merged(admin: &Admin, connector: &Connector, root: &Path) {
+    // P11: what the source has moved or deleted is not published there again without a decision.
     let run = admin.sync(connector);
+    assert_eq!(run["held_deletions"], 1, "{run:#}");
+    assert_eq!(["gone", "renamed.txt"].map(|path| root.join(path).exists()), [false; 2]);
+    let run = admin.run(connector, "deletions", json!({ "decision": "reject" }));
     assert_eq!(run["status"], "succeeded", "{run:#}");
     let tree = admin.tree(connector);
     assert_eq!(tree, local_tree(root));
     for name in FILES.into_iter().chain(["new.txt"]) {
-        assert_eq!(tree.get(name), Some(&checksum(name.as_bytes())), "{name} in {tree:#?}");
+        let path = if name == "renamed.txt" { "renamed.txt.locked" } else { name };
+        assert_eq!(tree.get(path), Some(&checksum(name.as_bytes())), "{name} in {tree:#?}");
     }
     assert!(tree.values().any(|sum| *sum == checksum(b"damage")), "{tree:#?}");
     let runs = admin.get(&format!("{}/runs", connector.path));

@@ -373,7 +373,7 @@ impl Planner {
         decision: &mut Decision,
     ) {
         let DeletedFiles { at_source, in_share } = snapshot.recently_deleted;
-        if self.has_held_deletions || continues_mass_deletion(&trees, in_share) {
+        if self.has_held_deletions || self.is_merging || continues_mass_deletion(&trees, in_share) {
             options.held = trees.base.values().map(|base| base.id().to_owned()).collect();
         }
         let synced = trees.base.values().filter(|base| !base.is_folder()).count();
