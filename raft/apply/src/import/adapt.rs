@@ -157,9 +157,6 @@ pub(super) fn to_destination(
         connectors += u64::from(!replace(&mut row.is_paused, true));
         (row.job, row.held_deletions) = (None, 0);
     })?;
-    for (key, _) in table::all::<ConnectorStates>(tables, &())? {
-        table::put::<table::restore::MergingConnectors>(tables, &key, &())?;
-    }
     edit::<table::webhook::Webhooks>(tables, &mut |row| {
         webhooks += u64::from(take(&mut row.is_enabled));
     })?;

@@ -5,8 +5,10 @@
 use node_base::TenantId;
 use raft_schema::table;
 use raft_schema::table::change::{ShareFeeds, TenantFeeds};
+use raft_schema::table::connector::ConnectorStates;
 use raft_schema::table::identity::{GrantKind, Grants};
 use raft_schema::table::range::RowCursor;
+use raft_schema::table::restore::MergingConnectors;
 use raft_schema::table::share::Shares;
 use raft_schema::table::transfer::{ExportCounts, FeedOrigin, ShareFeedOrigins, TenantFeedOrigins};
 use raft_schema::tables::{TableError, Writer};
@@ -37,4 +39,18 @@ pub(super) fn record_origins(tables: &mut dyn Writer, tenant: TenantId) -> Resul
     let feed = table::get::<TenantFeeds>(tables, &(tenant,))?.unwrap_or_default();
     let origin = FeedOrigin { last: feed.last, exports };
     table::put::<TenantFeedOrigins>(tables, &(tenant, feed.incarnation), &origin)
+}
+
+/// A suspended tenant's connectors have current records, and a merge would undo later edits at the
+/// source. One that holds deletions merges anyway, because the import drops their review.
+pub(super) fn mark_merging_connectors(
+    tables: &mut dyn Writer,
+    is_suspended: bool,
+) -> Result<(), TableError> {
+    for (key, state) in table::all::<ConnectorStates>(tables, &())? {
+        if !is_suspended || state.held_deletions > 0 {
+            table::put::<MergingConnectors>(tables, &key, &())?;
+        }
+    }
+    Ok(())
 }

@@ -37,7 +37,7 @@ fn rows_in(tables: &MemoryTables, mut range: range::KeyRange) -> Vec<RawRow> {
 
 pub(crate) struct Import {
     tenant: PreparedTenant,
-    tables: MemoryTables,
+    pub(crate) tables: MemoryTables,
 }
 
 /// Prepares a tenant as an import from a backup of these tables does.

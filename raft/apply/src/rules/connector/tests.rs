@@ -208,3 +208,27 @@ fn a_target_that_was_renamed_before_level_5_is_found_through_its_records() {
     fixture.run(fixture.root, Delete { id }.into_command()).unwrap();
     assert!(table::all::<ConnectorTargets>(&fixture.tables, &()).unwrap().is_empty());
 }
+
+/// C3: after a planned move, a merge would write old content over the source's edits.
+#[test]
+fn an_imported_connector_continues_if_its_tenant_was_suspended() {
+    use raft_schema::table::connector::ConnectorStates;
+    use raft_schema::table::people::{AccountStatus, Tenants};
+
+    let mut fixture = Fixture::new();
+    let (tenant, row) = (fixture.tenant, settings(&fixture));
+    let key = (tenant, connect(&mut fixture, row).unwrap());
+    for (status, held, merges) in [
+        (AccountStatus::Active, 0, true),
+        (AccountStatus::Suspended, 0, false),
+        (AccountStatus::Suspended, 1, true),
+    ] {
+        let mut row = table::get::<Tenants>(&fixture.tables, &(tenant,)).unwrap().unwrap();
+        let mut state = table::get::<ConnectorStates>(&fixture.tables, &key).unwrap().unwrap();
+        (row.account_status, state.held_deletions) = (status, held);
+        table::put::<Tenants>(&mut fixture.tables, &(tenant,), &row).unwrap();
+        table::put::<ConnectorStates>(&mut fixture.tables, &key, &state).unwrap();
+        let import = crate::import::tests::prepare(&fixture.tables, tenant).unwrap();
+        assert_eq!(raft_meta::query::restore::is_merging(&import.tables, key).unwrap(), merges);
+    }
+}
