@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_ops::meta::command::directory_sync::Change;
 use api_ops::meta::query::directory_sync::{LinkedEntries, LinkedUser};
 use api_ops::meta::table::directory_sync::{EntryIds, Problem};
-use node_base::{Sha256, UserId, sha256};
+use node_base::{GroupId, Sha256, UserId, sha256};
 
 use crate::relink::{self, Relinks};
 use crate::snapshot::{Snapshot, SourceUser};
@@ -20,6 +20,34 @@ pub(crate) struct Plan {
     /// Removals, and changes to users and groups. New memberships are planned after these.
     pub(crate) changes: Vec<Change>,
     pub(crate) held_removals: Vec<Change>,
+}
+
+impl Plan {
+    /// Holds the removals that would lift a deny entry only because its group has left the
+    /// directory. `denied` has those groups. A user whom the group's new entry lacks is removed.
+    pub(crate) fn hold_lifted_denials(
+        &mut self,
+        source: &Snapshot,
+        linked: &LinkedEntries,
+        relinks: &Relinks,
+        denied: &BTreeSet<GroupId>,
+        confirmed: &BTreeSet<Sha256>,
+    ) {
+        let linked = relinks.assume(linked);
+        let mut recreated = BTreeMap::new();
+        for (guid, group) in &relinks.groups {
+            recreated.insert(group.id, members(source, &linked, guid));
+        }
+        let held = self.changes.extract_if(.., |change| {
+            let Change::SetMember { group, user, is_member: false } = &*change else {
+                return false;
+            };
+            denied.contains(group)
+                && recreated.get(group).is_none_or(|users| users.contains(user))
+                && !is_confirmed(change, confirmed)
+        });
+        self.held_removals.extend(held);
+    }
 }
 
 struct Removal {

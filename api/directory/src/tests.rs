@@ -289,6 +289,35 @@ fn a_skipped_entry_holds_only_the_removals_that_it_could_explain() {
     check(&[B], &[outer, "cn=h"], ("cn=h", 1, 0));
 }
 
+/// P7: emptying a group gives its members what the group is denied.
+#[test]
+fn a_missing_group_with_a_deny_entry_keeps_its_members_until_confirmed() {
+    let recreated = [("cn", "g"), ("entryUUID", "new"), ("member", "cn=a")];
+    for (is_recreated, is_denied, held) in [(false, false, 0), (false, true, 2), (true, true, 1)] {
+        let user = |name: &str| entry(&format!("cn={name}"), &[("cn", name), ("entryUUID", name)]);
+        let found = SearchResults {
+            users: vec![user("a"), user("b")],
+            groups: is_recreated.then(|| entry("cn=g", &recreated)).into_iter().collect(),
+            selected: None,
+            has_references: false,
+        };
+        let settings = DirectorySettings { kind: DirectoryKind::Ldap, ..Default::default() };
+        let linked = linked_entries();
+        let source = Snapshot::new(found, &settings, &linked, Timestamp::from_millis(0)).unwrap();
+        let relinks = Relinks::find(&source, &linked);
+        let denied: BTreeSet<_> =
+            linked.groups.values().filter(|_| is_denied).map(|it| it.id).collect();
+        let held_with = |confirmed: BTreeSet<_>| {
+            let mut plan = plan::entries(&source, &linked, &relinks, &confirmed);
+            plan.hold_lifted_denials(&source, &linked, &relinks, &denied, &confirmed);
+            plan.held_removals
+        };
+        let removals = held_with(BTreeSet::new());
+        assert_eq!(removals.len(), held);
+        assert!(held_with(removals.iter().filter_map(plan::key).collect()).is_empty());
+    }
+}
+
 #[test]
 fn a_dry_run_shows_what_happens_to_the_holder_of_an_address() {
     use ListedAction::{ConvertGuest, LinkUser, SuspendUser};
