@@ -498,7 +498,6 @@ fn revoke_grant(txn: &mut Txn<'_>, secret: Sha256) -> Result<CommandOutput, Abor
 mod tests {
     use node_base::{Duration, Sha256, sha256};
     use raft_meta::query;
-    use raft_schema::command::directory_sync::PasswordStamp;
     use raft_schema::command::{Command, IdentityCommand};
     use raft_schema::outcome::{CommandOutput, Expired, Outcome, Refusal, ResourceKind};
     use raft_schema::table::identity::{Grant, GrantKind};
