@@ -50,6 +50,7 @@ pub mod problems;
 mod quota_admin;
 mod reencode;
 pub mod restore;
+pub mod returned_drive;
 mod scrub;
 pub mod secrets;
 mod settings;

@@ -4,9 +4,11 @@
 //! the root file system, and disappear under the next mount. So a directory that has lost its drive
 //! stays unused until the operator marks it as a replacement.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use api_ops::{Ops, returned_drive};
 use chunkstore::{Store, drive_in, replace_file};
 use node_base::{DriveId, Duration, NodeId};
 use node_world::{OpenMode, World};
@@ -81,6 +83,17 @@ pub(crate) async fn open_and_remember(
     Ok(store)
 }
 
+/// Runs repair, scrub and compaction, once a drive that is back has caught up on deletions.
+pub(crate) async fn maintain(ops: Ops, is_drive_back: bool) {
+    let purged = if is_drive_back {
+        Box::pin(returned_drive::delete_orphans(&ops)).await
+    } else {
+        BTreeSet::new()
+    };
+    let wiping = Box::pin(returned_drive::wipe_tenants(&ops, purged));
+    futures_util::future::join(wiping, Box::pin(ops.store().run_maintenance())).await;
+}
+
 async fn open(
     world: &World,
     settings: &Settings,
@@ -127,6 +140,16 @@ fn inspect(
     let mut known = folders.first().and_then(|it| read_list(world, it).ok()).unwrap_or_default();
     // The path of a drive is unknown after an upgrade, or if it is now spelled differently.
     known.retain(|(_, path)| folders.contains(path));
+    // A drive on another's mount point trades places with it, so that the other stays known.
+    for (folder, held) in folders.iter().zip(&found) {
+        if let Ok(Some(id)) = held
+            && let Some(from) = known.iter().position(|(other, _)| other == id)
+            && let Some(to) = known.iter().position(|(_, path)| path == folder)
+        {
+            known[from].0 = known[to].0;
+            known[to].0 = *id;
+        }
+    }
     let mut absent = registered.to_vec();
     absent.retain(|id| !is_present(*id) && known.iter().all(|(other, _)| other != id));
     let (mut usable, mut absent) = (Vec::new(), absent.iter().cycle());

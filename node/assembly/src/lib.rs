@@ -288,13 +288,13 @@ impl Node {
         let backups = Backups::new(ops.clone(), secrets.clone(), settings.egress.clone());
         let acme = Acme::start(&ops, &secrets, &settings.acme, settings.public_url.as_deref());
         let acme = Box::pin(acme).await?;
+        let is_drive_back = Box::pin(api_ops::returned_drive::detect(&ops)).await?;
         let layout = LayoutWatcher::start(&ops).await?;
         let mut workers: Vec<Arc<dyn api_ops::jobs::Worker>> =
             vec![connectors.worker(), Arc::new(webhooks.clone()), Arc::new(directory.clone())];
         workers.extend(backups.workers().into_iter().chain(acme.as_ref().map(Acme::worker)));
         let background = Background::start_with(&ops, settings.upkeep.clone(), workers);
-        let store = ops.store().clone();
-        let repair = world.spawn(async move { store.run_maintenance().await });
+        let repair = world.spawn(drives::maintain(ops.clone(), is_drive_back));
         let own = own_issuer(settings, &addresses.public_url, &secrets, directory.clone());
         let state = ApiState::new(Parts {
             world: world.clone(),

@@ -10,14 +10,14 @@ use simulator_world::DiskFaults;
 
 use super::{Cluster, KEY_FILE, noise, on, run};
 
-fn write_key_files(cluster: &Cluster, byte: u8) {
+pub(super) fn write_key_files(cluster: &Cluster, byte: u8) {
     for (world, _) in cluster.nodes.iter().flatten() {
         let file = world.disk().open(Path::new(KEY_FILE), OpenMode::Create).unwrap();
         file.write_at(SecretKey::from_bytes([byte; 32]).to_text().as_bytes(), 0).unwrap();
     }
 }
 
-async fn enable(cluster: &Cluster) {
+pub(super) async fn enable(cluster: &Cluster) {
     write_key_files(cluster, 1);
     let (world, node) = cluster.node(1);
     let (ops, root) = (node.ops().clone(), SecretKey::from_bytes([2; 32]));
@@ -25,7 +25,7 @@ async fn enable(cluster: &Cluster) {
 }
 
 /// Waits until the status has contained this text for five seconds.
-async fn settles_at(cluster: &Cluster, text: &str) {
+pub(super) async fn settles_at(cluster: &Cluster, text: &str) {
     let (mut status, mut seen) = (String::new(), 0);
     for _ in 0..200 {
         status = cluster.fetch(1, "GET", "/admin/encryption", "").await.replace('"', "");
@@ -38,7 +38,7 @@ async fn settles_at(cluster: &Cluster, text: &str) {
     panic!("no {text} in {status}");
 }
 
-async fn plain_records(cluster: &Cluster, number: usize) -> u64 {
+pub(super) async fn plain_records(cluster: &Cluster, number: usize) -> u64 {
     let (world, node) = cluster.node(number);
     let store = node.ops().store().clone();
     on(world, async move { store.count_records(Selection::Plaintext).await }).await.unwrap()

@@ -3,11 +3,14 @@
 use std::path::{Path, PathBuf};
 
 use axum::http::StatusCode;
-use node_base::{Duration, LEVELS, NodeId};
+use bytes::Bytes;
+use chunkstore::Selection;
+use node_base::{Duration, Generation, LEVELS, NodeId, TenantId};
 use node_world::OpenMode;
 use simulator_world::{DiskFaults, Sim};
 
-use super::{Cluster, begin_start_with, noise, run, settings, text};
+use super::conversion::{enable, plain_records, settles_at, write_key_files};
+use super::{Cluster, begin_start_with, noise, on, run, settings, text};
 use crate::{ChunkSettings, REPLACEMENT_MARK, Settings, StartError};
 
 const FIRST: NodeId = NodeId(1);
@@ -33,6 +36,15 @@ impl Cluster {
         let (world, start) = begin_start_with(&self.sim, number as u64, settings, LEVELS);
         self.nodes[number - 1] = Some((world, start.await.unwrap()?));
         Ok(())
+    }
+
+    /// Restarts the first node after moving drives from one path to another.
+    async fn remount(&mut self, moves: &[(&str, &str)], folders: &[&str]) {
+        self.crash(1);
+        for &(from, to) in moves {
+            self.sim.relocate(FIRST, Path::new(from), Path::new(to)).unwrap();
+        }
+        self.restart_on(1, folders).await.unwrap();
     }
 
     /// Starts a cluster whose nodes have these data directories, and uploads files.
@@ -127,6 +139,62 @@ fn drives_that_are_unmounted_at_the_upgrade_come_back_with_their_shards() {
             cluster.assert_readable(&files).await;
         });
     }
+}
+
+#[test]
+fn a_drive_stays_known_while_another_is_on_its_mount_point() {
+    run(51, async |sim| {
+        let folders = ["/data", "/x", "/y"];
+        let (mut cluster, files) = Cluster::filled(&sim, 1, &folders).await;
+        cluster.remount(&[("/x", "/away"), ("/y", "/x")], &folders).await;
+        assert_eq!(cluster.node(1).1.ops().store().missing_drives(), [PathBuf::from("/y")]);
+        cluster.remount(&[("/x", "/y"), ("/away", "/x")], &folders).await;
+        assert!(cluster.node(1).1.ops().store().missing_drives().is_empty());
+        cluster.assert_readable(&files).await;
+    });
+}
+
+#[test]
+fn a_drive_that_missed_the_encryption_brings_back_no_plain_shards_and_no_losses() {
+    run(52, async |sim| {
+        let folders = ["/data", "/x"];
+        let (mut cluster, files) = Cluster::filled(&sim, 3, &folders).await;
+        cluster.remount(&[("/x", "/away")], &folders).await;
+        sim.sleep(Duration::from_secs(10)).await;
+        enable(&cluster).await;
+        settles_at(&cluster, "state:complete").await;
+        cluster.remount(&[("/away", "/x")], &folders).await;
+        write_key_files(&cluster, 1);
+        for _ in 0..200 {
+            assert_eq!(cluster.node(1).1.ops().store().stats().lost_chunks, 0);
+            sim.sleep(Duration::from_millis(50)).await;
+        }
+        settles_at(&cluster, "state:complete").await;
+        for number in 1..=3 {
+            assert_eq!(plain_records(&cluster, number).await, 0);
+        }
+        cluster.assert_readable(&files).await;
+    });
+}
+
+#[test]
+fn a_returning_drive_is_wiped_of_tenants_that_no_longer_exist() {
+    run(53, async |sim| {
+        let (folders, tenant) = (["/data", "/x"], TenantId::from(7));
+        let (mut cluster, files) = Cluster::filled(&sim, 1, &folders).await;
+        let store = cluster.node(1).1.ops().store().clone();
+        let (generation, content) = (Generation::new(0, 1).unwrap(), Bytes::from_static(b"purged"));
+        let put = async move { store.put(tenant, generation, content, None).await };
+        on(&cluster.node(1).0, Box::pin(put)).await.unwrap();
+        for (moved, is_stored) in [(("/x", "/away"), true), (("/away", "/x"), false)] {
+            cluster.remount(&[moved], &folders).await;
+            sim.sleep(Duration::from_secs(5)).await;
+            let store = cluster.node(1).1.ops().store().clone();
+            let count = async move { store.count_records(Selection::Tenant(tenant)).await };
+            assert_eq!(on(&cluster.node(1).0, count).await.unwrap() > 0, is_stored);
+        }
+        cluster.assert_readable(&files).await;
+    });
 }
 
 #[test]
