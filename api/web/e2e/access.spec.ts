@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 
-import { expectNames, item } from './support/app';
+import { act, expectNames, item } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
 import { button, dialog, openSharing, pick, row, submit } from './support/forms';
 
@@ -50,4 +50,30 @@ test('who has access, and who would gain it', async ({ page, createUser }) => {
   await button(page, 'Access report').click();
   await expect(row(dialog(page, 'Your access'), 'Projects')).toContainText('Admin');
   await checkScreen(page, 'access-user');
+});
+
+test('a copy or an undo asks before it lifts a restriction', async ({ page, user, createUser }) => {
+  const reader = await createUser({ name: 'Team Reader' });
+  const share = await user.createShare('Payroll');
+  const member = { principal_type: 'user', principal_id: reader.id, role: 'reader' };
+  await user.api('POST', `/shares/${share.id}/members`, member);
+  const [pay] = await user.putFiles({ 'pay.txt': 'a', 'note.txt': 'b', 'HR/c.txt': 'c' }, share.id);
+  const folder = await user.item('/HR', share.id);
+  for (const target of [`file/${pay?.id}`, `folder/${folder.id}`])
+    await user.api('PUT', `/permissions/acl/${target}/inheritance`, { inherit_from_parent: false });
+  await user.signIn(page, `/files/${share.id}`);
+  const review = dialog(page, 'Review the change in access');
+
+  for (const name of ['pay.txt', 'HR']) {
+    await act(page, name, 'Copy');
+    await button(page, 'Copy here').click();
+    await expect(review).toContainText('Copies keep no restrictions.');
+    await submit(review, 'Cancel');
+  }
+  await item(page, 'note.txt').dragTo(item(page, 'HR'));
+  await submit(review, 'Move here');
+  await button(page, 'Undo').click();
+  await expect(review).toContainText(/Team Reader.*Gains/);
+  await submit(review, 'Cancel');
+  await expectNames(page, ['HR', 'pay.txt']);
 });

@@ -112,8 +112,14 @@ test('the keyboard, the trash and a refused name', async ({ page, user, consoleE
   await button(page, 'Restore').click();
   await expect(page.getByText('Restored “a.txt”.')).toBeVisible();
   await button(page, 'Empty trash').click();
+  // What is deleted after the question stays in the trash.
+  await page.getByRole('dialog').waitFor();
+  const [late] = await user.putFiles({ 'late.txt': 'late' });
+  await user.fetch('DELETE', `/files/${late?.id}`);
+  await item(page, 'late.txt').waitFor();
   await button(page.getByRole('dialog'), 'Delete permanently').click();
   await expect(page.getByText('Permanently deleted “Work”.')).toBeVisible();
+  await expectNames(page, ['late.txt']);
   await goTo(page, 'My files');
   await expectNames(page, ['a.txt']);
 });

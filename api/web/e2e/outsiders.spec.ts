@@ -214,6 +214,13 @@ test('Copy link creates no link that is more open', async ({ page, context, user
   await act(page, 'quote.txt', 'Copy link');
   await expect(dialog(page, 'Create link')).toContainText('already has a link');
   expect(await user.api('GET', '/external/links')).toMatchObject({ total: 1 });
+
+  await user.putFiles({ 'Inbox/application.txt': 'private' });
+  await createLink(user, 'Inbox', 'UPLOAD');
+  await page.goto(`/files/${user.shareId}`);
+  await act(page, 'Inbox', 'Copy link');
+  await expect(dialog(page, 'Create link')).toContainText('already has a link');
+  expect(await user.api('GET', '/external/links')).toMatchObject({ total: 2 });
 });
 
 test('the owner takes access to a folder that a member closed', async ({

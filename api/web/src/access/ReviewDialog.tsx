@@ -6,7 +6,7 @@ import type { Question } from './confirm';
 import { DestinationNotice } from './DestinationNotice';
 
 export default function ReviewDialog(props: Question) {
-  const { changes, preview, submitLabel, description, destination, resolve } = props;
+  const { changes, preview, submitLabel, description, destination, warning, resolve } = props;
   const footer = (
     <>
       <Button data-autofocus onClick={() => resolve(false)}>
@@ -21,6 +21,7 @@ export default function ReviewDialog(props: Question) {
     <Dialog title={text.review} footer={footer} onClose={() => resolve(false)}>
       <div className="choices">
         {description && <p>{description}</p>}
+        {warning && <p className="notice notice-warning">{warning}</p>}
         {destination && <DestinationNotice {...destination} />}
       </div>
       <AccessPreview changes={changes} known={preview} />

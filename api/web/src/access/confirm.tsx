@@ -3,10 +3,12 @@
 import { lazy, Suspense, useEffect, useId } from 'react';
 
 import { ApiError } from '../api/errors';
-import type { Place } from '../files/items';
+import type { Item, Place } from '../files/items';
 import { resourceOf } from '../files/queries';
+import { filesText, outsideText } from '../messages';
 import { mayHaveOutsideReaders } from '../sharing/SharingMarks';
 import { createStore, useStore } from '../store';
+import { copyMayGainReaders } from './copies';
 import type { Destination } from './DestinationNotice';
 import {
   type Change,
@@ -27,6 +29,7 @@ export interface Question {
   /** Says what is about to happen. */
   description?: string;
   destination?: Destination;
+  warning?: string;
   resolve: (isConfirmed: boolean) => void;
 }
 
@@ -67,6 +70,21 @@ export async function confirmDestination(
 ): Promise<boolean> {
   if (!(await mayHaveOutsideReaders(resourceOf(place).id))) return true;
   return ask({ changes: [], submitLabel, description, destination: { place } });
+}
+
+/** Returns whether to go on with a copy. `isPreviewed`: the user knows of outside readers. */
+export async function confirmCopy(
+  items: Item[],
+  place: Place,
+  description: string,
+  isPreviewed: boolean,
+): Promise<boolean> {
+  const submitLabel = filesText.pickerSubmit.copy;
+  if (await copyMayGainReaders(items, place)) {
+    const warning = outsideText.copiesInherit;
+    return ask({ changes: [], submitLabel, description, destination: { place }, warning });
+  }
+  return isPreviewed || confirmDestination(place, submitLabel, description);
 }
 
 export function confirmAccessChange(

@@ -14,11 +14,11 @@ import { Page } from '../components/Page';
 import { Person } from '../components/Person';
 import { EmptyState, Loaded } from '../components/States';
 import { Time } from '../components/Time';
+import { toastError } from '../components/Toast';
 import { filesText, retainedText, sharedItemsText, shellText, trashText } from '../messages';
 import { useSetParams } from '../shell/params';
 import { type ItemColumn, locationColumn, sizeColumn } from './columns';
 import { ItemList } from './ItemList';
-import type { Item } from './items';
 import { LostAccess } from './LostAccess';
 import { purgeItems, restoreItems } from './operations';
 import { useMyShares } from './queries';
@@ -93,7 +93,7 @@ function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdm
     fetchPage: (offset) => fetchTrash(id, 100, offset),
   });
   const selection = useSelection(source);
-  const [doomed, setDoomed] = useState<Item[] | 'all'>();
+  const [doomed, setDoomed] = useState<{ entries: Entry[]; isAll?: boolean }>();
   const { items } = selection;
   const total = source.total ?? 0;
   const hasRetained = source.loaded.some((item?: Entry) => item?.retained);
@@ -110,24 +110,27 @@ function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdm
     selection.clear();
     void restoreEntries(items);
   };
+  const purge = () => setDoomed({ entries: items });
+  // The list is fixed before the question, so that what others delete meanwhile is not destroyed.
+  const empty = () =>
+    void source
+      .fetchRange(0, total - 1)
+      .then((entries) => setDoomed({ entries, isAll: true }), toastError);
   const actions: MenuEntry[] = [
     { label: trashText.restore, icon: ArchiveRestore, onSelect: restore },
-    { label: trashText.purge, icon: Trash2, danger: true, onSelect: () => setDoomed(items) },
+    { label: trashText.purge, icon: Trash2, danger: true, onSelect: purge },
   ];
-  const subject =
-    doomed === 'all'
-      ? filesText.items(total)
-      : filesText.subject(doomed?.length ?? 0, doomed?.[0]?.name ?? '');
+  const chosen = doomed?.entries ?? [];
+  const subject = doomed?.isAll
+    ? filesText.items(chosen.length)
+    : filesText.subject(chosen.length, chosen[0]?.name ?? '');
   return (
     <>
       <LostAccess ids={recovered} />
       <Toolbar
         selection={selection}
         buttons={actions}
-        end={
-          total > 0 &&
-          mayEmpty && <Button onClick={() => setDoomed('all')}>{trashText.emptyTrash}</Button>
-        }
+        end={total > 0 && mayEmpty && <Button onClick={empty}>{trashText.emptyTrash}</Button>}
       >
         <p className="small muted">{id === SHARED ? sharedItemsText.trashHint : hint}</p>
       </Toolbar>
@@ -141,7 +144,7 @@ function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdm
         empty={<EmptyState icon={Trash2} title={trashText.empty} hint={trashText.emptyHint} />}
         onKey={({ key }) => {
           if (key === ' ') selection.toggle(selection.cursor);
-          else if (key === 'Delete' && items.length > 0) setDoomed(items);
+          else if (key === 'Delete' && items.length > 0) purge();
           else return false;
           return true;
         }}
@@ -152,10 +155,10 @@ function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdm
           submitLabel={trashText.purge}
           danger
           onClose={() => setDoomed(undefined)}
-          onSubmit={async () => {
-            const chosen = doomed === 'all' ? await source.fetchRange(0, total - 1) : doomed;
+          onSubmit={() => {
             selection.clear();
             void purgeItems(chosen);
+            return Promise.resolve();
           }}
         >
           <p>
@@ -163,7 +166,9 @@ function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdm
               ? trashText.purgeWarning(subject)
               : `${retainedText.purgeWarning(subject)} ${retainedText.adminsCanRestore}`}
           </p>
-          {doomed === 'all' && hasRetained && <p>{retainedText.emptyWarning}</p>}
+          {doomed.isAll && chosen.some((entry) => entry.retained) && (
+            <p>{retainedText.emptyWarning}</p>
+          )}
         </FormDialog>
       )}
     </>

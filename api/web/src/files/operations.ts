@@ -1,11 +1,11 @@
 // Changes to items. Each shows its result at once, and takes it back if the server refuses.
-import { confirmChanges, confirmDestination } from '../access/confirm';
+import { confirmChanges, confirmCopy } from '../access/confirm';
 import { movesOf } from '../access/preview';
 import { api, type Schemas, unwrap } from '../api/client';
 import { ApiError, errorMessage } from '../api/errors';
 import { queryClient } from '../api/queries';
 import { toast, toastError } from '../components/Toast';
-import { filesText, sharedItemsText } from '../messages';
+import { commonText, filesText, sharedItemsText } from '../messages';
 import { mayHaveOutsideReaders } from '../sharing/SharingMarks';
 import { isSamePlace, type Item, numberedName, parentOf, type Place, ROOT } from './items';
 import { contentUrl, zipUrl } from './paths';
@@ -163,13 +163,17 @@ export async function moveItems(
   const moved = await applyToEach(movable, (item) => moveItem(item, place), [...LISTS, 'folder']);
   const [first] = moved;
   if (!first) return;
-  offerUndo(filesText.moved(subject(moved), placeName), async () => {
+  const description = filesText.moved(subject(moved), placeName);
+  offerUndo(description, async () => {
+    // The items may have been edited in private or moved on since.
+    const back = moved.flatMap((item) => movesOf([item], parentOf(item)));
+    if (!(await confirmChanges(back, commonText.undo, { description }))) return;
     if (!(await confirmRemoval(moved, parentOf(first)))) return;
     await applyToEach(moved, (item) => moveItem(item, parentOf(item)));
   });
 }
 
-/** Asks first if outsiders can open the destination, unless the user has seen that already. */
+/** Asks first if the copies may get new readers, or outsiders can open the destination. */
 export async function copyItems(
   items: Item[],
   place: Place,
@@ -177,7 +181,7 @@ export async function copyItems(
   { isPreviewed = false } = {},
 ): Promise<void> {
   const what = `${subject(items)} → ${placeName}`;
-  if (!isPreviewed && !(await confirmDestination(place, filesText.pickerSubmit.copy, what))) return;
+  if (!(await confirmCopy(items, place, what, isPreviewed))) return;
   const copies = await applyToEach(items, async (item) => {
     for (let number = isSamePlace(parentOf(item), place) ? 2 : 1; ; number++) {
       const name = number === 1 ? item.name : numberedName(item.name, number, item.type);

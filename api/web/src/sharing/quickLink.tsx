@@ -52,14 +52,14 @@ function isGeneral(link: Link): boolean {
   return limit == null && recipients === 0 && !link.custom_message;
 }
 
-/** Returns the item's links of these types that are not revoked, newest first. */
-async function fetchLinks({ id }: Target, types: LinkType[]): Promise<Link[]> {
+/** Returns the item's links that are not revoked, newest first. */
+async function fetchLinks({ id }: Target): Promise<Link[]> {
   const links = await fetchAll(
     (range) =>
       api.GET('/api/v1/external/links', { params: { query: { resource_id: id, ...range } } }),
     (page) => page.links,
   );
-  return links.filter((link) => types.includes(link.link_type) && link.status !== 'revoked');
+  return links.filter((link) => link.status !== 'revoked');
 }
 
 function addressOf(link: Link): Address {
@@ -123,7 +123,8 @@ async function provide(
   { title, isCovered }: { title?: string; isCovered?: boolean },
 ) {
   const { target, me } = request;
-  const links = await fetchLinks(target, types);
+  const all = await fetchLinks(target);
+  const links = all.filter((link) => types.includes(link.link_type));
   const usable = links.filter((link) => link.status === 'active' && link.url);
   const own = usable.filter((link) => link.created_by === me.id);
   // Each file request has its own title and question.
@@ -136,7 +137,9 @@ async function provide(
     void invalidate(MARKS_KEY);
     void deliver(request, addressOf(link), title);
   };
-  const notice = isCovered || links.length > 0 ? peopleText.linkExists : undefined;
+  // A new link beside a file request would show its senders each other's files.
+  const others = isRequest ? links : all;
+  const notice = isCovered || others.length > 0 ? peopleText.linkExists : undefined;
   if (isRequest || policy.password_required || notice) {
     const props = { target, types, policy, notice, isRequest, onCreated };
     return open(request, (onClose) => <CreateLinkDialog {...props} onClose={onClose} />);

@@ -7,6 +7,8 @@ export const outsideText = {
   comments: 'Gäste können neue Kommentare lesen.',
   versionsMove:
     'Dies ist ein anderer Teamordner. Seine Mitglieder sehen dann auch frühere Versionen.',
+  copiesInherit:
+    'Kopien behalten keine Einschränkungen. Wer das Ziel öffnen kann, kann sie alle öffnen.',
   guestBadge: 'Gäste',
   everyone: 'Alle',
   people: (names: string) => `Personen: ${names}`,

@@ -7,6 +7,8 @@ export const outsideText = {
   comments: 'Los invitados pueden leer los comentarios nuevos.',
   versionsMove:
     'Esta es otra carpeta de equipo. Sus miembros verán también las versiones anteriores.',
+  copiesInherit:
+    'Las copias no conservan restricciones. Quien pueda abrir el destino podrá abrirlas todas.',
   guestBadge: 'Invitados',
   everyone: 'Todos',
   people: (names: string) => `Personas: ${names}`,

@@ -7,6 +7,8 @@ export const outsideText = {
   comments: 'Les invités peuvent lire les nouveaux commentaires.',
   versionsMove:
     'C’est un autre dossier d’équipe. Ses membres verront aussi les versions antérieures.',
+  copiesInherit:
+    'Les copies perdent toute restriction. Quiconque accède à la destination peut les ouvrir.',
   guestBadge: 'Invités',
   everyone: 'Tout le monde',
   people: (names: string) => `Personnes\u00a0: ${names}`,

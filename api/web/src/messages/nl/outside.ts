@@ -6,6 +6,8 @@ export const outsideText = {
   restrictedLink: 'Mensen met een beperkte link kunnen dit openen.',
   comments: 'Gasten kunnen nieuwe opmerkingen lezen.',
   versionsMove: 'Dit is een andere teammap. De leden zien dan ook eerdere versies.',
+  copiesInherit:
+    'Kopieën behouden geen beperkingen. Wie de bestemming kan openen, kan ze allemaal openen.',
   guestBadge: 'Gasten',
   everyone: 'Iedereen',
   people: (names: string) => `Personen: ${names}`,
