@@ -3,6 +3,7 @@
 use api_connectors_source::{Entry, EntryKind};
 use api_ops::meta::table::connector::{SkipReason, SyncRules};
 use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
+use unicode_normalization::UnicodeNormalization;
 
 pub(crate) struct Filter {
     excluded: GlobSet,
@@ -17,7 +18,7 @@ impl Filter {
     pub(crate) fn new(rules: &SyncRules) -> Result<Self, String> {
         let mut excluded = GlobSetBuilder::new();
         for pattern in &rules.excluded {
-            let text = pattern.replace('\\', "/");
+            let text: String = pattern.replace('\\', "/").nfc().collect();
             let text = text.trim_end_matches('/');
             // As in `.gitignore`, a pattern without a slash matches a name at any depth.
             let text = match text.contains('/') {
@@ -56,7 +57,7 @@ impl Filter {
         } else if !is_folder && !self.extensions.is_empty() && is_other_type() {
             Some(SkipReason::FileType)
         } else {
-            self.excluded.is_match(path).then_some(SkipReason::Pattern)
+            self.excluded.is_match(path.nfc().collect::<String>()).then_some(SkipReason::Pattern)
         }
     }
 
@@ -106,6 +107,8 @@ mod tests {
         ] {
             assert_eq!(patterns.excludes(path, false), is_excluded, "{path}");
         }
+        let forms = filter(&[], &["a\u{308}", "ö"]).unwrap();
+        assert!(forms.excludes("ä", true) && forms.excludes("o\u{308}", true));
         let types = filter(&["pdf", "tar.gz"], &[]).unwrap();
         assert!(!types.excludes("a/B.PDF", false) && !types.excludes("b.tar.gz", false));
         assert!(types.excludes("pdf", false) && !types.excludes("folder", true));

@@ -89,3 +89,8 @@ def test_the_syntax_decides_about_operators(client: Client, folder: Folder) -> N
     assert client.passages(query, **options) and not client.search(query, **options)
     assert client.search(query, syntax="plain", **options)
     assert not client.passages(query, syntax="operators", **options)
+
+
+def test_a_request_keeps_the_query_in_its_path(client: Client, wire: Wire) -> None:
+    wire.intercept = lambda request, _: httpx.Response(200, json=dict(request.url.params))
+    assert client.request("GET", "/search?folder_id=a", q="b") == {"folder_id": "a", "q": "b"}

@@ -1,5 +1,6 @@
 """Token exchange, and the client with a token for one folder."""
 
+import multiprocessing
 import random
 import time
 from pathlib import Path
@@ -129,3 +130,45 @@ def test_acting_for_a_user_ends_with_the_key(
         admin.request("DELETE", f"{keys}/{key['id']}")
         with pytest.raises(scaidrive.TokenExchangeError):
             acting.folder(folder)
+
+
+def test_a_renewal_keeps_the_user_whose_address_is_reused(
+    admin: Client, url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """P7: a client never gets another user's permissions."""
+    group, first = admin.create_group("Reuse"), admin.create_user("reused@example.com")
+    admin.add_group_member(group, first)
+    scopes = ["files:read", "users:act"]
+    account = admin.create_service_account("Reuse", scopes=scopes, acts_for=group)
+    with Client(url, admin.create_api_key(account, "test").secret) as backend:
+        acting = backend.act_for("reused@example.com")
+        admin.update_user(first, email="former@example.com")
+        admin.add_group_member(group, admin.create_user("reused@example.com"))
+        later = time.time() + 3600
+        monkeypatch.setattr(time, "time", lambda: later)
+        assert acting.me().id == first.id
+
+
+def test_forked_processes_share_no_connection(
+    admin: Client, client: Client, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """P7: on a shared connection, a process could read the response to another user."""
+    send, addresses = httpx.HTTPTransport.handle_request, []
+
+    def record(transport: httpx.HTTPTransport, request: httpx.Request) -> httpx.Response:
+        response = send(transport, request)
+        addresses.append(response.extensions["network_stream"].get_extra_info("client_addr"))
+        return response
+
+    def work() -> None:
+        assert admin.me() == identity and addresses[-1] != addresses[0]
+        with pytest.raises(scaidrive.ScaiDriveError, match="before a fork"):
+            client.me()
+
+    client.me()
+    monkeypatch.setattr(httpx.HTTPTransport, "handle_request", record)
+    identity = admin.me()
+    child = multiprocessing.get_context("fork").Process(target=work)
+    child.start()
+    child.join()
+    assert child.exitcode == 0 and admin.me() == identity

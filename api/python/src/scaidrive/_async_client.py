@@ -42,7 +42,7 @@ from ._models import (
     parse_item,
     require_type,
 )
-from ._runtime import TIMEOUT, AsyncRuntime, Runtime
+from ._runtime import AsyncRuntime, Runtime
 from ._shares import ShareMethods
 from ._source import Source, open_source
 from ._tokens import ExchangedTokens
@@ -71,7 +71,7 @@ class AsyncClient(AdminMethods, ShareMethods):
     ) -> None:
         if isinstance(http, httpx.Client):
             raise TypeError("`http` must be an httpx.AsyncClient")
-        runtime = AsyncRuntime(http or httpx.AsyncClient(timeout=TIMEOUT))
+        runtime = AsyncRuntime(httpx.AsyncClient, http)
         self._configure(runtime, url, token, retry, owns_http=http is None)
 
     def _configure(
@@ -476,9 +476,13 @@ class AsyncClient(AdminMethods, ShareMethods):
             "permissions": permissions and " ".join(permissions),
         }
         client = copy.copy(self)
-        client._tokens = ExchangedTokens(self._session, self._tokens, user, limits, expires_in)
+        tokens = ExchangedTokens(self._session, self._tokens, user, limits, expires_in)
+        client._tokens = tokens
         client._session, client._owns_http = replace(self._session, tokens=client._tokens), False
         await client.token()
+        if user is not None and "@" in user:
+            # By the next renewal, the address may belong to someone else.
+            tokens.user = (await client.request("GET", "/users/me"))["id"]
         return client
 
     async def _limit(self) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from ._async_client import AsyncClient, Container, Item
 from ._feed import ChangeFeed
 from ._http import RetryPolicy
 from ._models import File, Folder, Share, User, id_of
-from ._runtime import TIMEOUT, BlockingRuntime, iterate, run
+from ._runtime import BlockingRuntime, iterate, run
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -65,7 +65,7 @@ class Client:
     ) -> None:
         if isinstance(http, httpx.AsyncClient) or inspect.iscoroutinefunction(token):
             raise TypeError("an asynchronous `http` or `token` needs AsyncClient")
-        runtime = BlockingRuntime(http or httpx.Client(timeout=TIMEOUT))
+        runtime = BlockingRuntime(httpx.Client, http)
         self._inner = AsyncClient.__new__(AsyncClient)
         self._inner._configure(runtime, url, token, retry, owns_http=http is None)
 

@@ -121,7 +121,9 @@ class Session:
             body = json.dumps(body, allow_nan=False, separators=(",", ":")).encode()
         timeout = httpx.Timeout(self.runtime.http.timeout)
         timeout.read = timeout.read and timeout.read + wait
-        url, params = f"{self.url}/api/v1{path}", without_none(query or {}) or None
+        url = httpx.URL(f"{self.url}/api/v1{path}")
+        # `params` replaces the URL's own query.
+        params = url.params.merge(without_none(query or {})) or None
         request = self.runtime.http.build_request(
             method, url, params=params, content=body, headers=headers, timeout=timeout
         )

@@ -5,24 +5,44 @@ never suspend, so `run` completes them without an event loop.
 """
 
 import asyncio
+import os
 import sys
 import threading
 import time
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator
 from contextlib import AbstractAsyncContextManager
-from dataclasses import dataclass
-from typing import TypeVar, cast
+from typing import Generic, TypeVar, cast
 
 import httpx
 
+from ._errors import ScaiDriveError
+
 T = TypeVar("T")
+_Http = TypeVar("_Http", httpx.Client, httpx.AsyncClient)
 TIMEOUT = httpx.Timeout(120, connect=10)
 
 
-@dataclass(frozen=True)
-class AsyncRuntime:
-    http: httpx.AsyncClient
+class _Pool(Generic[_Http]):
+    """The connections of one process. Processes that share one get each other's responses."""
 
+    def __init__(self, kind: type[_Http], supplied: _Http | None) -> None:
+        self._http: _Http = supplied or kind(timeout=TIMEOUT)
+        self._is_supplied = supplied is not None
+        self._pid: int | None = None
+
+    @property
+    def http(self) -> _Http:
+        if self._pid not in (None, os.getpid()):
+            if self._is_supplied:
+                raise ScaiDriveError(
+                    "`http` was used before a fork. Create it and the client in each process."
+                )
+            self._http = type(self._http)(timeout=TIMEOUT)
+        self._pid = os.getpid()
+        return self._http
+
+
+class AsyncRuntime(_Pool[httpx.AsyncClient]):
     async def send(self, request: httpx.Request, stream: bool) -> httpx.Response:
         response = await self.http.send(request, stream=stream)
         if not response.is_success:
@@ -49,10 +69,7 @@ class AsyncRuntime:
         return asyncio.Lock()
 
 
-@dataclass(frozen=True)
-class BlockingRuntime:
-    http: httpx.Client
-
+class BlockingRuntime(_Pool[httpx.Client]):
     async def send(self, request: httpx.Request, stream: bool) -> httpx.Response:
         response = self.http.send(request, stream=stream)
         if not response.is_success:

@@ -29,7 +29,7 @@ class ExchangedTokens:
         seconds: int | None,
     ) -> None:
         self._session, self._source = replace(session, tokens=None), source
-        self._user, self._limits = user, limits
+        self.user, self._limits = user, limits
         # The default is the maximum, which the server shortens to fit the source.
         self._seconds = None if seconds == LIFETIME_SECONDS_MAX else seconds
         self._lock = session.runtime.lock()
@@ -71,10 +71,10 @@ class ExchangedTokens:
 
     async def _exchange(self, source: str, seconds: int | None) -> Any:
         form = without_none({"grant_type": GRANT_TYPE, "expires_in": seconds, **self._limits})
-        if self._user is None:
+        if self.user is None:
             form |= {"subject_token": source, "subject_token_type": ACCESS_TOKEN_TYPE}
         else:
-            form |= {"subject_token": self._user, "subject_token_type": USER_TYPE}
+            form |= {"subject_token": self.user, "subject_token_type": USER_TYPE}
             form |= {"actor_token": source, "actor_token_type": ACCESS_TOKEN_TYPE}
         response = await self._session.send(
             "POST",

@@ -1,6 +1,7 @@
 """A LlamaIndex retriever. It needs the extra `llamaindex`."""
 
 import asyncio
+from collections.abc import Iterator
 from typing import Any
 
 from llama_index.core.retrievers import BaseRetriever
@@ -21,7 +22,12 @@ class ScaiDriveRetriever(BaseRetriever):  # type: ignore[misc, unused-ignore]
     def __init__(self, client: Client | AsyncClient, *, k: int = 4, **options: Any) -> None:
         require_known(options)
         super().__init__()
-        self._client, self._k, self._options = client, k, options
+        self._client, self._k = client, k
+        # The first query would exhaust an iterator, and later ones would have no filter.
+        self._options = {
+            name: list(value) if isinstance(value, Iterator) else value
+            for name, value in options.items()
+        }
 
     def _retrieve(self, query_bundle: QueryBundle) -> list[NodeWithScore]:
         return _nodes(best_passages(self._client, query_bundle.query_str, self._k, **self._options))

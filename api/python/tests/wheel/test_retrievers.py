@@ -67,3 +67,9 @@ def test_an_unknown_option_is_refused(client: Client, name: str) -> None:
             retriever(client=client, **options)
     with pytest.raises(TypeError, match=f"unknown option: {name}"):
         langchain.ScaiDriveRetriever(client=client).invoke("lighthouse", **options)
+
+
+def test_a_filter_from_a_generator_applies_to_every_query(reader: Client) -> None:
+    conditions = (Condition("year", "eq", year) for year in [2022])
+    retriever = llamaindex.ScaiDriveRetriever(reader, where=conditions)
+    assert [len(retriever.retrieve("lighthouse")) for _ in range(2)] == [1, 1]

@@ -11,6 +11,7 @@ use raft_schema::table::people::{AdminRole, Tenants};
 use raft_schema::table::vectorization::{Policies, Policy, Provider, Providers};
 use raft_schema::table::{self, Rows, Table};
 use raft_schema::tables::{Reader, TableError};
+use unicode_normalization::UnicodeNormalization;
 
 use super::Denied;
 use crate::access::Viewer;
@@ -130,10 +131,12 @@ fn has_type(mime: &str, pattern: &str) -> bool {
     }
 }
 
-/// Compares complete names and ignores case, so `/hr` matches `/HR/a.txt` but not `/HRM/a.txt`.
+/// Compares complete names, so `/hr` matches `/HR/a.txt` but not `/HRM/a.txt`. It ignores case and
+/// Unicode form.
 fn is_below(path: &str, prefix: &str) -> bool {
     fn names(path: &str) -> impl Iterator<Item = String> {
-        path.split('/').filter(|name| !name.is_empty()).map(str::to_lowercase)
+        let fold = |name: &str| name.to_lowercase().nfc().collect::<String>();
+        path.split('/').filter(|name| !name.is_empty()).map(fold)
     }
     let mut path = names(path);
     names(prefix).all(|name| path.next() == Some(name))

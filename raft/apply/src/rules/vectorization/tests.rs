@@ -100,7 +100,8 @@ fn policies_select_the_provider() {
     let fixture = &mut Fixture::new();
     let (work, other) = (fixture.share, fixture.project(fixture.ann, "Other"));
     let [default, special] = ["a", "b"].map(|name| add_provider(fixture, name));
-    let secret = Policy { exclude: true, priority: -1, ..policy("secret", &["hr/"], &[]) };
+    let excluded = ["hr/", "/a\u{308}", "/ö"];
+    let secret = Policy { exclude: true, priority: -1, ..policy("secret", &excluded, &[]) };
     add_policy(fixture, secret).unwrap();
     add_policy(fixture, Policy { is_enabled: false, ..policy("off", &["/x"], &[]) }).unwrap();
     let plan = current(fixture).unwrap();
@@ -113,6 +114,8 @@ fn policies_select_the_provider() {
     let plan = current(fixture).unwrap();
     for (share, path, mime, expected) in [
         (work, "/HR/pay.txt", "text/plain", None),
+        (work, "/Ä/pay.txt", "text/plain", None),
+        (work, "/O\u{308}/pay.txt", "text/plain", None),
         (work, "/a.txt", "text/plain", Some(default)),
         (work, "/a/b/c.txt", "Text/Plain; charset=utf-8", Some(special)),
         (work, "/a/b/c.rtf", "application/rtf", Some(default)),

@@ -210,7 +210,9 @@ impl Coverage {
                 None => false,
                 Some(Rule::Policy(_)) => true,
                 // A hold that is bound to the file itself matched an earlier name.
-                Some(Rule::Hold(scope)) => pinned.contains_key(&rule) || selects(scope, item),
+                Some(Rule::Hold(scope)) => {
+                    pinned.contains_key(&rule) || selects(tables, scope, item)?
+                }
             };
             rules.extend(applies.then_some((rule, binding)));
         }
@@ -240,7 +242,7 @@ impl Coverage {
     }
 }
 
-fn selects(scope: &HoldItem, item: &Item) -> bool {
-    let matches = |patterns: &str| pattern::matches(patterns, item.name.as_str());
-    scope.include.as_deref().is_none_or(matches) && !scope.exclude.as_deref().is_some_and(matches)
+fn selects(tables: &dyn Reader, scope: &HoldItem, item: &Item) -> Result<bool, TableError> {
+    let patterns = (scope.include.as_deref(), scope.exclude.as_deref());
+    Ok(pattern::selects(patterns, item.name.as_str(), table::level::active(tables)?))
 }

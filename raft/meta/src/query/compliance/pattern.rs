@@ -3,9 +3,12 @@
 //! Replicas must get the same result, so the matcher is ours: it must not change with a library.
 
 use raft_schema::outcome::{Invalid, Refusal};
+use unicode_normalization::UnicodeNormalization;
 
 /// Bytes of a list of patterns. Matching takes at most this times the length of the name.
 const PATTERNS_BYTES_MAX: usize = 512;
+/// The feature level from which patterns also select names in another Unicode form.
+const UNICODE_FORMS_LEVEL: u32 = 5;
 
 /// Rejects syntax of other pattern languages, which would silently match nothing.
 pub fn check(field: &str, patterns: &str) -> Result<(), Refusal> {
@@ -21,8 +24,23 @@ pub fn check(field: &str, patterns: &str) -> Result<(), Refusal> {
     Ok(())
 }
 
+/// Whether a hold selects a name, as written or in NFC. Raising the level thus releases no file.
+pub(super) fn selects(
+    (include, exclude): (Option<&str>, Option<&str>),
+    name: &str,
+    level: u32,
+) -> bool {
+    let is_selected = |is_match: &dyn Fn(&str) -> bool| {
+        include.is_none_or(is_match) && !exclude.is_some_and(is_match)
+    };
+    let nfc = |text: &str| text.nfc().collect::<String>();
+    is_selected(&|patterns: &str| matches(patterns, name))
+        || (level >= UNICODE_FORMS_LEVEL
+            && is_selected(&|patterns: &str| matches(&nfc(patterns), &nfc(name))))
+}
+
 /// Whether one of the patterns matches the entire name, ignoring case.
-pub(super) fn matches(patterns: &str, name: &str) -> bool {
+fn matches(patterns: &str, name: &str) -> bool {
     let fold = |text: &str| text.chars().flat_map(char::to_lowercase).collect::<Vec<char>>();
     let name = fold(name);
     patterns.split(',').any(|pattern| matches_one(&fold(pattern.trim()), &name))
@@ -53,7 +71,7 @@ fn matches_one(pattern: &[char], name: &[char]) -> bool {
 mod tests {
     use proptest::prelude::{prop_assert_eq, proptest};
 
-    use super::{check, matches};
+    use super::{check, matches, selects};
 
     fn by_definition(pattern: &[u8], name: &[u8]) -> bool {
         match (pattern, name) {
@@ -73,6 +91,18 @@ mod tests {
         assert_eq!(check("p", "*.doc, *.pdf"), Ok(()));
         for bad in ["", "*.pdf,", "**/*.pdf", "*.{a,b}", "*.a;*.b", &"*".repeat(513)] {
             assert!(check("p", bad).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn another_unicode_form_is_held_from_level_5() {
+        for (patterns, name, expected) in [
+            ((Some("u\u{308}*"), None), "Über", [false, true]),
+            ((Some("ü*"), None), "U\u{308}ber", [false, true]),
+            ((None, Some("u\u{308}*")), "Über", [true, true]),
+            ((Some("ü*"), Some("*r")), "Über", [false, false]),
+        ] {
+            assert_eq!([4, 5].map(|level| selects(patterns, name, level)), expected, "{name}");
         }
     }
 
