@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use api_sync_engine::reconcile::pair::MovePolicy;
 use api_types::v1::error::ErrorCode;
 
 use super::{Person, Share, assert_synced};
@@ -378,4 +379,50 @@ async fn a_returning_file_that_the_server_cannot_describe_does_not_fail_every_ro
     source.sync().await;
     assert_synced(&source, &team);
     assert_eq!(team.find("pay/large"), large);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_drag_over_a_file_in_a_renamed_folder_waits_for_its_answer() {
+    let two = TwoFolders::new().await;
+    two.archive.write("public/x", b"public");
+    two.archive.publish("public");
+    two.target.sync().await;
+    let id = two.team.find("keep");
+    two.target.rename("public", "press");
+    two.drag("keep", "press/x");
+    for _ in 0..2 {
+        let (_, outcome) = two.target.sync_with(|pair| pair.moves = MovePolicy::Ask).await;
+        assert_eq!(outcome.questions.len(), 1);
+        assert_eq!(two.archive.files()["press/x"], b"public");
+    }
+    two.check(&["pay/a", "pay/old/b"], &["press/x"]).await;
+    assert_eq!(two.archive.find("press/x"), id);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn files_that_are_moved_into_an_excluded_folder_keep_their_ids_if_their_names_are_reused() {
+    let mut two = TwoFolders::new().await;
+    for path in ["near", "saved", "shelf/s"] {
+        two.target.write(path, path.as_bytes());
+    }
+    two.target.sync().await;
+    let ids = [two.team.find("keep"), two.archive.find("near")];
+    two.target.exclude = vec!["/shelf".to_owned()];
+    two.target.sync().await;
+    two.drag("keep", "shelf/far");
+    two.target.rename("near", "shelf/near");
+    two.target.rename("saved", "shelf/saved~");
+    for (person, path) in [(&two.source, "keep"), (&two.target, "near"), (&two.target, "saved")] {
+        person.write(path, b"new");
+    }
+    two.archive.write("near", b"edited");
+    two.source.sync().await;
+    two.target.sync().await;
+    assert_eq!(two.archive.files()["saved"], b"new");
+    fs::remove_file(two.target.path("shelf/saved~")).expect("removed");
+    two.target.exclude.clear();
+    let archive = ["near", "saved", "shelf/far", "shelf/near", "shelf/s"];
+    two.check(&["keep", "pay/a", "pay/old/b"], &archive).await;
+    assert_eq!(["shelf/far", "shelf/near"].map(|path| two.archive.find(path)), ids);
+    assert_eq!(two.archive.files()["shelf/near"], b"edited");
 }

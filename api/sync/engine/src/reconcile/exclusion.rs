@@ -1,11 +1,13 @@
 //! Holds the items that a colleague has moved across the edge of an excluded folder while they
 //! have unsent changes. Planned as a deletion and a new item, those changes would become a twin.
+//! Also holds a name that was used again after its file was moved into such a folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use api_language::{Message, message};
-use api_sync_core::{Base, Local, Stamp, Trees, join, split};
+use api_sync_core::{Base, Local, Remote, Stamp, Trees, join, split};
+use node_base::save_names::{is_backup_of, is_derived_from};
 
 use crate::local::disk::Kind;
 use crate::local::scan::{self, Scan};
@@ -58,6 +60,45 @@ pub(super) fn waiting(
             && !round.selection.takes_folder(split(&now).0)
         {
             found.insert(path.clone(), moved_to_unsynced(&pair.root.join(split(&now).0)));
+        }
+    }
+    found.append(&mut moved_in_and_replaced(trees, pair, state)?);
+    Ok(found)
+}
+
+/// Returns the files that the user has moved into an excluded folder, and whose paths other items
+/// have taken. Only folders that were once synced count, since editors keep backups in others.
+fn moved_in_and_replaced(
+    trees: &Trees,
+    pair: &Pair,
+    state: &State,
+) -> Result<BTreeMap<String, Message>, StateError> {
+    let (view, mut found) = (state.view()?, BTreeMap::new());
+    if !view.has_excluded()? {
+        return Ok(found);
+    }
+    let here = BTreeSet::from_iter(trees.local.values().map(Local::inode));
+    let there = BTreeSet::from_iter(trees.remote.values().map(Remote::id));
+    let (mut scan, mut replaced) = (Scan::default(), BTreeMap::new());
+    for (path, was) in trees.base.iter().filter(|it| !it.1.is_folder()) {
+        if was.inode().born != 0
+            && !here.contains(&was.inode())
+            && there.contains(was.id())
+            && let Some(now) = trees.local.get(path)
+        {
+            scan.tree.insert(path.clone(), *now);
+            replaced.insert(path.clone(), was.clone());
+        }
+    }
+    let Some(born) = replaced.values().map(|it| it.inode().born).min() else { return Ok(found) };
+    let missing = MissingItems::of(&scan, &replaced);
+    for top in view.excluded_folders()? {
+        for it in missing.find(&pair.host, pair.root.join(top), Path::new(""), born / 1_000_000) {
+            let name = it.disk.file_name().unwrap_or_default().to_string_lossy();
+            let original = split(&it.path).1;
+            if !is_backup_of(&name, original) && !is_derived_from(&name, original) {
+                found.insert(it.path, moved_to_unsynced(it.disk.parent().unwrap_or(&it.disk)));
+            }
         }
     }
     Ok(found)

@@ -77,6 +77,25 @@ impl View {
         Ok(decode::<ExcludedEntry>(&self.excluded, path)?.map(|it| it.0))
     }
 
+    /// Returns the paths of the topmost excluded folders. Each subtree costs one seek.
+    pub(crate) fn excluded_folders(&self) -> Result<BTreeSet<String>, StateError> {
+        let (mut found, mut next) = (BTreeSet::<String>::new(), Some(String::new()));
+        while let Some(first) = next.take() {
+            for row in self.excluded.range(first.as_str()..).map_err(failed)? {
+                let (key, value) = row.map_err(failed)?;
+                let path = key.value();
+                let mut above = path.match_indices('/').map(|(end, _)| &path[..end]);
+                if let Some(top) = above.find(|it| found.contains(*it)) {
+                    next = Some(format!("{top}0"));
+                    break;
+                }
+                let (base, _): ExcludedEntry = postcard::from_bytes(value.value())?;
+                found.extend(base.is_folder().then(|| path.to_owned()));
+            }
+        }
+        Ok(found)
+    }
+
     /// Returns the excluded entries with these ids, by path.
     pub(crate) fn find_excluded(
         &self,

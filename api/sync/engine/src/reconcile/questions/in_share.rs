@@ -1,6 +1,6 @@
 //! Finds the drags among the moves inside one synced folder.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api_sync_core::{
     Arrangement, Options, Step, arrange, is_draft_of, is_within, moved_and_saved, split,
@@ -38,11 +38,15 @@ impl Questions {
             if !self.hold_moves(engine, (pair, state), round, &moves, failures).await? {
                 // The trees lack the other end of what waits for another synced folder.
                 let (held, waiting) = (&moves.frozen, &round.trees.waiting);
+                let local = round.trees.local.iter().take_while(|_| !waiting.is_empty());
+                let local = local.filter(|it| is_within(waiting, it.0));
+                let inodes = BTreeSet::from_iter(local.map(|it| it.1.inode()));
                 let saved = (!held.is_empty()).then(|| moved_and_saved(&round.trees, options));
                 let saved = saved
                     .into_iter()
                     .flatten()
-                    .filter(|it| is_within(held, &it.0) && !is_within(waiting, &it.0));
+                    .filter(|it| is_within(held, &it.0) && !is_within(waiting, &it.0))
+                    .filter(|it| !inodes.contains(&it.1.inode()));
                 state.write(&Vec::from_iter(saved.map(|(path, base)| Edit::Base {
                     path,
                     base,
