@@ -9,6 +9,7 @@ mod account;
 mod checks;
 mod device;
 mod files;
+mod ignore_file;
 mod ledger;
 mod link;
 mod progress;
@@ -96,6 +97,8 @@ pub(crate) async fn run(cluster: &Cluster, run: &Run, options: SyncOptions) -> V
     if let Some(obstacle) = options.obstacle.filter(|_| violations.is_empty()) {
         cluster.note(format_args!("phase progress"));
         violations.extend(Box::pin(fixture.check_progress(obstacle)).await);
+    } else if violations.is_empty() {
+        violations.extend(Box::pin(fixture.check_ignore_file(run.options.seed)).await.err());
     }
     fixture.users.devices.iter().for_each(|device| device.kill());
     violations

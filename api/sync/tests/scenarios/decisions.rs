@@ -285,3 +285,15 @@ async fn a_file_that_is_ignored_deleted_and_included_between_two_rounds_is_downl
     assert_synced(&folder.ann, &folder.share);
     assert_eq!(folder.on_server(), [".scaidriveignore", "b.o", "d/a.log", "x"]);
 }
+
+#[tokio::test]
+async fn the_pattern_editor_refuses_a_full_path() {
+    let mut folder = Driven::new(&["x"]).await;
+    let full = folder.ann.path("private").display().to_string();
+    for (device, shared) in [(full.as_str(), ""), ("", full.as_str()), ("~/Team/private", "")] {
+        let read = IgnorePatterns::read(&folder.pair.host, &folder.pair.root, false, &[]);
+        let (device, shared) = (device.to_owned(), Some(shared.to_owned()));
+        let new = IgnorePatterns { device, shared, ..read.expect("read") };
+        assert_ne!(folder.act(Action::SetPatterns(new)), Ok(()));
+    }
+}

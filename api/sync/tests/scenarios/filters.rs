@@ -1,9 +1,11 @@
 //! Filters over several rounds.
 
 use std::fs;
+use std::time::{Duration, UNIX_EPOCH};
 
 use api_sync_engine::failure::Exit;
 use api_sync_engine::reconcile::pair::{FilterChange, Pair};
+use api_sync_engine::state::Edit;
 
 use super::{Person, Share, assert_synced};
 
@@ -130,9 +132,9 @@ async fn an_interrupted_eviction_deletes_nothing_on_the_server() {
 
 /// C3: a device sends only what its user did.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_the_users_own_edit_of_the_ignore_file_publishes_ignored_files() {
+async fn no_change_of_the_ignore_file_publishes_ignored_files() {
     const FILE: &str = ".scaidriveignore";
-    for change in ["deleted", "replaced", "conflict", "missing", "truncated"] {
+    for change in ["deleted", "replaced", "conflict", "missing", "truncated", "checkout"] {
         let share = Share::new().await;
         let ann = Person::new(&share);
         ann.write("d/synced.key", b"old");
@@ -146,6 +148,7 @@ async fn only_the_users_own_edit_of_the_ignore_file_publishes_ignored_files() {
                 share.delete(FILE);
             }
             "missing" => ann.rename(FILE, ".scaidriveignore~"),
+            "checkout" => ann.write(FILE, b"*.o\n"),
             "truncated" => ann.write(FILE, b""),
             _ => {
                 share.write(FILE, b"*.o\n");
@@ -155,15 +158,29 @@ async fn only_the_users_own_edit_of_the_ignore_file_publishes_ignored_files() {
             ann.write(FILE, b"*.key\n*.log\n");
         }
         ann.write("d/synced.key", b"edited");
-        for _ in 0..2 {
-            ann.sync_with(without_flags).await;
-        }
+        ann.sync_with(|pair| pair.filters.exclude = Some(vec!["*.tmp".to_owned()])).await;
+        // It passes empty lists, as a service with `--reset-filters` does.
+        ann.sync_with(|_| ()).await;
         assert!(!share.files().contains_key("d/private.key"), "{change}");
         assert_eq!(share.files()["d/synced.key"], ann.files()["d/synced.key"], "{change}");
-        for text in ["# again\n*.key\n", "# nothing\n"] {
-            ann.write(FILE, text.as_bytes());
-            ann.sync_with(without_flags).await;
-        }
+        let mut filters = ann.state().filters().expect("read");
+        assert_eq!(std::mem::take(&mut filters.followed), ["/d/private.key"], "{change}");
+        ann.state().write(&[Edit::Filters(filters)]).expect("written");
+        ann.sync_with(|_| ()).await;
         assert!(share.files().contains_key("d/private.key"), "{change}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_older_file_replaces_newer_content_with_a_warning() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    for (content, year, is_older) in [("a", 40, false), ("bb", 41, false), ("a", 40, true)] {
+        ann.write("x", content.as_bytes());
+        let file = fs::File::options().write(true).open(ann.path("x")).expect("opened");
+        file.set_modified(UNIX_EPOCH + Duration::from_secs(year * 31_536_000)).expect("dated");
+        drop(file);
+        let (_, outcome) = ann.sync_with(|_| ()).await;
+        assert_eq!(outcome.warnings.iter().any(|it| it.contains("newer content")), is_older);
     }
 }

@@ -121,6 +121,13 @@ pub(super) fn replace(pair: &Pair, state: &State, new: &IgnorePatterns) -> Resul
     let patterns = parse_device(&new.device, &old)?;
     let text = new.shared.as_deref().filter(|text| old_text.is_some_and(|old| old != *text));
     text.map(check_shared).transpose()?;
+    if let Some(at) = new.device.lines().position(|it| !old.contains(it) && is_full_path(pair, it))
+    {
+        return Err(Cause::InvalidDevicePattern { line: at + 1 }.into());
+    }
+    if let Some(at) = text.unwrap_or_default().lines().position(|it| is_full_path(pair, it)) {
+        return Err(Cause::InvalidSharedPattern { line: at + 1 }.into());
+    }
     filters.exclude.retain(|pattern| !old.contains(pattern));
     filters.exclude.extend(patterns);
     filters.followed.retain(|pattern| filters.exclude.contains(pattern));
@@ -139,10 +146,24 @@ pub(super) fn replace(pair: &Pair, state: &State, new: &IgnorePatterns) -> Resul
         if !written.map_err(|error| Failure::file("writing", &path, &error))? {
             return Err(Cause::PatternsChanged.into());
         }
-        text.clone_into(&mut filters.ignore_file);
+        // The user has not decided on an earlier change that no round has seen.
+        if filters.ignore_file.as_deref().unwrap_or_default() == file.text {
+            filters.ignore_file = Some(text.to_owned());
+        }
     }
     let exclusions = Edit::intents(state.new_intent_key(), 0, exclusions);
     Ok(state.write(&[exclusions, Edit::Filters(filters)])?)
+}
+
+/// Whether a line names an item by its path on this computer. As a pattern, it matches nothing.
+fn is_full_path(pair: &Pair, line: &str) -> bool {
+    let line = line.trim().trim_matches(['"', '\'']);
+    let is_root = |it: &Path| {
+        it == pair.root.as_path() || pair.host.absolute(it).is_ok_and(|it| it == pair.root)
+    };
+    let path = Path::new(line);
+    ["~/", "file://"].into_iter().any(|start| line.starts_with(start))
+        || (path.is_absolute() && path.ancestors().any(is_root))
 }
 
 /// Spaces around a pattern are dropped, unless it is `known`: a file's name can end with one.

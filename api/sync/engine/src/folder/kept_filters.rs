@@ -44,7 +44,7 @@ pub(super) fn discard(host: &Host, record: &Record) {
 
 /// Call this before the state of `record` is deleted.
 pub(super) fn keep(host: &Host, record: &Record, filters: Filters) -> Result<(), Failure> {
-    if filters.exclude.is_empty() && filters.select.is_empty() {
+    if filters.exclude.is_empty() && filters.select.is_empty() && filters.ignore_file.is_none() {
         return Ok(());
     }
     let (home, file) = (home(host)?, file_of(host, record)?);
@@ -81,6 +81,8 @@ pub(super) fn restore(
             continue;
         }
         let mut current = state.filters()?;
+        current.ignore_file = current.ignore_file.or_else(|| filters.ignore_file.clone());
+        current.followed.extend_from_slice(&filters.followed);
         for pattern in patterns(host, root, policy, filters)? {
             if !current.exclude.contains(&pattern) {
                 current.exclude.push(pattern);

@@ -216,9 +216,10 @@ fn changed(stored: &Filters, pair: &Pair) -> Filters {
     });
     let mut exclude = change.exclude.clone().unwrap_or_else(|| stored.exclude.clone());
     // A service keeps passing the old patterns. The added ones last until the user removes any.
+    // If they may stand in for an ignore file, only their own removal ends them.
     let kept: BTreeSet<&String> = exclude.iter().chain(&stored.followed).collect();
     let before: BTreeSet<&String> = stored.exclude.iter().collect();
-    let is_intact = !exclude.is_empty() && before.is_subset(&kept);
+    let is_intact = stored.ignore_file.is_some() || before.is_subset(&kept);
     drop(kept);
     let mut followed = stored.followed.clone();
     followed.retain(|pattern| is_intact && before.contains(pattern));

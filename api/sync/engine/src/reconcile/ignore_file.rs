@@ -1,6 +1,6 @@
-//! Keeps ignored local items private when the ignore file changes without an edit by this user.
+//! Keeps ignored local items private when the ignore file changes.
 //!
-//! Any member can replace or delete that file, and it is missing or empty during some saves.
+//! Any member can replace or delete that file, and a Git checkout looks like the user's own edit.
 
 use std::collections::BTreeSet;
 use std::io::ErrorKind;
@@ -8,13 +8,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use api_language::message;
-use api_sync_core::Base;
 use node_base::NamePolicy;
 
 use crate::failure::{Cause, Failure};
 use crate::host::Host;
 use crate::local::disk::Kind;
-use crate::local::filter::{IGNORE_FILE, Selection};
+use crate::local::filter::Selection;
 use crate::local::scan;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::unchecked::{literal_path, pattern_for};
@@ -24,8 +23,8 @@ use crate::transfer::engine::{Engine, WarningCause};
 /// The most items that one change of the file warns about. The device's patterns list all.
 const WARNINGS_MAX: usize = 20;
 
-/// Records `text` as the ignore file in effect. Unless the user wrote it here, each local item that
-/// it would publish gets a pattern of this device.
+/// Records `text` as the ignore file in effect. Each local item that it would publish gets a
+/// pattern of this device.
 pub(super) async fn adopt(
     engine: &Engine,
     pair: &Pair,
@@ -33,17 +32,18 @@ pub(super) async fn adopt(
     text: &str,
 ) -> Result<(), Failure> {
     let stored = state.filters()?;
-    if stored.ignore_file == text {
+    let old = stored.ignore_file.as_deref().unwrap_or_default();
+    if old == text {
         return Ok(());
     }
     let mut exposed = Vec::new();
-    let may_include = !stored.ignore_file.is_empty() || text.contains('!');
-    if may_include && (text.is_empty() || is_from_server(pair, state)?) {
+    let is_first_sync = stored.ignore_file.is_none() && state.view()?.has_no_base()?;
+    if !is_first_sync && may_include_more(old, text) {
         let mut before = Selection::new(&stored.exclude, &[])
             .map_err(Cause::InvalidExclude)?
             .skipping_leftovers(!stored.no_default_excludes);
         let mut after = before.clone();
-        before.ignore(&stored.ignore_file);
+        before.ignore(old);
         after.ignore(text);
         let (host, root, state) = (pair.host.clone(), pair.root.clone(), Arc::clone(state));
         let search = Box::new(Search { host, root, policy: pair.policy, before, after });
@@ -69,18 +69,13 @@ pub(super) async fn adopt(
             message!("{path} stays excluded on this device after the ignore file changed", path),
         );
     }
-    text.clone_into(&mut filters.ignore_file);
+    filters.ignore_file = Some(text.to_owned());
     Ok(state.write(&[Edit::Filters(filters)])?)
 }
 
-/// A local edit takes effect before it is uploaded, so a new text that is in sync was received.
-fn is_from_server(pair: &Pair, state: &State) -> Result<bool, Failure> {
-    let Some(seen) = pair.host.seen(&pair.root.join(IGNORE_FILE)) else {
-        // A link's target may be a synced file.
-        return Ok(true);
-    };
-    let Some(Base::File(base)) = state.view()?.base(IGNORE_FILE)? else { return Ok(false) };
-    Ok((base.stamp.size, base.stamp.modified) == (seen.stamp.size, seen.stamp.modified))
+fn may_include_more(old: &str, new: &str) -> bool {
+    let lines: BTreeSet<&str> = new.lines().collect();
+    new.contains('!') || old.lines().any(|line| !lines.contains(line))
 }
 
 struct Search {

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::pin::pin;
 use std::sync::Arc;
 
+use api_language::message;
 use api_sync_core::{Base, BaseFile, Inode, Local, Remote, Stamp, Step, is_within, split};
 use api_types::v1::sync::SKIP_CREATED_MAX;
 use futures_util::FutureExt;
@@ -20,7 +21,7 @@ use crate::reconcile::omit::BackgroundFailures;
 use crate::reconcile::round::Round;
 use crate::reconcile::transfers::volume;
 use crate::state::{Edit, Node, State};
-use crate::transfer::engine::{Engine, StepItem, TransferError};
+use crate::transfer::engine::{Engine, StepItem, TransferError, WarningCause};
 use crate::transfer::jobs::{self, Job, Moved, Target};
 use crate::transfer::queue::{FinishedJob, Queue};
 use crate::transfer::scope::Scope;
@@ -29,6 +30,8 @@ use crate::transfer::upload::{LARGE_MIN, Sent};
 /// How many results are written together, and how long they may wait.
 const WRITE_EVERY: usize = 2_048;
 const WRITE_AFTER: Duration = Duration::from_secs(2);
+/// File systems round modification times by up to this many nanoseconds.
+const TIME_STEP_MAX: i64 = 2_000_000_000;
 /// With this many files in the queue, a pass plans no further new folders.
 const BACKLOG_MAX: usize = 1_024;
 /// A plan with up to this many steps overtakes the earlier ones, with files up to this size.
@@ -337,6 +340,20 @@ impl RunningTransfers {
         Some(StepItem { id, version_id, replaced, above: Vec::new() })
     }
 
+    /// A file from an old backup looks like a deliberate revert, so it is uploaded with a warning.
+    fn warn_if_older(&self, step: &Step, id: &str) {
+        let Step::Upload { path, stamp, replaces: Some(_), .. } = step else { return };
+        if let Ok(Some(Base::File(old))) = self.state.view().and_then(|view| view.base(path))
+            && old.id == id
+            && old.stamp.modified.saturating_sub(stamp.modified) > TIME_STEP_MAX
+        {
+            self.engine.warn_about(
+                WarningCause::Past,
+                message!("{path} replaced newer content, which is in its version history", path),
+            );
+        }
+    }
+
     fn record_step(&mut self, job: &mut RunningJob, step: Step, target: Target, moved: Moved) {
         let (path, JobContext { intent_key, seen, .. }) = (step.path().to_owned(), &job.context);
         let (intent_key, seen) = (*intent_key, *seen);
@@ -371,6 +388,7 @@ impl RunningTransfers {
             // If the server gave a conflict copy another name, the next pass follows that.
             (Moved::Up(sent), &Step::Upload { stamp, executable, .. }) => {
                 let Sent { file, folder_id, name, chunks } = *sent;
+                self.warn_if_older(&step, &file.id);
                 let (id, version_id) = (file.id.clone(), file.version_id.clone());
                 // After a pull, this could overwrite a colleague's later change.
                 if job.is_current && name == split(&path).1 && !id.is_empty() {

@@ -20,9 +20,9 @@ pub struct Filters {
     /// The ids of the shared items that are left to other synced folders.
     #[serde(default)]
     pub elsewhere: BTreeSet<String>,
-    /// The text of the ignore file that was last in effect.
+    /// The text of the ignore file that was last in effect. `None` if there never was one.
     #[serde(default)]
-    pub ignore_file: String,
+    pub ignore_file: Option<String>,
 }
 
 /// A folder that is left out in the desktop client. Each of its paths has an exclude pattern.

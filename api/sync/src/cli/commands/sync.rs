@@ -20,7 +20,7 @@ use crate::native::host;
 use crate::place::{Found, Place};
 use crate::reconcile::pair::FilterChange;
 use crate::reconcile::sync;
-use crate::state::{CACHE_BYTES, State};
+use crate::state::{CACHE_BYTES, Edit, State};
 use crate::transfer::scope::Scope;
 
 pub(crate) async fn sync(cli: &Cli, mut arguments: SyncArguments) -> Result<(), Failure> {
@@ -141,6 +141,14 @@ async fn open_target(
     (pair.accept_deletions, pair.merge) = (arguments.accept_deletions, arguments.merge);
     pair.moves = sync_moves::policy(arguments, output, &pair.root);
     pair.filters = filter_change(arguments);
+    // A continuous sync repeats its flags, so they are no decision on the patterns that it added.
+    if arguments.once && arguments.reset_filters {
+        let mut filters = folder.state.filters()?;
+        if !filters.followed.is_empty() {
+            filters.followed.clear();
+            folder.state.write(&[Edit::Filters(filters)])?;
+        }
+    }
     announce_filters(&folder.state, &pair.filters, output)?;
     Ok(folder)
 }
@@ -253,6 +261,12 @@ fn announce_filters(state: &State, change: &FilterChange, output: Output) -> Res
     if !flags.is_empty() {
         let flags = flags.join(" ");
         output.message(&format!("Using remembered filters (--reset-filters clears them): {flags}"));
+    }
+    if let Some(first) = stored.followed.first() {
+        output.message(&format!(
+            "Sync has added excludes, such as '{first}'. To upload those items, run it with --once \
+             --reset-filters."
+        ));
     }
     Ok(())
 }
