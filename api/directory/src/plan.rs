@@ -23,30 +23,17 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    /// Holds the removals that would lift a deny entry only because its group has left the
-    /// directory. `denied` has those groups. A user whom the group's new entry lacks is removed.
-    pub(crate) fn hold_lifted_denials(
-        &mut self,
-        source: &Snapshot,
-        linked: &LinkedEntries,
-        relinks: &Relinks,
-        denied: &BTreeSet<GroupId>,
-        confirmed: &BTreeSet<Sha256>,
-    ) {
-        let linked = relinks.assume(linked);
-        let mut recreated = BTreeMap::new();
-        for (guid, group) in &relinks.groups {
-            recreated.insert(group.id, members(source, &linked, guid));
+    /// A member who is removed because the group has left the directory keeps its deny entries.
+    pub(crate) fn keep_denials(&mut self, source: &Snapshot, linked: &LinkedEntries) {
+        let missing = linked.groups.iter().filter(|(guid, _)| !source.groups.contains_key(*guid));
+        let missing: BTreeSet<GroupId> = missing.map(|(_, group)| group.id).collect();
+        for change in &mut self.changes {
+            if let Change::SetMember { group, user, is_member: false } = *change
+                && missing.contains(&group)
+            {
+                *change = Change::LeaveMissingGroup { group, user };
+            }
         }
-        let held = self.changes.extract_if(.., |change| {
-            let Change::SetMember { group, user, is_member: false } = &*change else {
-                return false;
-            };
-            denied.contains(group)
-                && recreated.get(group).is_none_or(|users| users.contains(user))
-                && !is_confirmed(change, confirmed)
-        });
-        self.held_removals.extend(held);
     }
 }
 

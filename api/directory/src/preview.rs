@@ -60,7 +60,8 @@ impl<'a> Describer<'a> {
                 (Action::RelinkUser, name, self.entry_names.get(guid).copied().cloned())
             }
             Change::RelinkGroup { name, .. } => (Action::RelinkGroup, name, None),
-            Change::Skip { .. } => return None,
+            // Lists are made before a removal becomes `LeaveMissingGroup`.
+            Change::Skip { .. } | Change::LeaveMissingGroup { .. } => return None,
         };
         Some(ListedChange { key: plan::key(change), action, name: name.clone(), detail })
     }

@@ -68,17 +68,10 @@ impl SyncRun<'_> {
         } else if !confirmed.is_empty() {
             (source, linked) = Box::pin(self.relink(source, linked, confirmed.clone())).await?;
         }
-        let missing = linked.groups.iter().filter(|(guid, _)| !source.groups.contains_key(*guid));
-        let missing = missing.filter(|(_, group)| !group.members.is_empty());
-        let missing: Vec<_> = missing.map(|(_, group)| group.id).collect();
-        let denied = ops
-            .read_local(move |tables| directory_sync::denied_groups(tables, tenant, &missing))
-            .await?;
         let compare = move || {
             let relinks =
                 if has_lists { Relinks::find(&source, &linked) } else { Relinks::default() };
             let mut plan = plan::entries(&source, &linked, &relinks, &confirmed);
-            plan.hold_lifted_denials(&source, &linked, &relinks, &denied, &confirmed);
             // Until all nodes are upgraded, only the number of held removals is stored.
             if !has_lists
                 && mode == SyncMode::ConfirmRemovals
@@ -95,6 +88,9 @@ impl SyncRun<'_> {
                 let planned = describer.dry_run(&mut plan.changes, model);
                 lists.push(NewList::new(ListKind::Planned, planned));
                 plan.changes.retain(|change| matches!(change, Change::Skip { .. }));
+            }
+            if has_lists {
+                plan.keep_denials(&source, &linked);
             }
             (plan, lists, source)
         };

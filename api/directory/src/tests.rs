@@ -291,9 +291,9 @@ fn a_skipped_entry_holds_only_the_removals_that_it_could_explain() {
 
 /// P7: emptying a group gives its members what the group is denied.
 #[test]
-fn a_missing_group_with_a_deny_entry_keeps_its_members_until_confirmed() {
+fn the_members_of_a_missing_group_leave_with_its_denials() {
     let recreated = [("cn", "g"), ("entryUUID", "new"), ("member", "cn=a")];
-    for (is_recreated, is_denied, held) in [(false, false, 0), (false, true, 2), (true, true, 1)] {
+    for is_recreated in [false, true] {
         let user = |name: &str| entry(&format!("cn={name}"), &[("cn", name), ("entryUUID", name)]);
         let found = SearchResults {
             users: vec![user("a"), user("b")],
@@ -305,16 +305,10 @@ fn a_missing_group_with_a_deny_entry_keeps_its_members_until_confirmed() {
         let linked = linked_entries();
         let source = Snapshot::new(found, &settings, &linked, Timestamp::from_millis(0)).unwrap();
         let relinks = Relinks::find(&source, &linked);
-        let denied: BTreeSet<_> =
-            linked.groups.values().filter(|_| is_denied).map(|it| it.id).collect();
-        let held_with = |confirmed: BTreeSet<_>| {
-            let mut plan = plan::entries(&source, &linked, &relinks, &confirmed);
-            plan.hold_lifted_denials(&source, &linked, &relinks, &denied, &confirmed);
-            plan.held_removals
-        };
-        let removals = held_with(BTreeSet::new());
-        assert_eq!(removals.len(), held);
-        assert!(held_with(removals.iter().filter_map(plan::key).collect()).is_empty());
+        let mut plan = plan::entries(&source, &linked, &relinks, &BTreeSet::new());
+        plan.keep_denials(&source, &linked);
+        plan.changes.retain(|change| matches!(change, Change::LeaveMissingGroup { .. }));
+        assert_eq!((plan.changes.len(), plan.held_removals.len()), (2, 0));
     }
 }
 

@@ -92,13 +92,19 @@ impl Systems {
 
     /// Makes a backup while all four kinds have a job in progress. The live cluster then goes on
     /// without the relays. The last result has the paths of its webhook and its sink.
-    fn back_up(&self, home: &Path, backups: &str) -> (Server, Admin, Connector, [String; 2]) {
+    fn back_up(&self, home: &Path, backups: &str) -> (Server, Admin, [Connector; 2], [String; 2]) {
         let mut start = self.node(home, 1);
         if let Some(folder) = std::env::var_os("SCAIDRIVE_TEST_LIVE_BINARIES") {
             start.binaries = folder.into();
         }
         let live = start.ready();
         let admin = Admin::new(&live);
+        let outwards = json!({ "sync_direction": "scaidrive_to_smb" });
+        let export = admin.connect(SMB, self.samba.connector(), outwards);
+        admin.call(200, "POST", &format!("{}/pause", export.path), Value::Null);
+        admin.write(&export, "out.txt", "out");
+        assert_eq!(admin.sync(&export)["status"], "succeeded");
+        fs::remove_file(self.samba.path().join("out.txt")).expect("a file");
         let settings = json!({
             "server_port": self.relays[0].port, "conflict_resolution": "CLIENT_WINS",
         });
@@ -127,7 +133,7 @@ impl Systems {
         for relay in &self.relays {
             relay.connections.store(0, Ordering::SeqCst);
         }
-        (live, admin, connector, hooks)
+        (live, admin, [connector, export], hooks)
     }
 
     /// Checks that a number arrives for two events, and that `restore_id` tells them apart.
@@ -168,6 +174,11 @@ fn assert_merged(admin: &Admin, connector: &Connector, root: &Path) {
     let run = admin.sync(connector);
     assert_eq!(run["held_deletions"], 1, "{run:#}");
     assert_eq!(["gone", "renamed.txt"].map(|path| root.join(path).exists()), [false; 2]);
+    assert_eq!(local_tree(root)["damaged.txt"], checksum(b"damage"));
+    let open = admin.get(&format!("/sync/conflicts?share_id={}", connector.share));
+    let id = text(&open["conflicts"][0]["id"]);
+    let resolve = format!("/sync/conflicts/{id}/resolve?resolution=KEEP_BOTH");
+    admin.call(200, "POST", &resolve, Value::Null);
     let run = admin.run(connector, "deletions", json!({ "decision": "reject" }));
     assert_eq!(run["status"], "succeeded", "{run:#}");
     let tree = admin.tree(connector);
@@ -185,6 +196,16 @@ fn assert_merged(admin: &Admin, connector: &Connector, root: &Path) {
     wait("a deletion reaches the source again", || !root.join("same.txt").exists());
 }
 
+/// P11: neither the merge nor a later run publishes a missing file without a decision.
+fn assert_export_waits(admin: &Admin, export: &Connector, root: &Path) {
+    for _ in 0..2 {
+        assert_eq!(admin.sync(export)["held_deletions"], 1);
+        assert!(!root.join("out.txt").exists());
+    }
+    admin.run(export, "deletions", json!({ "decision": "reject" }));
+    assert!(root.join("out.txt").exists());
+}
+
 const FILES: [&str; 5] = ["same.txt", "damaged.txt", "gone/there.txt", "here.txt", "renamed.txt"];
 
 #[test]
@@ -192,7 +213,7 @@ fn a_restored_cluster_connects_to_nothing_until_resumed_and_then_merges() {
     let (home, systems) = (tempfile::tempdir().expect("a directory"), Systems::start());
     let (root, backups) = (systems.samba.path(), home.path().join("backups").display().to_string());
     FILES.iter().for_each(|name| put(&root, name, name));
-    let (_live, mut admin, connector, hooks) = systems.back_up(home.path(), &backups);
+    let (_live, mut admin, [connector, export], hooks) = systems.back_up(home.path(), &backups);
     put(&root, "damaged.txt", "damage");
     put(&root, "new.txt", "new.txt");
     fs::remove_dir_all(root.join("gone")).expect("a folder");
@@ -237,6 +258,7 @@ fn a_restored_cluster_connects_to_nothing_until_resumed_and_then_merges() {
     systems.assert_numbers_are_qualified();
     assert!(copy.command(&["resume", "all"]).contains("Nothing is paused"));
     assert_merged(&admin, &connector, &root);
+    assert_export_waits(&admin, &export, &root);
     let events = admin.get("/enterprise/audit/events?action=cluster.resumed");
     assert_eq!(list(&events["events"]).len(), 5);
 }

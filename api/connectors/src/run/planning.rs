@@ -294,9 +294,10 @@ impl Planner {
                 (entry.kind == EntryKind::Folder) == matches!(id, ItemId::Folder(_))
             }) || is_within(&unknown, path);
             let is_lost_at_source = !has_entry && !at_source.contains(&record.source.id);
+            let awaits_review = self.is_merging || super::merge::is_withheld(*id, record);
             !(is_within(excluded, path)
                 || self.direction == Direction::Import && item.is_none()
-                || self.direction == Direction::Export && !has_entry
+                || self.direction == Direction::Export && !has_entry && !awaits_review
                 || (is_rejected || source.rolled_back) && is_lost_at_source
                 || is_rejected && !in_share.contains(id))
         });
@@ -373,7 +374,9 @@ impl Planner {
         decision: &mut Decision,
     ) {
         let DeletedFiles { at_source, in_share } = snapshot.recently_deleted;
-        if self.has_held_deletions || self.is_merging || continues_mass_deletion(&trees, in_share) {
+        // An export has a record of a missing item only if a merge has withheld it.
+        let holds_all = self.is_merging || self.direction == Direction::Export;
+        if self.has_held_deletions || holds_all || continues_mass_deletion(&trees, in_share) {
             options.held = trees.base.values().map(|base| base.id().to_owned()).collect();
         }
         let synced = trees.base.values().filter(|base| !base.is_folder()).count();
@@ -437,6 +440,7 @@ impl Planner {
     /// Returns whether the connector's direction permits a step.
     pub(super) fn allows(&self, step: &Step) -> bool {
         match step {
+            Step::DeleteRemote { .. } if self.mode.confirmed_files().is_some() => true,
             Step::MoveRemote { .. }
             | Step::DeleteRemote { .. }
             | Step::MakeRemoteFolder { .. }

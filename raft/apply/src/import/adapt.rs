@@ -155,7 +155,7 @@ pub(super) fn to_destination(
     // The source cluster may still run whatever acts on other systems.
     edit::<ConnectorStates>(tables, &mut |row| {
         connectors += u64::from(!replace(&mut row.is_paused, true));
-        (row.job, row.held_deletions) = (None, 0);
+        row.job = None;
     })?;
     edit::<table::webhook::Webhooks>(tables, &mut |row| {
         webhooks += u64::from(take(&mut row.is_enabled));

@@ -41,16 +41,12 @@ pub(super) fn record_origins(tables: &mut dyn Writer, tenant: TenantId) -> Resul
     table::put::<TenantFeedOrigins>(tables, &(tenant, feed.incarnation), &origin)
 }
 
-/// A suspended tenant's connectors have current records, and a merge would undo later edits at the
-/// source. One that holds deletions merges anyway, because the import drops their review.
-pub(super) fn mark_merging_connectors(
-    tables: &mut dyn Writer,
-    is_suspended: bool,
-) -> Result<(), TableError> {
-    for (key, state) in table::all::<ConnectorStates>(tables, &())? {
-        if !is_suspended || state.held_deletions > 0 {
-            table::put::<MergingConnectors>(tables, &key, &())?;
-        }
+/// An active tenant's connectors may have run since the export, so their records are outdated.
+pub(super) fn mark_merging_connectors(tables: &mut dyn Writer) -> Result<(), TableError> {
+    for (key, mut state) in table::all::<ConnectorStates>(tables, &())? {
+        state.held_deletions = 0;
+        table::put::<ConnectorStates>(tables, &key, &state)?;
+        table::put::<MergingConnectors>(tables, &key, &())?;
     }
     Ok(())
 }

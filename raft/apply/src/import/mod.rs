@@ -90,9 +90,9 @@ pub(crate) fn prepare(
     let row = row.ok_or_else(|| ArchiveError::Invalid("the tenant is missing".to_owned()))?;
     adapt::check_values(tables, &row, loaded.count)?;
     continuity::drop_ended_sign_ins(tables)?;
-    let is_suspended = row.account_status == AccountStatus::Suspended;
-    continuity::mark_merging_connectors(tables, is_suspended)?;
-    if is_suspended && destination.level >= CONTINUITY_LEVEL {
+    if row.account_status != AccountStatus::Suspended {
+        continuity::mark_merging_connectors(tables)?;
+    } else if destination.level >= CONTINUITY_LEVEL {
         continuity::record_origins(tables, tenant)?;
     }
     let notes = adapt::to_destination(tables, destination)?;

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{GroupId, Sha256, TenantId, Timestamp, UserId};
 use raft_schema::command::directory_sync::CHANGES_MAX;
-use raft_schema::table::acl::{Acls, AclsByTrustee, Effect, Trustee};
 use raft_schema::table::directory_sync::{
     ChangeList, Directories, Directory, DirectoryGroups, DirectoryListPages, DirectoryLists,
     DirectoryStates, DirectoryUsers, EntryIds, ListKind, ListedChange, PrivateDirectories,
@@ -14,7 +13,6 @@ use raft_schema::table::people::{
     AccountStatus, AdminRole, GroupMembers, Groups, Principal, Tenants, User, UserStatus, Users,
 };
 use raft_schema::table::provisioning::GroupProfiles;
-use raft_schema::table::range::RowCursor;
 use raft_schema::table::restore::Integration;
 use raft_schema::tables::{Reader, TableError};
 use raft_schema::{field, table};
@@ -123,27 +121,6 @@ pub fn linked(tables: &dyn Reader, tenant: TenantId) -> Result<LinkedEntries, Ta
     let refused = table::some::<RefusedRelinks>(tables, &(tenant,), usize::MAX)?;
     linked.refused_relinks = refused.into_iter().map(|(_, key)| key).collect();
     Ok(linked)
-}
-
-/// Returns those of `groups` that a deny entry names.
-pub fn denied_groups(
-    tables: &dyn Reader,
-    tenant: TenantId,
-    groups: &[GroupId],
-) -> Result<BTreeSet<GroupId>, TableError> {
-    let mut denied = BTreeSet::new();
-    for &group in groups {
-        let trustee = Trustee::Group(group);
-        let mut named = RowCursor::<AclsByTrustee>::new(&(tenant, trustee));
-        while let Some(((_, _, target), ())) = named.next(tables)? {
-            let entries = table::get::<Acls>(tables, &(tenant, target))?.unwrap_or_default();
-            if entries.iter().any(|it| it.trustee == trustee && it.effect == Effect::Deny) {
-                denied.insert(group);
-                break;
-            }
-        }
-    }
-    Ok(denied)
 }
 
 fn has_unlinked_user(

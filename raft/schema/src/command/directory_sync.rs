@@ -124,6 +124,12 @@ pub enum Change {
         guid: Vec<u8>,
         name: String,
     },
+    /// Removes a member of a group that has left the directory. The user keeps the group's deny
+    /// entries. From level 5.
+    LeaveMissingGroup {
+        group: GroupId,
+        user: UserId,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

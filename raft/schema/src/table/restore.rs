@@ -18,7 +18,7 @@ tables! {
         owner Cluster, tenant_archive Omitted;
     /// Connectors (syncs with SMB or SharePoint) that have not completed a run since the restore.
     MergingConnectors(312, "merging_connectors"): (TenantId, ConnectorId) => (),
-        owner Tenant, tenant_archive Rebuilt, where deleted_with Connectors[0, 1];
+        owner Tenant, tenant_archive Exported, where deleted_with Connectors[0, 1];
     /// The time of the last complete backup.
     LastBackup(313, "last_backup"): () => Timestamp, owner Cluster, tenant_archive Omitted;
 }

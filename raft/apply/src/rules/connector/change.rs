@@ -14,7 +14,7 @@ use raft_schema::outcome::{CommandOutput, Invalid, Refusal};
 use raft_schema::table;
 use raft_schema::table::connector::{
     AUTHORS_LEVEL, AuthoredItem, AuthoredItems, ConnectorRuns, ConnectorStates, DeletedFiles,
-    RunCounts, SyncRecord, SyncRecords,
+    REVIEWS_LEVEL, RunCounts, SyncRecord, SyncRecords,
 };
 use raft_schema::table::item::{Body, Children, ItemId, ItemState, Items};
 use raft_schema::table::save::{Departures, SaveSign};
@@ -57,7 +57,10 @@ pub(super) fn apply_all(
     if strategy != ConflictStrategy::Manual
         && raft_meta::query::restore::is_merging(txn.reader(), (lease.tenant, lease.connector))?
     {
-        strategy = ConflictStrategy::KeepBoth;
+        // Keeping both writes the restored content to the source, where another file with more
+        // readers may have taken the name.
+        let asks = txn.level()? >= REVIEWS_LEVEL;
+        strategy = if asks { ConflictStrategy::Manual } else { ConflictStrategy::KeepBoth };
     }
     let scope = Scope { lease, share: row.share, generation: state.generation, strategy };
     let account = actor(lease.tenant, lease.connector, &state);

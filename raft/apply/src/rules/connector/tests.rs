@@ -214,15 +214,20 @@ fn a_target_that_was_renamed_before_level_5_is_found_through_its_records() {
 fn an_imported_connector_continues_if_its_tenant_was_suspended() {
     use raft_schema::table::connector::ConnectorStates;
     use raft_schema::table::people::{AccountStatus, Tenants};
+    use raft_schema::table::restore::MergingConnectors;
 
     let mut fixture = Fixture::new();
     let (tenant, row) = (fixture.tenant, settings(&fixture));
     let key = (tenant, connect(&mut fixture, row).unwrap());
-    for (status, held, merges) in [
-        (AccountStatus::Active, 0, true),
-        (AccountStatus::Suspended, 0, false),
-        (AccountStatus::Suspended, 1, true),
+    for (status, held, is_restored, merges) in [
+        (AccountStatus::Active, 0, false, true),
+        (AccountStatus::Suspended, 0, false, false),
+        (AccountStatus::Suspended, 1, false, false),
+        (AccountStatus::Suspended, 0, true, true),
     ] {
+        if is_restored {
+            table::put::<MergingConnectors>(&mut fixture.tables, &key, &()).unwrap();
+        }
         let mut row = table::get::<Tenants>(&fixture.tables, &(tenant,)).unwrap().unwrap();
         let mut state = table::get::<ConnectorStates>(&fixture.tables, &key).unwrap().unwrap();
         (row.account_status, state.held_deletions) = (status, held);
@@ -230,5 +235,7 @@ fn an_imported_connector_continues_if_its_tenant_was_suspended() {
         table::put::<ConnectorStates>(&mut fixture.tables, &key, &state).unwrap();
         let import = crate::import::tests::prepare(&fixture.tables, tenant).unwrap();
         assert_eq!(raft_meta::query::restore::is_merging(&import.tables, key).unwrap(), merges);
+        let imported = table::get::<ConnectorStates>(&import.tables, &key).unwrap().unwrap();
+        assert_eq!(imported.held_deletions, held);
     }
 }

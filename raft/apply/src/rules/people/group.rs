@@ -142,6 +142,7 @@ pub(super) fn destroy(
         )
         .into());
     }
+    permission::denials::pass_to_members(txn, tenant, group, &users)?;
     for user in users {
         unlink(txn, tenant, group, user)?;
         announce(txn, tenant, &touched, GroupChange { user, group, was_in: true })?;

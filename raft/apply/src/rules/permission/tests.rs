@@ -385,6 +385,36 @@ fn group_changes_reach_shares_whose_acls_name_the_group() {
     }
 }
 
+/// P7: deleting a group gives no one access.
+#[test]
+fn the_members_of_a_deleted_group_keep_its_denials_and_lose_its_grants() {
+    let mut fixture = Fixture::new();
+    let (ann, bob, root) = (fixture.ann, fixture.bob, fixture.root);
+    let create =
+        DirectoryCommand::CreateGroup { name: "crew".to_owned(), description: String::new() };
+    let Ok(CommandOutput::Group(group)) = fixture.run(root, Command::Directory(create)) else {
+        panic!("a group")
+    };
+    let [denied, granted] = ["a", "b"].map(|name| folder(&mut fixture, ann, None, name));
+    for command in [
+        add(Target::Item(denied), Trustee::Group(group), Effect::Deny, Permission::Read),
+        disinherit(Target::Item(granted), false, true),
+        add(Target::Item(granted), Trustee::Group(group), Effect::Allow, Permission::Read),
+    ] {
+        assert!(run(&mut fixture, ann, command).is_ok());
+    }
+    for (command, expected) in [
+        (DirectoryCommand::AddToGroup { group, user: bob }, [false, true]),
+        (DirectoryCommand::RemoveFromGroup { group, user: bob }, [true, false]),
+        (DirectoryCommand::AddToGroup { group, user: bob }, [false, true]),
+        (DirectoryCommand::DeleteGroup { group }, [false, false]),
+    ] {
+        assert_eq!(fixture.run(root, Command::Directory(command)), Ok(CommandOutput::Done));
+        let reads = |item| fixture.mask(bob, Some(item)).contains(Permission::Read);
+        assert_eq!([denied, granted].map(reads), expected);
+    }
+}
+
 #[test]
 fn acl_length_is_limited() {
     let mut fixture = Fixture::new();

@@ -16,7 +16,7 @@ use raft_schema::{field, table};
 
 use crate::rules::audit::{self, Draft};
 use crate::rules::people::{account_link, provisioning, user};
-use crate::rules::{Abort, Txn};
+use crate::rules::{Abort, Txn, permission};
 
 pub(super) fn apply(
     txn: &mut Txn<'_>,
@@ -49,7 +49,9 @@ pub(super) fn apply(
         | Change::RelinkUser { name, .. }
         | Change::RelinkGroup { name, .. }
         | Change::Skip { name, .. } => report.add_problem(name, problem),
-        Change::SetActive { user, .. } | Change::SetMember { user, .. } => {
+        Change::SetActive { user, .. }
+        | Change::SetMember { user, .. }
+        | Change::LeaveMissingGroup { user, .. } => {
             let row = table::get::<Users>(txn.reader(), &(tenant, *user))?;
             report.add_problem(&row.map(|row| row.email).unwrap_or_default(), problem);
         }
@@ -88,6 +90,12 @@ fn make(
             managed_user(txn, tenant, *user)?;
             require_linked(txn, tenant, *group)?;
             provisioning::set_membership(txn, tenant, *group, *user, *is_member)
+        }
+        Change::LeaveMissingGroup { group, user } => {
+            managed_user(txn, tenant, *user)?;
+            require_linked(txn, tenant, *group)?;
+            permission::denials::pass_to_members(txn, tenant, *group, &[*user])?;
+            provisioning::set_membership(txn, tenant, *group, *user, false)
         }
         Change::Skip { .. } => Ok(()),
         Change::RelinkUser { user, guid, .. } => {

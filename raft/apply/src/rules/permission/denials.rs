@@ -1,0 +1,62 @@
+//! Keeps the deny entries of a group in effect when the group is deleted.
+
+use node_base::{GroupId, TenantId, UserId, limits};
+use raft_schema::chain::Chain;
+use raft_schema::table::acl::{Acls, AclsByTrustee, Effect, Entry, Target, Trustee};
+use raft_schema::table::range::RowCursor;
+use raft_schema::{field, table};
+
+use super::acl_store::{load_acl, save};
+use crate::rules::{Abort, Txn};
+
+const KEPT_DENIALS_LEVEL: u32 = 5;
+/// The most entries that one call copies.
+const COPIES_MAX: usize = 100_000;
+const TOO_MANY: &str = "the group has too many members to give each its deny entries; replace or \
+                        remove those entries first";
+
+/// Copies the group's deny entries to these members. Their access does not change, so the feed gets
+/// no entry.
+pub(crate) fn pass_to_members(
+    txn: &mut Txn<'_>,
+    tenant: TenantId,
+    group: GroupId,
+    members: &[UserId],
+) -> Result<(), Abort> {
+    if members.is_empty() || txn.level()? < KEPT_DENIALS_LEVEL {
+        return Ok(());
+    }
+    let (trustee, mut copies) = (Trustee::Group(group), 0);
+    let mut named = RowCursor::<AclsByTrustee>::new(&(tenant, trustee));
+    while let Some(((_, _, target), ())) = named.next(txn.reader())? {
+        let mut denials = table::get::<Acls>(txn.reader(), &(tenant, target))?.unwrap_or_default();
+        denials.retain(|entry| entry.trustee == trustee && entry.effect == Effect::Deny);
+        let chain = match target {
+            _ if denials.is_empty() => None,
+            Target::Share(share) => Chain::root(txn.reader(), tenant, share)?,
+            Target::Item(id) => raft_meta::query::recovery::chain(txn.reader(), tenant, id)?,
+        };
+        let Some(chain) = chain else { continue };
+        let mut acl = load_acl(txn.reader(), tenant, &chain)?;
+        for denial in &denials {
+            for &user in members {
+                let copy = Entry { id: txn.new_id(), trustee: Trustee::User(user), ..*denial };
+                merge_entry(&mut acl.entries, copy);
+                copies += 1;
+                if copies > COPIES_MAX || acl.entries.len() > limits::ACL_ENTRIES_MAX {
+                    return Err(field::rule("id", TOO_MANY).into());
+                }
+            }
+        }
+        save(txn, tenant, &chain, acl)?;
+    }
+    Ok(())
+}
+
+fn merge_entry(entries: &mut Vec<Entry>, new: Entry) {
+    let key = |it: &Entry| (it.layer, it.effect, it.trustee, it.applies_to, it.membership);
+    match entries.iter_mut().find(|it| key(it) == key(&new)) {
+        Some(entry) => entry.permissions = new.permissions | entry.permissions,
+        None => entries.push(new),
+    }
+}
