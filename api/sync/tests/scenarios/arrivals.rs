@@ -426,3 +426,32 @@ async fn files_that_are_moved_into_an_excluded_folder_keep_their_ids_if_their_na
     assert_eq!(["shelf/far", "shelf/near"].map(|path| two.archive.find(path)), ids);
     assert_eq!(two.archive.files()["shelf/near"], b"edited");
 }
+
+#[cfg(unix)]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_swap_with_a_file_in_a_renamed_folder_survives_a_postponed_joint_plan() {
+    let two = TwoFolders::new().await;
+    two.target.write("box/x", b"x");
+    two.target.sync().await;
+    let id = two.archive.find("box/x");
+    two.target.rename("box/x", "../x");
+    two.drag("pay/a", "box/x");
+    two.source.rename("../x", "pay/a");
+    two.target.rename("box", "crate");
+    two.target.write("crate/x", b"edited");
+    two.drag("pay", "what?");
+    // A folder whose own state is wanted borrows no other.
+    let ledger = two.target.database.with_extension("ledger");
+    let wanted = fs::File::create(ledger.join("wanted")).expect("created");
+    wanted.lock().expect("locked");
+    two.target.sync_with(|pair| pair.moves = MovePolicy::Ask).await;
+    assert_eq!(two.archive.files()["crate/x"], b"x");
+    wanted.unlock().expect("unlocked");
+    two.source.sync_with(|_| ()).await;
+    two.target.sync_with(|_| ()).await;
+    fs::rename(two.target.path("what?"), two.source.path("paid")).expect("moved");
+    two.source.sync().await;
+    two.check(&["keep", "paid/a", "paid/old/b"], &["crate/x"]).await;
+    assert_eq!(two.archive.find("crate/x"), two.id);
+    assert_eq!(two.team.find("paid/a"), id);
+}
