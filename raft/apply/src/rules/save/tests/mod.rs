@@ -220,7 +220,9 @@ fn an_editor_saves_without_the_right_to_delete() {
         ("MACOS; mv pay.txt a.sb-2; mv a.sb-1/new pay.txt; rm a.sb-2; rm a.sb-1", 1),
     ] {
         let steps = format!("make-cleo-editor; as cleo; {save}; {save}").replace("MACOS", macos);
-        let items = check(&steps, 3, "").tree.items();
+        // Vim's probe holds nothing of the document, so it is not restricted.
+        let open = if save.contains("4913") { "4913 4913" } else { "" };
+        let items = check(&steps, 3, open).tree.items();
         let left = items.iter().filter(|(_, it)| (it.parent, it.state) == (None, ItemState::Live));
         assert_eq!(left.count(), live, "{save}");
     }
