@@ -34,7 +34,7 @@ impl Filter {
             extensions: rules
                 .extensions
                 .iter()
-                .map(|end| format!(".{}", end.to_lowercase()))
+                .map(|end| format!(".{}", end.to_lowercase()).nfc().collect::<String>())
                 .collect(),
             hidden_files: rules.hidden_files,
             system_files: rules.system_files,
@@ -49,7 +49,7 @@ impl Filter {
     pub(crate) fn skip_reason(&self, path: &str, is_folder: bool) -> Option<SkipReason> {
         let name = api_sync_core::split(path).1;
         let is_other_type = || {
-            let name = name.to_lowercase();
+            let name: String = name.to_lowercase().nfc().collect();
             !self.extensions.iter().any(|end| name.ends_with(end))
         };
         if !self.hidden_files && name.starts_with('.') {
@@ -109,6 +109,8 @@ mod tests {
         }
         let forms = filter(&[], &["a\u{308}", "ö"]).unwrap();
         assert!(forms.excludes("ä", true) && forms.excludes("o\u{308}", true));
+        let forms = filter(&["a\u{308}", "ö"], &[]).unwrap();
+        assert!(!forms.excludes("x.ä", false) && !forms.excludes("x.o\u{308}", false));
         let types = filter(&["pdf", "tar.gz"], &[]).unwrap();
         assert!(!types.excludes("a/B.PDF", false) && !types.excludes("b.tar.gz", false));
         assert!(types.excludes("pdf", false) && !types.excludes("folder", true));

@@ -23,6 +23,7 @@ fn shares_are_searched_and_sorted_before_they_are_paged() {
             (&root, "sort=used&order=desc&limit=1", "plans", 8),
             (&root, "search=i&sort=owner&order=desc", "Archive, Équipe", 2),
             (&root, "search=bob@&sort=name", "Archive, bob", 2),
+            (&root, "search=e%CC%81q", "Équipe", 1),
             (&bob, "search=team", "", 0),
         ] {
             let page = fixture.get(token, &format!("/shares?{query}")).await.expect(200).json();

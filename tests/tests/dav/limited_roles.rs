@@ -112,4 +112,13 @@ fn an_uploader_adds_files_and_neither_sees_nor_replaces_any() {
 
     ann.cli.run(&["sharing", "remove", "Team", &bob.email]);
     assert!(!bob.list("/dav").body.contains("Team"));
+
+    // Two entries are not this role if READ covers the contents.
+    ann.cli.run(&["share", "create", "Open"]);
+    ann.cli.run(&["acl", "set", "Open:/", &bob.email, "read"]);
+    ann.cli.run(&["acl", "set", "Open:/", &bob.email, "create", "--applies-to", "this-only"]);
+    fs::create_dir(bob.cli.path("open")).expect("writable");
+    fs::write(bob.cli.path("open/a.txt"), "a").expect("writable");
+    bob.cli.run(&["sync", "open", "Open:/", "--once"]);
+    assert_eq!(ann.read("/dav/Open/a.txt"), "a");
 }

@@ -91,6 +91,11 @@ fn problem((name, problem): (String, Problem)) -> DirectorySyncProblem {
              or delete the old one."
         }
         Problem::TooManyGroups => "The user is in too many groups. Narrow the group filter.",
+        Problem::AclFull => {
+            "The user stays in a group that has left the directory, because an access control \
+             list is too long to give each member the group's deny entries. Replace or remove \
+             those entries."
+        }
         Problem::InvalidValue => {
             "The entry has an invalid name or e-mail address, is too large, or has no unique id \
              that the bind account can read. Correct the entry, or filter it out."

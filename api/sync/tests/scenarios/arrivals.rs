@@ -427,6 +427,26 @@ async fn files_that_are_moved_into_an_excluded_folder_keep_their_ids_if_their_na
     assert_eq!(two.archive.files()["shelf/near"], b"edited");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_in_an_excluded_folder_keeps_its_id_if_its_name_is_reused_in_a_renamed_folder() {
+    let mut two = TwoFolders::new().await;
+    for path in ["box/x", "shelf/s"] {
+        two.target.write(path, b"old");
+    }
+    two.target.sync().await;
+    let id = two.archive.find("box/x");
+    two.target.exclude = vec!["/shelf".to_owned()];
+    two.target.sync().await;
+    two.target.rename("box/x", "shelf/x");
+    two.target.rename("box", "crate");
+    two.target.write("crate/x", b"another");
+    two.drag("keep", "keep");
+    two.target.sync().await;
+    two.target.exclude.clear();
+    two.check(&["pay/a", "pay/old/b"], &["crate/x", "keep", "shelf/s", "shelf/x"]).await;
+    assert_eq!(two.archive.find("shelf/x"), id);
+}
+
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_swap_with_a_file_in_a_renamed_folder_survives_a_postponed_joint_plan() {

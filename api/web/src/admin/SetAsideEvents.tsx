@@ -1,8 +1,8 @@
-import { api, type Schemas } from '../api/client';
+import { api, fetchAll, type Schemas } from '../api/client';
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { Time } from '../components/Time';
-import { toast } from '../components/Toast';
+import { toast, toastError } from '../components/Toast';
 import { actionsColumn, runAction, useDialogs } from '../forms/Forms';
 import { PagedTable } from '../forms/PagedTable';
 import { adminText, setAsideText as text, webhooksText } from '../messages';
@@ -19,14 +19,28 @@ export function SetAsideDialog(props: { webhook: Schemas['Webhook']; onClose: ()
     api.POST(`${PATH}/retry`, { params: { path: { id } }, body });
   const send = (body: Schemas['RetryWebhook']) =>
     void runAction(refreshes, retry(body), () => toast(text.sending));
-  const dismiss = () =>
+  const fetchPage = (range: { limit: number; offset: number }) =>
+    api.GET(`${PATH}/deliveries`, {
+      params: { path: { id }, query: { ...range, set_aside: true } },
+    });
+  const listNumbers = () =>
+    fetchAll(fetchPage, (page) => page.deliveries.map((one) => one.event_number));
+  // An event that is set aside while the question is open stays in the list.
+  const dismissOnly = async (shown: number[]) => {
+    const listed = await listNumbers();
+    const chosen = listed.filter((number) => shown.includes(number));
+    if (chosen.length === listed.length) await retry({ set_aside: 'dismiss' });
+    else for (const event_number of chosen) await retry({ set_aside: 'dismiss', event_number });
+  };
+  const confirm = (shown: number[]) =>
     dialogs.confirm({
       title: text.dismiss,
       message: text.dismissWarning,
       submitLabel: text.dismiss,
       refreshes,
-      onSubmit: () => retry({ set_aside: 'dismiss' }),
+      onSubmit: () => dismissOnly(shown),
     });
+  const dismiss = () => void listNumbers().then(confirm, toastError);
   const footer = (
     <>
       <Button onClick={dismiss}>{text.dismiss}</Button>
@@ -47,11 +61,7 @@ export function SetAsideDialog(props: { webhook: Schemas['Webhook']; onClose: ()
         <PagedTable
           label={text.title}
           queryKey={['webhooks', id, 'set-aside']}
-          fetchPage={(range) =>
-            api.GET(`${PATH}/deliveries`, {
-              params: { path: { id }, query: { ...range, set_aside: true } },
-            })
-          }
+          fetchPage={fetchPage}
           rowsOf={(page) => page.deliveries}
           rowKey={(one) => `${one.delivery_id} ${one.event_number}`}
           refetchInterval={POLL_MS}

@@ -90,7 +90,9 @@ export function LinkBrowser({ folder, onClose }: LinkProps) {
     field.current?.focus();
   };
   const render = ({ entries, truncated }: RemoteListing) => {
-    const matches = entries.filter(({ name }) => name.toLowerCase().includes(filter.toLowerCase()));
+    const matches = entries.filter(({ name }) =>
+      name.toLowerCase().normalize().includes(filter.toLowerCase().normalize()),
+    );
     return (
       <>
         <LongList key={path} items={matches}>

@@ -34,7 +34,9 @@ async function findShares(text: string): Promise<Choice[]> {
       ),
   });
   return shares
-    .filter((share) => share.name.toLowerCase().includes(text.toLowerCase()))
+    .filter((share) =>
+      share.name.toLowerCase().normalize().includes(text.toLowerCase().normalize()),
+    )
     .slice(0, CHOICES_MAX)
     .map(({ id, name, description }) => ({ type: 'share', id, name, detail: description }));
 }
@@ -115,7 +117,10 @@ export function Picker(props: PickerProps) {
   // Results for an earlier text stay only if they match: Enter must not pick somebody else.
   const isCurrent = text === typed.trim() && found.isSuccess && !found.isPlaceholderData;
   const matches = ({ name, detail }: Choice) =>
-    `${name} ${detail ?? ''}`.toLowerCase().includes(typed.trim().toLowerCase());
+    `${name} ${detail ?? ''}`
+      .toLowerCase()
+      .normalize()
+      .includes(typed.trim().toLowerCase().normalize());
   const choices = (found.data ?? []).filter((choice) => isCurrent || matches(choice));
   const address = withAddresses ? addressChoice(typed) : undefined;
   const isKnown = choices.some(({ detail }) => detail?.toLowerCase() === address?.id.toLowerCase());

@@ -217,7 +217,8 @@ pub fn list(
     filter: &GuestFilter,
     (offset, limit): (u64, u32),
 ) -> Result<Page<GuestView>, Denied> {
-    let (mut pager, search) = (Pager::new(offset, limit), filter.search.as_deref().map(folded));
+    let (mut pager, search) =
+        (Pager::new(offset, limit), filter.search.as_deref().map(super::people::fold_search));
     for (key, guest) in table::all::<Guests>(tables, &(tenant,))? {
         let Some(user) = table::get::<Users>(tables, &key)? else { continue };
         if filter.sponsor.is_none_or(|sponsor| sponsor == guest.sponsor)

@@ -28,6 +28,7 @@ use raft_schema::table::session::RevokedTokens;
 use raft_schema::table::sign_in::TenantSignIns;
 use raft_schema::table::{self, Table};
 use raft_schema::tables::{Reader, TableError};
+use unicode_normalization::UnicodeNormalization;
 
 use super::page::{Page, Pager, Reply};
 use crate::access::{self, Viewer};
@@ -270,12 +271,18 @@ impl UserFilter {
         };
         status
             && self.is_admin.is_none_or(|is_admin| is_admin == row.admin_role.is_some())
-            && self.search.as_deref().is_none_or(|search| matches_search(&folded(search), row))
+            && self.search.as_deref().is_none_or(|search| matches_search(&fold_search(search), row))
     }
 }
 
+/// Returns the form in which a search for a name is compared. It is no key of a table.
+pub(super) fn fold_search(text: &str) -> String {
+    let lower = folded(text);
+    if lower.is_ascii() { lower } else { lower.nfc().collect() }
+}
+
 pub(super) fn matches_search(search: &str, row: &User) -> bool {
-    [&row.email, &row.name, &row.display_name].iter().any(|text| folded(text).contains(search))
+    [&row.email, &row.name, &row.display_name].iter().any(|text| fold_search(text).contains(search))
 }
 
 /// Returns a page of the matching users, oldest first.
@@ -312,10 +319,10 @@ pub fn groups(
     offset: u64,
     limit: u32,
 ) -> Result<Page<(GroupId, Group)>, TableError> {
-    let search = search.map(folded);
+    let search = search.map(fold_search);
     let mut pager = Pager::new(offset, limit);
     table::scan::<Groups>(tables, &(tenant,), &mut |(_, id), row| {
-        if search.as_deref().is_none_or(|search| folded(&row.name).contains(search)) {
+        if search.as_deref().is_none_or(|search| fold_search(&row.name).contains(search)) {
             pager.push((id, row));
         }
         ControlFlow::Continue(())
@@ -397,7 +404,7 @@ pub fn search_principals(
         return Ok(Err(Refusal::PermissionDenied));
     }
     let named = search.trim().parse::<UserId>().ok();
-    let (search, limit) = (folded(search), limit as usize);
+    let (search, limit) = (fold_search(search), limit as usize);
     let mut found = Vec::new();
     if users && limit > 0 {
         let mut known = BTreeSet::new();
@@ -408,7 +415,7 @@ pub fn search_principals(
         table::scan::<Users>(tables, &(viewer.tenant(),), &mut |(_, id), row| {
             let is_guest = row.is_guest();
             let is_match = match is_guest && !known.contains(&id) {
-                true => folded(&row.email) == search,
+                true => fold_search(&row.email) == search,
                 false => matches_search(&search, &row),
             };
             if row.status == UserStatus::Active && (named == Some(id) || is_match) {
@@ -421,7 +428,7 @@ pub fn search_principals(
     let total_max = found.len() + limit;
     if groups && limit > 0 {
         table::scan::<Groups>(tables, &(viewer.tenant(),), &mut |(_, id), row| {
-            if folded(&row.name).contains(&search) {
+            if fold_search(&row.name).contains(&search) {
                 found.push(PrincipalMatch::Group { id, name: row.name });
             }
             if found.len() < total_max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }

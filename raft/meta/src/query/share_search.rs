@@ -1,10 +1,10 @@
 //! Searches and sorts the shares that a caller can see.
 
-use raft_schema::field::folded;
 use raft_schema::tables::{Reader, TableError};
 
 use super::children::collation;
 use super::page::{Page, Pager};
+use super::people::fold_search;
 use super::share::{self, ShareView};
 use crate::access::Viewer;
 
@@ -36,7 +36,7 @@ pub fn list(
     search: &ShareSearch,
     (offset, limit): (u64, u32),
 ) -> Result<Page<ShareView>, TableError> {
-    let text = folded(&search.text);
+    let text = fold_search(&search.text);
     let needs_owner =
         !viewer.is_guest() && (!text.is_empty() || search.sort == ShareSortKey::Owner);
     let mut found = Vec::new();
@@ -44,8 +44,8 @@ pub fn list(
         let owner =
             if needs_owner { share::shown(tables, viewer, view.share.owner)? } else { None };
         let (owner, email) = owner.unwrap_or_default();
-        let (name, owner) = (folded(&view.share.name), folded(&owner));
-        let has_email = email.is_some_and(|email| folded(&email).contains(&text));
+        let (name, owner) = (fold_search(&view.share.name), fold_search(&owner));
+        let has_email = email.is_some_and(|email| fold_search(&email).contains(&text));
         if name.contains(&text) || owner.contains(&text) || has_email {
             let key = match search.sort {
                 ShareSortKey::Created => view.id.to_bytes().to_vec(),

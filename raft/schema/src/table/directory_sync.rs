@@ -162,6 +162,8 @@ pub enum Problem {
     InvalidValue,
     /// From [`REVIEW_LEVEL`].
     NewId,
+    /// An ACL has no room for the deny entries that a user keeps from a group. From level 5.
+    AclFull,
 }
 
 /// What identifies an entry of the directory. Only the GUID never changes.

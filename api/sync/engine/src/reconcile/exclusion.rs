@@ -77,14 +77,23 @@ fn moved_in_and_replaced(
     if !view.has_excluded()? {
         return Ok(found);
     }
-    let here = BTreeSet::from_iter(trees.local.values().map(Local::inode));
+    let here = BTreeMap::from_iter(trees.local.iter().map(|(path, it)| (it.inode(), path)));
+    // The user may also have renamed or moved a folder above the file.
+    let current_path = |path: &str| {
+        path.rmatch_indices('/').find_map(|(end, _)| {
+            let inode = trees.base.get(&path[..end])?.inode();
+            let folder = here.get(&inode).filter(|_| inode.born != 0)?;
+            Some(join(folder, &path[end + 1..]))
+        })
+    };
     let there = BTreeSet::from_iter(trees.remote.values().map(Remote::id));
     let (mut scan, mut replaced) = (Scan::default(), BTreeMap::new());
     for (path, was) in trees.base.iter().filter(|it| !it.1.is_folder()) {
         if was.inode().born != 0
-            && !here.contains(&was.inode())
+            && !here.contains_key(&was.inode())
             && there.contains(was.id())
-            && let Some(now) = trees.local.get(path)
+            && let Some(now) =
+                trees.local.get(path).or_else(|| trees.local.get(&current_path(path)?))
         {
             scan.tree.insert(path.clone(), *now);
             replaced.insert(path.clone(), was.clone());

@@ -39,7 +39,15 @@ pub(crate) async fn is_upload_only(
     let is_pair = read.zip(create).is_some_and(|(read, create)| {
         read.ace_id != create.ace_id && read.principal_id == create.principal_id
     });
-    Ok(is_pair && !own.can_write && !own.can_delete)
+    if !is_pair || own.can_write || own.can_delete {
+        return Ok(false);
+    }
+    // The second entry may also cover the contents. The server tells that only for a share.
+    if folder_id.is_some() {
+        return Ok(true);
+    }
+    let shares = client.my_share_details().await?.shares;
+    Ok(shares.iter().any(|it| it.id == share_id && it.limited_role.is_some()))
 }
 
 pub fn share_id(item: &Item) -> &str {

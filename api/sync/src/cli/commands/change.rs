@@ -4,7 +4,8 @@ use api_client::{CallError, Client, Started};
 use api_types::Patch;
 use api_types::v1::files::PatchFile;
 use api_types::v1::folders::{FolderQuery, PatchFolder, ROOT, Target};
-use api_types::v1::{Item, ItemType};
+use api_types::v1::permissions::EffectiveQuery;
+use api_types::v1::{Item, ItemType, ResourceType};
 use serde_json::json;
 
 use crate::cli::commands::{Cli, jobs};
@@ -98,6 +99,10 @@ struct Destination {
 }
 
 impl Destination {
+    fn resource_id(&self) -> &str {
+        if self.folder == ROOT { &self.share_id } else { &self.folder }
+    }
+
     fn target(&self, old_name: &str) -> Target {
         let root = self.folder == ROOT;
         Target {
@@ -147,7 +152,7 @@ pub(crate) async fn mv(cli: &Cli, from: &str, to: &str, yes: bool) -> Result<(),
         return rename(&client, &target, &item).await;
     }
     let goal = resolve_destination(&client, &target, item.name()).await?;
-    let destination = if goal.folder == ROOT { &goal.share_id } else { &goal.folder };
+    let destination = goal.resource_id();
     confirm_removal(cli.output, &client, (item.id(), &source.shown()), Some(destination), yes)
         .await?;
     let started = client.start_move(kind(&item), item.id(), &goal.target(item.name())).await;
@@ -217,6 +222,22 @@ async fn rename(client: &Client, target: &Place, item: &Item) -> Result<(), Fail
     Ok(())
 }
 
+/// Returns whether a copy certainly gets no new readers. A folder may contain restricted items.
+async fn keeps_readers(client: &Client, item: &Item, to: &str) -> Result<bool, CallError> {
+    let Item::File(file) = item else { return Ok(false) };
+    let resource_type = ResourceType::File;
+    let query = EffectiveQuery { resource_type, resource_id: file.id.clone(), principal_id: None };
+    // Only managers learn of deny entries.
+    if !client.effective_permissions(&query).await?.can_manage_permissions {
+        return Ok(false);
+    }
+    let sharing = client.sharing_details(ResourceType::File, &file.id).await?;
+    let from = file.folder_id.as_deref().unwrap_or(&file.share_id);
+    Ok(!sharing.is_restricted
+        && !sharing.has_denials
+        && client.compare_readers(from, to).await?.is_equal)
+}
+
 pub(crate) async fn cp(cli: &Cli, from: &str, to: &str) -> Result<(), Failure> {
     let client = cli.client()?;
     let source = Place::read(&client, from).await?;
@@ -224,6 +245,15 @@ pub(crate) async fn cp(cli: &Cli, from: &str, to: &str) -> Result<(), Failure> {
     let item = source.find_item(&client).await?;
     let goal = resolve_destination(&client, &target, item.name()).await?;
     let started = client.start_copy(kind(&item), item.id(), &goal.target(item.name())).await;
+    if matches!(started, Ok(_) | Err(CallError::Hidden { .. }))
+        && !Box::pin(keeps_readers(&client, &item, goal.resource_id())).await.unwrap_or(false)
+    {
+        cli.output.message(&format!(
+            "warning: the copy keeps no restrictions that {} may have; everyone who can read its \
+             destination can read it",
+            source.shown()
+        ));
+    }
     let about = format!("cannot copy {} to {}", source.shown(), target.shown());
     complete(cli, &client, started, &about).await
 }

@@ -39,7 +39,7 @@ function MappingTable({ saved, targets, onChange }: TableProps) {
   const all = rowsOf(saved);
   if (all.length === 0) return <p className="notice">{text.noPrincipals}</p>;
   const rows = all.filter(({ id, name }) =>
-    `${id} ${name ?? ''}`.toLowerCase().includes(filter.toLowerCase()),
+    `${id} ${name ?? ''}`.toLowerCase().normalize().includes(filter.toLowerCase().normalize()),
   );
   return (
     <>

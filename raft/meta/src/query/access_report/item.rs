@@ -23,6 +23,7 @@ use super::{
 use crate::access::Viewer;
 use crate::query::cipher::Cipher;
 use crate::query::link::LinkState;
+use crate::query::people::fold_search;
 use crate::query::{Denied, permission};
 
 /// Differs from the first byte of all other cursors.
@@ -77,7 +78,7 @@ pub fn of_item(
         link,
         user,
     };
-    let search = search.map(str::to_lowercase);
+    let search = search.map(fold_search);
     let skips_links = search.is_some() || user != UserId::from(0);
     let is_done = (skips_links || report.add_links()?) && report.add_users(search.as_deref())?;
     let fields: CursorFields = (CURSOR_KIND, target, report.link, report.user);
@@ -156,7 +157,7 @@ impl Report<'_> {
         let mut known = BTreeMap::new();
         let is_wanted = |row: &User| {
             let matches = |text: &str| {
-                [&row.display_name, &row.email].iter().any(|it| it.to_lowercase().contains(text))
+                [&row.display_name, &row.email].iter().any(|it| fold_search(it).contains(text))
             };
             row.status != UserStatus::Deleted && search.is_none_or(matches)
         };

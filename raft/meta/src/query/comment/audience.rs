@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use node_base::{FileId, Permission, TenantId, Timestamp, UserId};
 use raft_schema::caller::{Scopes, UserCaller};
 use raft_schema::chain::Chain;
-use raft_schema::field::folded;
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::people::{Principal, User, Users};
@@ -84,8 +83,8 @@ impl<'a> Audience<'a> {
     fn matches(&self, id: UserId, row: &User, search: &str) -> bool {
         id != self.author.user()
             && !row.is_service_account
-            && (folded(&row.display_name).contains(search)
-                || (self.may_search_users && folded(&row.email).contains(search)))
+            && (people::fold_search(&row.display_name).contains(search)
+                || (self.may_search_users && people::fold_search(&row.email).contains(search)))
     }
 
     fn suggest(
@@ -112,7 +111,7 @@ pub fn suggestions(
 ) -> Result<Vec<Suggestion>, Denied> {
     let chain = super::open(tables, viewer, file)?;
     let audience = Audience::of(tables, viewer, (file, &chain))?;
-    let (tenant, search, mut found) = (viewer.tenant(), folded(search), Vec::new());
+    let (tenant, search, mut found) = (viewer.tenant(), people::fold_search(search), Vec::new());
     for id in &audience.known {
         if found.len() < SUGGESTIONS_MAX
             && let Some(row) = table::get::<Users>(tables, &(tenant, *id))?

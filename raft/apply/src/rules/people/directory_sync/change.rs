@@ -39,6 +39,9 @@ pub(super) fn apply(
             Err(Refusal::AlreadyExists) => Problem::EmailTaken,
             Err(Refusal::NameConflict { .. }) => Problem::NameTaken,
             Err(_) if matches!(change, Change::SetMember { .. }) => Problem::TooManyGroups,
+            Err(Refusal::Invalid { .. }) if matches!(change, Change::LeaveMissingGroup { .. }) => {
+                Problem::AclFull
+            }
             Err(_) => Problem::InvalidValue,
         },
     };

@@ -1,4 +1,4 @@
-use node_base::Duration;
+use node_base::{AceId, Duration, Permission, PermissionSet, limits};
 use proptest::prelude::{ProptestConfig, any, prop, proptest};
 use proptest::test_runner::RngSeed;
 use raft_meta::query::{self, directory_sync};
@@ -7,11 +7,15 @@ use raft_schema::command::directory_sync::{
     PublishList, Remove, SetDirectorySignIn, SyncFailure,
 };
 use raft_schema::command::identity::NoteAttempt;
-use raft_schema::command::{Command, DirectoryCommand, TypedCommand};
+use raft_schema::command::{Command, DirectoryCommand, PermissionCommand, TypedCommand};
 use raft_schema::outcome::{Outcome, Refusal};
 use raft_schema::secret::{KeySource, SealedSecret};
-use raft_schema::table::directory_sync::{DirectorySettings, EntryIds, ListKind, ReadSummary};
-use raft_schema::table::people::AdminRole;
+use raft_schema::table;
+use raft_schema::table::acl::{Acls, AppliesTo, Effect, Entry, Target, Trustee};
+use raft_schema::table::directory_sync::{
+    DirectorySettings, EntryIds, ListKind, Problem, ReadSummary,
+};
+use raft_schema::table::people::{AdminRole, GroupMembers};
 
 use crate::fixture::Fixture;
 
@@ -114,6 +118,49 @@ fn a_confirmation_without_an_id_covers_no_list_that_changed_unseen() {
         fixture.run(user, Request { mode: SyncMode::ConfirmRemovals }.into_command()).unwrap();
         let list = directory_sync::list(&fixture.tables, tenant, kind).unwrap().unwrap();
         assert_eq!(list.confirmed_except.is_some(), covers, "{found}");
+    }
+}
+
+/// P7: a group that leaves the directory gives no one access.
+#[test]
+fn a_member_leaves_a_missing_group_only_with_its_denials() {
+    for (length, problem) in
+        [(limits::ACL_ENTRIES_MAX - 1, None), (limits::ACL_ENTRIES_MAX, Some(Problem::AclFull))]
+    {
+        let mut fixture = Fixture::new();
+        let (tenant, user, target) = (fixture.tenant, fixture.bob, Target::Share(fixture.share));
+        configure(&mut fixture, true);
+        let run = begin(&mut fixture);
+        let email = query::people::user(&fixture.tables, tenant, user).unwrap().unwrap().email;
+        let ids = |number: u8| EntryIds { guid: vec![number], ..EntryIds::default() };
+        let add = Change::AddUser { ids: ids(1), email, name: "Bob".into(), is_active: true };
+        let save = Change::SaveGroup { existing: None, ids: ids(2), name: "crew".into() };
+        apply(&mut fixture, run, vec![add, save]).unwrap();
+        let group =
+            directory_sync::linked(&fixture.tables, tenant).unwrap().groups[&ids(2).guid].id;
+        apply(&mut fixture, run, vec![Change::SetMember { group, user, is_member: true }]).unwrap();
+        assert!(fixture.mask(user, None).contains(Permission::Read));
+        let deny = PermissionCommand::AddEntry {
+            target,
+            trustee: Trustee::Group(group),
+            effect: Effect::Deny,
+            permissions: PermissionSet::READ,
+            applies_to: AppliesTo::ThisAndChildren,
+        };
+        fixture.run(fixture.ann, Command::Permission(deny)).unwrap();
+        let mut entries = table::get::<Acls>(&fixture.tables, &(tenant, target)).unwrap().unwrap();
+        while entries.len() < length {
+            let (id, trustee) = (AceId::from(entries.len() as u128), Trustee::User(fixture.cleo));
+            entries.push(Entry { id, trustee, ..entries[0] });
+        }
+        table::put::<Acls>(&mut fixture.tables, &(tenant, target), &entries).unwrap();
+
+        apply(&mut fixture, run, vec![Change::LeaveMissingGroup { group, user }]).unwrap();
+        assert!(!fixture.mask(user, None).contains(Permission::Read));
+        let is_member = table::has::<GroupMembers>(&fixture.tables, &(tenant, group, user));
+        assert_eq!(is_member.unwrap(), problem.is_some());
+        let report = directory_sync::find(&fixture.tables, tenant).unwrap().state.running.unwrap();
+        assert_eq!(report.problems.first().map(|it| it.1), problem);
     }
 }
 

@@ -88,12 +88,13 @@ impl JointTree<'_> {
         questions: &mut Questions,
         decisions: &mut Decisions,
     ) -> Result<Option<Review>, Failure> {
+        let unseen = self.trees.waiting.clone();
         let mut drags = self.hold_doubts(questions, decisions).await?;
         if std::mem::take(&mut questions.has_moved_files) {
             return Ok(None);
         }
         let (plan, waiting) = self.decide(questions, decisions, &mut drags).await?;
-        self.record_saves()?;
+        self.record_saves(&unseen)?;
         if plan.steps.is_empty() {
             return Ok(Some(self.review(waiting, drags, decisions)?));
         }
@@ -227,8 +228,10 @@ impl JointTree<'_> {
     }
 
     /// Stores which saved files are which items, since the steps may destroy the evidence.
-    fn record_saves(&self) -> Result<(), StateError> {
-        let saved = moved_and_saved(&self.trees, &self.members[0].options);
+    /// The `unseen` items may be outside the trees, so a file in their place proves no save.
+    fn record_saves(&self, unseen: &BTreeSet<String>) -> Result<(), StateError> {
+        let mut saved = moved_and_saved(&self.trees, &self.members[0].options);
+        saved.retain(|it| !is_within(unseen, &it.0));
         for (at, Member { run, .. }) in self.members.iter().enumerate() {
             let edit = |(path, base): &(String, Base)| {
                 let path = path.strip_prefix(&format!("{at}/"))?.to_owned();
