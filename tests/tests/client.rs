@@ -121,15 +121,14 @@ fn a_copy_warns_if_it_may_have_more_readers() {
     let (_home, server, ann) = team();
     let _bob = Client::new(&server, "bob@example.com");
     ann.run(&words("share add Team bob@example.com --role reader"));
-    std::fs::write(ann.path("pay"), "pay").expect("writable");
     ann.run(&words("mkdir Team:/hr"));
-    ann.run(&words("put pay Team:/hr/"));
+    ann.run(&words("put note Team:/hr/"));
     for (before, copy, warns) in [
-        ("mkdir Team:/open", "cp Team:/hr/pay Team:/hr/a", false),
+        ("mkdir Team:/open", "cp Team:/hr/note Team:/hr/a", false),
         ("acl inherit Team:/hr/a off", "cp Team:/hr/a Team:/hr/b", true),
         ("acl set Team:/hr/b bob@example.com read --deny", "cp Team:/hr/b Team:/hr/c", true),
         ("mkdir Team:/all", "cp Team:/hr Team:/all/", true),
-        ("acl inherit Team:/hr off", "cp Team:/hr/pay Team:/open/", true),
+        ("acl inherit Team:/hr off", "cp Team:/hr/note Team:/open/", true),
     ] {
         ann.run(&words(before));
         let ran = ann.run(&words(copy));
