@@ -265,6 +265,7 @@ fn schedule(args: &ScheduleArgs) -> Result<BackupSchedule, Failure> {
     };
     let key = match (&args.recovery_key_file, status.recovery_key_fingerprint) {
         (Some(path), None) => {
+            key_file::check_outside_target(path, &target.location)?;
             let key = key_file::create(path, &args.admin.data_dirs()?, key_file::RECOVERY)?;
             note(&format!(
                 "The recovery key is in {}. Keep it away from this cluster and its backups: \

@@ -226,6 +226,9 @@ fn set_root(
     file: &Path,
 ) -> Result<(), Failure> {
     let previous = status(admin)?.recovery_key_fingerprint;
+    if let Some(schedule) = admin.call(endpoints::BACKUP_STATUS, &())?.schedule {
+        key_file::check_outside_target(file, &schedule.target.location)?;
+    }
     let checked = check.run(admin)?;
     let key = key_file::create(file, &checked.data_dirs, key_file::RECOVERY)?;
     if previous == Some(key.fingerprint().to_string()) {

@@ -1,6 +1,6 @@
 //! Reads and creates files that hold an encryption key for the operator.
 //!
-//! A key file is never overwritten, and never created inside a data directory.
+//! A key file is never overwritten, and never created inside a data directory or a backup target.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -70,6 +70,18 @@ pub(crate) fn check_outside(path: &Path, data_dirs: &[PathBuf]) -> Result<(), St
         )),
         None => Ok(()),
     }
+}
+
+/// Rejects a file inside the location of the backups or the archive that its key opens.
+pub(crate) fn check_outside_target(path: &Path, location: &str) -> Result<(), Failure> {
+    if location.contains("://") || !resolve(path).starts_with(resolve(Path::new(location))) {
+        return Ok(());
+    }
+    let message = format!(
+        "{} is inside the target {location}, where it would be stolen or lost with the data",
+        path.display()
+    );
+    Err(Failure::new(Exit::Usage, message).hint("keep the key on another drive"))
 }
 
 /// Resolves the links in as much of a path as exists.

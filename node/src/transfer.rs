@@ -149,6 +149,7 @@ fn export(
     ExportArgs { tenant, to, key_file, accept_loss, no_wait, s3, admin }: &ExportArgs,
 ) -> Result<(), Failure> {
     let target = s3.target(to)?;
+    key_file::check_outside_target(key_file, &target.location)?;
     let key = key_file::create(key_file, &admin.data_dirs()?, "ScaiDrive export key")?.to_text();
     let request =
         StartTenantExport { tenant_id: tenant.clone(), target, key, accept_loss: *accept_loss };

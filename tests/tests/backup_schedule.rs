@@ -73,6 +73,8 @@ fn a_schedule_checks_its_target_and_its_runs_prune_verify_and_repair() {
     upload(&ann, "a.bin");
     fs::create_dir(&target).expect("writable");
     symlink(server.data_dir().join("raft"), home.path().join("link")).expect("writable");
+    fs::create_dir_all(home.path().join("used/photos")).expect("writable");
+    fs::write(home.path().join("used/notes"), "notes").expect("writable");
 
     assert_fails(&server, "run", 5, "No backups are scheduled");
     assert_fails(&server, "schedule --to HOME/target", 2, "--recovery-key-file");
@@ -81,7 +83,8 @@ fn a_schedule_checks_its_target_and_its_runs_prune_verify_and_repair() {
         ("/missing", "cannot open"),
         ("/node1/backups", "inside a data directory"),
         ("/link", "inside a data directory"),
-        ("", "contains other files"),
+        ("", "inside the target"),
+        ("/used", "contains other files"),
         ("/target --at 24:00", "HH:MM"),
         ("/target --every 7h", "divide a day"),
     ] {
@@ -187,6 +190,11 @@ fn the_newest_recovery_key_restores_a_backup_that_began_before_it() {
     succeeded(&backup(&server, schedule));
     succeeded(&backup(&server, "pause"));
     wait_for_progress(&server);
+    let inside = format!("{target}/2.key");
+    let ran =
+        server.try_command(&["encryption", "rotate", "--root", "--recovery-key-file", &inside]);
+    assert!(ran.code == Some(2) && ran.errors.contains("inside the target"), "{ran:?}");
+    assert!(!fs::exists(&inside).expect("readable"));
     let rotated =
         server.command(&["encryption", "rotate", "--root", "--recovery-key-file", &second]);
     assert!(rotated.contains("Encryption: off"), "{rotated}");

@@ -3,6 +3,7 @@
 //! Deleted shards normally stay in their pack (an append-only shard file) until compaction is
 //! worthwhile. A wipe compacts every pack that holds a selected one, however little that frees.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -51,6 +52,8 @@ struct PackScan {
     dead: u64,
     /// The pack has garbage that may stem from selected shards.
     has_traces: bool,
+    /// The owners of all shard records, whether selected or not.
+    tenants: BTreeSet<TenantId>,
 }
 
 impl Drive {
@@ -69,19 +72,21 @@ impl Drive {
         failure.map_or(Ok(live), Err)
     }
 
-    /// Returns the number of selected shard records, live or dead.
-    pub(crate) async fn count_records(
+    /// Returns the number of selected shard records and the tenants of all records, live or dead.
+    pub(crate) async fn scan_records(
         self: &Arc<Self>,
         selection: Selection,
-    ) -> Result<u64, WipeError> {
+    ) -> Result<(u64, BTreeSet<TenantId>), WipeError> {
         let _guard = self.rewriting.lock().await;
-        let mut count = 0;
+        let (mut count, mut tenants) = (0, BTreeSet::new());
         for extent in self.extents().await? {
             let drive = Arc::clone(self);
             let scan = self.world.blocking(move || drive.scan_pack(extent, selection)).await;
-            count += scan.map(|it| it.live + it.dead).map_err(|error| self.wipe_error(error))?;
+            let scan = scan.map_err(|error| self.wipe_error(error))?;
+            count += scan.live + scan.dead;
+            tenants.extend(scan.tenants);
         }
-        Ok(count)
+        Ok((count, tenants))
     }
 
     fn wipe_error(&self, source: impl Into<CompactError>) -> WipeError {
@@ -148,6 +153,9 @@ impl Drive {
         while let Some((at, record)) = scanner.next()? {
             let entry = record.entry(&self.codec, at);
             record_bytes += entry.len();
+            if let Record::Shard(header) = &record {
+                scan.tenants.insert(header.key.tenant);
+            }
             match record {
                 Record::Shard(header) if selection.contains(&header.key, header.is_encrypted) => {
                     let slot = lock(&self.index).get(entry.shard_id);

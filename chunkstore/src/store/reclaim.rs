@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use chunkstore_core::shard::ChunkKey;
 use futures_util::future::join_all;
-use node_base::{DriveId, Duration, NodeId, Timestamp};
+use node_base::{DriveId, Duration, NodeId, TenantId, Timestamp};
 
 use super::error::DeleteError;
 use super::{Inner, Store};
@@ -163,8 +163,21 @@ impl Store {
     /// # Errors
     /// If a pack cannot be read.
     pub async fn count_records(&self, selection: Selection) -> Result<u64, WipeError> {
-        let counts = self.0.drives.iter().map(|drive| drive.count_records(selection));
-        join_all(counts).await.into_iter().sum()
+        let scans = self.0.drives.iter().map(|drive| drive.scan_records(selection));
+        join_all(scans).await.into_iter().map(|scan| scan.map(|(count, _)| count)).sum()
+    }
+
+    /// Returns the tenants that have shards in this node's packs, including purged shards.
+    ///
+    /// # Errors
+    /// If a pack cannot be read.
+    pub async fn tenants_in_packs(&self) -> Result<BTreeSet<TenantId>, WipeError> {
+        let scans = self.0.drives.iter().map(|drive| drive.scan_records(Selection::Plaintext));
+        let mut tenants = BTreeSet::new();
+        for scan in join_all(scans).await {
+            tenants.extend(scan?.1);
+        }
+        Ok(tenants)
     }
 
     /// Purges chunks that were written but will never be committed, on all nodes. Unreachable nodes

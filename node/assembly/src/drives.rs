@@ -4,7 +4,6 @@
 //! the root file system, and disappear under the next mount. So a directory that has lost its drive
 //! stays unused until the operator marks it as a replacement.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -23,6 +22,10 @@ pub const REPLACEMENT_MARK: &str = "replace-drive";
 /// In the first data directory. Each line has a drive's id in hex, a space and its directory.
 const LIST: &str = "drives";
 const LIST_BYTES_MAX: u64 = 1 << 20;
+/// In the first data directory, from a drive's return until it has caught up on deletions.
+const RETURN_MARK: &str = "returned-drive";
+/// Repair waits this long for a returned drive's cleanup to make progress.
+const STALL_MAX: Duration = Duration::from_secs(60);
 
 type DriveList = Vec<(DriveId, PathBuf)>;
 
@@ -62,36 +65,63 @@ pub(crate) async fn open_store(
     open(world, settings, node, (cluster, secret), Vec::new()).await
 }
 
-/// Opens the drives of a node that starts, and records them for its next start.
+/// Opens the drives of a node that starts, and records them for its next start. Also returns
+/// whether the cleanup of a returned drive is unfinished.
 pub(crate) async fn open_and_remember(
     world: &World,
     settings: &Settings,
     raft: &Raft,
     node: NodeId,
     cluster: &Cluster,
-) -> Result<Store, StartError> {
+) -> Result<(Store, bool), StartError> {
     let row = raft.query(Consistency::Stale, move |tables| table::get::<Nodes>(tables, &(node.0,)));
     let registered = row.await?.iter().flat_map(|row| &row.drives).map(|it| it.id).collect();
     let store = open(world, settings, node, (cluster.id, &cluster.cursor_key), registered).await?;
     let drives = store.drive_reports().into_iter();
     let list = drives.filter_map(|drive| Some((drive.id?, drive.path.into()))).collect();
     let (inner, folders) = (world.clone(), settings.data_dirs.clone());
-    if let Err(error) = world.blocking(move || write_list(&inner, &folders, &list)).await {
+    let record = move || {
+        let mark = folders.first().map(|folder| folder.join(RETURN_MARK));
+        let has_mark = mark.is_some_and(|path| inner.disk().open(&path, OpenMode::Read).is_ok());
+        (write_list(&inner, &folders, &list), has_mark)
+    };
+    let (written, has_mark) = world.blocking(record).await;
+    if let Err(error) = written {
         // A node with a full first drive must still start, so that files can be deleted.
         tracing::warn!(%error, "cannot record this node's drives");
     }
-    Ok(store)
+    Ok((store, has_mark))
+}
+
+/// Returns whether a drive is back, and records that before the node registers the drive.
+pub(crate) async fn record_return(ops: &Ops, first_dir: &Path) -> Result<bool, StartError> {
+    let is_back = returned_drive::detect(ops).await?;
+    if is_back {
+        let (world, folder) = (ops.world.clone(), first_dir.to_owned());
+        let write = move || replace_file(&world, &folder, RETURN_MARK, b"\n");
+        if let Err(error) = ops.world.blocking(write).await {
+            tracing::warn!(%error, "a restart will not resume the cleanup of a returned drive");
+        }
+    }
+    Ok(is_back)
 }
 
 /// Runs repair, scrub and compaction, once a drive that is back has caught up on deletions.
-pub(crate) async fn maintain(ops: Ops, is_drive_back: bool) {
-    let purged = if is_drive_back {
-        Box::pin(returned_drive::delete_orphans(&ops)).await
-    } else {
-        BTreeSet::new()
+/// `marked_dir` is the first data directory if there is such a drive.
+pub(crate) async fn maintain(ops: Ops, marked_dir: Option<PathBuf>, trash_seconds: u64) {
+    let Some(folder) = marked_dir else { return Box::pin(ops.store().run_maintenance()).await };
+    let (progress, mut pages) = tokio::sync::mpsc::channel(1);
+    let clearing = async {
+        returned_drive::clear(&ops, trash_seconds, progress).await;
+        let (world, mark) = (ops.world.clone(), folder.join(RETURN_MARK));
+        // A mark that stays only repeats the cleanup.
+        let _ = ops.world.blocking(move || world.disk().remove(&mark)).await;
     };
-    let wiping = Box::pin(returned_drive::wipe_tenants(&ops, purged));
-    futures_util::future::join(wiping, Box::pin(ops.store().run_maintenance())).await;
+    let repairing = async {
+        while matches!(ops.world.within(STALL_MAX, pages.recv()).await, Ok(Some(()))) {}
+        Box::pin(ops.store().run_maintenance()).await;
+    };
+    futures_util::future::join(Box::pin(clearing), Box::pin(repairing)).await;
 }
 
 async fn open(

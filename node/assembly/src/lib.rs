@@ -270,7 +270,7 @@ impl Node {
         let lease = register(&world, &raft, node, settings, &addresses).await?;
         let state = ClusterCommand::ReportRelease { release: release.clone() };
         commit(&world, &raft, node, Command::Cluster(state)).await?;
-        let store =
+        let (store, has_mark) =
             Box::pin(drives::open_and_remember(&world, settings, &raft, node, &cluster)).await?;
         let ops = Ops::new(OpsParts {
             node,
@@ -288,13 +288,15 @@ impl Node {
         let backups = Backups::new(ops.clone(), secrets.clone(), settings.egress.clone());
         let acme = Acme::start(&ops, &secrets, &settings.acme, settings.public_url.as_deref());
         let acme = Box::pin(acme).await?;
-        let is_drive_back = Box::pin(api_ops::returned_drive::detect(&ops)).await?;
+        let is_drive_back = Box::pin(drives::record_return(&ops, first_dir)).await? || has_mark;
+        let marked = is_drive_back.then(|| first_dir.clone());
         let layout = LayoutWatcher::start(&ops).await?;
         let mut workers: Vec<Arc<dyn api_ops::jobs::Worker>> =
             vec![connectors.worker(), Arc::new(webhooks.clone()), Arc::new(directory.clone())];
         workers.extend(backups.workers().into_iter().chain(acme.as_ref().map(Acme::worker)));
         let background = Background::start_with(&ops, settings.upkeep.clone(), workers);
-        let repair = world.spawn(drives::maintain(ops.clone(), is_drive_back));
+        let repair =
+            world.spawn(drives::maintain(ops.clone(), marked, settings.upkeep.trash_seconds));
         let own = own_issuer(settings, &addresses.public_url, &secrets, directory.clone());
         let state = ApiState::new(Parts {
             world: world.clone(),

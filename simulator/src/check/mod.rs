@@ -159,6 +159,7 @@ pub(crate) async fn after(
     };
     violations.extend(Box::pin(tenants::check(cluster, options)).await);
     violations.extend(Box::pin(encryption::check(cluster, options)).await);
+    violations.extend(Box::pin(check_returned_drives(cluster, options)).await);
     violations.extend(Box::pin(liveness::wait_for_metadata(cluster)).await);
     violations.extend(Box::pin(liveness::wait_for_level(cluster)).await);
     let Some(dump) = Box::pin(dump_metadata(cluster, admin.tenant)).await else {
@@ -214,6 +215,18 @@ pub(crate) async fn after(
     }
     violations.extend(Box::pin(check_legal_holds(cluster, admin.tenant, history)).await);
     CheckResults { violations, undecided: undecided.len() as u64, upgrade: history.upgrade }
+}
+
+/// Mounts the drives that missed the conversions and purges, which must not undo either.
+async fn check_returned_drives(cluster: &Cluster, options: &Options) -> Option<Violation> {
+    if !cluster.mount_all_drives() {
+        return None;
+    }
+    if let Err(violation) = crate::run::wait_until_up(cluster, "after a drive's return").await {
+        return Some(violation);
+    }
+    let found = Box::pin(encryption::check(cluster, options)).await;
+    if found.is_some() { found } else { Box::pin(tenants::check_packs(cluster)).await }
 }
 
 /// Checks legal holds last, after trash and versions have had the time to expire.

@@ -52,6 +52,15 @@ impl Cluster {
         }
     }
 
+    /// Returns whether any drive was still unmounted.
+    pub(crate) fn mount_all_drives(&self) -> bool {
+        let unmounted = lock(&self.0.unmounted).clone();
+        for &(node, drive) in &unmounted {
+            self.mount_drive(node, drive);
+        }
+        !unmounted.is_empty()
+    }
+
     /// Marks the replaced drives, so that the node accepts an empty directory in their place.
     pub(super) fn accept_replacements(&self, node: NodeId, world: &World) {
         let mounted = &*lock(&self.0.replaced) - &*lock(&self.0.unmounted);

@@ -33,6 +33,8 @@ pub(crate) enum DamageKind {
     CorruptId,
     /// The node restarts without the drive, and later with it.
     Unmounted,
+    /// Unmounted until all conversions and tenant purges have finished. Only in scenarios.
+    Detached,
 }
 
 impl fmt::Display for Damage {
@@ -47,6 +49,7 @@ impl fmt::Display for Damage {
             }
             DamageKind::Lost => write!(f, "drive {drive} of node {node} fails, and is replaced"),
             DamageKind::Unmounted => write!(f, "drive {drive} of node {node} is not mounted"),
+            DamageKind::Detached => write!(f, "drive {drive} of node {node} is detached"),
             DamageKind::CorruptId => write!(f, "what names drive {drive} of node {node} rots"),
         }
     }
@@ -128,7 +131,9 @@ impl Damage {
     pub(super) fn begin(&self, cluster: &Cluster) {
         match self.kind {
             DamageKind::Lost => cluster.break_drive(self.node, self.drive),
-            DamageKind::Unmounted => cluster.unmount_drive(self.node, self.drive),
+            DamageKind::Unmounted | DamageKind::Detached => {
+                cluster.unmount_drive(self.node, self.drive);
+            }
             DamageKind::CorruptId => cluster.corrupt_drive_id(self.node, self.drive),
             DamageKind::Rot { .. } | DamageKind::Misdirected { .. } => {
                 self.set_active(cluster, true)
@@ -140,7 +145,7 @@ impl Damage {
         match self.kind {
             DamageKind::Lost => cluster.replace_drive(self.node, self.drive),
             DamageKind::Unmounted => cluster.mount_drive(self.node, self.drive),
-            DamageKind::CorruptId => {}
+            DamageKind::CorruptId | DamageKind::Detached => {}
             DamageKind::Rot { .. } | DamageKind::Misdirected { .. } => {
                 self.set_active(cluster, false)
             }
@@ -152,7 +157,10 @@ impl Damage {
         let change = |faults: &mut DiskFaults| match self.kind {
             DamageKind::Rot { per_mille } => faults.rot = chance(per_mille),
             DamageKind::Misdirected { per_mille } => faults.misdirected = chance(per_mille),
-            DamageKind::Lost | DamageKind::CorruptId | DamageKind::Unmounted => {}
+            DamageKind::Lost
+            | DamageKind::CorruptId
+            | DamageKind::Unmounted
+            | DamageKind::Detached => {}
         };
         cluster.change_disk_faults(self.node, self.drive, true, change);
     }

@@ -275,6 +275,11 @@ impl PlannedFault {
         Self { number, at_ms, for_ms, fault: Fault::Damage(damage::Damage::rot(node)) }
     }
 
+    pub(crate) fn detachment(number: usize, node: NodeId, at_ms: u64) -> Self {
+        let damage = damage::Damage { node, drive: 1, kind: damage::DamageKind::Detached };
+        Self { number, at_ms, for_ms: 1, fault: Fault::Damage(damage) }
+    }
+
     pub(crate) fn demotion(number: usize, node: NodeId, at_ms: u64, for_ms: u64) -> Self {
         Self {
             number,

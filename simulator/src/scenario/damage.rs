@@ -1,9 +1,9 @@
-//! Regression scenarios with corrupt shards.
+//! Regression scenarios with corrupt shards and absent drives.
 
 use node_base::NodeId;
 
 use super::fault_free;
-use crate::fault::{Plan, PlannedFault};
+use crate::fault::{Plan, PlannedFault, victim};
 use crate::options::{DamageLimit, Options, Rates, Seed, Tuning, Workload};
 use crate::run::Run;
 
@@ -36,4 +36,34 @@ pub(super) fn reupload_after_loss() -> Vec<Run> {
         Run::of(Options { damages: DamageLimit::Beyond, faults, ..base })
     };
     (1..=3).map(run).collect()
+}
+
+/// A drive misses a conversion in one run, and tenant purges in the other. They are separate
+/// because a conversion would also wipe the tenants' shards.
+pub(super) fn late_return() -> Vec<Run> {
+    let run = |(encryption, at_ms): (bool, u64)| {
+        let base = fault_free(Seed(1), 3, 15_000);
+        let options = Options {
+            drives: 2,
+            // Purges take several rounds, and compaction leaves the open pack alone.
+            tuning: Tuning {
+                round_ms: 1_000,
+                pack_bytes: 16 << 20,
+                out_after_ms: 600_000,
+                lease_seconds: 5,
+                ..base.tuning.clone()
+            },
+            workload: Workload {
+                encryption,
+                tenants: !encryption,
+                uploaders: 3,
+                pause_ms_max: 2_000,
+                ..base.workload.clone()
+            },
+            ..base
+        };
+        let plan = Plan(vec![PlannedFault::detachment(0, victim(&options).0, at_ms)]);
+        Run { plan, ..Run::of(options) }
+    };
+    [(true, 4_000), (false, 6_000)].into_iter().map(run).collect()
 }

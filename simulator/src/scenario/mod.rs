@@ -34,6 +34,11 @@ pub(crate) const ALL: &[Scenario] = &[
         runs: damage::reupload_after_loss,
     },
     Scenario {
+        name: "a-drive-returns-late",
+        title: "a drive of three nodes misses encryption or a tenant purge: it is wiped on return",
+        runs: damage::late_return,
+    },
+    Scenario {
         name: "leases-of-a-restart",
         title: "one of three nodes crashes repeatedly: unreferenced shards are deleted",
         runs: leases::after_restart,

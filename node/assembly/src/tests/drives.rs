@@ -47,6 +47,21 @@ impl Cluster {
         self.restart_on(1, folders).await.unwrap();
     }
 
+    /// Stores a chunk like one that a purged tenant left behind, and returns that tenant.
+    pub(super) async fn store_for_unknown_tenant(&self, number: usize) -> TenantId {
+        let (store, tenant) = (self.node(number).1.ops().store().clone(), TenantId::from(7));
+        let (generation, content) = (Generation::new(0, 1).unwrap(), Bytes::from_static(b"purged"));
+        let put = async move { store.put(tenant, generation, content, None).await };
+        on(&self.node(number).0, Box::pin(put)).await.unwrap();
+        tenant
+    }
+
+    async fn holds(&self, tenant: TenantId) -> bool {
+        let store = self.node(1).1.ops().store().clone();
+        let count = async move { store.count_records(Selection::Tenant(tenant)).await };
+        on(&self.node(1).0, count).await.unwrap() > 0
+    }
+
     /// Starts a cluster whose nodes have these data directories, and uploads files.
     async fn filled(sim: &Sim, nodes: usize, folders: &[&str]) -> (Self, Vec<String>) {
         let mut cluster = Self::of(sim.clone(), nodes as u64).await;
@@ -177,24 +192,36 @@ fn a_drive_that_missed_the_encryption_brings_back_no_plain_shards_and_no_losses(
     });
 }
 
+/// P5. Failing writes outlast several attempts, and a crash may follow them.
 #[test]
 fn a_returning_drive_is_wiped_of_tenants_that_no_longer_exist() {
-    run(53, async |sim| {
-        let (folders, tenant) = (["/data", "/x"], TenantId::from(7));
-        let (mut cluster, files) = Cluster::filled(&sim, 1, &folders).await;
-        let store = cluster.node(1).1.ops().store().clone();
-        let (generation, content) = (Generation::new(0, 1).unwrap(), Bytes::from_static(b"purged"));
-        let put = async move { store.put(tenant, generation, content, None).await };
-        on(&cluster.node(1).0, Box::pin(put)).await.unwrap();
-        for (moved, is_stored) in [(("/x", "/away"), true), (("/away", "/x"), false)] {
-            cluster.remount(&[moved], &folders).await;
+    for (fails, crashes) in [(false, false), (true, false), (true, true)] {
+        run(53, async |sim| {
+            let folders = ["/data", "/x"];
+            let (mut cluster, files) = Cluster::filled(&sim, 1, &folders).await;
+            let tenant = cluster.store_for_unknown_tenant(1).await;
+            cluster.remount(&[("/x", "/away")], &folders).await;
             sim.sleep(Duration::from_secs(5)).await;
-            let store = cluster.node(1).1.ops().store().clone();
-            let count = async move { store.count_records(Selection::Tenant(tenant)).await };
-            assert_eq!(on(&cluster.node(1).0, count).await.unwrap() > 0, is_stored);
-        }
-        cluster.assert_readable(&files).await;
-    });
+            assert!(cluster.holds(tenant).await);
+            cluster.remount(&[("/away", "/x")], &folders).await;
+            if fails {
+                let set = |write_error| {
+                    let faults = DiskFaults { write_error, ..DiskFaults::default() };
+                    sim.set_disk_faults_below(FIRST, Path::new("/x"), faults).unwrap();
+                };
+                set(Some(std::io::ErrorKind::StorageFull));
+                sim.sleep(Duration::from_secs(20)).await;
+                assert!(cluster.holds(tenant).await);
+                set(None);
+            }
+            if crashes {
+                cluster.remount(&[], &folders).await;
+            }
+            sim.sleep(Duration::from_secs(20)).await;
+            assert!(!cluster.holds(tenant).await);
+            cluster.assert_readable(&files).await;
+        });
+    }
 }
 
 #[test]

@@ -59,6 +59,8 @@ fn a_follower_supplies_the_shards_that_the_survivor_lacks() {
         let share = cluster.share(1).await;
         let content = noise(300_000, 1);
         let file = cluster.upload(3, &share, "one", &content).await;
+        let unknown = cluster.store_for_unknown_tenant(1).await;
+        sim.sleep(Duration::from_secs(1)).await;
         (1..=3).for_each(|number| cluster.crash(number));
 
         // A copy of the node without its drive.
@@ -87,5 +89,11 @@ fn a_follower_supplies_the_shards_that_the_survivor_lacks() {
             assert!(new.content(number, &file).await == content);
             assert!(new.content(number, &two).await == noise(90_000, 2));
         }
+
+        // P5. The survivor may merely not know the tenant, so its shards stay restorable.
+        sim.sleep(Duration::from_secs(5)).await;
+        let store = new.node(2).1.ops().store().clone();
+        let page = on(&new.node(2).0, async move { store.list(None, 1_000).await }).await.unwrap();
+        assert!(page.items.iter().any(|shard| shard.key.tenant == unknown && shard.is_trashed));
     });
 }
