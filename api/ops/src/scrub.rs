@@ -52,8 +52,9 @@ impl Ops {
         if progress != Progress::More {
             *current = None;
         }
-        let is_incomplete =
-            progress == Progress::Blocked || !self.store.missing_drives().is_empty();
+        let is_incomplete = progress == Progress::Blocked
+            || drives.report.has_skipped_drive
+            || !self.store.missing_drives().is_empty();
         ScrubProgress { drives, checked_chunks, is_incomplete }
     }
 

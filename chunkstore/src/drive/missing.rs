@@ -16,7 +16,9 @@ impl Drive {
         let open = lock(&self.appender).pack;
         let closed = self.with_index(|index| index.closed_packs(open));
         let folder = self.folder.join("packs");
+        let running = self.begin_read();
         let entries = self.world.disk().list(&folder)?;
+        drop(running);
         let present: BTreeSet<_> = entries.iter().map(|entry| folder.join(&entry.name)).collect();
         let packs = closed.iter().map(|pack| pack.number).chain([open]);
         let mut is_found = false;

@@ -51,10 +51,14 @@ impl Drive {
     }
 
     fn rescan_pack(&self, pack: u32) -> io::Result<usize> {
+        let opening = self.begin_read();
         let file = self.world.disk().open(&pack_path(&self.folder, pack), OpenMode::Read)?;
         let mut scanner = RecordScanner::new(&*file, &self.codec, pack, 0, file.len()?);
         let (mut shards, mut body) = (Vec::new(), Vec::new());
-        while let Some((at, record)) = scanner.next()? {
+        drop(opening);
+        loop {
+            let _running = self.begin_read();
+            let Some((at, record)) = scanner.next()? else { break };
             let Record::Shard(header) = &record else { continue };
             let entry = record.entry(&self.codec, at);
             if self.with_index(|index| index.lacks(pack, &entry)) {

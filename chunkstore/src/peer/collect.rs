@@ -253,14 +253,14 @@ impl Inner {
     /// Verifies a local shard that failed to decode.
     async fn verify_local_shard(self: &Arc<Self>, key: &ChunkKey, index: u8) {
         let (inner, key) = (Arc::clone(self), *key);
-        let verify = move || {
+        let verify = move |stalled: &[usize]| {
             for (at, local) in inner.sources(&key) {
-                if local.shard_id.index() == index && !inner.drives[at].is_stalled(HUNG_AFTER) {
+                if local.shard_id.index() == index && !stalled.contains(&at) {
                     // The read marks the shard if it is corrupt.
                     drop(crate::store::read::read_checked(&inner.drives[at], &local));
                 }
             }
         };
-        self.world.blocking(verify).await;
+        self.read_avoiding_stalled(HUNG_AFTER, verify).await;
     }
 }

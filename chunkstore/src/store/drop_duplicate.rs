@@ -55,7 +55,8 @@ impl Inner {
             }
             !holder.is_trashed(shard.shard_id)
         };
-        if !self.world.blocking(verify).await || self.drives[position].sync_all().await.is_err() {
+        let is_intact = self.read_drives(&[drive], verify).await == Some(true);
+        if !is_intact || self.drives[position].sync_all().await.is_err() {
             return false;
         }
         // Checked last. A drop that starts after this needs a confirmation of its own.

@@ -55,6 +55,8 @@ pub struct MaintenanceReport {
     pub compacted_packs: u64,
     /// Chunks that could not be checked or repaired yet, for example because a node is down.
     pub postponed_chunks: u64,
+    /// The scrub left a drive unfinished because its reads hang.
+    pub has_skipped_drive: bool,
 }
 
 impl MaintenanceReport {
@@ -66,6 +68,7 @@ impl MaintenanceReport {
             lost_chunks: self.lost_chunks + other.lost_chunks,
             compacted_packs: self.compacted_packs + other.compacted_packs,
             postponed_chunks: self.postponed_chunks + other.postponed_chunks,
+            has_skipped_drive: self.has_skipped_drive || other.has_skipped_drive,
         }
     }
 }
@@ -171,15 +174,15 @@ impl Store {
     /// Looks for missing pack files, and for shards that were unreadable at the start.
     pub async fn recheck_packs(&self) {
         for drive in self.0.drives.iter().filter(|drive| !drive.is_hung()) {
-            let (inner, drive) = (Arc::clone(&self.0), Arc::clone(drive));
+            let (inner, on) = (Arc::clone(&self.0), Arc::clone(drive));
             let recheck = move || {
-                inner.find_missing_packs(&drive);
-                drive.retry_unreadable_packs()
+                inner.find_missing_packs(&on);
+                if on.retry_unreadable_packs() > 0 {
+                    inner.evidence.request_check();
+                    inner.request_scan();
+                }
             };
-            if self.0.world.blocking(recheck).await > 0 {
-                self.0.evidence.request_check();
-                self.0.request_scan();
-            }
+            self.0.read_drives(&[drive.id], recheck).await;
         }
     }
 
@@ -249,7 +252,10 @@ impl Store {
                 let page = drive.page(after, PAGE);
                 let Some(last) = max_id(&page) else { break };
                 after = Some(last);
-                self.0.scan_page(drive, page, false, &mut findings).await;
+                if !self.0.scan_page(drive, page, false, &mut findings).await {
+                    scan = None;
+                    break;
+                }
                 if findings.degraded.len() >= DEGRADED_CHUNKS_MAX {
                     if !self.0.repair_findings(&mut findings, begun, &mut report).await {
                         scan = None;
@@ -323,7 +329,7 @@ pub(super) struct ScanFindings {
     missing: MissingShards,
     /// Local shards that must move.
     misplaced: u64,
-    /// Chunks with an unresponsive target drive, or that are about to be re-encoded.
+    /// Chunks with an unresponsive drive, or that are about to be re-encoded.
     unknown: u64,
     /// Complete chunks with a shard whose target drive accepts nothing.
     blocked: u64,
@@ -345,20 +351,25 @@ impl Inner {
     }
 
     /// Identifies the chunks of these shards and checks them. With `deep`, also verifies the
-    /// bodies.
+    /// bodies. Returns false if the drive's reads hang.
     pub(super) async fn scan_page(
         self: &Arc<Self>,
         drive: &Arc<Drive>,
         page: Vec<LocalShard>,
         deep: bool,
         findings: &mut ScanFindings,
-    ) {
-        let (inner, on) = (Arc::clone(self), Arc::clone(drive));
-        let read = self.world.blocking(move || inner.read_page(&on, &page, deep)).await;
+    ) -> bool {
+        let (inner, on, shards) = (Arc::clone(self), Arc::clone(drive), page.len() as u64);
+        let read = self.read_drives(&[drive.id], move || inner.read_page(&on, &page, deep));
+        let Some(read) = read.await else {
+            findings.unknown += shards;
+            return false;
+        };
         findings.read_bytes += read.bytes;
         findings.unreadable += read.unreadable;
         let chunks: Vec<_> = read.chunks.into_iter().collect();
         self.check_chunks(&chunks, findings).await;
+        true
     }
 
     /// Locates the shards of these chunks, and queues the chunks that this node must repair.

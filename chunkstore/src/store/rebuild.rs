@@ -8,6 +8,7 @@
 //! shard: a copy on a spare may be the last one that survives damage elsewhere.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -22,6 +23,7 @@ use node_world::Class;
 use super::locate::{Diagnosis, LocatedChunk};
 use super::read::read_checked;
 use super::{Inner, lock, stats};
+use crate::drive::deadline::DEADLINE;
 use crate::drive::{AppendError, LocalShard, ReadError, SyncFailed};
 use crate::peer::{CollectResult, PutStatus, Reply, Request, Shard, ShardInfo};
 
@@ -353,14 +355,18 @@ impl Inner {
         key: ChunkKey,
     ) -> Result<Result<Shape, RepairOutcome>, RepairError> {
         let inner = Arc::clone(self);
-        let read = move || {
+        let read = move |stalled: &[usize]| {
             let read = |(at, local): &(usize, LocalShard)| {
+                if stalled.contains(at) {
+                    return Err(ReadError::Io(io::ErrorKind::TimedOut.into()));
+                }
                 inner.drives[*at].read(local.shard_id, |_| None)
             };
             let is_here = |header: &Result<_, _>| !matches!(header, Err(ReadError::Removed));
             inner.sources(&key).iter().map(read).filter(is_here).collect()
         };
-        let headers: Vec<Result<ShardHeader, ReadError>> = self.world.blocking(read).await;
+        let headers: Vec<Result<ShardHeader, ReadError>> =
+            self.read_avoiding_stalled(DEADLINE, read).await;
         if headers.is_empty() {
             return Ok(Err(RepairOutcome::Unchanged));
         }
@@ -407,6 +413,7 @@ impl Inner {
         moves: Vec<(u8, DriveId, DriveId)>,
     ) -> Result<Vec<(Shard, DriveId)>, RepairError> {
         let inner = Arc::clone(self);
+        let sources: Vec<DriveId> = moves.iter().map(|(_, from, _)| *from).collect();
         let read = move || {
             let mut shards = Vec::with_capacity(moves.len());
             for (index, from, to) in moves {
@@ -419,7 +426,7 @@ impl Inner {
             }
             Ok(shards)
         };
-        self.world.blocking(read).await
+        self.read_drives(&sources, read).await.ok_or(RepairError::Unreadable)?
     }
 
     /// Returns the shards that became durable. `needs_scan` triggers a repair scan on the

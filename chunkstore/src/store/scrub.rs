@@ -16,6 +16,7 @@ use super::list::max_id;
 use super::maintenance::{MaintenanceReport, PAGE, ScanFindings};
 use super::read::read_checked;
 use super::{Inner, Store, lock};
+use crate::drive::deadline::DEADLINE;
 use crate::drive::identity::replace;
 use crate::drive::index::{Index, ShardId};
 use crate::drive::{Drive, LocalShard};
@@ -72,7 +73,11 @@ impl Store {
         for drive in &self.0.drives {
             let cycle = self.0.update_elapsed(drive.id).cycles;
             while self.0.progress(drive.id).cycles == cycle {
-                report = report.and(self.0.scrub(drive, u64::MAX).await);
+                let step = self.0.scrub(drive, u64::MAX).await;
+                report = report.and(step);
+                if step.has_skipped_drive {
+                    break;
+                }
             }
         }
         report
@@ -136,7 +141,9 @@ impl Inner {
             let passed = page.iter().map(|local| local.slot.record_len()).sum::<u64>();
             page.sort_by_key(|local| (local.slot.pack, local.slot.at()));
             let mut found = ScanFindings::default();
-            self.scan_page(drive, page, true, &mut found).await;
+            if !self.scan_page(drive, page, true, &mut found).await {
+                return report.and(self.skip_stalled_drive(drive.id));
+            }
             let mut results = MaintenanceReport {
                 read_bytes: found.read_bytes,
                 unreadable_shards: found.unreadable,
@@ -159,6 +166,17 @@ impl Inner {
             self.save_progress(drive).await;
         }
         report
+    }
+
+    /// Ends the drive's manual scrub as incomplete. Its cycle continues when the drive responds.
+    fn skip_stalled_drive(&self, drive: DriveId) -> MaintenanceReport {
+        let skipped = MaintenanceReport { has_skipped_drive: true, ..MaintenanceReport::default() };
+        self.with_progress(drive, |progress| {
+            if std::mem::take(&mut progress.is_manual) {
+                progress.previous_results = progress.results.and(skipped);
+            }
+        });
+        skipped
     }
 
     async fn end_cycle(self: &Arc<Self>, drive: &Arc<Drive>) {
@@ -194,8 +212,9 @@ impl Inner {
     /// and the scrub has already passed them.
     pub(super) async fn recheck_corrupt(self: &Arc<Self>) {
         let inner = Arc::clone(self);
-        let read = move || {
-            for (at, shard_id) in std::mem::take(&mut *lock(&inner.corrupt_before_restart)) {
+        let read = move |stalled: &[usize]| {
+            let shards = lock(&inner.corrupt_before_restart).clone();
+            for (at, shard_id) in shards.into_iter().filter(|(at, _)| !stalled.contains(at)) {
                 let drive = &inner.drives[at];
                 let slot = drive.with_index(|index| index.get(shard_id));
                 let shard = slot.map(|slot| LocalShard { shard_id, slot, is_corrupt: false });
@@ -203,8 +222,9 @@ impl Inner {
                     inner.note_read_failure(drive, &shard);
                 }
             }
+            lock(&inner.corrupt_before_restart).retain(|(at, _)| stalled.contains(at));
         };
-        self.world.blocking(read).await;
+        self.read_avoiding_stalled(DEADLINE, read).await;
     }
 
     pub(super) fn load_progress(&self) {

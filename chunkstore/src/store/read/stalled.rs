@@ -6,10 +6,10 @@
 use std::sync::Arc;
 
 use chunkstore_core::shard::ChunkKey;
-use node_base::Duration;
+use node_base::{DriveId, Duration};
 use node_world::BoxFuture;
 
-use crate::drive::deadline::{HUNG_AFTER, STEP};
+use crate::drive::deadline::{DEADLINE, HUNG_AFTER, STEP};
 use crate::peer::Shard;
 use crate::store::Inner;
 
@@ -44,12 +44,39 @@ impl Inner {
         timeout: Duration,
     ) -> BoxFuture<LocalShards> {
         let inner = Arc::clone(self);
+        self.read_avoiding_stalled(timeout, move |stalled: &[usize]| {
+            inner.read_local_up_to(&key, &skip, count, check, stalled)
+        })
+    }
+
+    /// Runs blocking work that reads only `drives`. Returns `None` once one of them is stalled for
+    /// [`DEADLINE`].
+    pub(crate) fn read_drives<T: Send + 'static>(
+        self: &Arc<Self>,
+        drives: &[DriveId],
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> BoxFuture<Option<T>> {
+        let others: Vec<usize> =
+            (0..self.drives.len()).filter(|at| !drives.contains(&self.drives[*at].id)).collect();
+        let inner = Arc::clone(self);
+        Box::pin(async move {
+            inner.unless_stalled(&others, DEADLINE, inner.world.blocking(work)).await.ok()
+        })
+    }
+
+    /// Runs blocking work, and again whenever another drive is stalled for `timeout`. The work gets
+    /// the positions of the drives that it must not read.
+    pub(crate) fn read_avoiding_stalled<T: Send + 'static>(
+        self: &Arc<Self>,
+        timeout: Duration,
+        work: impl FnOnce(&[usize]) -> T + Clone + Send + 'static,
+    ) -> BoxFuture<T> {
+        let inner = Arc::clone(self);
         Box::pin(async move {
             let mut stalled: Vec<usize> = Vec::new();
             loop {
-                let (reader, skip, excluded) = (Arc::clone(&inner), skip.clone(), stalled.clone());
-                let read = move || reader.read_local_up_to(&key, &skip, count, check, &excluded);
-                let read = inner.world.blocking(read);
+                let (attempt, excluded) = (work.clone(), stalled.clone());
+                let read = inner.world.blocking(move || attempt(&excluded));
                 let result = inner.unless_stalled(&stalled, timeout, read).await;
                 match result {
                     Ok(found) => return found,

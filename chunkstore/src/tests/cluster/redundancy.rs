@@ -225,6 +225,35 @@ fn reads_avoid_a_stalled_drive_and_never_count_its_shards_as_lost() {
     }
 }
 
+#[test]
+fn repair_and_scrub_skip_a_stalled_drive_and_report_it() {
+    simulate(9, async |sim| {
+        let cluster = Cluster::start(&sim, 1, 3).await;
+        cluster.put_some().await;
+        cluster.repair_all().await;
+        let scrub = |store: crate::Store| async move {
+            store.begin_scrub().await;
+            let status = store.continue_scrub().await;
+            assert_eq!((status.left_bytes, status.report.lost_chunks), (0, 0));
+            assert_eq!(store.scrub_all().await.has_skipped_drive, status.report.has_skipped_drive);
+            status.report
+        };
+        let store = cluster.store(1);
+        let read = store.0.drives[0].begin_read();
+        let endless = std::future::pending::<()>();
+        assert_eq!(store.0.unless_stalled(&[], DEADLINE, endless).await, Err(0));
+        let scan = cluster.repair_scan(1).await;
+        assert_eq!((scan.postponed_chunks, scan.lost_chunks), (12, 0));
+        let partial = cluster.on(1, scrub).await;
+        assert!(partial.has_skipped_drive && partial.read_bytes > 0);
+        assert_eq!(store.stats().drives[0].corrupt_shards, 0);
+        drop(read);
+        let complete = cluster.on(1, scrub).await;
+        assert!(!complete.has_skipped_drive && complete.read_bytes > partial.read_bytes);
+        assert_eq!(cluster.repair_scan(1).await.postponed_chunks, 0);
+    });
+}
+
 /// Nothing looks at the drive during the sleep, as in a paused process.
 #[test]
 fn a_read_that_spans_a_pause_stalls_no_drive() {
