@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 use node_base::{GroupId, ShareId, TenantId, UserId, limits};
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
 use raft_schema::table::acl::{AclsByTrustee, Target, Trustee};
-use raft_schema::table::audit::Category;
+use raft_schema::table::audit::{Category, Severity};
 use raft_schema::table::change::GroupChange;
 use raft_schema::table::item::Items;
 use raft_schema::table::people::{
@@ -219,7 +219,15 @@ pub(crate) fn leave(
     unlink(txn, tenant, group, user)?;
     let touched = affected_shares(txn.reader(), tenant, group)?;
     announce(txn, tenant, &touched, GroupChange { user, group, was_in: true })?;
-    record(txn, tenant, "group.member_removed", group, vec![("user_id", user.to_string())])?;
+    let payload = vec![("user_id", user.to_string())];
+    let mut draft = Draft::info(Category::Admin, "group.member_removed", group, payload);
+    // A provider may be emptying the group to delete it, which looks like any other removal.
+    let lifted = permission::denials::find_lifted(txn, (tenant, group), user, ACLS_MAX)?;
+    if !lifted.is_empty() {
+        draft.severity = Severity::Warning;
+        draft.payload.push(("lifted_denials", lifted.join(",")));
+    }
+    audit::record(txn, tenant, draft)?;
     Ok(CommandOutput::Done)
 }
 

@@ -1,4 +1,5 @@
-//! Keeps the deny entries of a group in effect when the group is deleted.
+//! Keeps the deny entries of a group in effect when the group is deleted, and finds those that a
+//! leaving member is freed of.
 
 use node_base::{GroupId, TenantId, UserId, limits};
 use raft_schema::chain::Chain;
@@ -12,6 +13,8 @@ use crate::rules::{Abort, Txn};
 const KEPT_DENIALS_LEVEL: u32 = 5;
 /// The most entries that one call copies.
 const COPIES_MAX: usize = 100_000;
+/// The most shares and items that an audit event names.
+const LISTED_MAX: usize = 20;
 const TOO_MANY: &str = "the group has too many members to give each its deny entries; replace or \
                         remove those entries first";
 
@@ -51,6 +54,39 @@ pub(crate) fn pass_to_members(
         save(txn, tenant, &chain, acl)?;
     }
     Ok(())
+}
+
+/// Returns the ids of the first shares and items whose ACL denies the group something that it does
+/// not also deny the user by name. Examines `acls_max` ACLs.
+pub(crate) fn find_lifted(
+    txn: &Txn<'_>,
+    (tenant, group): (TenantId, GroupId),
+    user: UserId,
+    acls_max: usize,
+) -> Result<Vec<String>, Abort> {
+    let (trustee, mut ids) = (Trustee::Group(group), Vec::new());
+    if txn.level()? < KEPT_DENIALS_LEVEL {
+        return Ok(ids);
+    }
+    let named = table::some::<AclsByTrustee>(txn.reader(), &(tenant, trustee), acls_max)?;
+    for (_, _, target) in named {
+        let mut denials = table::get::<Acls>(txn.reader(), &(tenant, target))?.unwrap_or_default();
+        denials.retain(|entry| entry.effect == Effect::Deny);
+        let is_kept = |denial: &Entry| {
+            denials.iter().any(|own| {
+                own.trustee == Trustee::User(user)
+                    && (own.layer, own.applies_to) == (denial.layer, denial.applies_to)
+                    && denial.permissions.iter().all(|it| own.permissions.contains(it))
+            })
+        };
+        if denials.iter().any(|denial| denial.trustee == trustee && !is_kept(denial)) {
+            ids.push(raft_meta::access::id_text(target));
+        }
+        if ids.len() == LISTED_MAX {
+            break;
+        }
+    }
+    Ok(ids)
 }
 
 fn merge_entry(entries: &mut Vec<Entry>, new: Entry) {

@@ -14,7 +14,7 @@ use raft_schema::table;
 use raft_schema::table::acl::{
     Acls, AclsByTrustee, AppliesTo, Effect, ItemsWithAcl, Target, Trustee,
 };
-use raft_schema::table::audit::Events;
+use raft_schema::table::audit::{Events, Severity};
 use raft_schema::table::change::{ChangeKind, Changes, ShareFeeds};
 use raft_schema::table::item::{Children, ItemId, Items};
 use raft_schema::table::people::Principal;
@@ -412,6 +412,36 @@ fn the_members_of_a_deleted_group_keep_its_denials_and_lose_its_grants() {
         assert_eq!(fixture.run(root, Command::Directory(command)), Ok(CommandOutput::Done));
         let reads = |item| fixture.mask(bob, Some(item)).contains(Permission::Read);
         assert_eq!([denied, granted].map(reads), expected);
+    }
+}
+
+#[test]
+fn a_removal_from_a_group_is_a_warning_if_it_lifts_a_denial() {
+    let mut fixture = Fixture::new();
+    let (ann, user, root) = (fixture.ann, fixture.bob, fixture.root);
+    let create =
+        DirectoryCommand::CreateGroup { name: "crew".to_owned(), description: String::new() };
+    let Ok(CommandOutput::Group(group)) = fixture.run(root, Command::Directory(create)) else {
+        panic!("a group")
+    };
+    let target = Target::Item(folder(&mut fixture, ann, None, "a"));
+    let detail = ("lifted_denials".to_owned(), raft_meta::access::id_text(target));
+    for (trustee, effect, permission, expected) in [
+        (Trustee::Group(group), Effect::Allow, MANAGE, Severity::Info),
+        (Trustee::Group(group), Effect::Deny, Permission::Read, Severity::Warning),
+        (Trustee::User(user), Effect::Deny, Permission::Read, Severity::Info),
+    ] {
+        assert!(run(&mut fixture, ann, add(target, trustee, effect, permission)).is_ok());
+        for command in [
+            DirectoryCommand::AddToGroup { group, user },
+            DirectoryCommand::RemoveFromGroup { group, user },
+        ] {
+            assert_eq!(fixture.run(root, Command::Directory(command)), Ok(CommandOutput::Done));
+        }
+        let events = table::all::<Events>(&fixture.tables, &(fixture.tenant,)).expect("memory");
+        let (_, event) = events.iter().rfind(|it| it.1.action == "group.member_removed").unwrap();
+        assert_eq!(event.severity, expected);
+        assert_eq!(event.payload.contains(&detail), expected == Severity::Warning);
     }
 }
 
