@@ -91,7 +91,7 @@ fn an_idle_session_expires_after_a_day_and_releases_its_chunks() {
 /// Two runs with the same seed have the same share and keys. So a cursor from the longer run is
 /// authentic in the shorter one, but ahead of its feed.
 #[test]
-fn a_cursor_ahead_of_the_feed_is_rejected_until_the_feed_catches_up() {
+fn a_cursor_ahead_of_the_feed_stays_expired_when_the_feed_catches_up() {
     let saved_cursor = Arc::new(Mutex::new(String::new()));
     for is_longer_run in [true, false] {
         let saved_cursor = Arc::clone(&saved_cursor);
@@ -112,11 +112,8 @@ fn a_cursor_ahead_of_the_feed_is_rejected_until_the_feed_catches_up() {
             let waiting = format!("{ahead}&wait=60");
             for path in [&ahead, &waiting] {
                 let reply = desk.get(path).await;
-                assert_eq!(
-                    reply.json()["detail"][0]["msg"],
-                    "is ahead of the change feed; fetch a new snapshot"
-                );
-                refused(reply, 422, "VALIDATION");
+                assert_eq!(reply.json()["error"]["history_replaced"], true);
+                refused(reply, 410, "CURSOR_EXPIRED");
             }
             // A stale read cannot rule out that its replica lags.
             let stale = desk.get(&format!("{ahead}&consistency=stale")).await.expect(200).json();
@@ -127,10 +124,10 @@ fn a_cursor_ahead_of_the_feed_is_rejected_until_the_feed_catches_up() {
             desk.post("/sync/devices", device).await.expect(201);
             let body = json!({"share_id": desk.share, "device_id": "dev_laptop", "cursor": cursor});
             refused(desk.post("/sync/cursor", body).await, 422, "VALIDATION");
-            // The cursor is valid once the feed has caught up.
-            folder("a").await.expect(201);
-            folder("b").await.expect(201);
-            assert_eq!(desk.get(&ahead).await.expect(200).json()["changes"], json!([]));
+            // P2: other changes now have the positions that the cursor covers.
+            folder("c").await.expect(201);
+            folder("d").await.expect(201);
+            refused(desk.get(&ahead).await, 410, "CURSOR_EXPIRED");
         });
     }
 }

@@ -2,16 +2,21 @@
 //!
 //! ```text
 //! version (1) │ stream (1) │ tenant (16) │ share, or zeros (16)
-//!             │ incarnation (8) │ position (8) │ exports (8, absent if 0) │ MAC (16)
+//!             │ incarnation (8) │ position (8) │ exports (8) │ tag (8) │ MAC (16)
 //! ```
 //!
 //! The MAC is a BLAKE3 under the cluster's key, which detects forged cursors. The *incarnation*
 //! changes with a restore or a tenant's import, and so expires older cursors. `exports` counts the
 //! tenant's exports, so that an importing cluster can accept the cursors that its copy covers.
+//!
+//! The *tag* identifies the change at the position. A server that runs from an older copy of its
+//! data keeps its incarnation and gives that position to another change, which expires the cursor.
+//! A cursor without a tag also omits `exports` if that is 0.
 
 use node_base::{ShareId, TenantId};
 use raft_schema::outcome::{Expired, Invalid, Refusal};
 use raft_schema::table;
+use raft_schema::table::change::{Changes, TenantChanges};
 use raft_schema::table::cluster::Clusters;
 use raft_schema::table::transfer::{ExportCounts, ShareFeedOrigins, TenantFeedOrigins};
 use raft_schema::tables::{Reader, TableError};
@@ -21,7 +26,10 @@ use super::Stream;
 const VERSION: u8 = 1;
 const FIELDS: usize = 50;
 const EXPORTS: usize = 8;
+const TAG: usize = 8;
 const MAC: usize = 16;
+/// Nodes of earlier feature levels refuse a cursor with a tag.
+const TAGS_LEVEL: u32 = 5;
 /// An incarnation is a log index until a restore or an import replaces it with a time.
 const RENEWED_MIN: u64 = 1 << 40;
 
@@ -39,6 +47,24 @@ fn compute_mac(tables: &dyn Reader, fields: &[u8]) -> Result<[u8; MAC], TableErr
     let mut mac = [0; MAC];
     mac.copy_from_slice(&hash.as_bytes()[..MAC]);
     Ok(mac)
+}
+
+/// Returns the tag of the change at a position, if the log has it. The tag is keyed, because the
+/// id of a hidden change would reveal its time.
+fn compute_tag(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    stream: Stream,
+    last: u64,
+) -> Result<Option<[u8; TAG]>, TableError> {
+    let place = match stream {
+        Stream::Share(share) => Some((share, last)),
+        Stream::All => table::get::<TenantChanges>(tables, &(tenant, last))?,
+    };
+    let Some((share, number)) = place else { return Ok(None) };
+    let change = table::get::<Changes>(tables, &(tenant, share, number))?;
+    let Some(change) = change else { return Ok(None) };
+    Ok(compute_mac(tables, &change.id.to_bytes())?.first_chunk().copied())
 }
 
 fn fields(tenant: TenantId, stream: Stream, position: Position) -> Vec<u8> {
@@ -61,7 +87,13 @@ pub(super) fn write(
     position: Position,
 ) -> Result<String, TableError> {
     let mut bytes = fields(tenant, stream, position);
-    if let Some(exports) = table::get::<ExportCounts>(tables, &(tenant,))? {
+    let exports = table::get::<ExportCounts>(tables, &(tenant,))?;
+    if table::level::active(tables)? >= TAGS_LEVEL
+        && let Some(tag) = compute_tag(tables, tenant, stream, position.last)?
+    {
+        bytes.extend(exports.unwrap_or(0).to_be_bytes());
+        bytes.extend(tag);
+    } else if let Some(exports) = exports {
         bytes.extend(exports.to_be_bytes());
     }
     let mac = compute_mac(tables, &bytes)?;
@@ -69,7 +101,7 @@ pub(super) fn write(
     Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
 }
 
-/// Decodes a cursor. Refuses one that is forged, or belongs to another stream.
+/// Decodes a cursor. Refuses one that is forged, or belongs to another stream or history.
 pub(super) fn read(
     tables: &dyn Reader,
     tenant: TenantId,
@@ -108,6 +140,12 @@ pub(super) fn read(
             "belongs to another feed; send it with the share_id that it was returned for",
         );
     }
+    if let Some(given_tag) = given.get(FIELDS + EXPORTS..FIELDS + EXPORTS + TAG)
+        && let Some(tag) = compute_tag(tables, tenant, stream, position.last)?
+        && tag.as_slice() != given_tag
+    {
+        return Ok(Err(Refusal::Expired(Expired::Cursor { history_replaced: true })));
+    }
     Ok(Ok(position))
 }
 
@@ -129,7 +167,8 @@ pub(super) fn refusal(message: &str) -> Refusal {
 }
 
 fn unhex(text: &str) -> Option<Vec<u8>> {
-    if ![2 * (FIELDS + MAC), 2 * (FIELDS + EXPORTS + MAC)].contains(&text.len()) {
+    let lengths = [0, EXPORTS, EXPORTS + TAG].map(|optional| 2 * (FIELDS + optional + MAC));
+    if !lengths.contains(&text.len()) {
         return None;
     }
     let digit = |byte: u8| match byte {

@@ -143,13 +143,13 @@ pub fn changes(
         limit::require_root(tables, viewer)?;
     }
     let at = Position { incarnation: head.incarnation, last: position };
-    Ok(ChangesPage {
-        changes,
-        cursor: cursor::write(tables, viewer.tenant(), stream, at)?,
-        incarnation: head.incarnation,
-        position,
-        has_more: position < head.last,
-    })
+    let cursor = match since {
+        // This replica lacks the change from which it would compute the cursor's tag.
+        Since::MaybeAhead(text) if position > head.last => text.to_owned(),
+        _ => cursor::write(tables, viewer.tenant(), stream, at)?,
+    };
+    let has_more = position < head.last;
+    Ok(ChangesPage { changes, cursor, incarnation: head.incarnation, position, has_more })
 }
 
 /// Gives an entry the current attributes of its item, and returns their size.
@@ -188,8 +188,9 @@ pub fn own_creations(
     require_visible(tables, viewer, share)?;
     let (tenant, stream) = (viewer.tenant(), Stream::Share(share));
     let head = head(tables, viewer, stream)?;
-    let from = start(tables, viewer, stream, Since::Cursor(cursor), &head)?;
-    let (count, mut items) = (head.last - from, Vec::new());
+    let from = start(tables, viewer, stream, Since::MaybeAhead(cursor), &head)?;
+    let Some(count) = head.last.checked_sub(from) else { return Ok(None) };
+    let mut items = Vec::new();
     // The user's creations may be outside a token's limit.
     if count > limit as u64 || viewer.limit().is_some() {
         return Ok(None);
@@ -209,7 +210,8 @@ pub fn own_creations(
     Ok((items.len() as u64 == count).then_some((items, end)))
 }
 
-/// Returns a cursor's incarnation and position. Validates it as [`changes`] does.
+/// Returns a cursor's incarnation and position. Validates it as [`changes`] does, except that one
+/// ahead of the feed is invalid and not expired, because this replica may lag.
 pub fn read_cursor(
     tables: &dyn Reader,
     viewer: &Viewer,
@@ -217,7 +219,10 @@ pub fn read_cursor(
     text: &str,
 ) -> Result<(u64, u64), Denied> {
     let head = head(tables, viewer, stream)?;
-    let last = start(tables, viewer, stream, Since::Cursor(text), &head)?;
+    let last = start(tables, viewer, stream, Since::MaybeAhead(text), &head)?;
+    if last > head.last {
+        return Err(cursor::refusal("is ahead of the change feed; fetch a new snapshot").into());
+    }
     Ok((head.incarnation, last))
 }
 
@@ -262,12 +267,11 @@ fn start(
         Since::Cursor(text) | Since::MaybeAhead(text) => text,
     };
     let at = cursor::read(tables, viewer.tenant(), (stream, head.incarnation), text)??;
-    let history_replaced = at.incarnation != head.incarnation;
+    // The cursor is authentic, so a current replica that is behind it has lost changes.
+    let is_rolled_back = at.last > head.last && !matches!(since, Since::MaybeAhead(_));
+    let history_replaced = at.incarnation != head.incarnation || is_rolled_back;
     if history_replaced || at.last < head.forgotten {
         return Err(Refusal::Expired(Expired::Cursor { history_replaced }).into());
-    }
-    if at.last > head.last && !matches!(since, Since::MaybeAhead(_)) {
-        return Err(cursor::refusal("is ahead of the change feed; fetch a new snapshot").into());
     }
     Ok(at.last)
 }

@@ -158,6 +158,35 @@ fn an_expired_cursor_reports_whether_history_was_replaced() {
     }
 }
 
+/// P2: the feed is behind the lost position, reaches it, and passes it.
+#[test]
+fn a_rollback_expires_only_the_cursors_of_lost_changes() {
+    let mut tree = Tree::new();
+    tree.folder(None, "kept");
+    let viewer = tree.viewer(tree.fixture.ann);
+    let copy = tree.fixture.tables.clone();
+    for stream in [Stream::Share(tree.fixture.share), Stream::All] {
+        let poll = |tree: &Tree, since: Since<'_>| {
+            changes(&tree.fixture.tables, &viewer, stream, since, 10)
+        };
+        let kept = poll(&tree, Since::Now).unwrap().cursor;
+        tree.folder(None, "lost");
+        let lost = poll(&tree, Since::Now).unwrap().cursor;
+        for later in 0..3_usize {
+            tree.fixture.tables.clone_from(&copy);
+            for number in 0..later {
+                tree.folder(None, &number.to_string());
+            }
+            assert_eq!(poll(&tree, Since::Cursor(&kept)).unwrap().changes.len(), later);
+            let Err(Denied::Refused(refusal)) = poll(&tree, Since::Cursor(&lost)) else {
+                panic!("{stream:?} accepts the cursor after {later} changes");
+            };
+            assert_eq!(refusal, Refusal::Expired(Expired::Cursor { history_replaced: true }));
+        }
+        tree.fixture.tables.clone_from(&copy);
+    }
+}
+
 #[test]
 fn a_move_to_another_share_is_deleted_there_and_created_here() {
     let mut tree = Tree::new();
@@ -232,7 +261,7 @@ fn a_lagging_node_returns_an_empty_page_for_a_newer_cursor() {
         assert_eq!((page.changes.len(), page.has_more), (0, false));
         assert_eq!(page.cursor, ahead);
         let known = changes(tables, &viewer, stream, Since::Cursor(&ahead), 10);
-        assert!(matches!(known, Err(Denied::Refused(Refusal::Invalid { .. }))));
+        assert!(matches!(known, Err(Denied::Refused(Refusal::Expired(_)))));
         let other = at(incarnation + 1).expect("written");
         let replaced = changes(tables, &viewer, stream, Since::MaybeAhead(&other), 10);
         assert!(matches!(replaced, Err(Denied::Refused(Refusal::Expired(_)))));
