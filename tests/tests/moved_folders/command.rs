@@ -153,3 +153,18 @@ fn nested_folders_are_refused_only_if_they_would_copy_without_end() {
     assert!(!sync(&setup, "team/x.private", "Team").errors.contains("warning"));
     assert_eq!(remote_files(&setup, "Team"), FILES);
 }
+
+/// C3: a device sends only what its user did.
+#[test]
+fn another_exclude_or_destination_does_not_publish_excluded_files() {
+    let setup = Setup::shared();
+    synced(&setup, "team", "Team");
+    setup.share("Other");
+    setup.write("team/x.private", "private");
+    for share in ["Other", "Team"] {
+        setup.client.run(&["sync", "team", share, "--once", "--exclude", "*.iso"]);
+        assert_eq!(remote_files(&setup, share), FILES);
+    }
+    setup.client.run(&["sync", "team", "Team", "--once", "--reset-filters"]);
+    assert!(remote_files(&setup, "Team").contains(&"x.private".to_owned()));
+}

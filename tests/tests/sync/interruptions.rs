@@ -83,3 +83,13 @@ fn a_folder_that_is_included_again_follows_the_share() {
         ann.assert_files("box/a=edit box/d=b");
     });
 }
+
+#[test]
+fn a_file_keeps_its_mode_in_a_conflict() {
+    with_team("echo old > pay", |ann, bob| {
+        bob.publish("echo theirs > pay");
+        ann.shell("chmod 640 pay; echo mine > pay");
+        ann.sync(&[]);
+        ann.shell("grep theirs pay; test $(stat -c %a pay) = 640");
+    });
+}

@@ -475,3 +475,15 @@ async fn a_swap_with_a_file_in_a_renamed_folder_survives_a_postponed_joint_plan(
     assert_eq!(two.archive.find("crate/x"), two.id);
     assert_eq!(two.team.find("paid/a"), id);
 }
+
+/// C3: a device sends only what its user did.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_drag_does_not_publish_excluded_files() {
+    let mut two = TwoFolders::new().await;
+    two.source.exclude = vec!["*.key".to_owned()];
+    two.source.write("pay/old/x.key", b"private");
+    two.source.sync().await;
+    two.drag("pay", "paid");
+    two.target.sync().await;
+    assert_eq!(Vec::from_iter(two.archive.files().into_keys()), ["paid/a", "paid/old/b"]);
+}

@@ -101,15 +101,20 @@ async fn leftovers_keep_no_folder_from_being_deleted_on_either_side() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_colleagues_rename_does_not_publish_excluded_files() {
+async fn no_rename_of_their_folder_publishes_excluded_files() {
     let share = Share::new().await;
     let mut ann = Person::new(&share);
     ann.exclude = vec!["a/private".to_owned()];
     ann.write("a/x", b"x");
     ann.write("a/private/y", b"y");
     ann.sync().await;
-    for (from, to) in [("a", "b"), ("b", "c")] {
-        share.rename(from, to);
+    let renames = [("a", "m", true), ("m", "n", true), ("n", "b", false), ("b", "c", false)];
+    for (from, to, is_own) in renames {
+        if is_own {
+            ann.rename(from, to);
+        } else {
+            share.rename(from, to);
+        }
         ann.sync().await;
         assert_eq!(Vec::from_iter(share.files().into_keys()), [format!("{to}/x")]);
     }
@@ -182,5 +187,16 @@ async fn an_older_file_replaces_newer_content_with_a_warning() {
         drop(file);
         let (_, outcome) = ann.sync_with(|_| ()).await;
         assert_eq!(outcome.warnings.iter().any(|it| it.contains("newer content")), is_older);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_ignore_file_in_a_subfolder_is_reported() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    for (path, is_reported) in [(".scaidriveignore", false), ("d/.scaidriveignore", true)] {
+        ann.write(path, b"*.key");
+        let (_, outcome) = ann.sync_with(|_| ()).await;
+        assert_eq!(outcome.warnings.iter().any(|it| it.contains("no effect")), is_reported);
     }
 }

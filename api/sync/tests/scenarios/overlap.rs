@@ -45,7 +45,7 @@ async fn a_downloaded_batch_is_written_only_when_that_is_allowed() {
             executable: Some(false),
             over: None,
         };
-        (step, Target { root: ann.path(""), path: ann.path(name), over: None })
+        (step, Target { root: ann.path(""), path: ann.path(name), over: None, copy: None })
     };
     let mut queue = Queue::new(engine.world.clone());
     for (is_allowed, written) in [(false, 0), (true, 2)] {

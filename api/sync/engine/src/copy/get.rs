@@ -138,6 +138,7 @@ fn current_version(file: &File, target: PathBuf) -> DownloadSpec {
         modified: file.client_modified_at.map(|time| time.0),
         executable: file.executable,
         part: partial::path(&target, &file.version_id),
+        like: target.clone(),
         target,
         over: None,
         sources: Vec::new(),

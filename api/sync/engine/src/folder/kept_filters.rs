@@ -9,14 +9,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::failure::{Cause, Failure};
 use crate::folder::check;
-use crate::folder::registry::Record;
+use crate::folder::registry::{Record, Registry};
 use crate::host::Host;
 use crate::local::disk::Kind;
-use crate::local::filter::{IGNORE_FILE, Selection, normalised};
+use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns, folder_path, normalised};
 use crate::local::scan;
 use crate::reconcile::unchecked::pattern_for;
 use crate::state::records::Filters;
-use crate::state::{Edit, State};
+use crate::state::{Edit, State, status};
 
 const FILE_MAX: usize = 64 << 20;
 
@@ -93,6 +93,50 @@ pub(super) fn restore(
         if is_same {
             host.remove_private(&file).map_err(|error| Failure::file("removing", &file, &error))?;
         }
+    }
+    Ok(())
+}
+
+/// Makes a state that has not synced yet leave out the local items that overlapping folders do.
+pub(super) fn inherit(
+    registry: &Registry,
+    record: &Record,
+    policy: NamePolicy,
+    state: &State,
+) -> Result<(), Failure> {
+    let Some(root) = record.root() else { return Ok(()) };
+    let (host, stored) = (&registry.host, state.filters()?);
+    let overlaps = |path: &Path| path.starts_with(root) || root.starts_with(path);
+    let mut filters = stored.clone();
+    for other in registry.active().filter(|it| it.id != record.id) {
+        let Some(top) = other.root().filter(|it| overlaps(it) && other.is_in_place(host)) else {
+            continue;
+        };
+        let last = status::read(host, &registry.file(&other.id, "json")).unwrap_or_default();
+        let mut selection = Selection::new(&last.exclude, &last.select).unwrap_or_default();
+        if let Ok(Some(bytes)) = host.read_small(&top.join(IGNORE_FILE), FILE_MAX) {
+            selection.ignore(&decode_patterns(&bytes));
+        }
+        let mut open = vec![(top.to_owned(), String::new())];
+        while let Some((folder, parent)) = open.pop() {
+            for entry in host.list(&folder).unwrap_or_default() {
+                let path = scan::path_of(&parent, &scan::normalize_name(&entry.shown, policy));
+                let disk = folder.join(&entry.shown);
+                let is_folder = matches!(entry.kind, Ok(Kind::Folder { .. }));
+                if selection.takes(&path, is_folder) {
+                    open.extend((is_folder && overlaps(&disk)).then_some((disk, path)));
+                } else if let Ok(below) = disk.strip_prefix(root) {
+                    let pattern = pattern_for(&folder_path(&below.to_string_lossy()));
+                    if disk != root && !filters.exclude.contains(&pattern) {
+                        filters.exclude.push(pattern.clone());
+                        filters.followed.push(pattern);
+                    }
+                }
+            }
+        }
+    }
+    if filters != stored {
+        state.write(&[Edit::Filters(filters)])?;
     }
     Ok(())
 }

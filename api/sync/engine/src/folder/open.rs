@@ -139,6 +139,9 @@ impl SyncedFolder {
         if state.cursor()?.is_none() && state.folder()?.is_none() {
             let remote = (target.share_id.as_str(), target.folder_id.as_str());
             kept_filters::restore(host, &root, remote, target.policy, &state)?;
+            if target.filters.select.is_none() {
+                kept_filters::inherit(registry, &record, target.policy, &state)?;
+            }
         }
         if record.is_stopped {
             stopped::resume(&mut record, &state, &root, target.policy, now)?;

@@ -105,6 +105,16 @@ fn is_leftover(name: &str) -> bool {
         || is_office_draft(name)
 }
 
+/// Returns the pattern for a name such as `Tax [2024]`, which as a glob does not match itself.
+/// A pattern that has escapes already is meant as a glob.
+fn escape_brackets(pattern: &str) -> Option<String> {
+    const BRACKETS: [char; 4] = ['[', ']', '{', '}'];
+    const ESCAPES: [&str; 7] = ["\\", "[[]", "[]]", "[{]", "[}]", "[*]", "[?]"];
+    let escape = |c: char| if BRACKETS.contains(&c) { format!("[{c}]") } else { String::from(c) };
+    (pattern.contains(BRACKETS) && !ESCAPES.iter().any(|it| pattern.contains(it)))
+        .then(|| pattern.chars().map(escape).collect())
+}
+
 /// The paths that are synced. The default takes everything.
 #[derive(Debug, Clone, Default)]
 pub struct Selection {
@@ -132,7 +142,8 @@ impl Selection {
     /// A pattern is not a valid glob.
     pub fn new(exclude: &[String], select: &[String]) -> Result<Self, globset::Error> {
         let mut globs = GlobSetBuilder::new();
-        for pattern in exclude {
+        let literals: Vec<String> = exclude.iter().filter_map(|it| escape_brackets(it)).collect();
+        for pattern in exclude.iter().chain(&literals) {
             let pattern = normalised(pattern.trim_end_matches('/'));
             // `/a` and `./a` match only at the top.
             let at_top = pattern.trim_start_matches("./").trim_start_matches('/');
@@ -245,6 +256,15 @@ mod tests {
             &["target", "a/target/b", "a/b.tmp", "docs/x.pdf"],
         );
         assert!(Selection::new(&["[".to_owned()], &[]).is_err());
+    }
+
+    #[test]
+    fn a_name_with_brackets_excludes_itself() {
+        check(
+            &selection(&["Tax [2024]", "/{old}/*.pdf", "*.[oa]"], &[]),
+            &["Tax", "{old}/x"],
+            &["a/Tax [2024]/x", "{old}/x.pdf", "x.o"],
+        );
     }
 
     #[test]

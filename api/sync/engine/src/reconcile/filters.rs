@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use api_language::message;
-use api_sync_core::{Base, Inode, Step, rename, split};
+use api_sync_core::{Base, Inode, Step, Trees, is_within, join, rename, split};
 use node_base::sha256;
 
 use crate::failure::{Cause, Failure, SkipCause};
@@ -166,7 +166,53 @@ pub(super) fn follow_moves(
             rename(&mut excluded, from, to);
         }
     }
-    keep_excluded(engine, state, round, excluded)
+    keep_excluded(engine, state, round, excluded).map(drop)
+}
+
+/// Returns the topmost never-synced items that the user has moved out of the reach of their
+/// patterns, by moving a folder above them. `source` resolves a path of the base.
+pub(super) fn find_carried<'t, 's>(
+    trees: &'t Trees,
+    source: impl Fn(&'t str) -> (&'s Round, &'s State, &'t str),
+) -> Result<BTreeMap<String, bool>, StateError> {
+    let (mut moved, mut found, mut tops) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
+    for (path, was) in trees.base.iter().filter(|it| it.1.is_folder()) {
+        let has_left = trees.local.get(path).is_none_or(|now| now.inode() != was.inode());
+        if has_left && was.inode().number != 0 {
+            moved.insert(was.inode(), path.as_str());
+        }
+    }
+    if moved.is_empty() {
+        return Ok(found);
+    }
+    let synced: BTreeSet<Inode> = trees.base.values().map(Base::inode).collect();
+    for (path, item) in trees.local.iter().filter(|it| !synced.contains(&it.1.inode())) {
+        let carrier = path
+            .rmatch_indices('/')
+            .find_map(|(end, _)| Some((*moved.get(&trees.local.get(&path[..end])?.inode())?, end)));
+        let Some((folder, end)) = carrier else { continue };
+        let (round, state, folder) = source(folder);
+        let former = join(folder, &path[end + 1..]);
+        if !is_within(&tops, path)
+            && round.selection.takes_folder(folder)
+            && !is_taken(round, &former, item.is_folder())
+            && state.view()?.excluded(&former)?.is_none()
+        {
+            tops.insert(path.clone());
+            found.insert(path.clone(), item.is_folder());
+        }
+    }
+    Ok(found)
+}
+
+/// Like [`follow_moves`], for the user's own moves. Returns whether the trees are outdated.
+pub(super) fn follow_local_moves(
+    engine: &Engine,
+    state: &State,
+    round: &Round,
+) -> Result<bool, StateError> {
+    let carried = find_carried(&round.trees, |path| (round, state, path))?;
+    keep_excluded(engine, state, round, carried)
 }
 
 fn is_taken(round: &Round, path: &str, is_folder: bool) -> bool {
@@ -180,18 +226,19 @@ pub(super) fn excluded_items(round: &Round) -> BTreeMap<String, bool> {
     all.filter(|(path, is_folder)| !is_taken(round, path, *is_folder)).collect()
 }
 
-/// Adds a pattern for each of these items that no filter covers.
+/// Adds a pattern for each of these items that no filter covers. Returns whether it added any.
 pub(super) fn keep_excluded(
     engine: &Engine,
     state: &State,
     round: &Round,
     mut excluded: BTreeMap<String, bool>,
-) -> Result<(), StateError> {
+) -> Result<bool, StateError> {
     excluded.retain(|path, is_folder| is_taken(round, path, *is_folder));
     if excluded.is_empty() {
-        return Ok(());
+        return Ok(false);
     }
     let mut filters = state.filters()?;
+    excluded.retain(|path, _| !filters.exclude.contains(&unchecked::pattern_for(path)));
     for path in excluded.keys() {
         engine.warn_about(
             WarningCause::Past,
@@ -200,7 +247,8 @@ pub(super) fn keep_excluded(
         filters.exclude.push(unchecked::pattern_for(path));
         filters.followed.push(unchecked::pattern_for(path));
     }
-    state.write(&[Edit::Filters(filters)])
+    state.write(&[Edit::Filters(filters)])?;
+    Ok(!excluded.is_empty())
 }
 
 fn changed(stored: &Filters, pair: &Pair) -> Filters {

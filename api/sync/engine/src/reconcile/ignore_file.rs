@@ -1,4 +1,4 @@
-//! Keeps ignored local items private when the ignore file changes.
+//! Keeps ignored local items private when the ignore file or the list of excludes changes.
 //!
 //! Any member can replace or delete that file, and a Git checkout looks like the user's own edit.
 
@@ -8,12 +8,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use api_language::message;
+use api_sync_core::{Step, split};
 use node_base::NamePolicy;
+use node_world::World;
 
 use crate::failure::{Cause, Failure};
 use crate::host::Host;
 use crate::local::disk::Kind;
-use crate::local::filter::Selection;
+use crate::local::filter::{IGNORE_FILE, Selection};
 use crate::local::scan;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::unchecked::{literal_path, pattern_for};
@@ -71,6 +73,48 @@ pub(super) async fn adopt(
     }
     filters.ignore_file = Some(text.to_owned());
     Ok(state.write(&[Edit::Filters(filters)])?)
+}
+
+/// Gives a pattern to each local item that the run's excludes would publish, if they both add and
+/// drop patterns. The user may have meant only to add.
+///
+/// # Errors
+/// The state or the folder cannot be read.
+pub async fn adopt_excludes(world: &World, pair: &Pair, state: &Arc<State>) -> Result<(), Failure> {
+    let Some(given) = &pair.filters.exclude else { return Ok(()) };
+    let mut filters = state.filters()?;
+    let new: Vec<String> = given.iter().chain(&filters.followed).cloned().collect();
+    if given.iter().all(|it| filters.exclude.contains(it))
+        || filters.exclude.iter().all(|it| new.contains(it))
+    {
+        return Ok(());
+    }
+    let search = Box::new(Search {
+        host: pair.host.clone(),
+        root: pair.root.clone(),
+        policy: pair.policy,
+        before: Selection::new(&filters.exclude, &[]).map_err(Cause::InvalidExclude)?,
+        after: Selection::new(&new, &[]).map_err(Cause::InvalidExclude)?,
+    });
+    let shared = Arc::clone(state);
+    filters.exclude = new;
+    for path in world.blocking(move || search.find_exposed(&shared)).await? {
+        filters.exclude.push(pattern_for(&path));
+        filters.followed.push(pattern_for(&path));
+    }
+    Ok(state.write(&[Edit::Filters(filters)])?)
+}
+
+/// Warns about each ignore file that the user has saved in a subfolder.
+pub(super) fn warn_if_nested(engine: &Engine, steps: &[Step]) {
+    for path in steps.iter().filter(|it| matches!(it, Step::Upload { .. })).map(Step::path) {
+        if path != IGNORE_FILE && split(path).1 == IGNORE_FILE {
+            engine.warn_about(
+                WarningCause::Past,
+                message!("{path} has no effect below the top of a synced folder", path),
+            );
+        }
+    }
 }
 
 fn may_include_more(old: &str, new: &str) -> bool {

@@ -44,7 +44,7 @@ use crate::reconcile::pair::Pair;
 use crate::reconcile::questions::Questions;
 use crate::reconcile::round::{self, Round};
 use crate::reconcile::running::RunningTransfers;
-use crate::reconcile::{answers, filters, guard, protection, restore};
+use crate::reconcile::{answers, filters, guard, ignore_file, protection, restore};
 use crate::remote::feed::{Feed, FetchedPage};
 use crate::remote::items;
 use crate::state::{Edit, State};
@@ -410,6 +410,7 @@ impl<'a> Run<'a> {
         }
         let mut skipped = leave_out_names(&mut round.trees, &options);
         if self.transfers.cancel_outdated(&round).await?
+            || filters::follow_local_moves(engine, state, &round)?
             || self.resume_saves(&mut round).await?
             || Box::pin(self.check_siblings(&mut round)).await?
         {
@@ -562,6 +563,7 @@ impl<'a> Run<'a> {
 
     /// The last pass decides what is reported as not synced.
     fn report(&mut self, round: &Round, plan: &Plan, skipped: Vec<Skipped>) {
+        ignore_file::warn_if_nested(self.engine, &plan.steps);
         let outcome = &mut self.outcome;
         if round.is_first {
             outcome.held = HeldDeletions::of(plan);

@@ -345,7 +345,9 @@ impl Executor<'_> {
 
     fn target(&self, step: &Step) -> jobs::Target {
         let over = self.round.scan.seen.get(step.path()).copied();
-        jobs::Target { root: self.pair.root.clone(), path: self.disk(step.path()), over }
+        let is_replaced = |it: &String| over.is_none() && self.round.scan.seen.contains_key(it);
+        let copy = self.engine.find_copy(step.path()).filter(is_replaced).map(|it| self.disk(&it));
+        jobs::Target { root: self.pair.root.clone(), path: self.disk(step.path()), over, copy }
     }
 
     fn queue_batch(&mut self, files: Vec<(Step, Small)>) {

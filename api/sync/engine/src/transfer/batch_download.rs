@@ -243,7 +243,9 @@ fn write_parts(
         if host.check_no_alias(&wanted.target, &wanted.path).is_err() {
             continue;
         }
-        let Ok(part) = Part::create(host, &wanted.part, wanted.over.is_some()) else { continue };
+        let Ok(part) = Part::create(host, &wanted.part, predecessor(wanted).is_some()) else {
+            continue;
+        };
         match write_part(wanted, &part, &bytes) {
             Ok(()) => written.push((at, part, chunks)),
             Err(_) => part.discard(),
@@ -282,5 +284,10 @@ fn place_parts(
 
 fn write_part(wanted: &DownloadSpec, part: &Part, bytes: &[u8]) -> io::Result<()> {
     part.write_at(bytes, 0)?;
-    part.set_attributes(wanted.modified, wanted.executable, wanted.over.and(Some(&wanted.target)))
+    part.set_attributes(wanted.modified, wanted.executable, predecessor(wanted))
+}
+
+/// Returns the local file whose permissions a download keeps.
+fn predecessor(wanted: &DownloadSpec) -> Option<&std::path::Path> {
+    (wanted.over.is_some() || wanted.like != wanted.target).then_some(wanted.like.as_path())
 }

@@ -55,6 +55,8 @@ pub struct DownloadSpec {
     pub modified: Option<Timestamp>,
     pub executable: bool,
     pub target: PathBuf,
+    /// The file whose permissions it gets: `target`, or the conflict copy that was there.
+    pub like: PathBuf,
     pub part: PathBuf,
     /// The local file to replace.
     pub over: Option<FileStat>,
@@ -93,7 +95,7 @@ pub async fn fetch(
         if first.over.is_some() {
             host.check_no_known_writer(&first.target)?;
         }
-        Part::claim(host, &first.part, first.over.is_some())
+        Part::claim(host, &first.part, first.over.is_some() || first.like != first.target)
     };
     // One descriptor does all I/O: on some network drives, a lock blocks every other one.
     let part = Arc::new(blocking(engine, &wanted, "writing", claim).await?);
@@ -164,7 +166,7 @@ async fn finish_part(
     let (spec, file) = (Arc::clone(wanted), Arc::clone(&part));
     let is_recorded = engine.job.is_some();
     let sync = move |host: &Host| -> io::Result<Stamp> {
-        let stamp = file.finish(spec.size, spec.modified, spec.executable, &spec.target)?;
+        let stamp = file.finish(spec.size, spec.modified, spec.executable, &spec.like)?;
         // A name that a power loss takes away would look renamed.
         if let Some(folder) = spec.part.parent().filter(|_| is_recorded) {
             host.sync_folder(folder)?;
@@ -624,6 +626,7 @@ mod tests {
             modified: None,
             executable: false,
             target: PathBuf::new(),
+            like: PathBuf::new(),
             part: PathBuf::new(),
             over: None,
             sources: Vec::new(),

@@ -228,6 +228,11 @@ impl Engine {
         self.copies().insert(copy.to_owned(), original.to_owned());
     }
 
+    /// Returns the path of a conflict copy that this run has made of `original`.
+    pub(crate) fn find_copy(&self, original: &str) -> Option<String> {
+        self.copies().iter().find(|it| it.1 == original).map(|it| it.0.clone())
+    }
+
     /// Follows a conflict copy of this run to another path; others are ignored.
     pub fn rename_copy(&self, from: &str, to: &str) {
         let mut copies = self.copies();

@@ -198,6 +198,8 @@ pub struct Target {
     pub path: PathBuf,
     /// The file that the scan found at `path`.
     pub over: Option<FileStat>,
+    /// The conflict copy that the file at `path` has become.
+    pub copy: Option<PathBuf>,
 }
 
 /// Fetches one file.
@@ -334,7 +336,7 @@ fn describe(
     step: &Step,
     remote: &RemoteFile,
 ) -> Result<DownloadSpec, TransferError> {
-    let Target { path: target, over: seen, .. } = here;
+    let Target { path: target, over: seen, copy, .. } = here;
     let path = step.path();
     let over = if let Step::Download { over, .. } = step { *over } else { None };
     let mut sources = Vec::new();
@@ -353,6 +355,7 @@ fn describe(
         executable: remote.executable.unwrap_or_default(),
         sources,
         part: target.with_file_name(scan::part_name(path, &remote.version_id)),
+        like: copy.unwrap_or_else(|| target.clone()),
         target,
         over: seen.filter(|seen| over == Some(seen.stamp)),
     })

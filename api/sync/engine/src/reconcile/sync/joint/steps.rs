@@ -88,6 +88,9 @@ impl JointTree<'_> {
         questions: &mut Questions,
         decisions: &mut Decisions,
     ) -> Result<Option<Review>, Failure> {
+        if self.keep_carried_excluded()? {
+            return Ok(None);
+        }
         let unseen = self.trees.waiting.clone();
         let mut drags = self.hold_doubts(questions, decisions).await?;
         if std::mem::take(&mut questions.has_moved_files) {
@@ -109,6 +112,21 @@ impl JointTree<'_> {
             Box::pin(self.cross(&plan.steps, decisions)).await?;
         }
         Ok(None)
+    }
+
+    /// Keeps the excluded items of dragged folders local. Returns whether the trees are outdated.
+    fn keep_carried_excluded(&self) -> Result<bool, StateError> {
+        let carried = filters::find_carried(&self.trees, |path| {
+            let (at, below) = locate(path);
+            (&self.members[at].round, &**self.members[at].run.state, below)
+        })?;
+        let (engine, mut has_added) = (self.members[0].run.engine, false);
+        for (at, Member { run, round, .. }) in self.members.iter().enumerate() {
+            let own = carried.iter().filter(|it| locate(it.0).0 == at);
+            let own = own.map(|(path, is_folder)| (locate(path).1.to_owned(), *is_folder));
+            has_added |= filters::keep_excluded(engine, run.state, round, own.collect())?;
+        }
+        Ok(has_added)
     }
 
     /// Returns the steps that may go ahead, and the ids that wait.
