@@ -1,4 +1,4 @@
-//! A conflict copy at the source is never open to more users than its original.
+//! A conflict copy or restored item at the source is never open to more users than its original.
 
 use serde_json::{Value, json};
 use tests_remote::{Ace, Samba};
@@ -83,4 +83,40 @@ fn an_interrupted_export_keeps_the_permissions_of_the_file_it_renamed() {
     samba.user(Samba::ADMIN).rename("docs/a.txt", aside).unwrap();
     assert_run(&admin.sync(&connector), "succeeded", &[("pushed", 1)]);
     assert_private(&samba, "docs/a.txt");
+}
+
+/// P11, for a connector that does not import permissions.
+#[test]
+fn an_imported_file_returns_to_the_source_only_after_a_decision() {
+    let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
+    let server = node(home.path());
+    let (admin, owner) = (Admin::new(&server), samba.user(Samba::ADMIN));
+    for folder in ["restored", "edited", "redirected"] {
+        let connector = connect_private_file(&admin, &samba, folder);
+        admin.write(&connector, "stays.txt", "stays");
+        admin.sync(&connector);
+        let mut path = format!("{folder}/a.txt");
+        match folder {
+            "restored" => {
+                let file = admin.route(&connector, "a.txt");
+                admin.call(204, "DELETE", &file, Value::Null);
+                assert_run(&admin.sync(&connector), "succeeded", &[("deleted", 1)]);
+                let restore = format!("{}/restore", file.replace("/files/", "/trash/file/"));
+                admin.call(200, "POST", &restore, Value::Null);
+            }
+            "edited" => {
+                owner.delete(&path).unwrap();
+                admin.write(&connector, "a.txt", "edited");
+            }
+            _ => {
+                owner.create_folder("other").unwrap();
+                admin.change(&connector, json!({ "base_path": "other" }));
+                path = path.replace(folder, "other");
+            }
+        }
+        assert_error(&admin.sync(&connector), "a.txt", "kept back");
+        assert!(!samba.path().join(&path).exists(), "{path}");
+        let run = admin.run(&connector, "deletions", json!({ "decision": "reject" }));
+        assert_run(&run, "succeeded", &[("pushed", 1)]);
+    }
 }

@@ -64,9 +64,11 @@ fn a_rollback_is_remembered_until_a_run_has_handled_it() {
     let server = node(home.path());
     let mut admin = Admin::new(&server);
     graph.write("kept.txt", b"kept");
-    graph.write("lost.txt", b"lost");
     let connector = admin.connect(ROUTES, graph.connector(), json!({ "target_path": "Library" }));
-    assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 2)]);
+    assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 1)]);
+    // An imported file would wait for a decision before it is copied back.
+    admin.write(&connector, "Library/lost.txt", "lost");
+    assert_run(&admin.sync(&connector), "succeeded", &[("pushed", 1)]);
     let roll_back = || {
         graph.delete("lost.txt");
         graph.inject(Fault::Resync(Resync::UploadDifferences));

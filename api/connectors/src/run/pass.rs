@@ -217,7 +217,7 @@ impl<'a> Pass<'a> {
         &self,
         path: &str,
     ) -> Result<Option<ChangeAction>, Failure> {
-        Box::pin(self.check_publishable(path, None)).await?;
+        Box::pin(self.check_creatable(path)).await?;
         let entry = self.run.source.create_folder(&self.source_path(path)?).await?;
         lock(&self.run.tree).entries.insert(path.to_owned(), entry.clone());
         Ok(Box::pin(self.keep_authored(path, &entry)).await)

@@ -48,7 +48,11 @@ impl Pass<'_> {
         original: Option<&Entry>,
     ) -> Result<ConnectorChange, Failure> {
         let (id, file) = self.file(path)?;
-        Box::pin(self.check_publishable(path, original)).await?;
+        if replaces || original.is_some() {
+            Box::pin(self.check_publishable(path, original)).await?;
+        } else {
+            Box::pin(self.check_creatable(path)).await?;
+        }
         let replaced = if replaces { Some(self.entry(path)?) } else { None };
         let target = match &replaced {
             Some(entry) => entry.path.clone(),

@@ -232,6 +232,11 @@ fn both_sides_converge_and_lose_no_edit_despite_kills() {
             return false;
         }
         run = admin.sync(&connector);
+        if run["errors"].to_string().contains("reject-deletions") {
+            let path = format!("{}/deletions", connector.path);
+            admin.try_call("POST", &path, json!({ "decision": "reject" }));
+            return false;
+        }
         let counts = ["pulled", "pushed", "moved", "deleted"];
         !release_copies(&admin, &connector, &run)
             && run["status"] != "failed"

@@ -3,15 +3,20 @@
 
 use api_connectors_source::{AclEntry, Entry, Rights};
 use api_ops::meta::table::acl::Trustee;
+use api_ops::meta::table::connector::RunMode;
 use api_sync_core::{Step, split};
 use node_base::Permission;
 
 use super::{Permissions, stored, upwards};
+use crate::run::copies::original_names;
 use crate::run::error::{Failure, Stop};
 use crate::run::pass::Pass;
 
 const WIDER: &str = "It is kept back, because more users could read it at the source than before. \
                      To publish it with a folder's permissions, copy it there.";
+const UNKNOWN: &str = "It is kept back, because it may have been private at the source, and would \
+                       get its folder's permissions. To publish it, copy it. `scaidrive connector \
+                       reject-deletions` publishes all such items.";
 
 impl Pass<'_> {
     /// Returns why a step would not be executed, for a dry run.
@@ -19,11 +24,28 @@ impl Pass<'_> {
         let (Step::Download { path, .. } | Step::MakeLocalFolder { path, .. }) = step else {
             return Ok(None);
         };
+        let is_new = !matches!(step, Step::Download { over: Some(_), .. });
         let result = match self.original_of(path) {
+            Ok(None) if is_new => Box::pin(self.check_creatable(path)).await,
             Ok(original) => Box::pin(self.check_publishable(path, original.as_ref())).await,
             Err(failure) => Err(failure),
         };
         result.err().map(|failure| self.run.message(failure)).transpose()
+    }
+
+    /// Fails if the item at a path must not be created with its folder's permissions. Without
+    /// `sync_permissions`, nothing says who could read an imported item at the source, so an
+    /// administrator decides.
+    pub(in crate::run) async fn check_creatable(&self, path: &str) -> Result<(), Failure> {
+        Box::pin(self.check_publishable(path, None)).await?;
+        let planner = &self.run.planner;
+        let is_undecided = planner.has_reviews && planner.mode != RunMode::RejectDeletions;
+        let is_imported = self.snapshot.items.get(path).is_some_and(|item| item.is_imported);
+        let is_sharepoint_copy = !self.reads_permissions() && !original_names(path).is_empty();
+        if is_undecided && is_imported && self.run.permissions.is_none() && !is_sharepoint_copy {
+            return Err(Failure::Path(UNKNOWN.to_owned()));
+        }
+        Ok(())
     }
 
     /// Fails if writing the item at a path could give it more readers than it has in the share. A

@@ -57,7 +57,10 @@ pub(super) fn start(txn: &mut Txn<'_>, key: Key, mode: RunMode) -> Result<JobId,
         _ => mode.confirmed_files().map(|files| ("connector.deletions_confirmed", files)),
     };
     if let Some((action, files)) = decision {
-        if state.held_deletions == 0 {
+        // A rejection also copies back the imported items that a run has reported as kept back.
+        let may_publish =
+            mode == RunMode::RejectDeletions && state.error_count > 0 && txn.level()? >= 5;
+        if state.held_deletions == 0 && !may_publish {
             return Err(field::rule("id", "no deletions are waiting for a decision").into());
         }
         let mut payload = vec![("files", files.to_string())];
