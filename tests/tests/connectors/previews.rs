@@ -139,6 +139,19 @@ fn users_are_warned_before_a_deletion_reaches_the_source() {
     admin.call(201, "POST", &format!("/shares/{}/members", connector.share), member);
     check_the_route(&server, &admin, &connector);
 
+    let operator = Client::new(&server, ADMIN);
+    for (options, warns) in [
+        ("delete @in", true),
+        ("delete --tenant", true),
+        ("delete @out", false),
+        ("archive @in", false),
+    ] {
+        let line = format!("retention add Old --dry-run --after-days 9 --action {options}");
+        let line = line.replace('@', &format!("{}:/", connector.share));
+        let ran = operator.run(&line.split(' ').collect::<Vec<_>>());
+        assert_eq!(ran.errors.contains("connector 'Library'"), warns, "{line}: {ran:?}");
+    }
+
     let client = Client::new(&server, "ann@example.org");
     fs::create_dir(client.path("local")).unwrap();
     let expand = |line: &str| line.replace('@', &format!("{}:/", connector.share));

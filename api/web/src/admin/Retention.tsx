@@ -7,6 +7,7 @@ import { formText, Select, TextField } from '../components/Field';
 import { Page } from '../components/Page';
 import { EmptyState } from '../components/States';
 import { toast } from '../components/Toast';
+import { fetchSourceWarning } from '../files/SourceWarning';
 import { formatBytes } from '../format';
 import { NumberField, optionsOf } from '../forms/Fields';
 import {
@@ -19,7 +20,15 @@ import {
 } from '../forms/Forms';
 import { PagedTable } from '../forms/PagedTable';
 import { formNumber } from '../forms/values';
-import { adminText, commonText, formsText, retentionText as text, scopeText } from '../messages';
+import {
+  adminText,
+  commonText,
+  filesText,
+  formsText,
+  retentionText as text,
+  scopeText,
+} from '../messages';
+import { fetchConnectors } from './connectors/model';
 import { AddButton } from './parts';
 import { useScope } from './Scope';
 
@@ -29,27 +38,35 @@ const POLICIES = '/api/v1/enterprise/retention-policies';
 const FILES_SHOWN = 10;
 const refreshes = ['retention-policies'];
 
+/** The files of the tenant, a user or a group can be in any connector's share. */
+async function placesOf(type: Policy['scope_type'], ids: string[]): Promise<string[]> {
+  if (type === 'share' || type === 'folder' || type === 'file') return ids;
+  return (await fetchConnectors()).map((connector) => connector.target_share_id);
+}
+
 interface ConfirmProps {
+  warning: string | undefined;
   preview: Schemas['RetentionPreview'];
   action: Policy['action'];
   onSubmit: () => Promise<unknown>;
   onClose: () => void;
 }
 
-function ConfirmDialog({ preview, action, ...dialog }: ConfirmProps) {
+function ConfirmDialog({ preview, action, warning, ...dialog }: ConfirmProps) {
   const { due, files, held, kept_longer: kept } = preview;
   const shown = preview.sample.slice(0, FILES_SHOWN);
   return (
     <EditDialog
       danger
-      title={text.confirmTitle}
-      submitLabel={text.confirmLabel(due)}
+      title={due > 0 ? text.confirmTitle : filesText.source.title.delete}
+      submitLabel={due > 0 ? text.confirmLabel(due) : commonText.save}
       refreshes={refreshes}
       {...dialog}
     >
       <p className="notice notice-warning">
         {text.effect(text.actions[action], due, files, formatBytes(preview.due_bytes))}
       </p>
+      {warning && <p className="notice notice-warning">{warning}</p>}
       <ul className="plain-list small" aria-label={text.dueFiles}>
         {shown.map(({ file_id, path }) => (
           <li key={file_id} className="wrap-anywhere">
@@ -129,9 +146,18 @@ function PolicyDialog(props: { policy?: Policy; dialogs: Dialogs; onClose: () =>
       if (params) await api.PATCH(`${POLICIES}/{id}`, { params, body: confirmed });
       else await api.POST(POLICIES, { body: confirmed });
     };
-    if (preview.due === 0) return put();
+    const deletes = body.action === 'delete' && body.retention_days !== null;
+    const warning = await fetchSourceWarning(
+      deletes ? await placesOf(scope.type, body.scope_ids) : [],
+    );
+    if (preview.due === 0 && !warning) return put();
     dialogs.open((close) => (
-      <ConfirmDialog preview={preview} action={body.action} onSubmit={put} onClose={close} />
+      <ConfirmDialog
+        {...{ preview, warning }}
+        action={body.action}
+        onSubmit={put}
+        onClose={close}
+      />
     ));
   };
   return (

@@ -81,6 +81,16 @@ export function SourceWarningDialog() {
   );
 }
 
+/** Returns a warning if deletions at or below these items or shares reach a source. */
+export async function fetchSourceWarning(ids: string[]): Promise<string | undefined> {
+  const sources: Source[] = [];
+  for (let start = 0; start < ids.length; start += IDS_MAX) {
+    const query = { resource_ids: ids.slice(start, start + IDS_MAX).join(), contents: true };
+    sources.push(...(await unwrap(api.GET(ROUTE, { params: { query } }))).sources);
+  }
+  return sources.length > 0 ? text.contents(describe(sources)) : undefined;
+}
+
 /** Warns if deletions below a folder or share reach a source. */
 export function SourceNotice({ id }: { id: string }) {
   const query = { resource_ids: id, contents: true };

@@ -1,15 +1,19 @@
 //! Manages retention policies.
 
+use std::collections::BTreeSet;
+
 use api_client::Client;
 use api_types::v1::compliance::{
     CreateRetentionPolicy, RetentionAction, RetentionPreview, RetentionTrigger, ScopeType,
 };
+use api_types::v1::connectors::ConnectorType;
 
 use crate::cli::commands::holds::find_scope;
 use crate::cli::commands::webhooks::variant_name;
 use crate::cli::commands::{Cli, jobs};
 use crate::cli::compliance_args::{ActionArgument, NewPolicy, RetentionCommand};
 use crate::cli::output::size;
+use crate::cli::source_warning::warn_about_contents;
 use crate::cli::table::Table;
 use crate::failure::Failure;
 
@@ -62,6 +66,28 @@ fn describe(preview: &RetentionPreview, action: RetentionAction) -> Vec<String> 
     lines
 }
 
+/// Warns if the policy's deletions can reach a connector's source, now or later.
+async fn warn_about_sources(
+    cli: &Cli,
+    client: &Client,
+    policy: &CreateRetentionPolicy,
+) -> Result<(), Failure> {
+    let (mut ids, mut shown) = (BTreeSet::new(), "the scope");
+    if matches!(policy.scope_type, ScopeType::Share | ScopeType::Folder | ScopeType::File) {
+        ids.extend(policy.scope_ids.iter().cloned());
+    } else {
+        shown = "the tenant";
+        for kind in [ConnectorType::Smb, ConnectorType::Sharepoint] {
+            let connectors = client.connectors(kind).await?;
+            ids.extend(connectors.into_iter().map(|connector| connector.target_share_id));
+        }
+    }
+    for id in &ids {
+        warn_about_contents(cli.output, client, (id.as_str(), shown)).await?;
+    }
+    Ok(())
+}
+
 async fn add(cli: &Cli, client: &Client, new: NewPolicy) -> Result<(), Failure> {
     let (mut scope_type, mut scope_ids) = (ScopeType::Tenant, Vec::new());
     for text in &new.scopes {
@@ -92,6 +118,9 @@ async fn add(cli: &Cli, client: &Client, new: NewPolicy) -> Result<(), Failure> 
         confirmation: new.confirm,
     };
     let preview = client.preview_retention_policy(&policy).await?;
+    if policy.action == RetentionAction::Delete && policy.retention_days.is_some() {
+        Box::pin(warn_about_sources(cli, client, &policy)).await?;
+    }
     let missing =
         preview.confirmation.as_ref().filter(|code| policy.confirmation.as_ref() != Some(*code));
     if new.dry_run || missing.is_some() {
