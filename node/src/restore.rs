@@ -231,8 +231,9 @@ async fn verify(world: &World, source: &Source, as_json: bool) -> Result<(), Fai
 fn warnings(restored: &Summary, encryption: RestoredEncryption) -> Vec<String> {
     let mut warnings = vec![format!(
         "access that ended after {} is back: users, members, links, devices, keys and old \
-         passwords. Revoke it again before you let users in. The old cluster's audit log or your \
-         SIEM lists the changes; see deploy/runbooks/restore.md#repeat-revocations",
+         passwords. Revoke it again before you let users in. Also repeat later changes to legal \
+         holds, retention policies and content rules. The old cluster's audit log or your SIEM \
+         lists the changes; see deploy/runbooks/restore.md#repeat-revocations",
         time(restored.at_ms / 1_000)
     )];
     if encryption == RestoredEncryption::Dropped {

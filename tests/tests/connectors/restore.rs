@@ -235,7 +235,7 @@ fn a_restored_cluster_connects_to_nothing_until_resumed_and_then_merges() {
     assert_eq!(restored["paused"], json!(KINDS));
     let status = copy.command(&["status"]);
     assert!(status.contains(&KINDS.join(", ")) && status.contains("resume all"), "{status}");
-    assert!(status.contains("Access that ended"), "{status}");
+    assert!(status.contains("Access that ended") && status.contains("legal holds"), "{status}");
     assert_eq!(admin.get("/admin/paused-integrations")["paused"], json!(KINDS));
     assert_eq!(admin.metric(&copy, "integration_paused{kind=\"mail\"}"), 1);
 

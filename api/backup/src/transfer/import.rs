@@ -27,7 +27,8 @@ use crate::{BackupTarget, Repository, RepositoryError, Snapshot};
 /// How often a following import looks for a new snapshot.
 const FOLLOW_PAUSE: Duration = Duration::from_secs(2);
 const ACCESS_WARNING: &str = "Access that was ended after this snapshot is back. Review the \
-    tenant's accounts, memberships, permissions, links and credentials.";
+    tenant's accounts, memberships, permissions, links and credentials. Repeat later changes to \
+    legal holds, retention policies and content rules.";
 
 pub struct ImportRequest {
     pub target: BackupTarget,

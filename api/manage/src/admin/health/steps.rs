@@ -154,7 +154,8 @@ const STEPS: &[(&[Kind], &str)] = &[
     (
         &[Kind::Paused],
         "Inspect the restored data. Access that ended after the backup is back: repeat the \
-         off-boardings, revocations and password resets. Unless this is a test copy, then run: \
+         off-boardings, revocations and password resets, and the changes to legal holds, \
+         retention policies and content rules. Unless this is a test copy, then run: \
          scaidrived resume all{flags}",
     ),
     (

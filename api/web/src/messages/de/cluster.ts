@@ -23,7 +23,8 @@ export const clusterText = {
     askSuperAdmin: 'Bitten Sie einen Superadministrator, den Betrieb fortzusetzen.',
     accessIsBack:
       'Zugriffe, die nach dem Backup endeten, gelten wieder. Wiederholen Sie alle Austritte, ' +
-      'Widerrufe und Passwortänderungen seit diesem Zeitpunkt.',
+      'Widerrufe und Passwortänderungen seit diesem Zeitpunkt. ' +
+      'Das gilt auch für Änderungen an Legal Holds, Aufbewahrung und Inhaltsregeln.',
     expiryWarning: 'Abgelaufene Papierkorbinhalte, Versionen und Audit-Ereignisse werden gelöscht.',
     backupWarning: 'Geplante Sicherungen werden fehlschlagen. Wählen Sie ein neues Ziel.',
     resume: 'Fortsetzen',

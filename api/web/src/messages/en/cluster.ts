@@ -21,7 +21,8 @@ export const clusterText = {
     askSuperAdmin: 'Ask a super administrator to resume.',
     accessIsBack:
       'Access that ended after the backup is back. Repeat the off-boardings, revocations and ' +
-      'password resets made since then.',
+      'password resets made since then. ' +
+      'Also repeat changes to legal holds, retention policies and content rules.',
     expiryWarning: 'Trash, versions and audit events past their retention will be deleted.',
     backupWarning: 'Scheduled backups will fail. Choose a new location under Backups.',
     resume: 'Resume',

@@ -22,7 +22,8 @@ export const clusterText = {
     askSuperAdmin: 'Pide a un superadministrador que lo reanude.',
     accessIsBack:
       'Los accesos retirados después de la copia vuelven a ser válidos. Repite las bajas, ' +
-      'revocaciones y cambios de contraseña posteriores.',
+      'revocaciones y cambios de contraseña posteriores. ' +
+      'Repite también los cambios en retenciones legales, conservación y reglas de contenido.',
     expiryWarning: 'Se eliminará lo caducado de la papelera, las versiones y la auditoría.',
     backupWarning: 'Las copias programadas fallarán. Elige un destino nuevo.',
     resume: 'Reanudar',

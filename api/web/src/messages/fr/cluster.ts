@@ -22,7 +22,8 @@ export const clusterText = {
     askSuperAdmin: 'Demandez la reprise à un super-administrateur.',
     accessIsBack:
       'Les accès retirés après la sauvegarde sont rétablis. Refaites les départs, révocations ' +
-      'et changements de mot de passe effectués depuis.',
+      'et changements de mot de passe effectués depuis. ' +
+      'Refaites aussi les changements de conservation légale, rétention et règles de contenu.',
     expiryWarning:
       'Les éléments expirés de la corbeille, des versions et de l’audit seront supprimés.',
     backupWarning: 'Les sauvegardes planifiées échoueront. Choisissez un autre emplacement.',

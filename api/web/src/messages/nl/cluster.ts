@@ -22,7 +22,8 @@ export const clusterText = {
     askSuperAdmin: 'Vraag een superbeheerder om te hervatten.',
     accessIsBack:
       'Toegang die na de back-up is beëindigd, geldt weer. Herhaal de uitdiensttredingen, ' +
-      'intrekkingen en wachtwoordwijzigingen van daarna.',
+      'intrekkingen en wachtwoordwijzigingen van daarna. ' +
+      'Herhaal ook wijzigingen in juridische bewaarplicht, bewaarbeleid en inhoudsregels.',
     expiryWarning:
       'Verlopen items in de prullenbak, versies en auditgebeurtenissen worden verwijderd.',
     backupWarning: 'Geplande back-ups zullen mislukken. Kies een nieuwe locatie.',
