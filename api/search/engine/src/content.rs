@@ -11,7 +11,6 @@ use api_ops::meta::table::item::{Body, Item, ItemId, Items};
 use api_ops::meta::{Reader, TableError, table};
 use api_ops::{Call, NewPart, OpError, Ops, ResultState};
 use api_search::SearchError;
-use api_search::preview::PreviewKind;
 use api_search_extract::{Document, ExtractError, Extractor, Format, Scans, VERSION};
 use api_search_index::{Stamp, TERMS_VERSION};
 use node_base::{FileId, Sha256, TenantId, Timestamp, VersionId};
@@ -188,11 +187,9 @@ fn is_sidecar(name: &str) -> bool {
 /// Returns the last [`VERSION`] that changed what is extracted from such a file, so that an upgrade
 /// does not read the others again.
 fn text_version(format: Format, name: &str) -> u32 {
-    let is_workbook = PreviewKind::of(name).is_none_or(|(kind, _)| kind == PreviewKind::Workbook);
     match format {
-        // These have number formats, or may contain files that do.
-        Format::Office if is_workbook => 3,
-        Format::Email | Format::Archive => 3,
+        // These have tables and raised digits, or may contain files that do.
+        Format::Office | Format::Html | Format::Email | Format::Archive => 4,
         _ if is_sidecar(name) => 3,
         _ => 2,
     }
@@ -413,12 +410,12 @@ mod tests {
 
     /// Release 0.3.0 gave version 2 to every file.
     #[test]
-    fn an_upgrade_reads_only_workbooks_and_their_containers_again() {
+    fn an_upgrade_reads_only_formatted_documents_and_their_containers_again() {
         let version = |name| text_version(Format::of(name, None).unwrap(), name);
-        for name in ["a.xlsx", "a.XLS", "a.xlsb", "a.ods", "a.zip", "a.eml", "~$a.docx"] {
-            assert!(version(name) > 2, "{name}");
+        for name in ["a.xlsx", "a.XLS", "a.docx", "a.html", "a.ods", "a.zip", "a.eml", "~$a.docx"] {
+            assert!(version(name) > 3, "{name}");
         }
-        for name in ["a.docx", "a.pptx", "a.pdf", "a.csv", "a.epub", "a.png"] {
+        for name in ["a.pdf", "a.csv", "a.md", "a.png"] {
             assert_eq!(version(name), 2, "{name}");
         }
     }

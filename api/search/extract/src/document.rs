@@ -20,6 +20,18 @@ const NESTED_FILES_MAX: usize = 10_000;
 /// The most bytes that one file decompresses to, at all levels together.
 pub(crate) const EXPANDED_BYTES_MAX: u64 = 2 << 30;
 
+/// The most columns of a table that are kept, as in Excel.
+const COLUMNS_MAX: usize = 16_384;
+
+/// A table cell whose text has been appended.
+pub(crate) struct RowCell {
+    /// The offset of its text.
+    pub(crate) start: usize,
+    pub(crate) column: usize,
+    /// How many adjacent columns have this text.
+    pub(crate) repeats: usize,
+}
+
 /// How much of a file's text is read.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Coverage {
@@ -31,6 +43,13 @@ pub(crate) enum Coverage {
     Indexed,
     /// For content rules.
     All,
+}
+
+impl Coverage {
+    /// Whether a table's row becomes one line. A content rule can match a single line of a cell.
+    pub(crate) fn joins_rows(self) -> bool {
+        self != Self::All
+    }
 }
 
 /// Collects a [`Document`]. Text beyond the limit is dropped.
@@ -121,8 +140,40 @@ impl DocumentBuilder {
 
     /// Appends text and ends the paragraph.
     pub(crate) fn push_paragraph(&mut self, text: &str) {
-        self.push(text.trim());
+        // The tabs before a table's first word are empty cells.
+        if text.starts_with('\t') && text.lines().nth(1).is_some_and(|row| row.contains('\t')) {
+            self.push(text.trim_end());
+        } else {
+            self.push(text.trim());
+        }
         self.end_paragraph();
+    }
+
+    /// Rewrites the cells at the end of the text as one line, with a tab for each column. A row in
+    /// which a section starts is left as it is.
+    pub(crate) fn join_row(&mut self, cells: &[RowCell]) {
+        let Some(start) = cells.first().map(|cell| cell.start) else { return };
+        let has_section = self.document.segments.last().is_some_and(|it| it.start > start);
+        if has_section || self.is_full() || !self.coverage.joins_rows() {
+            return;
+        }
+        let row = self.document.text.split_off(start);
+        let ends = cells.iter().skip(1).map(|cell| cell.start - start).chain([row.len()]);
+        let mut tabs = 0;
+        for (cell, end) in cells.iter().zip(ends) {
+            let text = Vec::from_iter(row[cell.start - start..end].split_whitespace()).join(" ");
+            if text.is_empty() {
+                continue;
+            }
+            let first = cell.column.min(COLUMNS_MAX);
+            for column in (first..=COLUMNS_MAX).take(cell.repeats) {
+                self.push(&"\t".repeat(column.saturating_sub(tabs)));
+                self.separate(" ");
+                self.push(&text);
+                tabs = column;
+            }
+        }
+        self.end_line();
     }
 
     /// Appends text in which any run of white space means one space, as in markup.

@@ -43,4 +43,4 @@ pub use worker::run_worker;
 
 /// Identifies the behaviour of extraction. Raise it when stored results should be replaced, and
 /// name the files that it concerns in the engine's `text_version`.
-pub const VERSION: u32 = 3;
+pub const VERSION: u32 = 4;

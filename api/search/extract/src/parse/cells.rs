@@ -12,6 +12,8 @@ use crate::number_format::{CellFormat, Epoch, unformatted};
 
 /// The most number formats of a workbook that are applied. Excel allows about 250.
 const FORMATS_MAX: usize = 1_000;
+/// Inside a cell, these would move the rest of its row to other columns.
+pub(super) const CELL_BREAKS: [char; 3] = ['\t', '\r', '\n'];
 
 /// A cell, counted from 0.
 pub(crate) struct ShownCell {
@@ -183,10 +185,11 @@ impl Spellings {
                     out.end_line();
                     column
                 }
-                None => 0,
+                None => column,
             };
             out.push(&"\t".repeat(tabs));
-            out.push(&text);
+            let is_split = out.coverage.joins_rows() && text.contains(CELL_BREAKS);
+            out.push(&if is_split { text.replace(CELL_BREAKS, " ") } else { text });
         }
         out.end_paragraph();
     }

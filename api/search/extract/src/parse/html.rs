@@ -2,8 +2,9 @@
 
 use html5gum::{DefaultEmitter, Token, Tokenizer};
 
-use super::hidden::html::HiddenElements;
-use crate::document::{Coverage, DocumentBuilder};
+use super::hidden::html::{HiddenElements, Table};
+use super::runs::{RunStyle, Runs};
+use crate::document::{Coverage, DocumentBuilder, RowCell};
 
 /// Elements whose content is not shown.
 const HIDDEN: [&str; 5] = ["script", "style", "template", "iframe", "noframes"];
@@ -15,6 +16,8 @@ const INLINE: &str = "a abbr b bdi bdo big cite code data del dfn em font i ins 
     samp small span strike strong sub sup time tt u var wbr ruby rb rp rt";
 /// A longer heading lacks its end tag, and the rest is ordinary text.
 const HEADING_BYTES_MAX: usize = 1_000;
+/// A longer row lays out a page, and keeps its paragraphs.
+const ROW_BYTES_MAX: usize = 4_000;
 
 pub(crate) fn to_text(html: &str) -> String {
     let mut out = DocumentBuilder::default();
@@ -34,8 +37,17 @@ pub(crate) fn read(html: &str, out: &mut DocumentBuilder) {
     // In XHTML, `<script/>` and `<title/>` are empty. HTML rules would hide all text behind them.
     emitter.naively_switch_states(!html.trim_start().starts_with("<?xml"));
     let mut hidden = out.is_preview().then(HiddenElements::default);
-    let mut reader =
-        HtmlReader { out, hidden: None, heading: None, is_reading: false, readings: String::new() };
+    let mut reader = HtmlReader {
+        out,
+        hidden: None,
+        heading: None,
+        is_reading: false,
+        readings: String::new(),
+        style: RunStyle::Plain,
+        runs: Runs::default(),
+        tables: Vec::new(),
+        row: None,
+    };
     for token in Tokenizer::new_with_emitter(html, emitter).flatten() {
         match token {
             Token::StartTag(tag) => {
@@ -46,6 +58,7 @@ pub(crate) fn read(html: &str, out: &mut DocumentBuilder) {
                     found.map(|(_, value)| String::from_utf8_lossy(&value.value))
                 };
                 let attribute = |name: &str| get(name.as_bytes()).map(String::from);
+                reader.track_table(&name, &|name: &str| attribute(name).unwrap_or_default());
                 if hidden.as_mut().is_some_and(|it| it.start(&name, tag.self_closing, &attribute)) {
                     continue;
                 }
@@ -75,6 +88,7 @@ pub(crate) fn read(html: &str, out: &mut DocumentBuilder) {
         }
     }
     reader.end_heading();
+    reader.end_row();
     reader.out.end_paragraph();
     reader.out.push_paragraph(&reader.readings);
 }
@@ -88,6 +102,11 @@ struct HtmlReader<'a> {
     is_reading: bool,
     /// Reading aids follow the text, so that they split no word.
     readings: String,
+    style: RunStyle,
+    runs: Runs,
+    tables: Vec<Table>,
+    /// The cells of the open row, unless it contains another table.
+    row: Option<Vec<RowCell>>,
 }
 
 impl HtmlReader<'_> {
@@ -96,13 +115,55 @@ impl HtmlReader<'_> {
             self.hidden = HIDDEN.into_iter().find(|hidden| *hidden == name);
         }
         self.boundary(name);
+        match name {
+            "sup" | "sub" => self.style = RunStyle::parse(name),
+            "del" | "s" | "strike" => self.style = RunStyle::Struck,
+            _ => {}
+        }
         self.is_reading |= matches!(name, "rt" | "rp");
         if HEADINGS.contains(&name) && !is_empty {
             self.heading = Some(String::new());
         }
     }
 
+    fn track_table(&mut self, name: &str, get: &dyn Fn(&str) -> String) {
+        match name {
+            "table" => {
+                self.tables.push(Table::default());
+                self.row = None;
+            }
+            "tr" => {
+                self.end_row();
+                self.row = Some(Vec::new());
+            }
+            _ => {}
+        }
+        let Some(table) = self.tables.last_mut() else { return };
+        table.advance(name, false, get);
+        if let ("td" | "th", Some(row)) = (name, &mut self.row) {
+            row.push(RowCell {
+                start: self.out.text().len(),
+                column: table.cell_column,
+                repeats: 1,
+            });
+        }
+    }
+
+    fn end_row(&mut self) {
+        let cells = self.row.take().unwrap_or_default();
+        let is_short = |first: &RowCell| self.out.text().len() - first.start <= ROW_BYTES_MAX;
+        if cells.first().is_some_and(is_short) && cells.iter().any(|cell| cell.column > 0) {
+            self.out.join_row(&cells);
+        }
+    }
+
     fn end(&mut self, name: &str) {
+        match name {
+            "sup" | "sub" | "del" | "s" | "strike" => self.style = RunStyle::Plain,
+            "tr" | "table" => self.end_row(),
+            _ => {}
+        }
+        self.tables.pop_if(|_| name == "table");
         self.hidden = self.hidden.filter(|hidden| *hidden != name);
         self.boundary(name);
     }
@@ -116,16 +177,23 @@ impl HtmlReader<'_> {
             self.end_heading();
         }
         match name {
-            _ if INLINE.split(' ').any(|inline| inline == name) => {}
+            _ if INLINE.split(' ').any(|inline| inline == name) => return,
             _ if self.heading.is_some() => self.text(" "),
             "p" | "table" | "ul" | "ol" | "pre" | "title" => self.out.end_paragraph(),
             "td" | "th" => self.out.separate("\t"),
             "br" | "div" | "li" | "tr" | "dt" | "dd" => self.out.end_line(),
             _ => self.out.separate(" "),
         }
+        self.runs = Runs::default();
     }
 
     fn text(&mut self, text: &str) {
+        let separator = self.runs.separator(self.style, text);
+        self.append(separator);
+        self.append(text);
+    }
+
+    fn append(&mut self, text: &str) {
         match &mut self.heading {
             _ if self.hidden.is_some() => {}
             _ if self.is_reading => self.readings.push_str(text),

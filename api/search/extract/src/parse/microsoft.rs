@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::io::Cursor;
 
 use office_oxide::doc::DocError;
-use office_oxide::ir::{Element, Section};
+use office_oxide::ir::{Element, InlineContent, List, Section, TextSpan, VerticalAlign};
 use office_oxide::options::ParseOptions;
 use office_oxide::ppt::PptError;
 use office_oxide::xls::{XlsDocument, XlsError};
@@ -14,10 +14,11 @@ use office_oxide::xlsx::XlsxDocument;
 use office_oxide::{DocumentFormat, DocumentIR, OfficeError};
 
 use super::archive::Archive;
-use super::cells::{CellReader, Spellings};
+use super::cells::{CELL_BREAKS, CellReader, Spellings};
 use super::hidden::elements::shown_slide;
 use super::hidden::shapes::may_hide_text;
 use super::office_parts::{Part, PartReader, listed, related};
+use super::runs::{RunStyle, Runs};
 use super::supplement::Supplement;
 use super::{office_records, xps};
 use crate::document::{Coverage, DocumentBuilder};
@@ -264,12 +265,29 @@ fn read_sections(
             section.speaker_notes = None;
             section.elements.retain(|element| !is_comment(element, is_word));
         }
+        // A title that repeats a heading would no longer equal it, and would be printed too.
+        let title = section.title.clone().unwrap_or_default();
+        if !is_word && section.elements.iter().any(|element| is_heading_with(element, &title)) {
+            section.title = None;
+        }
+        let margins = [
+            &mut section.header,
+            &mut section.footer,
+            &mut section.first_page_header,
+            &mut section.first_page_footer,
+            &mut section.even_page_header,
+            &mut section.even_page_footer,
+        ];
+        let margins = margins.into_iter().flatten().map(|margin| &mut margin.content);
+        for elements in margins.chain(&mut section.speaker_notes).chain([&mut section.elements]) {
+            prepare(elements, out.coverage, false);
+        }
         if is_word {
             read_chapters(section, out);
             continue;
         }
         out.begin_page(index);
-        out.begin_section(section.title.as_deref().unwrap_or_default());
+        out.begin_section(&title);
         out.push_paragraph(&plain_text(section));
         complete(index, out);
     }
@@ -286,6 +304,62 @@ fn read_chapters(mut section: Section, out: &mut DocumentBuilder) {
     out.push_paragraph(&plain_text(Section { title: None, ..section }));
 }
 
+fn is_heading_with(element: &Element, text: &str) -> bool {
+    let section = || Section { elements: vec![element.clone()], ..Section::default() };
+    matches!(element, Element::Heading(_)) && plain_text(section()).trim() == text.trim()
+}
+
 fn plain_text(section: Section) -> String {
     DocumentIR { sections: vec![section], ..DocumentIR::default() }.plain_text()
+}
+
+/// Separates raised and lowered digits, and keeps each row of a table in one line.
+fn prepare(elements: &mut [Element], coverage: Coverage, is_cell: bool) {
+    for element in elements {
+        match element {
+            Element::Heading(heading) => prepare_runs(&mut heading.content, is_cell),
+            Element::Paragraph(paragraph) => prepare_runs(&mut paragraph.content, is_cell),
+            Element::List(list) => prepare_list(list, coverage),
+            Element::TextBox(frame) => prepare(&mut frame.content, coverage, is_cell),
+            Element::Footnote(note) | Element::Endnote(note) => {
+                prepare(&mut note.content, coverage, false);
+            }
+            Element::Table(table) => {
+                for cell in table.rows.iter_mut().flat_map(|row| &mut row.cells) {
+                    prepare(&mut cell.content, coverage, coverage.joins_rows());
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+fn prepare_list(list: &mut List, coverage: Coverage) {
+    for item in &mut list.items {
+        prepare(&mut item.content, coverage, false);
+        if let Some(nested) = &mut item.nested {
+            prepare_list(nested, coverage);
+        }
+    }
+}
+
+fn prepare_runs(content: &mut [InlineContent], is_cell: bool) {
+    let mut runs = Runs::default();
+    for inline in content {
+        if matches!(inline, InlineContent::LineBreak) {
+            *inline =
+                InlineContent::Text(TextSpan { text: "\n".to_owned(), ..TextSpan::default() });
+        }
+        let InlineContent::Text(span) = inline else { continue };
+        let style = match span.vertical_align {
+            Some(VerticalAlign::Superscript) => RunStyle::Raised,
+            Some(VerticalAlign::Subscript) => RunStyle::Lowered,
+            _ => RunStyle::Plain,
+        };
+        let separator = runs.separator(style, &span.text);
+        span.text.insert_str(0, separator);
+        if is_cell {
+            span.text = span.text.replace(CELL_BREAKS, " ");
+        }
+    }
 }

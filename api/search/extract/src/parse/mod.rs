@@ -22,6 +22,7 @@ pub(crate) mod outlook;
 pub(crate) mod pdf;
 mod rtf;
 mod ruby;
+mod runs;
 pub(crate) mod scan;
 mod supplement;
 pub(crate) mod xml;

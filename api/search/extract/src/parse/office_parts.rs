@@ -7,7 +7,8 @@ use quick_xml::events::BytesStart;
 use super::archive::{Archive, resolve};
 use super::nested::read_file;
 use super::office_records;
-use super::supplement::Supplement;
+use super::runs::{RunStyle, Runs};
+use super::supplement::{Supplement, UNKNOWN};
 use super::xml::{self, XmlEvent};
 use crate::document::DocumentBuilder;
 use crate::error::ExtractError;
@@ -163,6 +164,8 @@ struct ParagraphReader {
     is_template: bool,
     is_placeholder: bool,
     is_hidden_run: bool,
+    style: RunStyle,
+    runs: Runs,
     /// The open paragraphs. A text box starts in the middle of one.
     open: Vec<String>,
     character_depth: u32,
@@ -197,21 +200,30 @@ impl ParagraphReader {
         self.character_depth += u32::from(CHARACTERS.contains(&name));
         match name {
             "ph" => self.is_placeholder = self.is_template,
-            "r" => self.is_hidden_run = false,
+            "r" => (self.is_hidden_run, self.style) = (false, RunStyle::Plain),
+            "vertAlign" | "rPr" => {
+                let position =
+                    xml::attribute(tag, "val").or_else(|| xml::attribute(tag, "baseline"));
+                self.style = position.as_deref().map_or(self.style, RunStyle::parse);
+            }
+            "sym" if xml::attribute(tag, "char").is_some() => self.push(UNKNOWN),
             "vanish" => {
                 let value = xml::attribute(tag, "val");
                 self.is_hidden_run = !matches!(value.as_deref(), Some("0" | "false" | "off"));
             }
             "br" | "cr" | "tab" | "ptab" => self.push(" "),
             "noBreakHyphen" => self.push("\u{2011}"),
-            _ if PARAGRAPHS.contains(&name) => self.open.push(String::new()),
+            _ if PARAGRAPHS.contains(&name) => {
+                self.open.push(String::new());
+                self.runs = Runs::default();
+            }
             _ => {}
         }
     }
 
     fn push(&mut self, text: &str) {
         if let Some(paragraph) = self.open.last_mut().filter(|_| !self.is_hidden_run) {
-            paragraph.push_str(text);
+            paragraph.extend([self.runs.separator(self.style, text), text]);
         }
     }
 }

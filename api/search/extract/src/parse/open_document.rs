@@ -1,14 +1,17 @@
 //! OpenDocument text, spreadsheets and presentations.
 
+use std::collections::BTreeMap;
+
 use quick_xml::events::BytesStart;
 
 use super::archive::{Archive, resolve};
 use super::cells::{Spellings, stored_value};
 use super::compound;
 use super::hidden::elements::shown_open_document;
+use super::runs::{RunStyle, Runs};
 use super::supplement::Supplement;
 use super::xml::{self, XmlEvent};
-use crate::document::{Coverage, DocumentBuilder};
+use crate::document::{Coverage, DocumentBuilder, RowCell};
 use crate::error::ExtractError;
 
 /// Elements whose text is not part of the document: deleted text, images and note numbers.
@@ -109,6 +112,10 @@ pub(super) fn read_xml(
         objects: Vec::new(),
         value: None,
         spellings: Spellings::default(),
+        run_styles: run_styles([styles, text])?,
+        spans: Vec::new(),
+        runs: Runs::default(),
+        row: None,
     };
     xml::walk(text, |event| match event {
         XmlEvent::Start(name, tag) => reader.start(name, tag),
@@ -117,6 +124,23 @@ pub(super) fn read_xml(
     })?;
     reader.spellings.finish(reader.out);
     Ok(reader.objects)
+}
+
+/// Returns the styles that set the vertical position of text, by name.
+fn run_styles(parts: [&str; 2]) -> Result<BTreeMap<String, RunStyle>, ExtractError> {
+    let (mut styles, mut name) = (BTreeMap::new(), None::<String>);
+    for part in parts.into_iter().filter(|part| part.contains("text-position")) {
+        xml::walk(part, |event| match event {
+            XmlEvent::Start("style", tag) => name = xml::attribute(tag, "name"),
+            XmlEvent::End("style") => name = None,
+            XmlEvent::Start("text-properties", tag) => {
+                let position = xml::attribute(tag, "text-position");
+                styles.extend(name.take().zip(position.as_deref().map(RunStyle::parse)));
+            }
+            _ => {}
+        })?;
+    }
+    Ok(styles)
 }
 
 struct OdfReader<'a> {
@@ -135,6 +159,12 @@ struct OdfReader<'a> {
     /// The value of the open cell of a sheet, and where its text starts.
     value: Option<(String, usize)>,
     spellings: Spellings,
+    run_styles: BTreeMap<String, RunStyle>,
+    /// The style of each open span.
+    spans: Vec<RunStyle>,
+    runs: Runs,
+    /// The cells of the open row, unless it contains another table.
+    row: Option<Vec<RowCell>>,
 }
 
 impl OdfReader<'_> {
@@ -175,12 +205,21 @@ impl OdfReader<'_> {
             "p" | "h" => {
                 // Notes and text boxes start in the middle of a paragraph.
                 self.text(" ");
+                self.runs = Runs::default();
                 self.paragraph_depth += 1;
                 if name == "h" || self.is_title_frame {
                     self.heading.get_or_insert_default();
                 }
             }
+            "span" => {
+                let own = xml::attribute(tag, "style-name").and_then(|it| self.run_styles.get(&it));
+                let style = own.or(self.spans.last()).copied().unwrap_or_default();
+                self.spans.push(style);
+            }
+            "table-row" => self.row = Some(Vec::new()),
+            "covered-table-cell" => self.begin_cell(tag),
             "table-cell" => {
+                self.begin_cell(tag);
                 self.cell_depth += 1;
                 let value = if self.is_spreadsheet { stored_value(tag) } else { None };
                 self.value = value.map(|value| (value, self.out.text().len()));
@@ -188,6 +227,14 @@ impl OdfReader<'_> {
             "s" | "tab" | "line-break" => self.text(" "),
             _ => {}
         }
+    }
+
+    fn begin_cell(&mut self, tag: &BytesStart<'_>) {
+        let Some(row) = &mut self.row else { return };
+        let repeats = xml::attribute(tag, "number-columns-repeated");
+        let repeats = repeats.and_then(|it| it.parse::<usize>().ok()).unwrap_or(1).max(1);
+        let column = row.last().map_or(0, |last| last.column.saturating_add(last.repeats));
+        row.push(RowCell { start: self.out.text().len(), column, repeats });
     }
 
     fn form_field(&mut self, name: &str, tag: &BytesStart<'_>) {
@@ -223,17 +270,27 @@ impl OdfReader<'_> {
                     self.spellings.add(value, &self.out.text()[start..]);
                 }
             }
-            "table-row" => self.out.end_line(),
+            "span" => {
+                self.spans.pop();
+            }
+            "table-row" => {
+                self.out.join_row(&self.row.take().unwrap_or_default());
+                self.out.end_line();
+            }
             _ => {}
         }
     }
 
     fn text(&mut self, text: &str) {
+        let style = self.spans.last().copied().unwrap_or_default();
         match &mut self.heading {
             _ if self.skipped_depth > 0 || self.paragraph_depth == 0 => {}
             _ if self.aside_depth > 0 => self.aside.push_str(text),
-            Some(heading) => heading.push_str(text),
-            None => self.out.push_collapsed(text),
+            Some(heading) => heading.extend([self.runs.separator(style, text), text]),
+            None => {
+                self.out.push(self.runs.separator(style, text));
+                self.out.push_collapsed(text);
+            }
         }
     }
 }

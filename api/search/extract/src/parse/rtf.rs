@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use encoding_rs::{Encoding, WINDOWS_1252};
 
 use super::binary::Fields;
+use super::runs::{RunStyle, Runs};
 use super::{compound, ruby};
 use crate::document::{Coverage, DocumentBuilder};
 use crate::error::ExtractError;
@@ -24,6 +25,8 @@ struct Group {
     is_hidden: bool,
     is_object: bool,
     is_field_code: bool,
+    is_cell: bool,
+    style: RunStyle,
     font: Option<i32>,
     /// The characters behind each `\u` that stand in for it in older readers.
     fallback_length: usize,
@@ -44,6 +47,7 @@ struct RtfReader<'a> {
     /// The text that follows the current paragraph.
     aside: Vec<u16>,
     field_code: Vec<u16>,
+    runs: Runs,
     fallback_left: usize,
     is_group_start: bool,
     /// The last property of a shape was named as the text of WordArt.
@@ -92,6 +96,8 @@ fn parse(content: &[u8], coverage: Coverage) -> Result<RtfReader<'_>, ExtractErr
             is_hidden: false,
             is_object: false,
             is_field_code: false,
+            is_cell: false,
+            style: RunStyle::Plain,
             font: None,
             fallback_length: 1,
         },
@@ -103,6 +109,7 @@ fn parse(content: &[u8], coverage: Coverage) -> Result<RtfReader<'_>, ExtractErr
         units: Vec::new(),
         aside: Vec::new(),
         field_code: Vec::new(),
+        runs: Runs::default(),
         fallback_left: 0,
         is_group_start: false,
         is_word_art: false,
@@ -180,6 +187,7 @@ impl<'a> RtfReader<'a> {
                 // Values above 32,767 are written as negative numbers.
                 let unit = u16::try_from(number.unwrap_or(0).rem_euclid(1 << 16)).unwrap_or(0);
                 if self.is_read() {
+                    self.separate(&String::from_utf16_lossy(&[unit]));
                     self.target().push(unit);
                 }
                 self.fallback_left = self.group.fallback_length;
@@ -199,7 +207,14 @@ impl<'a> RtfReader<'a> {
             "mac" => self.code_page = encoding_rs::MACINTOSH,
             "deff" => self.default_font = number,
             "f" => self.group.font = number,
-            "plain" => (self.group.font, self.group.is_hidden) = (None, false),
+            "plain" => {
+                (self.group.font, self.group.is_hidden) = (None, false);
+                self.group.style = RunStyle::Plain;
+            }
+            "super" | "sub" | "nosupersub" => self.group.style = RunStyle::parse(word),
+            "intbl" => self.group.is_cell = self.coverage.joins_rows(),
+            "pard" => self.group.is_cell = false,
+            "par" | "line" | "tab" if self.group.is_cell => self.push_str(" "),
             "v" if is_preview => self.group.is_hidden = number != Some(0),
             "mvf" | "deleted" if is_preview && number != Some(0) => {
                 (self.group.is_skipped, self.group.is_hidden) = (true, true);
@@ -270,8 +285,14 @@ impl<'a> RtfReader<'a> {
         }
     }
 
+    fn separate(&mut self, next: &str) {
+        let separator = self.runs.separator(self.group.style, next);
+        self.target().extend(separator.encode_utf16());
+    }
+
     fn push_str(&mut self, text: &str) {
         if self.is_read() {
+            self.separate(text);
             self.target().extend(text.encode_utf16());
         }
     }
@@ -280,7 +301,9 @@ impl<'a> RtfReader<'a> {
         let font = self.group.font.or(self.default_font);
         let encoding = *self.font_encodings.get(&font).unwrap_or(&self.code_page);
         let bytes = std::mem::take(&mut self.bytes);
-        self.target().extend(encoding.decode_without_bom_handling(&bytes).0.encode_utf16());
+        let text = encoding.decode_without_bom_handling(&bytes).0;
+        self.separate(&text);
+        self.target().extend(text.encode_utf16());
     }
 }
 

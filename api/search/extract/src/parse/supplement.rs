@@ -3,10 +3,13 @@
 //! Documents store much of their text twice, for old and new readers, and the Office library reads
 //! some text boxes and comments but not others. Comparing the text avoids both gaps and repeats.
 
+use super::runs::MARKS;
 use crate::document::{DocumentBuilder, normalise};
 
 /// The most bytes that are searched in vain. After that, paragraphs are added without a comparison.
 const SEARCHED_BYTES_MAX: usize = 1 << 30;
+/// Stands for a character that only the Office library can decode, and matches any.
+pub(super) const UNKNOWN: &str = "\u{fffd}";
 
 pub(super) struct Supplement {
     /// The words of the text, each between two spaces.
@@ -34,23 +37,28 @@ impl Supplement {
     }
 
     fn has(&mut self, line: &str, out: &DocumentBuilder) -> bool {
-        if self.searched > SEARCHED_BYTES_MAX {
-            return false;
-        }
         self.words.extend(spaced(&out.text()[self.copied..]));
         self.copied = out.text().len();
         let wanted: String = [" "].into_iter().chain(spaced(line)).collect();
-        let found = self.words[self.cursor..].find(&wanted).map(|at| self.cursor + at);
+        wanted.split(UNKNOWN).all(|piece| self.find(piece))
+    }
+
+    fn find(&mut self, wanted: &str) -> bool {
+        if self.searched > SEARCHED_BYTES_MAX {
+            return false;
+        }
+        let found = self.words[self.cursor..].find(wanted).map(|at| self.cursor + at);
         let found = found.or_else(|| {
             self.searched += self.words.len();
-            self.words.find(&wanted)
+            self.words.find(wanted)
         });
         self.cursor = found.unwrap_or(self.cursor);
         found.is_some()
     }
 }
 
+/// Omits the marks of raised and lowered digits, because only one source may know the style.
 fn spaced(text: &str) -> impl Iterator<Item = &str> {
     let words = text.split(|c: char| c.is_whitespace() || ",:;[]".contains(c));
-    words.filter(|word| !word.is_empty()).flat_map(|word| [word, " "])
+    words.filter(|word| !word.is_empty()).flat_map(|word| word.split(MARKS).chain([" "]))
 }

@@ -8,6 +8,7 @@ use proptest::prelude::{ProptestConfig, any, prop_assert, prop_assert_eq, propte
 use proptest::test_runner::RngSeed;
 
 use crate::documents::{compound_file, epub, microsoft, open_document, pdf, zip};
+use crate::packages::package;
 
 pub(crate) fn extract(name: &str, content: impl AsRef<[u8]>) -> Result<Document, ExtractError> {
     extract_unconfined(Format::of(name, None).unwrap(), content.as_ref())
@@ -122,6 +123,50 @@ fn office_documents_have_headings_sheets_and_slides() {
     let rtf = r"{\rtf1\ansi{\fonttbl{\f1\fcharset204 Arial;}{\f2\fcharset128 M;}}{\*\x no}caf\'e9
         {\f1\'ec\'e8\'f0}\par{\f2\'93\'fa}\tab\u-10179?\u-8704?{\pict\bin2 }}}\{x\}}";
     check("a.doc", rtf, "café мир 日 😀{x}");
+}
+
+fn word_document(body: &str) -> Vec<u8> {
+    let body = format!("<w:document><w:body>{body}</w:body></w:document>");
+    package(&[(" officeDocument word/document.xml", body.as_bytes())])
+}
+
+#[test]
+fn formatting_changes_no_quantity() {
+    let symbol = "<w:p><w:r><w:t>5</w:t><w:sym w:font='Symbol' w:char='F06D'/><w:t>g</w:t>\
+        </w:r></w:p>";
+    check("a.docx", word_document(symbol), "5\u{3bc}g");
+    let raised = "<w:p><w:r><w:t>10</w:t></w:r><w:r><w:rPr><w:vertAlign w:val='superscript'/>\
+        </w:rPr><w:t>6</w:t></w:r></w:p>";
+    check("a.docx", word_document(raised), "10^6");
+    let raised = "<style name='r'><text-properties text-position='super 58%'/></style>\
+        <p>10<span style-name='r'>1</span><span style-name='r'>2</span></p>";
+    check("a.odt", open_document(raised), "10^12");
+    check("a.rtf", r"{\rtf1 10{\super -6} 11{\sub 2} H{\sub 2}O}", "10^-6 11_2 H2O");
+    check("a.html", "10<sup>6</sup> 1<sup>st</sup> <del>100</del>200", "10^6 1st 100 200");
+}
+
+#[test]
+fn a_value_stays_in_its_column() {
+    let cell = |run: &str| format!("<w:tc><w:p><w:r>{run}</w:r></w:p></w:tc>");
+    let first = ["", "", "<w:t>c</w:t>"].map(cell).concat();
+    let second = ["<w:t>a</w:t><w:br/><w:t>b</w:t>", "<w:t>7</w:t>", "<w:t>7</w:t>"];
+    let second = second.map(cell).concat();
+    let docx = format!("<w:tbl><w:tr>{first}</w:tr><w:tr>{second}</w:tr></w:tbl>");
+    let odt = "<table-row><table-cell/><covered-table-cell/><table-cell><p>c</p></table-cell>\
+        </table-row><table-row><table-cell><p>a</p><p>b</p></table-cell>\
+        <table-cell number-columns-repeated='2'><p>7</p></table-cell></table-row>";
+    let rtf = r"{\rtf1\intbl\cell\cell c\cell\row a\par b\cell 7\cell 7\cell\row}";
+    let html = "<table><tr><td colspan=2><td>c<tr><td><p>a<p>b<td>7 <td>7</table>";
+    for (name, content) in [
+        ("a.docx", word_document(&docx)),
+        ("a.odt", open_document(odt)),
+        ("a.rtf", rtf.into()),
+        ("a.html", html.into()),
+    ] {
+        let text = extract(name, content).unwrap().text;
+        let rows: Vec<_> = text.lines().map(str::trim_end).collect();
+        assert_eq!(rows, ["\t\tc", "a b\t7\t7"], "{name}");
+    }
 }
 
 #[test]

@@ -183,7 +183,7 @@ async fn an_open_document_cell_is_found_by_its_text_and_its_value() {
     );
     let rows = preview(&extractor(Limits::default()), "a.ods", &ods).await.sheets.remove(0).rows;
     assert_eq!(rows, [["1.234,50 €", "04.03.2027", "7"]]);
-    let expected = "Sheet\n\n1.234,50 €\t04.03.2027\t\n\n1234.5\t2027-03-04\t7";
+    let expected = "Sheet\n\n1.234,50 €\t04.03.2027\n\n1234.5\t2027-03-04\t7";
     assert_eq!(text(Format::Office, &ods), expected);
 }
 

@@ -21,7 +21,9 @@ pub(in crate::parse) struct HiddenElements {
 }
 
 #[derive(Default)]
-struct Table {
+pub(in crate::parse) struct Table {
+    /// The first column of the last cell.
+    pub(in crate::parse) cell_column: usize,
     hidden_columns: HiddenLines,
     row: usize,
     column: usize,
@@ -31,7 +33,12 @@ struct Table {
 
 impl Table {
     /// Advances past a start tag, and returns whether it is a cell in hidden columns.
-    fn advance(&mut self, name: &str, is_hidden: bool, get: &dyn Fn(&str) -> String) -> bool {
+    pub(in crate::parse) fn advance(
+        &mut self,
+        name: &str,
+        is_hidden: bool,
+        get: &dyn Fn(&str) -> String,
+    ) -> bool {
         let span = |name| get(name).parse().unwrap_or(1_usize).max(1);
         match name {
             "tr" => (self.row, self.column) = (self.row + 1, 0),
@@ -47,6 +54,7 @@ impl Table {
                     self.column += 1;
                 }
                 let columns = self.column..self.column + span("colspan").min(SPAN_MAX);
+                self.cell_column = columns.start;
                 let free = self.row.saturating_add(span("rowspan"));
                 self.free_rows.extend(columns.clone().map(|column| (column, free)));
                 self.column = columns.end;

@@ -51,7 +51,7 @@ pub(crate) fn print_risk(content: &[u8]) -> Result<PrintRisk, ExtractError> {
         let text = decode_markup(content).unwrap_or_default();
         if !text.contains("<office:document") && !cells::is_xml_workbook(&text) {
             let read = |coverage| extract_covering(Format::Html, content, coverage);
-            if read(Coverage::Shown)? != read(Coverage::All)? {
+            if read(Coverage::Shown)? != read(Coverage::Indexed)? {
                 return Ok(PrintRisk::HiddenMarkup);
             }
         }
