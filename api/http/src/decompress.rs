@@ -13,7 +13,7 @@ use axum::extract::{MatchedPath, Request};
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use futures_util::stream;
-use http::{HeaderMap, HeaderValue, header};
+use http::{HeaderMap, HeaderValue, Method, header};
 use node_world::World;
 
 use crate::body_limit::BodyLimit;
@@ -24,6 +24,8 @@ use crate::state::HttpState;
 const UPLOADS: &str = "/api/v1/uploads";
 /// The prefixes of the routes that accept compressed bodies.
 const ROUTES: [&str; 3] = [UPLOADS, "/api/v1/files/batch", "/api/v1/sync/apply"];
+/// Other values of `Content-Encoding` are ignored, because some programs send a charset there.
+const COMPRESSIONS: [&str; 6] = ["gzip", "x-gzip", "deflate", "compress", "br", "zstd"];
 
 /// Decodes a compressed body, and advertises zstd in every response of the API (RFC 7694).
 pub(crate) async fn around<F: Future<Output = Response>>(
@@ -39,6 +41,8 @@ pub(crate) async fn around<F: Future<Output = Response>>(
     let is_zstd = encoding.is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"zstd"));
     let mut response = if is_accepted && is_zstd {
         Box::pin(run_decoded(state.world.clone(), request, next)).await
+    } else if let Some(message) = wrapped_content(&request, is_api) {
+        ApiError::new(ErrorCode::UnsupportedMediaType, message).into_response()
     } else {
         next(request).await
     };
@@ -49,6 +53,31 @@ pub(crate) async fn around<F: Future<Output = Response>>(
         response.headers_mut().insert(header::ACCEPT_ENCODING, HeaderValue::from_static("zstd"));
     }
     response
+}
+
+/// Returns the advice for a PUT whose compression or form would be stored as the file's content.
+fn wrapped_content(request: &Request, is_api: bool) -> Option<&'static str> {
+    if request.method() != Method::PUT {
+        return None;
+    }
+    let get = |name: header::HeaderName| {
+        let value = request.headers().get(name).and_then(|value| value.to_str().ok());
+        value.unwrap_or_default().to_ascii_lowercase()
+    };
+    if get(header::CONTENT_ENCODING).split(',').any(|it| COMPRESSIONS.contains(&it.trim())) {
+        return Some(
+            "This URL does not decode that Content-Encoding. Send the file's own bytes, \
+             without the header.",
+        );
+    }
+    let media_type = get(header::CONTENT_TYPE);
+    let is_form = media_type.starts_with("multipart/form-data") && media_type.contains("boundary=");
+    let query = request.uri().query().unwrap_or_default();
+    let expects_form = is_api && query.split('&').any(|pair| pair == "multipart=true");
+    (is_form && !expects_form).then_some(
+        "Send the content as the body, not in a form. PUT /api/v1/files/{id}/content accepts a \
+         form with ?multipart=true.",
+    )
 }
 
 async fn run_decoded<F: Future<Output = Response>>(

@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 
 use crate::body_limit::BodyLimit;
 use crate::error::ApiError;
-use crate::json::{decode_error, parse_body};
+use crate::json::{FieldWarning, decode_error, parse_body};
 
 pub use crate::json::{from_value, parse_json};
 
@@ -122,6 +122,9 @@ impl<T: DeserializeOwned, S: Sync> FromRequestParts<S> for Query<T> {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
+        if let Some(warning) = parts.extensions.get::<FieldWarning>() {
+            warning.accept_parameters::<T>();
+        }
         let parse = |uri: &Uri| axum::extract::Query::<T>::try_from_uri(uri).map(|query| query.0);
         let parsed = parse(&parts.uri).or_else(|rejection| match escape_offsets(&parts.uri) {
             Some(escaped) => parse(&escaped),

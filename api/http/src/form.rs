@@ -18,6 +18,7 @@ use percent_encoding::percent_decode_str;
 
 use crate::body_limit::BodyLimit;
 use crate::error::ApiError;
+use crate::json::FieldWarning;
 
 /// Limits the bytes that the parser may consume without yielding any to the handler: the preamble,
 /// part headers and skipped parts.
@@ -25,6 +26,7 @@ const SKIPPED_MAX: usize = 4 << 20;
 
 pub struct Form {
     parts: Multipart,
+    warning: FieldWarning,
     skipped: Arc<AtomicUsize>,
 }
 
@@ -43,6 +45,7 @@ impl<S: Send + Sync> FromRequest<S> for Form {
                 paused: false,
             })
         };
+        let warning = request.extensions().get::<FieldWarning>().cloned().unwrap_or_default();
         let parts = Multipart::from_request(request.map(yielding), state).await;
         let parts = parts.map_err(|_| {
             ApiError::new(
@@ -50,11 +53,16 @@ impl<S: Send + Sync> FromRequest<S> for Form {
                 "The request body must be multipart/form-data with a boundary.",
             )
         })?;
-        Ok(Self { parts, skipped })
+        Ok(Self { parts, warning, skipped })
     }
 }
 
 impl Form {
+    /// Names an unknown field in the `Warning` header of the response.
+    pub fn report_unknown(&self, name: &str) {
+        self.warning.ignore(name);
+    }
+
     /// Skips the rest of the current part, and returns the next.
     pub async fn next(&mut self) -> Result<Option<Part<'_>>, ApiError> {
         let field = self.parts.next_field().await.map_err(|error| malformed_form(&error))?;

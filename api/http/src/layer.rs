@@ -159,6 +159,9 @@ async fn run<F: Future<Output = Response>>(
     if style.is_sign_in_page {
         Box::pin(brand::show(&state.ops, api_ops::meta::query::brand::public)).await;
     }
+    // Sign-in routes read their query strings by the rules of OAuth.
+    let is_rest = path.is_some_and(|it| it.starts_with("/api/v1/") && !it.contains("/auth/"));
+    let query = request.uri().query().filter(|_| is_rest).map(str::to_owned);
     let repeats_prefix = request.uri().path().starts_with("/api/v1/api/v1");
     let response = match check_header_sizes(&request) {
         Ok(()) if repeats_prefix => {
@@ -170,6 +173,7 @@ async fn run<F: Future<Output = Response>>(
         }
         Err(error) => error.into_response(),
     };
+    warning.check_query(&query.filter(|_| response.status().is_success()).unwrap_or_default());
     let response = match slot.keyed_call() {
         Some(call) => Box::pin(idempotency::store_or_replay(state, call, response)).await,
         None => response,

@@ -75,7 +75,21 @@ fn content_is_replaced_conditionally(http: &Http, file: &Value) {
     let outdated = format!("{path}?base_version_id={}", text(&file["version_id"]));
     let conflict = http.raw("PUT", &outdated, &[], b"other").expect(409);
     assert_eq!(conflict["error"]["code"], "VERSION_CONFLICT");
+    for header in
+        [("content-encoding", "gzip"), ("content-type", "multipart/form-data; boundary=b")]
+    {
+        http.raw("PUT", &path, &[header], b"wrapped").expect(415);
+    }
     assert_eq!(http.get(&path).text, "third");
+}
+
+fn ignored_parameters_are_named(http: &Http, share: &str) {
+    let warning = |names: &str| format!("299 - \"Unknown fields were ignored: {names}\"");
+    let found = http.get("/api/v1/search?q=a&attributes=&folderId=b&consistency=stale");
+    assert_eq!(found.header("warning"), warning("folderId"));
+    let parts = [("file; filename=misplaced", "x"), ("share_id", share), ("parent_id", "a")];
+    let created = post_form(http, "/api/v1/files?folder_id=a", &parts);
+    assert_eq!(created.header("warning"), warning("parent_id, folder_id"));
 }
 
 fn only_listed_origins_are_allowed(http: &Http) {
@@ -137,6 +151,7 @@ fn the_api_accepts_what_integrations_send() {
     let parts = [("file; filename=x", "x"), ("share_id", text(&share["id"]))];
     post_form(&outsider, "/api/v1/files", &parts).expect(404);
     only_listed_origins_are_allowed(&ann);
+    ignored_parameters_are_named(&ann, text(&share["id"]));
 
     let other_tenant = a_tenant_is_set_up(&server, &admin, &ann);
     let user = json!({ "email": "api@blue.example", "tenant_id": other_tenant });

@@ -31,6 +31,7 @@ impl<S: Sync> FromRequestParts<S> for SearchParameters {
         let pairs = parts.uri.query().unwrap_or_default().split('&');
         let others: Vec<&str> = pairs.filter(|pair| !pair.starts_with("attributes=")).collect();
         let mut rest = http::Request::new(()).into_parts().0;
+        rest.extensions = parts.extensions.clone();
         rest.uri = format!("/?{}", others.join("&")).parse().unwrap_or_default();
         let Query(mut request) = Query::<ItemSearch>::from_request_parts(&mut rest, state).await?;
         request.attributes = parse_conditions(attributes.as_deref())?;

@@ -60,18 +60,23 @@ async fn receive_form(
     fields: &mut Fields,
     mut form: Form,
 ) -> Result<FileWrite, ApiError> {
-    let mut content = None;
+    let (mut content, mut unknown) = (None, Vec::new());
     // Body limit: File content
     while let Some(part) = form.next().await? {
         let name = part.name().to_owned();
         if name != "file" {
-            fields.set(&name, part.text().await?)?;
+            if !fields.set(&name, part.text().await?)? {
+                unknown.push(name);
+            }
         } else if content.is_none() {
             content = Some(Box::pin(receive(files, fields, part)).await?);
         } else {
             let message = "appears more than once; use POST /files/batch for several files";
             return Err(ApiError::invalid("body", &["file"], message));
         }
+    }
+    for name in unknown {
+        form.report_unknown(&name);
     }
     let content = content.ok_or_else(|| ApiError::invalid("body", &["file"], "is required"))?;
     let target = fields.target()?;
@@ -149,7 +154,8 @@ impl Fields {
         }
     }
 
-    fn set(&mut self, name: &str, text: String) -> Result<(), ApiError> {
+    /// Returns whether the field is known.
+    fn set(&mut self, name: &str, text: String) -> Result<bool, ApiError> {
         self.count += 1;
         if self.count > Self::MAX {
             let sentence = format!("A form may have at most {} fields.", Self::MAX);
@@ -172,9 +178,9 @@ impl Fields {
                     self.details.attributes = attributes::parse("body", &json)?;
                 }
             }
-            _ => {}
+            _ => return Ok(false),
         }
-        Ok(())
+        Ok(true)
     }
 
     fn set_file(&mut self, file_name: Option<&str>, mime_type: Option<&str>) {

@@ -113,7 +113,7 @@ class AsyncClient(AdminMethods, ShareMethods):
     async def request(self, method: str, path: str, body: Any = None, /, **query: Any) -> Any:
         """Calls any JSON route below `/api/v1`, with this client's token, retries and errors.
 
-        Keyword arguments are query parameters. A body field that the server ignores is a warning.
+        Keyword arguments are query parameters. A field that the server ignores is a warning.
         """
         for name, value in query.items():
             if isinstance(value, Mapping):
