@@ -141,3 +141,56 @@ test('a refused name, a full quota and an expired sign-in lose no upload', async
   await expectNames(page, ['big.bin', 'late.txt']);
   await expect(page.getByRole('alert')).toHaveCount(0);
 });
+
+test('two files whose names differ in case do not replace the same file', async ({
+  page,
+  user,
+}, info) => {
+  const root = info.outputPath();
+  await writeTree(root, { 'index.html': 'lower', 'other/Index.html': 'upper case' });
+  await user.signIn(page);
+  await drop(page, [`${root}/index.html`]);
+  await expectUploads(page, '1 upload finished');
+  await drop(page, [`${root}/other/Index.html`, `${root}/index.html`]);
+  await button(page, 'Replace').click();
+  await expectUploads(page, '1 upload failed');
+  expect(String(await user.read('/index.html'))).toBe('lower');
+});
+
+test('signing out hides every tab, and unfinished work waits for its user', async ({
+  page,
+  context,
+  user,
+  createUser,
+  consoleErrors,
+}, info) => {
+  consoleErrors.allow(/ERR_FAILED|status of 401/);
+  await writeTree(info.outputPath(), { 'pay.txt': 'secret' });
+  await user.signIn(page);
+  const [idle, tab] = [await context.newPage(), await context.newPage()];
+  for (const other of [idle, tab]) {
+    await other.goto(page.url());
+    await button(other, 'Account menu').waitFor();
+  }
+  await page.route('**/files/batch?*', (route) => route.abort());
+  await drop(page, [info.outputPath('pay.txt')]);
+  await expect(page.getByText('Waiting for the server.')).toBeVisible();
+  const signOut = async () => {
+    await button(tab, 'Account menu').click();
+    await choose(tab, 'Sign out');
+    await tab.waitForURL('**/signed-out');
+  };
+  await signOut();
+  await idle.waitForURL('**/signed-out');
+  await expect(page.getByText('You are signed out')).toBeVisible();
+  await page.unrouteAll();
+
+  const checked = page.waitForResponse((it) => it.url().endsWith('/users/me') && it.ok());
+  await (await createUser()).signIn(tab);
+  await checked;
+  await expect(page.getByText('pay.txt').first()).toBeHidden();
+  await signOut();
+  await user.signIn(tab);
+  await expectUploads(page, '1 upload finished');
+  expect(String(await user.read('/pay.txt'))).toBe('secret');
+});

@@ -15,7 +15,45 @@ export const CSRF_HEADER = { 'X-Requested-With': 'ScaiDrive' };
 /** True from a failed renewal of the sign-in until the user has signed in again. */
 export const sessionExpired = createStore(false);
 
+/** True after signing out, or while another user is signed in. The tab shows and sends nothing. */
+export const tabLocked = createStore(false);
+
 let renewal: Promise<boolean> | undefined;
+/** The user whose data this tab holds. Tabs share their cookies, so those may be someone else's. */
+let tabUser: string | undefined;
+
+export function setTabUser(id: string): void {
+  tabUser = id;
+}
+
+/** Hides the tab's content, and leaves the page unless that would drop unsaved work. */
+export function lockTab(): void {
+  if (tabLocked.get()) return;
+  tabLocked.set(true);
+  sessionExpired.set(true);
+  if (dispatchEvent(new Event('beforeunload', { cancelable: true })))
+    location.replace(`${BASE}/signed-out`);
+}
+
+/** Returns whether the tab's user is signed in. Locks the tab if another user is. */
+export async function confirmTabUser(): Promise<boolean> {
+  if (!tabUser) return true;
+  const wasLocked = tabLocked.get();
+  const response = await reach(`${BASE}/api/v1/users/me`, {});
+  if (response.status === 401) return false;
+  if (!response.ok) throw await ApiError.from(response);
+  const isSame = ((await response.json()) as Schemas['Me']).id === tabUser;
+  if (!isSame) lockTab();
+  // The response to a request from before the sign-out unlocks nothing.
+  else if (wasLocked) tabLocked.set(false);
+  return !tabLocked.get();
+}
+
+/** Keeps a request from being sent under the sign-in of the browser's next user. */
+export async function requireTabUser(): Promise<void> {
+  if (sessionExpired.get()) await confirmTabUser();
+  if (tabLocked.get()) throw new ApiError(401);
+}
 
 /** Runs a request that may use the refresh token. Those are single-use, so tabs take turns. */
 export async function inTurn<T>(action: () => Promise<T>): Promise<T> {
@@ -28,8 +66,9 @@ export function renewSession(): Promise<boolean> {
   const renew = async () => {
     const response = await reach(`${SESSION}/refresh`, { method: 'POST', headers: CSRF_HEADER });
     if (!response.ok && response.status !== 401) throw await ApiError.from(response);
-    sessionExpired.set(!response.ok);
-    return response.ok;
+    const isRenewed = response.ok && (await confirmTabUser());
+    sessionExpired.set(!isRenewed);
+    return isRenewed;
   };
   renewal ??= inTurn(renew).finally(() => (renewal = undefined));
   return renewal;
@@ -50,6 +89,7 @@ export async function request(input: Request | string, init: RequestInit = {}): 
   const headers = { ...Object.fromEntries(new Headers(isUrl ? init.headers : input.headers)) };
   const attempt = () =>
     reach(isUrl ? input : input.clone(), { ...init, headers: { ...headers, ...CSRF_HEADER } });
+  if (!(isUrl ? input : input.url).endsWith(SESSION)) await requireTabUser();
   let response = await attempt();
   if (response.status === 401 && (await renewSession())) response = await attempt();
   if (!response.ok) throw await ApiError.from(response);

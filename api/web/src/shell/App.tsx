@@ -3,10 +3,12 @@ import './shell.css';
 import { useQuery } from '@tanstack/react-query';
 import { CircleCheck, LogOut } from 'lucide-react';
 import type { ReactNode } from 'react';
+import { createPortal } from 'react-dom';
 import { Route, Router, Switch } from 'wouter';
 
 import { AccessQuestion } from '../access/confirm';
 import { BASE } from '../api/base';
+import { setTabUser, tabLocked } from '../api/client';
 import { adoptLanguage } from '../api/language';
 import { meQuery, queryClient } from '../api/queries';
 import { sessionQuery, signInUrl, signOut } from '../api/session';
@@ -16,6 +18,7 @@ import { EmptyState, ErrorState, Loading } from '../components/States';
 import { Toaster, toastError } from '../components/Toast';
 import { SourceWarningDialog } from '../files/SourceWarning';
 import { commonText, shellText } from '../messages';
+import { useStore } from '../store';
 import { uploads } from '../upload/uploads';
 import { brandQuery } from './brand';
 import { startLiveUpdates } from './live';
@@ -43,6 +46,7 @@ async function start(): Promise<boolean> {
   if (await isReloading) return false;
   // The next start tries again.
   reportTimeZone().catch(() => undefined);
+  setTabUser(me.id);
   uploads.start(me.id);
   startLiveUpdates();
   // Without this, a file that is dropped beside the list would replace the app.
@@ -78,18 +82,35 @@ function SignedIn() {
   );
 }
 
+function SignedOut({ returnTo, target }: { returnTo: string; target?: string }) {
+  return (
+    <Standalone>
+      <EmptyState icon={LogOut} title={shellText.signedOut} hint={shellText.signedOutHint}>
+        <a className="button button-primary" href={signInUrl(BASE + returnTo)} target={target}>
+          {shellText.signIn}
+        </a>
+      </EmptyState>
+    </Standalone>
+  );
+}
+
+/** Hides the app without unmounting it, so that its user finds their unsaved work again. */
+function LockScreen() {
+  if (!useStore(tabLocked)) return null;
+  return createPortal(
+    <div className="lock-screen">
+      <SignedOut returnTo="/signed-in" target="_blank" />
+    </div>,
+    document.body,
+  );
+}
+
 export function App() {
   return (
     <Router base={BASE}>
       <Switch>
         <Route path="/signed-out">
-          <Standalone>
-            <EmptyState icon={LogOut} title={shellText.signedOut} hint={shellText.signedOutHint}>
-              <a className="button button-primary" href={signInUrl(`${BASE}/`)}>
-                {shellText.signIn}
-              </a>
-            </EmptyState>
-          </Standalone>
+          <SignedOut returnTo="/" />
         </Route>
         <Route path="/signed-in">
           <Standalone>
@@ -107,6 +128,7 @@ export function App() {
       <SourceWarningDialog />
       <AccessQuestion />
       <Toaster />
+      <LockScreen />
     </Router>
   );
 }

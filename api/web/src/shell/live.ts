@@ -1,8 +1,8 @@
 // Keeps what is on screen current, and the sign-in alive.
 import { BASE } from '../api/base';
-import { renewSession, type Schemas, sessionExpired } from '../api/client';
+import { confirmTabUser, lockTab, renewSession, type Schemas, sessionExpired } from '../api/client';
 import { invalidate } from '../api/queries';
-import { fetchSession } from '../api/session';
+import { fetchSession, sessionChannel } from '../api/session';
 import { createStore } from '../store';
 
 const REFRESH_EVERY_MS = 700;
@@ -63,9 +63,10 @@ function listen(): void {
 async function connect(): Promise<void> {
   try {
     const session = await fetchSession();
+    const isSignedIn = session.signed_in && (await confirmTabUser());
     offline.set(false);
-    sessionExpired.set(!session.signed_in);
-    if (!session.signed_in) return schedule(connect, 2 * RECONNECT_MS);
+    sessionExpired.set(!isSignedIn);
+    if (!isSignedIn) return schedule(connect, 2 * RECONNECT_MS);
     const renew = () => renewSession().then(connect, connect);
     schedule(renew, Math.max(5, session.expires_in ?? 300) * 1000 * RENEW_AT_FRACTION);
     listen();
@@ -77,6 +78,9 @@ async function connect(): Promise<void> {
 
 export function startLiveUpdates(): void {
   void connect();
+  sessionChannel.onmessage = ({ data }: MessageEvent<string>) =>
+    data === 'signed-out' ? lockTab() : void connect();
+  sessionChannel.postMessage('signed-in');
   document.addEventListener('visibilitychange', () =>
     document.hidden ? events?.close() : void connect(),
   );

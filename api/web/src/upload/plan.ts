@@ -68,7 +68,15 @@ class Destination {
     const place = { ...this.place, folderId: folder?.id ?? this.place.folderId };
     const first = await fetchChildren(place, { limit: 1000 });
     if (first.total > LISTED_MAX) return this.byName(place);
-    return this.byListing(await fetchRemaining(place, {}, first));
+    const listed = this.byListing(await fetchRemaining(place, {}, first));
+    let onServer: Lookup | undefined;
+    return async (name) => {
+      const item = await listed(name);
+      if (!item || item.name.normalize() === name.normalize()) return item;
+      // In a case-sensitive share, this is another item.
+      onServer ??= await this.byName(place);
+      return onServer(name);
+    };
   }
 
   private byListing(items: Item[]): Lookup {
@@ -115,6 +123,24 @@ async function planVersion(entry: Entry, fileId: string, signal: AbortSignal): P
   entry.isRepeat = false;
 }
 
+/**
+ * Returns a function that picks the one entry which may replace a file. Several can match it, such
+ * as `A.txt` and `a.txt`. The exact name wins, and the server decides on the others as new files.
+ */
+function replacementPicker(destination: Destination, entries: Entry[]) {
+  const groups = new Map<string, Entry[]>();
+  for (const entry of entries.filter(({ isFolder }) => !isFolder))
+    groups.set(fold(entry.path), [...(groups.get(fold(entry.path)) ?? []), entry]);
+  return async (entry: Entry, item: Item): Promise<Entry> => {
+    const matches: Entry[] = [];
+    for (const other of groups.get(fold(entry.path)) ?? []) {
+      if (other === entry || (await destination.find(other.path))?.id === item.id)
+        matches.push(other);
+    }
+    return matches.find(({ path }) => splitPath(path)[1] === item.name) ?? matches[0] ?? entry;
+  };
+}
+
 /** Gives each entry a target, or ends it. `ask` is called once if some files already exist. */
 export async function plan(
   place: Place,
@@ -136,13 +162,15 @@ export async function plan(
   const choice =
     existing.size > 0 ? await ask([...existing.keys()].map(({ path }) => path)) : 'skip';
   const taken = new Set(entries.map(({ path }) => fold(path)));
+  const pickReplacement = replacementPicker(destination, first?.job.entries ?? []);
 
   const assign = async (entry: Entry) => {
     const item = existing.get(entry);
     const [parent, name] = splitPath(entry.path);
     const target: Target = item ? { path: entry.path } : { path: entry.path, ...entry.target };
     if (item && choice === 'replace' && isFile(item)) {
-      target.replaces = { fileId: item.id, versionId: item.version_id };
+      if ((await pickReplacement(entry, item)) === entry)
+        target.replaces = { fileId: item.id, versionId: item.version_id };
     } else if (item) {
       for (
         let number = 2;

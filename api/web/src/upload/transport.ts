@@ -1,4 +1,4 @@
-import { CSRF_HEADER, renewSession, sessionExpired } from '../api/client';
+import { CSRF_HEADER, renewSession, requireTabUser, sessionExpired } from '../api/client';
 import { ApiError, UserError } from '../api/errors';
 import { uploadText } from '../messages';
 import { createStore } from '../store';
@@ -98,6 +98,7 @@ export async function send<T>(
   if (active < REQUESTS_MAX) active += 1;
   else await new Promise<void>((resume) => queued.push(resume));
   try {
+    await requireTabUser();
     let response = await post(url, body, options);
     if (response.status === 401 && (await renewSession()))
       response = await post(url, body, options);

@@ -1,6 +1,6 @@
 //! Finds out whether moving an item within its share would give it new readers. Only the users whom
-//! the destination's ACLs and the share's memberships name are evaluated. A *chain* is an item with
-//! its ancestors.
+//! the destination's ACLs and the share's memberships name are evaluated, and the links above it. A
+//! *chain* is an item with its ancestors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,6 +9,7 @@ use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::{Acls, Effect, Target, Trustee};
 use raft_schema::table::item::{Item, ItemId, Parent};
+use raft_schema::table::link::{LinkKind, Links, LinksByTarget};
 use raft_schema::table::people::{GroupMembers, UserStatus, Users};
 use raft_schema::table::share::Members;
 use raft_schema::tables::{Reader, TableError};
@@ -17,6 +18,8 @@ use super::{FolderFilter, Viewer};
 
 /// Users that one check evaluates. With more possible readers, a move counts as exposing.
 const READERS_MAX: usize = 20_000;
+/// The feature level from which the visitors of links count as readers.
+const LINK_READERS_LEVEL: u32 = 5;
 
 /// What a result depends on: the items with ACLs from the item up, the same from its destination
 /// up, the owner if the item is a file, and whether the first ACL is the item's own.
@@ -39,21 +42,27 @@ impl ExposureCheck {
         one.share_id == other.share_id && with_acls(one) == with_acls(other)
     }
 
-    /// Returns whether any user would gain READ on the chain's target, or on something in it, if it
-    /// were in the folder `to`.
+    /// Returns whether any user or link would gain READ on the chain's target, or on something in
+    /// it, if it were in the folder `to`.
     pub fn exposes(
         &mut self,
         tables: &dyn Reader,
         chain: &Chain,
         to: Parent,
     ) -> Result<bool, TableError> {
-        let moved = chain.items.first().filter(|(_, item)| item.inherits && item.parent != to);
+        let moved = chain.items.first().filter(|(_, item)| item.parent != to);
         let Some((id, item)) = moved else { return Ok(false) };
         let to = to.map_or(Target::Share(chain.share_id), |id| Target::Item(ItemId::Folder(id)));
         let from = chain.parent();
         let to = Chain::of_target(tables, self.tenant, to)?;
-        let to = to.filter(|to| to.share_id == from.share_id && with_acls(to) != with_acls(&from));
-        let Some(to) = to else { return Ok(false) };
+        let Some(to) = to.filter(|to| to.share_id == from.share_id) else { return Ok(false) };
+        // A link also opens restricted items, so it counts whatever the ACLs are.
+        if self.enters_link(tables, &from, &to)? {
+            return Ok(true);
+        }
+        if !item.inherits || with_acls(&to) == with_acls(&from) {
+            return Ok(false);
+        }
         let owner = matches!(id, ItemId::File(_)).then_some(item.owner);
         let key = (with_acls(chain), with_acls(&to), owner, item.has_own_entries);
         if let Some(known) = self.results.get(&key) {
@@ -62,6 +71,34 @@ impl ExposureCheck {
         let result = self.evaluate(tables, (*id, item), &from, &to)?;
         self.results.insert(key, result);
         Ok(result)
+    }
+
+    /// Returns whether a link shows the folder `to`, but not `from`. One that is only paused or
+    /// used up counts too.
+    fn enters_link(
+        &self,
+        tables: &dyn Reader,
+        from: &Chain,
+        to: &Chain,
+    ) -> Result<bool, TableError> {
+        if table::level::active(tables)? < LINK_READERS_LEVEL {
+            return Ok(false);
+        }
+        let entered = to.items.iter().take_while(|(id, _)| from.items.iter().all(|it| it.0 != *id));
+        for (folder, _) in entered {
+            let prefix = (self.tenant, Target::Item(*folder));
+            for (_, _, id) in table::some::<LinksByTarget>(tables, &prefix, usize::MAX)? {
+                if let Some(link) = table::get::<Links>(tables, &(self.tenant, id))?
+                    && link.kind != LinkKind::Upload
+                    && link.revoked_at.is_none()
+                    && !link.settings.disabled
+                    && link.settings.expires_at.is_none_or(|end| end > self.now)
+                {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
     }
 
     fn evaluate(

@@ -6,6 +6,7 @@ use proptest::prelude::{ProptestConfig, prop_assert, prop_assert_eq, proptest};
 use proptest::test_runner::RngSeed;
 use raft_meta::query::compliance::restore::preview;
 use raft_schema::command::compliance::ComplianceCommand;
+use raft_schema::command::link::LinkCommand;
 use raft_schema::command::{
     Command, FileDestination, ItemCommand, MaintenanceCommand, ParentRef, PermissionCommand,
     ShareCommand,
@@ -14,6 +15,7 @@ use raft_schema::table;
 use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
 use raft_schema::table::compliance::{RestoreCounts, Restores};
 use raft_schema::table::item::ItemId;
+use raft_schema::table::link::{LinkKind, LinkSecrets};
 
 use super::{DAY, at_level, chain, change, restore, visible};
 use crate::fixture::follower::Tree;
@@ -55,6 +57,42 @@ fn set_acl(tree: &mut Tree, folder: FolderId, effect: Option<Effect>) {
         },
     };
     tree.fixture.run(tree.fixture.ann, Command::Permission(command)).expect("ann may");
+}
+
+fn add_link(tree: &mut Tree, folder: FolderId, kind: LinkKind) {
+    let (root, share) = (Target::Item(ItemId::Folder(folder)), tree.fixture.share);
+    let secrets =
+        LinkSecrets { token: "t".repeat(32), short_code: "s".repeat(16), signing_key: [0; 32] };
+    let command = LinkCommand::Create { root, share, kind, secrets, settings: Box::default() };
+    tree.fixture.run(tree.fixture.ann, Command::Link(command)).expect("ann may");
+}
+
+/// P11: a link's visitors get nothing that was taken out of its folder.
+#[test]
+fn a_restore_moves_nothing_below_a_link() {
+    // The level, the link, whether the item stays below it, and the number of skipped items.
+    for (level, kind, stays_below, skipped) in [
+        (4, LinkKind::Download, false, 0),
+        (5, LinkKind::Download, false, 1),
+        (5, LinkKind::View, false, 1),
+        (5, LinkKind::Upload, false, 0),
+        (5, LinkKind::Download, true, 0),
+    ] {
+        for is_restricted in [false, true] {
+            let mut tree = at_level(level);
+            let public = tree.folder(None, "public");
+            let inner = tree.folder(Some(public), "inner");
+            let costs = tree.folder(Some(inner), "costs");
+            if is_restricted {
+                set_acl(&mut tree, costs, None);
+            }
+            let (at, to) = (point_in_time(&mut tree), tree.place(stays_below.then_some(public)));
+            move_to(&mut tree, ItemId::Folder(costs), to);
+            add_link(&mut tree, public, kind);
+            let counts = restore_to(&mut tree, at);
+            assert_eq!((counts.skipped, counts.moved), (skipped, 1 - skipped), "{level} {kind:?}");
+        }
+    }
 }
 
 #[test]
@@ -164,11 +202,16 @@ proptest! {
         earlier in vec((0..8_u8, 0..40_usize, 0..40_usize, 0..3_u8), 8..25),
         later in vec((4..12_u8, 0..40_usize, 0..40_usize, 0..3_u8), 5..30),
     ) {
-        let mut tree = Tree::new();
+        let mut tree = at_level(5);
         for (name, acl) in [("a", None), ("b", Some(Effect::Deny)), ("c", Some(Effect::Allow))] {
             let folder = tree.folder(None, name);
             set_acl(&mut tree, folder, acl);
         }
+        let linked = tree.folder(None, "d");
+        add_link(&mut tree, linked, LinkKind::Download);
+        let is_linked = |tree: &Tree, id: ItemId| {
+            chain(tree, id).is_some_and(|it| it.items.iter().any(|x| x.0 == ItemId::Folder(linked)))
+        };
         earlier.into_iter().for_each(|one| change(&mut tree, one));
         let (at, target) = (point_in_time(&mut tree), Target::Share(tree.fixture.share));
         later.into_iter().for_each(|one| change(&mut tree, one));
@@ -179,8 +222,11 @@ proptest! {
         for _ in 0..2 {
             let mut hidden = tree.items();
             hidden.retain(|(id, _)| !reads(&tree, *id));
+            let mut unlinked = tree.items();
+            unlinked.retain(|(id, _)| !is_linked(&tree, *id));
             command = ComplianceCommand::UndoRestore { job: restore(&mut tree, command) };
             prop_assert!(hidden.iter().all(|(id, _)| !reads(&tree, *id)));
+            prop_assert!(unlinked.iter().all(|(id, _)| !is_linked(&tree, *id)));
         }
     }
 }
