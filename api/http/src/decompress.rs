@@ -26,6 +26,9 @@ const UPLOADS: &str = "/api/v1/uploads";
 const ROUTES: [&str; 3] = [UPLOADS, "/api/v1/files/batch", "/api/v1/sync/apply"];
 /// Other values of `Content-Encoding` are ignored, because some programs send a charset there.
 const COMPRESSIONS: [&str; 6] = ["gzip", "x-gzip", "deflate", "compress", "br", "zstd"];
+const NOT_DECODED: &str = "299 - \"Content-Encoding was ignored: the body was stored as sent\"";
+const UNEXPECTED_FORM: &str = "Send the content as the body, not in a form. \
+                               PUT /api/v1/files/{id}/content accepts a form with ?multipart=true.";
 
 /// Decodes a compressed body, and advertises zstd in every response of the API (RFC 7694).
 pub(crate) async fn around<F: Future<Output = Response>>(
@@ -41,10 +44,16 @@ pub(crate) async fn around<F: Future<Output = Response>>(
     let is_zstd = encoding.is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"zstd"));
     let mut response = if is_accepted && is_zstd {
         Box::pin(run_decoded(state.world.clone(), request, next)).await
-    } else if let Some(message) = wrapped_content(&request, is_api) {
-        ApiError::new(ErrorCode::UnsupportedMediaType, message).into_response()
+    } else if is_unexpected_form(&request, is_api) {
+        ApiError::new(ErrorCode::UnsupportedMediaType, UNEXPECTED_FORM).into_response()
     } else {
-        next(request).await
+        // Not refused, because programs that guess headers from a name send this for a `.tar.gz`.
+        let is_compressed = is_compressed_put(&request);
+        let mut response = next(request).await;
+        if is_compressed && response.status().is_success() {
+            response.headers_mut().append(header::WARNING, HeaderValue::from_static(NOT_DECODED));
+        }
+        response
     };
     if is_upload {
         response.headers_mut().insert(CHUNK_COMPRESSION, HeaderValue::from_static("zstd"));
@@ -55,29 +64,23 @@ pub(crate) async fn around<F: Future<Output = Response>>(
     response
 }
 
-/// Returns the advice for a PUT whose compression or form would be stored as the file's content.
-fn wrapped_content(request: &Request, is_api: bool) -> Option<&'static str> {
-    if request.method() != Method::PUT {
-        return None;
-    }
-    let get = |name: header::HeaderName| {
-        let value = request.headers().get(name).and_then(|value| value.to_str().ok());
-        value.unwrap_or_default().to_ascii_lowercase()
-    };
-    if get(header::CONTENT_ENCODING).split(',').any(|it| COMPRESSIONS.contains(&it.trim())) {
-        return Some(
-            "This URL does not decode that Content-Encoding. Send the file's own bytes, \
-             without the header.",
-        );
-    }
-    let media_type = get(header::CONTENT_TYPE);
-    let is_form = media_type.starts_with("multipart/form-data") && media_type.contains("boundary=");
-    let query = request.uri().query().unwrap_or_default();
-    let expects_form = is_api && query.split('&').any(|pair| pair == "multipart=true");
-    (is_form && !expects_form).then_some(
-        "Send the content as the body, not in a form. PUT /api/v1/files/{id}/content accepts a \
-         form with ?multipart=true.",
-    )
+/// Returns a header of a PUT request in lower case.
+fn put_header(request: &Request, name: header::HeaderName) -> Option<String> {
+    let value = request.headers().get(name).filter(|_| request.method() == Method::PUT)?;
+    Some(value.to_str().ok()?.to_ascii_lowercase())
+}
+
+fn is_compressed_put(request: &Request) -> bool {
+    put_header(request, header::CONTENT_ENCODING)
+        .is_some_and(|list| list.split(',').any(|it| COMPRESSIONS.contains(&it.trim())))
+}
+
+/// Whether a whole form, with its boundaries, would be stored as the file's content.
+fn is_unexpected_form(request: &Request, is_api: bool) -> bool {
+    let is_form = put_header(request, header::CONTENT_TYPE)
+        .is_some_and(|it| it.starts_with("multipart/form-data") && it.contains("boundary="));
+    let mut query = request.uri().query().unwrap_or_default().split('&');
+    is_form && !(is_api && query.any(|pair| pair == "multipart=true"))
 }
 
 async fn run_decoded<F: Future<Output = Response>>(
