@@ -87,36 +87,53 @@ fn an_interrupted_export_keeps_the_permissions_of_the_file_it_renamed() {
 
 /// P11, for a connector that does not import permissions.
 #[test]
-fn an_imported_file_returns_to_the_source_only_after_a_decision() {
+fn a_file_returns_to_the_source_only_after_a_decision() {
     let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
     let server = node(home.path());
     let (admin, owner) = (Admin::new(&server), samba.user(Samba::ADMIN));
     for folder in ["restored", "edited", "redirected"] {
         let connector = connect_private_file(&admin, &samba, folder);
         admin.write(&connector, "stays.txt", "stays");
+        admin.write(&connector, "ours.txt", "ours");
+        assert_run(&admin.sync(&connector), "succeeded", &[("pushed", 2)]);
+        let private = [Ace::allow(READER, Ace::MODIFY, 0)];
+        owner.set_acl(&format!("{folder}/ours.txt"), true, &private).unwrap();
         admin.sync(&connector);
-        let mut path = format!("{folder}/a.txt");
-        match folder {
+        let names = ["a.txt", "ours.txt"];
+        let (base, pushed) = match folder {
             "restored" => {
-                let file = admin.route(&connector, "a.txt");
-                admin.call(204, "DELETE", &file, Value::Null);
-                assert_run(&admin.sync(&connector), "succeeded", &[("deleted", 1)]);
-                let restore = format!("{}/restore", file.replace("/files/", "/trash/file/"));
-                admin.call(200, "POST", &restore, Value::Null);
+                let files = names.map(|name| admin.route(&connector, name));
+                for file in &files {
+                    admin.call(204, "DELETE", file, Value::Null);
+                }
+                assert_run(&admin.sync(&connector), "succeeded", &[("deleted", 2)]);
+                for file in &files {
+                    let restore = format!("{}/restore", file.replace("/files/", "/trash/file/"));
+                    admin.call(200, "POST", &restore, Value::Null);
+                }
+                (folder, 2)
             }
             "edited" => {
-                owner.delete(&path).unwrap();
-                admin.write(&connector, "a.txt", "edited");
+                for name in names {
+                    owner.delete(&format!("{folder}/{name}")).unwrap();
+                    admin.write(&connector, name, "edited");
+                }
+                (folder, 2)
             }
             _ => {
                 owner.create_folder("other").unwrap();
                 admin.change(&connector, json!({ "base_path": "other" }));
-                path = path.replace(folder, "other");
+                ("other", 3)
             }
+        };
+        admin.write(&connector, "new.txt", "new");
+        let run = admin.sync(&connector);
+        assert_run(&run, "partial", &[("pushed", 1)]);
+        for name in names {
+            assert_error(&run, name, "kept back");
+            assert!(!samba.path().join(base).join(name).exists(), "{base}/{name}");
         }
-        assert_error(&admin.sync(&connector), "a.txt", "kept back");
-        assert!(!samba.path().join(&path).exists(), "{path}");
         let run = admin.run(&connector, "deletions", json!({ "decision": "reject" }));
-        assert_run(&run, "succeeded", &[("pushed", 1)]);
+        assert_run(&run, "succeeded", &[("pushed", pushed)]);
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tests_remote::{Fault, Graph, Resync};
 
-use super::{ADMIN, Admin, assert_run, checksum, node, text};
+use super::{ADMIN, Admin, assert_error, assert_run, checksum, node, text};
 
 const ROUTES: &str = "/sharepoint-connectors";
 
@@ -64,11 +64,18 @@ fn a_rollback_is_remembered_until_a_run_has_handled_it() {
     let server = node(home.path());
     let mut admin = Admin::new(&server);
     graph.write("kept.txt", b"kept");
+    graph.write("lost.txt", b"lost");
     let connector = admin.connect(ROUTES, graph.connector(), json!({ "target_path": "Library" }));
-    assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 1)]);
-    // An imported file would wait for a decision before it is copied back.
-    admin.write(&connector, "Library/lost.txt", "lost");
-    assert_run(&admin.sync(&connector), "succeeded", &[("pushed", 1)]);
+    assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 2)]);
+    let assert_kept_back = |run: &Value| {
+        assert_error(run, "lost.txt", "kept back");
+        assert!(run["deleted"] == 0 && run["pushed"] == 0, "{run:#}");
+    };
+    let assert_returns = |admin: &Admin| {
+        assert_kept_back(&admin.sync(&connector));
+        let run = admin.run(&connector, "deletions", json!({ "decision": "reject" }));
+        assert_run(&run, "succeeded", &[("pushed", 1)]);
+    };
     let roll_back = || {
         graph.delete("lost.txt");
         graph.inject(Fault::Resync(Resync::UploadDifferences));
@@ -84,12 +91,12 @@ fn a_rollback_is_remembered_until_a_run_has_handled_it() {
     let server = server.kill().ready();
     admin.token = server.token(ADMIN);
     admin.turn_to(&server);
-    assert_run(&admin.sync(&connector), "succeeded", &[("pushed", 1)]);
+    assert_returns(&admin);
 
     // A dry run receives the signal.
     roll_back();
-    assert_run(&admin.run(&connector, "dry-run", Value::Null), "succeeded", &[("pushed", 1)]);
-    assert_run(&admin.sync(&connector), "succeeded", &[("pushed", 1)]);
+    assert_kept_back(&admin.run(&connector, "dry-run", Value::Null));
+    assert_returns(&admin);
 
     // Afterwards, a missing file is a deletion again.
     graph.delete("lost.txt");

@@ -115,6 +115,7 @@ impl Run {
             self.create_target_folder(&target, name).await?;
             return Ok(true);
         }
+        Box::pin(self.mark_published(&target)).await?;
         let (snapshot, mut decision) = self.decide(target, progress).await;
         if !decision.repairs.is_empty() {
             self.commit_all(decision.repairs).await?;

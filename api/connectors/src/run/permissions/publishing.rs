@@ -1,13 +1,20 @@
 //! Keeps restricted items back. At the source, a new item gets its folder's permissions, and new
 //! content gets those of the file that it replaces.
 
+use std::collections::BTreeSet;
+
 use api_connectors_source::{AclEntry, Entry, Rights};
+use api_ops::meta::command::connector::{ChangeAction, ConnectorChange};
+use api_ops::meta::query::connector::TargetTree;
+use api_ops::meta::table;
 use api_ops::meta::table::acl::Trustee;
-use api_ops::meta::table::connector::RunMode;
+use api_ops::meta::table::connector::{AuthoredItems, ConnectorStates, RunMode};
+use api_ops::meta::table::item::ItemId;
 use api_sync_core::{Step, split};
 use node_base::Permission;
 
 use super::{Permissions, stored, upwards};
+use crate::run::Run;
 use crate::run::copies::original_names;
 use crate::run::error::{Failure, Stop};
 use crate::run::pass::Pass;
@@ -17,6 +24,41 @@ const WIDER: &str = "It is kept back, because more users could read it at the so
 const UNKNOWN: &str = "It is kept back, because it may have been private at the source, and would \
                        get its folder's permissions. To publish it, copy it. `scaidrive connector \
                        reject-deletions` publishes all such items.";
+/// Matches no account at the source, so the author gains no rights from it.
+const UNKNOWN_OWNER: u64 = 0;
+
+impl Run {
+    /// Marks the users' items that have a record, before a pass can drop it. The mark outlasts a
+    /// deletion, and so tells a returning item from a new one.
+    pub(in crate::run) async fn mark_published(&self, target: &TargetTree) -> Result<(), Stop> {
+        if !self.planner.has_reviews || self.permissions.is_some() {
+            return Ok(());
+        }
+        let mut items: BTreeSet<ItemId> = target.records.iter().map(|(id, _)| *id).collect();
+        for (_, item) in &target.items {
+            if item.is_imported || item.author.is_some() {
+                items.remove(&item.id);
+            }
+        }
+        let tenant = self.view.tenant;
+        let read = self.ops().read_local(move |tables| {
+            let mut changes = Vec::new();
+            for item in items {
+                // An item has one row, which another connector may still need.
+                if let Some(row) = table::get::<AuthoredItems>(tables, &(tenant, item))?
+                    && table::has::<ConnectorStates>(tables, &(tenant, row.connector))?
+                {
+                    continue;
+                }
+                let action = ChangeAction::KeepAuthored { item, source_owner: UNKNOWN_OWNER };
+                changes.push(ConnectorChange::from(action));
+            }
+            Ok(changes)
+        });
+        let changes = read.await?;
+        self.commit_all(changes).await.map(drop)
+    }
+}
 
 impl Pass<'_> {
     /// Returns why a step would not be executed, for a dry run.
@@ -34,18 +76,32 @@ impl Pass<'_> {
     }
 
     /// Fails if the item at a path must not be created with its folder's permissions. Without
-    /// `sync_permissions`, nothing says who could read an imported item at the source, so an
+    /// `sync_permissions`, nothing says who could read an item that the source had, so an
     /// administrator decides.
     pub(in crate::run) async fn check_creatable(&self, path: &str) -> Result<(), Failure> {
         Box::pin(self.check_publishable(path, None)).await?;
         let planner = &self.run.planner;
         let is_undecided = planner.has_reviews && planner.mode != RunMode::RejectDeletions;
-        let is_imported = self.snapshot.items.get(path).is_some_and(|item| item.is_imported);
         let is_sharepoint_copy = !self.reads_permissions() && !original_names(path).is_empty();
-        if is_undecided && is_imported && self.run.permissions.is_none() && !is_sharepoint_copy {
+        if is_undecided
+            && self.run.permissions.is_none()
+            && !is_sharepoint_copy
+            && self.was_at_source(path).await?
+        {
             return Err(Failure::Path(UNKNOWN.to_owned()));
         }
         Ok(())
+    }
+
+    /// Includes the connector's earlier sources and targets.
+    async fn was_at_source(&self, path: &str) -> Result<bool, Failure> {
+        let Some(item) = self.snapshot.items.get(path) else { return Ok(false) };
+        if item.is_imported || self.record(path).is_some() {
+            return Ok(true);
+        }
+        let (run, key) = (self.run, (self.run.view.tenant, item.id));
+        let read = run.ops().read_local(move |tables| table::get::<AuthoredItems>(tables, &key));
+        Ok(read.await?.is_some_and(|row| row.connector == run.view.id))
     }
 
     /// Fails if writing the item at a path could give it more readers than it has in the share. A
