@@ -317,12 +317,13 @@ impl Scope<'_> {
             // The vectors may be those of an earlier extraction.
             let range =
                 text.floor_char_boundary(passage.start)..text.floor_char_boundary(passage.end);
-            let Some(text) = text.get(range).filter(|it| !it.is_empty()) else { continue };
+            let Some(own) = text.get(range.clone()).filter(|it| !it.is_empty()) else { continue };
+            let cells = earlier_cells(&text[..range.start]);
             hits.push(PassageHit {
                 version: current_version(&found),
                 found,
-                text: text.to_owned(),
-                start: passage.start,
+                text: [cells, own].concat(),
+                start: passage.start - cells.len(),
                 index: neighbour.passage,
                 page: passage.page,
                 section: passage.section.clone(),
@@ -418,4 +419,25 @@ fn fuse_pages(keyword: &[Hit], semantic: Vec<Hit>, alpha: f32) -> Vec<Hit> {
     let tail = tail.iter().filter(|hit| !semantic.contains(&hit.key));
     fused.extend(tail.map(|hit| Hit { key: hit.key, score: 0.0 }));
     fused
+}
+
+/// Takes the text before a passage, and returns the start of the table row in which the passage
+/// begins. Without it, the first values would appear in other columns.
+fn earlier_cells(before: &str) -> &str {
+    const BYTES_MAX: usize = 500;
+    let line = before.rsplit('\n').next().unwrap_or_default();
+    if line.len() <= BYTES_MAX && line.contains('\t') { line } else { "" }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::earlier_cells;
+
+    #[test]
+    fn a_passage_starts_with_the_first_column() {
+        for (before, cells) in [("a\n\t\t", "\t\t"), ("a\tb ", "a\tb "), ("a\tb\nprose ", "")] {
+            assert_eq!(earlier_cells(before), cells);
+        }
+        assert_eq!(earlier_cells(&"a\t".repeat(300)), "");
+    }
 }

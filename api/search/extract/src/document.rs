@@ -22,6 +22,10 @@ pub(crate) const EXPANDED_BYTES_MAX: u64 = 2 << 30;
 
 /// The most columns of a table that are kept, as in Excel.
 const COLUMNS_MAX: usize = 16_384;
+/// A longer row with headings or paragraphs lays out a page, and keeps them.
+const ROW_BYTES_MAX: usize = 4_000;
+/// The most text that copies of repeated cells and rows add, so that they leave room for the rest.
+const REPEATED_BYTES_MAX: usize = TEXT_BYTES_MAX / 8;
 
 /// A table cell whose text has been appended.
 pub(crate) struct RowCell {
@@ -61,6 +65,7 @@ pub(crate) struct DocumentBuilder {
     depth: u32,
     nested_files: usize,
     expanded_bytes: u64,
+    repeated_bytes: usize,
 }
 
 impl DocumentBuilder {
@@ -149,31 +154,52 @@ impl DocumentBuilder {
         self.end_paragraph();
     }
 
-    /// Rewrites the cells at the end of the text as one line, with a tab for each column. A row in
-    /// which a section starts is left as it is.
-    pub(crate) fn join_row(&mut self, cells: &[RowCell]) {
+    /// Rewrites the cells at the end of the text as one line, with a tab for each column. The line
+    /// is written `repeats` times.
+    pub(crate) fn join_row(&mut self, cells: &[RowCell], repeats: usize) {
         let Some(start) = cells.first().map(|cell| cell.start) else { return };
-        let has_section = self.document.segments.last().is_some_and(|it| it.start > start);
-        if has_section || self.is_full() || !self.coverage.joins_rows() {
+        if self.is_full() || !self.coverage.joins_rows() {
             return;
         }
-        let row = self.document.text.split_off(start);
+        let row = self.document.text[start..].to_owned();
         let ends = cells.iter().skip(1).map(|cell| cell.start - start).chain([row.len()]);
+        let texts: Vec<&str> =
+            cells.iter().zip(ends).map(|(cell, end)| row[cell.start - start..end].trim()).collect();
+        let earlier = self.document.segments.partition_point(|it| it.start <= start);
+        let has_blocks =
+            earlier < self.document.segments.len() || texts.iter().any(|it| it.contains("\n\n"));
+        if has_blocks && (row.len() > ROW_BYTES_MAX || matches!(cells, [RowCell { column: 0, .. }]))
+        {
+            return;
+        }
+        self.document.segments.truncate(earlier);
+        self.document.text.truncate(start);
         let mut tabs = 0;
-        for (cell, end) in cells.iter().zip(ends) {
-            let text = Vec::from_iter(row[cell.start - start..end].split_whitespace()).join(" ");
-            if text.is_empty() {
-                continue;
-            }
-            let first = cell.column.min(COLUMNS_MAX);
-            for column in (first..=COLUMNS_MAX).take(cell.repeats) {
-                self.push(&"\t".repeat(column.saturating_sub(tabs)));
-                self.separate(" ");
-                self.push(&text);
-                tabs = column;
-            }
+        for (cell, text) in cells.iter().zip(texts).filter(|(_, text)| !text.is_empty()) {
+            let text = Vec::from_iter(text.split_whitespace()).join(" ");
+            let column = cell.column.min(COLUMNS_MAX);
+            self.push(&"\t".repeat(column.saturating_sub(tabs)));
+            self.separate(" ");
+            self.push(&text);
+            let copies = cell.repeats.saturating_sub(1).min(COLUMNS_MAX - column);
+            tabs = column + self.push_copies(&format!("\t{text}"), copies);
+        }
+        if repeats > 1 && self.text().len() > start {
+            let line = format!("\n{}", &self.text()[start..]);
+            self.push_copies(&line, repeats - 1);
         }
         self.end_line();
+    }
+
+    /// Appends as many copies as the limit allows, and returns their number.
+    fn push_copies(&mut self, text: &str, wanted: usize) -> usize {
+        let copies = wanted.min((REPEATED_BYTES_MAX - self.repeated_bytes) / text.len().max(1));
+        self.repeated_bytes += copies * text.len();
+        self.push(&text.repeat(copies));
+        if copies < wanted {
+            self.skip(ExtractError::Limit("a table has too many repeated cells".to_owned()));
+        }
+        copies
     }
 
     /// Appends text in which any run of white space means one space, as in markup.

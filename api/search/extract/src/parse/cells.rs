@@ -6,6 +6,7 @@ use office_oxide::{xls, xlsx};
 use quick_xml::events::BytesStart;
 
 use super::office_records::{XlsFormats, xls_formats};
+use super::runs::{RunStyle, Runs};
 use super::xml;
 use crate::document::{DocumentBuilder, TEXT_BYTES_MAX};
 use crate::number_format::{CellFormat, Epoch, unformatted};
@@ -99,7 +100,8 @@ impl CellReader {
                     self.number(style, if date.year == 1899 { time } else { day + time })
                 }
                 xlsx::CellValue::String(_) | xlsx::CellValue::SharedString(_) => {
-                    self.text(style, workbook.format_cell_value(cell))
+                    let text = text_with_marks(workbook, cell);
+                    self.text(style, text.unwrap_or_else(|| workbook.format_cell_value(cell)))
                 }
                 _ => (workbook.format_cell_value(cell), Vec::new()),
             };
@@ -122,6 +124,23 @@ impl CellReader {
             })
         })
     }
+}
+
+/// Returns the text of a cell if a part of it is raised or lowered.
+fn text_with_marks(workbook: &xlsx::XlsxDocument, cell: &xlsx::Cell) -> Option<String> {
+    let parts = match &cell.value {
+        xlsx::CellValue::SharedString(index) => {
+            workbook.shared_strings.get_shared(*index)?.rich_text.as_ref()
+        }
+        _ => cell.rich_runs(),
+    };
+    let parts = parts.filter(|parts| parts.iter().any(|part| part.vert_align.is_some()))?;
+    let (mut text, mut runs) = (String::new(), Runs::default());
+    for part in &**parts {
+        text.push_str(runs.separator(RunStyle::of(part.vert_align.as_ref()), &part.text));
+        text.push_str(&part.text);
+    }
+    Some(text)
 }
 
 /// Returns the number or date of an OpenDocument cell, whose paragraphs hold the shown text.

@@ -16,8 +16,6 @@ const INLINE: &str = "a abbr b bdi bdo big cite code data del dfn em font i ins 
     samp small span strike strong sub sup time tt u var wbr ruby rb rp rt";
 /// A longer heading lacks its end tag, and the rest is ordinary text.
 const HEADING_BYTES_MAX: usize = 1_000;
-/// A longer row lays out a page, and keeps its paragraphs.
-const ROW_BYTES_MAX: usize = 4_000;
 
 pub(crate) fn to_text(html: &str) -> String {
     let mut out = DocumentBuilder::default();
@@ -151,9 +149,8 @@ impl HtmlReader<'_> {
 
     fn end_row(&mut self) {
         let cells = self.row.take().unwrap_or_default();
-        let is_short = |first: &RowCell| self.out.text().len() - first.start <= ROW_BYTES_MAX;
-        if cells.first().is_some_and(is_short) && cells.iter().any(|cell| cell.column > 0) {
-            self.out.join_row(&cells);
+        if cells.iter().any(|cell| cell.column > 0) {
+            self.out.join_row(&cells, 1);
         }
     }
 

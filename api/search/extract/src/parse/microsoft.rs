@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::io::Cursor;
 
 use office_oxide::doc::DocError;
-use office_oxide::ir::{Element, InlineContent, List, Section, TextSpan, VerticalAlign};
+use office_oxide::ir::{Element, InlineContent, List, Paragraph, Section, TextSpan};
 use office_oxide::options::ParseOptions;
 use office_oxide::ppt::PptError;
 use office_oxide::xls::{XlsDocument, XlsError};
@@ -280,7 +280,7 @@ fn read_sections(
         ];
         let margins = margins.into_iter().flatten().map(|margin| &mut margin.content);
         for elements in margins.chain(&mut section.speaker_notes).chain([&mut section.elements]) {
-            prepare(elements, out.coverage, false);
+            prepare(elements, out.coverage);
         }
         if is_word {
             read_chapters(section, out);
@@ -314,19 +314,22 @@ fn plain_text(section: Section) -> String {
 }
 
 /// Separates raised and lowered digits, and keeps each row of a table in one line.
-fn prepare(elements: &mut [Element], coverage: Coverage, is_cell: bool) {
+fn prepare(elements: &mut [Element], coverage: Coverage) {
     for element in elements {
         match element {
-            Element::Heading(heading) => prepare_runs(&mut heading.content, is_cell),
-            Element::Paragraph(paragraph) => prepare_runs(&mut paragraph.content, is_cell),
+            Element::Heading(heading) => prepare_runs(&mut heading.content),
+            Element::Paragraph(paragraph) => prepare_runs(&mut paragraph.content),
             Element::List(list) => prepare_list(list, coverage),
-            Element::TextBox(frame) => prepare(&mut frame.content, coverage, is_cell),
+            Element::TextBox(frame) => prepare(&mut frame.content, coverage),
             Element::Footnote(note) | Element::Endnote(note) => {
-                prepare(&mut note.content, coverage, false);
+                prepare(&mut note.content, coverage);
             }
             Element::Table(table) => {
                 for cell in table.rows.iter_mut().flat_map(|row| &mut row.cells) {
-                    prepare(&mut cell.content, coverage, coverage.joins_rows());
+                    prepare(&mut cell.content, coverage);
+                    if coverage.joins_rows() {
+                        join_lines(&mut cell.content);
+                    }
                 }
             }
             _ => {}
@@ -334,32 +337,34 @@ fn prepare(elements: &mut [Element], coverage: Coverage, is_cell: bool) {
     }
 }
 
+/// Turns each block of a cell into one line. An inner table keeps its own rows and columns.
+fn join_lines(blocks: &mut [Element]) {
+    for block in blocks.iter_mut().filter(|block| !matches!(block, Element::Table(_))) {
+        let elements = vec![std::mem::replace(block, Element::PageBreak)];
+        let text = plain_text(Section { elements, ..Section::default() }).replace(CELL_BREAKS, " ");
+        let content = vec![InlineContent::Text(TextSpan { text, ..TextSpan::default() })];
+        *block = Element::Paragraph(Paragraph { content, ..Paragraph::default() });
+    }
+}
+
 fn prepare_list(list: &mut List, coverage: Coverage) {
     for item in &mut list.items {
-        prepare(&mut item.content, coverage, false);
+        prepare(&mut item.content, coverage);
         if let Some(nested) = &mut item.nested {
             prepare_list(nested, coverage);
         }
     }
 }
 
-fn prepare_runs(content: &mut [InlineContent], is_cell: bool) {
+fn prepare_runs(content: &mut [InlineContent]) {
     let mut runs = Runs::default();
     for inline in content {
         if matches!(inline, InlineContent::LineBreak) {
-            *inline =
-                InlineContent::Text(TextSpan { text: "\n".to_owned(), ..TextSpan::default() });
+            runs = Runs::default();
         }
         let InlineContent::Text(span) = inline else { continue };
-        let style = match span.vertical_align {
-            Some(VerticalAlign::Superscript) => RunStyle::Raised,
-            Some(VerticalAlign::Subscript) => RunStyle::Lowered,
-            _ => RunStyle::Plain,
-        };
+        let style = RunStyle::of(span.vertical_align.as_ref());
         let separator = runs.separator(style, &span.text);
         span.text.insert_str(0, separator);
-        if is_cell {
-            span.text = span.text.replace(CELL_BREAKS, " ");
-        }
     }
 }

@@ -116,6 +116,7 @@ pub(super) fn read_xml(
         spans: Vec::new(),
         runs: Runs::default(),
         row: None,
+        row_repeats: 1,
     };
     xml::walk(text, |event| match event {
         XmlEvent::Start(name, tag) => reader.start(name, tag),
@@ -143,6 +144,10 @@ fn run_styles(parts: [&str; 2]) -> Result<BTreeMap<String, RunStyle>, ExtractErr
     Ok(styles)
 }
 
+fn repeat_count(tag: &BytesStart<'_>, attribute: &str) -> usize {
+    xml::attribute(tag, attribute).and_then(|it| it.parse::<usize>().ok()).unwrap_or(1).max(1)
+}
+
 struct OdfReader<'a> {
     out: &'a mut DocumentBuilder,
     is_spreadsheet: bool,
@@ -165,6 +170,7 @@ struct OdfReader<'a> {
     runs: Runs,
     /// The cells of the open row, unless it contains another table.
     row: Option<Vec<RowCell>>,
+    row_repeats: usize,
 }
 
 impl OdfReader<'_> {
@@ -216,7 +222,10 @@ impl OdfReader<'_> {
                 let style = own.or(self.spans.last()).copied().unwrap_or_default();
                 self.spans.push(style);
             }
-            "table-row" => self.row = Some(Vec::new()),
+            "table-row" => {
+                self.row = Some(Vec::new());
+                self.row_repeats = repeat_count(tag, "number-rows-repeated");
+            }
             "covered-table-cell" => self.begin_cell(tag),
             "table-cell" => {
                 self.begin_cell(tag);
@@ -231,8 +240,7 @@ impl OdfReader<'_> {
 
     fn begin_cell(&mut self, tag: &BytesStart<'_>) {
         let Some(row) = &mut self.row else { return };
-        let repeats = xml::attribute(tag, "number-columns-repeated");
-        let repeats = repeats.and_then(|it| it.parse::<usize>().ok()).unwrap_or(1).max(1);
+        let repeats = repeat_count(tag, "number-columns-repeated");
         let column = row.last().map_or(0, |last| last.column.saturating_add(last.repeats));
         row.push(RowCell { start: self.out.text().len(), column, repeats });
     }
@@ -274,7 +282,7 @@ impl OdfReader<'_> {
                 self.spans.pop();
             }
             "table-row" => {
-                self.out.join_row(&self.row.take().unwrap_or_default());
+                self.out.join_row(&self.row.take().unwrap_or_default(), self.row_repeats);
                 self.out.end_line();
             }
             _ => {}

@@ -1,5 +1,7 @@
 //! Separates digits that only formatting keeps apart, so that 10⁶ reads `10^6` and not `106`.
 
+use office_oxide::ir::VerticalAlign;
+
 /// The characters that precede raised and lowered digits.
 pub(super) const MARKS: [char; 2] = ['^', '_'];
 
@@ -13,6 +15,14 @@ pub(super) enum RunStyle {
 }
 
 impl RunStyle {
+    pub(super) fn of(position: Option<&VerticalAlign>) -> Self {
+        match position {
+            Some(VerticalAlign::Superscript) => Self::Raised,
+            Some(VerticalAlign::Subscript) => Self::Lowered,
+            _ => Self::Plain,
+        }
+    }
+
     /// Reads a keyword such as `superscript` or `sub`, or an offset from the baseline.
     pub(super) fn parse(position: &str) -> Self {
         match position.as_bytes() {

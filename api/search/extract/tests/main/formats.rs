@@ -162,11 +162,35 @@ fn a_value_stays_in_its_column() {
         ("a.odt", open_document(odt)),
         ("a.rtf", rtf.into()),
         ("a.html", html.into()),
+        ("heading.html", html.replace("<td>7 ", "<td><h3>7</h3>").into()),
     ] {
         let text = extract(name, content).unwrap().text;
         let rows: Vec<_> = text.lines().map(str::trim_end).collect();
         assert_eq!(rows, ["\t\tc", "a b\t7\t7"], "{name}");
     }
+}
+
+#[test]
+fn a_long_row_is_one_line_unless_it_lays_out_a_page() {
+    let long = "a".repeat(5_000);
+    let text = |rest| extract("a.html", format!("<table><tr><td>{long}{rest}")).unwrap().text;
+    assert_eq!(text("<td><td>7"), format!("{long}\t\t7"));
+    assert_eq!(text("<p>b<td>c"), format!("{long}\n\nb\tc"));
+}
+
+#[test]
+fn repeated_rows_leave_room_for_later_text() {
+    let read = |count: u32| {
+        let body = format!(
+            "<table-row number-rows-repeated='{count}'>\
+             <table-cell number-columns-repeated='{count}'><p>7</p></table-cell></table-row>\
+             <p>end</p>"
+        );
+        extract("a.ods", open_document(&body)).unwrap()
+    };
+    assert_eq!(read(2).text, "7\t7\n7\t7\nend");
+    let large = read(u32::MAX);
+    assert!(large.text.ends_with("7\nend") && large.skipped.is_some());
 }
 
 #[test]

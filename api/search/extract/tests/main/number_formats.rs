@@ -33,6 +33,7 @@ fn xlsx(cells: &[Cell<'_>], is_1904: bool) -> Vec<u8> {
         styles += &format!("<xf numFmtId='{id}'/>");
         let (kind, content) = match value.split_at(1) {
             ("'", text) => ("inlineStr", format!("<is><t>{text}</t></is>")),
+            ("<", _) => ("inlineStr", format!("<is>{value}</is>")),
             ("T", _) => ("b", "<v>1</v>".to_owned()),
             ("#", _) => ("e", format!("<v>{value}</v>")),
             ("=", formula) => ("n", format!("<f>{}</v>", formula.replace('=', "</f><v>"))),
@@ -231,4 +232,10 @@ fn amounts_and_durations_round_as_in_decimal_arithmetic() {
         Ok(())
     });
     result.unwrap();
+}
+
+#[test]
+fn an_exponent_in_a_cell_stays_apart_from_its_base() {
+    let runs = "<r><t>10</t></r><r><rPr><vertAlign val='superscript'/></rPr><t>6</t></r>";
+    assert_eq!(text(Format::Office, &xlsx(&[("id 0", runs)], false)), "Sheet\n\n10^6");
 }
