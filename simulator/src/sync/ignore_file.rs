@@ -1,5 +1,6 @@
-//! Checks C3 for an ignored file: it stays local when the ignore file vanishes or is replaced. It
-//! runs last and has its own random stream, so it does not affect the rest of a seed.
+//! Checks C3 for an ignored file: it stays local when its folder is renamed, and when the ignore
+//! file vanishes or is replaced. It runs last and has its own random stream, so it does not affect
+//! the rest of a seed.
 
 use simulator_world::Chance;
 
@@ -8,11 +9,12 @@ use super::settle::{POLL_INTERVAL, SETTLES_WITHIN};
 use super::{NAMES, SyncFixture, absolute};
 use crate::check::Violation;
 
-const IGNORE_FILE: &str = "team/.scaidriveignore";
-const PRIVATE_FILE: &str = "team/private.key";
+const FOLDER: &str = "team/keys";
+const RENAMED_FOLDER: &str = "team/renamed keys";
+const PRIVATE_NAME: &str = "private.key";
 
 impl SyncFixture {
-    /// The first user has the ignored file. That user or the second changes the ignore file.
+    /// The first user has the ignored file. That user or the second makes the changes.
     pub(super) async fn check_ignore_file(&self, seed: u64) -> Result<(), Violation> {
         let chance = Chance::new(seed, "ignore file");
         if !chance.happens(0.25) {
@@ -21,13 +23,27 @@ impl SyncFixture {
         let author = usize::from(chance.happens(0.5));
         let replacement = chance.happens(0.5).then_some("*.o");
         self.cluster.note(format_args!("phase ignore file"));
-        self.set_and_sync(0, IGNORE_FILE, Some("*.key")).await?;
-        self.set_file(0, PRIVATE_FILE, Some("private"));
-        self.set_and_sync(author, IGNORE_FILE, replacement).await?;
+        let is_nested = chance.happens(0.5);
+        let ignore_file =
+            |folder: &str| format!("{}/.scaidriveignore", if is_nested { folder } else { "team" });
+        let pattern = if is_nested { "/*.key" } else { "/keys/*.key" };
+        let disk = |user: usize| self.users.devices[user].machine.user();
+        disk(0).create_folders(absolute(FOLDER)).expect("all faults have ended");
+        self.set_and_sync(0, &ignore_file(FOLDER), Some(pattern)).await?;
+        self.set_file(0, &format!("{FOLDER}/{PRIVATE_NAME}"), Some("private"));
+        self.set_and_sync(0, &format!("{FOLDER}/before.txt"), Some("before")).await?;
+        let folder = if chance.happens(0.5) { RENAMED_FOLDER } else { FOLDER };
+        if folder != FOLDER {
+            self.cluster.note(format_args!("user {} renames {FOLDER}", NAMES[author]));
+            disk(author).rename(absolute(FOLDER), absolute(folder)).expect("all faults have ended");
+            self.set_and_sync(author, &format!("{folder}/after.txt"), Some("after")).await?;
+        }
+        self.set_and_sync(author, &ignore_file(folder), replacement).await?;
         // The private file would be uploaded no later than this one.
         self.set_and_sync(0, "team/public.txt", Some("public")).await?;
-        let is_published = Box::pin(self.view()).await.tree.contains_key(PRIVATE_FILE);
-        let found = is_published.then(|| (PRIVATE_FILE.to_owned(), "is uploaded".to_owned()));
+        let view = Box::pin(self.view()).await;
+        let published = view.tree.keys().find(|path| path.ends_with(PRIVATE_NAME));
+        let found = published.map(|path| (path.clone(), "is uploaded".to_owned()));
         violation(NO_INVENTION, "the ignore file changed", found.as_slice()).map_or(Ok(()), Err)
     }
 

@@ -168,3 +168,17 @@ fn another_exclude_or_destination_does_not_publish_excluded_files() {
     setup.client.run(&["sync", "team", "Team", "--once", "--reset-filters"]);
     assert!(remote_files(&setup, "Team").contains(&"x.private".to_owned()));
 }
+
+/// C3: a device sends only what its user did.
+#[test]
+fn put_and_the_sync_of_a_subfolder_obey_the_ignore_file() {
+    let setup = Setup::shared();
+    setup.share("Team");
+    setup.write("a/.scaidriveignore", "*.key");
+    for path in ["a/d/x", "a/d/x.key", "b/y", "b/y.key"] {
+        setup.write(path, "text");
+    }
+    assert!(setup.client.run(&["put", "-r", "a", "Team:/"]).errors.contains("skipped: d/x.key"));
+    setup.client.run(&["sync", "b", "Team:/a/d", "--once"]);
+    assert_eq!(remote_files(&setup, "Team"), ["a/.scaidriveignore", "a/d/x", "a/d/y"]);
+}

@@ -191,12 +191,24 @@ async fn an_older_file_replaces_newer_content_with_a_warning() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_ignore_file_in_a_subfolder_is_reported() {
-    let share = Share::new().await;
-    let ann = Person::new(&share);
-    for (path, is_reported) in [(".scaidriveignore", false), ("d/.scaidriveignore", true)] {
-        ann.write(path, b"*.key");
-        let (_, outcome) = ann.sync_with(|_| ()).await;
-        assert_eq!(outcome.warnings.iter().any(|it| it.contains("no effect")), is_reported);
+async fn an_ignore_file_in_a_subfolder_applies_and_its_removal_publishes_nothing() {
+    for is_own in [true, false] {
+        let share = Share::new().await;
+        let ann = Person::new(&share);
+        ann.write("d/x", b"x");
+        ann.sync().await;
+        if is_own {
+            ann.write("d/.scaidriveignore", b"*.key");
+        } else {
+            share.write("d/.scaidriveignore", b"*.key");
+        }
+        ann.write("d/a.key", b"private");
+        ann.sync().await;
+        ann.rename("d", "e");
+        ann.sync().await;
+        assert_eq!(Vec::from_iter(share.files().into_keys()), ["e/.scaidriveignore", "e/x"]);
+        fs::remove_file(ann.path("e/.scaidriveignore")).unwrap();
+        ann.sync().await;
+        assert_eq!(Vec::from_iter(share.files().into_keys()), ["e/x"]);
     }
 }

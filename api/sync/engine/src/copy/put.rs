@@ -12,10 +12,11 @@ use futures_util::{StreamExt, stream};
 
 use super::folders::{Listed, all_below, place_folders, place_hidden_folders, split};
 use super::{clashes, gather};
-use crate::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure, SkipCause};
 use crate::host::Host;
 use crate::local::disk::{self, Kind};
-use crate::local::filter::{FOLDER_ICON, Selection};
+use crate::local::filter::{FOLDER_ICON, IGNORE_FILE, Selection};
+use crate::local::ignore_files::IgnoreFiles;
 use crate::local::scan::{self, Scan, SkippedItem};
 use crate::place::{Found, Place, create_folders};
 use crate::state::{Chunk, Edit, State};
@@ -332,6 +333,36 @@ async fn place_file(
     }
 }
 
+/// Lists a folder. What an ignore file names is reported as skipped.
+fn scan_folder(
+    host: &Host,
+    root: &Path,
+    policy: node_base::NamePolicy,
+    mut selection: Selection,
+) -> Result<Scan, Failure> {
+    let failed = |error: std::io::Error| Failure::file("scanning", root, &error);
+    let all = scan::scan(host, root, policy, &selection).map_err(failed)?;
+    let paths = all.tree.keys().chain(&all.blocked).filter(|path| split(path).1 == IGNORE_FILE);
+    let folders = paths.map(|path| all.on_disk(split(path).0).to_string_lossy().into_owned());
+    let files = IgnoreFiles::read(host, root, folders)?;
+    if files == IgnoreFiles::default() {
+        return Ok(all);
+    }
+    let errors = selection.ignore_others(&files);
+    let mut scan = scan::scan(host, root, policy, &selection).map_err(failed)?;
+    for (folder, reason) in errors {
+        let path = scan::path_of(&folder, IGNORE_FILE);
+        scan.left_alone.push(SkippedItem { path, reason, cause: SkipCause::InvalidPattern });
+    }
+    for item in &scan.excluded {
+        if selection.is_ignored_by_others(&item.path, matches!(item.kind, Kind::Folder { .. })) {
+            let (path, reason) = (item.path.clone(), format!("{IGNORE_FILE} lists it").into());
+            scan.left_alone.push(SkippedItem { path, reason, cause: SkipCause::Unchecked });
+        }
+    }
+    Ok(scan)
+}
+
 async fn plan_folder(
     engine: &Engine,
     place: &Place,
@@ -344,8 +375,8 @@ async fn plan_folder(
         node_base::Name::new(FOLDER_ICON, policy).is_err().then(|| FOLDER_ICON.to_owned());
     let selection =
         Selection::new(refused.as_slice(), &[]).unwrap_or_default().without(host.own_folders()?);
-    let scanned = engine.world.blocking(move || scan::scan(&host, &at, policy, &selection)).await;
-    let mut scan = scanned.map_err(|error| Failure::file("scanning", disk_root, &error))?;
+    let mut scan =
+        engine.world.blocking(move || scan_folder(&host, &at, policy, selection)).await?;
     refuse_clashing_siblings(place, disk_root, &mut scan);
     plan.problems.append(&mut scan.problems);
     // A skipped name is a failure, because the user may delete the local folder afterwards.

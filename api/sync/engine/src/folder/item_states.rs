@@ -15,6 +15,7 @@ use crate::folder::report::{Report, SyncState};
 use crate::host::Host;
 use crate::local::disk::{Entry, Kind};
 use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns};
+use crate::local::ignore_files::IgnoreFiles;
 use crate::local::index::CONFLICT_MARK;
 use crate::local::{scan, trash};
 use crate::state::State;
@@ -116,8 +117,10 @@ impl ItemStates {
         let slot = self.slot.lock();
         let open = slot.as_ref().and_then(|open| Some((open, open.state.upgrade()?)));
         let (mut exclude, mut has_defaults, mut stored) = (known.exclude.clone(), true, None);
+        let mut others = IgnoreFiles::default();
         if let Some((open, state)) = &open {
             let filters = state.filters()?;
+            others = *filters.other_ignore_files;
             (exclude, has_defaults) = (filters.exclude, !filters.no_default_excludes);
             if matches!(report.state, SyncState::Syncing | SyncState::UpToDate) {
                 let changed = open.is_scanned.then(|| state.changed_folders()).transpose()?;
@@ -129,6 +132,7 @@ impl ItemStates {
                 .map_err(Cause::InvalidExclude)?
                 .for_single_file(known.file_name.as_deref())
                 .skipping_leftovers(has_defaults);
+        selection.ignore_others(&others);
         if let Ok(Some(bytes)) = ignored {
             selection.ignore(&decode_patterns(&bytes));
         }

@@ -81,7 +81,10 @@ pub(super) fn restore(
             continue;
         }
         let mut current = state.filters()?;
-        current.ignore_file = current.ignore_file.or_else(|| filters.ignore_file.clone());
+        if current.ignore_file.is_none() {
+            current.ignore_file.clone_from(&filters.ignore_file);
+            current.other_ignore_files.clone_from(&filters.other_ignore_files);
+        }
         current.followed.extend_from_slice(&filters.followed);
         for pattern in patterns(host, root, policy, filters)? {
             if !current.exclude.contains(&pattern) {

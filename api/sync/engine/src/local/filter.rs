@@ -3,6 +3,7 @@
 //! Patterns and paths are compared in Unicode normalisation form C.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use api_language::{Message, message};
@@ -12,7 +13,9 @@ use ignore::Match;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
 use unicode_normalization::{UnicodeNormalization, is_nfc};
 
-/// The file of gitignore patterns at the top of a synced folder.
+use crate::local::ignore_files::IgnoreFiles;
+
+/// The file of gitignore patterns for everything below its folder.
 pub const IGNORE_FILE: &str = ".scaidriveignore";
 /// The hidden file in which the Finder keeps a custom icon. A portable share refuses its name.
 pub const FOLDER_ICON: &str = "Icon\r";
@@ -124,6 +127,9 @@ pub struct Selection {
     /// Everything is selected if this is empty.
     selected: Vec<String>,
     ignored: Option<Gitignore>,
+    /// The other ignore files, with the keys of [`IgnoreFiles`].
+    ignored_within: BTreeMap<String, Gitignore>,
+    ignored_above: Vec<(String, Gitignore)>,
     skips_leftovers: bool,
     /// The name of the only file that is synced. The files beside it are scanned, to be reported.
     single_file: Option<String>,
@@ -185,12 +191,48 @@ impl Selection {
             if let Err(error) = builder.add_line(None, line) {
                 errors.push(message!("line {count} is skipped: {error}", count = at + 1, error));
             }
+            if let Some(literal) = escape_brackets(line).filter(|_| !line.starts_with('!')) {
+                drop(builder.add_line(None, &literal));
+            }
         }
         match builder.build() {
             Ok(ignored) => self.ignored = Some(ignored),
             Err(error) => errors.push(message!("it has no effect: {error}", error)),
         }
         errors
+    }
+
+    /// Adds the ignore files of other folders. Returns the errors of those within the root, each
+    /// with its folder.
+    pub(crate) fn ignore_others(&mut self, files: &IgnoreFiles) -> Vec<(String, Message)> {
+        let mut errors = Vec::new();
+        for (folder, text) in &files.within {
+            let (folder, mut parsed) = (folder_path(folder), Self::default());
+            errors.extend(parsed.ignore(text).into_iter().map(|error| (folder.clone(), error)));
+            self.ignored_within.extend(parsed.ignored.map(|rules| (folder, rules)));
+        }
+        for (root, text) in files.above.iter().chain(&files.on_server) {
+            let (root, mut parsed) = (folder_path(root), Self::default());
+            parsed.ignore(text);
+            // The user chose the root, so a file that ignores the root itself does not apply.
+            if parsed.takes_folder(&root) {
+                self.ignored_above.extend(parsed.ignored.map(|rules| (root, rules)));
+            }
+        }
+        errors
+    }
+
+    /// Whether one of those files names `path`. No file can include what another ignores.
+    pub(crate) fn is_ignored_by_others(&self, path: &str, is_folder: bool) -> bool {
+        let names = |rules: &Gitignore, path: &str| {
+            rules.matched(&*normalised(path), is_folder).is_ignore()
+        };
+        let splits = path.match_indices('/').map(|(end, _)| (&path[..end], &path[end + 1..]));
+        self.ignored_above.iter().any(|(root, rules)| names(rules, &format!("{root}/{path}")))
+            || !self.ignored_within.is_empty()
+                && splits.chain([("", path)]).any(|(folder, rest)| {
+                    self.ignored_within.get(folder).is_some_and(|rules| names(rules, rest))
+                })
     }
 
     /// Also selects this folder, unless everything is selected. Returns whether that is a change.
@@ -215,6 +257,7 @@ impl Selection {
             || path == IGNORE_FILE && self.ignored.is_some();
         is_selected
             && !self.excluded.is_match(path)
+            && !self.is_ignored_by_others(path, is_folder)
             && match self.ignored.as_ref().map(|ignored| ignored.matched(path, is_folder)) {
                 Some(Match::Ignore(_)) => false,
                 Some(Match::Whitelist(_)) => true,
@@ -230,7 +273,7 @@ impl Selection {
 
 #[cfg(test)]
 mod tests {
-    use super::{Selection, decode_patterns};
+    use super::{IgnoreFiles, Selection, decode_patterns};
 
     fn selection(exclude: &[&str], select: &[&str]) -> Selection {
         let owned = |texts: &[&str]| texts.iter().map(|&text| text.to_owned()).collect::<Vec<_>>();
@@ -265,6 +308,16 @@ mod tests {
             &["Tax", "{old}/x"],
             &["a/Tax [2024]/x", "{old}/x.pdf", "x.o"],
         );
+    }
+
+    #[test]
+    fn each_ignore_file_applies_below_its_own_folder() {
+        let (mut files, mut all) = (IgnoreFiles::default(), Selection::default());
+        files.within.insert("d".to_owned(), "/x\nTax [2024]\n!*.key".to_owned());
+        files.above.insert("home/root".to_owned(), "*".to_owned());
+        files.on_server.insert("root".to_owned(), "*.key\n/root/y\n/z".to_owned());
+        assert!(all.ignore_others(&files).is_empty());
+        check(&all, &["x", "d/e/x", "d/y", "z"], &["d/x", "d/e/Tax [2024]/a", "d/a.key", "y"]);
     }
 
     #[test]

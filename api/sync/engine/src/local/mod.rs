@@ -3,6 +3,7 @@
 pub mod disk;
 pub(crate) mod durable;
 pub mod filter;
+pub mod ignore_files;
 pub mod index;
 pub mod races;
 pub(crate) mod regenerated;

@@ -10,9 +10,9 @@ use api_sync_core::{Base, Inode, Step, Trees, is_within, join, rename, split};
 use node_base::sha256;
 
 use crate::failure::{Cause, Failure, SkipCause};
-use crate::local::disk;
 use crate::local::disk::Kind;
-use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns, folder_path, normalised};
+use crate::local::filter::{IGNORE_FILE, Selection, folder_path, normalised};
+use crate::local::ignore_files::{self, IgnoreFiles};
 use crate::local::index::Index;
 use crate::local::scan::SkippedItem;
 
@@ -23,8 +23,6 @@ use crate::state::records::{Filters, SelectedFolder};
 use crate::state::view::View;
 use crate::state::{Edit, State, StateError};
 use crate::transfer::engine::{Engine, WarningCause};
-
-const IGNORE_FILE_MAX: usize = 1 << 20;
 
 pub(super) struct ActiveFilters {
     stored: Filters,
@@ -48,8 +46,12 @@ impl ActiveFilters {
         pair: &Pair,
         state: &Arc<State>,
     ) -> Result<Self, Failure> {
-        let ignored = read_ignore_file(pair)?;
-        ignore_file::adopt(engine, pair, state, ignored.as_deref().unwrap_or_default()).await?;
+        let ignored = ignore_files::read_in(&pair.host, &pair.root)?;
+        let known = *state.filters()?.other_ignore_files;
+        let mut others = IgnoreFiles::read(&pair.host, &pair.root, known.within.into_keys())?;
+        others.on_server = known.on_server;
+        let text = ignored.as_deref().unwrap_or_default();
+        ignore_file::adopt(engine, pair, state, text, others).await?;
         Self::new(pair, state, ignored)
     }
 
@@ -90,17 +92,19 @@ impl ActiveFilters {
         selection.unchecked = current.unchecked.iter().map(|it| it.path.clone()).collect();
         paths.sort();
         paths.dedup();
-        let patterns = (&current.exclude, current.no_default_excludes, &ignored);
+        let others = &current.other_ignore_files;
+        let patterns = (&current.exclude, current.no_default_excludes, &ignored, others);
         let mut sources = format!("{:?}", (patterns, paths, &pair.own_folders, pair.policy));
         sources.extend(elsewhere.keys().flat_map(|path| ["\0\0", path.as_str()]));
         let errors = ignored.map(|text| selection.ignore(&text)).unwrap_or_default();
-        let warning = |reason| SkippedItem {
-            path: IGNORE_FILE.to_owned(),
+        let errors = errors.into_iter().map(|error| (String::new(), error));
+        let warning = |(folder, reason): (String, _)| SkippedItem {
+            path: join(&folder, IGNORE_FILE),
             reason,
             cause: SkipCause::InvalidPattern,
         };
         let mut warnings = unchecked::local_items(&current, pair);
-        warnings.extend(errors.into_iter().map(warning));
+        warnings.extend(errors.chain(selection.ignore_others(others)).map(warning));
         Ok(Self {
             stored,
             current,
@@ -282,6 +286,7 @@ fn changed(stored: &Filters, pair: &Pair) -> Filters {
         unchecked: stored.unchecked.clone(),
         elsewhere: BTreeSet::new(),
         ignore_file: stored.ignore_file.clone(),
+        other_ignore_files: stored.other_ignore_files.clone(),
     }
 }
 
@@ -312,20 +317,4 @@ fn synced(view: &View, root: &str, id: &str) -> Result<Option<(String, Base)>, S
         return Ok(Some((path, base)));
     }
     view.find_base("", |_, base| base.id() == id)
-}
-
-/// An ignore file that cannot be read stops the round: it may list files that must not be sent.
-fn read_ignore_file(pair: &Pair) -> Result<Option<String>, Failure> {
-    let path = pair.root.join(IGNORE_FILE);
-    if !matches!(pair.host.follow(&path), Some(disk::Kind::File { .. })) {
-        return Ok(None);
-    }
-    match pair.host.read_small(&path, IGNORE_FILE_MAX) {
-        Ok(Some(bytes)) => Ok(Some(decode_patterns(&bytes))),
-        Ok(None) => {
-            let error = std::io::Error::other("it is larger than 1 MiB");
-            Err(Failure::file("reading", &path, &error))
-        }
-        Err(error) => Err(Failure::file("reading", &path, &error)),
-    }
 }

@@ -2,22 +2,28 @@
 //!
 //! Any member can replace or delete that file, and a Git checkout looks like the user's own edit.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use api_client::{CallError, Client, Lookup};
 use api_language::message;
-use api_sync_core::{Step, split};
+use api_sync_core::split;
+use api_types::v1::Item;
+use api_types::v1::folders::FolderQuery;
 use node_base::NamePolicy;
 use node_world::World;
 
 use crate::failure::{Cause, Failure};
 use crate::host::Host;
 use crate::local::disk::Kind;
-use crate::local::filter::{IGNORE_FILE, Selection};
+use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns};
+use crate::local::ignore_files::{self, IgnoreFiles};
 use crate::local::scan;
+use crate::reconcile::folders::chain;
 use crate::reconcile::pair::Pair;
+use crate::reconcile::round::Round;
 use crate::reconcile::unchecked::{literal_path, pattern_for};
 use crate::state::{Edit, State};
 use crate::transfer::engine::{Engine, WarningCause};
@@ -25,34 +31,39 @@ use crate::transfer::engine::{Engine, WarningCause};
 /// The most items that one change of the file warns about. The device's patterns list all.
 const WARNINGS_MAX: usize = 20;
 
-/// Records `text` as the ignore file in effect. Each local item that it would publish gets a
-/// pattern of this device.
+/// Records the root's ignore file and the others as in effect. Each local item that they would
+/// publish gets a pattern of this device.
 pub(super) async fn adopt(
     engine: &Engine,
     pair: &Pair,
     state: &Arc<State>,
     text: &str,
+    others: IgnoreFiles,
 ) -> Result<(), Failure> {
     let stored = state.filters()?;
     let old = stored.ignore_file.as_deref().unwrap_or_default();
-    if old == text {
+    if old == text && *stored.other_ignore_files == others {
         return Ok(());
     }
     let mut exposed = Vec::new();
     let is_first_sync = stored.ignore_file.is_none() && state.view()?.has_no_base()?;
-    if !is_first_sync && may_include_more(old, text) {
+    let is_wider = old != text && may_include_more(old, text);
+    if !is_first_sync && (is_wider || !others.includes(&stored.other_ignore_files)) {
         let mut before = Selection::new(&stored.exclude, &[])
             .map_err(Cause::InvalidExclude)?
             .skipping_leftovers(!stored.no_default_excludes);
         let mut after = before.clone();
         before.ignore(old);
+        before.ignore_others(&stored.other_ignore_files);
         after.ignore(text);
+        after.ignore_others(&others);
         let (host, root, state) = (pair.host.clone(), pair.root.clone(), Arc::clone(state));
         let search = Box::new(Search { host, root, policy: pair.policy, before, after });
         exposed = engine.world.blocking(move || search.find_exposed(&state)).await?;
     }
     let (mut filters, mut ignored) = (state.filters()?, Selection::default());
     ignored.ignore(text);
+    ignored.ignore_others(&others);
     let is_ignored_again = |pattern: &mut String| {
         literal_path(pattern).is_some_and(|path| {
             let kind = pair.host.lookup(&pair.root.join(&path));
@@ -72,6 +83,7 @@ pub(super) async fn adopt(
         );
     }
     filters.ignore_file = Some(text.to_owned());
+    *filters.other_ignore_files = others;
     Ok(state.write(&[Edit::Filters(filters)])?)
 }
 
@@ -105,15 +117,69 @@ pub async fn adopt_excludes(world: &World, pair: &Pair, state: &Arc<State>) -> R
     Ok(state.write(&[Edit::Filters(filters)])?)
 }
 
-/// Warns about each ignore file that the user has saved in a subfolder.
-pub(super) fn warn_if_nested(engine: &Engine, steps: &[Step]) {
-    for path in steps.iter().filter(|it| matches!(it, Step::Upload { .. })).map(Step::path) {
-        if path != IGNORE_FILE && split(path).1 == IGNORE_FILE {
-            engine.warn_about(
-                WarningCause::Past,
-                message!("{path} has no effect below the top of a synced folder", path),
-            );
+/// Looks for ignore files above the local items of a slice, before any step is planned for them.
+/// Returns whether the trees are outdated.
+pub(super) async fn discover(
+    engine: &Engine,
+    pair: &Pair,
+    state: &Arc<State>,
+    round: &Round,
+) -> Result<bool, Failure> {
+    let (stored, trees) = (state.filters()?, &round.trees);
+    let mut others = IgnoreFiles::clone(&stored.other_ignore_files);
+    let parents: BTreeSet<&str> = trees.local.keys().map(|path| split(path).0).collect();
+    let mut folders = BTreeSet::new();
+    for folder in parents.into_iter().flat_map(chain) {
+        folders.insert(round.scan.on_disk(folder).to_string_lossy().into_owned());
+    }
+    if !folders.is_empty() {
+        let (host, root) = (pair.host.clone(), pair.root.clone());
+        let read = move || others.add(&host, &root, folders).map(|()| others);
+        others = engine.world.blocking(read).await?;
+    }
+    if let Some(id) = &pair.folder_id
+        && trees.local.keys().any(|path| !trees.base.contains_key(path))
+    {
+        others.on_server = fetch_above(&engine.client, id).await?;
+    }
+    if others == *stored.other_ignore_files {
+        return Ok(false);
+    }
+    adopt(engine, pair, state, stored.ignore_file.as_deref().unwrap_or_default(), others).await?;
+    Ok(true)
+}
+
+/// Downloads the ignore files above a folder of a share, as far as the user may read them.
+async fn fetch_above(client: &Client, id: &str) -> Result<BTreeMap<String, String>, Failure> {
+    let mut files = BTreeMap::new();
+    let Some(folder) = if_visible(client.folder(id, &FolderQuery::default()).await)? else {
+        return Ok(files);
+    };
+    for (end, _) in folder.path.match_indices('/') {
+        let path = format!("{}/{IGNORE_FILE}", &folder.path[..end]);
+        let found = if_visible(client.lookup(&folder.share_id, &path).await)?;
+        let Some(Lookup::Found(item)) = found else { continue };
+        let Item::File(file) = *item else { continue };
+        let Some(mut download) = if_visible(client.content(&file.id, None).await)? else {
+            continue;
+        };
+        let mut bytes = Vec::new();
+        while let Some(part) = download.next().await? {
+            bytes.extend_from_slice(&part);
+            if bytes.len() > ignore_files::BYTES_MAX {
+                return Err(ignore_files::too_large(Path::new(&path)));
+            }
         }
+        files.insert(folder.path[end + 1..].to_owned(), decode_patterns(&bytes));
+    }
+    Ok(files)
+}
+
+/// The path of a shared folder may have placeholders for hidden names, which make it invalid.
+fn if_visible<T>(result: Result<T, CallError>) -> Result<Option<T>, Failure> {
+    match result {
+        Err(error) if matches!(error.status(), Some(400 | 403 | 404 | 422)) => Ok(None),
+        other => Ok(Some(other?)),
     }
 }
 

@@ -410,7 +410,7 @@ impl<'a> Run<'a> {
         }
         let mut skipped = leave_out_names(&mut round.trees, &options);
         if self.transfers.cancel_outdated(&round).await?
-            || filters::follow_local_moves(engine, state, &round)?
+            || Box::pin(self.update_filters(&round)).await?
             || self.resume_saves(&mut round).await?
             || Box::pin(self.check_siblings(&mut round)).await?
         {
@@ -465,6 +465,17 @@ impl<'a> Run<'a> {
             clear_parts(&pair.host, &round.scan.parts, &plan);
         }
         Box::pin(self.execute(round, plan, &options)).await
+    }
+
+    /// Returns whether the slice has items that must stay local, so that its trees are outdated.
+    async fn update_filters(&mut self, round: &Round) -> Result<bool, Failure> {
+        let is_outdated = ignore_file::discover(self.engine, self.pair, self.state, round).await?
+            || filters::follow_local_moves(self.engine, self.state, round)?;
+        if is_outdated && !round.is_first {
+            // The pass is repeated, so it does not count.
+            self.content_passes = self.content_passes.saturating_sub(1);
+        }
+        Ok(is_outdated)
     }
 
     fn leave_out_transfers(&mut self, round: &mut Round) {
@@ -563,7 +574,6 @@ impl<'a> Run<'a> {
 
     /// The last pass decides what is reported as not synced.
     fn report(&mut self, round: &Round, plan: &Plan, skipped: Vec<Skipped>) {
-        ignore_file::warn_if_nested(self.engine, &plan.steps);
         let outcome = &mut self.outcome;
         if round.is_first {
             outcome.held = HeldDeletions::of(plan);

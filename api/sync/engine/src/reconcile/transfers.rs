@@ -343,10 +343,23 @@ impl Executor<'_> {
         })
     }
 
+    /// Finds the latest conflict copy that this device made of `path`, by its name.
+    fn earlier_copy(&self, path: &str) -> Option<String> {
+        path.match_indices('.').map(|(end, _)| end).chain([path.len()]).find_map(|end| {
+            let (stem, extension) = path.split_at(end);
+            let start = format!("{stem}{CONFLICT_MARK}{} ", self.pair.device.name);
+            let later = self.round.scan.seen.range(start.clone()..).map(|it| it.0);
+            let copies = later.take_while(|it| it.starts_with(&start));
+            let ending = format!("){extension}");
+            copies.filter(|it| it.ends_with(&ending)).last().cloned()
+        })
+    }
+
     fn target(&self, step: &Step) -> jobs::Target {
         let over = self.round.scan.seen.get(step.path()).copied();
         let is_replaced = |it: &String| over.is_none() && self.round.scan.seen.contains_key(it);
-        let copy = self.engine.find_copy(step.path()).filter(is_replaced).map(|it| self.disk(&it));
+        let copy = self.engine.find_copy(step.path()).or_else(|| self.earlier_copy(step.path()));
+        let copy = copy.filter(is_replaced).map(|it| self.disk(&it));
         jobs::Target { root: self.pair.root.clone(), path: self.disk(step.path()), over, copy }
     }
 

@@ -23,6 +23,9 @@ pub struct Filters {
     /// The text of the ignore file that was last in effect. `None` if there never was one.
     #[serde(default)]
     pub ignore_file: Option<String>,
+    /// The ignore files of other folders that were last in effect.
+    #[serde(default)]
+    pub other_ignore_files: Box<crate::local::ignore_files::IgnoreFiles>,
 }
 
 /// A folder that is left out in the desktop client. Each of its paths has an exclude pattern.

@@ -265,11 +265,12 @@ fn announce_filters(state: &State, change: &FilterChange, output: Output) -> Res
         let flags = flags.join(" ");
         output.message(&format!("Using remembered filters (--reset-filters clears them): {flags}"));
     }
-    if let Some(first) = stored.followed.first() {
-        output.message(&format!(
-            "Sync has added excludes, such as '{first}'. To upload those items, run it with --once \
-             --reset-filters."
-        ));
+    if !stored.followed.is_empty() {
+        output.first_messages(stored.followed.iter().map(|it| format!("still excluded: {it}")));
+        output.message(
+            "To upload these items, run sync with --once --reset-filters and the filters that you \
+             want to keep.",
+        );
     }
     Ok(())
 }

@@ -1,13 +1,16 @@
 //! Executes the part of a plan without moves that can go ahead in this pass.
 
-use api_sync_core::{Options, Plan, Step};
+use std::collections::BTreeSet;
+
+use api_sync_core::{Options, Plan, Step, split};
 use node_base::Duration;
 
-use super::{MIXED, Progress, Run};
+use super::{CONTENT_PASSES_MAX, MIXED, Progress, Run};
 use crate::failure::Failure;
 use crate::local::filter::IGNORE_FILE;
 use crate::reconcile::deletions::Replacements;
 use crate::reconcile::execute::can_queue;
+use crate::reconcile::folders::chain;
 use crate::reconcile::omit::drop_deletions;
 use crate::reconcile::round::Round;
 use crate::reconcile::transfers;
@@ -32,7 +35,9 @@ impl Run<'_> {
             self.transfers.steps().for_each(|step| replacements.pending(step));
         }
         self.omit(&round, &mut plan, options)?;
-        let changes_filters = self.content_passes == 1 && keep_only_ignore_file(&mut plan.steps);
+        let changes_filters = self.content_passes == 1 && keep_only_ignore_file(&mut plan.steps)
+            || self.content_passes < CONTENT_PASSES_MAX
+                && wait_for_nested_ignore_files(&mut plan.steps);
         if Box::pin(self.restore(&round.trees, &plan.steps)).await?
             || self.transfers.make_way(&plan.steps).await?
         {
@@ -112,4 +117,25 @@ fn keep_only_ignore_file(steps: &mut Vec<Step>) -> bool {
     let is_fetched = steps.iter().any(is_ignore_file);
     steps.retain(|step| !is_fetched || is_ignore_file(step));
     is_fetched
+}
+
+/// Does the same for the ignore files of subfolders from which the steps upload. The steps for the
+/// folders above those files are kept.
+fn wait_for_nested_ignore_files(steps: &mut Vec<Step>) -> bool {
+    let mut awaited = BTreeSet::new();
+    for path in steps.iter().filter(|it| matches!(it, Step::Download { .. })).map(Step::path) {
+        let (folder, name) = split(path);
+        let is_affected = |step: &Step| {
+            matches!(step, Step::Upload { .. }) && chain(step.path()).any(|it| it == folder)
+        };
+        if name == IGNORE_FILE && steps.iter().any(is_affected) {
+            awaited.extend(chain(path).map(str::to_owned));
+        }
+    }
+    steps.retain(|step| {
+        let path =
+            if let Step::KeepBeside { from, .. } = step { from.as_str() } else { step.path() };
+        awaited.is_empty() || awaited.contains(path)
+    });
+    !awaited.is_empty()
 }
