@@ -180,5 +180,5 @@ fn put_and_the_sync_of_a_subfolder_obey_the_ignore_file() {
     }
     assert!(setup.client.run(&["put", "-r", "a", "Team:/"]).errors.contains("skipped: d/x.key"));
     setup.client.run(&["sync", "b", "Team:/a/d", "--once"]);
-    assert_eq!(remote_files(&setup, "Team"), ["a/.scaidriveignore", "a/d/x", "a/d/y"]);
+    assert_eq!(remote_files(&setup, "Team"), ["a/d/x", "a/d/y"]);
 }
