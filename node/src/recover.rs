@@ -153,7 +153,7 @@ fn lines(state: &NodeInfo, flags: &str, serve_flags: &str) -> Vec<String> {
         format!("Voters    {}", raft.voters),
         format!("Drives    {drives}"),
     ];
-    if is_sole_voter(state) {
+    if is_sole_voter(state) && !raft.is_log_deleted {
         lines.push("Next      This node is the only voter and needs no recovery:".to_owned());
         lines.push(format!("          scaidrived serve{serve_flags}"));
         return lines;

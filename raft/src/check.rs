@@ -62,9 +62,12 @@ pub struct RaftReport {
 }
 
 impl RaftReport {
-    /// Describes the gap if the log is purged beyond the last applied entry.
+    /// Describes the gap if the log was deleted, or is purged beyond the last applied entry.
     pub fn gap(&self) -> Option<String> {
         let (Ok(log), Ok(tables)) = (&self.log, &self.tables) else { return None };
+        if log.is_new && tables.applied.is_some() {
+            return Some(LogError::Deleted.to_string());
+        }
         let missing = log.purged.filter(|purged| tables.applied < Some(*purged))?;
         Some(format!(
             "the Raft log is purged up to entry {missing}, but the last entry applied to the \

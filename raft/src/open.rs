@@ -84,6 +84,10 @@ pub(crate) async fn open_files(
     let segment_bytes = space.segment_bytes(settings.log_segment_bytes);
     let (at, sizes) = (path.join("log"), LogSettings { segment_bytes, ..settings.log() });
     let log = LogStore::open(world, node, &at, sizes, machine.durable()).await?;
+    let has_applied = machine.durable().borrow().entry.is_some();
+    if has_applied && log.is_new() {
+        return Err(LogError::Deleted.into());
+    }
     machine.attach_log(log.durable());
     certificate::install_at_startup(world, path, folder.identity(), &machine).await?;
     let cluster = folder.identity().and_then(|identity| identity.cluster);

@@ -124,6 +124,8 @@ pub struct RaftInfo {
     pub cluster_id: Option<u128>,
     pub end: LogPosition,
     pub applied_entry: Option<u64>,
+    /// Even an only voter then needs a recovery.
+    pub is_log_deleted: bool,
     pub voters: Voters,
     /// The node table, including removed nodes.
     pub nodes: Vec<Node>,
@@ -234,6 +236,7 @@ impl StoppedNode {
             cluster_id,
             end: end.into(),
             applied_entry: state.applied.map(|id| id.index),
+            is_log_deleted: self.log.is_new(),
             voters: Voters::of(&members),
             nodes: rows.into_iter().map(|(_, node)| node).collect(),
         })
@@ -357,7 +360,7 @@ pub(crate) async fn recover_with(
     let (folder, stopped) = StoppedNode::open(world, path, settings, rules, true).await?;
     let info = stopped.inspect().await?;
     let node = info.node;
-    if info.voters.all() == [node] && !stopped.is_resumed {
+    if info.voters.all() == [node] && !stopped.is_resumed && !info.is_log_deleted {
         return Err(RecoverError::OnlyVoter { node });
     }
     let address = info.own().ok_or(RecoverError::Unknown { node })?.address.clone();

@@ -93,6 +93,9 @@ fn damage_in_a_data_directory_is_reported() {
     let report = damaged(false, "a pack", &gone);
     assert_eq!(report["missing_chunks"], report["known_chunks"]);
     damaged(false, "a frame of the log", &|| flip(&found(&copied, ".log"), 500));
+    let segment = || fs::remove_file(found(&copied.join("raft"), ".log")).expect("there");
+    damaged(false, "the end of the log", &segment);
+    damaged(false, "the log", &|| fs::remove_dir_all(copied.join("raft/log")).expect("there"));
     let vote = || fs::write(found(&copied, "vote"), [0; 100]).expect("writable");
     damaged(false, "the vote", &vote);
     let tables = || fs::remove_file(found(&copied, "tables.redb")).expect("there");

@@ -69,9 +69,14 @@ impl LogFiles {
             .filter_map(|entry| parse_number(&entry.name))
             .collect();
         numbers.sort_unstable();
-        let (state_file, state) = HardStateFile::open(disk, folder, numbers.is_empty())?;
+        let (mut state_file, state) = HardStateFile::open(disk, folder, numbers.is_empty())?;
         let mut replay = Replay::new(state.purged.map(LogId::from));
         let mut segments = open_segments(world, folder, &numbers, replay.purged)?;
+        // The first segment is created before the first vote.
+        let number = state_file.segment.max(u64::from(state.vote.is_some()));
+        if segments.back().map_or(0, |last| last.number) < number {
+            return Err(LogError::Missing { folder: folder.to_owned(), number });
+        }
         let count = segments.len();
         for (i, segment) in segments.iter_mut().enumerate() {
             replay.replay_segment(segment, i + 1 == count)?;
@@ -84,6 +89,7 @@ impl LogFiles {
             disk.sync_folder(folder).map_err(|s| LogError::disk("sync", folder, s))?;
         }
         let last = segments.back().expect("a segment always exists");
+        state_file.segment = last.number;
         let path = Arc::from(last.path.as_path());
         let files = Self {
             world: world.clone(),
@@ -189,6 +195,8 @@ impl LogFiles {
         let last = self.segments.back().expect("a segment always exists");
         if last.len >= self.segment_bytes {
             let next = Segment::create(self.world.disk(), &self.folder, last.number + 1, first)?;
+            self.state_file.segment = next.number;
+            self.state_file.write(&self.state)?;
             self.path = Arc::from(next.path.as_path());
             self.segments.push_back(next);
         }

@@ -31,7 +31,8 @@ pub(super) struct HardState {
 ///            │ magic    u32  "SdVt"
 ///            │ length   u32  of the state
 ///            │ count    u64  of writes so far: the higher count wins
-///            ┘ state         in postcard
+///            │ state         in postcard
+///            ┘ segment  u64  optional, counted in the length: the newest segment's number
 /// 4096  slot
 /// ```
 ///
@@ -41,10 +42,13 @@ pub(super) struct HardStateFile {
     path: PathBuf,
     file: Arc<dyn File>,
     count: u64,
+    /// A log that ends before this segment has lost its end. Zero if it is not recorded.
+    pub(super) segment: u64,
 }
 
-fn encode_slot(count: u64, state: &HardState) -> Vec<u8> {
-    let body = encode(state);
+fn encode_slot(count: u64, state: &HardState, segment: u64) -> Vec<u8> {
+    let mut body = encode(state);
+    body.put_u64_le(segment);
     let mut bytes = vec![0; 4];
     bytes.put_u32_le(MAGIC);
     bytes.put_u32_le(u32::try_from(body.len()).expect("the state is a few bytes"));
@@ -55,7 +59,8 @@ fn encode_slot(count: u64, state: &HardState) -> Vec<u8> {
     bytes
 }
 
-fn parse(page: &[u8]) -> Option<(u64, HardState)> {
+/// Returns the count, the state and the segment.
+fn parse(page: &[u8]) -> Option<(u64, HardState, u64)> {
     let mut header = page.get(..HEADER_LEN)?;
     let checksum = header.get_u32_le();
     let magic = header.get_u32_le();
@@ -63,10 +68,9 @@ fn parse(page: &[u8]) -> Option<(u64, HardState)> {
     let count = header.get_u64_le();
     let covered = page.get(4..HEADER_LEN.checked_add(length)?)?;
     let is_intact = magic == MAGIC && crc32c::crc32c(covered) == checksum;
-    is_intact
-        .then(|| postcard::from_bytes(&page[HEADER_LEN..HEADER_LEN + length]).ok())
-        .flatten()
-        .map(|f| (count, f))
+    let body = page.get(HEADER_LEN..HEADER_LEN + length).filter(|_| is_intact)?;
+    let (state, mut rest) = postcard::take_from_bytes::<HardState>(body).ok()?;
+    Some((count, state, rest.try_get_u64_le().unwrap_or(0)))
 }
 
 impl HardStateFile {
@@ -80,22 +84,22 @@ impl HardStateFile {
         let fault = |source| LogError::disk("open", &path, source);
         let file = disk.open(&path, OpenMode::Create).map_err(fault)?;
         let len = file.len().map_err(fault)?;
-        let mut newest: Option<(u64, HardState)> = None;
+        let mut newest: Option<(u64, HardState, u64)> = None;
         for start in [0, SLOT_BYTES].into_iter().filter(|start| *start < len) {
             let mut page = vec![0; (len - start).min(SLOT_BYTES) as usize];
             file.read_at(&mut page, start).map_err(fault)?;
-            newest = newest.into_iter().chain(parse(&page)).max_by_key(|(count, _)| *count);
+            newest = newest.into_iter().chain(parse(&page)).max_by_key(|(count, ..)| *count);
         }
-        if let Some((count, state)) = newest {
+        if let Some((count, state, segment)) = newest {
             // A killed process may have left the vote unsynced, and this node now relies on it.
             file.sync_data().map_err(fault)?;
-            return Ok((Self { path, file, count }, state));
+            return Ok((Self { path, file, count, segment }, state));
         }
         if !log_is_new {
             let why = "every copy of the vote is corrupt";
             return Err(LogError::Damaged { path, offset: 0, why });
         }
-        let mut state_file = Self { path, file, count: 0 };
+        let mut state_file = Self { path, file, count: 0, segment: 0 };
         state_file.write(&HardState::default())?;
         disk.sync_folder(folder).map_err(|s| LogError::disk("sync", folder, s))?;
         Ok((state_file, HardState::default()))
@@ -103,7 +107,7 @@ impl HardStateFile {
 
     pub(super) fn write(&mut self, state: &HardState) -> Result<(), LogError> {
         self.count += 1;
-        let bytes = encode_slot(self.count, state);
+        let bytes = encode_slot(self.count, state, self.segment);
         let write = || -> io::Result<()> {
             for start in [0, SLOT_BYTES] {
                 self.file.write_at(&bytes, start)?;

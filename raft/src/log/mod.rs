@@ -58,6 +58,8 @@ pub struct LogReport {
     pub last: Option<u64>,
     /// The last purged index.
     pub purged: Option<u64>,
+    /// Whether it has never held an entry or a vote.
+    pub is_new: bool,
 }
 
 /// Verifies every frame. A torn tail is truncated, as at startup. Blocks.
@@ -77,6 +79,7 @@ pub(crate) fn check(
         first: opened.locations.front().map(index),
         last: opened.locations.back().map(index),
         purged: opened.state.purged.map(|id| LogId::from(id).index),
+        is_new: opened.locations.is_empty() && opened.state == hard_state::HardState::default(),
     })
 }
 
@@ -91,8 +94,13 @@ pub enum LogError {
         path.display()
     )]
     Newer { path: PathBuf, found: u32, known: u32 },
-    #[error("segment {number} of the Raft log is missing in {}", folder.display())]
+    #[error(
+        "segment {number} of the Raft log is missing in {}; see \
+         deploy/runbooks/lost-node.md#damaged-log-or-metadata", folder.display()
+    )]
     Missing { folder: PathBuf, number: u64 },
+    #[error("the Raft log was deleted; see deploy/runbooks/lost-node.md#damaged-log-or-metadata")]
+    Deleted,
     #[error("the Raft log stopped after a failure: {0}")]
     Stopped(String),
 }

@@ -99,6 +99,12 @@ impl LogStore {
         })
     }
 
+    /// Whether it has never held an entry or a vote. Beside applied entries, it was deleted.
+    pub(crate) fn is_new(&self) -> bool {
+        let end = self.end();
+        end.last.is_none() && end.vote.is_none()
+    }
+
     pub(crate) fn end(&self) -> LogEnd {
         let memory = self.memory();
         let (last, purged) = (memory.index.last(), memory.index.purged());

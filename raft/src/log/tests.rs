@@ -542,6 +542,28 @@ fn a_corrupt_last_frame_or_vote_slot_is_tolerated() {
     assert_eq!(open_corrupted("0000000000000002.log", len - 1).expect("the tail is dropped"), 11);
 }
 
+/// P1: the newest entries exist only in the log.
+#[test]
+fn a_log_whose_newest_segments_were_deleted_or_emptied_is_refused() {
+    for (first, is_deleted) in [(1, true), (2, true), (2, false)] {
+        run(10, move |world| async move {
+            write_two_segments(&world).await;
+            for number in first..=2 {
+                let path = super::segment::path(Path::new(FOLDER), number);
+                if is_deleted {
+                    world.disk().remove(&path).unwrap();
+                } else {
+                    world.disk().open(&path, OpenMode::Write).unwrap().set_len(0).unwrap();
+                }
+            }
+            for _ in 0..2 {
+                let opened = open(&world).await.map(drop);
+                assert!(matches!(opened, Err(LogError::Missing { number: 2, .. })), "{opened:?}");
+            }
+        });
+    }
+}
+
 #[test]
 fn a_log_with_a_segment_missing_or_of_a_later_format_is_refused() {
     let missing = run(10, async |world| {

@@ -10,6 +10,7 @@
 pub(crate) mod buffered;
 pub(crate) mod memory;
 mod memtable;
+mod page_checksums;
 mod read_cache;
 pub(crate) mod redb;
 pub(crate) mod sled;

@@ -2,8 +2,8 @@
 //! state (their Raft log position). Its I/O goes through [`World`], so tests can simulate the
 //! drive.
 //!
-//! Durable commits enable redb's quick repair, so a store of any size opens in milliseconds after a
-//! crash. A new store or an incoming snapshot is written to a second file and renamed into place.
+//! Opening verifies every page. Durable commits enable redb's quick repair, so a crash adds no
+//! time. A new store or an incoming snapshot is written to a second file and renamed into place.
 
 use std::fmt::{self, Debug};
 use std::io;
@@ -16,10 +16,11 @@ use node_world::{File, OpenMode, World};
 use raft_meta::tables::Visitor;
 use raft_meta::{Reader, TableError, Writer};
 use redb::{
-    Database, Durability, ReadOnlyTable, ReadableDatabase, ReadableTable, StorageBackend, Table,
-    TableDefinition, WriteTransaction,
+    Database, DatabaseError, Durability, ReadOnlyTable, ReadableDatabase, ReadableTable,
+    StorageBackend, StorageError, Table, TableDefinition, WriteTransaction,
 };
 
+use super::page_checksums::PageChecksums;
 use super::{Engine, Replacement, Row, Snapshot, Work, engine};
 use crate::folder;
 use crate::space::{SpaceLevel, SpaceMonitor};
@@ -45,6 +46,13 @@ const RUN_MIN: usize = 8;
 struct Backend {
     file: Arc<dyn File>,
     purpose: Purpose,
+    checksums: PageChecksums,
+}
+
+impl Backend {
+    fn new(file: Arc<dyn File>, purpose: Purpose) -> Self {
+        Self { file, purpose, checksums: PageChecksums::default() }
+    }
 }
 
 enum Purpose {
@@ -66,10 +74,12 @@ impl StorageBackend for Backend {
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        self.file.read_at(out, offset)
+        self.file.read_at(out, offset)?;
+        self.checksums.verify(offset, out)
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
+        self.checksums.truncate(len);
         self.file.set_len(len)
     }
 
@@ -83,6 +93,7 @@ impl StorageBackend for Backend {
         if matches!(&self.purpose, Purpose::Temporary(it) if it.measure() >= SpaceLevel::Low) {
             return Err(io::ErrorKind::StorageFull.into());
         }
+        self.checksums.record(offset, data);
         self.file.write_at(data, offset)?;
         if let Purpose::Durable(unsynced) = &self.purpose
             && unsynced.fetch_add(data.len(), Ordering::Relaxed) >= BYTES_PER_SYNC
@@ -108,7 +119,7 @@ struct StoreFolder {
 }
 
 impl Redb {
-    /// Opens or creates the store.
+    /// Opens or creates the store. Fails if a page is corrupt.
     pub(crate) fn open(
         world: &World,
         folder: &Path,
@@ -124,22 +135,24 @@ impl Redb {
                 redb.location.install_incoming()?;
                 Ok(redb)
             }
-            _ => location.open(FILE, OpenMode::Write),
+            _ => Self::open_checked(world, folder, cache_bytes).map(|(redb, _)| redb),
         }
     }
-}
 
-impl Redb {
-    /// Opens an existing store, and returns whether all its pages pass their checksums.
+    /// Verifies and opens an existing store, and returns whether it needed no repair.
     pub(crate) fn open_checked(
         world: &World,
         folder: &Path,
         cache_bytes: usize,
     ) -> Result<(Self, bool), TableError> {
-        // `open` would create a missing file.
-        drop(world.disk().open(&folder.join(FILE), OpenMode::Read).map_err(engine)?);
-        let mut redb = Self::open(world, folder, cache_bytes)?;
-        let is_intact = redb.database.check_integrity().map_err(engine)?;
+        let location = StoreFolder { world: world.clone(), folder: folder.to_owned(), cache_bytes };
+        let mut redb = location.open(FILE, OpenMode::Write)?;
+        let is_intact = redb.database.check_integrity().map_err(|error| match error {
+            DatabaseError::Storage(StorageError::Corrupted(_)) => TableError::Invariant(
+                "a page is corrupt; see deploy/runbooks/lost-node.md#damaged-log-or-metadata",
+            ),
+            error => engine(error),
+        })?;
         Ok((redb, is_intact))
     }
 }
@@ -151,7 +164,7 @@ impl StoreFolder {
         disk.sync_folder(&self.folder).map_err(engine)?;
         let database = Database::builder()
             .set_cache_size(self.cache_bytes)
-            .create_with_backend(Backend { file, purpose: Purpose::Durable(AtomicUsize::new(0)) })
+            .create_with_backend(Backend::new(file, Purpose::Durable(AtomicUsize::new(0))))
             .map_err(engine)?;
         let redb = Redb { database, location: self, unsynced: 0 };
         // Read transactions cannot create redb tables.
@@ -213,7 +226,7 @@ impl ScratchTables {
         disk.remove(&path).map_err(engine)?;
         let database = Database::builder()
             .set_cache_size(Self::CACHE_BYTES)
-            .create_with_backend(Backend { file, purpose: Purpose::Temporary(space) })
+            .create_with_backend(Backend::new(file, Purpose::Temporary(space)))
             .map_err(engine)?;
         Ok(Self(Arc::new(database)))
     }
@@ -411,10 +424,33 @@ mod tests {
     use std::path::Path;
 
     use node_base::NodeId;
-    use node_world::World;
-    use simulator_world::{Options, Simulation};
+    use node_world::{OpenMode, World};
+    use raft_meta::Writer;
+    use simulator_world::{Options, Simulation, run};
 
     use super::{Engine, Redb, UNSYNCED_MAX};
+
+    /// P1: a row is read as it was written, or not at all.
+    #[test]
+    fn a_flipped_bit_is_an_error_while_the_store_is_open_and_at_the_next_start() {
+        const VALUE: &[u8] = b"payroll-2026";
+        run(1, async |world| {
+            let open = || Redb::open(&world, Path::new("/tables"), 0);
+            let mut work = |rows: &mut dyn Writer| rows.put(b"name", VALUE).map(|()| Vec::new());
+            open().unwrap().write(&mut work, true).unwrap();
+            let tables = open().unwrap();
+            let file =
+                world.disk().open(Path::new("/tables/tables.redb"), OpenMode::Write).unwrap();
+            let mut bytes = vec![0; file.len().unwrap() as usize];
+            file.read_at(&mut bytes, 0).unwrap();
+            let at = bytes.windows(VALUE.len()).position(|it| it == VALUE).unwrap();
+            file.write_at(b"payroll-2027", at as u64).unwrap();
+            let read = tables.snapshot().and_then(|rows| rows.get(b"name"));
+            assert!(read.is_err(), "{read:?}");
+            drop(tables);
+            assert!(open().is_err());
+        });
+    }
 
     #[test]
     fn the_store_opens_after_a_power_loss_during_its_creation() {

@@ -10,6 +10,7 @@ use super::cluster::{Cluster, on, open_in, run, start};
 use super::{RULES, key, open, release, settings};
 use crate::folder::{FolderError, Identity, RecoveryRole};
 use crate::join::JoinRequest;
+use crate::log::LogError;
 use crate::open::OpenError;
 use crate::recover::{
     FollowError, RaftInfo, RecoverError, Recovered, follow, inspect_with, recover_with,
@@ -87,6 +88,27 @@ pub(super) fn copy_folder(from: &World, to: &World, folder: &Path) {
 
 fn has(rows: &[Row], client: u64, count: u64) -> bool {
     rows.iter().any(|(row, _)| *row == key(client, count))
+}
+
+#[test]
+fn an_only_voter_without_its_log_starts_only_after_a_recovery() {
+    run(2, async |sim: Sim| {
+        let before = crash_cluster(&sim).await;
+        let (node, folder) = (NodeId(3), Path::new(FOLDER).join("log"));
+        let world = sim.world(node);
+        recover(&world).await.unwrap();
+        for entry in world.disk().list(&folder).unwrap() {
+            world.disk().remove(&folder.join(&entry.name)).unwrap();
+        }
+        let inner = world.clone();
+        let error = on(&world, async move { open(&inner, node).await.err() }).await;
+        assert!(matches!(error, Some(OpenError::Log(LogError::Deleted))), "{error:?}");
+        sim.crash(node);
+        recover(&sim.world(node)).await.unwrap();
+        let new = Cluster { sim: sim.clone(), nodes: vec![start(&sim, node).await] };
+        assert_eq!(new.rows(0).await, before);
+        assert!(new.propose(0, 8, 0).await);
+    });
 }
 
 #[test]
