@@ -171,11 +171,38 @@ fn another_exclude_or_destination_does_not_publish_excluded_files() {
 
 /// C3: a device sends only what its user did.
 #[test]
+fn a_lost_database_does_not_publish_excluded_files() {
+    let setup = Setup::shared();
+    synced(&setup, "team", "Team");
+    setup.write("team/x.private", "private");
+    for command in ["truncate -s 0", "rm"] {
+        shell(&setup, &format!("{command} .local/state/scaidrive/sync/*.redb"));
+        setup.client.run(&["sync", "team", "Team", "--once"]);
+        assert_eq!(remote_files(&setup, "Team"), FILES);
+    }
+}
+
+/// C6: a small change does not wait for a failing one.
+#[test]
+fn an_oversized_ignore_file_on_the_server_stops_no_other_item() {
+    let setup = Setup::shared();
+    synced(&setup, "team", "Team");
+    setup.put("Team:/.scaidriveignore", &"#\n".repeat(600_000));
+    for text in ["first", "second"] {
+        setup.write("team/a", text);
+        let ran = setup.client.try_run(&["sync", "team", "Team", "--once"]);
+        assert!(ran.errors.contains("larger than 1 MiB"), "{}", ran.errors);
+        assert_eq!(setup.client.run(&["cat", "Team:/a"]).output, text);
+    }
+}
+
+/// C3: a device sends only what its user did.
+#[test]
 fn put_and_the_sync_of_a_subfolder_obey_the_ignore_file() {
     let setup = Setup::shared();
     setup.share("Team");
     setup.write("a/.scaidriveignore", "*.key");
-    for path in ["a/d/x", "a/d/x.key", "b/y", "b/y.key"] {
+    for path in ["a/d/x", "a/d/x.key", "a/d/x.key~", "a/$RECYCLE.BIN/z", "b/y", "b/y.key"] {
         setup.write(path, "text");
     }
     assert!(setup.client.run(&["put", "-r", "a", "Team:/"]).errors.contains("skipped: d/x.key"));

@@ -179,6 +179,10 @@ fn copy_file(from: &Path, to: &Path) -> io::Result<bool> {
     // The sync state compares times to the nanosecond. Without them it compares the content.
     let file = super::platform::open_for_times(to)?;
     drop(original.modified().and_then(|time| file.set_modified(time)));
+    // Some file systems have no modes.
+    if cfg!(unix) {
+        drop(super::permissions::copy(from, &original, &file, to));
+    }
     // A kill may have come between a copy and its flush.
     if cfg!(unix) {
         super::platform::sync_file(&file)?;
@@ -191,7 +195,11 @@ fn copy_file(from: &Path, to: &Path) -> io::Result<bool> {
 #[cfg(unix)]
 fn copy_folder_mode(source: &Path, target: &Path) -> io::Result<()> {
     use std::os::unix::fs::PermissionsExt;
-    let mode = fs::symlink_metadata(source)?.permissions().mode();
+    let original = fs::symlink_metadata(source)?;
+    let folder = super::platform::open_for_times(target)?;
+    super::permissions::copy(source, &original, &folder, target)?;
+    // A folder keeps its set-group-id and sticky bits.
+    let mode = folder.metadata()?.permissions().mode() | (original.permissions().mode() & 0o3000);
     fs::set_permissions(target, fs::Permissions::from_mode(mode | 0o700))
 }
 
@@ -261,6 +269,30 @@ mod tests {
 
     fn read(path: &Path) -> Option<String> {
         String::from_utf8(host().read_small(path, 100).ok()??).ok()
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_copy_has_the_acls_of_its_files_and_folders() {
+        use rustix::fs::{XattrFlags, lgetxattr, lsetxattr};
+        const NAME: &str = "system.posix_acl_access";
+        let folder = tempfile::tempdir().unwrap();
+        let (from, to) = (folder.path().join("from"), folder.path().join("to"));
+        write(&from.join("sub/a"), "text");
+        // The mask shows in the mode's group bits, although the group has no access.
+        let mut acl = vec![2_u8, 0, 0, 0];
+        for (tag, access) in [(1, 7), (4, 0), (16, 7), (32, 0)] {
+            acl.extend([tag, 0, access, 0, 255, 255, 255, 255]);
+        }
+        for name in ["sub", "sub/a"] {
+            lsetxattr(from.join(name), NAME, &acl, XattrFlags::empty()).unwrap();
+        }
+        copy(&from, &to, &|_, _| true).unwrap();
+        for name in ["sub", "sub/a"] {
+            let mut found = vec![0_u8; acl.len()];
+            lgetxattr(to.join(name), NAME, &mut found[..]).unwrap();
+            assert_eq!(found, acl, "{name}");
+        }
     }
 
     #[test]

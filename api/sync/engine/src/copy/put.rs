@@ -333,7 +333,7 @@ async fn place_file(
     }
 }
 
-/// Lists a folder. What an ignore file names is reported as skipped.
+/// Lists a folder. Ignored items and private leftovers are reported as skipped.
 fn scan_folder(
     host: &Host,
     root: &Path,
@@ -341,24 +341,32 @@ fn scan_folder(
     mut selection: Selection,
 ) -> Result<Scan, Failure> {
     let failed = |error: std::io::Error| Failure::file("scanning", root, &error);
+    selection.skips_private_leftovers = true;
     let all = scan::scan(host, root, policy, &selection).map_err(failed)?;
     let paths = all.tree.keys().chain(&all.blocked).filter(|path| split(path).1 == IGNORE_FILE);
     let folders = paths.map(|path| all.on_disk(split(path).0).to_string_lossy().into_owned());
     let files = IgnoreFiles::read(host, root, folders)?;
-    if files == IgnoreFiles::default() {
-        return Ok(all);
-    }
     let errors = selection.ignore_others(&files);
-    let mut scan = scan::scan(host, root, policy, &selection).map_err(failed)?;
+    let mut scan = if files == IgnoreFiles::default() {
+        all
+    } else {
+        scan::scan(host, root, policy, &selection).map_err(failed)?
+    };
     for (folder, reason) in errors {
         let path = scan::path_of(&folder, IGNORE_FILE);
         scan.left_alone.push(SkippedItem { path, reason, cause: SkipCause::InvalidPattern });
     }
     for item in &scan.excluded {
-        if selection.is_ignored_by_others(&item.path, matches!(item.kind, Kind::Folder { .. })) {
-            let (path, reason) = (item.path.clone(), format!("{IGNORE_FILE} lists it").into());
-            scan.left_alone.push(SkippedItem { path, reason, cause: SkipCause::Unchecked });
-        }
+        let is_folder = matches!(item.kind, Kind::Folder { .. });
+        let reason = if selection.is_ignored_by_others(&item.path, is_folder) {
+            format!("{IGNORE_FILE} lists it")
+        } else if selection.is_private_leftover(&item.path) {
+            "it holds deleted or ignored content; name it as an argument to upload it".to_owned()
+        } else {
+            continue;
+        };
+        let (path, reason) = (item.path.clone(), reason.into());
+        scan.left_alone.push(SkippedItem { path, reason, cause: SkipCause::Unchecked });
     }
     Ok(scan)
 }

@@ -15,7 +15,7 @@ use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns, folder_path, normalised};
 use crate::local::scan;
 use crate::reconcile::unchecked::pattern_for;
-use crate::state::records::Filters;
+use crate::state::records::{Filters, SelectedFolder};
 use crate::state::{Edit, State, status};
 
 const FILE_MAX: usize = 64 << 20;
@@ -53,6 +53,24 @@ pub(super) fn keep(host: &Host, record: &Record, filters: Filters) -> Result<(),
         .and_then(|()| host.write_private(&file, &json?))
         .and_then(|()| host.sync_folder(&home))
         .map_err(|error| Failure::file("writing", &file, &error))
+}
+
+/// Returns the filters of the last round, which the folder's summary repeats.
+pub(super) fn read_summary(registry: &Registry, id: &str) -> Filters {
+    let last = status::read(&registry.host, &registry.file(id, "json")).unwrap_or_default();
+    let selected = |path: String| SelectedFolder { given: path.clone(), path, id: None };
+    let select = last.select.into_iter().map(selected).collect();
+    Filters { exclude: last.exclude, select, ..Filters::default() }
+}
+
+/// Gives a state whose database was emptied or deleted the filters of its last round.
+pub(super) fn recover(registry: &Registry, id: &str, state: &State) -> Result<(), Failure> {
+    let last = read_summary(registry, id);
+    if last != Filters::default() && state.filters()? == Filters::default() {
+        // Sync may have added any of them, and a service's flags must not replace those.
+        state.write(&[Edit::Filters(Filters { followed: last.exclude.clone(), ..last })])?;
+    }
+    Ok(())
 }
 
 /// Adds the kept filters of the folder at `root` to a state that has not synced yet.

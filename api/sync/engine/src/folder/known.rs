@@ -12,7 +12,7 @@ use crate::folder::{check, claim, kept_filters};
 use crate::host::{Host, Stat};
 use crate::reconcile::arrivals::origin::find_origin;
 use crate::state::ledger::{self, Ledger};
-use crate::state::records::{Filters, SelectedFolder};
+use crate::state::records::Filters;
 use crate::state::{SMALL_CACHE_BYTES, status};
 
 /// A folder that has a sync state on this machine.
@@ -166,13 +166,9 @@ pub(super) fn remove_state(registry: &mut Registry, record: &Record) -> Result<(
     let (host, id) = (&registry.host.clone(), record.id.as_str());
     let stored =
         registry.open_state(record, SMALL_CACHE_BYTES).ok().and_then(|it| it.filters().ok());
-    // A damaged state can be forgotten too. Its summary has the filters of the last round.
-    let filters = stored.unwrap_or_else(|| {
-        let last = status::read(host, &registry.file(id, "json")).unwrap_or_default();
-        let selected = |path: String| SelectedFolder { given: path.clone(), path, id: None };
-        let select = last.select.into_iter().map(selected).collect();
-        Filters { exclude: last.exclude, select, ..Filters::default() }
-    });
+    // A damaged or emptied state can be forgotten too.
+    let stored = stored.filter(|it| *it != Filters::default());
+    let filters = stored.unwrap_or_else(|| kept_filters::read_summary(registry, id));
     kept_filters::keep(host, record, filters)?;
     registry.remove(|it| it.spare_of.as_deref() == Some(id) || record.supersedes(host, it))?;
     registry.remove(|it| it.id == id)

@@ -138,6 +138,7 @@ impl SyncedFolder {
         let state = Arc::new(registry.open_state(&record, cache_bytes)?);
         if state.cursor()?.is_none() && state.folder()?.is_none() {
             let remote = (target.share_id.as_str(), target.folder_id.as_str());
+            kept_filters::recover(registry, &id, &state)?;
             kept_filters::restore(host, &root, remote, target.policy, &state)?;
             if target.filters.select.is_none() {
                 kept_filters::inherit(registry, &record, target.policy, &state)?;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use api_language::{Message, message};
-use api_sync_core::split;
+use api_sync_core::{join, split};
 use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
 use ignore::Match;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
@@ -68,6 +68,23 @@ fn is_office_draft(name: &str) -> bool {
     })
 }
 
+/// The prefixes and suffixes of the files that programs keep beside a document.
+const AFFIXES: [(&str, &str); 13] = [
+    ("", "~"),
+    ("#", "#"),
+    (".", ".kate-swp"),
+    (".", ".swn"),
+    (".", ".swo"),
+    (".", ".swp"),
+    (".", ".swx"),
+    (".#", ""),
+    ("._", ""),
+    (".goutputstream-", ""),
+    (".~lock.", "#"),
+    ("~", ".tmp"),
+    ("~$", ""),
+];
+
 /// Whether editors, desktops or file systems create this name for their own use.
 fn is_leftover(name: &str) -> bool {
     const NAMES: [&str; 10] = [
@@ -81,22 +98,6 @@ fn is_leftover(name: &str) -> bool {
         FOLDER_ICON,
         "System Volume Information",
         "lost+found",
-    ];
-    /// Prefix and suffix.
-    const AFFIXES: [(&str, &str); 13] = [
-        ("", "~"),
-        ("#", "#"),
-        (".", ".kate-swp"),
-        (".", ".swn"),
-        (".", ".swo"),
-        (".", ".swp"),
-        (".", ".swx"),
-        (".#", ""),
-        ("._", ""),
-        (".goutputstream-", ""),
-        (".~lock.", "#"),
-        ("~", ".tmp"),
-        ("~$", ""),
     ];
     let has = |(start, end): &(&str, &str)| name.starts_with(start) && name.ends_with(end);
     // Windows writes these with and without a capital.
@@ -131,6 +132,8 @@ pub struct Selection {
     ignored_within: BTreeMap<String, Gitignore>,
     ignored_above: Vec<(String, Gitignore)>,
     skips_leftovers: bool,
+    /// Whether to leave out what [`Self::is_private_leftover`] matches.
+    pub(crate) skips_private_leftovers: bool,
     /// The name of the only file that is synced. The files beside it are scanned, to be reported.
     single_file: Option<String>,
     /// This program's own folders, as absolute paths.
@@ -258,11 +261,27 @@ impl Selection {
         is_selected
             && !self.excluded.is_match(path)
             && !self.is_ignored_by_others(path, is_folder)
+            && !self.is_private_leftover(path)
             && match self.ignored.as_ref().map(|ignored| ignored.matched(path, is_folder)) {
                 Some(Match::Ignore(_)) => false,
                 Some(Match::Whitelist(_)) => true,
                 Some(Match::None) | None => !self.is_leftover(path),
             }
+    }
+
+    /// Whether `path` is left out as a desktop's trash, or as an editor's copy of an ignored file.
+    pub(crate) fn is_private_leftover(&self, path: &str) -> bool {
+        if !self.skips_private_leftovers {
+            return false;
+        }
+        let (folder, name) = split(path);
+        let is_ignored = |name: &str| self.is_ignored_by_others(&join(folder, name), false);
+        is_wastebasket(name)
+            || AFFIXES.iter().any(|&(start, end)| {
+                let Some(stem) = name.strip_suffix(end) else { return false };
+                // Vim adds no second dot to the name of a hidden file.
+                stem.strip_prefix(start).is_some_and(|it| is_ignored(it) || is_ignored(stem))
+            })
     }
 
     /// Whether a built-in exclude matches the path's last name.
@@ -318,6 +337,15 @@ mod tests {
         files.on_server.insert("root".to_owned(), "*.key\n/root/y\n/z".to_owned());
         assert!(all.ignore_others(&files).is_empty());
         check(&all, &["x", "d/e/x", "d/y", "z"], &["d/x", "d/e/Tax [2024]/a", "d/a.key", "y"]);
+    }
+
+    #[test]
+    fn the_trash_and_the_copies_of_ignored_files_are_private() {
+        let mut files = IgnoreFiles::default();
+        files.within.insert(String::new(), "pay\n.env".to_owned());
+        let mut all = Selection { skips_private_leftovers: true, ..Selection::default() };
+        assert!(all.ignore_others(&files).is_empty());
+        check(&all, &["x~", ".x.swp"], &["d/pay~", ".pay.swp", ".env.swp", ".Trash-1000/x"]);
     }
 
     #[test]

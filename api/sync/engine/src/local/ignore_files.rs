@@ -11,6 +11,7 @@ use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, decode_patterns};
 
 pub(crate) const BYTES_MAX: usize = 1 << 20;
+pub(crate) const TOO_LARGE: &str = "it is larger than 1 MiB";
 
 /// The texts of the ignore files in and above a root folder.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,5 +82,5 @@ pub(crate) fn read_in(host: &Host, folder: &Path) -> Result<Option<String>, Fail
 }
 
 pub(crate) fn too_large(path: &Path) -> Failure {
-    Failure::file("reading", path, &std::io::Error::other("it is larger than 1 MiB"))
+    Failure::file("reading", path, &std::io::Error::other(TOO_LARGE))
 }

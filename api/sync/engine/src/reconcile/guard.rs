@@ -1,11 +1,12 @@
-//! The parts of the deletion guard that only continuous sync has.
+//! The parts of the deletion guard that remember earlier rounds.
 //!
 //! A move to another disk deletes files over many rounds, of which none looks like an accident. So
-//! deletions that follow each other closely are counted together.
+//! deletions that follow each other closely are counted together. A mount point may be removed
+//! with its disk, which looks like the deletion of a folder.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use api_sync_core::{Base, Options, Plan, Trees, is_mass_deletion, split};
+use api_sync_core::{Base, Inode, Options, Plan, Trees, is_mass_deletion, is_within, split};
 use serde::{Deserialize, Serialize};
 
 use crate::reconcile::deletions;
@@ -15,6 +16,8 @@ use crate::transfer::engine::Engine;
 
 /// The name of the series among the ledger's records.
 const RECORD: &str = "deletions";
+/// The ledger's record of the folders that are the top of another disk.
+const MOUNTS_RECORD: &str = "mounts";
 /// A longer pause ends a series.
 const PAUSE_MS: i64 = 15 * 60_000;
 /// Whatever follows this many deletions in a series is held.
@@ -75,7 +78,13 @@ pub(super) async fn plan(
     if is_continuous && !options.other_folder {
         allow_only_file(trees);
     }
-    let plan = deletions::plan(engine, pair, trees, options).await;
+    record_mounts(pair, state, trees)?;
+    let mut options = options.clone();
+    if missing_folders(trees).next().is_some() {
+        let mounts = state.ledger().load(MOUNTS_RECORD)?.unwrap_or_default();
+        options.held.extend(unmounted_ids(trees, &mounts));
+    }
+    let plan = deletions::plan(engine, pair, trees, &options).await;
     let is_confirmed = options.accept_deletions || !pair.memory.confirmed.is_empty();
     if !is_confirmed && (!is_continuous || plan.lost_files.is_empty()) {
         return Ok(plan);
@@ -95,10 +104,39 @@ pub(super) async fn plan(
     if series.has_reached_server(state)? {
         engine.warn(ALREADY_SENT.into());
     }
-    let mut options = options.clone();
     let lost = plan.lost_files.iter().filter_map(|path| trees.base.get(path));
     options.held.extend(lost.map(|base| base.id().to_owned()));
     Ok(deletions::plan(engine, pair, trees, &options).await)
+}
+
+/// Records the new local folders that are on another disk than their parents.
+fn record_mounts(pair: &Pair, state: &State, trees: &Trees) -> Result<(), StateError> {
+    let volume = |path: &str| pair.host.files().volume(&pair.root.join(path)).ok();
+    let mut found = BTreeSet::new();
+    for (path, local) in trees.local.iter().filter(|it| it.1.is_folder()) {
+        if trees.base.get(path).map(Base::inode) != Some(local.inode())
+            && local.inode().number != 0
+            && volume(path).zip(volume(split(path).0)).is_some_and(|(own, above)| own != above)
+        {
+            found.insert(local.inode());
+        }
+    }
+    if found.is_empty() {
+        return Ok(());
+    }
+    found.extend(state.ledger().load::<Vec<Inode>>(MOUNTS_RECORD)?.unwrap_or_default());
+    state.ledger().store(MOUNTS_RECORD, &found)
+}
+
+fn missing_folders(trees: &Trees) -> impl Iterator<Item = (&String, &Base)> {
+    trees.base.iter().filter(move |it| it.1.is_folder() && !trees.local.contains_key(it.0))
+}
+
+/// Returns the ids of the synced items at and below the mount points that are gone.
+fn unmounted_ids(trees: &Trees, mounts: &BTreeSet<Inode>) -> Vec<String> {
+    let gone = missing_folders(trees).filter(|it| mounts.contains(&it.1.inode()));
+    let gone: BTreeSet<String> = gone.map(|it| it.0.clone()).collect();
+    trees.base.iter().filter(|it| is_within(&gone, it.0)).map(|it| it.1.id().to_owned()).collect()
 }
 
 /// Adds the `lost` files to the series. Returns whether that makes it a mass deletion.
@@ -144,7 +182,20 @@ fn allow_only_file(trees: &mut Trees) {
 
 #[cfg(test)]
 mod tests {
-    use super::DeletionSeries;
+    use api_sync_core::{Base, Inode, Local, Trees};
+
+    use super::{DeletionSeries, unmounted_ids};
+
+    #[test]
+    fn only_the_items_of_a_missing_mount_point_are_held() {
+        let (mut trees, inode) = (Trees::default(), |number: u64| Inode { number, born: 1 });
+        for (path, number) in [("usb", 1), ("usb/d", 2), ("deleted", 3), ("mounted", 4)] {
+            let base = Base::Folder { id: path.to_owned(), inode: inode(number) };
+            trees.base.insert(path.to_owned(), base);
+        }
+        trees.local.insert("mounted".to_owned(), Local::Folder(inode(4)));
+        assert_eq!(unmounted_ids(&trees, &[inode(1), inode(4)].into()), ["usb", "usb/d"]);
+    }
 
     #[test]
     fn only_old_files_that_are_deleted_in_close_succession_add_up() {

@@ -8,6 +8,8 @@ use node_base::limits::BATCH_ITEMS_MAX;
 use tokio::sync::watch;
 
 use crate::failure::{Cause, Failure};
+use crate::local::filter::IGNORE_FILE;
+use crate::local::ignore_files;
 use crate::local::index::CONFLICT_MARK;
 use crate::reconcile::declare;
 use crate::reconcile::execute::Executor;
@@ -38,6 +40,13 @@ pub(super) fn volume(step: &Step) -> u64 {
         Step::Upload { stamp, .. } => stamp.size,
         _ => 0,
     }
+}
+
+/// Whether a step downloads an ignore file that could not be read, which would fail every round.
+fn is_oversized_ignore_file(step: &Step) -> bool {
+    matches!(step, Step::Download { .. })
+        && volume(step) > ignore_files::BYTES_MAX as u64
+        && split(step.path()).1 == IGNORE_FILE
 }
 
 /// Whether a step is an upload that does not depend on the folders that the server still lacks.
@@ -101,6 +110,9 @@ impl Executor<'_> {
                 let ready = waiting.extract_if(.., |step| is_ready_upload(step, &missing));
                 self.queue_steps(ready);
             }
+        }
+        for step in waiting.extract_if(.., |it| is_oversized_ignore_file(it)) {
+            self.fail_here("reading", step.path(), std::io::Error::other(ignore_files::TOO_LARGE));
         }
         let singles: Vec<&Step> =
             waiting.extract_if(.., |it| matches!(it, Step::Download { .. })).collect();
