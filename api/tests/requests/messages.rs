@@ -64,6 +64,22 @@ fn spaces_around_an_email_address_are_ignored() {
 }
 
 #[test]
+fn partial_matches_do_not_crowd_out_an_exact_address() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let (fixture, root) = (&desk.fixture, desk.fixture.token(desk.fixture.root).await);
+        for email in ["joanna@example.com", "anna@example.com", "hanna@example.com"] {
+            let new = Some(json!({"email": email}));
+            fixture.call("POST", &root, "/admin/users", new).await.expect(201);
+        }
+        let found = desk.get("/shares/search/principals?q=anna@example.com&limit=1").await;
+        let found = found.expect(200).json();
+        assert_eq!(found["users"][0]["email"], "anna@example.com");
+        assert!(found["users"][1].is_null());
+    });
+}
+
+#[test]
 fn a_query_accepts_a_bare_plus_in_a_time_and_names_a_wrong_parameter() {
     run(|fixture| async move {
         let root = fixture.token(fixture.root).await;

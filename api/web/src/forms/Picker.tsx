@@ -10,17 +10,10 @@ import { queryClient } from '../api/queries';
 import { Field } from '../components/Field';
 import { adminText, formsText } from '../messages';
 import { useDebounced } from '../useDebounced';
+import { addressChoice, type Choice, fold, type Kind, offerChoices } from './choices';
 import { Identity } from './Identity';
 
-type Kind = 'user' | 'group' | 'share';
-
-export interface Choice {
-  type: Kind | 'invitation';
-  id: string;
-  name: string;
-  detail?: string | null;
-  isGuest?: boolean;
-}
+export type { Choice };
 
 const CHOICES_MAX = 8;
 
@@ -33,12 +26,10 @@ async function findShares(text: string): Promise<Choice[]> {
         (page) => page.shares,
       ),
   });
-  return shares
-    .filter((share) =>
-      share.name.toLowerCase().normalize().includes(text.toLowerCase().normalize()),
-    )
-    .slice(0, CHOICES_MAX)
-    .map(({ id, name, description }) => ({ type: 'share', id, name, detail: description }));
+  const found = shares
+    .filter((share) => fold(share.name).includes(fold(text)))
+    .map(({ id, name, description }): Choice => ({ type: 'share', id, name, detail: description }));
+  return offerChoices(text, found).slice(0, CHOICES_MAX);
 }
 
 /** Finds users of every status. For administrators. */
@@ -52,6 +43,7 @@ async function findWithLeavers(search: string): Promise<Choice[]> {
     type: 'user',
     id,
     name: display_name ?? email ?? '',
+    email,
     detail: status === 'active' ? email : `${email ?? ''} (${adminText.statuses[status]})`,
   }));
 }
@@ -66,19 +58,13 @@ async function find(q: string, only: Kind | undefined): Promise<Choice[]> {
         type: 'user',
         id,
         name: display_name ?? email ?? '',
+        email,
         detail: email,
         isGuest: is_guest,
       };
     }),
     ...found.groups.map((group): Choice => ({ type: 'group', ...group, detail: formsText.group })),
   ];
-}
-
-/** Returns the e-mail addresses in a text as one choice, whose id has them separated by spaces. */
-function addressChoice(text: string): Choice | undefined {
-  const addresses = text.match(/[^\s<>,;:"()@]+@[^\s<>,;:"()@]+\.[^\s<>,;:"()@]+/g);
-  if (!addresses) return undefined;
-  return { type: 'invitation', id: addresses.join(' '), name: addresses.join(', ') };
 }
 
 /** Returns what was picked, for a form that cannot be submitted without it. */
@@ -117,14 +103,10 @@ export function Picker(props: PickerProps) {
   // Results for an earlier text stay only if they match: Enter must not pick somebody else.
   const isCurrent = text === typed.trim() && found.isSuccess && !found.isPlaceholderData;
   const matches = ({ name, detail }: Choice) =>
-    `${name} ${detail ?? ''}`
-      .toLowerCase()
-      .normalize()
-      .includes(typed.trim().toLowerCase().normalize());
-  const choices = (found.data ?? []).filter((choice) => isCurrent || matches(choice));
+    fold(`${name} ${detail ?? ''}`).includes(fold(typed));
+  const results = (found.data ?? []).filter((choice) => isCurrent || matches(choice));
   const address = withAddresses ? addressChoice(typed) : undefined;
-  const isKnown = choices.some(({ detail }) => detail?.toLowerCase() === address?.id.toLowerCase());
-  if (address && !isKnown) choices.push(address);
+  const choices = offerChoices(typed, results, address);
   const findsUsers = only === undefined || only === 'user';
   const waiting = found.isError ? errorMessage(found.error) : formsText.searching;
   return (
@@ -143,7 +125,7 @@ export function Picker(props: PickerProps) {
         >
           <Combobox.Input
             {...control}
-            onBlur={() => address && choices.length === 1 && onChange(address)}
+            onBlur={() => address && choices.length === 1 && onChange(choices[0] ?? address)}
             placeholder={
               findsUsers ? formsText.searchPeoplePlaceholder : formsText.searchPlaceholder
             }

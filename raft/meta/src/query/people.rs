@@ -390,6 +390,7 @@ pub enum PrincipalMatch {
 /// Returns up to `limit` active users and `limit` groups whose e-mail address or name contains
 /// `search`, or the user whose id it is. For members of any share, and administrators, but not for
 /// guests. Only its inviter and administrators find a guest by a part of its address or name.
+/// An exact match comes first among its kind, so that partial matches cannot crowd it out.
 pub fn search_principals(
     tables: &dyn Reader,
     viewer: &Viewer,
@@ -405,6 +406,12 @@ pub fn search_principals(
     }
     let named = search.trim().parse::<UserId>().ok();
     let (search, limit) = (fold_search(search), limit as usize);
+    // Only an empty search can stop early: any later row may be the exact match.
+    let flow = |count: usize| match search.is_empty() && count >= limit {
+        true => ControlFlow::Break(()),
+        false => ControlFlow::Continue(()),
+    };
+    let is_exact = |text: &str| !search.is_empty() && fold_search(text) == search;
     let mut found = Vec::new();
     if users && limit > 0 {
         let mut known = BTreeSet::new();
@@ -420,18 +427,23 @@ pub fn search_principals(
             };
             if row.status == UserStatus::Active && (named == Some(id) || is_match) {
                 let User { email, display_name, .. } = row;
-                found.push(PrincipalMatch::User { id, email, display_name, is_guest });
+                let key = if search.contains('@') { &email } else { &display_name };
+                let at = if is_exact(key.as_str()) { 0 } else { found.len() };
+                found.insert(at, PrincipalMatch::User { id, email, display_name, is_guest });
+                found.truncate(limit);
             }
-            if found.len() < limit { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            flow(found.len())
         })?;
     }
-    let total_max = found.len() + limit;
+    let first_group = found.len();
     if groups && limit > 0 {
         table::scan::<Groups>(tables, &(viewer.tenant(),), &mut |(_, id), row| {
             if fold_search(&row.name).contains(&search) {
-                found.push(PrincipalMatch::Group { id, name: row.name });
+                let at = if is_exact(row.name.as_str()) { first_group } else { found.len() };
+                found.insert(at, PrincipalMatch::Group { id, name: row.name });
+                found.truncate(first_group + limit);
             }
-            if found.len() < total_max { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            flow(found.len() - first_group)
         })?;
     }
     Ok(Ok(found))
