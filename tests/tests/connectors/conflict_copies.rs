@@ -137,3 +137,53 @@ fn a_file_returns_to_the_source_only_after_a_decision() {
         assert_run(&run, "succeeded", &[("pushed", pushed)]);
     }
 }
+
+/// P11, for content that returns under a new id.
+#[test]
+fn a_backup_or_replacement_of_a_private_file_is_kept_back() {
+    let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
+    let server = node(home.path());
+    let admin = Admin::new(&server);
+    let connector = connect_private_file(&admin, &samba, "docs");
+    admin.write(&connector, "open.txt", "open");
+    admin.write(&connector, "stays.txt", "stays");
+    assert_run(&admin.sync(&connector), "succeeded", &[("pushed", 2)]);
+    for (deleted, new, is_published) in [
+        (None, "open.txt.orig", true),
+        (Some("open.txt"), "renamed.txt", true),
+        (None, "a.txt.orig", false),
+        (None, "a.bak", false),
+        (Some("a.txt"), "b.txt", false),
+    ] {
+        if let Some(name) = deleted {
+            admin.call(204, "DELETE", &admin.route(&connector, name), Value::Null);
+        }
+        admin.write(&connector, new, new);
+        admin.sync(&connector);
+        assert_eq!(samba.path().join("docs").join(new).exists(), is_published, "{new}");
+    }
+    let run = admin.sync(&connector);
+    assert_run(&run, "partial", &[]);
+    assert_error(&run, "b.txt", "kept back");
+}
+
+#[test]
+fn a_move_into_a_folder_that_is_kept_back_is_reported() {
+    let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
+    let server = node(home.path());
+    let admin = Admin::new(&server);
+    let connector = connect_private_file(&admin, &samba, "docs");
+    samba.user(Samba::ADMIN).create_folder("docs/old").unwrap();
+    admin.sync(&connector);
+    let id = text(&admin.items(&connector)["old"]["id"]).to_owned();
+    admin.call(204, "DELETE", &format!("/folders/{id}"), Value::Null);
+    admin.sync(&connector);
+    admin.call(200, "POST", &format!("/trash/folder/{id}/restore"), Value::Null);
+    let route = format!("{}/move", admin.route(&connector, "a.txt"));
+    admin.call(200, "POST", &route, json!({ "target_folder_id": id }));
+    for action in ["dry-run", "sync"] {
+        let run = admin.run(&connector, action, Value::Null);
+        assert_run(&run, "partial", &[]);
+        assert_error(&run, "old/a.txt", "Its folder");
+    }
+}

@@ -70,11 +70,12 @@ impl Pass<'_> {
         self.run.view.row.source.kind() == ConnectorKind::Smb || self.run.permissions.is_some()
     }
 
-    /// Fills `originals` for the files that `steps` create at the source.
+    /// Fills `originals` and `successors` for the items that `steps` create at the source.
     pub(super) async fn find_originals(&mut self, steps: &[Step]) -> Result<(), Stop> {
         if !self.reads_permissions() {
             return Ok(());
         }
+        self.successors = Box::pin(self.find_successors(steps)).await?;
         let mut copies: Vec<&str> = Vec::new();
         for step in steps {
             let Step::Download { path, over: None, .. } = step else { continue };

@@ -1,14 +1,16 @@
 //! Reports what a run would do. It changes neither side, and reads no content.
 
+use std::collections::BTreeSet;
+
 use api_connectors_source::Entry;
 use api_ops::meta::table::connector::{
     ActionKind, PathListKind, PlannedAction, RunCounts, RunReport,
 };
-use api_sync_core::Step;
+use api_sync_core::{Step, is_within, split};
 
 use super::commit::for_each;
 use super::error::Stop;
-use super::pass::{Pass, WIDTH};
+use super::pass::{NO_FOLDER, Pass, WIDTH};
 use super::source_tree::inside;
 use super::{Progress, Run};
 use crate::lock;
@@ -28,8 +30,18 @@ impl Run {
         let mut pass = Pass::new(self, snapshot);
         Box::pin(pass.find_originals(&decision.steps)).await?;
         let (mut counts, report) = (RunCounts::default(), &mut progress.report);
+        let mut kept_folders = BTreeSet::new();
         for step in decision.moves.steps.iter().chain(&decision.steps) {
-            if let Some(reason) = pass.kept_back(step).await? {
+            let writes = matches!(
+                step,
+                Step::Download { .. } | Step::MakeLocalFolder { .. } | Step::MoveLocal { .. }
+            );
+            let lacks_folder = writes && is_within(&kept_folders, split(step.path()).0);
+            let reason = pass.kept_back(step).await?;
+            if let Some(reason) = reason.or_else(|| lacks_folder.then(|| NO_FOLDER.to_owned())) {
+                if let Step::MakeLocalFolder { path, .. } = step {
+                    kept_folders.insert(path.clone());
+                }
                 decision.skipped.insert(step.path().to_owned(), reason);
                 continue;
             }

@@ -23,6 +23,7 @@ mod review;
 mod rollback;
 mod saves;
 mod source_tree;
+mod successors;
 mod worker;
 
 use std::collections::{BTreeMap, BTreeSet};

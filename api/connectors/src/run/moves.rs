@@ -9,8 +9,9 @@ use api_ops::meta::table::item::ItemId;
 use api_sync_core::{Arrangement, Step, split};
 
 use super::error::{Failure, Stop};
-use super::pass::Pass;
+use super::pass::{NO_FOLDER, Pass};
 use super::records;
+use super::source_tree::inside;
 use crate::lock;
 
 const MOVED: RunCounts =
@@ -51,7 +52,16 @@ impl Pass<'_> {
         if stuck.len() == before {
             return Err(Stop::Failed(format!("Moving '{path}' failed. {message}")));
         }
-        lock(&self.run.errors).insert(path.to_owned(), message);
+        let mut errors = lock(&self.run.errors);
+        errors.insert(path.to_owned(), message);
+        // Later passes skip the items that were to move into this folder, and their edits.
+        for step in &steps[at..] {
+            if let (Step::MakeLocalFolder { .. }, Step::MoveLocal { to, .. }) = (&steps[at], step)
+                && inside(path).contains(to)
+            {
+                errors.insert(to.clone(), NO_FOLDER.to_owned());
+            }
+        }
         Ok(())
     }
 

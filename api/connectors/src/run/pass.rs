@@ -1,6 +1,6 @@
 //! Executes the steps of one plan: folders, transfers and deletions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use api_connectors_source::{Entry, ErrorKind};
@@ -26,6 +26,7 @@ pub(super) const WIDTH: usize = 32;
 /// Bytes of files that are streamed at once. A large file counts for the most that it buffers.
 pub(super) const STREAMED_BYTES_MAX: u32 = 48 << 20;
 pub(super) const FILE_BUFFER_MAX: u32 = 16 << 20;
+pub(super) const NO_FOLDER: &str = "Its folder could not be created at the source.";
 
 pub(super) struct Pass<'a> {
     pub(super) run: &'a Run,
@@ -35,6 +36,8 @@ pub(super) struct Pass<'a> {
     pub(super) streamed: Semaphore,
     /// For each conflict copy that this pass writes, the path of its original, if that is known.
     pub(super) originals: BTreeMap<String, Option<String>>,
+    /// New items that may have the content of one that is private at the source.
+    pub(super) successors: BTreeSet<ItemId>,
 }
 
 /// Consecutive steps of one group do not depend on each other.
@@ -56,7 +59,14 @@ impl<'a> Pass<'a> {
             }
         }
         let streamed = Semaphore::new(STREAMED_BYTES_MAX as usize);
-        Self { run, snapshot, folders: Mutex::new(folders), streamed, originals: BTreeMap::new() }
+        Self {
+            run,
+            snapshot,
+            folders: Mutex::new(folders),
+            streamed,
+            originals: BTreeMap::new(),
+            successors: BTreeSet::new(),
+        }
     }
 
     fn group(&self, step: &Step) -> Group {
@@ -82,6 +92,7 @@ impl<'a> Pass<'a> {
     }
 
     pub(super) async fn execute(&self, steps: Vec<Step>) -> Result<(), Stop> {
+        Box::pin(self.mark_successors()).await?;
         Box::pin(self.declare_successors(&steps)).await?;
         let mut groups: Vec<(Group, Vec<Step>)> = Vec::new();
         for step in steps {
@@ -163,7 +174,7 @@ impl<'a> Pass<'a> {
     }
 
     pub(super) fn source_path(&self, path: &str) -> Result<String, Failure> {
-        let missing = || Failure::Path("Its folder could not be created at the source.".to_owned());
+        let missing = || Failure::Path(NO_FOLDER.to_owned());
         lock(&self.run.tree).new_path(path).ok_or_else(missing)
     }
 

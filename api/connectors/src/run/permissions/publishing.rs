@@ -61,6 +61,17 @@ impl Run {
 }
 
 impl Pass<'_> {
+    /// Marks `successors` like items that the source had, so that they stay back after this pass
+    /// has deleted their predecessors.
+    pub(in crate::run) async fn mark_successors(&self) -> Result<(), Stop> {
+        let mut changes = Vec::new();
+        for &item in &self.successors {
+            let action = ChangeAction::KeepAuthored { item, source_owner: UNKNOWN_OWNER };
+            changes.push(ConnectorChange::from(action));
+        }
+        self.run.commit_all(changes).await.map(drop)
+    }
+
     /// Returns why a step would not be executed, for a dry run.
     pub(in crate::run) async fn kept_back(&self, step: &Step) -> Result<Option<String>, Stop> {
         let (Step::Download { path, .. } | Step::MakeLocalFolder { path, .. }) = step else {
@@ -96,7 +107,7 @@ impl Pass<'_> {
     /// Includes the connector's earlier sources and targets.
     async fn was_at_source(&self, path: &str) -> Result<bool, Failure> {
         let Some(item) = self.snapshot.items.get(path) else { return Ok(false) };
-        if item.is_imported || self.record(path).is_some() {
+        if item.is_imported || self.record(path).is_some() || self.successors.contains(&item.id) {
             return Ok(true);
         }
         let (run, key) = (self.run, (self.run.view.tenant, item.id));
