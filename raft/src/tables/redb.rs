@@ -35,6 +35,9 @@ const INCOMING: &str = "incoming.redb";
 /// its sender time out and start over.
 const UNSYNCED_MAX: usize = 16 << 20;
 
+/// A store below this size is verified quickly in any order.
+const PREFETCH_MIN: u64 = 32 << 20;
+
 /// A large commit is synced in parts of this size. The log shares the drive, and its syncs wait
 /// behind one that is running.
 const BYTES_PER_SYNC: usize = 2 << 20;
@@ -146,6 +149,7 @@ impl Redb {
         cache_bytes: usize,
     ) -> Result<(Self, bool), TableError> {
         let location = StoreFolder { world: world.clone(), folder: folder.to_owned(), cache_bytes };
+        location.prefetch().map_err(engine)?;
         let mut redb = location.open(FILE, OpenMode::Write)?;
         let is_intact = redb.database.check_integrity().map_err(|error| match error {
             DatabaseError::Storage(StorageError::Corrupted(_)) => TableError::Invariant(
@@ -158,6 +162,23 @@ impl Redb {
 }
 
 impl StoreFolder {
+    /// Reads the store in file order. Verification reads single pages in key order, which is slow
+    /// unless the operating system has cached them.
+    fn prefetch(&self) -> io::Result<()> {
+        let file = self.world.disk().open(&self.folder.join(FILE), OpenMode::Read)?;
+        let bytes = file.len()?;
+        if bytes < PREFETCH_MIN {
+            return Ok(());
+        }
+        tracing::info!(bytes, "verifying the metadata store");
+        let mut block = vec![0; 1 << 20];
+        for offset in (0..bytes).step_by(block.len()) {
+            // An unreadable page matters only if it is in use, which verification decides.
+            drop(file.read_at(&mut block, offset));
+        }
+        Ok(())
+    }
+
     fn open(self, name: &str, mode: OpenMode) -> Result<Redb, TableError> {
         let disk = self.world.disk();
         let file = disk.open(&self.folder.join(name), mode).map_err(engine)?;
