@@ -196,6 +196,26 @@ fn an_oversized_ignore_file_on_the_server_stops_no_other_item() {
     }
 }
 
+/// C6: a small change does not wait for a failing one.
+#[test]
+fn a_large_file_renamed_to_an_ignore_file_stops_no_sync_at_or_below_it() {
+    let setup = Setup::shared();
+    setup.share("Team");
+    setup.put("Team:/large", &"#\n".repeat(600_000));
+    setup.put("Team:/d/x", "text");
+    setup.write("team/a", "text");
+    setup.client.run(&["sync", "team", "Team", "--once"]);
+    setup.client.run(&["mv", "Team:/large", "Team:/.scaidriveignore"]);
+    for (folder, place, name) in
+        [("team", "Team:/", "b"), ("team", "Team:/", "c"), ("sub", "Team:/d/", "e")]
+    {
+        setup.write(&format!("{folder}/{name}"), name);
+        let ran = setup.client.try_run(&["sync", folder, place, "--once"]);
+        assert!(ran.errors.contains("larger than 1 MiB"), "{}", ran.errors);
+        assert_eq!(setup.client.run(&["cat", &format!("{place}{name}")]).output, name);
+    }
+}
+
 /// C3: a device sends only what its user did.
 #[test]
 fn put_and_the_sync_of_a_subfolder_obey_the_ignore_file() {

@@ -5,12 +5,15 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use node_base::Duration;
 use node_world::{Disk, OpenMode, Space, World};
 
 use super::{Fault, Object};
 
 /// Objects up to this size may use the reserve, so that a full target can be pruned.
 const SMALL_OBJECT_BYTES: u64 = 64 << 10;
+/// A frozen file system blocks without an error, and only a run that fails is reported.
+const TIMEOUT: Duration = Duration::from_secs(600);
 
 pub(super) struct Directory {
     pub(super) world: World,
@@ -54,7 +57,9 @@ impl Directory {
     ) -> Result<T, Fault> {
         let path = if path.is_empty() { self.root.clone() } else { self.root.join(path) };
         let world = self.world.clone();
-        self.world.blocking(move || work(world.disk(), &path)).await
+        let call = self.world.blocking(move || work(world.disk(), &path));
+        let result = Box::pin(self.world.within(TIMEOUT, call)).await;
+        result.unwrap_or_else(|_| Err(Fault::Other("it does not respond".to_owned())))
     }
 
     pub(super) async fn create_folders(&self, folders: &'static [&str]) -> Result<(), Fault> {

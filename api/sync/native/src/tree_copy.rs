@@ -65,12 +65,16 @@ fn has_same_bytes(a: &Path, b: &Path) -> io::Result<bool> {
 }
 
 /// Makes `staging` a durable, verified copy of `from`, with times, permissions and links. Files
-/// that an earlier attempt has copied are only compared.
+/// that an earlier attempt has copied are only compared. Other users cannot enter `staging` until
+/// every item in it has its permissions.
 ///
 /// # Errors
 /// The disk is too small, a file cannot be copied or keeps changing, or `on_progress` stopped it.
 pub fn copy(from: &Path, staging: &Path, on_progress: &OnProgress<'_>) -> Result<(), Failure> {
-    host().make_folder(staging).map_err(|error| Failure::file("creating", staging, &error))?;
+    host().make_private_folder(staging).map_err(|it| Failure::file("creating", staging, &it))?;
+    // An earlier attempt may have opened it. Some file systems have no modes.
+    #[cfg(unix)]
+    drop(fs::set_permissions(staging, std::os::unix::fs::PermissionsExt::from_mode(0o700)));
     let total = size(from)?;
     let needed = total.saturating_sub(size(staging)?);
     if let Some(free) = host().files().room(staging).filter(|free| *free < needed) {
@@ -83,8 +87,14 @@ pub fn copy(from: &Path, staging: &Path, on_progress: &OnProgress<'_>) -> Result
         while let Some((source, target)) = open.pop() {
             let proceed = |done: u64| on_progress(done.min(total), total);
             open.extend(copier.copy_folder(&source, &target, &proceed)?);
+            if target != staging {
+                drop(copy_folder_mode(&source, &target));
+            }
         }
         if copier.changed.is_none() {
+            if is_reachable_by_all(from) {
+                drop(copy_folder_mode(from, staging));
+            }
             return Ok(());
         }
     }
@@ -111,7 +121,7 @@ impl Copier {
         proceed: &dyn Fn(u64) -> bool,
     ) -> Result<Vec<(PathBuf, PathBuf)>, Failure> {
         let wanted = entries(source).map_err(|error| Failure::file("listing", source, &error))?;
-        let present = prepare_folder(source, target, &wanted);
+        let present = prepare_folder(target, &wanted);
         let present = present.map_err(|error| Failure::file("writing", target, &error))?;
         let mut subfolders = Vec::new();
         for (name, stat) in wanted {
@@ -146,15 +156,9 @@ impl Copier {
 
 /// Creates the copy of a folder, or removes from it what the original no longer has. Returns the
 /// names that are left.
-fn prepare_folder(
-    source: &Path,
-    target: &Path,
-    wanted: &[(OsString, Stat)],
-) -> io::Result<BTreeSet<OsString>> {
+fn prepare_folder(target: &Path, wanted: &[(OsString, Stat)]) -> io::Result<BTreeSet<OsString>> {
     let files = host().files();
     host().make_folder(target)?;
-    // Some file systems have no modes.
-    drop(copy_folder_mode(source, target));
     let key = |name: &OsString, stat: &Stat| (name.clone(), stat.file_type as u8);
     let wanted: BTreeSet<_> = wanted.iter().map(|(name, stat)| key(name, stat)).collect();
     let mut present = BTreeSet::new();
@@ -206,6 +210,21 @@ fn copy_folder_mode(source: &Path, target: &Path) -> io::Result<()> {
 #[cfg(not(unix))]
 fn copy_folder_mode(_source: &Path, _target: &Path) -> io::Result<()> {
     Ok(())
+}
+
+/// Whether the folders above `path` keep no user out. The copy does not have their protection.
+#[cfg(unix)]
+fn is_reachable_by_all(path: &Path) -> bool {
+    use std::os::unix::fs::MetadataExt;
+    let is_open = |folder: &Path| {
+        fs::symlink_metadata(folder).is_ok_and(|it| it.is_dir() && it.mode() & 0o011 == 0o011)
+    };
+    path.ancestors().skip(1).all(is_open)
+}
+
+#[cfg(not(unix))]
+fn is_reachable_by_all(_path: &Path) -> bool {
+    false
 }
 
 fn is_same_link(a: &Path, b: &Path) -> bool {
@@ -293,6 +312,18 @@ mod tests {
             lgetxattr(to.join(name), NAME, &mut found[..]).unwrap();
             assert_eq!(found, acl, "{name}");
         }
+    }
+
+    #[test]
+    fn a_copy_out_of_a_private_folder_is_private_throughout() {
+        use std::os::unix::fs::MetadataExt;
+        let folder = tempfile::tempdir().unwrap();
+        let (home, to) = (folder.path().join("home"), folder.path().join("to"));
+        host().make_private_folder(&home).unwrap();
+        write(&home.join("from/sub/a"), "text");
+        let is_private = || std::fs::symlink_metadata(&to).unwrap().mode() & 0o777 == 0o700;
+        copy(&home.join("from"), &to, &|_, _| is_private()).unwrap();
+        assert!(is_private());
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_client::{CallError, Client, Lookup};
+use api_client::{CallError, Lookup};
 use api_language::message;
 use api_sync_core::split;
 use api_types::v1::Item;
@@ -140,7 +140,7 @@ pub(super) async fn discover(
     if let Some(id) = &pair.folder_id
         && trees.local.keys().any(|path| !trees.base.contains_key(path))
     {
-        others.on_server = fetch_above(&engine.client, id).await?;
+        others.on_server = fetch_above(engine, id, &stored.other_ignore_files.on_server).await?;
     }
     if others == *stored.other_ignore_files {
         return Ok(false);
@@ -150,8 +150,13 @@ pub(super) async fn discover(
 }
 
 /// Downloads the ignore files above a folder of a share, as far as the user may read them.
-async fn fetch_above(client: &Client, id: &str) -> Result<BTreeMap<String, String>, Failure> {
-    let mut files = BTreeMap::new();
+/// One that is too large is reported, and its `known` text stays in effect.
+async fn fetch_above(
+    engine: &Engine,
+    id: &str,
+    known: &BTreeMap<String, String>,
+) -> Result<BTreeMap<String, String>, Failure> {
+    let (client, mut files) = (&engine.client, BTreeMap::new());
     let Some(folder) = if_visible(client.folder(id, &FolderQuery::default()).await)? else {
         return Ok(files);
     };
@@ -167,10 +172,16 @@ async fn fetch_above(client: &Client, id: &str) -> Result<BTreeMap<String, Strin
         while let Some(part) = download.next().await? {
             bytes.extend_from_slice(&part);
             if bytes.len() > ignore_files::BYTES_MAX {
-                return Err(ignore_files::too_large(Path::new(&path)));
+                break;
             }
         }
-        files.insert(folder.path[end + 1..].to_owned(), decode_patterns(&bytes));
+        let below = folder.path[end + 1..].to_owned();
+        if bytes.len() > ignore_files::BYTES_MAX {
+            engine.warn(ignore_files::too_large(Path::new(&path)).full_message());
+            files.extend(known.get(&below).map(|text| (below, text.clone())));
+        } else {
+            files.insert(below, decode_patterns(&bytes));
+        }
     }
     Ok(files)
 }

@@ -9,6 +9,9 @@ use api_types::v1::Item;
 use node_base::limits::BATCH_ITEMS_MAX;
 
 use crate::failure::{Exit, Failure};
+use crate::host::FileType;
+use crate::local::filter::IGNORE_FILE;
+use crate::local::ignore_files::{BYTES_MAX, TOO_LARGE};
 use crate::reconcile::execute::Executor;
 use crate::reconcile::outcome::Outcome;
 use crate::reconcile::{declare, server_steps};
@@ -184,6 +187,13 @@ fn perform(executor: &mut Executor<'_>, step: &Step, subject: &StepSubject) -> s
         return Ok(());
     };
     expect(&executor.disk(from), subject.item.inode)?;
+    // An ignore file that cannot be read would fail every round.
+    if folded(split(to).1) == folded(IGNORE_FILE) {
+        let stat = host.files().stat(&executor.disk(from))?;
+        if stat.file_type != FileType::Folder && stat.size > BYTES_MAX as u64 {
+            return Err(std::io::Error::other(TOO_LARGE));
+        }
+    }
     executor.pair.host.rename_no_replace(&executor.disk(from), &executor.disk(to))?;
     executor.round.scan.moved(from, to);
     match wanted {

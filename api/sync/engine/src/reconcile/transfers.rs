@@ -46,7 +46,7 @@ pub(super) fn volume(step: &Step) -> u64 {
 fn is_oversized_ignore_file(step: &Step) -> bool {
     matches!(step, Step::Download { .. })
         && volume(step) > ignore_files::BYTES_MAX as u64
-        && split(step.path()).1 == IGNORE_FILE
+        && api_sync_core::folded(split(step.path()).1) == IGNORE_FILE
 }
 
 /// Whether a step is an upload that does not depend on the folders that the server still lacks.
