@@ -1,6 +1,7 @@
 """Listings and the change feed."""
 
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from itertools import islice
 from threading import Event
 
@@ -85,3 +86,29 @@ def test_the_feed_of_a_folder_token_follows_its_folder(
     later = narrowed.create_folder("later")
     assert file.id in [item.id for item in listing]
     assert [change.resource_id for change in feed] == [later.id]
+
+
+def test_setting_the_cursor_repeats_a_failed_change(client: Client, share: str) -> None:
+    feed = client.changes(share, cursor="latest")
+    saved = feed.cursor
+    for name in "ab":
+        client.create_folder(name, share)
+    assert next(feed).name == "a"
+    feed.cursor = saved
+    assert [change.name for change in feed] == ["a", "b"]
+
+
+def test_the_feed_of_all_shares_is_reset(admin: Client, client: Client, folder: Folder) -> None:
+    granted = admin.upload(b"a", "a", admin.create_share(folder.id))
+    entry = {"principal_type": "user", "principal_id": client.me().id, "permissions": ["READ"]}
+    admin.request("POST", f"/permissions/acl/file/{granted.id}", entry | {"ace_type": "allow"})
+    feed = client.changes()
+    assert {folder.id, granted.id} <= {item.id for item in feed.reset()}
+    client.rename(folder, "Renamed")
+    assert [it.name for it in feed if it.resource_id == folder.id] == ["Renamed"]
+
+
+def test_a_version_from_a_replaced_history_conflicts(client: Client, share: str) -> None:
+    file, other = (client.upload(b"a", name, share) for name in "ab")
+    with pytest.raises(scaidrive.VersionConflictError):
+        client.update(replace(file, version_id=other.version_id), b"b")

@@ -311,7 +311,9 @@ class AsyncClient(AdminMethods, ShareMethods):
         if not file.version_id:
             raise ValueError(f"the version of {file.id} is unknown; updating it needs READ")
         try:
-            base = (await self._open_version(file, file.version)).chunks
+            remote = await self._open_version(file, file.version)
+            # After a restore from a backup, the number may belong to another version.
+            base = remote.chunks if remote.version_id == file.version_id else []
         except NotFoundError:
             # The version may have been pruned. The upload then ends in a conflict.
             base = []

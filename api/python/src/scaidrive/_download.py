@@ -24,13 +24,14 @@ class RemoteVersion:
     session: Session
     file_id: str
     version: int
+    version_id: str
     chunks: list[Chunk]
 
     @classmethod
     async def open(cls, session: Session, file_id: str, version: int) -> "RemoteVersion":
         manifest = await session.call("GET", route("/files/{}/manifest", file_id), version=version)
         chunks = [Chunk(it["offset"], it["size"], it["sha256"]) for it in manifest["chunks"]]
-        return cls(session, file_id, version, chunks)
+        return cls(session, file_id, version, manifest["version_id"], chunks)
 
     async def fetch(self, chunks: list[Chunk]) -> AsyncIterator[tuple[Chunk, memoryview]]:
         """Yields verified chunks. Adjacent ones share a request."""

@@ -7,9 +7,9 @@ from contextlib import aclosing
 
 import httpx
 
-from ._errors import NetworkError
+from ._errors import NetworkError, NotFoundError
 from ._http import Session, read_json, route
-from ._models import Change, File, Folder, parse, parse_item
+from ._models import Change, File, Folder, Share, parse, parse_item
 from ._runtime import iterate, run
 
 LONG_POLL_SECONDS = 60
@@ -17,9 +17,6 @@ LONG_POLL_SECONDS = 60
 
 class AsyncChangeFeed(AsyncIterator[Change]):
     """An iterator over changes, oldest first. It can be iterated again for later changes."""
-
-    cursor: str | None
-    """Store this after handling a change. Resuming from it may repeat changes, but skips none."""
 
     def __init__(
         self,
@@ -32,7 +29,17 @@ class AsyncChangeFeed(AsyncIterator[Change]):
         self._session, self._share_id, self._follow = session, share_id, follow
         self._token_share = token_share
         self._pending: deque[Change] = deque()
-        self.cursor = self._page_cursor = cursor
+        self._cursor = self._page_cursor = cursor
+
+    @property
+    def cursor(self) -> str | None:
+        """Store this after handling a change. Resuming may repeat changes, but skips none."""
+        return self._cursor
+
+    @cursor.setter
+    def cursor(self, cursor: str | None) -> None:
+        self._cursor = cursor
+        self._pending.clear()
 
     async def __anext__(self) -> Change:
         while not self._pending:
@@ -47,17 +54,28 @@ class AsyncChangeFeed(AsyncIterator[Change]):
     async def reset(self) -> AsyncGenerator[File | Folder, None]:
         """Yields all current items, parents first. The feed then continues after that state."""
         cursors: list[str] = []
-        if (share_id := self._share_id) is None:
+        if self._share_id is None:
             # A snapshot's cursor belongs to one share. This earlier one skips nothing.
             latest = await self._session.call("GET", "/sync/changes", cursor="latest")
             cursors.append(latest["cursor"])
-            if (share_id := await self._token_share()) is None:
-                raise ValueError("only one share's feed can be reset; pass `share` to `changes`")
-        async with aclosing(snapshot(self._session, share_id, None, cursors.append)) as items:
-            async for item in items:
-                yield item
+        only = self._share_id or await self._token_share()
+        for share_id in [only] if only else await self._readable_shares():
+            listing = snapshot(self._session, share_id, None, cursors.append)
+            try:
+                async with aclosing(listing) as items:
+                    async for item in items:
+                        yield item
+            except NotFoundError:
+                # Nothing in a listed share may be readable, or it may be gone by now.
+                if only:
+                    raise
         self.cursor = cursors[0]
-        self._pending.clear()
+
+    async def _readable_shares(self) -> list[str]:
+        shares = await self._session.collect(Share, "/shares", "shares")
+        # Files parse as folders too, and only their shares matter.
+        items = await self._session.collect(Folder, "/users/me/shared-items", "items")
+        return sorted({it.id for it in shares} | {it.share_id for it in items})
 
     async def _fetch(self, wait: int) -> bool:
         query = {"share_id": self._share_id, "cursor": self.cursor, "wait": wait or None}

@@ -73,9 +73,13 @@ impl Format {
     /// Returns the format of a file, or `None` if only its name can be indexed.
     ///
     /// The extension takes precedence, because clients often send a wrong media type. A file with
-    /// neither, such as `README`, is tried as text.
+    /// neither, such as `README`, `Apache-2.0` or `Call with Dr. Lee`, is tried as text.
     pub fn of(name: &str, mime: Option<&str>) -> Option<Self> {
         let extension = name.trim_start_matches('.').rsplit_once('.').map(|(_, after)| after);
+        let extension = extension.filter(|it| {
+            it.bytes().all(|byte| byte.is_ascii_alphanumeric())
+                && it.bytes().any(|byte| byte.is_ascii_alphabetic())
+        });
         let mime = mime.and_then(|mime| mime.split(';').next()).unwrap_or_default();
         let mime = mime.trim().to_ascii_lowercase();
         let is_untyped = extension.is_none() && matches!(&*mime, "" | "application/octet-stream");

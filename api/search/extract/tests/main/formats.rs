@@ -34,6 +34,9 @@ fn the_extension_and_then_the_media_type_select_the_format() {
         ("page.bak", Some("Text/HTML; charset=utf-8"), Some(Format::Html)),
         ("README", Some("application/octet-stream"), Some(Format::Text)),
         (".gitignore", None, Some(Format::Text)),
+        ("Apache-2.0", Some("application/octet-stream"), Some(Format::Text)),
+        ("Call with Dr. Lee", None, Some(Format::Text)),
+        ("a.7z", None, None),
         ("a.tar.gz", None, Some(Format::Archive)),
         ("film.mp4", Some("video/mp4"), None),
     ] {

@@ -38,6 +38,9 @@ pub(in crate::rules) fn put_user(
     {
         return Ok(());
     }
+    if old.admin_role != new.admin_role && old.status == new.status {
+        crate::rules::people::group::announce_role_change(txn, key)?;
+    }
     let has_left = query::has_left(new);
     if has_left {
         require_own_password(txn, key.1)?;

@@ -14,7 +14,7 @@ use raft_schema::table::people::{
     Group, GroupMembers, Groups, GroupsByName, Principal, UserGroups, UserStatus, Users,
 };
 use raft_schema::table::quota::QuotaTarget;
-use raft_schema::table::share::PrincipalShares;
+use raft_schema::table::share::{PrincipalShares, Shares};
 use raft_schema::tables::{Reader, TableError};
 use raft_schema::{field, table};
 
@@ -26,6 +26,8 @@ use crate::rules::{Abort, Txn, authorize, history, permission, quota, share};
 const DELETE_CHANGES_MAX: usize = 10_000;
 /// The most ACLs naming a group that a membership change examines.
 const ACLS_MAX: usize = 10_000;
+/// The most shares whose feeds report a change of an administrator's role.
+const ROLE_SHARES_MAX: usize = 10_000;
 
 pub(super) fn create(
     txn: &mut Txn<'_>,
@@ -242,6 +244,17 @@ pub(super) fn unlink(
     history::groups_change(txn, tenant, user)?;
     table::delete::<GroupMembers>(txn.tables, &(tenant, group, user))?;
     table::delete::<UserGroups>(txn.tables, &(tenant, user, group))
+}
+
+/// Makes a user's clients list every share again, because an administrator's role overrides ACLs.
+/// The feed records this as joining a group that does not exist, which only that user sees.
+pub(crate) fn announce_role_change(
+    txn: &mut Txn<'_>,
+    (tenant, user): (TenantId, UserId),
+) -> Result<(), Abort> {
+    let keys = table::some::<Shares>(txn.reader(), &(tenant,), ROLE_SHARES_MAX)?;
+    let shares: BTreeSet<ShareId> = keys.into_iter().map(|(_, share)| share).collect();
+    announce(txn, tenant, &shares, GroupChange { user, group: GroupId::from(0), was_in: false })
 }
 
 fn announce(

@@ -21,7 +21,7 @@
 use node_base::{ChangeId, DeviceId, Name, ShareId, Timestamp, UserId, VersionId};
 use raft_schema::chain::Chain;
 use raft_schema::table;
-use raft_schema::table::acl::Target;
+use raft_schema::table::acl::{ItemsWithAcl, Target};
 use raft_schema::table::attribute::Attributes;
 use raft_schema::table::change::{
     AccessFactor, Arrivals, Change, ChangeKind, PreviousAcl, VisibilityChanges,
@@ -303,11 +303,14 @@ fn classify_permissions(
         Target::Item(ItemId::Folder(folder)) => reader.has_acls_below(row.share, Some(folder))?,
         Target::Item(ItemId::File(_)) => false,
     };
-    // A descendant's ACL may name the group that the viewer joined or left.
-    let report = match before.group_change.filter(|_| has_acls_below) {
-        Some(_) => Some(Report::Resync),
-        None => compare_access((was, now), ChangeKind::Permissions, is_certain, has_acls_below),
-    };
+    let report = compare_access((was, now), ChangeKind::Permissions, is_certain, has_acls_below);
+    let is_shallow = matches!(report, None | Some(Report::Visible { subtree: false, .. }));
+    if (before.group_change.is_some() && (is_shallow || has_acls_below))
+        || (is_shallow && affects_copied_entries(reader, row, before, now)?)
+    {
+        // Any item's ACL may depend on the group or membership, or may have done so then.
+        return Ok(Some(Report::Resync));
+    }
     let is_file = matches!(row.change.target, Target::Item(ItemId::File(_)));
     Ok(match report {
         Some(Report::Visible { kind, .. }) if is_file => {
@@ -324,9 +327,29 @@ fn classify_permissions(
     })
 }
 
-/// Returns `false` for a change to a membership that is not the viewer's.
+/// Returns whether a membership of the viewer changed, which an item may have copied into its ACL.
+fn affects_copied_entries(
+    reader: &ReaderAccess<'_>,
+    row: Row<'_>,
+    before: &PreviousAcl,
+    now: ItemAccess,
+) -> Result<bool, TableError> {
+    let share = (reader.viewer.tenant(), row.share);
+    Ok(row.change.target == Target::Share(row.share)
+        && now.visibility != Visibility::Nothing
+        && before.member().is_some()
+        && concerns(reader, before)
+        && !table::some::<ItemsWithAcl>(reader.tables, &share, 1)?.is_empty())
+}
+
+/// Returns `false` for a change to a membership that neither is nor was the viewer's.
 pub(super) fn concerns(reader: &ReaderAccess<'_>, before: &PreviousAcl) -> bool {
-    before.member().flatten().is_none_or(|principal| reader.viewer.is(principal))
+    let user = reader.viewer.user();
+    if let Some(group_change) = before.group_change {
+        return group_change.user == user;
+    }
+    before.owner == Some(user)
+        || before.member().flatten().is_none_or(|principal| reader.viewer.is(principal))
 }
 
 fn parent_chain(chain: &Chain) -> Chain {

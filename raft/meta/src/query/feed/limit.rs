@@ -54,10 +54,7 @@ fn classify_within(
         },
         _ if is_at_or_above(reader, row, root)? => {
             let can_change_access = match (change.kind, &change.before) {
-                (ChangeKind::Permissions, Some(before)) => {
-                    entry::concerns(reader, before)
-                        && before.group_change.is_none_or(|it| it.user == reader.viewer.user())
-                }
+                (ChangeKind::Permissions, Some(before)) => entry::concerns(reader, before),
                 (ChangeKind::Deleted | ChangeKind::Moved | ChangeKind::Restored, _) => true,
                 _ => change.subtree,
             };

@@ -1,9 +1,11 @@
 //! Which feed entries a viewer gets, and which cursors are refused.
 
 use expect_test::{Expect, expect};
-use node_base::{Duration, PermissionSet, limits};
+use node_base::{Duration, PermissionSet, Role, limits};
+use raft_schema::caller::TokenLimit;
 use raft_schema::command::{
-    Command, ItemCommand, MaintenanceCommand, ParentRef, PermissionCommand, ShareCommand,
+    Command, DirectoryCommand, ItemCommand, MaintenanceCommand, ParentRef, PermissionCommand,
+    ShareCommand,
 };
 use raft_schema::counted::Counted;
 use raft_schema::outcome::{CommandOutput, Expired, ItemView, Refusal};
@@ -11,6 +13,7 @@ use raft_schema::table;
 use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
 use raft_schema::table::change::{ChangeKind, Changes, Feed, ShareFeeds, TenantFeeds};
 use raft_schema::table::item::{ItemId, Parent};
+use raft_schema::table::people::{AdminRole, Principal};
 
 use crate::fixture::follower::{Follower, Tree};
 use crate::query::Denied;
@@ -325,4 +328,87 @@ fn the_tenant_feed_reports_a_purged_share() {
     let expire = Command::Maintenance(MaintenanceCommand::Expire { limit: 1_000 });
     tree.fixture.run_node(expire).expect("maintenance is never refused");
     assert_eq!(rows(&tree), 0);
+}
+
+/// Runs commands as the administrator. Each must change what the user reads, and the user's
+/// follower must notice.
+fn check_followed(tree: &mut Tree, user: node_base::UserId, commands: Vec<Command>) {
+    let (root, share) = (tree.fixture.root, tree.fixture.share);
+    let mut follower = Follower::new(user, share);
+    follower.catch_up(tree);
+    for (step, command) in commands.into_iter().enumerate() {
+        let before = tree.seen(user, share);
+        tree.fixture.run(root, command).expect("an administrator may");
+        follower.catch_up(tree);
+        assert_eq!(follower.known, tree.seen(user, share), "step {step}");
+        assert_ne!(follower.known, before, "step {step}");
+    }
+}
+
+fn create_group(tree: &mut Tree) -> node_base::GroupId {
+    let create =
+        DirectoryCommand::CreateGroup { name: "crew".to_owned(), description: String::new() };
+    let created = tree.fixture.run(tree.fixture.root, Command::Directory(create));
+    let Ok(CommandOutput::Group(group)) = created else { panic!("a group") };
+    group
+}
+
+#[test]
+fn followers_notice_a_group_that_only_a_file_names() {
+    for (effect, is_limited) in
+        [(Effect::Allow, false), (Effect::Deny, false), (Effect::Deny, true)]
+    {
+        let mut tree = Tree::new();
+        let user = if effect == Effect::Deny { tree.fixture.bob } else { tree.fixture.cleo };
+        let (group, folder) = (create_group(&mut tree), tree.folder(None, "plans"));
+        let entry = PermissionCommand::AddEntry {
+            target: Target::Item(ItemId::File(tree.file(Some(folder), "a.txt", 1))),
+            trustee: Trustee::Group(group),
+            effect,
+            permissions: PermissionSet::READ,
+            applies_to: AppliesTo::ThisAndChildren,
+        };
+        tree.fixture.run(tree.fixture.ann, Command::Permission(entry)).expect("ann may");
+        let root = Some(Target::Item(ItemId::Folder(folder)));
+        tree.limit = is_limited.then_some(TokenLimit { root, mask: PermissionSet::READ });
+        let join = || Command::Directory(DirectoryCommand::AddToGroup { group, user });
+        let leave = Command::Directory(DirectoryCommand::RemoveFromGroup { group, user });
+        check_followed(&mut tree, user, vec![join(), leave, join()]);
+    }
+}
+
+#[test]
+fn followers_notice_a_membership_that_an_item_copied() {
+    let mut tree = Tree::new();
+    let (root, user, share) = (tree.fixture.root, tree.fixture.bob, tree.fixture.share);
+    let group = create_group(&mut tree);
+    let add = |principal| {
+        let (role, expires_at) = (Role::Reader, None);
+        Command::Share(ShareCommand::AddMember { share, principal, role, expires_at })
+    };
+    let copy = Command::Permission(PermissionCommand::SetInheritance {
+        target: Target::Item(ItemId::File(tree.file(None, "a.txt", 1))),
+        inherit: false,
+        copy_inherited: true,
+        keep_caller: true,
+    });
+    let join = Command::Directory(DirectoryCommand::AddToGroup { group, user });
+    for command in [copy, join, add(Principal::Group(group))] {
+        tree.fixture.run(root, command).expect("an administrator may");
+    }
+    let principal = Principal::User(user);
+    let remove = Command::Share(ShareCommand::RemoveMember { share, principal });
+    check_followed(&mut tree, user, vec![remove, add(principal)]);
+}
+
+#[test]
+fn followers_notice_an_administrators_role() {
+    let mut tree = Tree::new();
+    let (user, file) = (tree.fixture.bob, tree.file(None, "a.txt", 1));
+    deny(&mut tree, Target::Item(ItemId::File(file)), user);
+    let set = |role| {
+        let (display_name, email, admin_role) = (None, None, Some(role));
+        Command::Directory(DirectoryCommand::UpdateUser { user, display_name, email, admin_role })
+    };
+    check_followed(&mut tree, user, vec![set(Some(AdminRole::TenantAdmin)), set(None)]);
 }
