@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use api_sync_core::{Base, BaseFile, Local, Remote, Stamp, Step, join, split};
+use api_sync_core::{Base, BaseFile, Local, Remote, Stamp, Step, folded, join, split};
 use node_base::limits::BATCH_ITEMS_MAX;
 use tokio::sync::watch;
 
@@ -46,7 +46,7 @@ pub(super) fn volume(step: &Step) -> u64 {
 fn is_oversized_ignore_file(step: &Step) -> bool {
     matches!(step, Step::Download { .. })
         && volume(step) > ignore_files::BYTES_MAX as u64
-        && api_sync_core::folded(split(step.path()).1) == IGNORE_FILE
+        && folded(split(step.path()).1) == folded(IGNORE_FILE)
 }
 
 /// Whether a step is an upload that does not depend on the folders that the server still lacks.
