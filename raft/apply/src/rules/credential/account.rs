@@ -5,7 +5,7 @@ use raft_schema::caller::{Scope, Scopes};
 use raft_schema::command::credential::NewCredential;
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
 use raft_schema::table::audit::Category;
-use raft_schema::table::belonging::Belonging;
+use raft_schema::table::belonging::{Belonging, SOURCES_LEVEL};
 use raft_schema::table::credential::{
     CredentialKind, Credentials, CredentialsByDigest, ExternalIdentity, ServiceAccount,
     ServiceAccounts,
@@ -142,6 +142,9 @@ pub(super) fn update(
     }
     if let Some(scopes) = scopes {
         row.admin_role = role_for(txn, scopes)?;
+        if row.admin_role != old.admin_role && txn.level()? >= SOURCES_LEVEL {
+            crate::rules::people::group::announce_role_change(txn, (tenant, id))?;
+        }
         payload.push(("scopes", scope_list(scopes)));
     }
     if let Some(group) = acts_for {
