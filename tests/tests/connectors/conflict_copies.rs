@@ -145,6 +145,8 @@ fn a_backup_or_replacement_of_a_private_file_is_kept_back() {
     let server = node(home.path());
     let admin = Admin::new(&server);
     let connector = connect_private_file(&admin, &samba, "docs");
+    samba.user(Samba::ADMIN).create_folder("docs/sub").unwrap();
+    admin.sync(&connector);
     admin.write(&connector, "open.txt", "open");
     admin.write(&connector, "stays.txt", "stays");
     assert_run(&admin.sync(&connector), "succeeded", &[("pushed", 2)]);
@@ -157,6 +159,7 @@ fn a_backup_or_replacement_of_a_private_file_is_kept_back() {
     ] {
         if let Some(name) = deleted {
             admin.call(204, "DELETE", &admin.route(&connector, name), Value::Null);
+            admin.write(&connector, &format!("sub/{name}"), "moved and edited");
         }
         admin.write(&connector, new, new);
         admin.sync(&connector);
@@ -165,6 +168,8 @@ fn a_backup_or_replacement_of_a_private_file_is_kept_back() {
     let run = admin.sync(&connector);
     assert_run(&run, "partial", &[]);
     assert_error(&run, "b.txt", "kept back");
+    assert_error(&run, "sub/a.txt", "kept back");
+    assert!(samba.path().join("docs/sub/open.txt").exists());
 }
 
 #[test]

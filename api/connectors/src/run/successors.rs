@@ -21,11 +21,13 @@ fn read_entries(acl: &Acl, allow: bool) -> impl Iterator<Item = &AclEntry> {
 /// Returns whether an item may exclude someone who could read a new item in its folder.
 fn is_narrower(item: &Acl, folder: &Acl) -> bool {
     let is_inherited = |deny: &AclEntry| {
-        read_entries(folder, false).any(|it| it.principal.id == deny.principal.id)
+        read_entries(folder, false).any(|it| it.children && it.principal.id == deny.principal.id)
     };
+    // Without inheritable entries, the folder's Unix mode stands in for that of a new item.
+    let passes_on = read_entries(folder, true).any(|it| it.children);
     let is_kept = |allow: &AclEntry| {
         // The owner of a Unix folder is not named on other users' files.
-        (allow.principal.kind == PrincipalKind::User && !allow.children)
+        (!allow.children && (passes_on || allow.principal.kind == PrincipalKind::User))
             || read_entries(item, true).any(|it| {
                 it.principal.kind == PrincipalKind::Everyone
                     || it.principal.id == allow.principal.id
@@ -36,13 +38,18 @@ fn is_narrower(item: &Acl, folder: &Acl) -> bool {
 
 impl Pass<'_> {
     /// Returns those of the items that `steps` create at the source which are named after a
-    /// private item, or appear in a folder from which one has disappeared.
+    /// private item, or have the folder or the name of one that has disappeared.
     pub(super) async fn find_successors(&self, steps: &[Step]) -> Result<BTreeSet<ItemId>, Stop> {
         let mut found = BTreeSet::new();
         if !self.run.planner.has_reviews || self.run.permissions.is_some() || steps.is_empty() {
             return Ok(found);
         }
         let mut removed = self.removed_by_folder();
+        let mut removed_by_name: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for path in removed.values().flatten() {
+            removed_by_name.entry(split(path).1.to_owned()).or_default().push(path.clone());
+        }
+        let mut suspect_names: BTreeSet<&str> = BTreeSet::new();
         let mut suspect_folders: BTreeSet<&str> = BTreeSet::new();
         for step in steps {
             let (Step::Download { path, over: None, .. } | Step::MakeLocalFolder { path, .. }) =
@@ -55,13 +62,19 @@ impl Pass<'_> {
             if item.is_imported || item.author.is_some() || !original_names(path).is_empty() {
                 continue;
             }
-            let folder = split(path).0;
+            let (folder, name) = split(path);
             if let Some(paths) = removed.remove(folder)
                 && Box::pin(self.is_any_private(paths)).await?
             {
                 suspect_folders.insert(folder);
             }
+            if let Some(paths) = removed_by_name.remove(name)
+                && Box::pin(self.is_any_private(paths)).await?
+            {
+                suspect_names.insert(name);
+            }
             if suspect_folders.contains(folder)
+                || suspect_names.contains(name)
                 || Box::pin(self.is_any_private(self.originals_by_name(path))).await?
             {
                 found.insert(item.id);
@@ -109,5 +122,34 @@ impl Pass<'_> {
             }
         }
         Ok(false)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use api_connectors_source::{Acl, AclEntry, Principal, PrincipalKind, Rights};
+
+    /// Each word is a group. `-` denies, and `*` is inheritable.
+    fn acl(text: &str) -> Acl {
+        let entries = text.split(' ').map(|word| {
+            let (id, kind) = (word.trim_matches(['-', '*']).to_owned(), PrincipalKind::Group);
+            let principal = Principal { id, kind, account: None, display_name: None, email: None };
+            let (allow, children) = (!word.starts_with('-'), word.ends_with('*'));
+            AclEntry { principal, allow, rights: Rights(Rights::READ), this: true, children }
+        });
+        Acl { entries: entries.collect(), protected: false }
+    }
+
+    #[test]
+    fn an_item_is_compared_with_what_a_new_one_would_get() {
+        for (item, folder, expected) in [
+            ("team", "team* staff", false),
+            ("team", "team* staff*", true),
+            ("team", "team staff", true),
+            ("-temps team", "-temps* team*", false),
+            ("-temps team", "-temps team*", true),
+        ] {
+            assert_eq!(super::is_narrower(&acl(item), &acl(folder)), expected, "{folder}");
+        }
     }
 }

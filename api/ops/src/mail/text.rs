@@ -77,6 +77,9 @@ pub(super) fn compose(
     public_url: &str,
 ) -> Result<Option<OutgoingMail>, TableError> {
     let (tenant, mut content) = (row.tenant, &row.mail.content);
+    if mail_details::is_misaddressed(tables, (tenant, row.mail.to.as_str()), content)? {
+        return Ok(None);
+    }
     let (mut language, mut sender) = (None, None);
     loop {
         match content {

@@ -171,14 +171,35 @@ fn store_password(
 
 /// Removes a user's password, with the sessions, tokens and app passwords that it may have given.
 pub(super) fn remove_password(txn: &mut Txn<'_>, key: (TenantId, UserId)) -> Result<(), Abort> {
+    delete_password(txn, key)?;
+    credential::revoke_app_passwords(txn, key.0, key.1)
+}
+
+/// Removes a local password that directory sign-in has disabled, before a change that would make
+/// it work again. An administrator's local password is never disabled, so it stays.
+pub(super) fn remove_dormant_password(
+    txn: &mut Txn<'_>,
+    key: (TenantId, UserId),
+) -> Result<(), Abort> {
+    if directory_sign_in::applies_to(txn.reader(), key)?
+        && table::get::<Passwords>(txn.reader(), &key)?.is_some_and(|row| !row.is_in_directory())
+    {
+        delete_password(txn, key)?;
+        end_grants(txn, key.0, key.1)?;
+        let draft = Draft::warning(Category::Security, "user.password_removed", key.1, Vec::new());
+        audit::record(txn, key.0, draft)?;
+    }
+    Ok(())
+}
+
+fn delete_password(txn: &mut Txn<'_>, key: (TenantId, UserId)) -> Result<(), TableError> {
     let (tenant, user) = key;
     // Access tokens and office editors' tokens carry this counter, so raising it revokes them.
     let epoch = query::identity::password_epoch(txn.reader(), tenant, user)?;
     table::put::<PasswordEpochs>(txn.tables, &key, &(epoch + 1))?;
     table::delete::<Passwords>(txn.tables, &key)?;
     belonging::forget(txn, tenant, Belonging::Password(user))?;
-    session::end_all(txn, key, |kind| *kind != SessionKind::Provider)?;
-    credential::revoke_app_passwords(txn, tenant, user)
+    session::end_all(txn, key, |kind| *kind != SessionKind::Provider)
 }
 
 /// Ends a user's sessions at the built-in issuer, and the codes and links that would start one.

@@ -3,13 +3,40 @@
 use std::collections::BTreeSet;
 
 use node_base::{TenantId, UserId};
+use raft_schema::field::folded;
 use raft_schema::table;
+use raft_schema::table::account_code::AccountMail;
 use raft_schema::table::link::{Access, Action, LinkAccesses, LoggedAccess};
-use raft_schema::table::mail::{LinkActivity, LinkSummary};
+use raft_schema::table::mail::{LinkActivity, LinkSummary, MailContent};
 use raft_schema::table::people::{User, UserStatus, Users, UtcOffset};
+use raft_schema::table::share::InvitationsByEmail;
 use raft_schema::tables::{Reader, TableError};
 
+use super::account_code::LinkKey;
 use super::people;
+
+/// Returns whether the account or invitation that a message is about no longer has this address.
+pub fn is_misaddressed(
+    tables: &dyn Reader,
+    (tenant, to): (TenantId, &str),
+    content: &MailContent,
+) -> Result<bool, TableError> {
+    let holder = people::user_by_email(tables, tenant, to)?.map(|(id, _)| (tenant, id));
+    Ok(match content {
+        MailContent::Translated { content, .. } | MailContent::FromUser { content, .. } => {
+            is_misaddressed(tables, (tenant, to), content)?
+        }
+        MailContent::Account(AccountMail::Welcome { key, .. }) => {
+            LinkKey::parse(key).map(|key| key.account) != holder
+        }
+        MailContent::Account(AccountMail::Code { .. }) => holder.is_none(),
+        MailContent::Invitation { .. } => {
+            holder.is_none()
+                && table::all::<InvitationsByEmail>(tables, &(tenant, folded(to)))?.is_empty()
+        }
+        _ => false,
+    })
+}
 
 /// Returns the recipient's time zone, or else the sender's.
 pub fn utc_offsets(

@@ -174,6 +174,27 @@ fn a_key_that_cannot_reset_a_password_gains_nothing_from_a_new_address() {
 }
 
 #[test]
+fn a_corrected_address_ends_queued_mail_and_its_secrets() {
+    let mut f = with_mail();
+    let (ann, root) = (f.ann, f.root);
+    let misaddressed = |f: &Fixture| {
+        let queue = table::all::<MailQueue>(&f.tables, &()).unwrap();
+        let found = queue.iter().filter(|(_, row)| {
+            let to = (row.tenant, row.mail.to.as_str());
+            query::mail_details::is_misaddressed(&f.tables, to, &row.mail.content).unwrap()
+        });
+        found.count()
+    };
+    let code = send(&mut f, ann).unwrap();
+    run(&mut f, Some(root), CreateLink { user: ann, link: NewLink::Mail { secret: 1 } }).unwrap();
+    assert_eq!(misaddressed(&f), 0);
+    run(&mut f, Some(root), new_address(ann, "right@example.org")).unwrap();
+    assert_eq!(misaddressed(&f), 2);
+    assert_eq!(guess(&mut f, ann, &code), CodeOutcome::Wrong);
+    assert!(!redeem(&mut f, ann, 1));
+}
+
+#[test]
 fn a_link_ends_with_what_it_was_issued_for() {
     fn role(f: &mut Fixture, user: UserId, role: Option<AdminRole>) {
         run(f, None, UpdateUser { user, display_name: None, email: None, admin_role: Some(role) })

@@ -300,6 +300,9 @@ pub(super) fn update(
         if matches!(txn.caller, Caller::User(_)) && role != row.admin_role {
             check_assignable(role)?;
         }
+        if role.is_some() {
+            identity::remove_dormant_password(txn, (tenant, user))?;
+        }
         row.admin_role = role;
         payload.push(("admin_role", role.text()));
     }

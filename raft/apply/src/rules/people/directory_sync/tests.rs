@@ -6,7 +6,7 @@ use raft_schema::command::directory_sync::{
     Apply, Begin, Change, Configure, ConfirmList, Finish, NotePasswordStamp, PasswordStamp,
     PublishList, Remove, SetDirectorySignIn, SyncFailure,
 };
-use raft_schema::command::identity::NoteAttempt;
+use raft_schema::command::identity::{NoteAttempt, SetPassword};
 use raft_schema::command::{Command, DirectoryCommand, PermissionCommand, TypedCommand};
 use raft_schema::outcome::{Outcome, Refusal};
 use raft_schema::secret::{KeySource, SealedSecret};
@@ -208,6 +208,45 @@ fn check_stamps(steps: &[(Option<i64>, bool, u64)]) {
         fixture.run_node(note.into_command()).unwrap();
         let epoch = query::identity::password_epoch(&fixture.tables, tenant, user).unwrap();
         assert_eq!(epoch, sign_outs, "{time:?}");
+    }
+}
+
+#[test]
+fn a_local_password_that_the_directory_has_disabled_never_works_again() {
+    for (case, uses_directory) in
+        [("off", true), ("disconnect", true), ("promote", true), ("disconnect", false)]
+    {
+        let mut fixture = Fixture::new();
+        let (tenant, root, ann) = (fixture.tenant, fixture.root, fixture.ann);
+        let admin = fixture.user("second-admin", Some(AdminRole::TenantAdmin));
+        configure(&mut fixture, true);
+        let run = begin(&mut fixture);
+        for (number, user) in [(1, ann), (2, admin)] {
+            fixture.allow_password(user);
+            let phc = "$argon2id$v=19$x".to_owned();
+            fixture.run_node(SetPassword { tenant, user, phc }.into_command()).unwrap();
+            let email = query::people::user(&fixture.tables, tenant, user).unwrap().unwrap().email;
+            let ids = EntryIds { guid: vec![number], ..EntryIds::default() };
+            let add = Change::AddUser { ids, email, name: "Synced".into(), is_active: true };
+            apply(&mut fixture, run, vec![add]).unwrap();
+        }
+        let switch = |is_enabled| SetDirectorySignIn { is_enabled }.into_command();
+        fixture.run(root, switch(uses_directory)).unwrap();
+        let command = match case {
+            "off" => switch(false),
+            "disconnect" => Remove {}.into_command(),
+            _ => Command::Directory(DirectoryCommand::UpdateUser {
+                user: ann,
+                display_name: None,
+                email: None,
+                admin_role: Some(Some(AdminRole::TenantAdmin)),
+            }),
+        };
+        fixture.run(root, command).unwrap();
+        let kept = [ann, admin].map(|user| {
+            query::identity::password(&fixture.tables, tenant, user).unwrap().is_some()
+        });
+        assert_eq!(kept, [!uses_directory, true], "{case}");
     }
 }
 
