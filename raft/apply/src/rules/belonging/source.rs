@@ -17,7 +17,7 @@ use raft_schema::table::belonging::{
     Belonging, ClusterSponsors, Disposition, InactiveSources, SOURCES_LEVEL, Sponsors, former_staff,
 };
 use raft_schema::table::directory_sync::DirectoryStates;
-use raft_schema::table::people::{AdminRole, Tenant, Tenants, User, Users};
+use raft_schema::table::people::{AdminRole, Tenant, Tenants, User, UserStatus, Users};
 use raft_schema::tables::TableError;
 use raft_schema::{field, table};
 
@@ -38,7 +38,7 @@ pub(in crate::rules) fn put_user(
     {
         return Ok(());
     }
-    if old.admin_role != new.admin_role && old.status == new.status {
+    if old.admin_role != new.admin_role && new.status != UserStatus::Deleted {
         crate::rules::people::group::announce_role_change(txn, key)?;
     }
     let has_left = query::has_left(new);

@@ -108,6 +108,7 @@ pub(crate) fn add(
     field::display_name("display_name", &row.display_name)?;
     let user: UserId = match guest::convert(txn, tenant, &row)? {
         Some((user, old)) => {
+            super::group::announce_conversion(txn, (tenant, user), row.admin_role.is_some())?;
             row.created_at = old.created_at;
             if old.status == UserStatus::Suspended {
                 row.status = old.status;

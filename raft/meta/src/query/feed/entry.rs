@@ -21,7 +21,7 @@
 use node_base::{ChangeId, DeviceId, Name, ShareId, Timestamp, UserId, VersionId};
 use raft_schema::chain::Chain;
 use raft_schema::table;
-use raft_schema::table::acl::{ItemsWithAcl, Target};
+use raft_schema::table::acl::Target;
 use raft_schema::table::attribute::Attributes;
 use raft_schema::table::change::{
     AccessFactor, Arrivals, Change, ChangeKind, PreviousAcl, VisibilityChanges,
@@ -30,7 +30,7 @@ use raft_schema::table::item::{Body, Checksum, Item, ItemId, ItemState, Items, P
 use raft_schema::tables::TableError;
 
 use super::visibility::{ItemAccess, ReaderAccess, Visibility, placeholder};
-use crate::access::history;
+use crate::access::{history, roles};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FeedEntry {
@@ -306,7 +306,7 @@ fn classify_permissions(
     let report = compare_access((was, now), ChangeKind::Permissions, is_certain, has_acls_below);
     let is_shallow = matches!(report, None | Some(Report::Visible { subtree: false, .. }));
     if (before.group_change.is_some() && (is_shallow || has_acls_below))
-        || (is_shallow && affects_copied_entries(reader, row, before, now)?)
+        || (is_shallow && affects_copied_entries(reader, chain, before)?)
     {
         // Any item's ACL may depend on the group or membership, or may have done so then.
         return Ok(Some(Report::Resync));
@@ -327,19 +327,21 @@ fn classify_permissions(
     })
 }
 
-/// Returns whether a membership of the viewer changed, which an item may have copied into its ACL.
+/// Returns whether a membership of the viewer began or ended. Any item may have copied it into its
+/// ACL, even if no such ACL is left.
 fn affects_copied_entries(
     reader: &ReaderAccess<'_>,
-    row: Row<'_>,
+    chain: &Chain,
     before: &PreviousAcl,
-    now: ItemAccess,
 ) -> Result<bool, TableError> {
-    let share = (reader.viewer.tenant(), row.share);
-    Ok(row.change.target == Target::Share(row.share)
-        && now.visibility != Visibility::Nothing
-        && before.member().is_some()
-        && concerns(reader, before)
-        && !table::some::<ItemsWithAcl>(reader.tables, &share, 1)?.is_empty())
+    let is_member = match before.member().filter(|_| chain.items.is_empty()) {
+        Some(Some(principal)) if reader.viewer.is(principal) => {
+            roles(reader.tables, reader.viewer, chain.share_id)?.iter().any(|it| it.0 == principal)
+        }
+        Some(None) if !reader.viewer.is_guest() => chain.share.is_public,
+        _ => return Ok(false),
+    };
+    Ok(is_member != before.entries.last().is_some_and(|entry| !entry.permissions.is_empty()))
 }
 
 /// Returns `false` for a change to a membership that neither is nor was the viewer's.
