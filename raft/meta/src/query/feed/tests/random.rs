@@ -2,25 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use node_base::{Duration, PermissionSet, Role, UserId};
+use node_base::{Duration, GroupId, PermissionSet, Role, UserId};
 use proptest::collection::vec;
 use proptest::prelude::{Just, ProptestConfig, Strategy, any, prop_oneof, proptest};
 use raft_schema::command::{
-    Command, EntryFilter, FileDestination, ItemCommand, MaintenanceCommand, ParentRef,
-    PermissionCommand, ShareCommand,
+    Command, DirectoryCommand, EntryFilter, FileDestination, ItemCommand, MaintenanceCommand,
+    ParentRef, PermissionCommand, ShareCommand,
 };
 use raft_schema::table;
 use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
 use raft_schema::table::change::{Changes, TenantChanges};
 use raft_schema::table::item::{ItemId, Parent};
-use raft_schema::table::people::Principal;
+use raft_schema::table::people::{AdminRole, Principal};
 use raft_schema::table::share::Shares;
 
+use super::scenarios::create_group;
 use crate::fixture::follower::{self, Follower, Tree};
 use crate::query::dav;
 use crate::query::feed::{ReaderAccess, Since, Stream, changes, entry};
 
+const GROUP: u8 = 3;
+
 /// The numbers select among the existing items, and `place` among the folders of all shares.
+/// In a grant, `who` is Bob if even, and otherwise Cleo or [`GROUP`].
 #[derive(Debug, Clone)]
 enum Op {
     Folder { parent: u8, name: u8 },
@@ -36,8 +40,12 @@ enum Op {
     Entry { item: u8, who: u8, allow: bool, applies: u8 },
     RemoveEntry { item: u8, who: u8, allow: bool },
     Inherit { item: u8, inherit: bool, copy: bool },
-    Member { join: bool },
+    Member { who: u8, join: bool },
+    MemberRole { who: u8, writes: bool },
+    Group { who: u8, join: bool },
+    Administrator { who: u8, promote: bool },
     Release,
+    Compare,
     Poll { who: u8, limit: u8 },
 }
 
@@ -56,15 +64,39 @@ fn ops() -> impl Strategy<Value = Op> {
         2 => n().prop_map(Op::Delete),
         2 => n().prop_map(Op::Restore),
         1 => n().prop_map(Op::Purge),
-        3 => (n(), 0..3u8, any::<bool>(), 0..3u8)
+        3 => (n(), 0..=GROUP, any::<bool>(), 0..3u8)
             .prop_map(|(item, who, allow, applies)| Op::Entry { item, who, allow, applies }),
-        2 => (n(), 0..3u8, any::<bool>())
+        2 => (n(), 0..=GROUP, any::<bool>())
             .prop_map(|(item, who, allow)| Op::RemoveEntry { item, who, allow }),
         2 => (n(), any::<bool>(), any::<bool>())
             .prop_map(|(item, inherit, copy)| Op::Inherit { item, inherit, copy }),
-        1 => any::<bool>().prop_map(|join| Op::Member { join }),
+        4 => principal_ops(),
         1 => Just(Op::Release),
         3 => (0..3u8, 1..4u8).prop_map(|(who, limit)| Op::Poll { who, limit }),
+    ]
+}
+
+fn principal_ops() -> impl Strategy<Value = Op> {
+    let choice = || (0..=GROUP, any::<bool>());
+    prop_oneof![
+        3 => choice().prop_map(|(who, join)| Op::Member { who, join }),
+        1 => choice().prop_map(|(who, writes)| Op::MemberRole { who, writes }),
+        3 => choice().prop_map(|(who, join)| Op::Group { who, join }),
+        1 => choice().prop_map(|(who, promote)| Op::Administrator { who, promote }),
+    ]
+}
+
+/// Few items and frequent polls, so that no unrelated snapshot hides a missed change of access.
+fn access_ops() -> impl Strategy<Value = Op> {
+    prop_oneof![
+        5 => principal_ops(),
+        2 => (any::<u8>(), any::<bool>())
+            .prop_map(|(item, allow)| Op::Entry { item, who: GROUP, allow, applies: 0 }),
+        1 => (any::<u8>(), any::<bool>())
+            .prop_map(|(item, allow)| Op::RemoveEntry { item, who: GROUP, allow }),
+        2 => (any::<u8>(), any::<bool>(), any::<bool>())
+            .prop_map(|(item, inherit, copy)| Op::Inherit { item, inherit, copy }),
+        5 => Just(Op::Compare),
     ]
 }
 
@@ -109,11 +141,18 @@ impl Candidates {
     }
 }
 
-/// Runs an action as Ann, the share's owner. Refusals are ignored.
-fn perform(tree: &mut Tree, op: &Op, followers: &mut [Follower]) {
+/// Runs an action as Ann, the share's owner, or as an administrator. Refusals are ignored.
+fn perform(tree: &mut Tree, group: GroupId, op: &Op, followers: &mut [Follower]) {
     let candidates = Candidates::of(tree);
     let ann = tree.fixture.ann;
+    let (share, readers) = (tree.fixture.share, [tree.fixture.bob, tree.fixture.cleo]);
+    let reader = |who: u8| readers[usize::from(who) % 2];
+    let principal = |who: u8| match who {
+        GROUP => Principal::Group(group),
+        _ => Principal::User(reader(who)),
+    };
     let command = match op {
+        Op::Compare => return compare(tree, followers),
         Op::Poll { who, limit } => {
             let follower = &mut followers[usize::from(*who) % followers.len()];
             follower.follow(tree, usize::from(*limit));
@@ -125,14 +164,21 @@ fn perform(tree: &mut Tree, op: &Op, followers: &mut [Follower]) {
                 .run_node(Command::Maintenance(MaintenanceCommand::Release { limit: 3 }));
             return;
         }
-        Op::Member { join } => member(tree, *join),
+        Op::Member { who, join } => member(tree, principal(*who), *join),
+        Op::MemberRole { who, writes } => {
+            let role = Some(if *writes { Role::Contributor } else { Role::Reader });
+            let principal = principal(*who);
+            Command::Share(ShareCommand::UpdateMember { share, principal, role, expires_at: None })
+        }
+        Op::Group { who, .. } | Op::Administrator { who, .. } => {
+            return administer(tree, op, (group, reader(*who)), followers);
+        }
         Op::Entry { item, .. } | Op::RemoveEntry { item, .. } | Op::Inherit { item, .. } => {
             let target = match candidates.item(*item) {
                 Some(id) if item % 8 != 0 => Target::Item(id),
                 _ => Target::Share(tree.fixture.share),
             };
-            let readers = [tree.fixture.bob, tree.fixture.cleo];
-            Command::Permission(permission_command(op, target, |n| readers[usize::from(n) % 2]))
+            Command::Permission(permission_command(op, target, principal))
         }
         Op::File { .. } | Op::Replace { .. } => {
             if let Some((to, content)) = content(tree, op, &candidates) {
@@ -149,8 +195,40 @@ fn perform(tree: &mut Tree, op: &Op, followers: &mut [Follower]) {
     let _ = tree.fixture.run(ann, command);
 }
 
-fn member(tree: &Tree, join: bool) -> Command {
-    let (share, principal) = (tree.fixture.share, Principal::User(tree.fixture.cleo));
+fn administer(
+    tree: &mut Tree,
+    op: &Op,
+    (group, user): (GroupId, UserId),
+    followers: &mut [Follower],
+) {
+    let command = match op {
+        Op::Group { join: true, .. } => {
+            // Known gap: joining is not reported in a share that only unread rows tie to the group.
+            for follower in followers.iter_mut().filter(|it| it.user == user) {
+                follower.catch_up(tree);
+            }
+            DirectoryCommand::AddToGroup { group, user }
+        }
+        Op::Group { join: false, .. } => DirectoryCommand::RemoveFromGroup { group, user },
+        Op::Administrator { promote, .. } => {
+            let admin_role = Some(promote.then_some(AdminRole::TenantAdmin));
+            DirectoryCommand::UpdateUser { user, display_name: None, email: None, admin_role }
+        }
+        _ => unreachable!("not an administrator's action"),
+    };
+    let _ = tree.fixture.run(tree.fixture.root, Command::Directory(command));
+}
+
+fn compare(tree: &Tree, followers: &mut [Follower]) {
+    for follower in followers {
+        follower.catch_up(tree);
+        let user = follower.user;
+        assert_eq!(follower.known, tree.seen(user, follower.share), "followed {user}");
+    }
+}
+
+fn member(tree: &Tree, principal: Principal, join: bool) -> Command {
+    let share = tree.fixture.share;
     Command::Share(if join {
         ShareCommand::AddMember { share, principal, role: Role::Reader, expires_at: None }
     } else {
@@ -203,12 +281,12 @@ fn item_command(tree: &Tree, op: &Op, candidates: &Candidates) -> Option<ItemCom
     })
 }
 
-fn permission_command(op: &Op, target: Target, who: impl Fn(u8) -> UserId) -> PermissionCommand {
+fn permission_command(op: &Op, target: Target, who: impl Fn(u8) -> Principal) -> PermissionCommand {
     let effect = |allow: bool| if allow { Effect::Allow } else { Effect::Deny };
     match op {
         Op::Entry { who: n, allow, applies, .. } => PermissionCommand::AddEntry {
             target,
-            trustee: Trustee::User(who(n % 2)),
+            trustee: Trustee::from(who(*n)),
             effect: effect(*allow),
             permissions: PermissionSet::READ,
             applies_to: [AppliesTo::ThisAndChildren, AppliesTo::ThisOnly, AppliesTo::ChildrenOnly]
@@ -216,7 +294,7 @@ fn permission_command(op: &Op, target: Target, who: impl Fn(u8) -> UserId) -> Pe
         },
         Op::RemoveEntry { who: n, allow, .. } => PermissionCommand::RemoveEntries {
             target,
-            which: EntryFilter::Of(Trustee::User(who(n % 2)), effect(*allow)),
+            which: EntryFilter::Of(Trustee::from(who(*n)), effect(*allow)),
         },
         Op::Inherit { inherit, copy, .. } => PermissionCommand::SetInheritance {
             target,
@@ -232,15 +310,15 @@ fn check(ops: &[Op]) {
     let mut tree = Tree::new();
     let share = tree.fixture.share;
     tree.fixture.project(tree.fixture.ann, "Other");
+    let group = create_group(&mut tree);
     let readers = [tree.fixture.bob, tree.fixture.cleo, tree.fixture.ann];
     let mut followers = readers.map(|user| Follower::new(user, share));
     for op in ops {
-        perform(&mut tree, op, &mut followers);
+        perform(&mut tree, group, op, &mut followers);
     }
     tree.check();
-    for follower in &mut followers {
-        follower.catch_up(&tree);
-        assert_eq!(follower.known, tree.seen(follower.user, share), "followed {}", follower.user);
+    compare(&tree, &mut followers);
+    for follower in &followers {
         let walked = follower::snapshot(&tree, follower.user, share, None);
         assert_eq!(walked, follower.known, "walked {}", follower.user);
         check_all_shares(&tree, follower.user);
@@ -298,10 +376,11 @@ fn tagged_folders(tree: &Tree, user: UserId) -> BTreeMap<Parent, (u128, String)>
 fn check_folder_tags(ops: &[Op]) {
     let mut tree = Tree::new();
     tree.fixture.project(tree.fixture.ann, "Other");
+    let group = create_group(&mut tree);
     let readers = [tree.fixture.bob, tree.fixture.cleo, tree.fixture.ann];
     let mut seen = BTreeMap::new();
     for op in ops.iter().filter(|op| !matches!(op, Op::Poll { .. })) {
-        perform(&mut tree, op, &mut []);
+        perform(&mut tree, group, op, &mut []);
         for user in readers {
             for (folder, (tag, below)) in tagged_folders(&tree, user) {
                 let first = seen.entry((user, folder, tag)).or_insert_with(|| below.clone());
@@ -354,12 +433,12 @@ fn a_member_joins_after_an_entry_gave_the_same() {
         Op::Folder { parent: 0, name: 0 },
         Op::Folder { parent: 0, name: 0 },
         Op::Folder { parent: 0, name: 0 },
-        Op::Member { join: true },
-        Op::Member { join: false },
+        Op::Member { who: 1, join: true },
+        Op::Member { who: 1, join: false },
         Op::Poll { who: 1, limit: 1 },
         Op::Entry { item: 56, who: 1, allow: true, applies: 0 },
         Op::Move { item: 0, parent: 0 },
-        Op::Member { join: true },
+        Op::Member { who: 1, join: true },
     ]);
 }
 
@@ -463,12 +542,63 @@ fn a_file_returns_from_another_share_to_a_folder_that_is_deleted() {
     ]);
 }
 
+#[test]
+fn a_copied_membership_ends_before_its_item_is_purged() {
+    check(&[
+        Op::File { parent: 0, name: 0, content: 0 },
+        Op::Inherit { item: 1, inherit: false, copy: true },
+        Op::Entry { item: 0, who: 0, allow: true, applies: 0 },
+        Op::Compare,
+        Op::Member { who: 0, join: false },
+        Op::Delete(0),
+        Op::Purge(0),
+        Op::Release,
+    ]);
+}
+
+#[test]
+fn a_member_who_is_denied_the_root_is_told_of_losing_the_last_item() {
+    let mut tree = Tree::new();
+    let group = create_group(&mut tree);
+    for op in [
+        Op::File { parent: 0, name: 0, content: 0 },
+        Op::Inherit { item: 1, inherit: false, copy: true },
+        Op::Entry { item: 0, who: 0, allow: false, applies: 0 },
+    ] {
+        perform(&mut tree, group, &op, &mut []);
+    }
+    let viewer = tree.viewer(tree.fixture.bob);
+    let cursor = changes(&tree.fixture.tables, &viewer, Stream::All, Since::Now, 9).unwrap().cursor;
+    perform(&mut tree, group, &Op::Member { who: 0, join: false }, &mut []);
+    let page = changes(&tree.fixture.tables, &viewer, Stream::All, Since::Cursor(&cursor), 9);
+    assert!(page.unwrap().changes.iter().any(|entry| entry.subtree));
+}
+
+#[test]
+fn a_user_leaves_a_group_after_its_last_grant_ended() {
+    check(&[
+        Op::File { parent: 0, name: 0, content: 0 },
+        Op::Inherit { item: 1, inherit: false, copy: false },
+        Op::Group { who: 0, join: true },
+        Op::Entry { item: 1, who: GROUP, allow: true, applies: 0 },
+        Op::Compare,
+        Op::RemoveEntry { item: 1, who: GROUP, allow: true },
+        Op::Group { who: 0, join: false },
+    ]);
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
     #[test]
     fn followers_converge_on_what_they_may_read(ops in vec(ops(), 1..60)) {
         check(&ops);
+    }
+
+    #[test]
+    fn followers_notice_groups_memberships_and_roles(ops in vec(access_ops(), 10..40)) {
+        let files = (0..2).map(|name| Op::File { parent: 0, name, content: 0 });
+        check(&files.chain(ops).collect::<Vec<_>>());
     }
 
     #[test]

@@ -345,7 +345,7 @@ fn check_followed(tree: &mut Tree, user: node_base::UserId, commands: Vec<Comman
     }
 }
 
-fn create_group(tree: &mut Tree) -> node_base::GroupId {
+pub(super) fn create_group(tree: &mut Tree) -> node_base::GroupId {
     let create =
         DirectoryCommand::CreateGroup { name: "crew".to_owned(), description: String::new() };
     let created = tree.fixture.run(tree.fixture.root, Command::Directory(create));
