@@ -6,22 +6,15 @@ use raft_meta::query::directory_sign_in;
 use raft_schema::field;
 use raft_schema::table::audit::Category;
 use raft_schema::table::directory_sync::{DirectorySignIns, PrivateDirectories};
-use raft_schema::table::identity::Passwords;
 use raft_schema::table::{self, Table};
 
 use crate::rules::audit::{self, Draft};
-use crate::rules::{Abort, Txn, identity};
+use crate::rules::{Abort, Txn};
 
 pub(super) fn set_sign_in(txn: &mut Txn<'_>, is_enabled: bool) -> Result<(), Abort> {
     if !is_enabled && directory_sign_in::applies_to(txn.reader(), txn.author()?)? {
         let rule = "you sign in through this directory; ask an administrator with a local password";
         return Err(field::rule("directory", rule).into());
-    }
-    let (tenant, _) = txn.author()?;
-    if !is_enabled && directory_sign_in::is_enabled(txn.reader(), tenant)? {
-        for (user, _) in table::all::<Passwords>(txn.reader(), &(tenant,))? {
-            identity::remove_dormant_password(txn, user)?;
-        }
     }
     set_flag::<DirectorySignIns>(txn, "sign_in", is_enabled)
 }

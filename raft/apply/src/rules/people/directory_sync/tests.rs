@@ -212,9 +212,9 @@ fn check_stamps(steps: &[(Option<i64>, bool, u64)]) {
 }
 
 #[test]
-fn a_local_password_that_the_directory_has_disabled_never_works_again() {
+fn a_promotion_removes_a_disabled_local_password_and_a_rollback_keeps_it() {
     for (case, uses_directory) in
-        [("off", true), ("disconnect", true), ("promote", true), ("disconnect", false)]
+        [("off", true), ("disconnect", true), ("promote", true), ("promote", false)]
     {
         let mut fixture = Fixture::new();
         let (tenant, root, ann) = (fixture.tenant, fixture.root, fixture.ann);
@@ -246,7 +246,7 @@ fn a_local_password_that_the_directory_has_disabled_never_works_again() {
         let kept = [ann, admin].map(|user| {
             query::identity::password(&fixture.tables, tenant, user).unwrap().is_some()
         });
-        assert_eq!(kept, [!uses_directory, true], "{case}");
+        assert_eq!(kept, [(case, uses_directory) != ("promote", true), true], "{case}");
     }
 }
 
