@@ -8,7 +8,7 @@ use node_base::{GroupId, ShareId, TenantId, UserId, limits};
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
 use raft_schema::table::acl::{AclsByTrustee, Target, Trustee};
 use raft_schema::table::audit::{Category, Severity};
-use raft_schema::table::change::{Changes, GroupChange, TenantChanges};
+use raft_schema::table::change::GroupChange;
 use raft_schema::table::item::Items;
 use raft_schema::table::people::{
     Group, GroupMembers, Groups, GroupsByName, Principal, UserGroups, UserStatus, Users,
@@ -28,9 +28,7 @@ const DELETE_CHANGES_MAX: usize = 10_000;
 const ACLS_MAX: usize = 10_000;
 /// The most shares whose feeds report a change of an administrator's role.
 const ROLE_SHARES_MAX: usize = 10_000;
-/// How many of a tenant's latest changes are searched for a group's former grants.
-const RECENT_CHANGES_MAX: usize = 1_000;
-/// The feature level from which feeds report former grants of a group and a guest's conversion.
+/// The feature level from which feeds report a guest's conversion.
 const REPORTS_LEVEL: u32 = 5;
 
 pub(super) fn create(
@@ -140,7 +138,7 @@ pub(super) fn destroy(
     super::provisioning::forget(txn, tenant, Principal::Group(group))?;
     let shares = shares_of(txn.reader(), tenant, group)?;
     let users = users_of(txn.reader(), tenant, group)?;
-    let touched = shares_left(txn, tenant, group)?;
+    let touched = affected_shares(txn.reader(), tenant, group)?;
     if users.len().saturating_mul(touched.len()) > DELETE_CHANGES_MAX {
         return Err(field::rule(
             "id",
@@ -223,7 +221,7 @@ pub(crate) fn leave(
         return Err(Refusal::NotFound(ResourceKind::Member).into());
     }
     unlink(txn, tenant, group, user)?;
-    let touched = shares_left(txn, tenant, group)?;
+    let touched = affected_shares(txn.reader(), tenant, group)?;
     announce(txn, tenant, &touched, GroupChange { user, group, was_in: true })?;
     let payload = vec![("user_id", user.to_string())];
     let mut draft = Draft::info(Category::Admin, "group.member_removed", group, payload);
@@ -276,32 +274,6 @@ pub(super) fn announce_conversion(
     let mut shares = shares_naming(txn.reader(), tenant, Trustee::Everyone)?;
     shares.extend(shares_naming(txn.reader(), tenant, Trustee::CreatorOwner)?);
     announce(txn, tenant, &shares, GroupChange { user, group: GroupId::from(0), was_in: false })
-}
-
-/// Returns the shares that name the group, or recently did. The feed evaluates a change with its
-/// reader's current groups, so one who leaves would miss an unread change of the group's grants.
-fn shares_left(
-    txn: &Txn<'_>,
-    tenant: TenantId,
-    group: GroupId,
-) -> Result<BTreeSet<ShareId>, TableError> {
-    let tables = txn.reader();
-    let mut shares = affected_shares(tables, tenant, group)?;
-    if txn.level()? < REPORTS_LEVEL {
-        return Ok(shares);
-    }
-    let recent =
-        table::range::read::<TenantChanges>(tables, &(tenant,), None, true, RECENT_CHANGES_MAX)?;
-    for (_, (share, number)) in recent {
-        if !shares.contains(&share)
-            && let Some(change) = table::get::<Changes>(tables, &(tenant, share, number))?
-            && let Some(before) = change.before
-            && before.entries.iter().any(|entry| entry.trustee == Trustee::Group(group))
-        {
-            shares.insert(share);
-        }
-    }
-    Ok(shares)
 }
 
 fn announce(

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! version (1) │ stream (1) │ tenant (16) │ share, or zeros (16)
-//!             │ incarnation (8) │ position (8) │ exports (8) │ tag (8) │ MAC (16)
+//!             │ incarnation (8) │ position (8) │ exports (8) │ tag (8) │ groups (12) │ MAC (16)
 //! ```
 //!
 //! The MAC is a BLAKE3 under the cluster's key, which detects forged cursors. The *incarnation*
@@ -12,23 +12,29 @@
 //! The *tag* identifies the change at the position. A server that runs from an older copy of its
 //! data keeps its incarnation and gives that position to another change, which expires the cursor.
 //! A cursor without a tag also omits `exports` if that is 0.
+//!
+//! `groups` is a keyed digest of the viewer's groups, and absent if there are none.
 
 use node_base::{ShareId, TenantId};
 use raft_schema::outcome::{Expired, Invalid, Refusal};
 use raft_schema::table;
 use raft_schema::table::change::{Changes, TenantChanges};
 use raft_schema::table::cluster::Clusters;
+use raft_schema::table::people::Principal;
 use raft_schema::table::transfer::{ExportCounts, ShareFeedOrigins, TenantFeedOrigins};
 use raft_schema::tables::{Reader, TableError};
 
 use super::Stream;
+use crate::access::Viewer;
 
 const VERSION: u8 = 1;
 const FIELDS: usize = 50;
 const EXPORTS: usize = 8;
 const TAG: usize = 8;
+/// No other optional fields add up to this size, so a cursor's length shows which it has.
+const GROUPS: usize = 12;
 const MAC: usize = 16;
-/// Nodes of earlier feature levels refuse a cursor with a tag.
+/// Nodes of earlier feature levels refuse a cursor with a tag or groups.
 const TAGS_LEVEL: u32 = 5;
 /// An incarnation is a log index until a restore or an import replaces it with a time.
 const RENEWED_MIN: u64 = 1 << 40;
@@ -80,21 +86,58 @@ fn fields(tenant: TenantId, stream: Stream, position: Position) -> Vec<u8> {
     fields
 }
 
+fn digest_groups(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<u8>, TableError> {
+    let mut ids: Vec<u8> = Vec::new();
+    for principal in viewer.principals() {
+        if let Principal::Group(group) = principal {
+            ids.extend(group.to_bytes());
+        }
+    }
+    if ids.is_empty() {
+        return Ok(ids);
+    }
+    Ok(compute_mac(tables, &ids)?[..GROUPS].to_vec())
+}
+
+/// Splits the bytes before the MAC into the other fields and the digest, which may be empty.
+fn split_groups(signed: &[u8]) -> (&[u8], &[u8]) {
+    let is_absent = [0, EXPORTS, EXPORTS + TAG].contains(&(signed.len() - FIELDS));
+    signed.split_at(if is_absent { signed.len() } else { signed.len() - GROUPS })
+}
+
+/// Returns whether a cursor that [`read`] accepted was issued for other groups than the viewer's.
+pub(super) fn groups_differ(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    text: &str,
+) -> Result<bool, TableError> {
+    let Some(bytes) = unhex(text) else { return Ok(false) };
+    let signed = &bytes[..bytes.len() - MAC];
+    // A cursor of an earlier feature level says nothing about groups.
+    Ok(signed.len() > FIELDS + EXPORTS
+        && split_groups(signed).1 != digest_groups(tables, viewer)?.as_slice())
+}
+
+/// With `is_regrouped`, the cursor matches no groups, even if the viewer returns to former ones.
 pub(super) fn write(
     tables: &dyn Reader,
-    tenant: TenantId,
+    viewer: &Viewer,
     stream: Stream,
     position: Position,
+    is_regrouped: bool,
 ) -> Result<String, TableError> {
+    let tenant = viewer.tenant();
+    let is_extended = table::level::active(tables)? >= TAGS_LEVEL;
     let mut bytes = fields(tenant, stream, position);
     let exports = table::get::<ExportCounts>(tables, &(tenant,))?;
-    if table::level::active(tables)? >= TAGS_LEVEL
-        && let Some(tag) = compute_tag(tables, tenant, stream, position.last)?
-    {
+    if is_extended && let Some(tag) = compute_tag(tables, tenant, stream, position.last)? {
         bytes.extend(exports.unwrap_or(0).to_be_bytes());
         bytes.extend(tag);
     } else if let Some(exports) = exports {
         bytes.extend(exports.to_be_bytes());
+    }
+    if is_extended {
+        bytes.extend(if is_regrouped { vec![0; GROUPS] } else { digest_groups(tables, viewer)? });
     }
     let mac = compute_mac(tables, &bytes)?;
     bytes.extend(mac);
@@ -112,7 +155,8 @@ pub(super) fn read(
     let Some(bytes) = unhex(text) else {
         return invalid("is not a valid cursor; use one returned by this server");
     };
-    let (given, given_mac) = bytes.split_at(bytes.len() - MAC);
+    let (signed, given_mac) = bytes.split_at(bytes.len() - MAC);
+    let (given, _) = split_groups(signed);
     let number =
         |at: usize| given[at..].iter().take(8).fold(0, |n, byte| n << 8 | u64::from(*byte));
     let position = Position { incarnation: number(34), last: number(42) };
@@ -131,7 +175,7 @@ pub(super) fn read(
         return Ok(Err(Refusal::Expired(Expired::Cursor { history_replaced: true })));
     }
     if blake3::Hash::from_bytes(padded(given_mac))
-        != blake3::Hash::from_bytes(padded(&compute_mac(tables, given)?))
+        != blake3::Hash::from_bytes(padded(&compute_mac(tables, signed)?))
     {
         return invalid("is not a valid cursor; use one returned by this server");
     }
@@ -168,7 +212,7 @@ pub(super) fn refusal(message: &str) -> Refusal {
 
 fn unhex(text: &str) -> Option<Vec<u8>> {
     let lengths = [0, EXPORTS, EXPORTS + TAG].map(|optional| 2 * (FIELDS + optional + MAC));
-    if !lengths.contains(&text.len()) {
+    if !lengths.into_iter().any(|length| [length, length + 2 * GROUPS].contains(&text.len())) {
         return None;
     }
     let digit = |byte: u8| match byte {

@@ -20,7 +20,7 @@ use node_base::plant::{self, Bug};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Expired, Refusal, ResourceKind};
 use raft_schema::table;
-use raft_schema::table::acl::Target;
+use raft_schema::table::acl::{Target, Trustee};
 use raft_schema::table::change::{
     ChangeKind, Changes, Feed, ShareFeeds, TenantChanges, TenantFeeds,
 };
@@ -86,12 +86,7 @@ pub fn changes(
     limit: usize,
 ) -> Result<ChangesPage, Denied> {
     let head = head(tables, viewer, stream)?;
-    let from = start(tables, viewer, stream, since, &head);
-    if let (Err(Denied::Refused(_)), Stream::Share(share)) = (&from, stream) {
-        // A cursor error would reveal that the share exists.
-        require_visible(tables, viewer, share)?;
-    }
-    let from = from?;
+    let (from, is_regrouped) = resume(tables, viewer, stream, since, &head)?;
     let mut reader = ReaderAccess::new(tables, viewer);
     let is_filtered = stream == Stream::All
         && !viewer.bypasses_acls()
@@ -123,7 +118,10 @@ pub fn changes(
             continue;
         }
         let row = entry::Row { share, number, change: &change };
-        let report = limit::classify(&mut reader, row)?;
+        let mut report = limit::classify(&mut reader, row)?;
+        if is_regrouped && named_group(row) {
+            report = resync(&mut reader, stream, share, report.is_some(), &changes)?;
+        }
         if let Some(mut entry) = entry::to_entry(&mut reader, row, report)? {
             attribute_bytes += add_attributes(&mut reader, &mut attributes, &mut entry)?;
             changes.push(entry);
@@ -143,13 +141,65 @@ pub fn changes(
         limit::require_root(tables, viewer)?;
     }
     let at = Position { incarnation: head.incarnation, last: position };
+    let has_more = position < head.last;
     let cursor = match since {
         // This replica lacks the change from which it would compute the cursor's tag.
         Since::MaybeAhead(text) if position > head.last => text.to_owned(),
-        _ => cursor::write(tables, viewer.tenant(), stream, at)?,
+        _ => cursor::write(tables, viewer, stream, at, is_regrouped && has_more)?,
     };
-    let has_more = position < head.last;
     Ok(ChangesPage { changes, cursor, incarnation: head.incarnation, position, has_more })
+}
+
+/// Returns where a page starts, and whether the viewer had other groups there.
+fn resume(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    stream: Stream,
+    since: Since<'_>,
+    head: &Feed,
+) -> Result<(u64, bool), Denied> {
+    let from = start(tables, viewer, stream, since, head);
+    if let (Err(Denied::Refused(_)), Stream::Share(share)) = (&from, stream) {
+        // A cursor error would reveal that the share exists.
+        require_visible(tables, viewer, share)?;
+    }
+    let from = from?;
+    let (Since::Cursor(text) | Since::MaybeAhead(text)) = since else { return Ok((from, false)) };
+    Ok((from, !viewer.bypasses_acls() && cursor::groups_differ(tables, viewer, text)?))
+}
+
+/// Whether a row may have ended a group's last entry or membership in its share. Joining or leaving
+/// the group afterwards writes no row there, and the current groups misjudge this one.
+fn named_group(row: entry::Row<'_>) -> bool {
+    row.change.before.as_ref().is_some_and(|before| {
+        before.group_change.is_none()
+            && before.entries.iter().any(|entry| matches!(entry.trustee, Trustee::Group(_)))
+    })
+}
+
+/// Makes the client list a share again. Expires the cursor if that would reveal the share.
+fn resync(
+    reader: &mut ReaderAccess<'_>,
+    stream: Stream,
+    share: ShareId,
+    is_reported: bool,
+    page: &[FeedEntry],
+) -> Result<Option<entry::Report>, Denied> {
+    // A share's purge has its own row.
+    let Some(root) = Chain::root(reader.tables, reader.viewer.tenant(), share)? else {
+        return Ok(is_reported.then_some(entry::Report::Resync));
+    };
+    if is_reported
+        || reader.root(&root)?.visibility != Visibility::Nothing
+        || page.iter().any(|entry| entry.share == share)
+    {
+        return Ok(Some(entry::Report::Resync));
+    }
+    match stream {
+        // An empty page of this share is refused.
+        Stream::Share(_) => Ok(None),
+        Stream::All => Err(Refusal::Expired(Expired::Cursor { history_replaced: false }).into()),
+    }
 }
 
 /// Gives an entry the current attributes of its item, and returns their size.
@@ -232,7 +282,7 @@ pub fn cursor_at(
     stream: Stream,
     (incarnation, last): (u64, u64),
 ) -> Result<String, TableError> {
-    cursor::write(tables, viewer.tenant(), stream, Position { incarnation, last })
+    cursor::write(tables, viewer, stream, Position { incarnation, last }, false)
 }
 
 /// Returns a stream's incarnation and newest position, which a long poll compares.

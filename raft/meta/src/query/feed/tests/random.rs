@@ -9,6 +9,7 @@ use raft_schema::command::{
     Command, DirectoryCommand, EntryFilter, FileDestination, ItemCommand, MaintenanceCommand,
     ParentRef, PermissionCommand, ShareCommand,
 };
+use raft_schema::outcome::{Expired, Refusal};
 use raft_schema::table;
 use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
 use raft_schema::table::change::{Changes, TenantChanges};
@@ -18,8 +19,8 @@ use raft_schema::table::share::Shares;
 
 use super::scenarios::create_group;
 use crate::fixture::follower::{self, Follower, Tree};
-use crate::query::dav;
 use crate::query::feed::{ReaderAccess, Since, Stream, changes, entry};
+use crate::query::{Denied, dav};
 
 const GROUP: u8 = 3;
 
@@ -171,7 +172,7 @@ fn perform(tree: &mut Tree, group: GroupId, op: &Op, followers: &mut [Follower])
             Command::Share(ShareCommand::UpdateMember { share, principal, role, expires_at: None })
         }
         Op::Group { who, .. } | Op::Administrator { who, .. } => {
-            return administer(tree, op, (group, reader(*who)), followers);
+            return administer(tree, op, (group, reader(*who)));
         }
         Op::Entry { item, .. } | Op::RemoveEntry { item, .. } | Op::Inherit { item, .. } => {
             let target = match candidates.item(*item) {
@@ -195,20 +196,9 @@ fn perform(tree: &mut Tree, group: GroupId, op: &Op, followers: &mut [Follower])
     let _ = tree.fixture.run(ann, command);
 }
 
-fn administer(
-    tree: &mut Tree,
-    op: &Op,
-    (group, user): (GroupId, UserId),
-    followers: &mut [Follower],
-) {
+fn administer(tree: &mut Tree, op: &Op, (group, user): (GroupId, UserId)) {
     let command = match op {
-        Op::Group { join: true, .. } => {
-            // Known gap: joining is not reported in a share that only unread rows tie to the group.
-            for follower in followers.iter_mut().filter(|it| it.user == user) {
-                follower.catch_up(tree);
-            }
-            DirectoryCommand::AddToGroup { group, user }
-        }
+        Op::Group { join: true, .. } => DirectoryCommand::AddToGroup { group, user },
         Op::Group { join: false, .. } => DirectoryCommand::RemoveFromGroup { group, user },
         Op::Administrator { promote, .. } => {
             let admin_role = Some(promote.then_some(AdminRole::TenantAdmin));
@@ -585,6 +575,40 @@ fn a_user_leaves_a_group_after_its_last_grant_ended() {
         Op::RemoveEntry { item: 1, who: GROUP, allow: true },
         Op::Group { who: 0, join: false },
     ]);
+}
+
+#[test]
+fn a_user_joins_a_group_after_a_file_denied_to_it_was_purged() {
+    check(&[
+        Op::File { parent: 0, name: 0, content: 0 },
+        Op::Entry { item: 1, who: GROUP, allow: false, applies: 0 },
+        Op::Compare,
+        Op::Replace { item: 0, content: 1 },
+        Op::Delete(0),
+        Op::Purge(0),
+        Op::Release,
+        Op::Group { who: 0, join: true },
+        Op::Poll { who: 0, limit: 1 },
+    ]);
+}
+
+#[test]
+fn a_cursor_of_all_shares_expires_if_a_former_group_hides_a_loss() {
+    let mut tree = Tree::new();
+    let group = create_group(&mut tree);
+    let poll = |tree: &Tree, since: Since<'_>| {
+        changes(&tree.fixture.tables, &tree.viewer(tree.fixture.cleo), Stream::All, since, 9)
+    };
+    perform(&mut tree, group, &Op::Group { who: 1, join: true }, &mut []);
+    perform(&mut tree, group, &Op::Member { who: GROUP, join: true }, &mut []);
+    let cursor = poll(&tree, Since::Now).unwrap().cursor;
+    perform(&mut tree, group, &Op::Member { who: GROUP, join: false }, &mut []);
+    assert!(poll(&tree, Since::Cursor(&cursor)).unwrap().changes.iter().any(|it| it.subtree));
+    perform(&mut tree, group, &Op::Group { who: 1, join: false }, &mut []);
+    let Err(Denied::Refused(refusal)) = poll(&tree, Since::Cursor(&cursor)) else {
+        panic!("the cursor is accepted");
+    };
+    assert_eq!(refusal, Refusal::Expired(Expired::Cursor { history_replaced: false }));
 }
 
 proptest! {
