@@ -547,7 +547,7 @@ fn a_copied_membership_ends_before_its_item_is_purged() {
 }
 
 #[test]
-fn a_member_who_is_denied_the_root_is_told_of_losing_the_last_item() {
+fn a_member_who_is_denied_the_root_is_notified_of_losing_the_last_item() {
     let mut tree = Tree::new();
     let group = create_group(&mut tree);
     for op in [
