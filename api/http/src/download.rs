@@ -13,6 +13,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use httpdate::HttpDate;
+use node_base::Timestamp;
 use node_base::limits::RANGES_MAX;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
@@ -79,12 +80,22 @@ fn version_tag(open: &OpenContent) -> String {
     format!("\"{}\"", open.numbered.version.id)
 }
 
-/// A date counts only if the request has no condition on the ETag (RFC 9110, section 13.2.2).
+/// Returns the last millisecond that `If-Unmodified-Since` allows. An invalid date is ignored, as
+/// is one beside `If-Match` (RFC 9110, section 13.1.4).
+pub fn unmodified_since(headers: &HeaderMap) -> Option<Timestamp> {
+    if headers.contains_key(header::IF_MATCH) {
+        return None;
+    }
+    let time = std::time::SystemTime::from(date(headers, &header::IF_UNMODIFIED_SINCE)?);
+    let millis = time.duration_since(std::time::UNIX_EPOCH).ok()?.as_millis();
+    i64::try_from(millis + 999).ok().map(Timestamp::from_millis)
+}
+
 fn fails_precondition(open: &OpenContent, headers: &HeaderMap, tag: &str) -> bool {
     if let Some(wanted) = EntityTags::if_match(headers) {
         return !wanted.matches_strongly(tag);
     }
-    date(headers, &header::IF_UNMODIFIED_SINCE).is_some_and(|date| last_modified(open) > date)
+    unmodified_since(headers).is_some_and(|since| open.numbered.version.created_at > since)
 }
 
 fn is_not_modified(open: &OpenContent, headers: &HeaderMap, tag: &str) -> bool {

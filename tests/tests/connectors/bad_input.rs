@@ -113,7 +113,7 @@ fn emptied_sides(admin: &Admin, samba: &Samba, server: &Server) {
     names.iter().for_each(|name| put(&root, name, name));
     let connector = admin.connect(SMB, samba.connector(), json!({ "base_path": "emptied" }));
     admin.sync(&connector);
-    let full = local_tree(&root);
+    let (full, first) = (local_tree(&root), admin.route(&connector, "a"));
     let decide = |body: Value| admin.run(&connector, "deletions", body);
 
     empty();
@@ -137,6 +137,18 @@ fn emptied_sides(admin: &Admin, samba: &Samba, server: &Server) {
     assert_eq!(admin.tree(&connector), full);
     assert_run(&decide(json!({ "decision": "confirm" })), "succeeded", &[("deleted", 3)]);
     assert_eq!(admin.get(&connector.path)["status"], "idle");
+
+    // P11: undoing deletions does not publish an item that is kept back.
+    let others = ["d", "e", "f"];
+    others.iter().for_each(|name| put(&root, name, name));
+    admin.sync(&connector);
+    others.iter().for_each(|name| fs::remove_file(root.join(name)).expect("a file"));
+    assert_eq!(admin.sync(&connector)["held_deletions"], 3);
+    admin.call(200, "PATCH", &first, json!({ "is_deleted": false }));
+    let run = decide(json!({ "decision": "reject" }));
+    assert_run(&run, "partial", &[("pushed", 3)]);
+    assert_error(&run, "a", "kept back");
+    assert_run(&decide(json!({ "decision": "reject" })), "succeeded", &[("pushed", 1)]);
 }
 
 fn failing_server(admin: &Admin, samba: &mut Samba, server: &Server) {

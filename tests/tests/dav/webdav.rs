@@ -155,6 +155,7 @@ fn check_bad_requests(ann: &User) {
     for (header, status) in [
         (("if-match", "\"other\""), 412),
         (("if-none-match", "*"), 412),
+        (("if-unmodified-since", "Sat, 01 Jan 2000 00:00:00 GMT"), 412),
         (("if", "(<"), 400),
         (("content-range", "bytes 0-2/10"), 400),
         (("oc-checksum", "MD5:00000000000000000000000000000001"), 400),

@@ -63,15 +63,20 @@ fn content_is_replaced_conditionally(http: &Http, file: &Value) {
         ("GET", ("if-modified-since", long_ago), 200),
         ("GET", ("if-unmodified-since", date), 200),
         ("GET", ("if-unmodified-since", long_ago), 412),
+        ("PUT", ("if-unmodified-since", long_ago), 412),
         ("HEAD", ("range", "bytes=0-1"), 200),
     ] {
         assert_eq!(http.raw(method, &path, &[header], b"").status, status, "{header:?}");
     }
-    let second = http.raw("PUT", &path, &[("if-match", tag)], b"second");
+    let second =
+        http.raw("PUT", &path, &[("if-match", tag), ("if-unmodified-since", long_ago)], b"second");
     let shown = second.expect(200);
     assert!(shown["version"] == 2 && shown["executable"] == true, "{shown}");
     http.raw("PUT", &path, &[("if-match", tag)], b"lost").expect(412);
     http.raw("PUT", &path, &[("if-match", second.header("etag"))], b"third").expect(200);
+    let third = http.get(&path);
+    let unchanged = ("if-unmodified-since", third.header("last-modified"));
+    http.raw("PUT", &path, &[unchanged], b"third").expect(200);
     let outdated = format!("{path}?base_version_id={}", text(&file["version_id"]));
     let conflict = http.raw("PUT", &outdated, &[], b"other").expect(409);
     assert_eq!(conflict["error"]["code"], "VERSION_CONFLICT");

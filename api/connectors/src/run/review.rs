@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Mutex;
 
 use api_ops::meta::command::connector::{ChangeAction, ConnectorChange};
+use api_ops::meta::query::connector::TargetTree;
 use api_ops::meta::table::connector::{
     ActionKind, Direction, PathList, PathListKind, RunCounts, RunMode,
 };
 
 use super::error::Stop;
+use super::source_tree::inside;
 use super::{Run, records};
 use crate::lock;
 
@@ -24,9 +26,11 @@ pub(super) fn digest(held: &HeldFiles) -> String {
     node_base::sha256(&bytes).to_string()
 }
 
-/// The deletions that a confirmation covers.
+/// The deletions that a confirmation or a rejection covers.
 pub(super) struct ReviewedDeletions {
     files: Mutex<HeldFiles>,
+    /// What a rejection covers beyond the lists: folders, and files that they had no room for.
+    unlisted: Mutex<BTreeSet<String>>,
     /// Includes the files that the run's lists had no room for.
     total: u64,
     digest: Option<String>,
@@ -45,7 +49,7 @@ impl ReviewedDeletions {
                 _ => {}
             }
         }
-        Self { files: Mutex::new(files), total, digest }
+        Self { files: Mutex::new(files), unlisted: Mutex::default(), total, digest }
     }
 
     /// A set that was too long to list must be unchanged. Later passes may then delete any of it.
@@ -61,6 +65,32 @@ impl ReviewedDeletions {
         }
         held.is_subset(&files)
     }
+
+    /// Adds the items that are unchanged since they were synchronized, unless the lists would have
+    /// named them. If the source lacks such an item, its deletion is held.
+    fn add_unlisted(&self, target: &TargetTree, synchronized: &records::Records) {
+        let is_truncated = self.total > lock(&self.files).len() as u64;
+        for (path, item) in &target.items {
+            if let Some((id, record)) = synchronized.get(path)
+                && *id == item.id
+                && item
+                    .file
+                    .as_ref()
+                    .is_none_or(|file| is_truncated && record.version == Some(file.version_id))
+            {
+                lock(&self.unlisted).insert(path.clone());
+            }
+        }
+    }
+
+    /// Returns whether undoing the deletions needs this file or folder at the source.
+    pub(super) fn restores(&self, path: &str) -> bool {
+        let key = |path: String| (ActionKind::DeleteInShare, path);
+        let (files, below) = (lock(&self.files), inside(path));
+        files.contains(&key(path.to_owned()))
+            || files.range(key(below.start)..key(below.end)).next().is_some()
+            || lock(&self.unlisted).contains(path)
+    }
 }
 
 impl Run {
@@ -68,17 +98,19 @@ impl Run {
     /// comments and attributes. The passes copy whatever cannot be restored.
     pub(super) async fn restore_rejected(&self) -> Result<(), Stop> {
         let planner = &self.planner;
-        if planner.mode != RunMode::RejectDeletions
-            || planner.direction == Direction::Export
-            || !planner.has_reviews
-        {
+        if planner.mode != RunMode::RejectDeletions || !planner.has_reviews {
             return Ok(());
         }
         let target = self.read_target().await?;
+        let synchronized = records::by_path(target.root, &target.records);
+        planner.reviewed.add_unlisted(&target, &synchronized);
+        if planner.direction == Direction::Export {
+            return Ok(());
+        }
         let taken: BTreeSet<&String> = target.items.iter().map(|(path, _)| path).collect();
         let (counts, mut changes) = (RunCounts { moved: 1, ..RunCounts::default() }, Vec::new());
         // A folder sorts before its contents, which may have been deleted on their own.
-        for (path, (id, _)) in records::by_path(target.root, &target.records) {
+        for (path, (id, _)) in synchronized {
             if !taken.contains(&path) && lock(&self.tree).entries.contains_key(&path) {
                 changes.push(ConnectorChange { counts, ..ChangeAction::Restore(id).into() });
             }

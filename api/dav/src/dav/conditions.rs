@@ -1,6 +1,7 @@
-//! Preconditions: `If-Match`, `If-None-Match`, the `If` header (RFC 4918, section 10.4), and the
-//! lock tokens that it submits.
+//! Preconditions: `If-Match`, `If-None-Match`, `If-Unmodified-Since`, the `If` header (RFC 4918,
+//! section 10.4), and the lock tokens that it submits.
 
+use api_http::download::unmodified_since;
 use api_http::etag::EntityTags;
 use api_ops::meta::query::lock::{LockSelection, LockView};
 use api_ops::meta::table::lock::LockScope;
@@ -74,7 +75,7 @@ pub(super) struct Conditions {
     user: UserId,
     /// The lock tokens that it submitted.
     pub(super) tokens: Vec<String>,
-    /// Whether it depends on an entity tag, which the commit must then compare again.
+    /// Whether it depends on an entity tag or a date. The commit must then find the same version.
     pub(super) names_etag: bool,
 }
 
@@ -113,7 +114,7 @@ impl Conditions {
         if is_met { Ok(conditions) } else { Err(DavError::changed()) }
     }
 
-    /// Evaluates `If-Match` and `If-None-Match` in `headers`.
+    /// Evaluates `If-Match`, `If-None-Match` and `If-Unmodified-Since` in `headers`.
     pub(super) fn check_etags(
         request: &DavRequest,
         headers: &HeaderMap,
@@ -124,12 +125,14 @@ impl Conditions {
                 || tags.tags().any(|tag| has_etag(resource, tag))
         };
         let wanted = EntityTags::if_match(headers);
+        let since = unmodified_since(headers);
         if wanted.is_some_and(|tags| !matches(tags))
+            || since.zip(resource.entry()).is_some_and(|(since, entry)| entry.modified_at > since)
             || EntityTags::if_none_match(headers).is_some_and(matches)
         {
             return Err(DavError::changed());
         }
-        let names_etag = wanted.is_some_and(|tags| !tags.is_any());
+        let names_etag = since.is_some() || wanted.is_some_and(|tags| !tags.is_any());
         Ok(Self { user: request.call.user(), tokens: Vec::new(), names_etag })
     }
 

@@ -1,5 +1,6 @@
 //! Uploads of one file in one request: a multipart form, or new content for an existing file.
 
+use api_http::download::unmodified_since;
 use api_http::error::ApiError;
 use api_http::etag::EntityTags;
 use api_http::extract::{Query, broken_body, id};
@@ -266,6 +267,12 @@ pub(super) async fn put_content(
         });
         let (revision, stored) = matched.ok_or(Refusal::PreconditionFailed)?;
         // The commit checks both again.
+        (call.if_revision, base) = (Some(vec![*revision]), base.or(Some(stored.version_id)));
+    }
+    if let Some(since) = unmodified_since(&headers) {
+        let latest = Box::pin(state.ops.files(&call).stat_for_editor(file)).await?;
+        let matched = stored.as_ref().filter(|_| latest.written_at <= since);
+        let (revision, stored) = matched.ok_or(Refusal::PreconditionFailed)?;
         (call.if_revision, base) = (Some(vec![*revision]), base.or(Some(stored.version_id)));
     }
     let executable = query.executable.or(stored.map(|(_, stored)| stored.executable));

@@ -199,17 +199,22 @@ pub fn run_details(
 /// Returns the lists of the run whose deletions, held back for review, a confirmation covers.
 ///
 /// A confirmation that gives only a number means the first run that held so many since the last
-/// decision. A later run may hold as many other files, which were not reviewed.
+/// decision. A later run may hold as many other files, which were not reviewed. A rejection means
+/// the last run that held the deletions that are waiting.
 pub fn reviewed_lists(
     tables: &dyn Reader,
     view: &ConnectorView,
     mode: RunMode,
 ) -> Result<Vec<PathList>, TableError> {
-    let Some(files) = mode.confirmed_files() else { return Ok(Vec::new()) };
+    let rejected = (mode == RunMode::RejectDeletions).then_some(view.state.held_deletions);
+    let Some(files) = mode.confirmed_files().or(rejected) else { return Ok(Vec::new()) };
     let mut runs = table::all::<ConnectorRuns>(tables, &(view.tenant, view.id))?;
     runs.retain(|(_, run)| matches!(run.status, RunStatus::Succeeded | RunStatus::Partial));
     let reviewed = if let RunMode::ConfirmListed { run: job, .. } = mode {
         runs.iter().find(|(_, run)| run.job == job)
+    } else if rejected.is_some() {
+        runs.iter()
+            .rfind(|(_, run)| run.mode != RunMode::DryRun && run.report.held_deletions == files)
     } else {
         let decision = runs.iter().rposition(|(_, run)| {
             run.mode.confirmed_files().is_some() || run.mode == RunMode::RejectDeletions

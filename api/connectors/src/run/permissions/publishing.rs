@@ -23,7 +23,7 @@ const WIDER: &str = "It is kept back, because more users could read it at the so
                      To publish it with a folder's permissions, copy it there.";
 const UNKNOWN: &str = "It is kept back, because it may have been private at the source, and would \
                        get its folder's permissions. To publish it, copy it. `scaidrive connector \
-                       reject-deletions` publishes all such items.";
+                       reject-deletions` publishes all such items if no deletions are held.";
 /// Matches no account at the source, so the author gains no rights from it.
 const UNKNOWN_OWNER: u64 = 0;
 
@@ -92,9 +92,12 @@ impl Pass<'_> {
     pub(in crate::run) async fn check_creatable(&self, path: &str) -> Result<(), Failure> {
         Box::pin(self.check_publishable(path, None)).await?;
         let planner = &self.run.planner;
-        let is_undecided = planner.has_reviews && planner.mode != RunMode::RejectDeletions;
+        // Undoing deletions is no decision on the other items.
+        let is_decided = planner.mode == RunMode::RejectDeletions
+            && (!planner.has_held_deletions || planner.reviewed.restores(path));
         let is_sharepoint_copy = !self.reads_permissions() && !original_names(path).is_empty();
-        if is_undecided
+        if planner.has_reviews
+            && !is_decided
             && self.run.permissions.is_none()
             && !is_sharepoint_copy
             && self.was_at_source(path).await?

@@ -73,7 +73,8 @@ pub(super) fn delete(txn: &mut Txn<'_>, file: FileId, number: u32) -> Result<(),
         return Err(Refusal::Compliance(refusal).into());
     }
     if recovery::retains(txn, &chain)? {
-        recovery::version::retain(txn, &chain, number, &row)?;
+        let author = txn.author()?;
+        recovery::version::retain(txn, author, &chain, number, &row)?;
     }
     drop_version(txn, tenant, id, &item, number, &row)?;
     save(txn, tenant, ItemId::File(id), &mut item)?;
@@ -230,7 +231,18 @@ pub(super) fn prune_excess(
     id: FileId,
     item: &Item,
 ) -> Result<(), Abort> {
-    let Some(limit) = settings(txn.reader(), tenant, item.share)?.1 else { return Ok(()) };
+    let (days, limit) = settings(txn.reader(), tenant, item.share)?;
+    let Some(limit) = limit else {
+        if txn.user().is_ok_and(|user| !user.is_narrowed()) {
+            return Ok(());
+        }
+        // `retain_overwritten` needs the record too.
+        let kept = Duration::from_secs(u64::from(days) * 24 * 3600);
+        if kept < super::purge::trash_period(txn.reader(), tenant, item.share)? {
+            track_token_edit(txn, (tenant, id), item.share)?;
+        }
+        return Ok(());
+    };
     let token_edit = track_token_edit(txn, (tenant, id), item.share)?;
     // The user must be able to undo any number of an AI assistant's changes.
     if txn.is_tool_call || raft_meta::query::restore::is_expiry_paused(txn.reader())? {
@@ -251,7 +263,7 @@ pub(super) fn prune_excess(
         if let Some(chain) = Chain::of(txn.reader(), tenant, ItemId::File(id))?
             && (has_other_authors || recovery::retains(txn, &chain)?)
         {
-            recovery::version::retain(txn, &chain, *number, row)?;
+            recovery::version::retain(txn, (tenant, user), &chain, *number, row)?;
         }
         drop_version(txn, tenant, id, item, *number, row)?;
     }
@@ -294,6 +306,32 @@ pub(crate) fn settings(
     ))
 }
 
+/// Retains a version that expires within the trash period, unless its own author replaced it.
+fn retain_overwritten(
+    txn: &mut Txn<'_>,
+    (tenant, id, number): (TenantId, FileId, u32),
+    item: &Item,
+    row: &Version,
+) -> Result<(), Abort> {
+    let tables = txn.reader();
+    let kept = super::purge::trash_period(tables, tenant, item.share)?;
+    if txn.level()? < RECOVERY_LEVEL || row.superseded_at.is_none_or(|at| txn.now.since(at) > kept)
+    {
+        return Ok(());
+    }
+    // If the next version was deleted, anyone may have written it.
+    let next = table::get::<Versions>(tables, &(tenant, id, number.saturating_add(1)))?;
+    let by = next.map(|next| next.created_by);
+    let token_edit = table::get::<TokenEdits>(tables, &(tenant, id))?;
+    if (by != Some(row.created_by) || row.superseded_at <= token_edit)
+        && let Some(chain) = raft_meta::query::recovery::chain(tables, tenant, ItemId::File(id))?
+    {
+        let user = by.unwrap_or(item.modified_by);
+        recovery::version::retain(txn, (tenant, user), &chain, number, row)?;
+    }
+    Ok(())
+}
+
 pub(crate) fn prune_expired(txn: &mut Txn<'_>, limit: u32) -> Result<u32, Abort> {
     sweep(txn, Sweep::Versions, limit, |txn, (tenant, share), limit| {
         let days = settings(txn.reader(), tenant, share)?.0;
@@ -307,6 +345,7 @@ pub(crate) fn prune_expired(txn: &mut Txn<'_>, limit: u32) -> Result<u32, Abort>
             let (Some(item), Some(row)) = (item, row) else {
                 return Err(TableError::Invariant("an old version is missing").into());
             };
+            retain_overwritten(txn, (tenant, *id, *number), &item, &row)?;
             drop_version(txn, tenant, *id, &item, *number, &row)?;
         }
         Ok(examined)

@@ -12,11 +12,11 @@ mod tests;
 pub(crate) mod usage;
 pub(crate) mod version;
 
-use node_base::{Duration, ShareId, TenantId};
+use node_base::{Duration, ShareId, TenantId, UserId};
 use raft_meta::access;
 use raft_schema::chain::Chain;
 use raft_schema::table;
-use raft_schema::table::item::{Item, ItemId, Items, Purges, Trashed};
+use raft_schema::table::item::{Item, ItemId, ItemState, Items, Purges, Trashed};
 use raft_schema::table::recovery::{
     RECOVERY_LEVEL, RecoveryWalks, RemovalCause, RetainedByAge, RetainedItems, RetainedVersions,
     Retention, RetentionWalks,
@@ -44,8 +44,25 @@ pub(crate) fn retain(
     source: &Chain,
     cause: RemovalCause,
 ) -> Result<(), Abort> {
-    let ((tenant, by), share) = (txn.author()?, source.share_id);
-    let was_restricted = removed::restrict(txn.reader(), tenant, &source.items[1..])?;
+    let author = txn.author()?;
+    retain_as(txn, author, id, source, cause)
+}
+
+/// Like [`retain`], for an item that the user `by` has removed.
+fn retain_as(
+    txn: &mut Txn<'_>,
+    (tenant, by): (TenantId, UserId),
+    id: ItemId,
+    source: &Chain,
+    cause: RemovalCause,
+) -> Result<(), Abort> {
+    let share = source.share_id;
+    let mut was_restricted = removed::restrict(txn.reader(), tenant, &source.items[1..])?;
+    // The folders above a retained source may be gone.
+    if let Some((top, _)) = source.items.last().filter(|it| it.1.state == ItemState::Purging) {
+        let row = table::get::<RetainedItems>(txn.reader(), &(tenant, *top))?;
+        was_restricted |= row.is_some_and(|row| row.was_restricted);
+    }
     let row = Retention { removal: Trashed { at: txn.now, by }, cause, was_restricted };
     table::put::<RetainedItems>(txn.tables, &(tenant, id), &row)?;
     table::put::<RetainedByAge>(txn.tables, &(tenant, share, txn.now, id), &())?;

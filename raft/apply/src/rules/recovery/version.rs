@@ -1,7 +1,7 @@
 //! Keeps a deleted or pruned version as a hidden file (its *holder*), so that the share's admins
 //! can recover it. It returns to its file only under its original version number.
 
-use node_base::{Duration, FileId};
+use node_base::{Duration, FileId, TenantId, UserId};
 use raft_meta::query::{self, recovery};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::Refusal;
@@ -17,14 +17,15 @@ use crate::rules::permission::removed;
 use crate::rules::quota::{self, Delta};
 use crate::rules::{Abort, Txn, content};
 
-/// Retains an old version of the file. The caller then removes it.
+/// Retains an old version of the file, as removed by `user`. The caller then removes it.
 pub(crate) fn retain(
     txn: &mut Txn<'_>,
+    (tenant, user): (TenantId, UserId),
     chain: &Chain,
     number: u32,
     row: &Version,
 ) -> Result<(), Abort> {
-    let ((tenant, user), (file, item)) = (txn.author()?, file_item(chain)?);
+    let (file, item) = file_item(chain)?;
     let holder: FileId = txn.new_id();
     let id = ItemId::File(holder);
     removed::copy_acl(txn, tenant, (ItemId::File(file), &item), id)?;
@@ -42,7 +43,8 @@ pub(crate) fn retain(
     version::put(txn, (tenant, holder, number), &Version { superseded_at: None, ..row.clone() })?;
     usage::put_exemption(txn, (tenant, id), Some(Exemption { user, bytes: 0 }))?;
     let superseded_at = row.superseded_at.unwrap_or(txn.now);
-    super::retain(txn, id, chain, RemovalCause::Version { file, number, superseded_at })
+    let cause = RemovalCause::Version { file, number, superseded_at };
+    super::retain_as(txn, (tenant, user), id, chain, cause)
 }
 
 /// Puts a retained version back into its file, and returns the file. Returns `None` for any other

@@ -15,6 +15,7 @@ use raft_schema::table::acl::Target;
 use raft_schema::table::compliance::{RestoreCounts, Subject};
 use raft_schema::table::item::{ItemId, folder_of};
 use raft_schema::table::quota::{Quota, QuotaTarget, Quotas};
+use raft_schema::table::share::Shares;
 
 use super::{DAY, Scene, grant};
 use crate::rules::compliance::tests::hold;
@@ -52,6 +53,30 @@ impl Scene {
             .unwrap();
         (id, self.tree.place(folder_of(id)))
     }
+}
+
+/// P10.
+#[test]
+fn a_version_that_another_user_replaced_outlives_a_short_version_retention() {
+    let mut scene = Scene::new();
+    let (ann, bob, share) = (scene.ann, scene.bob, scene.share);
+    let (key, tables) = ((scene.tree.fixture.tenant, share), &mut scene.tree.fixture.tables);
+    let mut row = table::get::<Shares>(tables, &key).unwrap().unwrap();
+    row.settings.version_retention_days = Some(0);
+    table::put::<Shares>(tables, &key, &row).unwrap();
+    let file = scene.tree.file(None, "a.txt", 1);
+    scene.overwrite(ann, file, 2).unwrap();
+    scene.overwrite(bob, file, 3).unwrap();
+    let replaced = scene.versions(ItemId::File(file))[1].1.id;
+    scene.tree.fixture.pass(DAY);
+    scene.maintain();
+    assert_eq!(scene.versions(ItemId::File(file)).len(), 1);
+    let trash = scene.trash(ann, share);
+    assert_eq!(trash.len(), 1);
+    assert_eq!(scene.versions(trash[0].view.id)[0].1.id, replaced);
+    scene.tree.fixture.pass(DAY * 31);
+    scene.maintain();
+    assert!(scene.trash(ann, share).is_empty());
 }
 
 #[test]
