@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::net::TcpListener;
+use std::net::TcpStream;
 use std::ops::Range;
 use std::process::{Child, Command};
 
@@ -49,8 +50,10 @@ impl Slapd {
         let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/directory/slapd"));
         let child = command.arg(urls.join(" ")).current_dir(&home).stderr(log).spawn();
         let mut slapd = Self { child: child.expect("the script starts"), home, urls };
+        // slapd logs its start before it listens, and listens on its URLs in order.
+        let address = slapd.urls[1].replace("ldap://", "");
         wait("slapd starts or ends", || {
-            slapd.read("log").contains("slapd starting")
+            (slapd.read("log").contains("slapd starting") && TcpStream::connect(&address).is_ok())
                 || slapd.child.try_wait().is_ok_and(|status| status.is_some())
         });
         let log = slapd.read("log");
