@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::time::Instant;
 
+use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition};
 use reqwest::Method;
 use serde_json::{Value, json};
 use tests::{Client, Server, report_figure, wait};
@@ -66,18 +67,22 @@ fn csv_has_no_formula(admin: &Admin, cli: &Client) {
     assert!(rows.iter().flatten().all(|cell| !cell.starts_with(['=', '+', '-', '@'])));
 }
 
-/// Changes one letter of a text wherever the metadata store has it.
+/// Changes one letter of a text wherever the metadata store has it, with valid page checksums.
 fn alter_store(data: &Path, text: &[u8]) {
-    for entry in std::fs::read_dir(data.join("raft/tables")).expect("the store") {
-        let path = entry.expect("an entry").path();
-        let mut bytes = std::fs::read(&path).expect("a file");
-        for at in 0..bytes.len() {
-            if bytes[at] == text[0] && bytes[at..].starts_with(text) {
-                bytes[at] ^= 1;
-            }
+    const ROWS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("rows");
+    let store = Database::open(data.join("raft/tables/tables.redb")).expect("the store");
+    let before = store.begin_read().expect("a transaction").open_table(ROWS).expect("the table");
+    let change = store.begin_write().expect("a transaction");
+    for row in before.iter().expect("the rows") {
+        let (key, value) = row.expect("a row");
+        let mut bytes = value.value().to_vec();
+        if let Some(at) = bytes.windows(text.len()).position(|it| it == text) {
+            bytes[at] ^= 1;
+            let mut rows = change.open_table(ROWS).expect("the table");
+            rows.insert(key.value(), bytes.as_slice()).expect("a writable store");
         }
-        std::fs::write(&path, bytes).expect("the file is writable");
     }
+    change.commit().expect("a writable store");
 }
 
 #[test]

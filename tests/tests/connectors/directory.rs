@@ -1,8 +1,7 @@
 //! The directory sync against a real OpenLDAP server, with `tests/directory/entries.ldif`.
 
 use std::fs;
-use std::net::TcpListener;
-use std::net::TcpStream;
+use std::net::{TcpListener, TcpStream};
 use std::ops::Range;
 use std::process::{Child, Command};
 
@@ -361,7 +360,8 @@ fn a_restore_pauses_the_sync() {
     site.configure(json!({ "password": null }));
     assert!(site.admin.call(422, "POST", SYNC, json!({})).to_string().contains("resume directory"));
     super::restore::wait_for_rounds(&site.server);
-    assert!(!site.slapd.read("log").contains("ACCEPT"));
+    // The only connection is the one that waited for slapd to start.
+    assert_eq!(site.slapd.read("log").matches("ACCEPT").count(), 1);
     site.server.command(&["resume", "directory"]);
     assert_eq!(site.last_run()["users"], 5);
 }
