@@ -129,6 +129,7 @@ fn a_member_leaves_a_missing_group_only_with_its_denials() {
     {
         let mut fixture = Fixture::new();
         let (tenant, user, target) = (fixture.tenant, fixture.bob, Target::Share(fixture.share));
+        fixture.allow_password(user);
         configure(&mut fixture, true);
         let run = begin(&mut fixture);
         let email = query::people::user(&fixture.tables, tenant, user).unwrap().unwrap().email;
@@ -148,6 +149,7 @@ fn a_member_leaves_a_missing_group_only_with_its_denials() {
             applies_to: AppliesTo::ThisAndChildren,
         };
         fixture.run(fixture.ann, Command::Permission(deny)).unwrap();
+        assert!(!fixture.mask(user, None).contains(Permission::Read));
         let mut entries = table::get::<Acls>(&fixture.tables, &(tenant, target)).unwrap().unwrap();
         while entries.len() < length {
             let (id, trustee) = (AceId::from(entries.len() as u128), Trustee::User(fixture.cleo));
