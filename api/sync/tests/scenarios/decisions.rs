@@ -237,7 +237,9 @@ async fn an_unchecked_folder_frees_only_verified_files_and_stays_unchecked_when_
     folder.share.rename("c/w", "c/z");
     folder.round().await;
     assert_eq!(folder.local(), ["c/v/edited", "c/v/new", "c/x"]);
-    assert_eq!(folder.ann.state().filters().expect("read").exclude, ["/c/v", "/films", "/c/z"]);
+    // The never-synced file got a pattern of its own when Ann renamed the folder above it.
+    let exclude = folder.ann.state().filters().expect("read").exclude;
+    assert_eq!(exclude, ["/c/v", "/films", "/c/z", "/c/v/new"]);
     fs::remove_dir_all(folder.ann.path("c/v")).expect("removed");
     folder.uncheck(&[]);
     folder.round().await;
