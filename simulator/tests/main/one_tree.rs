@@ -30,6 +30,7 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s3545120922", "a file is saved in a dragged folder, and moved back"),
         ("s3545120954", "a file is saved after a crash during its download"),
         ("s3545120968", "a file is dragged over a restricted one in another share"),
+        ("s3545680219", "a file is taken from an excluded folder that a colleague moves"),
         ("s3545680435", "a colleague moves a file that was moved and edited while excluded"),
         ("s3547849833", "a restricted file is saved in the share that its folder is moved to"),
         ("s3593633311", "a file is moved into an excluded folder, and another takes its name"),

@@ -15,6 +15,7 @@ use super::siblings::Sibling;
 use super::trace::{Evidence, NewItem, Search, Trace, Traces};
 use super::{IN_FLIGHT, handover};
 use crate::failure::Failure;
+use crate::local::scan::Scan;
 use crate::local::search;
 use crate::reconcile::exclusion::{self, changed_locally};
 use crate::reconcile::outcome::Suspects;
@@ -110,7 +111,7 @@ impl Inquiry<'_> {
         near.retain(|it| own.can_join(it).unwrap_or(false));
         if !near.is_empty() {
             self.asked_about(&near, &mut found).map_err(StateError::from)?;
-            self.new_there(&near, &mut found).map_err(StateError::from)?;
+            self.new_there(&near, &mut found).await?;
             self.missing_there(&near, &mut found).await?;
         }
         for other in &others {
@@ -212,12 +213,7 @@ impl Inquiry<'_> {
         let since = stored.or(self.state.seen()?).unwrap_or_default();
         let mut has_found = false;
         for other in others.iter().filter(|it| !it.root().starts_with(&self.pair.root)) {
-            let (host, missing) = (ledger.host.clone(), Arc::clone(&missing));
-            let (top, own) = (other.root().to_owned(), self.pair.root.clone());
-            let find = move || missing.find(&host, top, &own, since - LEFT_WITHIN_MS);
-            let sightings = self.engine.world.blocking(find).await;
-            let synced = other.ledger.synced_inodes(sightings.iter().map(|it| it.inode))?;
-            for it in sightings.into_iter().filter(|it| !synced.contains(&it.inode)) {
+            for it in self.sightings(other, &missing, since).await? {
                 let place = it.disk.to_string_lossy().into_owned();
                 found.suspects.insert((other.ledger.name(), place, it.path.clone()));
                 let is_kept = self.state.view()?.nodes.get(trees.base[&it.path].id())?.is_some();
@@ -259,19 +255,65 @@ impl Inquiry<'_> {
         Ok(())
     }
 
-    fn new_there(&self, others: &[&Sibling], found: &mut Findings) -> std::io::Result<()> {
+    async fn new_there(&self, others: &[&Sibling], found: &mut Findings) -> Result<(), StateError> {
         let Trees { remote, base, .. } = &self.round.trees;
         let mut new = BTreeMap::from_iter(remote.iter().map(|(path, it)| (it.id(), path)));
         for base in base.values() {
             new.remove(base.id());
         }
-        for Sibling { ledger, .. } in others {
-            for id in ledger.latest(new.keys().copied())?.into_keys() {
+        let mut former = Vec::new();
+        for other in others {
+            for (id, row) in other.ledger.latest(new.keys().copied())? {
                 let path = new[&*id].clone();
-                found.suspects.insert((ledger.name(), id, path));
+                found.suspects.insert((other.ledger.name(), id, path));
+                former.push((other.root(), row));
+            }
+        }
+        if self.state.view()?.has_excluded()? {
+            let own = self.state.ledger().latest(new.keys().copied())?.into_values();
+            former.extend(own.map(|row| (&*self.pair.root, row)));
+        }
+        former.retain(|(root, row)| {
+            let now = || self.pair.host.inode_and_mtime(&root.join(&row.path));
+            row.is_removed && now().is_none_or(|it| it.0 != row.base.inode())
+        });
+        let taken = former.into_iter().map(|(_, row)| (new[row.base.id()].clone(), row.base));
+        self.taken_from_excluded(&taken.collect(), others, found).await
+    }
+
+    /// Looks for the old copies of items that are new on the server. No scan notices that an item
+    /// has left an excluded folder, and a download would undo that drag.
+    async fn taken_from_excluded(
+        &self,
+        items: &BTreeMap<String, Base>,
+        others: &[&Sibling],
+        found: &mut Findings,
+    ) -> Result<(), StateError> {
+        let Some(born) = items.values().map(|it| it.inode().born).min() else { return Ok(()) };
+        let missing = Arc::new(search::MissingItems::of(&Scan::default(), items));
+        for other in others {
+            for it in self.sightings(other, &missing, born / 1_000_000).await? {
+                let place = it.disk.to_string_lossy().into_owned();
+                found.suspects.insert((other.ledger.name(), place, it.path));
             }
         }
         Ok(())
+    }
+
+    /// Returns what may be the missing items in another folder, unless it has synced them.
+    async fn sightings(
+        &self,
+        other: &Sibling,
+        missing: &Arc<search::MissingItems>,
+        since: i64,
+    ) -> Result<Vec<search::Sighting>, StateError> {
+        let (host, missing) = (self.pair.host.clone(), Arc::clone(missing));
+        let (top, own) = (other.root().to_owned(), self.pair.root.clone());
+        let find = move || missing.find(&host, top, &own, since - LEFT_WITHIN_MS);
+        let mut sightings = self.engine.world.blocking(find).await;
+        let synced = other.ledger.synced_inodes(sightings.iter().map(|it| it.inode))?;
+        sightings.retain(|it| !synced.contains(&it.inode));
+        Ok(sightings)
     }
 
     /// Asks the server where vanished items are. The feed shows a move as a deletion.
