@@ -4,7 +4,6 @@ import errno
 import hashlib
 import os
 import secrets
-import stat
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -13,6 +12,7 @@ from typing import IO
 from ._chunking import Chunk, read_chunk, split
 from ._errors import IntegrityError
 from ._http import Session, route
+from ._permissions import copy_permissions
 
 RANGE_BYTES = 16 << 20
 
@@ -66,7 +66,7 @@ class RemoteVersion:
             raise FileNotFoundError(errno.ENOENT, message, str(path.parent))
         if before and not path.is_file():
             raise ValueError(f"{path} is not a regular file")
-        mode = stat.S_IMODE(path.stat().st_mode) & 0o777 if before else 0o666
+        mode = 0o600 if before else 0o666
         partial = path.with_name(f".scaidrive-{secrets.token_hex(8)}.part")
         try:
             with open(partial, "xb", opener=lambda name, flags: os.open(name, flags, mode)) as out:
@@ -77,11 +77,11 @@ class RemoteVersion:
                     out.seek(chunk.offset)
                     await offload(out.write, content)
                 out.flush()
+                if before and _identity(path) == before:
+                    await offload(copy_permissions, path, out.fileno())
                 await offload(os.fsync, out.fileno())
             if _identity(path) != before:
                 raise IntegrityError(f"{path} changed during the download, and was not replaced.")
-            if before:
-                partial.chmod(mode)
             partial.replace(path)
         finally:
             partial.unlink(missing_ok=True)
