@@ -47,6 +47,13 @@ impl<'a> EntityTags<'a> {
     }
 }
 
+/// Returns whether a write has `If-Match`, `If-None-Match` or `If-Unmodified-Since`.
+pub fn is_conditional(headers: &HeaderMap) -> bool {
+    headers.contains_key(header::IF_MATCH)
+        || headers.contains_key(header::IF_NONE_MATCH)
+        || headers.contains_key(header::IF_UNMODIFIED_SINCE)
+}
+
 /// Parses the revision from `"rREVISION-DIGEST"`. A write ignores the digest, because only the row
 /// itself must be unchanged.
 fn revision(tag: &str) -> Option<u64> {

@@ -6,14 +6,19 @@ use tests::{Server, Start};
 use super::{ADMIN, Http, Reply, text};
 
 const ORIGIN: &str = "https://app.example.com";
+const FORM: (&str, &str) = ("content-type", "multipart/form-data; boundary=b");
+const JSON: (&str, &str) = ("content-type", "application/json");
 
 /// Posts a form. Each part is the rest of its `Content-Disposition` and its content.
 fn post_form(http: &Http, path: &str, parts: &[(&str, &str)]) -> Reply {
+    http.raw("POST", path, &[FORM], form_body(parts).as_bytes())
+}
+
+fn form_body(parts: &[(&str, &str)]) -> String {
     let part = |(name, content): &(&str, &str)| {
         format!("--b\r\ncontent-disposition: form-data; name={name}\r\n\r\n{content}\r\n")
     };
-    let body = parts.iter().map(part).collect::<String>() + "--b--\r\n";
-    http.raw("POST", path, &[("content-type", "multipart/form-data; boundary=b")], body.as_bytes())
+    parts.iter().map(part).collect::<String>() + "--b--\r\n"
 }
 
 fn content_path(file: &Value) -> String {
@@ -87,6 +92,69 @@ fn content_is_replaced_conditionally(http: &Http, file: &Value) {
     assert_eq!(http.get(&path).text, "third");
 }
 
+/// Creates a session that empties `file`.
+fn start_session(http: &Http, file: &Value, headers: &[(&str, &str)]) -> Reply {
+    let body = json!({
+        "share_id": file["share_id"], "replace_file_id": file["id"],
+        "file_name": "", "file_size": 0,
+    });
+    http.raw("POST", "/api/v1/uploads", headers, body.to_string().as_bytes())
+}
+
+fn session_path(session: &Value, step: &str) -> String {
+    format!("/api/v1/uploads/{}/{step}", text(&session["session_id"]))
+}
+
+/// `file` describes an outdated version.
+fn no_upload_ignores_a_failed_precondition(http: &Http, file: &Value) {
+    let (path, outdated) = (content_path(file), file["version_id"].to_string());
+    let session = start_session(http, file, &[JSON]).expect(201);
+    let batch = format!("/api/v1/files/batch?share_id={}", text(&file["share_id"]));
+    let item = json!({ "client_ref": "1", "path": "", "replace_file_id": file["id"] }).to_string();
+    let items = form_body(&[("items", item.as_str()), ("content", "lost")]);
+    for header in [
+        ("if-match", outdated.as_str()),
+        ("if-none-match", "*"),
+        ("if-unmodified-since", "Sat, 01 Jan 2000 00:00:00 GMT"),
+    ] {
+        http.raw("PUT", &path, &[header], b"lost").expect(412);
+        start_session(http, file, &[JSON, header]).expect(412);
+        for step in ["chunks/batch", "delta", "complete"] {
+            http.raw("POST", &session_path(&session, step), &[header], b"").expect(412);
+        }
+        http.raw("POST", &batch, &[FORM, header], items.as_bytes()).expect(400);
+    }
+    let base = json!({ "base_version_id": file["version_id"] });
+    http.send("POST", &session_path(&session, "complete"), &base).expect(400);
+    let form = form_body(&[("file", "lost"), ("base_version_id", text(&file["version_id"]))]);
+    http.raw("PUT", &format!("{path}?multipart=true"), &[FORM], form.as_bytes()).expect(409);
+    assert_eq!(http.get(&path).text, "third");
+}
+
+fn a_session_keeps_its_precondition(http: &Http, file: &Value) {
+    let path = content_path(file);
+    let read = http.get(&path);
+    let headers = [JSON, ("if-match", read.header("etag"))];
+    let [first, late, synced] = [(); 3].map(|()| start_session(http, file, &headers).expect(201));
+    for _ in 0..2 {
+        http.raw("POST", &session_path(&first, "complete"), &headers, b"{}").expect(200);
+    }
+    http.raw("PUT", &path, &[], b"newer").expect(200);
+    http.raw("POST", &session_path(&late, "complete"), &[], b"").expect(409);
+    let device = json!({ "device_id": "dev_one", "device_name": "a", "platform": "linux" });
+    http.send("POST", "/api/v1/sync/devices", &device).expect(201);
+    let changes = json!({
+        "share_id": file["share_id"], "device_id": "dev_one", "conflict_resolution": "manual",
+        "changes": [{
+            "client_ref": "1", "change_type": "updated", "resource_type": "file",
+            "resource_id": file["id"], "upload_session_id": synced["session_id"],
+        }],
+    });
+    let applied = http.send("POST", "/api/v1/sync/apply", &changes).expect(200);
+    assert!(applied["results"][0]["conflict"].is_object(), "{applied}");
+    assert_eq!(http.get(&path).text, "newer");
+}
+
 fn ignored_parameters_are_named(http: &Http, share: &str) {
     let warning = |names: &str| format!("299 - \"Unknown fields were ignored: {names}\"");
     let found = http.get("/api/v1/search?q=a&attributes=&folderId=b&consistency=stale");
@@ -150,6 +218,8 @@ fn the_api_accepts_what_integrations_send() {
 
     let file = form_parts_come_in_any_order(&ann, text(&share["id"]));
     content_is_replaced_conditionally(&ann, &file);
+    no_upload_ignores_a_failed_precondition(&ann, &file);
+    a_session_keeps_its_precondition(&ann, &file);
     let outsider = Http::of(&server, "bob@example.com");
     outsider.raw("PUT", &content_path(&file), &[], b"x").expect(404);
     let parts = [("file; filename=x", "x"), ("share_id", text(&share["id"]))];

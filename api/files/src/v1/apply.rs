@@ -16,11 +16,12 @@ use api_types::v1::reason::{ItemResults, WithReason};
 use api_types::v1::sync::{Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType};
 use axum::Json;
 use axum::extract::State;
+use http::HeaderMap;
 use node_base::{TenantId, limits};
 
 use super::entry::{Batch, Entries};
-use super::place;
 use super::uploads::item_error;
+use super::{place, preconditions};
 use crate::present;
 use crate::present::conflict::strategy_row;
 use crate::state::FileState;
@@ -39,11 +40,20 @@ type ChangeResult = WithReason<ApplyResult>;
 )]
 pub(super) async fn apply(
     State(state): State<FileState>,
+    headers: HeaderMap,
     AuthenticatedJson(call, body): AuthenticatedJson<Batch, { BodyLimit::JsonList as usize }>,
 ) -> Result<Json<ItemResults<ApplyResult>>, ApiError> {
+    preconditions::refuse_in_batch(&headers)?;
     let share = id("body", "share_id", &body.share_id)?;
     let device = device("body", &body.device_id)?;
-    let (changes, malformed) = split_malformed(place::root(&call), body.changes)?;
+    let (mut changes, malformed) = split_malformed(place::root(&call), body.changes)?;
+    for change in &mut changes {
+        if let SyncEdit::UpdateFile { file, base, upload: Some(upload) } = &mut change.edit
+            && base.is_none()
+        {
+            *base = Box::pin(preconditions::session_base(&state, &call, *upload, *file)).await?;
+        }
+    }
     let strategy = body.conflict_resolution.map(strategy_row);
     let command = command::sync::Apply { device, share, strategy, changes };
     let AppliedChanges { results, cursor } = state.ops.files(&call).apply_changes(command).await?;

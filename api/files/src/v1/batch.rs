@@ -28,8 +28,8 @@ use http::HeaderMap;
 use http::request::Parts;
 use node_base::{TenantId, limits};
 
-use super::place;
 use super::uploads::item_error;
+use super::{place, preconditions};
 use crate::present;
 use crate::state::FileState;
 
@@ -184,6 +184,10 @@ fn parse_items(parts: &Parts, json: &[u8], count: &mut usize) -> Result<Vec<Batc
         let message = format!("must have 1 to {} entries", limits::BATCH_ITEMS_MAX);
         return Err(ApiError::invalid("body", &["items"], message));
     }
+    if items.iter().any(|item| item.replace_file_id.is_some()) {
+        preconditions::refuse_in_batch(&parts.headers)?;
+    }
+    preconditions::check_new(&parts.headers)?;
     Ok(items)
 }
 

@@ -19,6 +19,7 @@ use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use http::{HeaderMap, header};
 
+use super::preconditions::check_session;
 use super::uploads::{chunk_result, declared, upload_id};
 use crate::state::FileState;
 
@@ -42,6 +43,7 @@ pub(crate) fn routes() -> Routes<FileState> {
 async fn declare(
     State(state): State<FileState>,
     Path(text): Path<String>,
+    headers: HeaderMap,
     AuthenticatedJson(call, body): AuthenticatedJson<
         DeclareDelta,
         { BodyLimit::JsonList as usize },
@@ -53,6 +55,7 @@ async fn declare(
         chunks: declared(&segment.chunks),
     };
     let (upload, segments) = (upload_id(&text)?, body.segments.iter().map(segment).collect());
+    check_session(&state, &call, &headers, upload, None).await?;
     let session = state.ops.files(&call).declare_from_base(upload, segments).await?;
     Ok(Json(DeclaredChunks { total_chunks: session.chunks, missing: session.missing }))
 }
@@ -110,6 +113,7 @@ async fn put_delta(
     body: Body,
 ) -> Result<Json<ItemResults<ChunkResult>>, ApiError> {
     let upload = upload_id(&text)?;
+    check_session(&state, &call, &headers, upload, None).await?;
     let bytes = read_body(&headers, body, BodyLimit::Delta).await?;
     let parsed = Delta::parse(&bytes)
         .map_err(|InvalidDelta(reason)| ApiError::invalid("body", &[], reason))?;

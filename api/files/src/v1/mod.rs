@@ -12,6 +12,7 @@ pub mod files;
 pub mod folders;
 pub mod listing;
 pub mod place;
+mod preconditions;
 pub mod prefer;
 mod realtime;
 mod restrictions;

@@ -1,8 +1,6 @@
 //! Uploads of one file in one request: a multipart form, or new content for an existing file.
 
-use api_http::download::unmodified_since;
 use api_http::error::ApiError;
-use api_http::etag::EntityTags;
 use api_http::extract::{Query, broken_body, id};
 use api_http::form::{Form, Part};
 use api_http::response::CreatedAs;
@@ -22,7 +20,7 @@ use http::{HeaderMap, header};
 use node_base::{Timestamp, VersionId};
 
 use super::files::{FileResponse, file_id, file_response};
-use super::{attributes, place};
+use super::{attributes, place, preconditions};
 use crate::state::FileState;
 
 const NAME_TAKEN: &str = "This name already exists here. Choose another name, or replace the \
@@ -42,8 +40,10 @@ pub(super) async fn create(
     State(state): State<FileState>,
     Authenticated(call): Authenticated,
     Query(query): Query<AttributesQuery>,
+    headers: HeaderMap,
     form: Form,
 ) -> Result<CreatedAs<FileResponse>, ApiError> {
+    preconditions::check_new(&headers)?;
     let files = state.ops.files(&call);
     let mut fields = Fields { root: place::root(&call), ..Fields::default() };
     fields.details.attributes = attributes::of_query(&query)?;
@@ -179,6 +179,16 @@ impl Fields {
                     self.details.attributes = attributes::parse("body", &json)?;
                 }
             }
+            "base_version_id" => {
+                let Some(FileDestination::Replace { base, .. }) = &mut self.replaces else {
+                    return Ok(false);
+                };
+                let stated = value.map(|text| id::<VersionId>("body", name, &text)).transpose()?;
+                if stated.is_some_and(|stated| *base.get_or_insert(stated) != stated) {
+                    let message = "contradicts another precondition of the request";
+                    return Err(ApiError::invalid("body", &[name], message));
+                }
+            }
             _ => return Ok(false),
         }
         Ok(true)
@@ -252,30 +262,21 @@ pub(super) async fn put_content(
     let base = query.base_version_id.as_deref();
     let mut base =
         base.map(|base| id::<VersionId>("query", "base_version_id", base)).transpose()?;
+    let matched = Box::pin(preconditions::check_file(&state, &call, &headers, file)).await?;
+    if let Some((revision, version)) = matched {
+        // The commit checks both again.
+        (call.if_revision, base) = (Some(vec![revision]), base.or(Some(version)));
+    }
     // A caller who may write but not read gets no metadata; the write decides what is refused.
     let current = match state.ops.files(&call).stat(ItemId::File(file)).await {
         Err(OpError::Refused(_)) if call.if_revision.is_none() => None,
         view => view?.item,
     };
     let stored = current.and_then(|item| match item.body {
-        ItemBody::File(stored) => Some((item.revision, stored)),
+        ItemBody::File(stored) => Some(stored),
         ItemBody::Folder => None,
     });
-    if let Some(revisions) = &call.if_revision {
-        let matched = stored.as_ref().filter(|(revision, stored)| {
-            revisions.contains(revision) || matches_version(&headers, stored.version_id)
-        });
-        let (revision, stored) = matched.ok_or(Refusal::PreconditionFailed)?;
-        // The commit checks both again.
-        (call.if_revision, base) = (Some(vec![*revision]), base.or(Some(stored.version_id)));
-    }
-    if let Some(since) = unmodified_since(&headers) {
-        let latest = Box::pin(state.ops.files(&call).stat_for_editor(file)).await?;
-        let matched = stored.as_ref().filter(|_| latest.written_at <= since);
-        let (revision, stored) = matched.ok_or(Refusal::PreconditionFailed)?;
-        (call.if_revision, base) = (Some(vec![*revision]), base.or(Some(stored.version_id)));
-    }
-    let executable = query.executable.or(stored.map(|(_, stored)| stored.executable));
+    let executable = query.executable.or(stored.map(|stored| stored.executable));
     let details = FileDetails {
         mime_type: declared_type(&headers),
         client_modified_at: query.client_modified_at.map(Into::into),
@@ -299,12 +300,6 @@ pub(super) async fn put_content(
     };
     let view = place::committed(&state, call.tenant(), write.commit(&digests).await?)?;
     Ok(file_response(&call, &files.with_attributes(view).await?))
-}
-
-/// Returns whether `If-Match` has the ETag of a download of this version.
-fn matches_version(headers: &HeaderMap, version: VersionId) -> bool {
-    let tag = format!("\"{version}\"");
-    EntityTags::if_match(headers).is_some_and(|wanted| wanted.tags().any(|other| other == tag))
 }
 
 fn declared_type(headers: &HeaderMap) -> Option<String> {

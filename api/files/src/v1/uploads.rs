@@ -33,6 +33,7 @@ use http::{HeaderMap, StatusCode};
 use node_base::buffer::{BufferBuilder, BufferPool};
 use node_base::{Sha256, ShareId, UploadId, limits};
 
+use super::preconditions::{check_file, check_new, check_session};
 use crate::present::attribute::stored_patch;
 use crate::present::seen as present;
 use crate::state::FileState;
@@ -60,6 +61,7 @@ tag = "uploads", request_body = CreateUpload, responses(
 ))]
 async fn create(
     Shared(state): Shared<FileState>,
+    headers: HeaderMap,
     AuthenticatedJson(call, body): AuthenticatedJson<
         CreateUpload,
         { BodyLimit::JsonList as usize },
@@ -74,9 +76,17 @@ async fn create(
         (None, size) => Some(size.unwrap_or(limits::FIXED_CHUNK_DEFAULT as u32)),
     };
     let share = id("body", "share_id", &body.share_id)?;
+    let mut destination = destination(&call, &body, share)?;
+    match &mut destination {
+        FileDestination::New { .. } => check_new(&headers)?,
+        FileDestination::Replace { file, base } => {
+            let matched = Box::pin(check_file(&state, &call, &headers, *file)).await?;
+            *base = base.or(matched.map(|(_, version)| version));
+        }
+    }
     let upload = NewUpload {
         share,
-        destination: destination(&call, &body, share)?,
+        destination,
         size: body.file_size,
         chunk_size,
         chunks: declared(body.chunks.as_deref().unwrap_or_default()),
@@ -141,12 +151,14 @@ pub(super) fn upload_id(text: &str) -> Result<UploadId, ApiError> {
 async fn declare(
     Shared(state): Shared<FileState>,
     Path(text): Path<String>,
+    headers: HeaderMap,
     AuthenticatedJson(call, body): AuthenticatedJson<
         DeclareChunks,
         { BodyLimit::JsonList as usize },
     >,
 ) -> Result<Json<DeclaredChunks>, ApiError> {
     let upload = upload_id(&text)?;
+    check_session(&state, &call, &headers, upload, None).await?;
     let session = state.ops.files(&call).declare_chunks(upload, declared(&body.chunks)).await?;
     Ok(Json(DeclaredChunks { total_chunks: session.chunks, missing: session.missing }))
 }
@@ -220,6 +232,7 @@ async fn put_chunk(
         None => None,
     };
     let bytes = read_body(&headers, body, BodyLimit::Chunk).await?;
+    check_session(&state, &call, &headers, upload, None).await?;
     let stored = state.ops.files(&call).put_chunk(upload, index, bytes, declared).await?;
     Ok(Json(ReceivedChunk {
         index,
@@ -247,9 +260,12 @@ async fn put_batch(
     Shared(state): Shared<FileState>,
     Authenticated(call): Authenticated,
     Path(text): Path<String>,
+    headers: HeaderMap,
     body: Body,
 ) -> Result<Json<ItemResults<ChunkResult>>, ApiError> {
-    let mut batch = state.ops.files(&call).put_chunks(upload_id(&text)?).await?;
+    let upload = upload_id(&text)?;
+    check_session(&state, &call, &headers, upload, None).await?;
+    let mut batch = state.ops.files(&call).put_chunks(upload).await?;
     // Body limit: Batch
     read_frames(Frames::within(&state.buffers), body.into_data_stream(), &mut batch).await?;
     let results = batch.finish().await?.into_iter().map(chunk_result).collect();
@@ -391,6 +407,10 @@ async fn complete(
     } else {
         parse_body(&parts, &bytes)?
     };
+    let stated =
+        serde_json::from_slice::<StatedBase>(&bytes).ok().and_then(|it| it.base_version_id);
+    let stated = stated.map(|text| id("body", "base_version_id", &text)).transpose()?;
+    check_session(&state, &call, &parts.headers, upload, stated).await?;
     let declared = request.checksum_sha256.map(Sha256::from);
     let call = call.with_body_digest(node_base::sha256(&bytes));
     let (files, patch) = (state.ops.files(&call), stored_patch(request.attributes));
@@ -399,6 +419,12 @@ async fn complete(
         files.add_attributes(vec![&mut **view]).await?;
     }
     completed(&state, &call, result)
+}
+
+/// Not a field of a completion, but ignoring it could overwrite a newer version.
+#[derive(serde::Deserialize)]
+struct StatedBase {
+    base_version_id: Option<String>,
 }
 
 fn completed(state: &FileState, call: &Call, result: CommitResult) -> Result<Response, ApiError> {

@@ -32,6 +32,11 @@ pub(in crate::dav) async fn upload(
     request: &DavRequest,
     body: &mut Body,
 ) -> Result<Response, DavError> {
+    if api_http::etag::is_conditional(&request.parts.headers) {
+        return Err(DavError::bad_request(
+            "Send conditional headers with each part of the upload.",
+        ));
+    }
     // The client would take an error inside the response for a problem with that file.
     request.state.ops.keys().check_available().await?;
     let mut form = open_form(request, body).await?;

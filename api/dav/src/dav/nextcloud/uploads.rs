@@ -1,5 +1,6 @@
 //! Chunked uploads: MKCOL starts one, each PUT adds a part, and a MOVE of `.file` joins them.
 
+use api_http::etag::is_conditional;
 use api_ops::OpError;
 use api_ops::meta::Refusal;
 use api_ops::meta::query::dav::PartInfo;
@@ -23,6 +24,9 @@ pub(in crate::dav) async fn serve(
     body: &mut Body,
 ) -> Result<Response, DavError> {
     match (request.parts.method.as_str(), request.address.segments.as_slice()) {
+        ("MKCOL" | "PUT", _) if is_conditional(&request.parts.headers) => {
+            Err(DavError::bad_request("Send conditional headers with the upload's final MOVE."))
+        }
         ("MKCOL", [upload]) => Box::pin(start(request, upload)).await,
         ("PUT", [upload, part]) => Box::pin(put_part(request, upload, part, body)).await,
         ("MOVE", [upload, part]) if part == ".file" => Box::pin(assemble(request, upload)).await,
@@ -111,7 +115,7 @@ async fn assemble(request: &DavRequest, upload: &str) -> Result<Response, DavErr
     let parts = request.local_files().list_parts(upload.to_owned()).await?;
     let conditions = Conditions::check(request, &destination, None).await?;
     let destination = with_parents(request, destination, &conditions).await?;
-    if destination.entry().is_some() && request.header("overwrite") == Some("F") {
+    if destination.entry().is_some() && matches!(request.header("overwrite"), Some("F" | "f")) {
         return Err(DavError::changed());
     }
     let planned = Upload::plan(request, &request.parts.headers, &destination, &conditions)?;
