@@ -4,6 +4,9 @@ use node_base::{Duration, JobId, Permission, PermissionSet, Role, UserId};
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, any, proptest};
 use proptest::test_runner::RngSeed;
+use raft_meta::query::partial_restore::links;
+use raft_schema::chain::Chain;
+use raft_schema::command::link::Create;
 use raft_schema::command::sharing::{Recipient, ShareWith};
 use raft_schema::command::{
     Command, DirectoryCommand, FileDestination, ItemCommand, JobCommand, JobLease, LeaseStatus,
@@ -14,6 +17,7 @@ use raft_schema::table;
 use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
 use raft_schema::table::item::ItemId;
 use raft_schema::table::job::{JobState, Jobs};
+use raft_schema::table::link::{LinkKind, LinkSecrets};
 use raft_schema::table::offboarding::{Offboarding, Offboardings, Phase};
 use raft_schema::table::people::Principal;
 
@@ -153,6 +157,55 @@ proptest! {
 #[test]
 fn a_denial_of_the_leaver_inside_a_private_folder_holds_for_the_successor() {
     check_handover(&[(0, 0, 8), (2, 1, 2), (1, 1, 7)], 0);
+}
+
+#[test]
+fn new_access_to_a_private_folder_does_not_open_it_to_a_link_above() {
+    for way in ["handover", "grant", "entry"] {
+        let mut tree = Tree::new();
+        let Fixture { ann, cleo, tenant, .. } = tree.fixture;
+        let share = tree.fixture.project(ann, "Other");
+        tree.fixture.share = share;
+        let (principal, role) = (Principal::User(cleo), Role::Admin);
+        let add = ShareCommand::AddMember { share, principal, role, expires_at: None };
+        tree.fixture.run(ann, Command::Share(add)).unwrap();
+        let folder = tree.folder(None, "private");
+        let secret = ItemId::File(tree.file(Some(folder), "secret.txt", 1));
+        let open = ItemId::File(tree.file(None, "open.txt", 2));
+        let target = Target::Item(ItemId::Folder(folder));
+        let (inherit, copy_inherited, keep_caller) = (false, false, true);
+        let cut =
+            PermissionCommand::SetInheritance { target, inherit, copy_inherited, keep_caller };
+        tree.fixture.run(ann, Command::Permission(cut)).unwrap();
+        let (token, short_code) = ("token1".to_owned(), "code1".to_owned());
+        let secrets = LinkSecrets { token, short_code, signing_key: [1; 32] };
+        let (root, kind) = (Target::Share(share), LinkKind::Download);
+        let link = Create { root, share, kind, secrets, settings: Box::default() };
+        tree.fixture.run(cleo, link.into_command()).unwrap();
+        if way == "handover" {
+            start(&mut tree.fixture).unwrap();
+            work(&mut tree, 1_000);
+        } else if way == "grant" {
+            let recipients = vec![Recipient::Principal(principal)];
+            let grant = ShareWith { target, recipients, role, message: None, expires_at: None };
+            tree.fixture.run(ann, grant.into_command()).unwrap();
+        } else {
+            let take = PermissionCommand::AddEntry {
+                target,
+                trustee: Trustee::User(cleo),
+                effect: Effect::Allow,
+                permissions: PermissionSet::ALL,
+                applies_to: AppliesTo::ThisAndChildren,
+            };
+            tree.fixture.run(cleo, Command::Permission(take)).unwrap();
+        }
+        for item in [ItemId::Folder(folder), secret, open] {
+            let chain = Chain::of(&tree.fixture.tables, tenant, item).unwrap().unwrap();
+            let showing = links::showing(&tree.fixture.tables, tree.fixture.now, tenant, &chain);
+            assert_eq!(showing.unwrap().len(), usize::from(item == open), "{way}");
+            assert!(reads(&tree, cleo, item), "{way}");
+        }
+    }
 }
 
 #[test]
