@@ -121,6 +121,29 @@ fn accounts_are_adopted_and_names_reused(http: &Http, server: &Server) {
     assert_ne!(create_user(http, &user), id);
 }
 
+fn a_namesake_does_not_get_a_leavers_account(http: &Http, admin: &Http, server: &Server) {
+    let me = Http::of(server, "kim@example.com").get("/api/v1/users/me").expect(200);
+    let id = text(&me["id"]);
+    let path = format!("{USERS}/{id}");
+    let set = |action: &str| {
+        admin.send("POST", &format!("/api/v1/admin/users/{id}/{action}"), &json!({})).expect(200);
+    };
+    let [leaver, namesake] = ["k1", "k2"].map(|external_id| {
+        json!({ "userName": "kim", "externalId": external_id, "active": true,
+            "emails": [{ "value": "kim@example.com" }] })
+    });
+    set("suspend");
+    let refused = http.send("POST", USERS, &namesake).expect(409);
+    assert!(text(&refused["detail"]).contains("off-board and delete"), "{refused}");
+    set("activate");
+    assert_eq!(create_user(http, &leaver), id);
+    set("suspend");
+    http.send("PUT", &path, &namesake).expect(409);
+    assert_eq!(http.send("PUT", &path, &leaver).expect(200)["active"], true);
+    http.raw("DELETE", &path, &[], b"").expect(204);
+    assert_ne!(create_user(http, &namesake), id);
+}
+
 fn other_tenants_see_nothing(server: &Server, eva: &str) {
     server.command(&["tenant", "add", "other"]);
     server.command(&["user", "add", "boss@other.example", "--tenant", "other"]);
@@ -143,6 +166,7 @@ fn providers_manage_users_and_groups() {
     let page = http.get(&format!("{USERS}?startIndex=2&count=1")).expect(200);
     assert_eq!((&page["totalResults"], text(&page["Resources"][0]["id"])), (&json!(3), &*eva));
     accounts_are_adopted_and_names_reused(&http, &server);
+    a_namesake_does_not_get_a_leavers_account(&http, &admin, &server);
     other_tenants_see_nothing(&server, &eva);
 
     let refused = http.get(&query(USERS, "userName eq \"open")).expect(400);

@@ -29,6 +29,9 @@ pub(super) const ENDPOINT: &str = "/Users";
 /// How often a change is applied to a fresh copy when another request changed the user first.
 const ATTEMPTS_MAX: usize = 20;
 const TAKEN: &str = "Another user already has this userName or e-mail address.";
+const DEACTIVATED: &str = "A deactivated account has this userName or e-mail address, and may be \
+    another person's. For a new person, off-board and delete that account in ScaiDrive. For the \
+    same person, activate it there. Then retry.";
 
 pub(super) fn routes() -> Router<IdentityState> {
     Router::new()
@@ -136,6 +139,10 @@ fn save_command(existing: Option<&ProvisionedUser>, mut wanted: Value) -> SaveUs
     SaveUser { existing, email, display_name, is_active, profile }
 }
 
+fn is_deactivated(user: &ProvisionedUser) -> bool {
+    matches!(user.account.status, UserStatus::Suspended | UserStatus::Inactive)
+}
+
 async fn load(state: &IdentityState, call: &Call, id: UserId) -> Result<ProvisionedUser, ApiError> {
     let user = state
         .ops
@@ -173,6 +180,13 @@ async fn update(
         if wanted == before {
             return Ok(());
         }
+        // Providers match by user name, so they send a leaver's namesake as an update.
+        if is_deactivated(&user)
+            && !user.account.is_awaited()
+            && wanted["externalId"] != before["externalId"]
+        {
+            return Err(ApiError::new(ErrorCode::AlreadyExists, DEACTIVATED));
+        }
         match state.ops.propose(call, save_command(Some(&user), wanted)).await {
             Err(OpError::Refused(Refusal::PreconditionFailed)) => {}
             saved => return saved.map(drop).map_err(ApiError::if_exists(TAKEN)),
@@ -189,19 +203,24 @@ async fn create(
 ) -> Result<Response, ApiError> {
     let wanted = USER.convert(&input)?;
     let mut command = save_command(None, wanted.clone());
+    let (address, name) = (command.email.clone(), command.profile.user_name.clone());
+    let is_named_by_address = name.eq_ignore_ascii_case(&address);
+    let holders = state.ops.query(&call, move |tables, viewer| {
+        let tenant = viewer.tenant();
+        let by_address = people::user_by_email(tables, tenant, &address)?.map(|(id, _)| id);
+        let by_name = provisioning::user_by_name(tables, tenant, &name)?;
+        let read =
+            |id: Option<UserId>| id.map_or(Ok(None), |id| provisioning::user(tables, tenant, id));
+        Ok((read(by_address)?, read(by_name)?))
+    });
+    let (by_address, by_name) = holders.await?;
+    if by_address.iter().chain(&by_name).any(is_deactivated) {
+        return Err(ApiError::new(ErrorCode::AlreadyExists, DEACTIVATED));
+    }
     // A user who has signed in before is known by address. If the user name is something else, the
     // provider cannot find that account, so creating the user takes it over.
-    let address = command.email.clone();
-    if !command.profile.user_name.eq_ignore_ascii_case(&address) {
-        let holder = state.ops.query(&call, move |tables, viewer| {
-            let Some((id, _)) = people::user_by_email(tables, viewer.tenant(), &address)? else {
-                return Ok(None);
-            };
-            Ok(provisioning::user(tables, viewer.tenant(), id)?)
-        });
-        if let Some(user) = holder.await?.filter(|user| user.profile.is_none()) {
-            command = save_command(Some(&user), wanted);
-        }
+    if let Some(user) = by_address.filter(|user| !is_named_by_address && user.profile.is_none()) {
+        command = save_command(Some(&user), wanted);
     }
     let id = state.ops.propose(&call, command).await.map_err(ApiError::if_exists(TAKEN))?;
     Ok(created(changed(&state, &call, id).await?, &parameters.projection(USER)))
