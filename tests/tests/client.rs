@@ -96,6 +96,24 @@ fn permissions_are_set_explained_and_removed() {
 }
 
 #[test]
+fn removing_entries_neither_lifts_a_denial_first_nor_stops_half_way() {
+    let (_home, server, ann) = team();
+    let bob = Client::new(&server, "bob@example.com");
+    ann.run(&words("share add Team bob@example.com --role reader"));
+    ann.run(&words("mkdir Team:/hr"));
+    ann.run(&words("acl set Team:/hr everyone manage-permissions --applies-to this-only"));
+    ann.run(&words("acl set Team:/hr everyone create --applies-to children-only"));
+    ann.run(&words("acl set Team:/hr everyone create --deny"));
+    fails(&bob, "acl remove Team:/hr everyone", 2, "nothing was removed");
+    bob.run(&words("acl remove Team:/hr everyone --allow"));
+    let left = ann.run(&words("acl list Team:/hr")).output;
+    assert!(left.contains("deny\teveryone") && !left.contains("allow\teveryone"), "{left}");
+    ann.run(&words("acl set Team:/hr everyone create"));
+    ann.run(&words("acl remove Team:/hr everyone"));
+    fails(&ann, "acl remove Team:/hr everyone", 4, "no such entry");
+}
+
+#[test]
 fn the_owner_takes_access_to_a_restricted_folder_by_its_id() {
     let (_home, server, ann) = team();
     let bob = Client::new(&server, "bob@example.com");

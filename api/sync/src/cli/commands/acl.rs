@@ -236,16 +236,55 @@ async fn remove(
                  scaidrive share remove",
             ));
     }
-    // Deny entries come first, so removing the caller's own access is the last step.
-    for entry in &entries {
-        let id = Some(entry.id.clone());
-        let filter =
-            RemoveAclEntry { id, principal_type: None, principal_id: None, ace_type: None };
-        client.remove_acl_entries(resource.kind, &resource.id, &filter).await?;
+    // Each type goes in one commit. Grants go first, so that no step leaves one without its denial.
+    let mut types = vec![AceType::Allow, AceType::Deny];
+    types.retain(|kind| entries.iter().any(|entry| entry.ace_type == *kind));
+    if types.len() > 1 {
+        Box::pin(check_keeps_control(client, &resource, &entries)).await?;
+    }
+    for (step, kind) in types.into_iter().enumerate() {
+        let filter = RemoveAclEntry {
+            id: None,
+            principal_type: Some(trustee.kind),
+            principal_id: trustee.id.clone(),
+            ace_type: Some(kind),
+        };
+        let result = client.remove_acl_entries(resource.kind, &resource.id, &filter).await;
+        if result.is_err() && step > 0 {
+            cli.output.message("warning: the allow entries are removed; deny entries may remain");
+        }
+        result?;
     }
     let noun = if entries.len() == 1 { "entry" } else { "entries" };
     let line = format!("removed {} {noun} for {name} from {path}", entries.len());
     cli.output.show(&entries, || vec![line])
+}
+
+/// Fails if the caller manages the resource through one of these entries.
+async fn check_keeps_control(
+    client: &Client,
+    resource: &Resource,
+    entries: &[AclEntry],
+) -> Result<(), Failure> {
+    let query = EffectiveQuery {
+        resource_type: resource.kind,
+        resource_id: resource.id.clone(),
+        principal_id: None,
+    };
+    let effective = client.effective_permissions(&query).await?;
+    let is_needed = effective.explain.iter().any(|row| {
+        row.permission == PermissionName::ManagePermissions
+            && row.allowed
+            && matches!(row.reason, Reason::Entry)
+            && entries.iter().any(|entry| row.ace_id.as_ref() == Some(&entry.id))
+    });
+    if is_needed {
+        return Err(Failure::usage(
+            "nothing was removed: you manage the item through these entries",
+        )
+        .hint("use --allow, then --deny; the share's owner and admins can always do both"));
+    }
+    Ok(())
 }
 
 async fn explain(cli: &Cli, client: &Client, text: &str, who: Option<&str>) -> Result<(), Failure> {
