@@ -27,10 +27,20 @@ impl SyncFixture {
         let ignore_file =
             |folder: &str| format!("{}/.scaidriveignore", if is_nested { folder } else { "team" });
         let pattern = if is_nested { "/*.key" } else { "/keys/*.key" };
+        let routes = Chance::new(seed, "ignore file routes");
+        let pattern = match (routes.happens(0.5), routes.happens(0.5)) {
+            (false, false) => pattern.to_owned(),
+            (false, true) => format!(" \".{pattern}\" # private"),
+            (true, false) => format!(".{}", pattern.replace('/', "\\")),
+            (true, true) => pattern.to_uppercase(),
+        };
         let disk = |user: usize| self.users.devices[user].machine.user();
         disk(0).create_folders(absolute(FOLDER)).expect("all faults have ended");
-        self.set_and_sync(0, &ignore_file(FOLDER), Some(pattern)).await?;
+        self.set_and_sync(0, &ignore_file(FOLDER), Some(pattern.as_str())).await?;
         self.set_file(0, &format!("{FOLDER}/{PRIVATE_NAME}"), Some("private"));
+        if routes.happens(0.5) {
+            self.set_file(0, &format!("{FOLDER}/{PRIVATE_NAME}.bak"), Some("private"));
+        }
         self.set_and_sync(0, &format!("{FOLDER}/before.txt"), Some("before")).await?;
         let folder = if chance.happens(0.5) { RENAMED_FOLDER } else { FOLDER };
         if folder != FOLDER {
@@ -42,7 +52,7 @@ impl SyncFixture {
         // The private file would be uploaded no later than this one.
         self.set_and_sync(0, "team/public.txt", Some("public")).await?;
         let view = Box::pin(self.view()).await;
-        let published = view.tree.keys().find(|path| path.ends_with(PRIVATE_NAME));
+        let published = view.tree.keys().find(|path| path.contains(PRIVATE_NAME));
         let found = published.map(|path| (path.clone(), "is uploaded".to_owned()));
         violation(NO_INVENTION, "the ignore file changed", found.as_slice()).map_or(Ok(()), Err)
     }

@@ -212,3 +212,42 @@ async fn an_ignore_file_in_a_subfolder_applies_and_its_removal_publishes_nothing
         assert_eq!(Vec::from_iter(share.files().into_keys()), ["e/x"]);
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backups_links_and_loosely_named_items_stay_local() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    ann.write("OLD.KEY", b"old");
+    ann.sync().await;
+    let full = ann.path("d/full");
+    let patterns = format!(".env\n*.key\nnotes #mine\n!.env.new\n{}\n", full.display());
+    ann.write(".scaidriveignore", patterns.as_bytes());
+    let private = [".env", ".env.bak", ".env.orig", "a.key", "a.bak", "B.KEY", "notes", "d/full"];
+    for name in private.into_iter().chain([".env.example", ".env.new", "OLD.KEY", "x.bak"]) {
+        ann.write(name, name.as_bytes());
+    }
+    #[cfg(unix)]
+    fs::hard_link(ann.path(".env"), ann.path("d/link")).expect("linked");
+    let (_, outcome) = ann.sync_with(|_| ()).await;
+    assert!(outcome.warnings.iter().any(|it| it.contains(".env.bak")));
+    fs::remove_file(ann.path(".scaidriveignore")).expect("removed");
+    ann.rename("d", "e");
+    ann.sync().await;
+    assert_eq!(share.files()["OLD.KEY"], ann.files()["OLD.KEY"]);
+    let there = Vec::from_iter(share.files().into_keys());
+    assert_eq!(there, [".env.example", ".env.new", "OLD.KEY", "x.bak"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_conflict_copy_of_a_folder_keeps_its_excluded_files_local() {
+    let share = Share::new().await;
+    let mut ann = Person::new(&share);
+    ann.exclude = vec!["d/deep/private".to_owned()];
+    ann.write("d/x", b"x");
+    ann.write("d/deep/private", b"private");
+    share.write("d", b"a file");
+    ann.sync().await;
+    ann.sync().await;
+    let there = Vec::from_iter(share.files().into_keys());
+    assert!(there.len() == 2 && there[1].ends_with(")/x"), "{there:?}");
+}

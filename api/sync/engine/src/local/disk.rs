@@ -60,6 +60,8 @@ pub struct Entry {
     pub name: Option<String>,
     pub shown: String,
     pub kind: io::Result<Kind>,
+    /// Its count of hard links is above one.
+    pub has_links: bool,
 }
 
 /// Returns the change time in milliseconds, or the modification time where there is none.
@@ -235,6 +237,7 @@ impl Host {
                 entries.push(Entry {
                     name: name.into_string().ok(),
                     shown,
+                    has_links: stat.as_ref().is_ok_and(|it| it.links > 1),
                     kind: stat.map(kind_of),
                 });
             }

@@ -119,6 +119,38 @@ fn escape_brackets(pattern: &str) -> Option<String> {
         .then(|| pattern.chars().map(escape).collect())
 }
 
+/// Returns a pattern without what would keep it from matching: blanks or quotes around it, a
+/// trailing comment, `./`, doubled slashes, and backslashes as separators. Comments and exceptions
+/// have no such form, so that no respelling includes an item.
+pub(super) fn respell(pattern: &str) -> Option<String> {
+    const BLANKS: [char; 4] = [' ', '\t', '\u{a0}', '\u{feff}'];
+    const QUOTES: [(char, char); 4] =
+        [('"', '"'), ('\'', '\''), ('\u{201c}', '\u{201d}'), ('\u{2018}', '\u{2019}')];
+    const ESCAPES: [&str; 8] = ["\\ ", "\\#", "\\!", "\\?", "\\[", "\\]", "\\{", "\\}"];
+    let end = [" # ", "\t#"].iter().filter_map(|it| pattern.find(*it)).min();
+    let text = pattern[..end.unwrap_or(pattern.len())].trim_matches(BLANKS);
+    let inner = QUOTES.iter().find_map(|it| text.strip_prefix(it.0)?.strip_suffix(it.1));
+    let text = inner.unwrap_or(text);
+    let has_escapes = text.starts_with("\\*") || ESCAPES.iter().any(|it| pattern.contains(*it));
+    let text = if has_escapes { text.to_owned() } else { text.replace('\\', "/") };
+    let path = Vec::from_iter(text.split('/').filter(|it| !matches!(*it, "" | "."))).join("/");
+    let start = if text.starts_with('/') || text.starts_with("./") { "/" } else { "" };
+    let end = if text.ends_with('/') { "/" } else { "" };
+    (!path.is_empty() && !text.starts_with(['#', '!'])).then(|| format!("{start}{path}{end}"))
+}
+
+/// Like [`respell`], for an exclude. Sync writes patterns that start with a slash for exact paths,
+/// in which a blank or a `#` is part of a name.
+fn respell_exclude(pattern: &str) -> Option<String> {
+    let has_odd_separator = pattern.contains("//")
+        || pattern.contains("/./")
+        || (pattern.contains('\\') && !pattern.contains("[\\]"));
+    if pattern.starts_with('/') && !has_odd_separator {
+        return None;
+    }
+    respell(pattern).filter(|it| it != pattern && GlobBuilder::new(it).build().is_ok())
+}
+
 /// The paths that are synced. The default takes everything.
 #[derive(Debug, Clone, Default)]
 pub struct Selection {
@@ -151,8 +183,10 @@ impl Selection {
     /// A pattern is not a valid glob.
     pub fn new(exclude: &[String], select: &[String]) -> Result<Self, globset::Error> {
         let mut globs = GlobSetBuilder::new();
-        let literals: Vec<String> = exclude.iter().filter_map(|it| escape_brackets(it)).collect();
-        for pattern in exclude.iter().chain(&literals) {
+        let respelled: Vec<String> = exclude.iter().filter_map(|it| respell_exclude(it)).collect();
+        let patterns = exclude.iter().chain(&respelled);
+        let literals: Vec<String> = patterns.clone().filter_map(|it| escape_brackets(it)).collect();
+        for pattern in patterns.chain(&literals) {
             let pattern = normalised(pattern.trim_end_matches('/'));
             // `/a` and `./a` match only at the top.
             let at_top = pattern.trim_start_matches("./").trim_start_matches('/');
@@ -197,6 +231,11 @@ impl Selection {
             if let Some(literal) = escape_brackets(line).filter(|_| !line.starts_with('!')) {
                 drop(builder.add_line(None, &literal));
             }
+            if let Some(respelled) = respell(line).filter(|it| it != line) {
+                for pattern in escape_brackets(&respelled).into_iter().chain([respelled]) {
+                    drop(builder.add_line(None, &pattern));
+                }
+            }
         }
         match builder.build() {
             Ok(ignored) => self.ignored = Some(ignored),
@@ -236,6 +275,33 @@ impl Selection {
                 && splits.chain([("", path)]).any(|(folder, rest)| {
                     self.ignored_within.get(folder).is_some_and(|rules| names(rules, rest))
                 })
+    }
+
+    /// Whether there is any exclude or ignore file.
+    pub(crate) fn has_patterns(&self) -> bool {
+        !self.excluded.is_empty()
+            || self.ignored.is_some()
+            || !self.ignored_within.is_empty()
+            || !self.ignored_above.is_empty()
+    }
+
+    /// Whether an exclude or an ignore file names `path`.
+    pub(super) fn is_ignored(&self, path: &str, is_folder: bool) -> bool {
+        let path = &*normalised(path);
+        self.excluded.is_match(path)
+            || self.is_ignored_by_others(path, is_folder)
+            || self.ignored.as_ref().is_some_and(|it| it.matched(path, is_folder).is_ignore())
+    }
+
+    /// Whether a `!` line of an ignore file within the root names `path`.
+    pub(super) fn is_exception(&self, path: &str, is_folder: bool) -> bool {
+        let path = &*normalised(path);
+        let names = |rules: Option<&Gitignore>, path: &str| {
+            rules.is_some_and(|it| it.matched(path, is_folder).is_whitelist())
+        };
+        let splits = path.match_indices('/').map(|(end, _)| (&path[..end], &path[end + 1..]));
+        names(self.ignored.as_ref(), path)
+            || splits.chain([("", path)]).any(|(at, rest)| names(self.ignored_within.get(at), rest))
     }
 
     /// Also selects this folder, unless everything is selected. Returns whether that is a change.
@@ -318,6 +384,18 @@ mod tests {
             &["target", "a/target/b", "a/b.tmp", "docs/x.pdf"],
         );
         assert!(Selection::new(&["[".to_owned()], &[]).is_err());
+    }
+
+    #[test]
+    fn a_pattern_matches_as_people_type_it() {
+        let separators = ["./d/x", "d//x", "/d/./x", r"d\x", r".\d\x", r"d\*"];
+        for pattern in separators.into_iter().chain([" x", "x ", "\"d/x\"", "'x'", "x  # mine"]) {
+            let mut ignoring = Selection::default();
+            assert!(ignoring.ignore(pattern).is_empty(), "{pattern}");
+            check(&ignoring, &["y"], &["d/x"]);
+            check(&selection(&[pattern], &[]), &["y"], &["d/x"]);
+        }
+        check(&selection(&["/x # 1", "/x ", "x\r", r"\*"], &[]), &["x"], &["x # 1", "x "]);
     }
 
     #[test]

@@ -5,6 +5,7 @@ pub(crate) mod durable;
 pub mod filter;
 pub mod ignore_files;
 pub mod index;
+pub(crate) mod lookalikes;
 pub mod races;
 pub(crate) mod regenerated;
 pub(crate) mod renames;

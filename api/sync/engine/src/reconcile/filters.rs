@@ -166,7 +166,7 @@ pub(super) fn follow_moves(
 ) -> Result<(), StateError> {
     let mut excluded = excluded_items(round);
     for step in steps {
-        if let Step::MoveLocal { from, to, .. } = step {
+        if let Step::MoveLocal { from, to, .. } | Step::KeepBeside { from, to } = step {
             rename(&mut excluded, from, to);
         }
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use api_client::{CallError, Lookup};
 use api_language::message;
-use api_sync_core::split;
+use api_sync_core::{Base, split};
 use api_types::v1::Item;
 use api_types::v1::folders::FolderQuery;
 use node_base::NamePolicy;
@@ -20,7 +20,7 @@ use crate::host::Host;
 use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns};
 use crate::local::ignore_files::{self, IgnoreFiles};
-use crate::local::scan;
+use crate::local::{lookalikes, scan};
 use crate::reconcile::folders::chain;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
@@ -146,6 +146,76 @@ pub(super) async fn discover(
         return Ok(false);
     }
     adopt(engine, pair, state, stored.ignore_file.as_deref().unwrap_or_default(), others).await?;
+    Ok(true)
+}
+
+/// Gives a pattern to each of a slice's [`lookalikes`] that was never synced. Returns whether the
+/// trees are outdated.
+pub(super) async fn exclude_lookalikes(
+    engine: &Engine,
+    pair: &Pair,
+    state: &Arc<State>,
+    round: &Round,
+) -> Result<bool, Failure> {
+    let trees = &round.trees;
+    if !round.selection.has_patterns() {
+        return Ok(false);
+    }
+    let synced = BTreeSet::from_iter(trees.base.values().map(Base::inode));
+    // A synced file that was both moved and saved has only its name left.
+    let mut missing = BTreeSet::new();
+    for path in trees.base.keys().filter(|path| !trees.local.contains_key(*path)) {
+        missing.insert(split(path).1);
+    }
+    let mut new = BTreeSet::new();
+    for (path, item) in &trees.local {
+        let is_known = trees.base.contains_key(path)
+            || trees.remote.contains_key(path)
+            || missing.contains(split(path).1)
+            || (item.inode().number != 0 && synced.contains(&item.inode()));
+        new.extend((!is_known).then_some(path.as_str()));
+    }
+    if new.is_empty() {
+        return Ok(false);
+    }
+    let mut links = BTreeSet::new();
+    if round.scan.linked.iter().any(|path| new.contains(path.as_str())) {
+        let (host, root) = (pair.host.clone(), pair.root.clone());
+        let selection = Box::new(round.selection.clone());
+        let search = move || lookalikes::ignored_links(&host, &root, &selection);
+        links = engine.world.blocking(search).await;
+    }
+    let mut filters = state.filters()?;
+    let mut generated = BTreeSet::from_iter(filters.followed.iter().cloned());
+    generated.extend(filters.unchecked.iter().map(|it| pattern_for(&it.path)));
+    let known = BTreeSet::from_iter(filters.exclude.iter().cloned());
+    let typed = Vec::from_iter(known.difference(&generated).cloned());
+    let text = filters.ignore_file.as_deref().unwrap_or_default();
+    let loose = lookalikes::loose_selection(
+        &pair.host,
+        &pair.root,
+        &typed,
+        text,
+        &filters.other_ignore_files,
+    );
+    let mut found =
+        lookalikes::find(&round.scan, (&round.selection, &loose), &links, |it| new.contains(it));
+    found.retain(|path| !known.contains(&pattern_for(path)));
+    if found.is_empty() {
+        return Ok(false);
+    }
+    for path in found.iter().take(WARNINGS_MAX) {
+        engine.warn_about(
+            WarningCause::Past,
+            message!(
+                "{path} stays excluded on this device, because it may hold ignored content",
+                path
+            ),
+        );
+    }
+    filters.exclude.extend(found.iter().map(|path| pattern_for(path)));
+    filters.followed.extend(found.iter().map(|path| pattern_for(path)));
+    state.write(&[Edit::Filters(filters)])?;
     Ok(true)
 }
 

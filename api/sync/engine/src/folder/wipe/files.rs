@@ -109,7 +109,7 @@ impl Walk<'_> {
             known.insert(path, (base, chunks));
         }
         let mut subfolders = Vec::new();
-        for Entry { name, shown, kind } in entries {
+        for Entry { name, shown, kind, .. } in entries {
             let file = folder.join(&shown);
             let path = scan::path_of(path, &scan::normalize_name(&shown, NamePolicy::Any));
             match (name.and(kind.ok()), known.get(&path)) {

@@ -13,7 +13,7 @@ use crate::reconcile::execute::can_queue;
 use crate::reconcile::folders::chain;
 use crate::reconcile::omit::drop_deletions;
 use crate::reconcile::round::Round;
-use crate::reconcile::transfers;
+use crate::reconcile::{filters, transfers};
 use crate::state::Edit;
 
 impl Run<'_> {
@@ -45,6 +45,9 @@ impl Run<'_> {
             return Ok(Progress::Restart);
         }
         if !plan.steps.is_empty() && pair.file.is_none() {
+            if plan.steps.iter().any(|step| matches!(step, Step::KeepBeside { .. })) {
+                filters::follow_moves(engine, state, &round, &plan.steps)?;
+            }
             self.protect(&mut round, &plan.steps, options)?;
         }
         let busy = pair
