@@ -90,17 +90,43 @@ pub(crate) fn start<T: Send + 'static>(
     Task { output, stop: Some(stop) }
 }
 
+/// The reply of blocking work that has started. It sends `None` if the work panics.
+struct Reply<T>(Option<oneshot::Sender<Option<T>>>);
+
+impl<T> Reply<T> {
+    fn send(&mut self, output: Option<T>) {
+        if let Some(done) = self.0.take() {
+            // The caller may have been cancelled.
+            drop(done.send(output));
+        }
+    }
+}
+
+impl<T> Drop for Reply<T> {
+    fn drop(&mut self) {
+        self.send(None);
+    }
+}
+
 pub(crate) async fn run_blocking<T: Send + 'static>(
     world: &World,
     folder: Option<&Path>,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> T {
     let (done, output) = oneshot::channel();
-    let work = Box::new(move || drop(done.send(work())));
+    let work = Box::new(move || {
+        let mut reply = Reply(Some(done));
+        reply.send(Some(work()));
+    });
     match folder {
         Some(folder) => world.spawner().blocking_in(folder, work),
         None => world.spawner().blocking(work),
     }
-    // Work is also dropped when the node stops, but then so is this future.
-    output.await.expect("blocking work does not panic")
+    // A runtime that shuts down drops unstarted work, and may poll this task before it drops it.
+    // A thread in `block_on` must not wait, because the shutdown waits for that thread.
+    let Ok(output) = output.await else {
+        CURRENT.try_with(|_| ()).expect("a runtime outlives the threads that block on it");
+        return std::future::pending().await;
+    };
+    output.expect("blocking work does not panic")
 }

@@ -222,3 +222,13 @@ fn a_lock_is_held_against_other_processes_and_freed_by_a_kill() {
     holder.wait().expect("ended");
     world.disk().lock(&path).expect("free again");
 }
+
+#[tokio::test]
+async fn blocking_work_that_a_shutdown_discards_causes_no_panic() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.expect("a runtime");
+    let world = RealWorld::client(runtime.handle());
+    runtime.shutdown_background();
+    let poll = async move { futures_util::FutureExt::now_or_never(world.blocking(|| 7)) };
+    assert_eq!(RealWorld::client(&Handle::current()).spawn(poll).await, Ok(None));
+}
