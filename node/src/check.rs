@@ -178,6 +178,7 @@ fn list_problems(report: &CheckReport) -> Vec<String> {
                     (drive.corrupt_shards, "shards are corrupt"),
                     (drive.misindexed_shards, "shards differ between the index and the pack files"),
                     (drive.unreadable_packs, "pack files are unreadable"),
+                    (drive.truncated_packs, "pack files are truncated"),
                 ];
                 let folder = drive.folder.display();
                 let nonzero = counts.iter().filter(|(count, _)| *count > 0);

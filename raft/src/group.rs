@@ -124,6 +124,15 @@ impl Group {
         Ok(())
     }
 
+    /// Writes to a deleted file succeed, so nothing else would fail before the next start.
+    async fn find_deleted_files(&self) {
+        let is_log_deleted = self.log.is_deleted().await;
+        // Installing a snapshot also replaces the store's file.
+        let Ok(_incoming) = self.incoming.try_lock() else { return };
+        let is_store_deleted = self.machine.on_tables(|tables| tables.is_deleted()).await;
+        self.space.set_deleted(is_log_deleted || is_store_deleted);
+    }
+
     pub(crate) async fn run_maintenance(&self) {
         if let Err(error) = self.machine.sync().await {
             self.fail(&error);
@@ -146,6 +155,7 @@ impl Group {
             }
             let _ = self.raft.trigger().snapshot().await;
         }
+        self.find_deleted_files().await;
     }
 
     /// Stops retaining the log for snapshot receivers that have caught up, and for all of them if

@@ -259,6 +259,16 @@ impl Raft {
         self.group.space.must_not_grow()
     }
 
+    /// Whether open files of this node's log or metadata store were deleted, moved or replaced.
+    pub fn is_metadata_deleted(&self) -> bool {
+        self.group.space.is_deleted()
+    }
+
+    /// Whether this node, or one that the quorum needs, would write to deleted files.
+    pub fn must_not_write(&self) -> bool {
+        self.group.space.must_not_write()
+    }
+
     pub(crate) fn world(&self) -> World {
         self.group.world.clone()
     }

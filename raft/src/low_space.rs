@@ -3,6 +3,7 @@
 //! If they form a quorum with enough space, the cluster continues without this node, which gives up
 //! the leadership once its space is exhausted. Otherwise all nodes are asked to reject writes that
 //! add metadata, so that the remaining space is left for deletions.
+//! A node whose metadata files were deleted does the same, but asks them to reject all writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +23,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 impl Group {
     /// Finds the voters that have space, and transfers the leadership if this node has none.
     pub(crate) async fn handle_low_space(&self) {
-        if self.space.level() < SpaceLevel::Low {
+        if self.space.usable_level() < SpaceLevel::Low {
             return;
         }
         let members = self.raft.metrics().borrow().membership_config.membership().clone();
@@ -37,7 +38,16 @@ impl Group {
             let nodes: BTreeSet<u64> = nodes.collect();
             voters.is_quorum(|node| nodes.contains(&node.0)).then_some(nodes)
         };
-        self.space.set_quorum_elsewhere(quorum_below(SpaceLevel::Critical).is_some());
+        if self.space.is_deleted() {
+            // A probe does not show whether the peer still has its files.
+            let is_spare = can_query && quorum_below(SpaceLevel::Exhausted).is_some();
+            self.space.set_quorum_elsewhere(is_spare);
+            if can_query && !is_spare {
+                self.collect_levels(&peers, &Control::StopWrites).await;
+            }
+        } else {
+            self.space.set_quorum_elsewhere(quorum_below(SpaceLevel::Critical).is_some());
+        }
         if can_query && self.space.is_short_and_needed() {
             self.collect_levels(&peers, &Control::StopGrowth).await;
         }

@@ -260,7 +260,11 @@ impl Group {
                 ControlReply::AddressVerdict(Box::pin(self.check_announcement(from, address)).await)
             }
             Control::GetAddress => ControlReply::Address(self.addresses.own()),
-            Control::GetSpace => ControlReply::Space(self.space.level()),
+            Control::GetSpace => ControlReply::Space(self.space.usable_level()),
+            Control::StopWrites => {
+                self.space.stop_writes_for_peer();
+                ControlReply::Space(self.space.usable_level())
+            }
             Control::StopGrowth => {
                 self.space.stop_growth_for_peer();
                 ControlReply::Space(self.space.level())

@@ -43,6 +43,10 @@ struct SpaceState {
     peer_request_at: Option<Instant>,
     /// An incoming snapshot did not fit, and is tried again with this many free bytes.
     snapshot_needs: u64,
+    /// An open file of the log or the metadata store is no longer at its path.
+    is_deleted: bool,
+    /// When a peer that the quorum needs last reported that about its own files.
+    peer_deleted_at: Option<Instant>,
 }
 
 #[derive(Clone)]
@@ -66,8 +70,41 @@ impl SpaceMonitor {
         self.state().level
     }
 
+    /// Whether the node accepts no entries. With deleted files, it still accepts them while the
+    /// quorum needs it, because reads and backups need a quorum.
     pub(crate) fn is_exhausted(&self) -> bool {
-        self.level() == SpaceLevel::Exhausted
+        let state = self.state();
+        state.level == SpaceLevel::Exhausted || (state.is_deleted && state.has_quorum_elsewhere)
+    }
+
+    /// A node with deleted files can store nothing durably.
+    pub(crate) fn usable_level(&self) -> SpaceLevel {
+        if self.is_deleted() { SpaceLevel::Exhausted } else { self.level() }
+    }
+
+    pub(crate) fn is_deleted(&self) -> bool {
+        self.state().is_deleted
+    }
+
+    pub(crate) fn set_deleted(&self, is_deleted: bool) {
+        let was_deleted = std::mem::replace(&mut self.state().is_deleted, is_deleted);
+        if is_deleted && !was_deleted {
+            tracing::error!(
+                path = %self.folder.display(),
+                "metadata files were deleted or replaced, so this node refuses writes; take a \
+                 backup before you stop it"
+            );
+        }
+    }
+
+    pub(crate) fn must_not_write(&self) -> bool {
+        let state = self.state();
+        let is_recent = |at: Instant| self.world.now().since(at) < PEER_REQUEST_LIFETIME;
+        state.is_deleted || state.peer_deleted_at.is_some_and(is_recent)
+    }
+
+    pub(crate) fn stop_writes_for_peer(&self) {
+        self.state().peer_deleted_at = Some(self.world.now());
     }
 
     pub(crate) fn must_not_grow(&self) -> bool {

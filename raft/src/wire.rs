@@ -153,6 +153,8 @@ pub(crate) enum Control<'a> {
     GetSpace,
     /// No quorum has space for more metadata. Sent from feature level 5.
     StopGrowth,
+    /// The quorum needs the sender, whose metadata files were deleted. Sent from feature level 5.
+    StopWrites,
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]

@@ -287,7 +287,11 @@ impl Appender {
             return Err(io::Error::other(SyncFailed));
         }
         super::lock(index).extend_pack(self.pack, self.end);
-        let pack = if self.is_unused() { self.pack } else { self.pack + 1 };
+        // Another file may have taken the place of the empty one.
+        let path = pack_path(folder, self.pack);
+        let is_replaced =
+            self.file.is_gone_from(&path) && world.disk().open(&path, OpenMode::Read).is_ok();
+        let pack = if self.is_unused() && !is_replaced { self.pack } else { self.pack + 1 };
         let covered = hint::Coverage { to: 0, end: 0 };
         let hints = HintWriter::new(open_hints(world, folder, pack), covered, Vec::new());
         *self = open_pack(world, folder, pack, 0, hints)?;

@@ -35,8 +35,8 @@ pub(super) struct CompactionState {
     pub(super) unreadable: BTreeSet<u32>,
     /// When to read those packs again, and the backoff after that.
     pub(super) retry: (Instant, Duration),
-    /// Packs whose file has disappeared since the drive was opened.
-    pub(super) missing: BTreeSet<u32>,
+    /// Packs whose file has disappeared or shrunk since the drive was opened, with what is left.
+    pub(super) missing: BTreeSet<(u32, u64)>,
 }
 
 impl CompactionState {

@@ -73,13 +73,14 @@ pub(crate) struct Coverage {
 }
 
 /// Calls `each` for every entry, up to the first block that is invalid or exceeds `pack_len`.
+/// Also returns whether a valid block exceeds it, which means that the pack has lost durable data.
 pub(crate) fn read(
     file: &dyn File,
     codec: &RecordCodec,
     pack: u32,
     pack_len: u64,
     mut each: impl FnMut(&Entry),
-) -> Coverage {
+) -> (Coverage, bool) {
     let len = file.len().unwrap_or(0);
     let mut covered = Coverage { to: 0, end: 0 };
     let mut body = Vec::new();
@@ -92,7 +93,7 @@ pub(crate) fn read(
         let (from, to) =
             (u64::from_le_bytes(eight(&header[8..16])), u64::from_le_bytes(eight(&header[16..24])));
         let end = covered.end + (HEADER_LEN + count * ENTRY_LEN) as u64;
-        let follows = from == covered.to && from <= to && to <= pack_len;
+        let follows = from == covered.to && from <= to;
         if header[..4] != MAGIC || count > ENTRIES_MAX || end > len || !follows {
             break;
         }
@@ -101,6 +102,9 @@ pub(crate) fn read(
         if !is_read || header[24..] != codec.check(pack, covered.end, &[&header[..24], &body]) {
             break;
         }
+        if to > pack_len {
+            return (covered, true);
+        }
         let Some(entries) = body.as_chunks::<ENTRY_LEN>().0.iter().map(entry).collect() else {
             break;
         };
@@ -108,7 +112,7 @@ pub(crate) fn read(
         entries.iter().for_each(&mut each);
         covered = Coverage { to, end };
     }
-    covered
+    (covered, false)
 }
 
 fn entry(bytes: &[u8; ENTRY_LEN]) -> Option<Entry> {
@@ -189,7 +193,7 @@ mod tests {
     fn read_entries(bytes: Vec<u8>) -> Vec<Entry> {
         let mut entries = Vec::new();
         let codec = RecordCodec::new(DriveId(7), &MaskKey::new(&[1; 32]));
-        let covered = read(&MemoryFile(bytes), &codec, 9, 900, |entry| entries.push(*entry));
+        let (covered, _) = read(&MemoryFile(bytes), &codec, 9, 900, |entry| entries.push(*entry));
         assert!(covered.to <= 900, "no more than the pack has");
         entries
     }

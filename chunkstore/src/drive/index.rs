@@ -265,8 +265,11 @@ impl Index {
         self.get(shard_id) == Some(slot) && self.corrupt.insert(shard_id)
     }
 
-    pub(crate) fn mark_pack_corrupt(&mut self, pack: u32) {
-        let shards = self.live.iter().filter(|(_, slot)| slot.pack == pack);
+    pub(crate) fn mark_corrupt_beyond(&mut self, pack: u32, len: u64) {
+        let shards = self
+            .live
+            .iter()
+            .filter(|(_, slot)| slot.pack == pack && slot.at() + slot.record_len() > len);
         self.corrupt.extend(shards.map(|(shard_id, _)| shard_id));
     }
 

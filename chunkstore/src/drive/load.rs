@@ -2,7 +2,8 @@
 //! shard files), using their *hint files* (cached record lists) as far as those reach.
 //!
 //! A torn write at the end of the last pack is truncated. A pack with unreadable headers is never
-//! truncated or appended to, because its shards may become readable again.
+//! truncated or appended to, because its shards may become readable again. Nor is a pack that is
+//! shorter than its hints, which would hide new records at the offsets of the lost ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -56,6 +57,7 @@ impl Drive {
             sync_failed: AtomicBool::new(false),
             is_torn: found.is_torn,
             missing_packs: found.missing,
+            truncated_packs: found.truncated,
             compaction: Mutex::new(CompactionState::new(found.unreadable)),
             _lock: lock,
         })
@@ -66,6 +68,7 @@ impl Drive {
 struct PackDamage {
     is_torn: bool,
     missing: Vec<u32>,
+    truncated: Vec<u32>,
     /// Packs with record headers that could not be read.
     unreadable: BTreeSet<u32>,
 }
@@ -88,10 +91,14 @@ fn load(
     for pack in packs {
         let loaded = load_pack(world, folder, codec, pack, pack == last, index)?;
         damage.is_torn |= loaded.is_torn;
-        let is_open = pack == last && !loaded.is_unreadable;
+        let is_open = pack == last && !loaded.is_unreadable && !loaded.is_truncated;
         index.extend_pack(pack, if is_open { loaded.end } else { loaded.len });
         if loaded.is_unreadable {
             damage.unreadable.insert(pack);
+        }
+        if loaded.is_truncated {
+            tracing::error!(path = %pack_path(folder, pack).display(), "a pack file is truncated");
+            damage.truncated.push(pack);
         }
         if is_open {
             open = Some(loaded);
@@ -100,8 +107,8 @@ fn load(
         }
     }
     let Some(open) = open else {
-        // The end of an unreadable pack is unknown, so start a new one.
-        last += u32::from(damage.unreadable.contains(&last));
+        // The end of an unreadable or truncated pack is unknown, so start a new one.
+        last += u32::from(damage.unreadable.contains(&last) || damage.truncated.contains(&last));
         index.extend_pack(last, 0);
         let covered = hint::Coverage { to: 0, end: 0 };
         let hints = HintWriter::new(open_hints(world, folder, last), covered, Vec::new());
@@ -135,8 +142,8 @@ fn complete_hints(
 ) -> io::Result<()> {
     // Hints may list only durable records, and this pack may never have been synced.
     world.disk().open(&pack_path(folder, pack), OpenMode::Write)?.sync_data()?;
-    if loaded.is_unreadable {
-        // Hints would hide the unreadable records from the next start.
+    if loaded.is_unreadable || loaded.is_truncated {
+        // New hints would hide the unreadable or lost records from the next start.
         return Ok(());
     }
     let end = loaded.len.next_multiple_of(ALIGN);
@@ -162,6 +169,7 @@ struct LoadedPack {
     /// The pack has bytes that belong to no valid record.
     is_torn: bool,
     is_unreadable: bool,
+    is_truncated: bool,
     covered: hint::Coverage,
     /// The records that the hint file lacks.
     pending: Vec<Entry>,
@@ -178,12 +186,12 @@ fn load_pack(
     let file = world.disk().open(&pack_path(folder, pack), OpenMode::Read)?;
     let len = file.len()?;
     let hints = world.disk().open(&hint_path(folder, pack), OpenMode::Read);
-    let covered = match &hints {
+    let (covered, is_truncated) = match &hints {
         Ok(hints) => {
             let reach = len.next_multiple_of(ALIGN);
             hint::read(&**hints, codec, pack, reach, |entry| index.apply(pack, entry))
         }
-        Err(_) => hint::Coverage { to: 0, end: 0 },
+        Err(_) => (hint::Coverage { to: 0, end: 0 }, false),
     };
     if covered.to < len {
         // The previous process may not have synced the tail. Sync before scanning, so that data
@@ -196,8 +204,15 @@ fn load_pack(
     let verify_bodies = is_last || !lacks_hints;
     let mut scanner = RecordScanner::new(&*file, codec, pack, covered.to, len);
     let (end, pending) = (covered.to, Vec::new());
-    let mut loaded =
-        LoadedPack { len, end, is_torn: false, is_unreadable: false, covered, pending };
+    let mut loaded = LoadedPack {
+        len,
+        end,
+        is_torn: false,
+        is_unreadable: false,
+        is_truncated,
+        covered,
+        pending,
+    };
     let (mut body, mut unreadable) = (Vec::new(), 0);
     loop {
         let (at, record) = match scanner.next() {

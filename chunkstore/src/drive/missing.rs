@@ -1,39 +1,59 @@
-//! Detects packs (append-only shard files) that are deleted externally while the drive is open.
+//! Detects packs (append-only shard files) that are deleted, replaced or truncated while in use.
 //!
 //! An open handle keeps a deleted file readable and writable, so nothing would fail until the next
 //! start. Its shards are marked corrupt instead, and repair copies them while it still can.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
+use node_world::OpenMode;
+
+use super::append::Appender;
+use super::record::ALIGN;
 use super::{Drive, hint_path, lock, pack_path};
 
 impl Drive {
-    /// Returns whether a pack with live shards has disappeared since the last call. Blocks.
+    /// Returns whether a pack with live shards has gone or shrunk since the last call. Blocks.
     pub(crate) fn find_missing_packs(&self) -> io::Result<bool> {
         // Read before the listing, which a newer pack may miss.
-        let open = lock(&self.appender).pack;
-        let closed = self.with_index(|index| index.closed_packs(open));
-        let folder = self.folder.join("packs");
+        let mut appender = lock(&self.appender);
         let running = self.begin_read();
+        if let Err(error) = self.leave_lost_pack(&mut appender) {
+            tracing::warn!(drive = %self.id, %error, "cannot start a new pack file");
+        }
+        let open = (appender.pack, appender.end);
+        drop(appender);
+        let closed = self.with_index(|index| index.closed_packs(open.0));
+        let folder = self.folder.join("packs");
         let entries = self.world.disk().list(&folder)?;
         drop(running);
-        let present: BTreeSet<_> = entries.iter().map(|entry| folder.join(&entry.name)).collect();
-        let packs = closed.iter().map(|pack| pack.number).chain([open]);
+        let lengths: BTreeMap<_, _> =
+            entries.iter().map(|entry| (folder.join(&entry.name), entry.len)).collect();
         let mut is_found = false;
-        for pack in packs.filter(|pack| !present.contains(&pack_path(&self.folder, *pack))) {
-            if let Err(error) = self.stop_appending_to(pack) {
-                tracing::warn!(drive = %self.id, %error, "cannot start a new pack file");
-            }
+        for (pack, end) in closed.iter().map(|pack| (pack.number, pack.bytes)).chain([open]) {
+            let path = pack_path(&self.folder, pack);
+            let left = match lengths.get(&path) {
+                // A failed sync can shorten a pack by records that were never acknowledged.
+                Some(_) if self.has_failed_sync() => continue,
+                // The listing has the length of a symbolic link, not that of its target.
+                Some(len) if len.next_multiple_of(ALIGN) < end => {
+                    let file = self.world.disk().open(&path, OpenMode::Read);
+                    file.and_then(|file| file.len()).unwrap_or(end).next_multiple_of(ALIGN)
+                }
+                Some(_) => continue,
+                None => 0,
+            };
             // Compaction removes only packs without live shards.
-            if lock(&self.index).live_bytes_in(pack) > 0
-                && lock(&self.compaction).missing.insert(pack)
+            if left < end
+                && self.with_index(|index| index.live_bytes_in(pack)) > 0
+                && lock(&self.compaction).missing.insert((pack, left))
             {
-                lock(&self.index).mark_pack_corrupt(pack);
+                lock(&self.index).mark_corrupt_beyond(pack, left);
                 tracing::error!(
-                    path = %pack_path(&self.folder, pack).display(),
-                    "a pack file has disappeared; run `scaidrived scrub` before you stop this node"
+                    path = %path.display(),
+                    "a pack file has disappeared or shrunk; run `scaidrived scrub` before you stop \
+                     this node"
                 );
                 is_found = true;
             }
@@ -41,22 +61,29 @@ impl Drive {
         Ok(is_found)
     }
 
-    /// Removes the hint files of the packs that were missing at the start. Blocks.
+    /// Whether a pack was missing or truncated at the start.
+    pub(crate) fn has_lost_packs(&self) -> bool {
+        !(self.missing_packs.is_empty() && self.truncated_packs.is_empty())
+    }
+
+    /// Removes the hint files of the packs that were missing or truncated at the start. Blocks.
     pub(crate) fn remove_orphaned_hints(&self) {
-        for pack in &self.missing_packs {
+        for pack in self.missing_packs.iter().chain(&self.truncated_packs) {
             // A hint that stays only makes the next start check the content again.
             drop(self.world.disk().remove(&hint_path(&self.folder, *pack)));
         }
     }
 
-    fn stop_appending_to(&self, pack: u32) -> io::Result<()> {
-        let mut appender = lock(&self.appender);
-        if appender.pack != pack {
+    /// Starts a new pack if the open one was deleted, replaced or truncated. Blocks.
+    pub(super) fn leave_lost_pack(&self, appender: &mut Appender) -> io::Result<()> {
+        let is_truncated = !self.has_failed_sync()
+            && appender.file.len().is_ok_and(|len| len.next_multiple_of(ALIGN) < appender.end);
+        if !is_truncated && !appender.file.is_gone_from(&pack_path(&self.folder, appender.pack)) {
             return Ok(());
         }
         if appender.end > 0 {
-            lock(&self.files).entry(pack).or_insert_with(|| Arc::clone(&appender.file));
+            lock(&self.files).entry(appender.pack).or_insert_with(|| Arc::clone(&appender.file));
         }
-        self.roll(&mut appender)
+        self.roll(appender)
     }
 }

@@ -86,7 +86,9 @@ pub(crate) struct Drive {
     /// A pack had a torn or corrupt record when the drive was opened.
     pub(crate) is_torn: bool,
     /// The packs that had only a hint file when the drive was opened.
-    pub(crate) missing_packs: Vec<u32>,
+    missing_packs: Vec<u32>,
+    /// The packs that were shorter than their hints when the drive was opened.
+    pub(crate) truncated_packs: Vec<u32>,
     compaction: Mutex<compact::CompactionState>,
     _lock: Box<dyn Send + Sync>,
 }
@@ -158,6 +160,7 @@ impl Drive {
 
     fn append_now(&self, records: &[NewRecord], len: u64) -> Result<SyncTicket, AppendError> {
         let mut appender = lock(&self.appender);
+        self.leave_lost_pack(&mut appender)?;
         if appender.needs_roll(len, self.settings.pack_bytes) {
             self.roll(&mut appender)?;
         }

@@ -38,6 +38,8 @@ pub struct DriveCheck {
     pub misindexed_shards: u64,
     pub packs: u64,
     pub unreadable_packs: u64,
+    /// Packs that have lost durable records at their end.
+    pub truncated_packs: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -84,6 +86,7 @@ impl StoreCheck {
     pub fn is_intact(&self) -> bool {
         let is_intact = |drive: &DriveCheck| {
             drive.corrupt_shards + drive.misindexed_shards + drive.unreadable_packs == 0
+                && drive.truncated_packs == 0
         };
         self.corrupt_chunks == 0 && self.drives.iter().all(is_intact)
     }
@@ -172,7 +175,11 @@ fn mismatched(chunks: &[(ChunkKey, Bytes)]) -> Vec<ChunkKey> {
 
 impl Inner {
     fn check_index(&self, drive: &Drive) -> DriveCheck {
-        let mut report = DriveCheck { folder: drive.folder.clone(), ..DriveCheck::default() };
+        let mut report = DriveCheck {
+            folder: drive.folder.clone(),
+            truncated_packs: drive.truncated_packs.len() as u64,
+            ..DriveCheck::default()
+        };
         let mut rebuilt = Index::default();
         for pack in drive.pack_numbers() {
             report.packs += 1;

@@ -72,7 +72,7 @@ impl Store {
     /// reports these packs again.
     pub async fn forget_missing_packs(&self) {
         for drive in &self.0.drives {
-            if !drive.missing_packs.is_empty() {
+            if drive.has_lost_packs() {
                 drop(drive.write(Drive::remove_orphaned_hints).await);
             }
         }

@@ -116,7 +116,7 @@ impl Store {
         settings.check()?;
         let (here, wanted) = (world.clone(), settings.clone());
         let drives = world.blocking(move || open_drives(&here, folders, &wanted)).await?;
-        let lacks_pack = drives.iter().any(|drive| !drive.missing_packs.is_empty());
+        let lacks_pack = drives.iter().any(|drive| drive.has_lost_packs());
         let store = Self(Arc::new(Inner {
             world: world.clone(),
             peers: Peers::default(),

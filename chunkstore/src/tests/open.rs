@@ -160,6 +160,67 @@ fn a_missing_pack_is_reported_until_it_is_accounted_for() {
     });
 }
 
+fn truncate_first_pack(world: &World, len: u64) {
+    let file = world.disk().open(Path::new("/drive-0/packs/00000000.pack"), OpenMode::Write);
+    file.and_then(|file| file.set_len(len)).expect("it is there");
+}
+
+/// P9: the loss is reported, and takes no later write with it.
+#[test]
+fn a_truncated_pack_is_reported_and_not_written_again() {
+    for len in [0, 10_000, 40_000] {
+        simulate(3, async |sim| {
+            let world = sim.world(NODE);
+            let here = world.clone();
+            on(&world, async move {
+                let store = open(&here, 1).await;
+                put(&store, 1, 30_000).await;
+                put(&store, 2, 30_000).await;
+                store.close().await;
+                drop(store);
+                truncate_first_pack(&here, len);
+                let key = put(&open(&here, 1).await, 3, 90_000).await;
+                let store = open(&here, 1).await;
+                assert_eq!(store.get(&key).await.expect("intact"), noise(3, 90_000));
+                assert!(store.take_missing_pack());
+                assert!(!store.check(false, |_, _| {}).await.is_intact());
+                store.forget_missing_packs().await;
+                drop(store);
+                assert!(open(&here, 1).await.check(true, |_, _| {}).await.is_intact());
+            })
+            .await;
+        });
+    }
+}
+
+#[test]
+fn a_pack_that_is_truncated_or_replaced_in_use_is_not_written_again() {
+    for is_replaced in [false, true] {
+        simulate(3, async |sim| {
+            let world = sim.world(NODE);
+            let here = world.clone();
+            on(&world, async move {
+                let store = open(&here, 1).await;
+                let first = put(&store, 1, 30_000).await;
+                copy_drive(&here, "/drive-0", "/old", false);
+                let second = put(&store, 2, 30_000).await;
+                if is_replaced {
+                    let pack = |drive: &str| Path::new(drive).join("packs/00000000.pack");
+                    here.disk().rename(&pack("/old"), &pack("/drive-0")).expect("it is there");
+                } else {
+                    truncate_first_pack(&here, 40_000);
+                }
+                let keys = vec![first, second, put(&store, 3, 30_000).await];
+                store.recheck_packs().await;
+                assert!(store.take_missing_pack());
+                assert_eq!(store.has_enough(keys).await, [true, false, true]);
+                assert_eq!(store.0.drives[0].pack_numbers(), [0, 1]);
+            })
+            .await;
+        });
+    }
+}
+
 fn copy_drive(world: &World, from: &str, to: &str, hints: bool) {
     let disk = world.disk();
     disk.create_folder(&Path::new(to).join("packs")).expect("free space");

@@ -96,6 +96,14 @@ impl File for RealFile {
         Ok(self.file.metadata()?.len())
     }
 
+    fn is_gone_from(&self, path: &Path) -> bool {
+        let id = |metadata: fs::Metadata| (metadata.dev(), metadata.ino());
+        match fs::metadata(path) {
+            Ok(named) => self.file.metadata().is_ok_and(|open| id(open) != id(named)),
+            Err(error) => error.kind() == io::ErrorKind::NotFound,
+        }
+    }
+
     fn set_len(&self, len: u64) -> io::Result<()> {
         self.file.set_len(len)
     }

@@ -53,6 +53,10 @@ pub trait File: Send + Sync {
     /// Makes the data and the length durable. After a failure, unsynced data may be gone, so every
     /// later sync fails too until the file is reopened.
     fn sync_data(&self) -> io::Result<()>;
+    /// Whether `path` is known not to lead to this file, which was deleted, moved or replaced.
+    fn is_gone_from(&self, _path: &Path) -> bool {
+        false
+    }
     fn is_empty(&self) -> io::Result<bool> {
         Ok(self.len()? == 0)
     }

@@ -108,6 +108,11 @@ impl LogFiles {
         self.segments.iter().map(|segment| segment.len).sum()
     }
 
+    pub(super) fn is_deleted(&self) -> bool {
+        self.state_file.is_deleted()
+            || self.segments.iter().any(|segment| segment.file.is_gone_from(&segment.path))
+    }
+
     fn unless_failed<T>(
         &mut self,
         work: impl FnOnce(&mut Self) -> Result<T, LogError>,
@@ -175,6 +180,10 @@ impl LogFiles {
     pub(super) fn remove_purged(&mut self, purged: u64) -> Result<(), LogError> {
         self.unless_failed(|files| {
             let disk = files.world.disk();
+            if files.is_deleted() {
+                // The names may belong to other files now.
+                return Ok(());
+            }
             let mut removed = false;
             while files.segments.get(1).is_some_and(|next| next.first <= purged + 1) {
                 let segment = files.segments.pop_front().expect("there are two segments");
@@ -193,7 +202,8 @@ impl LogFiles {
     /// Starts a new segment if the last one is full.
     fn roll(&mut self, first: u64) -> Result<(), LogError> {
         let last = self.segments.back().expect("a segment always exists");
-        if last.len >= self.segment_bytes {
+        // A failure in a deleted folder would stop the node, which may hold the last copy.
+        if last.len >= self.segment_bytes && !self.is_deleted() {
             let next = Segment::create(self.world.disk(), &self.folder, last.number + 1, first)?;
             self.state_file.segment = next.number;
             self.state_file.write(&self.state)?;

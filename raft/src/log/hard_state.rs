@@ -74,6 +74,10 @@ fn parse(page: &[u8]) -> Option<(u64, HardState, u64)> {
 }
 
 impl HardStateFile {
+    pub(super) fn is_deleted(&self) -> bool {
+        self.file.is_gone_from(&self.path)
+    }
+
     /// Opens the file, or creates it for a new log. Fails if an existing log has no valid slot.
     pub(super) fn open(
         disk: &dyn Disk,

@@ -105,6 +105,12 @@ impl LogStore {
         end.last.is_none() && end.vote.is_none()
     }
 
+    /// Whether one of its open files was deleted, moved or replaced.
+    pub(crate) async fn is_deleted(&self) -> bool {
+        let files = Arc::clone(&self.files).lock_owned().await;
+        self.world.blocking(move || files.is_deleted()).await
+    }
+
     pub(crate) fn end(&self) -> LogEnd {
         let memory = self.memory();
         let (last, purged) = (memory.index.last(), memory.index.purged());

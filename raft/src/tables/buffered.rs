@@ -163,6 +163,10 @@ impl Buffered {
 }
 
 impl Engine for Buffered {
+    fn is_deleted(&self) -> bool {
+        self.below.is_deleted()
+    }
+
     fn snapshot(&self) -> Result<Box<dyn Snapshot>, TableError> {
         let mut buffer = lock(&self.buffer);
         buffer.seen = buffer.view.at;

@@ -47,6 +47,10 @@ pub(crate) trait Engine: Send + Sync {
     fn is_flush_due(&self) -> bool {
         false
     }
+    /// Returns whether the store's file was deleted, moved or replaced.
+    fn is_deleted(&self) -> bool {
+        false
+    }
     /// Starts an empty store for an incoming Raft snapshot. Dropping it abandons the snapshot.
     fn replacement(&self) -> Result<Box<dyn Replacement>, TableError>;
     /// Returns the engine's write buffer, if it has one.

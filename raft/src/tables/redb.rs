@@ -109,6 +109,7 @@ impl StorageBackend for Backend {
 
 pub(crate) struct Redb {
     database: Database,
+    file: Arc<dyn File>,
     location: StoreFolder,
     /// The unsynced bytes of an incoming snapshot.
     unsynced: usize,
@@ -185,9 +186,12 @@ impl StoreFolder {
         disk.sync_folder(&self.folder).map_err(engine)?;
         let database = Database::builder()
             .set_cache_size(self.cache_bytes)
-            .create_with_backend(Backend::new(file, Purpose::Durable(AtomicUsize::new(0))))
+            .create_with_backend(Backend::new(
+                Arc::clone(&file),
+                Purpose::Durable(AtomicUsize::new(0)),
+            ))
             .map_err(engine)?;
-        let redb = Redb { database, location: self, unsynced: 0 };
+        let redb = Redb { database, file, location: self, unsynced: 0 };
         // Read transactions cannot create redb tables.
         redb.commit(true, |transaction| {
             transaction.open_table(ROWS).map_err(engine)?;
@@ -271,6 +275,10 @@ fn set_apply_state(transaction: &WriteTransaction, state: &[u8]) -> Result<(), T
 }
 
 impl Engine for Redb {
+    fn is_deleted(&self) -> bool {
+        self.file.is_gone_from(&self.location.folder.join(FILE))
+    }
+
     fn snapshot(&self) -> Result<Box<dyn Snapshot>, TableError> {
         let transaction = self.database.begin_read().map_err(engine)?;
         let rows = transaction.open_table(ROWS).map_err(engine)?;

@@ -445,9 +445,10 @@ impl Findings<'_> {
         }
     }
 
-    /// A voter that lacks space for metadata responds, but cannot be relied on for a quorum.
+    /// A voter that cannot store metadata responds, but cannot be relied on for a quorum.
     fn spare_voters(&self, cluster: &ClusterLine) -> u64 {
-        let full = self.problems.iter().filter(|it| kind_of(it) == ProblemKind::MetadataFull);
+        let kinds = [ProblemKind::MetadataFull, ProblemKind::MetadataDeleted];
+        let full = self.problems.iter().filter(|it| kinds.contains(&kind_of(it)));
         let full = full.filter_map(|it| nodes(cluster).find(|node| Some(node.id) == it.node));
         let (voters, up) = voters(cluster);
         up.saturating_sub(voters / 2 + 1 + full.filter(|node| is_voter(node)).count() as u64)

@@ -1,4 +1,4 @@
-//! Refuses the commands that would use up the last space for metadata.
+//! Refuses the commands that would use up the last space for metadata, or go to deleted files.
 
 use raft::{Raft, SpaceLevel};
 use raft_meta::Command;
@@ -7,17 +7,32 @@ use raft_meta::command::connector::ConnectorCommand;
 use raft_meta::command::partial_restore::PartialRestoreCommand as RestoreCommand;
 use raft_meta::command::transfer::TransferCommand;
 use raft_meta::command::{
-    ItemCommand, JobCommand, SubtreeOperation, SyncCommand, SyncEdit, UploadCommand,
+    ItemCommand, JobCommand, MaintenanceCommand, SubtreeOperation, SyncCommand, SyncEdit,
+    UploadCommand,
 };
 
 use crate::error::OpError;
 
 pub(super) fn require_space(raft: &Raft, command: &Command) -> Result<(), OpError> {
+    if raft.must_not_write() && !is_needed_for_recovery(command) {
+        return Err(OpError::unavailable());
+    }
     if raft.must_not_grow() && (adds_items(command) || raft.space_level() == SpaceLevel::Exhausted)
     {
         return Err(OpError::DrivesFull);
     }
     Ok(())
+}
+
+/// Backups, audited reads and the replacement of a node commit these.
+fn is_needed_for_recovery(command: &Command) -> bool {
+    matches!(
+        command,
+        Command::Maintenance(MaintenanceCommand::PinChunks { .. })
+            | Command::Backup(_)
+            | Command::Audit(_)
+            | Command::Cluster(_)
+    )
 }
 
 /// Sign-ins, deletions and administration also write rows, but are needed to make space.

@@ -49,6 +49,7 @@ kinds! {
     KeyUnavailable "key_unavailable" Critical,
     NodeFull "node_full" Critical,
     MetadataFull "metadata_full" Critical,
+    MetadataDeleted "metadata_deleted" Critical,
     CertificateMissing "certificate_missing" Critical,
     NodeDown "node_down" Warning,
     NodeUnreachable "node_unreachable" Warning,
@@ -109,6 +110,7 @@ impl ProblemKind {
                 | Self::ChunksLost
                 | Self::KeyUnavailable
                 | Self::MetadataFull
+                | Self::MetadataDeleted
                 | Self::NodeDown
                 | Self::NodeUnreachable
                 | Self::DriveFailing

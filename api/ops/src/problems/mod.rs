@@ -182,6 +182,10 @@ impl<'a> ProblemOps<'a> {
             }
         }
         found.extend(space_problem(self.ops.raft.space_level()));
+        if self.ops.raft.is_metadata_deleted() {
+            let message = "writes are refused, because metadata files were deleted or replaced";
+            found.push(Problem::new(ProblemKind::MetadataDeleted, message));
+        }
         for path in self.ops.store.missing_drives() {
             let message = format!("the drive {} could not be opened", path.display());
             found.push(Problem::new(ProblemKind::DriveMissing, message));

@@ -439,6 +439,32 @@ fn the_last_space_of_a_quorum_is_kept_for_deletions() {
 }
 
 #[test]
+fn a_quorum_with_deleted_metadata_refuses_writes_but_allows_a_backup() {
+    for (nodes, damaged, name) in [(1, 1..=1, "tables/tables.redb"), (3, 2..=3, "log/vote")] {
+        run(37, async |sim| {
+            let (cluster, files) = Cluster::filled(&sim, nodes, &["/data"]).await;
+            let share = cluster.share_of(&files[0]).await;
+            let folder = format!(r#"{{"share_id":"{share}","name":"new"}}"#);
+            let (path, moved) = (Path::new("/data/raft").join(name), Path::new("/data/moved"));
+            for node in damaged.clone() {
+                cluster.node(node).0.disk().rename(&path, moved).unwrap();
+            }
+            sim.sleep(Duration::from_secs(15)).await;
+            assert_eq!(cluster.call(1, "POST", "/folders", &folder).await.0, 503);
+            cluster.until("/cluster/health", "metadata_deleted").await;
+            cluster.assert_readable(&files).await;
+            let ops = cluster.node(1).1.ops().clone();
+            let pin = async move { ops.backup().pin(None, 60).await };
+            on(&cluster.node(1).0, Box::pin(pin)).await.unwrap();
+            // One intact node more makes a quorum.
+            cluster.node(nodes).0.disk().rename(moved, &path).unwrap();
+            sim.sleep(Duration::from_secs(15)).await;
+            cluster.fetch(1, "POST", "/folders", &folder).await;
+        });
+    }
+}
+
+#[test]
 fn a_leader_without_space_pauses_and_catches_up_by_itself() {
     run(38, async |sim| {
         let (cluster, files) = Cluster::filled(&sim, 3, &["/data"]).await;

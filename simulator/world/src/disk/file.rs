@@ -3,7 +3,7 @@
 
 use std::fmt;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -11,7 +11,8 @@ use node_world::File;
 use rand::RngExt;
 
 use super::content::{Content, SECTOR};
-use super::{DiskFaults, State, lock};
+use super::names::Inode;
+use super::{DiskFaults, State, lock, normalize};
 use crate::node::NodeIo;
 use crate::trace::Digest;
 
@@ -122,6 +123,14 @@ impl File for SimFile {
     fn len(&self) -> io::Result<u64> {
         let _alive = self.node_io.lock_for_read()?;
         Ok(lock(&self.content).len())
+    }
+
+    fn is_gone_from(&self, path: &Path) -> bool {
+        let (Ok(state), Ok(path)) = (self.node_io.lock_for_read(), normalize(path)) else {
+            return false;
+        };
+        let named = state.names.get(&path);
+        !matches!(named, Some(Inode::File(content)) if Arc::ptr_eq(&content, &self.content))
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {

@@ -26,6 +26,11 @@ const STEPS: &[(&[Kind], &str)] = &[
         &[Kind::MetadataFull],
         "Grow the first drive of {node}, or free space on it. The node resumes by itself.",
     ),
+    (
+        &[Kind::MetadataDeleted],
+        "Take a backup before you stop {node}. If its files were moved, move them back. Otherwise \
+         replace the node, or restore that backup if no other node has the metadata.",
+    ),
     (&[Kind::LowSpace], "Free space on {node}, or grow its drive. The work resumes by itself."),
     (&[Kind::DriveFailing], "Check the log of {node}, and replace the drive."),
     (
