@@ -65,6 +65,7 @@ test('a non-member edits, moves, finds and restores shared items', async ({
   await expect(button(dialog, 'Docs')).toBeVisible();
   await checkScreen(page, 'shared-move');
   await button(dialog, 'Docs').click();
+  await expect(dialog.locator('.access-preview').getByRole('status')).toBeVisible();
   await button(dialog, 'Move here').click();
   await expect
     .poll(() => owner.read('/Private/Docs/zebra notes.txt').then(String, () => ''))

@@ -11,7 +11,14 @@ import { Identity } from '../forms/Identity';
 import { useDebounced } from '../useDebounced';
 import { accessText as text, commonText } from '../messages';
 import { describeAccess, type Permission } from '../sharing/entries';
-import { type Change, fetchPreview, FIRST_ENTRIES, movesOf, type Preview } from './preview';
+import {
+  type Change,
+  fetchPreview,
+  FIRST_ENTRIES,
+  movesOf,
+  type Preview,
+  previewKey,
+} from './preview';
 import { Subject, subjectKey } from './subjects';
 
 /** The most entries that the server returns at once. */
@@ -95,7 +102,7 @@ export function AccessPreview({ changes, known }: { changes: Change[]; known?: P
   const [limit, setLimit] = useState(FIRST_ENTRIES);
   // Not under `access`: the change makes those queries refetch, and it cannot be tried twice.
   const query = useQuery({
-    queryKey: ['access-preview', settled, limit],
+    queryKey: previewKey(settled, limit),
     queryFn: () => fetchPreview(JSON.parse(settled) as Change[], limit),
     enabled: settled !== '[]',
     initialData: limit === FIRST_ENTRIES ? known : undefined,

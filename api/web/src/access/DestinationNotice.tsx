@@ -3,7 +3,7 @@ import { resourceOf } from '../files/queries';
 import { outsideText } from '../messages';
 import { OutsideNotice } from '../sharing/SharingMarks';
 
-export interface Destination {
+interface Destination {
   place: Place;
   /** Absent for a copy or an upload, which has no earlier versions. */
   moved?: Item[];

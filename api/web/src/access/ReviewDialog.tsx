@@ -1,12 +1,13 @@
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { accessText as text, commonText } from '../messages';
+import { ReadersNotice } from '../sharing/SharingMarks';
 import { AccessPreview } from './AccessPreview';
 import type { Question } from './confirm';
-import { DestinationNotice } from './DestinationNotice';
 
 export default function ReviewDialog(props: Question) {
-  const { changes, preview, submitLabel, description, destination, warning, resolve } = props;
+  const { changes = [], preview, submitLabel, description, warning, isUnchecked, resolve } = props;
+  const readers = [...new Set(props.outsiders?.map(({ sentence }) => sentence))].join(' ');
   const footer = (
     <>
       <Button data-autofocus onClick={() => resolve(false)}>
@@ -22,7 +23,8 @@ export default function ReviewDialog(props: Question) {
       <div className="choices">
         {description && <p>{description}</p>}
         {warning && <p className="notice notice-warning">{warning}</p>}
-        {destination && <DestinationNotice {...destination} />}
+        {isUnchecked && <p className="notice notice-warning">{text.failed('')}</p>}
+        <ReadersNotice readers={readers} />
       </div>
       <AccessPreview changes={changes} known={preview} />
     </Dialog>

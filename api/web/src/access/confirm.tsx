@@ -3,88 +3,169 @@
 import { lazy, Suspense, useEffect, useId } from 'react';
 
 import { ApiError } from '../api/errors';
-import type { Item, Place } from '../files/items';
+import { queryClient } from '../api/queries';
+import { type Item, parentOf, type Place } from '../files/items';
 import { resourceOf } from '../files/queries';
 import { filesText, outsideText } from '../messages';
-import { mayHaveOutsideReaders } from '../sharing/SharingMarks';
+import { fetchOutsiders, type Outsider } from '../sharing/SharingMarks';
 import { createStore, useStore } from '../store';
-import { copyMayGainReaders } from './copies';
-import type { Destination } from './DestinationNotice';
+import { copyMayGainReaders, moveMayGainReaders } from './copies';
 import {
   type Change,
   changeOf,
+  CHANGES_MAX,
   type Edit,
   fetchPreview,
+  movesOf,
   needsReview,
   type Preview,
+  previewKey,
 } from './preview';
 
 const ReviewDialog = lazy(() => import('./ReviewDialog'));
 
-export interface Question {
-  changes: Change[];
-  /** Missing if the request failed. */
+/** What the user has to know before an action. */
+export interface Findings {
   preview?: Preview;
+  outsiders?: Outsider[];
+  warning?: string;
+  /** Some of the effect is unknown. */
+  isUnchecked?: boolean;
+}
+
+interface Action {
+  changes?: Change[];
   submitLabel: string;
   /** Says what is about to happen. */
   description?: string;
-  destination?: Destination;
-  warning?: string;
+}
+
+export interface Question extends Action, Findings {
   resolve: (isConfirmed: boolean) => void;
 }
 
-const question = createStore<Question | undefined>(undefined);
+export const question = createStore<Question | undefined>(undefined);
 const hosts = createStore<string[]>([]);
 
-/** Returns whether to go on with the changes. By default, it asks only if they alter access. */
-export async function confirmChanges(
-  changes: Change[],
-  submitLabel: string,
-  {
-    alwaysAsks,
-    ...shown
-  }: Pick<Question, 'description' | 'destination'> & { alwaysAsks?: boolean } = {},
-): Promise<boolean> {
-  if (changes.length === 0) return true;
-  let preview: Preview | undefined;
-  try {
-    preview = await fetchPreview(changes);
-    if (!alwaysAsks && !needsReview(preview)) return true;
-  } catch (error) {
-    // The change itself is refused for the same reason, and reports that.
-    if (error instanceof ApiError && error.status < 500 && !error.isTransient) return true;
-  }
-  return ask({ changes, preview, submitLabel, ...shown });
-}
-
-function ask(asked: Omit<Question, 'resolve'>): Promise<boolean> {
+function ask(asked: Action & Findings): Promise<boolean> {
   question.get()?.resolve(false);
+  // An earlier preview in the cache would be shown instead of this one.
+  queryClient.removeQueries({ queryKey: previewKey(JSON.stringify(asked.changes ?? [])) });
   return new Promise((resolve) => question.set({ ...asked, resolve }));
 }
 
-/** Returns whether to go on with a copy or an upload. It asks if outsiders can open the folder. */
-export async function confirmDestination(
-  place: Place,
-  submitLabel: string,
-  description: string,
-): Promise<boolean> {
-  if (!(await mayHaveOutsideReaders(resourceOf(place).id))) return true;
-  return ask({ changes: [], submitLabel, description, destination: { place } });
+function hasNews({ preview, outsiders, warning, isUnchecked }: Findings, seen: Findings): boolean {
+  const isSame = (one: unknown, other: unknown) => JSON.stringify(one) === JSON.stringify(other);
+  return [
+    preview && needsReview(preview) && !isSame(preview, seen.preview),
+    outsiders?.some((one) => !seen.outsiders?.some((other) => isSame(one, other))),
+    warning && warning !== seen.warning,
+    isUnchecked && !seen.isUnchecked,
+  ].some(Boolean);
 }
 
-/** Returns whether to go on with a copy. `isPreviewed`: the user knows of outside readers. */
-export async function confirmCopy(
+/**
+ * Returns whether to go on. Access can change while a dialog is open, so every answer is followed
+ * by another check, until one finds nothing new. `check` returns nothing if there is no effect.
+ */
+async function review(
+  action: Action,
+  check: () => Promise<Findings | undefined>,
+  seen: Findings = {},
+  alwaysAsks = false,
+): Promise<boolean> {
+  const found = await check();
+  if (!found || (!alwaysAsks && !hasNews(found, seen))) return true;
+  return (await ask({ ...action, ...found })) && review(action, check, found);
+}
+
+async function checkChanges(changes: Change[]): Promise<Findings | undefined> {
+  if (changes.length === 0) return undefined;
+  try {
+    return { preview: await fetchPreview(changes) };
+  } catch (error) {
+    // The changes themselves are refused for the same reason, and report that.
+    const isRefused = error instanceof ApiError && error.status < 500 && !error.isTransient;
+    return isRefused && changes.length <= CHANGES_MAX ? undefined : { isUnchecked: true };
+  }
+}
+
+export function checkOutsiders(ids: string[]): Promise<Findings> {
+  return fetchOutsiders(ids).then(
+    (outsiders) => ({ outsiders }),
+    () => ({ isUnchecked: true }),
+  );
+}
+
+/** Returns whether to go on with the changes. By default, it asks only if they alter access. */
+export function confirmChanges(
+  changes: Change[],
+  submitLabel: string,
+  { alwaysAsks, description }: { alwaysAsks?: boolean; description?: string } = {},
+): Promise<boolean> {
+  return review({ changes, submitLabel, description }, () => checkChanges(changes), {}, alwaysAsks);
+}
+
+/** Returns whether to put content into these resources. It asks if outsiders can open them. */
+export function confirmOutsiders(
+  ids: string[],
+  action: Action,
+  seen?: Outsider[],
+): Promise<boolean> {
+  return review(action, () => checkOutsiders(ids), { outsiders: seen });
+}
+
+/** Returns whether to go on with a copy. */
+export function confirmCopy(
   items: Item[],
   place: Place,
   description: string,
-  isPreviewed: boolean,
+  seen?: Findings,
 ): Promise<boolean> {
-  const submitLabel = filesText.pickerSubmit.copy;
-  if (await copyMayGainReaders(items, place)) {
-    const warning = outsideText.copiesInherit;
-    return ask({ changes: [], submitLabel, description, destination: { place }, warning });
-  }
-  return isPreviewed || confirmDestination(place, submitLabel, description);
+  const check = async () => {
+    const [mayGain, outside] = await Promise.all([
+      copyMayGainReaders(items, place),
+      checkOutsiders([resourceOf(place).id]),
+    ]);
+    return { ...outside, warning: mayGain ? outsideText.copiesInherit : undefined };
+  };
+  return review({ submitLabel: filesText.pickerSubmit.copy, description }, check, seen);
+}
+
+export function moveWarning(items: Item[], place: Place): string | undefined {
+  return items.some((item) => item.share_id !== place.shareId)
+    ? outsideText.versionsMove
+    : undefined;
+}
+
+/** Returns whether to go on with a move. */
+export function confirmMove(
+  items: Item[],
+  place: Place,
+  action: Action,
+  seen?: Findings,
+): Promise<boolean> {
+  const changes = movesOf(items, place);
+  const to = resourceOf(place).id;
+  const from = [...new Set(items.map((item) => resourceOf(parentOf(item)).id))];
+  const check = async () => {
+    const [found, outside] = await Promise.all([
+      checkChanges(changes),
+      checkOutsiders([to, ...from]),
+    ]);
+    if (!found) return undefined;
+    const { preview } = found;
+    const outsidersOf = (id: string) => outside.outsiders?.filter((one) => one.id === id) ?? [];
+    const warning = moveWarning(items, place);
+    const isUnchecked =
+      !preview ||
+      outside.isUnchecked ||
+      (preview.disclosure === 'own' && (await moveMayGainReaders(items, place)));
+    const wereOpen = from.every((id) => outsidersOf(id).length > 0);
+    if (wereOpen && !hasNews({ preview, warning, isUnchecked }, {})) return undefined;
+    return { preview, warning, isUnchecked, outsiders: outsidersOf(to) };
+  };
+  return review({ ...action, changes }, check, seen);
 }
 
 export function confirmAccessChange(

@@ -3,22 +3,35 @@
 import { api, unwrap } from '../api/client';
 import { queryClient } from '../api/queries';
 import { type Item, parentOf, type Place } from '../files/items';
-import { permissionsQuery, resourceOf } from '../files/queries';
+import { fetchItem, permissionsQuery, resourceOf } from '../files/queries';
 
-/** Each file takes up to three requests. */
+/** Each file takes up to four requests. */
 const CHECKED_MAX = 20;
 
+/** Looks the item up again, because it may have moved since it was selected. */
+async function hasSameReaders({ type, id }: Item, place: Place): Promise<boolean> {
+  const from = resourceOf(parentOf(await fetchItem(type, id))).id;
+  const query = { from, to: resourceOf(place).id };
+  return (await unwrap(api.GET('/api/v1/permissions/compare', { params: { query } }))).is_equal;
+}
+
 async function keepsReaders(file: Item, place: Place): Promise<boolean> {
-  const own = await queryClient.fetchQuery(permissionsQuery({ type: 'file', id: file.id }));
+  const own = await queryClient.fetchQuery({ ...permissionsQuery(file), staleTime: 0 });
   // Only managers learn of deny entries.
   if (!own.can_manage_permissions) return false;
   const path = { resource_type: 'file', resource_id: file.id } as const;
-  const query = { from: resourceOf(parentOf(file)).id, to: resourceOf(place).id };
-  const [sharing, folders] = await Promise.all([
+  const [sharing, isSame] = await Promise.all([
     unwrap(api.GET('/api/v1/sharing/{resource_type}/{resource_id}', { params: { path } })),
-    unwrap(api.GET('/api/v1/permissions/compare', { params: { query } })),
+    hasSameReaders(file, place),
   ]);
-  return folders.is_equal && !sharing.is_restricted && !sharing.has_denials;
+  return isSame && !sharing.is_restricted && !sharing.has_denials;
+}
+
+/** For a guest, whose previews leave out everyone else. False only if that is certain. */
+export async function moveMayGainReaders(items: Item[], place: Place): Promise<boolean> {
+  if (items.length > CHECKED_MAX) return true;
+  const checks = items.map((item) => hasSameReaders(item, place).catch(() => false));
+  return (await Promise.all(checks)).includes(false);
 }
 
 /** False only if that is certain. A folder may contain restricted items. */

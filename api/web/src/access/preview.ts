@@ -7,7 +7,7 @@ export type Preview = Schemas['AccessPreview'];
 export type Edit = Omit<Change, 'resource_type' | 'resource_id'>;
 
 /** The most changes that the server tries in one request. */
-const CHANGES_MAX = 1000;
+export const CHANGES_MAX = 1000;
 export const FIRST_ENTRIES = 50;
 
 export function changeOf(resource: { type: Change['resource_type']; id: string }, edit: Edit) {
@@ -18,6 +18,13 @@ export function movesOf(items: Item[], { shareId, folderId }: Place): Change[] {
   const move_to = folderId === ROOT ? { target_share_id: shareId } : { target_folder_id: folderId };
   return items.map((item) => changeOf(item, { move_to }));
 }
+
+/** `changes` is in JSON. */
+export const previewKey = (changes: string, limit = FIRST_ENTRIES) => [
+  'access-preview',
+  changes,
+  limit,
+];
 
 export async function fetchPreview(changes: Change[], limit = FIRST_ENTRIES): Promise<Preview> {
   const body = { changes: changes.slice(0, CHANGES_MAX), limit };

@@ -12,8 +12,8 @@ import { toast } from '../components/Toast';
 import { ROOT } from '../files/items';
 import { isOwnShare, useMyShares } from '../files/queries';
 import { checklistText as text, shellText } from '../messages';
+import { uploaderTo } from '../upload/checked';
 import { chooseFiles } from '../upload/pick';
-import { uploads } from '../upload/uploads';
 import { useChecklistState } from './preference';
 import { type Step, type StepName, useSteps } from './steps';
 
@@ -39,7 +39,7 @@ function Actions({ name, isNext }: { name: StepName; isNext: boolean }) {
   const variant = isNext ? 'primary' : 'secondary';
   if (name === 'file' && shareId) {
     const upload = () =>
-      chooseFiles('files', (picked) => uploads.add({ shareId, folderId: ROOT }, picked));
+      chooseFiles('files', uploaderTo({ shareId, folderId: ROOT }, shellText.myFiles));
     return (
       <Button variant={variant} onClick={upload}>
         {text.steps.file.action}

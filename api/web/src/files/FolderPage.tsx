@@ -37,8 +37,8 @@ import { FolderPeople } from '../sharing/FolderPeople';
 import { OutsideNotice, useOutsideReaders } from '../sharing/SharingMarks';
 import { hasModifier, useGlobalKeys } from '../shell/keys';
 import { useStore } from '../store';
+import { uploaderTo } from '../upload/checked';
 import { chooseFiles } from '../upload/pick';
-import { uploads } from '../upload/uploads';
 import { Breadcrumbs, useTrail } from './Breadcrumbs';
 import { Browser } from './Browser';
 import { modifiedByColumn, modifiedColumn, sizeColumn } from './columns';
@@ -98,8 +98,7 @@ function usePaste(place: Place | undefined, name: string): (() => void) | undefi
   const onPaste = useEffectEvent((event: ClipboardEvent) => {
     const files = [...(event.clipboardData?.files ?? [])];
     if (place)
-      uploads.add(
-        place,
+      uploaderTo(place, name, { showsReaders: true })(
         files.map((file) => ({ path: file.name, file })),
       );
   });
@@ -147,11 +146,13 @@ function Folder({ place }: { place: Place }) {
     );
   }
 
-  const upload = (kind: 'files' | 'folder') =>
+  const upload = (kind: 'files' | 'folder') => {
+    const send = uploaderTo(place, name, { showsReaders: true });
     chooseFiles(kind, (picked) => {
-      uploads.add(place, picked);
+      send(picked);
       if (kind === 'folder') toast(browsingText.emptyFoldersOmitted);
     });
+  };
   const uploadMenu: MenuEntry[] = [
     { label: filesText.uploadFiles, icon: FileUp, onSelect: () => upload('files') },
     { label: filesText.uploadFolder, icon: FolderUp, onSelect: () => upload('folder') },

@@ -3,13 +3,17 @@ import { FolderPlus } from 'lucide-react';
 import { useState } from 'react';
 
 import { MovePreview } from '../access/AccessPreview';
+import { type Findings, moveWarning } from '../access/confirm';
 import { DestinationNotice } from '../access/DestinationNotice';
+import { movesOf, type Preview, previewKey } from '../access/preview';
+import { queryClient } from '../api/queries';
 import { Button, IconButton } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { commonText, filesText, sharedItemsText } from '../messages';
+import { shownOutsiders } from '../sharing/SharingMarks';
 import type { Crumb } from './Breadcrumbs';
 import { FolderBrowser } from './FolderBrowser';
-import { type Item, placeOf, ROOT } from './items';
+import { type Item, type Place, placeOf, ROOT } from './items';
 import { NameDialog } from './NameDialog';
 import { canMoveTo, copyItems, createFolder, moveItems } from './operations';
 import { permissionsQuery, refreshFiles, resourceOf } from './queries';
@@ -21,6 +25,19 @@ interface MoveDialogProps {
   /** The way to the folder that is shown first. */
   start: Crumb[];
   onClose: () => void;
+}
+
+/** Returns what the dialog says about a destination. It may be outdated or still loading. */
+function shownFindings(moved: Item[], place: Place): Findings {
+  const changes = movesOf(
+    moved.filter((item) => canMoveTo(item, place)),
+    place,
+  );
+  return {
+    preview: queryClient.getQueryData<Preview>(previewKey(JSON.stringify(changes))),
+    outsiders: shownOutsiders(resourceOf(place).id),
+    warning: moveWarning(moved, place),
+  };
 }
 
 export default function MoveDialog({ mode, items, start, onClose }: MoveDialogProps) {
@@ -53,8 +70,8 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
             disabled={!canCreate || !isUseful || !isOffered(place.shareId)}
             onClick={() => {
               if (here && mode === 'copy')
-                void copyItems(items, here, here.name, { isPreviewed: true });
-              else if (here) void moveItems(items, here, here.name, { isPreviewed: true });
+                void copyItems(items, here, here.name, shownFindings([], here));
+              else if (here) void moveItems(items, here, here.name, shownFindings(items, here));
               onClose();
             }}
           >

@@ -1,11 +1,9 @@
 import { type DragEvent, useState } from 'react';
 
-import { confirmDestination } from '../access/confirm';
 import { toastError } from '../components/Toast';
-import { filesText } from '../messages';
 import { createStore } from '../store';
+import { uploaderTo } from '../upload/checked';
 import { readDrop } from '../upload/pick';
-import { uploads } from '../upload/uploads';
 import type { Item, Place } from './items';
 import { canMoveTo, copyItems, moveItems } from './operations';
 
@@ -59,11 +57,7 @@ export function useDropTarget(
       if (event.defaultPrevented || !accepts(event)) return;
       event.preventDefault();
       if (hasFiles(event)) {
-        readDrop(event.dataTransfer).then(async (picked) => {
-          const what = `${filesText.subject(picked.length, picked[0]?.path ?? '')} → ${name}`;
-          if (showsReaders || (await confirmDestination(place, filesText.upload, what)))
-            uploads.add(place, picked);
-        }, toastError);
+        readDrop(event.dataTransfer).then(uploaderTo(place, name, { showsReaders }), toastError);
       } else {
         void (isCopy(event) ? copyItems : moveItems)(dragged.get(), place, name);
       }

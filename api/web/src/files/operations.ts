@@ -1,12 +1,17 @@
 // Changes to items. Each shows its result at once, and takes it back if the server refuses.
-import { confirmChanges, confirmCopy } from '../access/confirm';
-import { movesOf } from '../access/preview';
+import {
+  checkOutsiders,
+  confirmCopy,
+  confirmMove,
+  confirmOutsiders,
+  type Findings,
+} from '../access/confirm';
 import { api, type Schemas, unwrap } from '../api/client';
 import { ApiError, errorMessage } from '../api/errors';
 import { queryClient } from '../api/queries';
 import { toast, toastError } from '../components/Toast';
-import { commonText, filesText, sharedItemsText } from '../messages';
-import { mayHaveOutsideReaders } from '../sharing/SharingMarks';
+import { commonText, filesText, outsideText, sharedItemsText, trashText } from '../messages';
+import type { Outsider } from '../sharing/SharingMarks';
 import { isSamePlace, type Item, numberedName, parentOf, type Place, ROOT } from './items';
 import { contentUrl, zipUrl } from './paths';
 import {
@@ -83,19 +88,38 @@ async function applyToEach<T>(
   return results;
 }
 
+/** An item is restored into its folder, or into the root of its share if that folder is gone. */
+function restoreTargets(items: Item[]): string[] {
+  return [...new Set(items.flatMap((item) => [resourceOf(parentOf(item)).id, item.share_id]))];
+}
+
 export async function trashItems(items: Item[]): Promise<void> {
-  if (!(await confirmRemoval(items))) return;
+  const [isConfirmed, { outsiders = [] }] = await Promise.all([
+    confirmRemoval(items),
+    checkOutsiders(restoreTargets(items)),
+  ]);
+  if (!isConfirmed) return;
   const remove = async (item: Item) => {
     await api.DELETE(routeOf(item), { params: paramsOf(item) });
     return item;
   };
   const trashed = await applyToEach(items, remove, LISTS);
   if (trashed.length > 0)
-    offerUndo(filesText.trashed(subject(trashed)), () => restoreItems(trashed));
+    offerUndo(filesText.trashed(subject(trashed)), () => restoreItems(trashed, outsiders));
 }
 
-/** Returns the ids of the restored items. */
-export async function restoreItems(items: Schemas['TrashEntry'][]): Promise<string[]> {
+/**
+ * Returns the ids of the restored items. Asks first if outsiders other than the `earlier` ones can
+ * open their folders. Without `earlier`, it asks only about links.
+ */
+export async function restoreItems(
+  items: Schemas['TrashEntry'][],
+  earlier?: Outsider[],
+): Promise<string[]> {
+  const targets = restoreTargets(items);
+  const seen = earlier ?? targets.map((id) => ({ id, sentence: outsideText.guests }));
+  const action = { submitLabel: trashText.restore, description: subject(items) };
+  if (!(await confirmOutsiders(targets, action, seen))) return [];
   const restore = ({ type, id }: Item) =>
     unwrap(api.POST('/api/v1/trash/{type}/{id}/restore', { params: { path: { type, id } } }));
   // A retained item needs its folder, and a retained version its file, to be restored first.
@@ -134,15 +158,27 @@ export function canMoveTo(item: Item, place: Place): boolean {
   return item.id !== place.folderId && !isSamePlace(parentOf(item), place);
 }
 
-async function confirmMove(moved: Item[], place: Place, placeName: string): Promise<boolean> {
-  const folders = [place, ...moved.map(parentOf)].map((folder) => resourceOf(folder).id);
-  const [isOpen, ...wereOpen] = await Promise.all([...new Set(folders)].map(mayHaveOutsideReaders));
-  return confirmChanges(movesOf(moved, place), filesText.pickerSubmit.move, {
-    description: `${subject(moved)} → ${placeName}`,
-    destination: { place, moved },
-    alwaysAsks:
-      (isOpen && wereOpen.includes(false)) || moved.some((item) => item.share_id !== place.shareId),
-  });
+/** Returns the items that were moved. */
+async function moveIfConfirmed(...request: Parameters<typeof confirmMove>): Promise<Item[]> {
+  const [items, place] = request;
+  // Access is checked last, so that no other dialog stands between the check and the move.
+  if (!(await confirmRemoval(items, place)) || !(await confirmMove(...request))) return [];
+  // Of several items with one name, the preview covers only the first.
+  const names = new Set(items.map(({ name }) => name.normalize().toLowerCase()));
+  const concurrency = names.size < items.length ? 1 : CONCURRENT_REQUESTS;
+  return applyToEach(items, (item) => moveItem(item, place), [...LISTS, 'folder'], concurrency);
+}
+
+/** Returns items from `place` to the folders that they were listed in. */
+async function moveBack(items: Item[], place: Place, description: string): Promise<void> {
+  const parent = place.folderId === ROOT ? null : place.folderId;
+  const origins = new Map(items.map(parentOf).map((origin) => [resourceOf(origin).id, origin]));
+  for (const origin of origins.values()) {
+    const group = items
+      .filter((item) => isSamePlace(parentOf(item), origin))
+      .map((item) => ({ ...item, share_id: place.shareId, folder_id: parent, parent_id: parent }));
+    await moveIfConfirmed(group, origin, { submitLabel: commonText.undo, description });
+  }
 }
 
 /** Asks first if the move changes access, unless the user has seen that already. */
@@ -150,7 +186,7 @@ export async function moveItems(
   items: Item[],
   place: Place,
   placeName: string,
-  { isPreviewed = false } = {},
+  seen?: Findings,
 ): Promise<void> {
   const movable = items.filter((item) => canMoveTo(item, place));
   const leaving = movable.filter((item) => item.share_id !== place.shareId);
@@ -158,19 +194,14 @@ export async function moveItems(
     toast(sharedItemsText.staysInShare);
     return;
   }
-  if (!isPreviewed && !(await confirmMove(movable, place, placeName))) return;
-  if (!(await confirmRemoval(movable, place))) return;
-  const moved = await applyToEach(movable, (item) => moveItem(item, place), [...LISTS, 'folder']);
-  const [first] = moved;
-  if (!first) return;
+  const action = {
+    submitLabel: filesText.pickerSubmit.move,
+    description: `${subject(movable)} → ${placeName}`,
+  };
+  const moved = await moveIfConfirmed(movable, place, action, seen);
+  if (moved.length === 0) return;
   const description = filesText.moved(subject(moved), placeName);
-  offerUndo(description, async () => {
-    // The items may have been edited in private or moved on since.
-    const back = moved.flatMap((item) => movesOf([item], parentOf(item)));
-    if (!(await confirmChanges(back, commonText.undo, { description }))) return;
-    if (!(await confirmRemoval(moved, parentOf(first)))) return;
-    await applyToEach(moved, (item) => moveItem(item, parentOf(item)));
-  });
+  offerUndo(description, () => moveBack(moved, place, description));
 }
 
 /** Asks first if the copies may get new readers, or outsiders can open the destination. */
@@ -178,10 +209,10 @@ export async function copyItems(
   items: Item[],
   place: Place,
   placeName: string,
-  { isPreviewed = false } = {},
+  seen?: Findings,
 ): Promise<void> {
   const what = `${subject(items)} → ${placeName}`;
-  if (!(await confirmCopy(items, place, what, isPreviewed))) return;
+  if (!(await confirmCopy(items, place, what, seen))) return;
   const copies = await applyToEach(items, async (item) => {
     for (let number = isSamePlace(parentOf(item), place) ? 2 : 1; ; number++) {
       const name = number === 1 ? item.name : numberedName(item.name, number, item.type);

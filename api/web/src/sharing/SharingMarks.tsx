@@ -12,13 +12,15 @@ type OutsideAccess = Schemas['OutsideAccess'];
 
 const fetchMarks = batched((ids) => unwrap(api.POST('/api/v1/sharing-marks', { body: { ids } })));
 
+async function fetchMarksOf(id: string) {
+  const { marks, outside_access } = await fetchMarks(id);
+  return { own: marks.find((one) => one.id === id), outside: outside_access?.[id] };
+}
+
 function marksQuery(id: string) {
   return queryOptions({
     queryKey: [...MARKS_KEY, id],
-    queryFn: async () => {
-      const { marks, outside_access } = await fetchMarks(id);
-      return { own: marks.find((one) => one.id === id), outside: outside_access?.[id] };
-    },
+    queryFn: () => fetchMarksOf(id),
     // Scrolling through a large folder must not keep a query for every row.
     gcTime: 10_000,
   });
@@ -40,18 +42,39 @@ export function useOutsideReaders(id: string, guests = text.guests): string {
   return [outside?.has_guests && guests, describeLinks(outside)].filter(Boolean).join(' ');
 }
 
-/** Asks the server, because links are not in the change feed. A failure counts as true. */
-export async function mayHaveOutsideReaders(id: string): Promise<boolean> {
-  if (queryClient.getQueryData(meQuery.queryKey)?.is_guest) return false;
-  return queryClient.fetchQuery({ ...marksQuery(id), staleTime: 0 }).then(
-    ({ outside }) => !!outside,
-    () => true,
-  );
+/** One kind of outsider who can open the resource `id`. */
+export interface Outsider {
+  id: string;
+  sentence: string;
+}
+
+function outsidersOf(id: string, outside?: OutsideAccess): Outsider[] {
+  const sentences = [outside?.has_guests && text.guests, describeLinks(outside)];
+  return sentences.flatMap((sentence) => (sentence ? [{ id, sentence }] : []));
+}
+
+/** Returns what the notice or the marks of a resource show. Call it only if they are on screen. */
+export function shownOutsiders(id: string): Outsider[] {
+  return outsidersOf(id, queryClient.getQueryData(marksQuery(id).queryKey)?.outside);
+}
+
+/** Asks the server, because links are not in the change feed. */
+export async function fetchOutsiders(ids: string[]): Promise<Outsider[]> {
+  if (queryClient.getQueryData(meQuery.queryKey)?.is_guest) return [];
+  const lists = [...new Set(ids)].map(async (id) => {
+    const marks = await fetchMarksOf(id);
+    queryClient.setQueryData(marksQuery(id).queryKey, marks);
+    return outsidersOf(id, marks.outside);
+  });
+  return (await Promise.all(lists)).flat();
 }
 
 /** Tells a member that guests or a link can open a file, folder or share. */
 export function OutsideNotice({ id, guestHint }: { id: string; guestHint?: string }) {
-  const readers = useOutsideReaders(id, guestHint);
+  return <ReadersNotice readers={useOutsideReaders(id, guestHint)} />;
+}
+
+export function ReadersNotice({ readers }: { readers: string }) {
   if (!readers) return null;
   return (
     <p className="notice notice-warning small outside-notice" role="note">

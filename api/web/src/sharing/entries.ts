@@ -1,3 +1,4 @@
+import { confirmAccessChange } from '../access/confirm';
 import { api, type Schemas, unwrap } from '../api/client';
 import { toast } from '../components/Toast';
 import { runAction } from '../forms/Forms';
@@ -51,10 +52,12 @@ type Draft = Pick<
   'principal_type' | 'principal_id' | 'ace_type' | 'applies_to' | 'permissions'
 >;
 
+function bodyOf({ principal_type, principal_id, ace_type, applies_to, permissions }: Draft) {
+  return { principal_type, principal_id, ace_type, applies_to, permissions };
+}
+
 function put(target: Target, draft: Draft): Promise<Entry> {
-  const { principal_type, principal_id, ace_type, applies_to, permissions } = draft;
-  const body = { principal_type, principal_id, ace_type, applies_to, permissions };
-  return unwrap(api.POST(ACL_PATH, { params: resourceParams(target), body }));
+  return unwrap(api.POST(ACL_PATH, { params: resourceParams(target), body: bodyOf(draft) }));
 }
 
 function remove(target: Target, { id }: Entry) {
@@ -78,10 +81,15 @@ export async function saveEntry(target: Target, draft: Draft, replaced?: Entry):
   if (replaced && replaced.id !== twin?.id) await remove(target, replaced);
 }
 
+async function restoreEntry(target: Target, entry: Entry): Promise<void> {
+  if (await confirmAccessChange(target, { add_entry: bodyOf(entry) }, commonText.undo))
+    await saveEntry(target, entry);
+}
+
 export function removeEntry(target: Target, entry: Entry): void {
   const undo = {
     label: commonText.undo,
-    onSelect: () => void runAction(ACCESS_KEYS, saveEntry(target, entry)),
+    onSelect: () => void runAction(ACCESS_KEYS, restoreEntry(target, entry)),
   };
   // A copied entry cannot be put back at its place in the order, nor any entry with its end date.
   const action = entry.layer === 0 && !entry.expires_at ? undo : undefined;

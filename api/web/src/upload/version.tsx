@@ -9,10 +9,10 @@ import type { MenuAction } from '../components/Menu';
 import { toast, toastError } from '../components/Toast';
 import { type FileItem, isFile, type Item, parentOf } from '../files/items';
 import { canRead, permissionsQuery, resourceOf } from '../files/queries';
-import { commonText, sharedItemsText } from '../messages';
+import { commonText, filesText, sharedItemsText } from '../messages';
 import { createStore, useStore } from '../store';
+import { uploaderTo } from './checked';
 import { chooseFiles, type Picked, readDrop } from './pick';
-import { uploads } from './uploads';
 
 interface Question {
   item: FileItem;
@@ -23,14 +23,17 @@ interface Question {
 
 const question = createStore<Question | undefined>(undefined);
 
-const addVersion = (item: FileItem, picked: Picked) =>
-  uploads.add(parentOf(item), [picked], item.id);
+const asVersionOf = (item: FileItem) =>
+  uploaderTo(parentOf(item), item.name, { showsReaders: true, versionOf: item.id });
+const addVersion = (item: FileItem, picked: Picked) => asVersionOf(item)([picked]);
+const addBeside = (item: FileItem, picked: Picked[]) =>
+  uploaderTo(parentOf(item), filesText.folder)(picked);
 
 export function newVersionAction(item: FileItem): MenuAction {
   return {
     label: sharedItemsText.uploadVersion,
     icon: FileUp,
-    onSelect: () => chooseFiles('file', ([picked]) => picked && addVersion(item, picked)),
+    onSelect: () => chooseFiles('file', asVersionOf(item)),
   };
 }
 
@@ -44,7 +47,7 @@ async function dropOn(item: FileItem, dropped: Picked[]): Promise<void> {
   if (isOneFile && may.can_write) {
     if (picked.path === item.name) addVersion(item, picked);
     else question.set({ item, picked, mayAdd });
-  } else if (mayAdd) uploads.add(parentOf(item), dropped);
+  } else if (mayAdd) addBeside(item, dropped);
   else {
     const message = isOneFile ? sharedItemsText.readOnly(item.name) : sharedItemsText.oneFileOnly;
     toast(message, { isError: true });
@@ -93,7 +96,7 @@ export function VersionQuestion() {
     <>
       <Button onClick={close()}>{commonText.cancel}</Button>
       {mayAdd && (
-        <Button onClick={close(() => uploads.add(parentOf(item), [picked]))}>
+        <Button onClick={close(() => addBeside(item, [picked]))}>
           {sharedItemsText.addSeparately}
         </Button>
       )}
