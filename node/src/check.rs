@@ -179,6 +179,7 @@ fn list_problems(report: &CheckReport) -> Vec<String> {
                     (drive.misindexed_shards, "shards differ between the index and the pack files"),
                     (drive.unreadable_packs, "pack files are unreadable"),
                     (drive.truncated_packs, "pack files are truncated"),
+                    (drive.missing_packs, "pack files are missing"),
                 ];
                 let folder = drive.folder.display();
                 let nonzero = counts.iter().filter(|(count, _)| *count > 0);

@@ -125,6 +125,8 @@ pub(super) struct Appender {
     pub(super) end: u64,
     /// A write or sync has failed, so the pack's content on disk is unknown.
     broken: bool,
+    /// Set if the pack predates this start. The first append then begins this pack instead.
+    pub(super) successor: Option<u32>,
     waiting: Vec<oneshot::Sender<Result<(), SyncFailed>>>,
     hints: HintWriter,
 }
@@ -179,7 +181,7 @@ pub(super) fn open_pack(
 ) -> io::Result<Appender> {
     let file = world.disk().open(&pack_path(folder, pack), OpenMode::Create)?;
     world.disk().sync_folder(&folder.join("packs"))?;
-    Ok(Appender { pack, file, end, broken: false, waiting: Vec::new(), hints })
+    Ok(Appender { pack, file, end, broken: false, successor: None, waiting: Vec::new(), hints })
 }
 
 pub(super) fn open_hints(world: &World, folder: &Path, pack: u32) -> Option<Arc<dyn File>> {
@@ -260,7 +262,9 @@ impl Appender {
     }
 
     pub(super) fn needs_roll(&self, len: u64, pack_bytes: u64) -> bool {
-        self.broken || (self.end > 0 && self.end + len > pack_bytes)
+        self.broken
+            || (self.successor.is_some() && len > 0)
+            || (self.end > 0 && self.end + len > pack_bytes)
     }
 
     pub(super) fn is_broken(&self) -> bool {
@@ -292,6 +296,7 @@ impl Appender {
         let is_replaced =
             self.file.is_gone_from(&path) && world.disk().open(&path, OpenMode::Read).is_ok();
         let pack = if self.is_unused() && !is_replaced { self.pack } else { self.pack + 1 };
+        let pack = self.successor.unwrap_or(pack);
         let covered = hint::Coverage { to: 0, end: 0 };
         let hints = HintWriter::new(open_hints(world, folder, pack), covered, Vec::new());
         *self = open_pack(world, folder, pack, 0, hints)?;

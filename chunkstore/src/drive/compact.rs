@@ -12,7 +12,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use chunkstore_core::policy::choose_compaction;
 use node_base::Duration;
-use node_world::Instant;
+use node_world::{Instant, OpenMode};
 
 use super::append::{AppendError, Condition, NewRecord, SyncFailed};
 use super::record::{Record, RecordScanner};
@@ -23,6 +23,10 @@ use super::{Drive, hint_path, lock, pack_path, read_body};
 const BATCH_BYTES: usize = 4 << 20;
 /// A drive is low on space if less than its size divided by this is free.
 const LOW_SPACE_DIVISOR: u64 = 10;
+/// A pack is small below the full size divided by this. Each start can leave one behind.
+const SMALL_PACK_DIVISOR: u64 = 16;
+/// With more small packs than this, the smallest is compacted even if it has no garbage.
+const SMALL_PACKS_MAX: usize = 16;
 /// How long an unreadable pack is skipped.
 const DEFER_FOR: Duration = Duration::from_secs(24 * 3600);
 
@@ -125,7 +129,11 @@ impl Drive {
         });
         // The metadata may be on this drive, and must be able to grow during the copy.
         let usable = space.free.saturating_sub(self.reserve_bytes() / 6);
-        Ok(choose_compaction(&packs, usable, self.is_low_on_space()))
+        let chosen = choose_compaction(&packs, usable, self.is_low_on_space());
+        let small = usable.min(self.settings.pack_bytes / SMALL_PACK_DIVISOR);
+        packs.retain(|pack| pack.bytes < small && !self.truncated_packs.contains(&pack.number));
+        let smallest = packs.iter().min_by_key(|pack| pack.bytes).map(|pack| pack.number);
+        Ok(chosen.or_else(|| smallest.filter(|_| packs.len() > SMALL_PACKS_MAX)))
     }
 
     /// Copies a pack's live records. Returns false if some are unreadable.
@@ -196,6 +204,10 @@ impl Drive {
 
     fn remove_pack(&self, pack: u32) -> io::Result<()> {
         lock(&self.files).remove(&pack);
+        // Hints that a crash leaves behind must not look like a loss. A failure risks only that.
+        if let Ok(hints) = self.world.disk().open(&hint_path(&self.folder, pack), OpenMode::Write) {
+            drop(hints.set_len(0).and_then(|()| hints.sync_data()));
+        }
         for path in [pack_path(&self.folder, pack), hint_path(&self.folder, pack)] {
             match self.world.disk().remove(&path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),

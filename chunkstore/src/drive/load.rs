@@ -2,8 +2,8 @@
 //! shard files), using their *hint files* (cached record lists) as far as those reach.
 //!
 //! A torn write at the end of the last pack is truncated. A pack with unreadable headers is never
-//! truncated or appended to, because its shards may become readable again. Nor is a pack that is
-//! shorter than its hints, which would hide new records at the offsets of the lost ones.
+//! truncated, because its shards may become readable again. No existing pack is appended to: it may
+//! be an older copy, and putting the newer file back would overwrite the appended records.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -22,6 +22,9 @@ use super::{Drive, DriveSettings, hint, hint_path, pack_path, read_body};
 
 /// More read errors than this in one pack make the drive fail to open.
 const READ_ERRORS_MAX: usize = 64;
+/// The Unix times that serve as pack numbers. All have ten digits, because packs are replayed in
+/// the order of their names.
+const CLOCK_NUMBERS: std::ops::Range<u32> = 1_000_000_000..4_000_000_000;
 
 impl Drive {
     /// Opens the drive in `folder`. An empty folder becomes a new drive. Blocks.
@@ -30,11 +33,12 @@ impl Drive {
         folder: &Path,
         settings: DriveSettings,
     ) -> Result<Self, OpenError> {
+        let is_new = world.disk().open(&folder.join("drive"), OpenMode::Read).is_err();
         let (id, lock) = identity::lock_and_identify(world, folder, settings.cluster)?;
         let codec = RecordCodec::new(id, &settings.mask);
         let failed = |source| OpenError::Io { path: folder.to_owned(), source };
         let mut index = Index::default();
-        let (appender, found) = load(world, folder, &codec, &mut index).map_err(failed)?;
+        let (appender, found) = load(world, folder, &codec, is_new, &mut index).map_err(failed)?;
         index.finish_replay();
         Ok(Self {
             id,
@@ -73,10 +77,18 @@ struct PackDamage {
     unreadable: BTreeSet<u32>,
 }
 
+/// Returns the number of this start's first pack. The clock skips the numbers of any later packs
+/// that a rollback has removed.
+fn first_number_after(world: &World, last: u32) -> u32 {
+    let seconds = u32::try_from(world.wall().millis() / 1000).ok();
+    seconds.filter(|it| CLOCK_NUMBERS.contains(it)).unwrap_or(0).max(last.saturating_add(1))
+}
+
 fn load(
     world: &World,
     folder: &Path,
     codec: &RecordCodec,
+    is_new: bool,
     index: &mut Index,
 ) -> io::Result<(super::Appender, PackDamage)> {
     let (packs, missing) = pack_numbers(world, folder)?;
@@ -85,8 +97,9 @@ fn load(
         tracing::warn!(path = %pack_path(folder, *pack).display(), "a pack file is missing");
     }
     // The number of a missing pack stays free, so that an operator can put the file back.
-    let after_missing = missing.iter().max().map(|pack| pack.saturating_add(1));
-    let mut last = packs.last().copied().max(after_missing).unwrap_or(0);
+    let last = packs.iter().chain(&missing).copied().max().unwrap_or(0);
+    let is_blank = is_new && packs.is_empty() && missing.is_empty();
+    let next = if is_blank { 0 } else { first_number_after(world, last) };
     let (mut open, mut damage) = (None, PackDamage { missing, ..PackDamage::default() });
     for pack in packs {
         let loaded = load_pack(world, folder, codec, pack, pack == last, index)?;
@@ -107,12 +120,10 @@ fn load(
         }
     }
     let Some(open) = open else {
-        // The end of an unreadable or truncated pack is unknown, so start a new one.
-        last += u32::from(damage.unreadable.contains(&last) || damage.truncated.contains(&last));
-        index.extend_pack(last, 0);
+        index.extend_pack(next, 0);
         let covered = hint::Coverage { to: 0, end: 0 };
-        let hints = HintWriter::new(open_hints(world, folder, last), covered, Vec::new());
-        return Ok((open_pack(world, folder, last, 0, hints)?, damage));
+        let hints = HintWriter::new(open_hints(world, folder, next), covered, Vec::new());
+        return Ok((open_pack(world, folder, next, 0, hints)?, damage));
     };
     let file = world.disk().open(&pack_path(folder, last), OpenMode::Write)?;
     if open.len > open.end {
@@ -129,7 +140,9 @@ fn load(
     drop(file);
     let mut hints = HintWriter::new(open_hints(world, folder, last), open.covered, open.pending);
     hints.write(codec, last, open.end);
-    Ok((open_pack(world, folder, last, open.end, hints)?, damage))
+    let mut appender = open_pack(world, folder, last, open.end, hints)?;
+    appender.successor = Some(next);
+    Ok((appender, damage))
 }
 
 /// Writes the hints that a closed pack lacks, so that the next start is quick again.

@@ -66,6 +66,16 @@ impl Drive {
         !(self.missing_packs.is_empty() && self.truncated_packs.is_empty())
     }
 
+    /// Counts the missing packs that are known to have held records. A crash while a pack is
+    /// created or removed leaves only an empty hint file. Blocks.
+    pub(crate) fn count_missing_packs(&self) -> u64 {
+        let has_hints = |pack: &&u32| {
+            let hints = self.world.disk().open(&hint_path(&self.folder, **pack), OpenMode::Read);
+            hints.and_then(|file| file.len()).is_ok_and(|len| len > 0)
+        };
+        self.missing_packs.iter().filter(has_hints).count() as u64
+    }
+
     /// Removes the hint files of the packs that were missing or truncated at the start. Blocks.
     pub(crate) fn remove_orphaned_hints(&self) {
         for pack in self.missing_packs.iter().chain(&self.truncated_packs) {

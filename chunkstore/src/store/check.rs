@@ -40,6 +40,8 @@ pub struct DriveCheck {
     pub unreadable_packs: u64,
     /// Packs that have lost durable records at their end.
     pub truncated_packs: u64,
+    /// Packs that are gone although their hint file lists records.
+    pub missing_packs: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -86,7 +88,7 @@ impl StoreCheck {
     pub fn is_intact(&self) -> bool {
         let is_intact = |drive: &DriveCheck| {
             drive.corrupt_shards + drive.misindexed_shards + drive.unreadable_packs == 0
-                && drive.truncated_packs == 0
+                && drive.truncated_packs + drive.missing_packs == 0
         };
         self.corrupt_chunks == 0 && self.drives.iter().all(is_intact)
     }
@@ -178,6 +180,7 @@ impl Inner {
         let mut report = DriveCheck {
             folder: drive.folder.clone(),
             truncated_packs: drive.truncated_packs.len() as u64,
+            missing_packs: drive.count_missing_packs(),
             ..DriveCheck::default()
         };
         let mut rebuilt = Index::default();

@@ -149,12 +149,81 @@ fn a_missing_pack_is_reported_until_it_is_accounted_for() {
             for is_accounted_for in [false, false, true] {
                 let store = open(&here, 1).await;
                 assert!(store.take_missing_pack());
-                assert_eq!(store.0.drives[0].pack_numbers(), [1]);
+                assert!(matches!(store.0.drives[0].pack_numbers()[..], [pack] if pack > 0));
+                assert!(store.check(false, |_, _| {}).await.is_intact(), "it held nothing");
                 if is_accounted_for {
                     store.forget_missing_packs().await;
                 }
             }
             assert!(!open(&here, 1).await.take_missing_pack());
+        })
+        .await;
+    });
+}
+
+#[test]
+fn a_check_reports_a_missing_pack_that_held_records() {
+    simulate(3, async |sim| {
+        let world = sim.world(NODE);
+        let here = world.clone();
+        on(&world, async move {
+            let store = open(&here, 1).await;
+            put(&store, 1, 1_000).await;
+            store.close().await;
+            drop(store);
+            here.disk().remove(Path::new("/drive-0/packs/00000000.pack")).expect("it is there");
+            assert!(!open(&here, 1).await.check(false, |_, _| {}).await.is_intact());
+        })
+        .await;
+    });
+}
+
+#[test]
+fn undoing_a_rollback_keeps_the_content_written_since() {
+    for kept in [0, 1] {
+        simulate(3, async |sim| {
+            let world = sim.world(NODE);
+            let here = world.clone();
+            on(&world, async move {
+                let (store, mut keys) = (open(&here, 1).await, Vec::new());
+                for n in 0..8 {
+                    if n == kept {
+                        copy_drive(&here, "/drive-0", "/old", true);
+                    }
+                    keys.push(put(&store, n, 100_000).await);
+                }
+                store.close().await;
+                drop(store);
+                let reopen = || Store::open(&here, vec!["/old".into()], settings());
+                let store = reopen().await.expect("it opens");
+                keys.push(put(&store, 8, 100_000).await);
+                drop(store);
+                copy_drive(&here, "/drive-0", "/old", true);
+                let store = reopen().await.expect("it opens");
+                for (n, key) in keys.iter().enumerate() {
+                    assert_eq!(store.get(key).await.expect("intact"), noise(n as u64, 100_000));
+                }
+            })
+            .await;
+        });
+    }
+}
+
+#[test]
+fn restarts_do_not_accumulate_small_packs() {
+    simulate(3, async |sim| {
+        let world = sim.world(NODE);
+        let here = world.clone();
+        on(&world, async move {
+            let mut keys = Vec::new();
+            for n in 0..30 {
+                let store = open(&here, 1).await;
+                keys.push(put(&store, n, 500).await);
+                store.compact().await;
+            }
+            let store = open(&here, 1).await;
+            assert_eq!(store.0.drives[0].pack_numbers().len(), 17);
+            assert_eq!(store.has_enough(keys).await, [true; 30]);
         })
         .await;
     });

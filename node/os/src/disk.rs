@@ -98,8 +98,13 @@ impl File for RealFile {
 
     fn is_gone_from(&self, path: &Path) -> bool {
         let id = |metadata: fs::Metadata| (metadata.dev(), metadata.ino());
-        match fs::metadata(path) {
-            Ok(named) => self.file.metadata().is_ok_and(|open| id(open) != id(named)),
+        let id_of = |file: &fs::File| file.metadata().map(id).ok();
+        match fs::metadata(path).map(id) {
+            // A difference counts only on a file system that gives a path and its handle one id.
+            Ok(named) => {
+                id_of(&self.file).is_some_and(|open| open != named)
+                    && fs::File::open(path).is_ok_and(|file| id_of(&file) == Some(named))
+            }
             Err(error) => error.kind() == io::ErrorKind::NotFound,
         }
     }
