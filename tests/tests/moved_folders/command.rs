@@ -225,7 +225,9 @@ fn put_and_the_sync_of_a_subfolder_obey_the_ignore_file() {
     for path in ["a/d/x", "a/d/x.key", "a/d/x.key~", "a/$RECYCLE.BIN/z", "b/y", "b/y.key"] {
         setup.write(path, "text");
     }
-    assert!(setup.client.run(&["put", "-r", "a", "Team:/"]).errors.contains("skipped: d/x.key"));
+    setup.write("a/d/old.key.bak", "private");
+    let errors = setup.client.run(&["put", "-r", "a", "Team:/"]).errors;
+    assert!(errors.contains("skipped: d/x.key") && errors.contains("d/old.key.bak"), "{errors}");
     setup.client.run(&["sync", "b", "Team:/a/d", "--once"]);
     assert_eq!(remote_files(&setup, "Team"), ["a/d/x", "a/d/y"]);
 }

@@ -251,3 +251,18 @@ async fn the_conflict_copy_of_a_folder_keeps_its_excluded_files_local() {
     let there = Vec::from_iter(share.files().into_keys());
     assert!(there.len() == 2 && there[1].ends_with(")/x"), "{there:?}");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn ordinary_files_are_no_lookalikes() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    ann.write(".scaidriveignore", b"node_modules/\n*.key\n* #*\nreport #1\n");
+    let names = ["index.js", "report", "talk.key.mp4"];
+    for name in names.into_iter().chain(["node_modules/x"]) {
+        ann.write(name, name.as_bytes());
+    }
+    #[cfg(unix)]
+    fs::hard_link(ann.path("index.js"), ann.path("node_modules/index.js")).expect("linked");
+    ann.sync().await;
+    assert_eq!(Vec::from_iter(share.files().into_keys().skip(1)), names);
+}

@@ -119,6 +119,17 @@ fn escape_brackets(pattern: &str) -> Option<String> {
         .then(|| pattern.chars().map(escape).collect())
 }
 
+/// Returns what precedes a comment that starts with `mark`. `Track # 1` and `Bill #*` have none.
+pub(super) fn before_comment<'a>(pattern: &'a str, mark: &str) -> Option<&'a str> {
+    let (start, rest) = pattern.split_once(mark)?;
+    let is_name = rest.starts_with(|c: char| c.is_ascii_digit() || matches!(c, '*' | '?' | '['));
+    (!is_name && has_name(start)).then_some(start)
+}
+
+fn has_name(pattern: &str) -> bool {
+    !pattern.trim_matches(['*', '/']).is_empty()
+}
+
 /// Returns a pattern without what would keep it from matching: blanks or quotes around it, a
 /// trailing comment, `./`, doubled slashes, and backslashes as separators. Comments and exceptions
 /// have no such form, so that no respelling includes an item.
@@ -127,8 +138,8 @@ pub(super) fn respell(pattern: &str) -> Option<String> {
     const QUOTES: [(char, char); 4] =
         [('"', '"'), ('\'', '\''), ('\u{201c}', '\u{201d}'), ('\u{2018}', '\u{2019}')];
     const ESCAPES: [&str; 8] = ["\\ ", "\\#", "\\!", "\\?", "\\[", "\\]", "\\{", "\\}"];
-    let end = [" # ", "\t#"].iter().filter_map(|it| pattern.find(*it)).min();
-    let text = pattern[..end.unwrap_or(pattern.len())].trim_matches(BLANKS);
+    let text = [" # ", "\t#"].into_iter().filter_map(|it| before_comment(pattern, it)).min();
+    let text = text.unwrap_or(pattern).trim_matches(BLANKS);
     let inner = QUOTES.iter().find_map(|it| text.strip_prefix(it.0)?.strip_suffix(it.1));
     let text = inner.unwrap_or(text);
     let has_escapes = text.starts_with("\\*") || ESCAPES.iter().any(|it| pattern.contains(*it));
@@ -136,7 +147,9 @@ pub(super) fn respell(pattern: &str) -> Option<String> {
     let path = Vec::from_iter(text.split('/').filter(|it| !matches!(*it, "" | "."))).join("/");
     let start = if text.starts_with('/') || text.starts_with("./") { "/" } else { "" };
     let end = if text.ends_with('/') { "/" } else { "" };
-    (!path.is_empty() && !text.starts_with(['#', '!'])).then(|| format!("{start}{path}{end}"))
+    // `* ` is about names that end with a blank, not about all names.
+    let is_meant = has_name(&path) || text.starts_with("./*");
+    (is_meant && !text.starts_with(['#', '!'])).then(|| format!("{start}{path}{end}"))
 }
 
 /// Like [`respell`], for an exclude. Sync writes patterns that start with a slash for exact paths,
@@ -396,6 +409,7 @@ mod tests {
             check(&selection(&[pattern], &[]), &["y"], &["d/x"]);
         }
         check(&selection(&["/x # 1", "/x ", "x\r", r"\*"], &[]), &["x"], &["x # 1", "x "]);
+        check(&selection(&["* ", " *", r"*\**", "* # *", "x # 1"], &[]), &["x", "d/x"], &["x "]);
     }
 
     #[test]

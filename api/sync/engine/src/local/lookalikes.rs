@@ -10,9 +10,10 @@ use node_base::save_names::{is_backup_of, is_temporary, original_stem, originals
 
 use crate::host::Host;
 use crate::local::disk::Kind;
-use crate::local::filter::{Selection, normalised, respell};
+use crate::local::filter::{Selection, before_comment, normalised, respell};
 use crate::local::ignore_files::IgnoreFiles;
 use crate::local::index::CONFLICT_MARK;
+use crate::local::regenerated::is_tool_folder;
 use crate::local::scan::Scan;
 
 /// Returns the patterns in their widest reading, to be matched against lowercase paths. `text` is
@@ -28,7 +29,7 @@ pub(crate) fn loose_selection(
     exclude.retain(|it| globset::Glob::new(it.trim_end_matches('/')).is_ok());
     let loosen = |folder: &Path, text: &str| {
         let lines = text.trim_start_matches('\u{feff}').lines();
-        let lines = lines.flat_map(|line| line.split(" #").take(1).chain([line]));
+        let lines = lines.flat_map(|line| before_comment(line, " #").into_iter().chain([line]));
         Vec::from_iter(lines.flat_map(|line| readings(host, folder, line))).join("\n")
     };
     let mut files = IgnoreFiles::default();
@@ -82,7 +83,8 @@ pub(crate) fn ignored_links(host: &Host, root: &Path, selection: &Selection) -> 
             let is_folder = matches!(kind, Kind::Folder { .. });
             let is_ignored = is_folder_ignored || selection.is_ignored(&path, is_folder);
             if is_folder {
-                open.push((path, is_ignored));
+                // pnpm, Cargo and Git link ordinary files into their folders.
+                open.extend((!is_tool_folder(&entry.shown)).then_some((path, is_ignored)));
             } else if is_ignored && entry.has_links && !is_temporary(&entry.shown) {
                 // Some programs save by linking a temporary file to its final name.
                 found.extend(kind.inode().filter(|inode| inode.number != 0));
@@ -94,10 +96,15 @@ pub(crate) fn ignored_links(host: &Host, root: &Path, selection: &Selection) -> 
 
 /// Returns the names of which `name` may be a backup or a temporary copy.
 fn backed_up_names(name: &str) -> Vec<String> {
-    // `.env.example` and `id.key.pub` are files in their own right.
+    // `.env.example`, `id.key.pub` and `talk.key.mp4` are files in their own right.
     let has_own_extension = |original: &str| {
         let rest = name.split_once(original).and_then(|it| it.1.strip_prefix('.'));
-        rest.is_some_and(|it| it.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'.'))
+        rest.is_some_and(|it| {
+            it.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'.')
+                || ["mp3", "mp4", "m4a", "m4v", "md5", "sha1", "sha256", "json5", "pdf", "jpg"]
+                    .iter()
+                    .any(|known| it.eq_ignore_ascii_case(known))
+        })
     };
     let mut names = originals(name);
     names.retain(|it| {
