@@ -108,7 +108,7 @@ fn removing_entries_neither_lifts_a_denial_first_nor_stops_half_way() {
     bob.run(&words("acl remove Team:/hr everyone --allow"));
     let left = ann.run(&words("acl list Team:/hr")).output;
     assert!(left.contains("deny\teveryone") && !left.contains("allow\teveryone"), "{left}");
-    ann.run(&words("acl set Team:/hr everyone create"));
+    ann.run(&words("acl set Team:/hr everyone manage-permissions"));
     ann.run(&words("acl remove Team:/hr everyone"));
     fails(&ann, "acl remove Team:/hr everyone", 4, "no such entry");
 }

@@ -278,13 +278,34 @@ async fn check_keeps_control(
             && matches!(row.reason, Reason::Entry)
             && entries.iter().any(|entry| row.ace_id.as_ref() == Some(&entry.id))
     });
-    if is_needed {
+    if is_needed && !manages_share(client, &resource.share_id).await {
         return Err(Failure::usage(
             "nothing was removed: you manage the item through these entries",
         )
         .hint("use --allow, then --deny; the share's owner and admins can always do both"));
     }
     Ok(())
+}
+
+/// Returns whether the caller is known to be the share's owner or admin, who needs no entry.
+async fn manages_share(client: &Client, share: &str) -> bool {
+    let query = EffectiveQuery {
+        resource_type: ResourceType::Share,
+        resource_id: share.to_owned(),
+        principal_id: None,
+    };
+    let Ok(effective) = client.effective_permissions(&query).await else { return false };
+    let has_role = effective.explain.iter().any(|row| {
+        row.permission == PermissionName::ManagePermissions
+            && row.allowed
+            && row.ace_id.as_ref().is_none_or(|id| id.starts_with(MEMBERSHIP))
+    });
+    if has_role {
+        return true;
+    }
+    // An entry on the share hides the role.
+    let Ok(share) = client.share(share).await else { return false };
+    client.me().await.is_ok_and(|me| me.id == share.owner_id)
 }
 
 async fn explain(cli: &Cli, client: &Client, text: &str, who: Option<&str>) -> Result<(), Failure> {
