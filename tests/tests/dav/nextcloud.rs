@@ -122,10 +122,10 @@ fn check_chunked_upload(ann: &User, bob: &User) {
     ann.list(&upload("")).containing("/17/3<");
     join(ann, ("oc-total-length", "3")).expect(400);
     join(ann, ("depth", "infinity")).expect(400);
-    for (method, part) in [("MKCOL", ""), ("PUT", "/2")] {
-        ann.call(method, &upload(part), &[("if-match", "\"other\"")], "").expect(400);
-    }
-    ann.put(&upload("/2"), "b").expect(201);
+    let condition = ("if-match", "\"other\"");
+    ann.call("MKCOL", &upload(""), &[condition], "").expect(400);
+    ann.call("PUT", &upload("/2"), &[condition], "b").expect(201);
+    join(ann, condition).expect(412);
     join(ann, ("oc-checksum", "SHA1:01")).expect(400);
     join(bob, ("oc-total-length", "3")).expect(404);
     ann.call("GET", &file, &[], "").expect(404);

@@ -124,6 +124,9 @@ fn no_upload_ignores_a_failed_precondition(http: &Http, file: &Value) {
         }
         http.raw("POST", &batch, &[FORM, header], items.as_bytes()).expect(400);
     }
+    let new = form_body(&[("share_id", text(&file["share_id"])), ("file; filename=new", "x")]);
+    http.raw("POST", "/api/v1/files", &[FORM, ("if-match", "*")], new.as_bytes()).expect(412);
+    http.raw("POST", "/api/v1/files", &[FORM, ("if-none-match", "*")], new.as_bytes()).expect(201);
     let base = json!({ "base_version_id": file["version_id"] });
     http.send("POST", &session_path(&session, "complete"), &base).expect(400);
     let form = form_body(&[("file", "lost"), ("base_version_id", text(&file["version_id"]))]);

@@ -24,7 +24,8 @@ pub(in crate::dav) async fn serve(
     body: &mut Body,
 ) -> Result<Response, DavError> {
     match (request.parts.method.as_str(), request.address.segments.as_slice()) {
-        ("MKCOL" | "PUT", _) if is_conditional(&request.parts.headers) => {
+        // rclone sends the headers of the MOVE with each part too.
+        ("MKCOL", _) if is_conditional(&request.parts.headers) => {
             Err(DavError::bad_request("Send conditional headers with the upload's final MOVE."))
         }
         ("MKCOL", [upload]) => Box::pin(start(request, upload)).await,
