@@ -147,7 +147,7 @@ fn a_session_keeps_its_precondition(http: &Http, file: &Value) {
     let device = json!({ "device_id": "dev_one", "device_name": "a", "platform": "linux" });
     http.send("POST", "/api/v1/sync/devices", &device).expect(201);
     let changes = json!({
-        "share_id": file["share_id"], "device_id": "dev_one", "conflict_resolution": "manual",
+        "share_id": file["share_id"], "device_id": "dev_one", "conflict_resolution": "MANUAL",
         "changes": [{
             "client_ref": "1", "change_type": "updated", "resource_type": "file",
             "resource_id": file["id"], "upload_session_id": synced["session_id"],
