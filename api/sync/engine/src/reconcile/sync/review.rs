@@ -165,11 +165,15 @@ fn namesakes(Trees { base, local, .. }: &Trees, waiting: &BTreeSet<String>) -> V
 }
 
 /// Drops the steps that would take a waiting item out of the base, together with its folder.
+/// A file that replaces such a folder waits too.
 pub(super) fn keep_folders_of(waiting: &BTreeSet<String>, steps: &mut Vec<Step>) {
-    steps.retain(|step| match step {
-        Step::DeleteLocalFolder { path } | Step::Forget { path } => {
-            waiting.range(format!("{path}/")..format!("{path}0")).next().is_none()
+    let kept = BTreeSet::from_iter(steps.iter().filter_map(|step| match step {
+        Step::DeleteLocalFolder { path }
+        | Step::DeleteRemote { path, is_folder: true, .. }
+        | Step::Forget { path } => {
+            waiting.range(format!("{path}/")..format!("{path}0")).next().map(|_| path.clone())
         }
-        _ => true,
-    });
+        _ => None,
+    }));
+    steps.retain(|step| !kept.contains(step.path()));
 }
