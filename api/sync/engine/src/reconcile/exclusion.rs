@@ -1,14 +1,16 @@
 //! Holds the items that a colleague has moved across the edge of an excluded folder while they
 //! have unsent changes. Planned as a deletion and a new item, those changes would become a twin.
-//! Also holds a name that was used again after its file was moved into such a folder.
+//! Also holds a name that was used again after its file was moved into such a folder, or to a path
+//! that the share refuses.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use api_language::{Message, message};
-use api_sync_core::{Base, Local, Remote, Stamp, Trees, join, split};
+use api_sync_core::{Base, Local, NameProblem, Remote, Stamp, Trees, join, split};
 use node_base::save_names::{is_backup_of, is_derived_from};
 
+use crate::failure::skip_message;
 use crate::local::disk::Kind;
 use crate::local::scan::{self, Scan};
 use crate::local::search::MissingItems;
@@ -40,7 +42,7 @@ pub(super) fn changed_locally(trees: &Trees) -> BTreeSet<&str> {
     paths.flat_map(|path| chain(path)).collect()
 }
 
-/// Returns the paths of `trees` that wait for an excluded folder of `pair`, with the reasons.
+/// Returns the paths of `trees` that wait for an unsynced place in `pair`, with the reasons.
 pub(super) fn waiting(
     trees: &Trees,
     pair: &Pair,
@@ -62,19 +64,24 @@ pub(super) fn waiting(
             found.insert(path.clone(), moved_to_unsynced(&pair.root.join(split(&now).0)));
         }
     }
-    found.append(&mut moved_in_and_replaced(trees, pair, state)?);
+    found.append(&mut moved_in_and_replaced(trees, pair, state, round)?);
     Ok(found)
 }
 
-/// Returns the files that the user has moved into an excluded folder, and whose paths other items
-/// have taken. Only folders that were once synced count, since editors keep backups in others.
+/// Returns the files that the user has moved into an excluded folder or to a refused path, and
+/// whose paths other items have taken. Of the excluded folders, only those that were once synced
+/// count, since editors keep backups in others.
 fn moved_in_and_replaced(
     trees: &Trees,
     pair: &Pair,
     state: &State,
+    round: &Round,
 ) -> Result<BTreeMap<String, Message>, StateError> {
     let (view, mut found) = (state.view()?, BTreeMap::new());
-    if !view.has_excluded()? {
+    // The scan has the refused paths, but not the ignored ones.
+    let refused = round.trees.left_here.iter().filter(|it| round.scan.tree.contains_key(it.1));
+    let refused = BTreeMap::from_iter(refused);
+    if refused.is_empty() && !view.has_excluded()? {
         return Ok(found);
     }
     let here = BTreeMap::from_iter(trees.local.iter().map(|(path, it)| (it.inode(), path)));
@@ -100,12 +107,20 @@ fn moved_in_and_replaced(
         }
     }
     let Some(born) = replaced.values().map(|it| it.inode().born).min() else { return Ok(found) };
+    let is_moved = |path: &str, name: &str| {
+        !is_backup_of(name, split(path).1) && !is_derived_from(name, split(path).1)
+    };
+    for (path, was) in &replaced {
+        if let Some(to) = refused.get(&was.inode()).filter(|to| is_moved(path, split(to).1)) {
+            let renamed = NameProblem::Renamed(pair.root.join(to).display().to_string());
+            found.insert(path.clone(), skip_message(&renamed, path, pair.policy));
+        }
+    }
     let missing = MissingItems::of(&scan, &replaced);
     for top in view.excluded_folders()? {
         for it in missing.find(&pair.host, pair.root.join(top), Path::new(""), born / 1_000_000) {
             let name = it.disk.file_name().unwrap_or_default().to_string_lossy();
-            let original = split(&it.path).1;
-            if !is_backup_of(&name, original) && !is_derived_from(&name, original) {
+            if is_moved(&it.path, &name) {
                 found.insert(it.path, moved_to_unsynced(it.disk.parent().unwrap_or(&it.disk)));
             }
         }
