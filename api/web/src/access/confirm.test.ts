@@ -57,7 +57,7 @@ vi.mock('../api/client', () => {
     (method: string) => (path: string, init: { params?: { query?: { from?: string } } }) =>
       Promise.resolve().then(() => respond(`${method} ${path}`, init.params?.query?.from));
   const api = { GET: send('GET'), POST: send('POST'), DELETE: send('DELETE') };
-  return { api, unwrap: (body: unknown) => body };
+  return { api, unwrap: (body: unknown) => body, sessionExpired: { get: () => false } };
 });
 vi.mock('../components/Toast', () => ({ toast: () => () => undefined }));
 vi.mock('../upload/uploads', () => ({ uploads: { add: () => server.writes++ } }));

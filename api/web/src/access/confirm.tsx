@@ -2,6 +2,7 @@
 
 import { lazy, Suspense, useEffect, useId } from 'react';
 
+import { sessionExpired, sessionRenewed } from '../api/client';
 import { ApiError } from '../api/errors';
 import { queryClient } from '../api/queries';
 import { type Item, parentOf, type Place } from '../files/items';
@@ -112,7 +113,11 @@ export function confirmOutsiders(
   action: Action,
   seen?: Outsider[],
 ): Promise<boolean> {
-  return review(action, () => checkOutsiders(ids), { outsiders: seen });
+  const check = async (): Promise<Findings> => {
+    const found = await checkOutsiders(ids);
+    return found.isUnchecked && sessionExpired.get() ? sessionRenewed().then(check) : found;
+  };
+  return review(action, check, { outsiders: seen });
 }
 
 /** Returns whether to go on with a copy. */

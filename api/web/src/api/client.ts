@@ -55,6 +55,16 @@ export async function requireTabUser(): Promise<void> {
   if (tabLocked.get()) throw new ApiError(401);
 }
 
+/** Resolves when an expired sign-in has been renewed. */
+export function sessionRenewed(): Promise<void> {
+  return new Promise((resolve) => {
+    const stop = sessionExpired.subscribe(() => {
+      stop();
+      resolve();
+    });
+  });
+}
+
 /** Runs a request that may use the refresh token. Those are single-use, so tabs take turns. */
 export async function inTurn<T>(action: () => Promise<T>): Promise<T> {
   // Browsers offer locks only over HTTPS and on localhost.
