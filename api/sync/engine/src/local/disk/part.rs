@@ -43,8 +43,12 @@ impl Part {
             }
             other => other?,
         };
-        let text = "another scaidrive process is writing it";
-        part.acquire(mode)?.ok_or_else(|| io::Error::new(io::ErrorKind::WouldBlock, text))
+        if let Some(part) = part.acquire(mode)? {
+            return Ok(part);
+        }
+        // The user may have renamed its folder since it was opened.
+        path.parent().filter(|it| *it != Path::new("")).map(|it| files.stat(it)).transpose()?;
+        Err(io::Error::new(io::ErrorKind::WouldBlock, "another scaidrive process is writing it"))
     }
 
     /// Like [`Self::claim`], but fails if the file exists.
