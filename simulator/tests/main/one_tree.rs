@@ -34,6 +34,8 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s3545680435", "a colleague moves a file that was moved and edited while excluded"),
         ("s3547849833", "a restricted file is saved in the share that its folder is moved to"),
         ("s3593633311", "a file is moved into an excluded folder, and another takes its name"),
+        ("s3622898395", "a file is moved below a refused name, and another takes its name"),
+        ("s3622898439", "a folder is deleted while a file from it waits for its move"),
     ] {
         let output = simulator(&["replay", seed]);
         assert!(output.status.success(), "{case}: {}", text(&output.stderr));
