@@ -11,8 +11,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use api_sync_core::{Base, Inode, rebased};
-
+use api_sync_core::{Base, Inode, join, rebased};
+use node_base::limits::DEPTH_MAX;
 use node_world::World;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -309,6 +309,36 @@ impl Overlay<'_> {
         let below = below.filter_map(|(at, base)| Some((at.clone(), base.take()?)));
         Ok(top.map(|base| (path.to_owned(), base)).into_iter().chain(below).collect())
     }
+
+    /// Returns the entries that remain for the ids of removed rows, at their paths on the server.
+    /// An item has two entries if it was downloaded again while its old copy was excluded.
+    fn survivors(&mut self, rows: &[Row]) -> Result<Vec<(String, Base)>, StateError> {
+        let (mut found, mut folders) = (Vec::new(), BTreeMap::new());
+        for id in rows.iter().filter(|it| it.is_removed).map(|it| it.base.id()) {
+            let Some(node) = self.view.nodes.get(id)? else { continue };
+            if !folders.contains_key(&node.parent) {
+                folders.insert(node.parent.clone(), server_path(self.view, node.parent.clone())?);
+            }
+            let path = join(&folders[&node.parent], &node.name);
+            self.catch_up(rows);
+            let base =
+                self.changes.get(&path).cloned().map_or_else(|| self.view.base(&path), Ok)?;
+            found.extend(base.filter(|it| it.id() == id).map(|it| (path, it)));
+        }
+        Ok(found)
+    }
+}
+
+/// Returns a folder's path below the synced folder, which is the first one without a node.
+fn server_path(view: &View, mut folder: Option<String>) -> Result<String, StateError> {
+    let mut names = Vec::new();
+    while let Some(id) = folder.filter(|_| names.len() <= DEPTH_MAX) {
+        let Some(node) = view.nodes.get(&id)? else { break };
+        names.push(node.name);
+        folder = node.parent;
+    }
+    names.reverse();
+    Ok(names.join("/"))
 }
 
 fn rows_of(view: &View, edits: &[Edit], written_at: i64) -> Result<Vec<Row>, StateError> {
@@ -335,5 +365,8 @@ fn rows_of(view: &View, edits: &[Edit], written_at: i64) -> Result<Vec<Row>, Sta
             _ => {}
         }
     }
+    // The last row of an id counts, so a removal would hide the entry that remains.
+    let survivors = overlay.survivors(&rows)?;
+    rows.extend(survivors.into_iter().map(|entry| row(entry, false)));
     Ok(rows)
 }
