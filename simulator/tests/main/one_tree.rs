@@ -36,6 +36,7 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s3593633311", "a file is moved into an excluded folder, and another takes its name"),
         ("s3622898395", "a file is moved below a refused name, and another takes its name"),
         ("s3622898439", "a folder is deleted while a file from it waits for its move"),
+        ("s3622898563", "a folder is dragged after its old, excluded copy was removed"),
     ] {
         let output = simulator(&["replay", seed]);
         assert!(output.status.success(), "{case}: {}", text(&output.stderr));
