@@ -3,13 +3,14 @@
 //! Steps go in runs: on local names, on the server's tree, and content. Each run ends before the
 //! next begins, except that slow transfers continue in the background.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use api_language::message;
-use api_sync_core::{Base, Inode, Local, Remote, Step, join, split};
+use api_sync_core::{Base, Inode, Local, Remote, Step, is_within, join, split};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::ROOT;
 use node_base::limits::BATCH_ITEMS_MAX;
@@ -109,6 +110,8 @@ pub(super) struct Executor<'a> {
     pub(super) intent_keys: Vec<u64>,
     /// The inodes of the folders that a pass of moves creates, by their final paths.
     pub(super) new_folders: BTreeMap<String, Inode>,
+    /// Both paths of each rename to a conflict copy that failed.
+    missed: BTreeSet<String>,
     trash: Trash,
     /// What the index of the trash still lacks.
     unindexed: Vec<TrashedFile>,
@@ -207,6 +210,7 @@ impl<'a> Executor<'a> {
             transfers,
             intent_keys,
             new_folders,
+            missed: BTreeSet::new(),
             trash,
             unindexed: Vec::new(),
             replacements,
@@ -219,6 +223,7 @@ impl<'a> Executor<'a> {
         self.declare_drafts().await?;
         let continues = |a, b| a == b || (a, b) == (Category::NewFolder, Category::Content);
         for run in steps.chunk_by(|a, b| continues(category(a), category(b))) {
+            let run = &*self.without_missed(run);
             let ended = match run.first().map(category) {
                 Some(Category::Local) => self.perform_all(run).await,
                 Some(Category::Server) => self.on_server(run).await,
@@ -243,6 +248,26 @@ impl<'a> Executor<'a> {
         let settled =
             summaries::settled(&mut self.round, steps, &self.transfers.completed, &self.done);
         self.settle(settled).await
+    }
+
+    /// Leaves out the steps that rely on a conflict copy that was not made. If the user has moved
+    /// the item, a download to its old path would take its id, and the item would be sent as new.
+    fn without_missed<'s>(&mut self, steps: &'s [Step]) -> Cow<'s, [Step]> {
+        if self.missed.is_empty() {
+            return Cow::Borrowed(steps);
+        }
+        let mut steps = steps.to_vec();
+        for step in steps.extract_if(.., |step| is_within(&self.missed, step.path())) {
+            if matches!(step, Step::Upload { .. } | Step::Download { .. }) {
+                self.engine.count_ended();
+            }
+            match &step {
+                Step::Upload { path, .. } => self.replacements.failed(path, false),
+                Step::MakeRemoteFolder { path } => self.replacements.failed(path, true),
+                _ => {}
+            }
+        }
+        Cow::Owned(steps)
     }
 
     /// Starts steps that [`can_queue`] accepts. The plan must be completed also after a failure.
@@ -455,6 +480,8 @@ impl<'a> Executor<'a> {
         self.perform_local(step);
         if self.edits.len() > known {
             self.engine.did_to(step, || self.synced_item(step.path()));
+        } else if let Step::KeepBeside { from, to } = step {
+            self.missed.extend([from.clone(), to.clone()]);
         }
     }
 
@@ -474,11 +501,14 @@ impl<'a> Executor<'a> {
         Some(StepItem { id, version_id, replaced: None, above })
     }
 
-    /// Renames an item to its conflict name. Returns `false`, and takes the rename back, if the
-    /// user has put another item at its path since the scan.
+    /// Renames an item to its conflict name. Returns `false` if it has left its path since the
+    /// scan. If the user has put another item there, the rename is taken back.
     fn keep_beside(&self, from: &str, to: &str) -> std::io::Result<bool> {
         let (host, old, new) = (&self.pair.host, self.disk(from), self.disk(to));
-        host.rename_no_replace(&old, &new)?;
+        match host.rename_no_replace(&old, &new) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
+            renamed => renamed?,
+        }
         let (local, now) = (&self.round.trees.local, host.inode_and_mtime(&new).map(|it| it.0));
         // Some file systems give a renamed file a new number, but no new birth time.
         let is_other = local.get(from).zip(now).is_some_and(|(was, now)| {

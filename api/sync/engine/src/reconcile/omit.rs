@@ -79,12 +79,12 @@ impl Failures {
             _ => true,
         });
         let failed = &self.failed;
-        let void = steps.iter().filter_map(|step| match step {
-            Step::KeepBeside { from, to } if failed.contains(from) => Some(to.clone()),
-            Step::MakeRemoteFolder { path } if failed.contains(path) => Some(path.clone()),
-            _ => None,
+        let void = steps.iter().flat_map(|step| match step {
+            Step::KeepBeside { from, to } if failed.contains(from) => vec![from, to],
+            Step::MakeRemoteFolder { path } if failed.contains(path) => vec![path],
+            _ => Vec::new(),
         });
-        let void: BTreeSet<String> = void.collect();
+        let void: BTreeSet<String> = void.cloned().collect();
         steps.retain(|step| !failed.contains(step.path()) && !is_within(&void, step.path()));
     }
 
