@@ -16,27 +16,48 @@ const RENAME_MS: i64 = 5;
 /// More folders than this change at one moment only in bulk operations.
 const SOURCES_MAX: usize = 8;
 
+/// By the id of a missing file, the modification time that its folder had, in nanoseconds.
+pub(crate) type LeftAt = BTreeMap<String, i64>;
+
+/// Returns the base entries whose path has no local item.
+pub(crate) fn missing(trees: &Trees) -> impl Iterator<Item = (&String, &Base)> {
+    trees.base.iter().filter(|it| !trees.local.contains_key(it.0))
+}
+
+/// Returns the modification times of the folders that lack an item, by their paths in the base.
+pub(crate) fn folder_times<'t>(
+    host: &Host,
+    root: &Path,
+    scan: &Scan,
+    trees: &'t Trees,
+) -> BTreeMap<&'t str, i64> {
+    let is_moved = |(path, now): &(&String, &Local)| {
+        now.is_folder() && trees.base.get(*path).is_none_or(|was| was.inode() != now.inode())
+    };
+    let moved = trees.local.iter().filter(is_moved).map(|(path, it)| (it.inode(), path.as_str()));
+    let moved = BTreeMap::from_iter(moved);
+    let with_time = |folder: &'t str| {
+        // The folder may have been moved too.
+        let inode = trees.base.get(folder).map(Base::inode);
+        let now = inode.and_then(|it| moved.get(&it).copied()).unwrap_or(folder);
+        Some((folder, host.inode_and_mtime(&root.join(scan.on_disk(now)))?.1))
+    };
+    let folders = BTreeSet::from_iter(missing(trees).map(|it| split(it.0).0));
+    folders.into_iter().filter_map(with_time).collect()
+}
+
 /// Returns the value for [`Trees::moved_from`].
 pub(crate) fn sources(
     host: &Host,
     root: &Path,
     scan: &Scan,
     trees: &Trees,
+    left_at: &LeftAt,
 ) -> BTreeMap<String, Vec<String>> {
-    let missing = trees.base.keys().filter(|path| !trees.local.contains_key(*path));
-    let is_moved = |(path, now): &(&String, &Local)| {
-        now.is_folder() && trees.base.get(*path).is_none_or(|was| was.inode() != now.inode())
-    };
-    let moved = trees.local.iter().filter(is_moved).map(|(path, it)| (it.inode(), path.as_str()));
-    let moved = BTreeMap::from_iter(moved);
-    let mut changed: BTreeMap<i64, Vec<(&str, i64)>> = BTreeMap::new();
-    for folder in missing.map(|path| split(path).0).collect::<BTreeSet<_>>() {
-        // The folder may have been moved too.
-        let inode = trees.base.get(folder).map(Base::inode);
-        let now = inode.and_then(|it| moved.get(&it).copied()).unwrap_or(folder);
-        if let Some((_, time)) = host.inode_and_mtime(&root.join(scan.on_disk(now))) {
-            changed.entry(time / 1_000_000).or_default().push((folder, time));
-        }
+    let stored = missing(trees).filter_map(|it| Some((split(it.0).0, *left_at.get(it.1.id())?)));
+    let mut changed: BTreeMap<i64, BTreeSet<(&str, i64)>> = BTreeMap::new();
+    for (folder, time) in stored.chain(folder_times(host, root, scan, trees)) {
+        changed.entry(time / 1_000_000).or_default().insert((folder, time));
     }
     let mut found = BTreeMap::new();
     for (path, seen) in scan.seen.iter().filter(|_| !changed.is_empty()) {
@@ -47,9 +68,9 @@ pub(crate) fn sources(
                 host.files().stat(&root.join(scan.on_disk(path))).ok().and_then(|it| it.changed);
             changed.is_some_and(|changed| is_rename(seen.stamp, changed, *left))
         };
-        let folders: Vec<String> = near.filter(is_source).map(|it| it.0.to_owned()).collect();
+        let folders = BTreeSet::from_iter(near.filter(is_source).map(|it| it.0.to_owned()));
         if !folders.is_empty() {
-            found.insert(path.clone(), folders);
+            found.insert(path.clone(), Vec::from_iter(folders));
         }
     }
     found

@@ -4,19 +4,24 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_sync_core::{Compare, Local, Options, Question, Remote, possible_copies, questions};
+use api_sync_core::{
+    Compare, Local, Options, Question, Remote, is_within, possible_copies, questions, split,
+};
 use futures_util::{StreamExt, TryStreamExt, stream};
 
 use crate::failure::Failure;
-use crate::local::renames;
+use crate::local::renames::{self, LeftAt};
 use crate::reconcile::pair::Pair;
 use crate::reconcile::questions::saved_since;
 use crate::reconcile::round::Round;
-use crate::state::{Chunk, State};
+use crate::state::{Chunk, State, StateError};
 use crate::transfer::chunking;
 use crate::transfer::engine::{Engine, TransferError};
 
 const IN_FLIGHT: usize = 4;
+/// The ledger's record of [`LeftAt`], and how many files it holds.
+const LEFT_AT: &str = "left";
+const LEFT_AT_MAX: usize = 10_000;
 
 /// Gathers what identifies renamed items where their inodes do not.
 pub(super) async fn identify(
@@ -35,8 +40,38 @@ pub(super) async fn identify(
     }
     let disk = |path: &str| pair.root.join(round.scan.on_disk(path));
     round.trees.copies.extend(saved_since(&pair.host, &round.trees, disk));
-    round.trees.moved_from = renames::sources(&pair.host, &pair.root, &round.scan, &round.trees);
+    round.trees.moved_from =
+        renames::sources(&pair.host, &pair.root, &round.scan, &round.trees, &left_at(state)?);
     Ok(())
+}
+
+/// Returns what [`keep_folder_times`] has stored.
+pub(super) fn left_at(state: &State) -> Result<LeftAt, StateError> {
+    Ok(state.ledger().load(LEFT_AT)?.unwrap_or_default())
+}
+
+/// Stores the times of the folders that `frozen` files have left. Only that time identifies a file
+/// that was saved before its move, and syncing the folder's other items overwrites it.
+pub(super) fn keep_folder_times(
+    pair: &Pair,
+    state: &State,
+    round: &Round,
+    frozen: &BTreeSet<String>,
+) -> Result<(), StateError> {
+    let (stored, trees) = (left_at(state)?, &round.trees);
+    if stored.is_empty() && frozen.is_empty() {
+        return Ok(());
+    }
+    let times = renames::folder_times(&pair.host, &pair.root, &round.scan, trees);
+    let files = renames::missing(trees).filter(|it| !it.1.is_folder());
+    let entries = files.filter_map(|(path, base)| {
+        let now = || times.get(split(path).0).filter(|_| is_within(frozen, path));
+        Some((base.id().to_owned(), *stored.get(base.id()).or_else(now)?))
+    });
+    // One slice does not show which files are still missing.
+    let mut kept = if round.is_sliced { stored.clone() } else { LeftAt::new() };
+    kept.extend(entries.take(LEFT_AT_MAX.saturating_sub(kept.len())));
+    if kept == stored { Ok(()) } else { state.ledger().store(LEFT_AT, &kept) }
 }
 
 pub(super) async fn consists_of(engine: &Engine, path: PathBuf, chunks: Vec<Chunk>) -> bool {

@@ -421,6 +421,7 @@ impl<'a> Run<'a> {
         let held = &mut self.move_failures;
         let mut arrangement =
             self.questions.arrange(engine, (pair, state), &mut round, &mut options, held).await?;
+        answers::keep_folder_times(pair, state, &round, &arrangement.frozen)?;
         if std::mem::take(&mut self.questions.has_moved_files) && self.move_passes < MOVE_PASSES_MAX
         {
             self.move_passes += 1;

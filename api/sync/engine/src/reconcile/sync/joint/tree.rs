@@ -132,6 +132,7 @@ fn carried_on_server(Trees { base, remote, .. }: &Trees) -> BTreeSet<String> {
 impl<'a> JointTree<'a> {
     pub(super) async fn of(members: Vec<Member<'a>>) -> Result<Self, Failure> {
         let (mut trees, mut scan) = (Trees::default(), Scan::default());
+        let mut left_at = renames::LeftAt::new();
         for (at, Member { run, round, .. }) in members.iter().enumerate() {
             let (mount, own) = (&at.to_string(), &round.trees);
             let below = |path: &String| join(mount, path);
@@ -144,12 +145,13 @@ impl<'a> JointTree<'a> {
             trees.fresh.extend(own.fresh.iter().map(below));
             trees.left_here.extend(own.left_here.iter().map(|(inode, at)| (*inode, below(at))));
             trees.set_aside.extend(own.set_aside.iter().map(|(id, at)| (id.clone(), below(at))));
+            left_at.extend(answers::left_at(run.state)?);
             scan.seen.extend(mounted(mount, &round.scan.seen));
             scan.spellings.extend(mounted(mount, &round.scan.spellings));
             scan.spellings.insert(mount.clone(), run.pair.root.to_string_lossy().into_owned());
         }
         trees.moved_from =
-            renames::sources(&members[0].run.pair.host, Path::new(""), &scan, &trees);
+            renames::sources(&members[0].run.pair.host, Path::new(""), &scan, &trees, &left_at);
         trees.insisted = carried_on_server(&trees);
         let mut out_of_sight = BTreeMap::new();
         for Member { run, round, .. } in &members {
