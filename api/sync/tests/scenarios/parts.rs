@@ -5,6 +5,9 @@ use std::fs;
 use api_sync::native::host;
 use api_sync_engine::local::disk::Part;
 use api_sync_engine::local::scan::part_name;
+use api_sync_engine::state::Edit;
+use api_sync_engine::state::intents::{Intent, LocalEffect, LocalPlace};
+use api_sync_engine::state::records::PlannedDownload;
 
 use super::share::parse_batch;
 use super::{Person, Share, assert_synced, noise};
@@ -160,4 +163,38 @@ async fn renaming_a_folder_during_its_download_reports_no_error() {
         let files = share.files();
         assert!(files.len() == 13 && files.keys().all(|path| path.starts_with("renamed/")));
     }
+}
+
+/// Leaves the part and the intents of a run that was killed at the end of a download.
+fn leave_complete_part(ann: &Person, share: &Share, path: &str) -> String {
+    share.write(path, path.as_bytes());
+    let (id, version_id, size) = (share.find(path), share.version_id(path), path.len() as u64);
+    let name = part_name(path, &version_id);
+    ann.write(&name, path.as_bytes());
+    let stamp = host().seen(&ann.path(&name)).map(|it| it.stamp);
+    let download =
+        PlannedDownload { id, version_id, size, checksum: None, modified: None, over: None };
+    let place = LocalPlace { folder_id: None, path: path.into(), name_on_disk: path.into() };
+    let intents = vec![
+        Intent::Local { place, effect: LocalEffect::Download(download) },
+        Intent::CompletePart { name: name.clone(), stamp },
+    ];
+    let state = ann.state();
+    state.write(&[Edit::intents(state.new_intent_key(), 0, intents)]).expect("written");
+    name
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_unrecorded_download_can_be_renamed_and_a_deleted_part_deletes_nothing() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    ann.write("first", b"first");
+    ann.sync().await;
+    ann.rename(&leave_complete_part(&ann, &share, "old"), "new");
+    fs::remove_file(ann.path(&leave_complete_part(&ann, &share, "kept"))).expect("removed");
+    let id = share.find("old");
+    ann.sync().await;
+    assert_eq!(Vec::from_iter(share.files().into_keys()), ["first", "kept", "new"]);
+    assert_eq!(share.find("new"), id);
+    assert_synced(&ann, &share);
 }

@@ -20,6 +20,7 @@ pub use self::file_system::{
     FileSystem, FileType, LockMode, Names, OpenFile, OpenMode, RenameMode, Stat,
 };
 use crate::failure::{Cause, Failure};
+use crate::state::intents::UnrecordedDownloads;
 
 /// Decides which names are allowed, and what is assumed of a file system that cannot be probed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,6 +78,7 @@ pub(crate) struct Process {
     pub(crate) opened: AtomicU32,
     /// The identities of the moved folders whose last search failed.
     pub(crate) missed: Mutex<BTreeSet<String>>,
+    pub(crate) unrecorded: UnrecordedDownloads,
 }
 
 impl Host {
@@ -88,6 +90,7 @@ impl Host {
             writers: Arc::new(Semaphore::new(3)),
             opened: AtomicU32::new(0),
             missed: Mutex::default(),
+            unrecorded: UnrecordedDownloads::default(),
         };
         Self { files, process: Arc::new(process) }
     }

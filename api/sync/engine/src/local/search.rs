@@ -60,6 +60,23 @@ pub(crate) fn excluded_items(
     found
 }
 
+/// Returns the items below `top` that have one of these inodes, except for parts and trashed items.
+pub(crate) fn by_inode(host: &Host, top: &Path, wanted: &BTreeSet<Inode>) -> BTreeMap<Inode, Kind> {
+    let (mut open, mut found) = (vec![top.to_owned()], BTreeMap::new());
+    while let Some(folder) = open.pop() {
+        for entry in host.list(&folder).unwrap_or_default() {
+            let (Ok(kind), name) = (entry.kind, entry.shown) else { continue };
+            if is_part(&name) || name == trash::FOLDER || is_wastebasket(&name) {
+                continue;
+            }
+            open.extend(matches!(kind, Kind::Folder { .. }).then(|| folder.join(name)));
+            let inode = kind.inode().filter(|it| it.number != 0 && wanted.contains(it));
+            found.extend(inode.map(|inode| (inode, kind)));
+        }
+    }
+    found
+}
+
 /// The synced items that have left their folder.
 pub(crate) struct MissingItems {
     by_inode: BTreeMap<u64, (String, Base)>,

@@ -14,6 +14,7 @@ use crate::failure::Failure;
 use crate::local::disk::{self, Kind};
 use crate::local::durable::GroupSync;
 use crate::local::scan::part_name;
+use crate::local::search;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::running::lasting;
 use crate::reconcile::{restore, resumption};
@@ -46,15 +47,19 @@ pub(super) async fn settle(
     // A pass changes the server before the disk.
     batches.sort_by_key(|(_, it)| !matches!(it.intents.first(), Some(Intent::Confirmed { .. })));
     let wanted = batches.iter().flat_map(|(_, it)| &it.intents).filter_map(item_id).collect();
-    let parts = BTreeMap::new();
+    let all_parts = batches.iter().flat_map(|(_, it)| &it.intents).filter_map(complete_part);
+    let part_inodes = all_parts.filter_map(|(_, stamp)| Some(stamp?.inode)).collect();
+    let (parts, moved) = (BTreeMap::new(), None);
     let (paths, folders, group) = (None, None, GroupSync::new(usize::MAX));
-    let mut recovery = Recovery { engine, pair, state, wanted, parts, paths, folders, group };
+    let mut recovery =
+        Recovery { engine, pair, state, wanted, parts, part_inodes, moved, paths, folders, group };
     let mut has_changed_server = false;
     for (key, IntentBatch { at, intents }) in batches {
         let is_recent = (engine.world.wall().millis() - at).abs() < IN_TRANSIT_MS;
         let (count, mut open) = (intents.len(), Vec::new());
         recovery.parts.clear();
         recovery.parts.extend(intents.iter().filter_map(complete_part));
+        let downloads = Vec::from_iter(intents.iter().filter_map(|it| recovery.download_key(it)));
         for intent in intents {
             match &intent {
                 _ if is_forgotten(&intent) => {}
@@ -87,6 +92,9 @@ pub(super) async fn settle(
             } else {
                 // The pass may remove leftover parts, which would look renamed after a crash.
                 state.write(&[rest])?;
+                for (inode, id) in downloads {
+                    pair.host.process.unrecorded.remove(inode, &id);
+                }
             }
         }
     }
@@ -131,7 +139,11 @@ struct Recovery<'a> {
     wanted: BTreeSet<String>,
     /// The stamps of the current batch's complete downloads, by temporary name.
     parts: BTreeMap<String, Option<Stamp>>,
-    /// The base paths of those files and of all folders by id, once a search was needed.
+    /// The inodes of the complete downloads of all batches.
+    part_inodes: BTreeSet<Inode>,
+    /// Those that are in the synced folder under a real name, once a search was needed.
+    moved: Option<BTreeMap<Inode, Kind>>,
+    /// The base paths of the wanted files and of all folders by id, once a search was needed.
     paths: Option<BTreeMap<String, String>>,
     /// The local folders by inode, once a search was needed.
     folders: Option<BTreeMap<Inode, PathBuf>>,
@@ -160,6 +172,15 @@ impl Recovery<'_> {
             (_, _) => {}
         }
         self.state.write_unsynced(&[edit])
+    }
+
+    /// Returns the inode and id of a complete download in the current batch.
+    fn download_key(&self, intent: &Intent) -> Option<(Inode, String)> {
+        let Intent::Local { place, effect: LocalEffect::Download(it) } = intent else {
+            return None;
+        };
+        let stamp = (*self.parts.get(&part_name(&place.path, &it.version_id))?)?;
+        Some((stamp.inode, it.id.clone()))
     }
 
     fn base(&self, path: &str) -> Result<Option<Base>, StateError> {
@@ -299,8 +320,12 @@ impl Recovery<'_> {
             return Ok(());
         }
         let folder = known.unwrap_or_else(|| hint.to_owned());
-        let Some(parent) = self.on_disk(&folder)? else { return Ok(()) };
-        let (path, disk) = (join(&folder, name), parent.join(&place.name_on_disk));
+        let path = join(&folder, name);
+        let Some(parent) = self.on_disk(&folder)? else {
+            let LocalEffect::Download(download) = effect else { return Ok(()) };
+            return self.departed_download(download, place, path).await;
+        };
+        let disk = parent.join(&place.name_on_disk);
         let Ok(found) = host.lookup(&disk) else { return Ok(()) };
         // The base must not be ahead of the disk after a power loss.
         let synced = self.group.sync_folder(host, &parent);
@@ -320,6 +345,9 @@ impl Recovery<'_> {
                     self.edited_download(download, path, (parent.as_path(), part.as_str()), file)
                         .await?;
                 }
+            }
+            (LocalEffect::Download(download), _) => {
+                self.departed_download(download, place, path).await?;
             }
             (LocalEffect::Folder { id }, Some(Kind::Folder { inode })) if is_new(inode) => {
                 // What the user deleted in it stays deleted, as under its own name.
@@ -363,36 +391,81 @@ impl Recovery<'_> {
         (parent, part): (&Path, &str),
         file: BaseFile,
     ) -> Result<(), Failure> {
-        let Some(mut stamp) = self.parts.get(part).copied().flatten() else { return Ok(()) };
-        // A batch stays open until its last file ends, so the base may be further on.
-        let is_unrecorded = match self.base(&path)? {
-            Some(Base::File(was)) => {
-                let is_older = was.id == file.id && was.stamp.inode.born < stamp.inode.born;
-                was.version_id != file.version_id
-                    && download.over.map_or(is_older, |over| over == was.stamp.inode)
-            }
-            Some(Base::Folder { .. }) => false,
-            None => {
-                self.find(&file.id, &path)?.is_none()
-                    && self.state.view()?.nodes.get(&file.id)?.is_some()
-            }
-        };
+        let Some(stamp) = self.parts.get(part).copied().flatten() else { return Ok(()) };
         // The part is also gone if the user has replaced its folder.
         let (host, folder) = (&self.pair.host, split(&path).0);
         let inodes = self.base(folder)?.map(|it| it.inode()).zip(host.inode_and_mtime(parent));
         let is_same_folder =
             folder.is_empty() || inodes.is_some_and(|(was, now)| was.may_be(now.0));
-        if !is_unrecorded
-            || !is_same_folder
+        if !is_same_folder
+            || !self.is_unrecorded(download, &path, stamp)?
             || host.has_part(parent, part, stamp.size).unwrap_or(true)
         {
             return Ok(());
         }
-        // The edit may have kept the size and the time.
-        stamp.modified = stamp.modified.wrapping_add(1);
+        self.record_download(path, BaseFile { stamp, ..file }).await
+    }
+
+    /// Records a download that the user has moved or deleted, so that the plan sends that change.
+    /// A missing part is too little evidence here: deleting it would delete the server's file.
+    async fn departed_download(
+        &mut self,
+        download: &PlannedDownload,
+        place: &LocalPlace,
+        path: String,
+    ) -> Result<(), Failure> {
+        let part = part_name(&place.path, &download.version_id);
+        let Some(stamp) = self.parts.get(&part).copied().flatten() else { return Ok(()) };
+        let folder = split(&path).0;
+        let has_folder = folder.is_empty() || self.base(folder)?.is_some_and(|it| it.is_folder());
+        if !has_folder || !self.is_unrecorded(download, &path, stamp)? {
+            return Ok(());
+        }
+        let Pair { host, root, .. } = self.pair;
+        let mut executable = host.process.unrecorded.get(stamp.inode, &download.id);
+        if executable.is_none() && host.seen(&root.join(folder).join(part)).is_none() {
+            let search = || search::by_inode(host, root, &self.part_inodes);
+            // Without a birth time, another file may have reused the inode.
+            if let Some(Kind::File { seen, executable: bit }) =
+                self.moved.get_or_insert_with(search).get(&stamp.inode)
+                && (stamp.inode.born != 0 || seen.stamp == stamp)
+            {
+                executable = Some(*bit);
+            }
+        }
+        let Some(executable) = executable else { return Ok(()) };
+        let (id, version_id) = (download.id.clone(), download.version_id.clone());
+        self.record_download(path, BaseFile { id, version_id, stamp, executable }).await
+    }
+
+    /// A batch stays open until its last file ends, so the base may be further on.
+    fn is_unrecorded(
+        &mut self,
+        download: &PlannedDownload,
+        path: &str,
+        stamp: Stamp,
+    ) -> Result<bool, StateError> {
+        Ok(match self.base(path)? {
+            Some(Base::File(was)) => {
+                let is_older = was.id == download.id && was.stamp.inode.born < stamp.inode.born;
+                was.version_id != download.version_id
+                    && download.over.map_or(is_older, |over| over == was.stamp.inode)
+            }
+            Some(Base::Folder { .. }) => false,
+            None => {
+                self.find(&download.id, path)?.is_none()
+                    && self.state.view()?.nodes.get(&download.id)?.is_some()
+            }
+        })
+    }
+
+    /// `file` has the stamp of the part.
+    async fn record_download(&mut self, path: String, mut file: BaseFile) -> Result<(), Failure> {
+        // An edit may have kept the size and the time.
+        file.stamp.modified = file.stamp.modified.wrapping_add(1);
         let chunks = version_chunks(&self.engine.client, &file.id, &file.version_id).await?;
         if chunks.is_some() {
-            self.write(Edit::Base { path, base: Base::File(BaseFile { stamp, ..file }), chunks })?;
+            self.write(Edit::Base { path, base: Base::File(file), chunks })?;
         }
         Ok(())
     }

@@ -360,7 +360,9 @@ impl State {
         }
         self.check_anchor()?;
         self.checked(self.log(edits, true))?;
-        self.checked(self.begin().and_then(|write| apply_all(write, edits)))
+        self.checked(self.begin().and_then(|write| apply_all(write, edits)))?;
+        self.host.process.unrecorded.remove_recorded(edits);
+        Ok(())
     }
 
     /// Like [`State::write`], but the edits become durable only with the next such write.

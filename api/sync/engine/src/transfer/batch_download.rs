@@ -108,8 +108,8 @@ impl Received {
             written.iter().map(|it| intent::complete_part(&files[it.at], Some(it.stamp))),
         );
         let is_stored = Box::pin(engine.store_parts(complete)).await.is_ok();
-        let host = engine.host.clone();
-        let rename = move || (place_parts(&host, &files, written, is_stored), files);
+        let (host, is_recorded) = (engine.host.clone(), engine.job.is_some());
+        let rename = move || (place_parts(&host, &files, written, is_stored, is_recorded), files);
         let ((fetched, left), files) = engine.world.blocking(rename).await;
         // A part that is removed before its intent is withdrawn would look renamed.
         let withdrawn =
@@ -269,10 +269,13 @@ fn place_parts(
     files: &[DownloadSpec],
     written: Vec<WrittenPart>,
     is_stored: bool,
+    is_recorded: bool,
 ) -> (Vec<Option<Fetched>>, Vec<WrittenPart>) {
     let (mut results, mut left) = (vec![None; files.len()], Vec::new());
     for file in written {
-        match is_stored.then(|| download::place(host, &files[file.at], &file.part, file.stamp)) {
+        let wanted = &files[file.at];
+        let place = || download::finish::place(host, wanted, &file.part, file.stamp, is_recorded);
+        match is_stored.then(place) {
             Some(Ok(Some((stamp, ctime_ms)))) => {
                 results[file.at] = Some(Fetched { stamp, ctime_ms, chunks: file.chunks });
             }

@@ -4,6 +4,7 @@
 //! Every chunk is verified before it is written. An earlier run's part is hashed again, so resuming
 //! needs no stored state.
 
+pub(super) mod finish;
 mod writer;
 
 use std::collections::BTreeMap;
@@ -23,9 +24,9 @@ use crate::failure::{Exit, call_message};
 use crate::host::Host;
 use crate::local::disk::{FileStat, Part, Reader};
 use crate::state::Chunk;
-use crate::transfer::chunking::{self, SMALL_MAX};
+use crate::transfer::chunking::SMALL_MAX;
 use crate::transfer::engine::{Engine, TransferError};
-use crate::transfer::intent;
+use finish::finish_part;
 use writer::RangeWriter;
 
 /// Adjacent chunks are requested together, up to this many bytes.
@@ -155,50 +156,6 @@ async fn blocking<T: Send + 'static>(
     let host = engine.host.clone();
     let result = engine.world.blocking(move || work(&host)).await;
     result.map_err(|source| TransferError::File { doing, path, source })
-}
-
-/// Syncs the part and renames it. Returns its stamp and change time.
-async fn finish_part(
-    engine: &Engine,
-    wanted: &Arc<DownloadSpec>,
-    part: Arc<Part>,
-) -> Result<Option<(Stamp, i64)>, TransferError> {
-    let (spec, file) = (Arc::clone(wanted), Arc::clone(&part));
-    let is_recorded = engine.job.is_some();
-    let sync = move |host: &Host| -> io::Result<Stamp> {
-        let stamp = file.finish(spec.size, spec.modified, spec.executable, &spec.like)?;
-        // A name that a power loss takes away would look renamed.
-        if let Some(folder) = spec.part.parent().filter(|_| is_recorded) {
-            host.sync_folder(folder)?;
-        }
-        Ok(stamp)
-    };
-    let stamp = blocking(engine, wanted, "writing", sync).await?;
-    engine.store_parts(vec![intent::complete_part(wanted, Some(stamp))]).await?;
-    let spec = Arc::clone(wanted);
-    let rename = move |host: &Host| place(host, &spec, &part, stamp);
-    let placed = blocking(engine, wanted, "writing", rename).await;
-    if !matches!(placed, Ok(Some(_))) {
-        engine.store_parts(vec![intent::complete_part(wanted, None)]).await?;
-    }
-    placed
-}
-
-/// Renames a durable part to its target. Returns `None` if the target has changed.
-pub(super) fn place(
-    host: &Host,
-    wanted: &DownloadSpec,
-    part: &Part,
-    stamp: Stamp,
-) -> io::Result<Option<(Stamp, i64)>> {
-    let chunks = || {
-        let here = wanted.sources.iter().find(|here| here.disk == wanted.target);
-        here.map(|here| here.chunks.clone()).unwrap_or_default()
-    };
-    let over = wanted.over.map(|was| chunking::seen_again(host, &wanted.target, was, chunks));
-    let is_there = (over.is_none() && part.take_free_place(&wanted.target, stamp))
-        || part.take_place(&wanted.target, over)?;
-    Ok(is_there.then(|| (stamp, part.changed_at(&wanted.target, stamp))))
 }
 
 async fn fetch_small(
