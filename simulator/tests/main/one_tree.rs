@@ -37,6 +37,8 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s3622898395", "a file is moved below a refused name, and another takes its name"),
         ("s3622898439", "a folder is deleted while a file from it waits for its move"),
         ("s3622898563", "a folder is dragged after its old, excluded copy was removed"),
+        ("s3624730068", "a download into the folder that a saved file was dragged from"),
+        ("s3624730145", "a file is renamed just before it would become a conflict copy"),
     ] {
         let output = simulator(&["replay", seed]);
         assert!(output.status.success(), "{case}: {}", text(&output.stderr));
