@@ -39,6 +39,7 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s3622898563", "a folder is dragged after its old, excluded copy was removed"),
         ("s3624730068", "a download into the folder that a saved file was dragged from"),
         ("s3624730145", "a file is renamed just before it would become a conflict copy"),
+        ("s3624730178", "a download is renamed after a full disk kept it from being recorded"),
     ] {
         let output = simulator(&["replay", seed]);
         assert!(output.status.success(), "{case}: {}", text(&output.stderr));
