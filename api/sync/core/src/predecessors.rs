@@ -47,7 +47,7 @@ pub struct Lineage<'a> {
 }
 
 impl<'a> Lineage<'a> {
-    /// Each departure comes with whether it is new in this round. `is_restricted` takes an id and
+    /// Each departure comes with whether it still counts as new. `is_restricted` takes an id and
     /// returns whether that item has restrictions of its own.
     pub fn new(
         trees: &'a Trees,
@@ -157,6 +157,22 @@ impl<'a> Lineage<'a> {
                 && trees.base.get(above).is_none_or(|base| base.id() != remote.id())
             {
                 found.extend(self.find(Clue::Inode(local.inode().number), local));
+            }
+        }
+        found
+    }
+
+    /// Returns the new and replaced local entries, each with a departure that it may come from
+    /// although their inodes differ.
+    pub fn of_unsent(&self, options: &Options) -> Vec<(&'a Local, Departure)> {
+        let (trees, mut found) = (self.trees, Vec::new());
+        let matching = Matching::of(trees, options);
+        for (path, local) in &trees.local {
+            let was = matching.base_of(path).map(|at| trees.base[at].inode());
+            if was != Some(local.inode()) {
+                let all = self.of_write(path, was.is_none()).into_iter().map(|it| it.departure);
+                let guesses = all.filter(|it| it.base.inode() != local.inode());
+                found.extend(guesses.map(|it| (local, it)));
             }
         }
         found

@@ -26,6 +26,9 @@ pub(super) struct History {
     records: BTreeMap<String, DepartureRecord>,
     /// The keys of the departures that the latest pass saw.
     seen: BTreeSet<String>,
+    /// For each unsent entry of the latest pass: the key of a departure that it may come from, and
+    /// the key under which that guess is recorded once its write is planned.
+    guesses: Vec<(String, String)>,
     edits: Vec<Edit>,
     /// When the round began, in milliseconds.
     now: i64,
@@ -49,7 +52,8 @@ fn backed_up(trees: &Trees) -> impl Iterator<Item = &str> {
 impl History {
     pub(super) fn load(state: &State, now: i64) -> Result<Self, StateError> {
         let (restrictions, records) = (Restrictions::load(state)?, state.departures()?);
-        Ok(Self { restrictions, records, seen: BTreeSet::new(), edits: Vec::new(), now })
+        let (seen, guesses) = (BTreeSet::new(), Vec::new());
+        Ok(Self { restrictions, records, seen, guesses, edits: Vec::new(), now })
     }
 
     pub(super) fn take_edits(&mut self) -> Vec<Edit> {
@@ -117,6 +121,7 @@ impl History {
         let (mut unknown, mut candidates) = (BTreeMap::new(), None);
         if round.is_first {
             self.seen.clear();
+            self.guesses.clear();
         }
         for departure in departures(&round.trees, options) {
             let key = key(&departure);
@@ -148,7 +153,19 @@ impl History {
         if self.restrictions.is_unlisted() {
             unknown.extend(backed_up(&round.trees).map(|id| (id.to_owned(), false)));
         }
-        self.restrictions.look_up(client, unknown).await
+        self.restrictions.look_up(client, unknown).await?;
+        self.note_guesses(&round.trees, options);
+        Ok(())
+    }
+
+    fn note_guesses(&mut self, trees: &Trees, options: &Options) {
+        let new = self.records.values().filter(|it| it.stage == Stage::New);
+        let gone = new.map(|it| &it.departure).filter(|it| it.cause != Cause::Superseded);
+        if gone.flat_map(Departure::ids).any(|id| self.restrictions.contains(id)) {
+            let found = self.lineage(trees).of_unsent(options).into_iter();
+            let keys = Vec::from_iter(found.map(|(local, it)| (key(&it), key(&it.held_by(local)))));
+            self.guesses.extend(keys);
+        }
     }
 
     /// Without birth times, the next folder to get the inode of a removed one would pass for it.
@@ -230,6 +247,9 @@ impl History {
         let mut times: Vec<i64> = self.records.values().map(|record| record.at).collect();
         times.sort_unstable();
         let cut = times.iter().rev().nth(RECORDS_MAX).filter(|_| !has_failures);
+        // A write that waits, as for an answer or a move, needs the same clues in a later round.
+        let unplanned = self.guesses.iter().filter(|it| !self.records.contains_key(&it.1));
+        let awaited = BTreeSet::from_iter(unplanned.map(|it| &it.0));
         self.records.retain(|key, record| {
             let is_restricted = record.departure.ids().any(|id| self.restrictions.contains(id));
             let lifetime = match record.departure.cause {
@@ -238,8 +258,12 @@ impl History {
                 _ if !record.drafts.is_empty() => SAVE_MS,
                 _ => 0,
             };
-            let stage = if self.seen.contains(key) { Stage::Lingering } else { Stage::Past };
-            let is_kept = stage == Stage::Lingering
+            let stage = match record.stage {
+                Stage::New if awaited.contains(key) => Stage::New,
+                _ if self.seen.contains(key) => Stage::Lingering,
+                _ => Stage::Past,
+            };
+            let is_kept = stage != Stage::Past
                 || self.now - record.at < lifetime && cut.is_none_or(|cut| record.at >= *cut);
             if std::mem::replace(&mut record.stage, stage) != stage || !is_kept {
                 let record = is_kept.then(|| record.clone());

@@ -99,7 +99,7 @@ pub struct DepartureRecord {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
-    /// No round has ended since it was noticed.
+    /// No round has ended since it was noticed, or an entry that may come from it still waits.
     New,
     /// The trees still show it, as for a deletion that waits for confirmation.
     Lingering,
