@@ -126,3 +126,20 @@ async fn a_share_that_is_refused_is_not_taken_for_emptied() {
     assert!(ann.try_sync(|_| ()).await.is_err());
     assert_eq!(ann.files().len(), 1);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_that_a_colleague_moves_during_its_upload_leaves_its_old_folder() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    ann.write("a/x", b"x");
+    ann.write("b/y", b"y");
+    ann.sync().await;
+    ann.write("a/x", b"edited");
+    // A folder that changed just before the scan is compared again in any case.
+    tokio::time::sleep(std::time::Duration::from_millis(50)).await;
+    share.before_upload(|share| share.rename("a/x", "b/x"));
+    ann.sync().await;
+    assert_eq!(Vec::from_iter(ann.files().into_keys()), ["b/x", "b/y"]);
+    assert_eq!(share.files()["b/x"][..], b"edited"[..]);
+    assert_synced(&ann, &share);
+}

@@ -354,6 +354,12 @@ impl RunningTransfers {
         }
     }
 
+    /// Returns whether the stored tree has an item in this folder.
+    fn is_stored_in(&self, id: &str, folder_id: Option<&str>) -> bool {
+        let node = self.state.view().and_then(|view| view.nodes.get(id));
+        matches!(node, Ok(Some(node)) if node.parent.as_deref() == folder_id)
+    }
+
     fn record_step(&mut self, job: &mut RunningJob, step: Step, target: Target, moved: Moved) {
         let (path, JobContext { intent_key, seen, .. }) = (step.path().to_owned(), &job.context);
         let (intent_key, seen) = (*intent_key, *seen);
@@ -390,11 +396,16 @@ impl RunningTransfers {
                 let Sent { file, folder_id, name, chunks } = *sent;
                 self.warn_if_older(&step, &file.id);
                 let (id, version_id) = (file.id.clone(), file.version_id.clone());
+                let is_new = matches!(step, Step::Upload { replaces: None, .. });
+                // A colleague's move is left to the feed, which marks both folders as changed. The
+                // end of this plan would clear those marks.
+                let is_in_place = name == split(&path).1
+                    && (is_new || self.is_stored_in(&id, folder_id.as_deref()));
                 // After a pull, this could overwrite a colleague's later change.
-                if job.is_current && name == split(&path).1 && !id.is_empty() {
+                if job.is_current && is_in_place && !id.is_empty() {
                     let node = Some(Node { parent: folder_id, name, file: Some(file) });
                     self.edits.push(Edit::Node { id: id.clone(), node });
-                    if matches!(step, Step::Upload { replaces: None, .. }) {
+                    if is_new {
                         self.note_created(&id);
                     }
                 }
