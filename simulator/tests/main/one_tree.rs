@@ -40,6 +40,8 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s3624730068", "a download into the folder that a saved file was dragged from"),
         ("s3624730145", "a file is renamed just before it would become a conflict copy"),
         ("s3624730178", "a download is renamed after a full disk kept it from being recorded"),
+        ("s3625514039", "a colleague moves a file to another share during its upload"),
+        ("s3625514052", "a saved file leaves a restricted folder, and its upload waits"),
     ] {
         let output = simulator(&["replay", seed]);
         assert!(output.status.success(), "{case}: {}", text(&output.stderr));
