@@ -45,7 +45,8 @@ pub struct BaseMove {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Crossings {
     pub steps: Vec<Crossing>,
-    /// Each step stays in one mount: it creates a folder, or takes an item out of one that leaves.
+    /// Each step stays in one mount: it creates a folder, takes an item out of one that leaves, or
+    /// moves one that is recognized only by its contents.
     pub is_preparation: bool,
     /// The paths that belong to [`Options::stuck`].
     pub frozen: BTreeSet<String>,
@@ -73,8 +74,13 @@ pub fn crossings(trees: &Trees, options: &Options) -> Crossings {
     let order = layout.top_down();
     let by_base = order.iter().filter_map(|at| Some((layout.nodes[*at].base?, *at))).collect();
     let mut planner = Planner { trees, by_base, layout: &layout, taken, filled: BTreeSet::new() };
-    let all = order.into_iter().filter_map(|at| planner.next_step(at));
-    let (preparations, others): (Vec<_>, Vec<_>) = all.partition(Crossing::stays_in_mount);
+    let mut all = planner.moves_of_emptied_folders(&order);
+    if all.is_empty() {
+        planner.filled.clear();
+        all.extend(order.into_iter().filter_map(|at| planner.next_step(at)));
+    }
+    let (preparations, others): (Vec<_>, Vec<_>) =
+        all.into_iter().partition(Crossing::stays_in_mount);
     let is_preparation = !preparations.is_empty();
     let steps = independent(if is_preparation { preparations } else { others });
     Crossings { steps, is_preparation, frozen }
@@ -175,6 +181,47 @@ impl Planner<'_> {
         carrier.is_some_and(|it| self.mount(*it, TARGET) != self.mount(at, TARGET))
     }
 
+    /// Unless its inode proves it, a moved folder is recognized by its contents. Its move within a
+    /// mount therefore comes before the steps that take items out of it on the disk.
+    fn moves_of_emptied_folders(&mut self, order: &[usize]) -> Vec<Crossing> {
+        let leaving = order.iter().filter(|at| self.must_leave(**at, LOCAL));
+        let folders = BTreeSet::from_iter(leaving.flat_map(|at| self.chain(*at, LOCAL).skip(1)));
+        folders.into_iter().filter_map(|at| self.unproven_move(at)).collect()
+    }
+
+    fn unproven_move(&mut self, at: usize) -> Option<Crossing> {
+        let node = &self.layout.nodes[at];
+        let (base, here, there) = (node.base?, self.spot(at, LOCAL)?, self.spot(at, REMOTE)?);
+        let (folder, name) = split(base);
+        let is_proven = node.inode.born != 0 && node.inode == self.trees.base[base].inode();
+        let is_in_place = here.name == name && self.by_base.get(folder) == Some(&here.parent);
+        let side = match (*here == node.target, *there == node.target) {
+            _ if is_proven || is_in_place || self.must_leave_base(at) => return None,
+            (true, false) => REMOTE,
+            (false, true) => LOCAL,
+            (_, _) => return None,
+        };
+        let mut crossing = self.without_step(at, base);
+        self.add_step(&mut crossing, at, side)?;
+        // Under a temporary name, it would still have to be recognized.
+        let to = crossing.step.as_ref()?.0.path();
+        let is_final = node.lost.is_none() && !to.ends_with(TEMPORARY);
+        let is_in_own_mount = split_mount(to).0 == split_mount(base).0;
+        (is_final && is_in_own_mount && crossing.stays_in_mount()).then_some(crossing)
+    }
+
+    fn without_step(&self, at: usize, base: &str) -> Crossing {
+        let paths = [self.path(at, LOCAL), self.path(at, REMOTE), Some(base.to_owned())];
+        let id = self.trees.base[base].id().to_owned();
+        Crossing {
+            item: ItemIdentity { id, inode: self.layout.nodes[at].inode },
+            paths: paths.into_iter().flatten().collect(),
+            step: None,
+            occupant: None,
+            base_move: None,
+        }
+    }
+
     fn next_step(&mut self, at: usize) -> Option<Crossing> {
         let node = &self.layout.nodes[at];
         let base = node.base.filter(|_| node.at[LOCAL].is_some())?;
@@ -190,14 +237,7 @@ impl Planner<'_> {
         if id.is_empty() || side.is_none() && !self.must_leave_base(at) {
             return None;
         }
-        let paths = [self.path(at, LOCAL), self.path(at, REMOTE), Some(base.to_owned())];
-        let mut crossing = Crossing {
-            item: ItemIdentity { id: id.to_owned(), inode: node.inode },
-            paths: paths.into_iter().flatten().collect(),
-            step: None,
-            occupant: None,
-            base_move: None,
-        };
+        let mut crossing = self.without_step(at, base);
         let mount = self.mount(at, TARGET);
         match side {
             Some(side) => self.add_step(&mut crossing, at, side)?,

@@ -186,3 +186,22 @@ fn several_mounts_end_as_one_tree_does() {
     }
     assert!(crossed > 500, "only {crossed} crossings");
 }
+
+#[test]
+fn a_renamed_folder_keeps_its_id_when_its_last_file_leaves_the_mount() {
+    for (on_server, expected) in [("0/d", "0/e"), ("0/g", "0/g")] {
+        let mut model = Model { lacks_birth_times: true, ..Model::default() };
+        model.create(&["0/", "1/", "2/", "0/d/", "0/d/sub/", "0/d/sub/a"]);
+        let id = model.there["0/d"].id().to_owned();
+        model.move_here("0/d", "0/e");
+        model.move_there("0/d/sub/a", "1/a");
+        if on_server != "0/d" {
+            model.move_there("0/d", on_server);
+        }
+        let options = Options { accept_deletions: true, ..options() };
+        model.cross(&options);
+        let there = model.sync_apart(&options);
+        assert_eq!(there[expected].id(), id);
+        assert!(there.contains_key("1/a"));
+    }
+}
