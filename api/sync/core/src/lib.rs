@@ -35,7 +35,7 @@ mod tests;
 
 pub use ambiguities::{Ambiguities, ambiguities, moved_and_saved};
 pub use crossings::{BaseMove, Crossing, Crossings, crossings, parked_name, split_mount};
-pub use departures::{Cause, Departure, departures};
+pub use departures::{Cause, Departure, Stage, departures};
 pub use identity::{companions, is_draft_of, possible_copies};
 pub use losses::is_mass_deletion;
 pub use moves::{Arrangement, ItemIdentity, StepSubject, arrange};

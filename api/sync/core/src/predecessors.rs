@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::save_names::{is_backup_of, is_derived_from, is_temporary, originals};
 
-use crate::departures::{Cause, Departure};
+use crate::departures::{Cause, Departure, Stage};
 use crate::identity::{Matching, are_related, is_backup_path};
 use crate::options::Options;
 use crate::step::Step;
@@ -47,11 +47,10 @@ pub struct Lineage<'a> {
 }
 
 impl<'a> Lineage<'a> {
-    /// Each departure comes with whether it still counts as new. `is_restricted` takes an id and
-    /// returns whether that item has restrictions of its own.
+    /// `is_restricted` takes an id and returns whether that item has restrictions of its own.
     pub fn new(
         trees: &'a Trees,
-        departures: impl Iterator<Item = (&'a Departure, bool)>,
+        departures: impl Iterator<Item = (&'a Departure, Stage)>,
         is_restricted: impl Fn(&str) -> bool,
     ) -> Self {
         let inodes = trees.local.iter().map(|(path, local)| (local.inode(), path.as_str()));
@@ -59,9 +58,9 @@ impl<'a> Lineage<'a> {
         let mut lineage =
             Self { trees, departures: BTreeMap::new(), restricted: BTreeMap::new(), inodes };
         let mut seen = BTreeSet::new();
-        for (departure, is_new) in departures {
+        for (departure, stage) in departures {
             let Some(source) = departure.ids().find(|id| is_restricted(id)) else { continue };
-            for clue in lineage.clues(departure, is_new) {
+            for clue in lineage.clues(departure, stage) {
                 // A move would not keep the folder's restrictions either, and a sibling has them.
                 if matches!(clue, Clue::Folder(_)) && source != departure.base.id() {
                     continue;
@@ -80,7 +79,7 @@ impl<'a> Lineage<'a> {
         lineage
     }
 
-    fn clues(&self, departure: &'a Departure, is_new: bool) -> Vec<Clue<'a>> {
+    fn clues(&self, departure: &'a Departure, stage: Stage) -> Vec<Clue<'a>> {
         let Departure { cause, path, base, .. } = departure;
         let mut clues = vec![Clue::Inode(base.inode().number)];
         if *cause == Cause::Superseded {
@@ -98,8 +97,9 @@ impl<'a> Lineage<'a> {
         let (folder, name) = split(path);
         let is_here = |name: &String| self.trees.local.contains_key(&join(folder, name));
         let is_leftover = || is_temporary(name) || originals(name).iter().any(is_here);
-        if is_new && !is_found && !is_leftover() {
-            clues.extend([Clue::Name(name), Clue::Folder(folder)]);
+        if departure.is_traced_by_name(stage) && !is_found && !is_leftover() {
+            clues.push(Clue::Name(name));
+            clues.extend((stage == Stage::New).then_some(Clue::Folder(folder)));
         }
         clues
     }

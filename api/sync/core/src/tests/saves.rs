@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::model::{Model, options};
 use super::renames::check;
-use crate::{Cause, Lineage, departures};
+use crate::{Cause, Lineage, Stage, departures};
 
 /// Runs commands such as `mv a b; write a; rm b; sync`.
 fn run(model: &mut Model, script: &str) {
@@ -92,9 +92,28 @@ fn new_content_names_its_restricted_origins() {
         let trees = model.trees();
         let departures = departures(&trees, &options());
         let is_restricted = |id: &str| restricted.iter().any(|known| known == id);
-        let lineage = Lineage::new(&trees, departures.iter().map(|it| (it, true)), is_restricted);
+        let lineage =
+            Lineage::new(&trees, departures.iter().map(|it| (it, Stage::New)), is_restricted);
         let found = lineage.of_write(path, !trees.remote.contains_key(path));
         let found: BTreeSet<&str> = found.iter().map(|it| it.departure.path.as_str()).collect();
         assert_eq!(Vec::from_iter(found).join(" "), expected, "{script}");
+    }
+}
+
+#[test]
+fn a_name_is_a_clue_until_the_deletion_is_sent() {
+    let mut model = Model::default();
+    model.create(&["pay", "open/"]);
+    let restricted = model.there["pay"].id().to_owned();
+    run(&mut model, "rm pay; write open/pay; write other");
+    let trees = model.trees();
+    let departure = crate::Departure::new(&trees.base, "pay", Cause::Missing);
+    for (stage, expected) in
+        [(Stage::New, [1, 1]), (Stage::Lingering, [1, 0]), (Stage::Past, [0, 0])]
+    {
+        let lineage =
+            Lineage::new(&trees, [(&departure, stage)].into_iter(), |id| id == restricted);
+        let found = ["open/pay", "other"].map(|path| lineage.of_write(path, true).len());
+        assert_eq!(found, expected, "{stage:?}");
     }
 }

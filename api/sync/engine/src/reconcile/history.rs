@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_client::{CallError, Client};
-use api_sync_core::{Base, Cause, Departure, Inode, Lineage, Options, Trees, departures};
+use api_sync_core::{Base, Cause, Departure, Inode, Lineage, Options, Stage, Trees, departures};
 use api_sync_core::{is_draft_of, join, split};
 use node_base::save_names::{is_backup_of, originals};
 
 use crate::reconcile::round::Round;
 use crate::remote::restrictions::Restrictions;
-use crate::state::records::{DepartureRecord, Stage};
+use crate::state::records::DepartureRecord;
 use crate::state::{Edit, State, StateError};
 
 /// The longest time between the steps of one save.
@@ -159,9 +159,8 @@ impl History {
     }
 
     fn note_guesses(&mut self, trees: &Trees, options: &Options) {
-        let new = self.records.values().filter(|it| it.stage == Stage::New);
-        let gone = new.map(|it| &it.departure).filter(|it| it.cause != Cause::Superseded);
-        if gone.flat_map(Departure::ids).any(|id| self.restrictions.contains(id)) {
+        let gone = self.records.values().filter(|it| it.departure.is_traced_by_name(it.stage));
+        if gone.flat_map(|it| it.departure.ids()).any(|id| self.restrictions.contains(id)) {
             let found = self.lineage(trees).of_unsent(options).into_iter();
             let keys = Vec::from_iter(found.map(|(local, it)| (key(&it), key(&it.held_by(local)))));
             self.guesses.extend(keys);
@@ -238,7 +237,7 @@ impl History {
     }
 
     pub(super) fn lineage<'a>(&'a self, trees: &'a Trees) -> Lineage<'a> {
-        let departures = self.records.values().map(|it| (&it.departure, it.stage == Stage::New));
+        let departures = self.records.values().map(|it| (&it.departure, it.stage));
         Lineage::new(trees, departures, |id| self.restrictions.contains(id))
     }
 
@@ -259,7 +258,9 @@ impl History {
                 _ => 0,
             };
             let stage = match record.stage {
-                Stage::New if awaited.contains(key) => Stage::New,
+                stage if awaited.contains(key) && record.departure.is_traced_by_name(stage) => {
+                    stage
+                }
                 _ if self.seen.contains(key) => Stage::Lingering,
                 _ => Stage::Past,
             };

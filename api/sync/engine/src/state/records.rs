@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_sync_core::{Departure, Inode};
+use api_sync_core::{Departure, Inode, Stage};
 use node_base::{Sha256, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -95,15 +95,6 @@ pub struct DepartureRecord {
     /// When it was noticed, in milliseconds.
     pub at: i64,
     pub stage: Stage,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Stage {
-    /// No round has ended since it was noticed, or an entry that may come from it still waits.
-    New,
-    /// The trees still show it, as for a deletion that waits for confirmation.
-    Lingering,
-    Past,
 }
 
 /// The version that a download is about to put in place.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api_client::{CallError, Client};
 use api_language::message;
-use api_sync_core::{Cause, Departure, Trees, is_within};
+use api_sync_core::{Base, Cause, Departure, Local, Remote, Trees, is_within};
 use api_types::v1::folders::FolderQuery;
 use node_base::limits::DEPTH_MAX;
 
@@ -38,6 +38,18 @@ impl SourceRestrictions {
     }
 }
 
+/// Returns whether a file that both sides moved to `path` has changed on either since another
+/// folder synced it. The local one may then become a conflict copy, which is a new item.
+fn may_conflict(trees: &Trees, path: &str, trace: &Trace) -> bool {
+    let (Base::File(was), Some(Local::File(now))) = (&trace.row.base, trees.local.get(path)) else {
+        return false;
+    };
+    let is_current =
+        matches!(trees.remote.get(path), Some(Remote::File(it)) if it.version_id == was.version_id);
+    let is_unchanged = (was.stamp.size, was.stamp.modified) == (now.stamp.size, now.stamp.modified);
+    !(is_current && is_unchanged) && trees.base.get(path).is_none_or(|it| it.id() != trace.id())
+}
+
 /// Returns the items of other folders that the uploads of a slice may come from.
 fn origins<'f>(trees: &Trees, found: &'f Findings) -> Vec<(&'f str, &'f Trace)> {
     let base = trees.base.iter().take_while(|_| !found.traces.is_empty());
@@ -49,7 +61,8 @@ fn origins<'f>(trees: &Trees, found: &'f Findings) -> Vec<(&'f str, &'f Trace)> 
         let is_unrelated = (synced.contains(trace.id()) && trace.evidence > Evidence::Inode)
             || (trace.evidence == Evidence::Name && trees.base.contains_key(*path));
         !(trace.is_own || is_unrelated || is_within(&trees.waiting, path))
-            && trees.remote.get(*path).is_none_or(|it| it.id() != trace.id())
+            && (trees.remote.get(*path).is_none_or(|it| it.id() != trace.id())
+                || may_conflict(trees, path, trace))
     };
     let all = found.traces.iter().flat_map(|(path, all)| all.iter().map(move |it| (&**path, it)));
     all.filter(is_origin).collect()
