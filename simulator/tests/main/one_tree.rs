@@ -42,6 +42,9 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s3624730178", "a download is renamed after a full disk kept it from being recorded"),
         ("s3625514039", "a colleague moves a file to another share during its upload"),
         ("s3625514052", "a saved file leaves a restricted folder, and its upload waits"),
+        ("s3627408150", "without birth times, the last file of a renamed folder leaves the share"),
+        ("s3627408165", "a restricted file is saved, and both users move it to one path"),
+        ("s3627408315", "a restricted file is saved, and dragged into a folder that comes back"),
     ] {
         let output = simulator(&["replay", seed]);
         assert!(output.status.success(), "{case}: {}", text(&output.stderr));
