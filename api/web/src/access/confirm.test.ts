@@ -2,7 +2,13 @@ import { beforeEach, expect, test, vi } from 'vitest';
 
 import { queryClient } from '../api/queries';
 import type { Item } from '../files/items';
-import { copyItems, moveItems, restoreItems, trashItems } from '../files/operations';
+import {
+  copyItems,
+  moveItems,
+  restoreItems,
+  restoreVersion,
+  trashItems,
+} from '../files/operations';
 import { undoLast } from '../files/undo';
 import { outsideText } from '../messages';
 import { uploaderTo } from '../upload/checked';
@@ -83,6 +89,7 @@ const routes: [name: string, act: () => unknown, prepare?: () => Promise<void>][
   ['an upload', () => uploaderTo(place, 'To', { showsReaders: true })(picked)],
   ['a new version', () => uploaderTo(place, 'To', { versionOf: file.id })(picked)],
   ['a restore', () => restoreItems([file])],
+  ['the restore of a version', () => restoreVersion(file, 1)],
   ['the undo of a move', undoLast, () => moveItems([file], place, 'To')],
   ['the undo of a deletion', undoLast, () => trashItems([file])],
 ];

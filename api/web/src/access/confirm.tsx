@@ -39,6 +39,8 @@ interface Action {
   submitLabel: string;
   /** Says what is about to happen. */
   description?: string;
+  /** It may ask at any time, so it waits for an open question instead of cancelling it. */
+  isBackground?: boolean;
 }
 
 export interface Question extends Action, Findings {
@@ -48,7 +50,17 @@ export interface Question extends Action, Findings {
 export const question = createStore<Question | undefined>(undefined);
 const hosts = createStore<string[]>([]);
 
-function ask(asked: Action & Findings): Promise<boolean> {
+function questionChanged(): Promise<void> {
+  return new Promise((resolve) => {
+    const stop = question.subscribe(() => {
+      stop();
+      resolve();
+    });
+  });
+}
+
+async function ask(asked: Action & Findings): Promise<boolean> {
+  while (asked.isBackground && question.get()) await questionChanged();
   question.get()?.resolve(false);
   // An earlier preview in the cache would be shown instead of this one.
   queryClient.removeQueries({ queryKey: previewKey(JSON.stringify(asked.changes ?? [])) });
@@ -107,17 +119,28 @@ export function confirmChanges(
   return review({ changes, submitLabel, description }, () => checkChanges(changes), {}, alwaysAsks);
 }
 
-/** Returns whether to put content into these resources. It asks if outsiders can open them. */
+/** Returns the outsiders whom the user has accepted, or nothing if the user cancels. */
+export async function reviewOutsiders(
+  action: Action,
+  check: () => Promise<Findings>,
+  seen: Outsider[] = [],
+): Promise<Outsider[] | undefined> {
+  let last: Findings = {};
+  const isConfirmed = await review(action, async () => (last = await check()), { outsiders: seen });
+  return isConfirmed ? (last.outsiders ?? seen) : undefined;
+}
+
+/** Asks before content goes into resources that outsiders can open. See `reviewOutsiders`. */
 export function confirmOutsiders(
   ids: string[],
   action: Action,
   seen?: Outsider[],
-): Promise<boolean> {
+): Promise<Outsider[] | undefined> {
   const check = async (): Promise<Findings> => {
     const found = await checkOutsiders(ids);
     return found.isUnchecked && sessionExpired.get() ? sessionRenewed().then(check) : found;
   };
-  return review(action, check, { outsiders: seen });
+  return reviewOutsiders(action, check, seen);
 }
 
 /** Returns whether to go on with a copy. */

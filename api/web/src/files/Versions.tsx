@@ -8,13 +8,13 @@ import { FormDialog } from '../components/Dialog';
 import { Menu } from '../components/Menu';
 import { ErrorState, Loading } from '../components/States';
 import { Time } from '../components/Time';
-import { toast, toastError } from '../components/Toast';
+import { toastError } from '../components/Toast';
 import { formatBytes } from '../format';
 import { commonText, detailsText, filesText, retainedText } from '../messages';
 import { Author } from '../sharing/Visitor';
 import { useSetParams } from '../shell/params';
 import type { FileItem } from './items';
-import { download } from './operations';
+import { download, restoreVersion } from './operations';
 import { contentUrl } from './paths';
 import { permissionsQuery, refreshFiles, useMayRestore } from './queries';
 
@@ -37,13 +37,6 @@ export function Versions({ file }: { file: FileItem }) {
       ),
     getNextPageParam: (page, _, offset) => (offset + PAGE < page.total ? offset + PAGE : undefined),
   });
-  const restore = async (number: number) => {
-    await api.POST('/api/v1/files/{id}/versions/{number}/restore', {
-      params: { path: { id, number } },
-    });
-    toast(detailsText.versionRestored(number));
-    await refreshFiles();
-  };
   const remove = async (number: number) => {
     await api.DELETE('/api/v1/files/{id}/versions/{number}', { params: { path: { id, number } } });
     await refreshFiles();
@@ -95,7 +88,7 @@ export function Versions({ file }: { file: FileItem }) {
                     may?.can_write && {
                       label: detailsText.restore,
                       icon: RotateCcw,
-                      onSelect: () => void restore(number).catch(toastError),
+                      onSelect: () => void restoreVersion(file, number).catch(toastError),
                     },
                   at > 0 &&
                     may?.can_delete && {

@@ -10,7 +10,14 @@ import { api, type Schemas, unwrap } from '../api/client';
 import { ApiError, errorMessage } from '../api/errors';
 import { queryClient } from '../api/queries';
 import { toast, toastError } from '../components/Toast';
-import { commonText, filesText, outsideText, sharedItemsText, trashText } from '../messages';
+import {
+  commonText,
+  detailsText,
+  filesText,
+  outsideText,
+  sharedItemsText,
+  trashText,
+} from '../messages';
 import type { Outsider } from '../sharing/SharingMarks';
 import { isSamePlace, type Item, numberedName, parentOf, type Place, ROOT } from './items';
 import { contentUrl, zipUrl } from './paths';
@@ -133,6 +140,17 @@ export async function restoreItems(
   const restored = await applyToEach(ordered, restore, [...LISTS, 'trash'], concurrency);
   if (restored.length > 0) toast(filesText.restored(subject(restored)));
   return restored.map(({ id }) => id);
+}
+
+/** Asks first if outsiders can open the file, because they get the restored content. */
+export async function restoreVersion({ id, name }: Item, number: number): Promise<void> {
+  const description = `${detailsText.version(number)} → ${name}`;
+  if (!(await confirmOutsiders([id], { submitLabel: detailsText.restore, description }))) return;
+  await api.POST('/api/v1/files/{id}/versions/{number}/restore', {
+    params: { path: { id, number } },
+  });
+  toast(detailsText.versionRestored(number));
+  await refreshFiles();
 }
 
 export async function purgeItems(items: Item[]): Promise<void> {

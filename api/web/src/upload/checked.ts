@@ -21,7 +21,7 @@ export function uploaderTo(
     if (!picked[0]) return;
     const description = `${filesText.subject(picked.length, picked[0].path)} → ${name}`;
     void confirmOutsiders([id], { submitLabel: filesText.upload, description }, seen).then(
-      (isConfirmed) => isConfirmed && uploads.add(place, picked, versionOf),
+      (outsiders) => outsiders && uploads.add(place, picked, { name, outsiders }, versionOf),
     );
   };
 }

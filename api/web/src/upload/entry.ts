@@ -1,4 +1,5 @@
 import type { Place } from '../files/items';
+import type { Outsider } from '../sharing/SharingMarks';
 
 /** `missing`: the page was reloaded, and the user has to choose the file again. */
 export type Status = 'queued' | 'uploading' | 'paused' | 'missing' | 'failed' | 'done';
@@ -44,11 +45,26 @@ export interface Entry extends SavedEntry {
   isRepeat?: boolean;
 }
 
+/** A job's destination as the user accepted it. */
+export interface Accepted {
+  name: string;
+  outsiders: Outsider[];
+}
+
+/** Awaited before each attempt to make content visible. It rejects if the upload must stop. */
+export type Guard = () => Promise<void>;
+
 /** The files of one drop or one choice in the file dialog. */
 export interface Job {
   id: string;
   place: Place;
   entries: Entry[];
+  /** Missing in jobs that an earlier release saved. */
+  accepted?: Accepted;
+  /** The value of `interruptions` at the last check of access. Unset when the job resumes. */
+  checkedAt?: number;
+  /** Ends with the last check of access that was requested. */
+  checking?: Promise<void>;
   /** Set while the destination is being checked. */
   planning?: AbortController;
   /** Lets other tabs take the job over. */

@@ -6,7 +6,7 @@ import { ApiError, describeError, UserError } from '../api/errors';
 import { splitPath } from '../files/items';
 import { commonText, uploadText } from '../messages';
 import type { Chunk } from './chunker';
-import { contentOf, type Entry, versionFields } from './entry';
+import { contentOf, type Entry, type Guard, versionFields } from './entry';
 import { persist, read, send } from './transport';
 
 const REQUEST_BYTES = 16 << 20;
@@ -143,7 +143,8 @@ async function sendFrames(entry: Entry, session: Session, frames: Frame[], signa
   if (error) throw new UserError(describeError(error, error.detail));
 }
 
-async function transfer(entry: Entry, outer: AbortSignal): Promise<void> {
+async function transfer(entry: Entry, outer: AbortSignal, guard: Guard): Promise<void> {
+  await guard();
   const file = contentOf(entry);
   const failure = new AbortController();
   const signal = AbortSignal.any([outer, failure.signal]);
@@ -181,7 +182,7 @@ async function transfer(entry: Entry, outer: AbortSignal): Promise<void> {
     await Promise.all(sending);
     const params = { path: { id: session.id } };
     await once(signal, (headers) =>
-      api.POST('/api/v1/uploads/{id}/complete', { params, body: {}, headers }),
+      guard().then(() => api.POST('/api/v1/uploads/{id}/complete', { params, body: {}, headers })),
     );
   } finally {
     failure.abort();
@@ -196,11 +197,15 @@ export function abandonSession(entry: Entry): void {
   if (id) api.DELETE('/api/v1/uploads/{id}', { params: { path: { id } } }).catch(() => {});
 }
 
-export async function sendLargeFile(entry: Entry, signal: AbortSignal): Promise<void> {
+export async function sendLargeFile(
+  entry: Entry,
+  signal: AbortSignal,
+  guard: Guard,
+): Promise<void> {
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
     const isResumed = entry.sessionId !== undefined;
     try {
-      await persist(signal, () => transfer(entry, signal));
+      await persist(signal, () => transfer(entry, signal, guard));
       entry.status = 'done';
       return;
     } catch (error) {

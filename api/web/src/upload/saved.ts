@@ -2,7 +2,7 @@
 import { clear, createStore, delMany, get, keys, set, type UseStore } from 'idb-keyval';
 
 import type { Place } from '../files/items';
-import type { Entry, Job, SavedEntry } from './entry';
+import type { Accepted, Entry, Job, SavedEntry } from './entry';
 
 /** Browsers copy the files that they store, so only small jobs are stored with their content. */
 const COPIED_BYTES_MAX = 64 << 20;
@@ -10,6 +10,7 @@ const COPIED_FILES_MAX = 100;
 
 interface SavedJob {
   place: Place;
+  accepted?: Accepted;
   entries: SavedEntry[];
 }
 
@@ -44,7 +45,7 @@ export async function saveNewJob(job: Job): Promise<void> {
 
 /** Stores the unfinished entries of a job, or removes it if there are none. */
 export async function saveJob(job: Job): Promise<void> {
-  const { release } = job;
+  const { place, accepted, release } = job;
   if (!store || !release) return;
   const open = job.entries.filter((entry) => entry.status !== 'done');
   if (open.length === 0) {
@@ -68,7 +69,7 @@ export async function saveJob(job: Job): Promise<void> {
       isPaused: status === 'paused',
     }),
   );
-  await set(`job/${job.id}`, { place: job.place, entries } satisfies SavedJob, store).catch(ignore);
+  await set(`job/${job.id}`, { place, accepted, entries } satisfies SavedJob, store).catch(ignore);
 }
 
 /** Calls `adopt` with each saved job as soon as the tab that ran it is gone. */
@@ -78,7 +79,7 @@ export async function restoreJobs(adopt: (job: Job) => void): Promise<void> {
     const saved = await get<SavedJob>(`job/${id}`, store);
     if (!saved) return release();
     const files = await get<Map<number, File | undefined>>(`files/${id}`, store).catch(ignore);
-    const job: Job = { id, place: saved.place, entries: [], release };
+    const job: Job = { id, place: saved.place, accepted: saved.accepted, entries: [], release };
     job.entries = saved.entries.map((entry): Entry => {
       const file = files?.get(entry.index);
       const status = !file && !entry.isFolder ? 'missing' : entry.isPaused ? 'paused' : 'queued';

@@ -3,7 +3,7 @@ import { randomId, type Schemas } from '../api/client';
 import { describeError, errorMessage } from '../api/errors';
 import type { Place } from '../files/items';
 import { uploadText } from '../messages';
-import { contentOf, type Entry, versionFields } from './entry';
+import { contentOf, type Entry, type Guard, versionFields } from './entry';
 import { persist, read, send } from './transport';
 import { tryNextName } from './unseen';
 
@@ -12,6 +12,7 @@ export async function sendSmallFiles(
   place: Place,
   entries: Entry[],
   signal: AbortSignal,
+  guard: Guard,
 ): Promise<void> {
   // The browser reports an unreadable file in a request as a network error, so read them first.
   const contents = await Promise.allSettled(entries.map((entry) => read(contentOf(entry))));
@@ -39,7 +40,7 @@ export async function sendSmallFiles(
   };
   const url = `${BASE}/api/v1/files/batch?share_id=${place.shareId}`;
   const { results } = await persist(signal, () =>
-    send<Schemas['BatchResults']>(url, form, options),
+    guard().then(() => send<Schemas['BatchResults']>(url, form, options)),
   );
   for (const { client_ref: at, status, error } of results) {
     const entry = readable[Number(at)]?.entry;

@@ -10,6 +10,8 @@ const BACKOFF_MAX_MS = 10_000;
 
 /** How many requests wait to be repeated. */
 export const waiting = createStore(0);
+/** How many such waits have ended. */
+export const interruptions = createStore(0);
 
 function pause(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resume) => {
@@ -37,6 +39,7 @@ export async function persist<T>(signal: AbortSignal, attempt: () => Promise<T>)
     do await pause(sessionExpired.get() ? 250 : delay, signal);
     while (sessionExpired.get() && !signal.aborted);
     waiting.set(waiting.get() - 1);
+    interruptions.set(interruptions.get() + 1);
   }
 }
 

@@ -1,18 +1,21 @@
 // The upload queue. Entries are mutable, and `revision` tells the panel when to read them again.
+import { reviewOutsiders } from '../access/confirm';
 import { randomId } from '../api/client';
 import { errorMessage } from '../api/errors';
 import { toast } from '../components/Toast';
 import { isSamePlace, type Place, splitPath } from '../files/items';
-import { refreshFiles } from '../files/queries';
-import { browsingText } from '../messages';
+import { refreshFiles, resourceOf } from '../files/queries';
+import { browsingText, filesText } from '../messages';
+import { fetchOutsiders } from '../sharing/SharingMarks';
 import { createStore } from '../store';
-import { type Entry, type Job, SMALL_MAX } from './entry';
+import { type Accepted, type Entry, type Job, SMALL_MAX } from './entry';
 import { abandonSession, sendLargeFile } from './large';
 import type { Picked } from './pick';
 import { type Choice, plan } from './plan';
 import { forgetJobs, openSavedJobs, restoreJobs, saveJob, saveNewJob } from './saved';
 import { sendSmallFiles } from './small';
 import { splitSystemFiles } from './systemFiles';
+import { interruptions, persist } from './transport';
 import { isNameTaken, tryNextName } from './unseen';
 
 const TASKS_MAX = 3;
@@ -29,6 +32,7 @@ let tasks = 0;
 let saving: ReturnType<typeof setTimeout> | undefined;
 
 const entries = () => jobs.flatMap((job) => job.entries);
+const isActive = ({ status }: Entry) => status === 'queued' || status === 'uploading';
 const isWaiting = (entry: Entry) => entry.status === 'queued' && !entry.abort;
 const needsPlan = (entry: Entry) => isWaiting(entry) && (!entry.target || !!entry.isRepeat);
 const isReady = (entry: Entry) => isWaiting(entry) && !needsPlan(entry);
@@ -54,12 +58,44 @@ function fail(failed: Entry[], error: unknown): void {
     Object.assign(entry, { status: 'failed', message: errorMessage(error) });
 }
 
+/** After an interruption, asks about new outsiders. Pauses the job and rejects on a refusal. */
+async function recheck(job: Job, signal: AbortSignal): Promise<void> {
+  signal.throwIfAborted();
+  if (job.checkedAt === interruptions.get()) return;
+  const open = job.entries.filter(({ status }) => status !== 'done');
+  const id = open[0]?.versionOf ?? resourceOf(job.place).id;
+  const check = () =>
+    persist(signal, async () => ({ outsiders: await fetchOutsiders([id]) }))
+      .catch(() => ({ isUnchecked: true }))
+      .finally(() => signal.throwIfAborted());
+  const name = job.accepted?.name ?? filesText.folder;
+  const description = `${filesText.subject(open.length, open[0]?.path ?? '')} → ${name}`;
+  const action = { submitLabel: filesText.upload, description, isBackground: true };
+  const outsiders =
+    open.some(isActive) && (await reviewOutsiders(action, check, job.accepted?.outsiders));
+  if (!outsiders) {
+    uploads.pause(job.entries);
+    throw new Error('The upload is paused');
+  }
+  job.accepted = { name, outsiders };
+  job.checkedAt = interruptions.get();
+}
+
+/** The tasks of a job take turns, so that one answer serves them all. */
+function recheckInTurn(job: Job, signal: AbortSignal): Promise<void> {
+  const turn = Promise.resolve(job.checking).then(() => recheck(job, signal));
+  job.checking = turn.catch(() => undefined);
+  return turn;
+}
+
 async function planJob(job: Job): Promise<void> {
   const pending = job.entries.filter(needsPlan);
   job.planning = new AbortController();
-  await plan(job.place, pending, job.planning.signal, ask).catch((error) =>
-    fail(pending.filter(needsPlan), error),
-  );
+  const { signal } = job.planning;
+  // Planning creates folders.
+  await recheckInTurn(job, signal)
+    .then(() => plan(job.place, pending, signal, ask))
+    .catch((error) => fail(pending.filter(needsPlan), error));
   job.planning = undefined;
   advance();
 }
@@ -79,12 +115,13 @@ function nextTask(job: Job): Entry[] {
 async function run(job: Job, batch: Entry[]): Promise<void> {
   const abort = new AbortController();
   const [first] = batch;
+  const guard = () => recheckInTurn(job, abort.signal);
   tasks += 1;
   for (const entry of batch)
     Object.assign(entry, { status: 'uploading', message: undefined, abort });
   try {
-    if (first && first.size > SMALL_MAX) await sendLargeFile(first, abort.signal);
-    else await sendSmallFiles(job.place, batch, abort.signal);
+    if (first && first.size > SMALL_MAX) await sendLargeFile(first, abort.signal, guard);
+    else await sendSmallFiles(job.place, batch, abort.signal, guard);
   } catch (error) {
     if (first && isNameTaken(error) && tryNextName(first)) abandonSession(first);
     else if (!abort.signal.aborted) fail(batch, error);
@@ -126,21 +163,23 @@ function reattach(picked: Picked[], candidates: Entry[]): Picked[] {
   if (only) byPath.set(stamp(splitPath(only.path)[1], only), only);
   return picked.filter(({ path, file }) => {
     const entry = file && byPath.get(stamp(path, file));
-    if (entry) Object.assign(entry, { file, status: 'queued' });
-    return !entry;
+    if (!entry) return true;
+    Object.assign(entry, { file, status: 'queued' });
+    entry.job.checkedAt = undefined;
+    return false;
   });
 }
 
 const missing = () => entries().filter((entry) => entry.status === 'missing');
 
-function enqueue(place: Place, picked: Picked[], versionOf?: string): void {
+function enqueue(place: Place, picked: Picked[], accepted: Accepted, versionOf?: string): void {
   const fresh = reattach(
     picked,
     missing().filter(
       (entry) => isSamePlace(entry.job.place, place) && entry.versionOf === versionOf,
     ),
   );
-  const job: Job = { id: randomId(), place, entries: [] };
+  const job: Job = { id: randomId(), place, entries: [], accepted, checkedAt: interruptions.get() };
   job.entries = fresh.map(({ path, file }, index) => ({
     ...{ job, index, path, file, versionOf, isFolder: !file, size: file?.size ?? 0 },
     ...{ lastModified: file?.lastModified ?? 0, status: 'queued' as const, sent: 0 },
@@ -155,7 +194,7 @@ function enqueue(place: Place, picked: Picked[], versionOf?: string): void {
 
 export const uploads = {
   entries,
-  isBusy: () => entries().some(({ status }) => status === 'queued' || status === 'uploading'),
+  isBusy: () => entries().some(isActive),
   isUnfinished: () => entries().some(({ status }) => status !== 'done'),
 
   /** Takes over the uploads that this user's closed or reloaded tabs left unfinished. */
@@ -172,11 +211,14 @@ export const uploads = {
   },
 
   /** With `versionOf`, the one picked file becomes the next version of that file. */
-  add(place: Place, picked: Picked[], versionOf?: string): void {
+  add(place: Place, picked: Picked[], accepted: Accepted, versionOf?: string): void {
     const { kept, skipped } = splitSystemFiles(picked);
-    enqueue(place, kept, versionOf);
+    enqueue(place, kept, accepted, versionOf);
     if (skipped.length === 0) return;
-    const action = { label: browsingText.uploadAnyway, onSelect: () => enqueue(place, skipped) };
+    const action = {
+      label: browsingText.uploadAnyway,
+      onSelect: () => enqueue(place, skipped, accepted),
+    };
     toast(browsingText.systemFilesSkipped(skipped.length), { action });
   },
 
@@ -188,9 +230,7 @@ export const uploads = {
   },
 
   pause(chosen = entries()): void {
-    for (const entry of chosen.filter(
-      ({ status }) => status === 'queued' || status === 'uploading',
-    )) {
+    for (const entry of chosen.filter(isActive)) {
       entry.status = 'paused';
       entry.abort?.abort();
     }
@@ -201,6 +241,7 @@ export const uploads = {
   /** Continues paused entries and repeats failed ones. */
   resume(chosen = entries()): void {
     for (const entry of chosen.filter(({ status }) => status === 'paused' || status === 'failed')) {
+      entry.job.checkedAt = undefined;
       entry.isRepeat ||= entry.status === 'failed';
       Object.assign(entry, { status: 'queued', message: undefined });
     }
