@@ -504,3 +504,37 @@ async fn an_edit_of_a_download_that_was_not_recorded_is_its_next_version() {
         assert_eq!(share.files()["0"], if copies == 0 { b"edited" } else { b"theirs" });
     }
 }
+
+#[cfg(unix)]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_keeps_its_mode_if_its_conflict_copy_is_shortened_or_removed() {
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt;
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    let long = "n".repeat(250);
+    let names = [long.as_str(), "pay"];
+    for name in names {
+        ann.write(name, name.as_bytes());
+    }
+    ann.sync().await;
+    share.proxy.remove_route("/batch/download");
+    for name in names {
+        share.write(name, b"theirs");
+        share.proxy.refuse(format!("{}/content", share.find(name)), ErrorCode::PermissionDenied);
+        ann.write(name, format!("my own {name}").as_bytes());
+        fs::set_permissions(ann.path(name), PermissionsExt::from_mode(0o640)).expect("set");
+    }
+    ann.sync_with(|_| ()).await;
+    let copy = ann.files().into_keys().find(|it| it.starts_with("pay (")).expect("a copy");
+    fs::remove_file(ann.path(&copy)).expect("removed");
+    share.proxy.clear_faults();
+    for name in names {
+        assert!(!ann.path(name).exists());
+        share.write(name, b"their next");
+    }
+    ann.sync().await;
+    let modes = names.map(|it| fs::metadata(ann.path(it)).expect("there").permissions().mode());
+    assert_eq!(modes.map(|mode| mode & 0o777), [0o640; 2]);
+    assert_synced(&ann, &share);
+}

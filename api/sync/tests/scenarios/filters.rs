@@ -6,6 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use api_sync_engine::failure::Exit;
 use api_sync_engine::reconcile::pair::{FilterChange, Pair};
 use api_sync_engine::state::Edit;
+use api_types::v1::error::ErrorCode;
 
 use super::{Person, Share, assert_synced};
 
@@ -265,4 +266,52 @@ async fn ordinary_files_are_no_lookalikes() {
     fs::hard_link(ann.path("index.js"), ann.path("node_modules/index.js")).expect("linked");
     ann.sync().await;
     assert_eq!(Vec::from_iter(share.files().into_keys().skip(1)), names);
+}
+
+/// C3 and C6: nothing is sent that the file may list, and nothing else waits for it.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn new_items_wait_for_an_ignore_file_that_cannot_be_downloaded() {
+    // The ignore file's folder, and the synced folder.
+    let places = [("", ""), ("d/", ""), ("", "d/")];
+    for ((at, top), is_large) in places.into_iter().flat_map(|it| [(it, false), (it, true)]) {
+        let case = format!("{at:?} {top:?} {is_large}");
+        let share = Share::new().await;
+        let ann = Person::new(&share);
+        share.write("d/edited", b"old");
+        let folder_id = (!top.is_empty()).then(|| share.find("d"));
+        let adjust = |pair: &mut Pair| pair.folder_id.clone_from(&folder_id);
+        ann.sync_with(adjust).await;
+        let file = format!("{at}.scaidriveignore");
+        share.write(&file, "*.key\n".repeat(if is_large { 200_000 } else { 2 }).as_bytes());
+        if !is_large {
+            share.proxy.remove_route("/batch/download");
+            let url = format!("{}/content", share.find(&file));
+            share.proxy.refuse(url, ErrorCode::PermissionDenied);
+        }
+        share.write("d/theirs", b"theirs");
+        let written = ["d/edited", "d/a.key", "d/new/x", "outside"];
+        for path in written.into_iter().filter_map(|it| it.strip_prefix(top)) {
+            ann.write(path, path.as_bytes());
+        }
+        for _ in 0..2 {
+            let (_, outcome) = ann.sync_with(adjust).await;
+            let there = share.list("file");
+            assert!(!there.contains_key("d/a.key"), "{case}");
+            assert_eq!(Vec::from_iter(share.list("folder").into_keys()), ["d"], "{case}");
+            assert_eq!(there.contains_key("outside"), !at.is_empty(), "{case}");
+            for path in ["d/a.key", "d/new"].map(|it| &it[top.len()..]) {
+                let listed = outcome.problems.iter().find(|it| it.path.as_deref() == Some(path));
+                assert!(listed.is_some_and(|it| it.line().contains(&file)), "{case}: {outcome:?}");
+            }
+        }
+        share.proxy.clear_faults();
+        share.write(&file, b"*.key\n");
+        for path in ["d/edited", "d/theirs"] {
+            assert_eq!(share.files()[path], ann.files()[&path[top.len()..]], "{case}");
+        }
+        let (_, outcome) = ann.sync_with(adjust).await;
+        assert!(outcome.is_settled(), "{case}: {outcome:?}");
+        let there = share.list("file");
+        assert!(there.contains_key("d/new/x") && !there.contains_key("d/a.key"), "{case}");
+    }
 }
