@@ -22,6 +22,9 @@ pub struct IgnoreFiles {
     pub above: BTreeMap<String, String>,
     /// Like `above`, for the folders of the share.
     pub on_server: BTreeMap<String, String>,
+    /// The path in the share of one of those that could not be downloaded.
+    #[serde(default)]
+    pub unread: Option<String>,
 }
 
 impl IgnoreFiles {

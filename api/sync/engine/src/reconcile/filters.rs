@@ -49,7 +49,7 @@ impl ActiveFilters {
         let ignored = ignore_files::read_in(&pair.host, &pair.root)?;
         let known = *state.filters()?.other_ignore_files;
         let mut others = IgnoreFiles::read(&pair.host, &pair.root, known.within.into_keys())?;
-        others.on_server = known.on_server;
+        (others.on_server, others.unread) = (known.on_server, known.unread);
         let text = ignored.as_deref().unwrap_or_default();
         ignore_file::adopt(engine, pair, state, text, others).await?;
         Self::new(pair, state, ignored)

@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 use api_client::{CallError, Lookup};
 use api_language::message;
-use api_sync_core::{Base, split};
+use api_sync_core::{Base, Remote, Step, join, split};
 use api_types::v1::Item;
 use api_types::v1::folders::FolderQuery;
 use node_base::NamePolicy;
 use node_world::World;
 
-use crate::failure::{Cause, Failure};
+use crate::failure::{Cause, Exit, Failure, is_outage};
 use crate::host::Host;
 use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns};
@@ -138,9 +138,9 @@ pub(super) async fn discover(
         others = engine.world.blocking(read).await?;
     }
     if let Some(id) = &pair.folder_id
-        && trees.local.keys().any(|path| !trees.base.contains_key(path))
+        && (others.unread.is_some() || trees.local.keys().any(|it| !trees.base.contains_key(it)))
     {
-        others.on_server = fetch_above(engine, id, &stored.other_ignore_files.on_server).await?;
+        fetch_above(engine, id, &mut others).await?;
     }
     if others == *stored.other_ignore_files {
         return Ok(false);
@@ -219,41 +219,99 @@ pub(super) async fn exclude_lookalikes(
     Ok(true)
 }
 
-/// Downloads the ignore files above a folder of a share, as far as the user may read them.
-/// One that is too large is reported, and its `known` text stays in effect.
-async fn fetch_above(
-    engine: &Engine,
-    id: &str,
-    known: &BTreeMap<String, String>,
+/// Returns the new items of a plan that are below an ignore file whose version on the server has
+/// not arrived, each with the path of that file.
+pub(super) fn find_waiting(
+    pair: &Pair,
+    state: &State,
+    round: &Round,
+    steps: &[Step],
 ) -> Result<BTreeMap<String, String>, Failure> {
-    let (client, mut files) = (&engine.client, BTreeMap::new());
+    let mut waiting = BTreeMap::new();
+    let new = Vec::from_iter(steps.iter().filter(|it| sends_new_item(it)).map(Step::path));
+    if new.is_empty() || pair.file.is_some() {
+        return Ok(waiting);
+    }
+    let (view, mut unread) = (state.view()?, BTreeMap::new());
+    unread.extend(state.filters()?.other_ignore_files.unread.map(|path| ("", path)));
+    let adopted = steps.iter().filter(|it| {
+        matches!(it, Step::Adopt { .. } | Step::MarkLocal { .. } | Step::MarkRemote { .. })
+    });
+    let adopted = BTreeSet::from_iter(adopted.map(Step::path));
+    let parents = BTreeSet::from_iter(new.iter().map(|&path| split(path).0));
+    for folder in BTreeSet::from_iter(parents.into_iter().flat_map(chain).chain([""])) {
+        let path = join(folder, IGNORE_FILE);
+        let Some(Remote::File(file)) = view.nodes.find(pair.root_id(), &path)? else { continue };
+        let base = view.base(&path)?;
+        let is_here = adopted.contains(path.as_str())
+            || matches!(base, Some(Base::File(it)) if it.version_id == file.version_id);
+        if !is_here && round.selection.takes(&path, false) {
+            unread.insert(folder, path);
+        }
+    }
+    for path in new {
+        let file = chain(split(path).0).chain([""]).find_map(|folder| unread.get(folder));
+        waiting.extend(file.map(|file| (path.to_owned(), file.clone())));
+    }
+    Ok(waiting)
+}
+
+pub(super) fn sends_new_item(step: &Step) -> bool {
+    matches!(step, Step::Upload { replaces: None, .. } | Step::MakeRemoteFolder { .. })
+}
+
+/// Reports that `item` waits for the ignore file at `path`.
+pub(super) fn waiting_failure(item: &str, path: &str) -> Failure {
+    let reason = message!(
+        "it waits for the download of {path}. If that keeps failing, replace or delete that file \
+         in the web app",
+        path
+    );
+    Failure::new(Exit::Failed, reason.with_subject(item)).with_subject(item)
+}
+
+/// Downloads the ignore files above a folder of a share, as far as the user can see them.
+/// One that cannot be downloaded is reported, and its known text stays in effect.
+async fn fetch_above(engine: &Engine, id: &str, files: &mut IgnoreFiles) -> Result<(), Failure> {
+    let (client, mut known) = (&engine.client, std::mem::take(&mut files.on_server));
+    files.unread = None;
     let Some(folder) = if_visible(client.folder(id, &FolderQuery::default()).await)? else {
-        return Ok(files);
+        return Ok(());
     };
     for (end, _) in folder.path.match_indices('/') {
         let path = format!("{}/{IGNORE_FILE}", &folder.path[..end]);
         let found = if_visible(client.lookup(&folder.share_id, &path).await)?;
         let Some(Lookup::Found(item)) = found else { continue };
         let Item::File(file) = *item else { continue };
-        let Some(mut download) = if_visible(client.content(&file.id, None).await)? else {
-            continue;
-        };
-        let mut bytes = Vec::new();
-        while let Some(part) = download.next().await? {
-            bytes.extend_from_slice(&part);
-            if bytes.len() > ignore_files::BYTES_MAX {
-                break;
+        let below = &folder.path[end + 1..];
+        let failure = match fetch_text(engine, &file.id).await {
+            Ok(Some(text)) => {
+                files.on_server.insert(below.to_owned(), text);
+                continue;
             }
-        }
-        let below = folder.path[end + 1..].to_owned();
+            Ok(None) => ignore_files::too_large(Path::new(&path)),
+            Err(error) if is_outage(&error) || error.status() == Some(401) => {
+                return Err(error.into());
+            }
+            Err(error) => Failure::from(error).with_subject(&path),
+        };
+        engine.warn(failure.full_message());
+        files.on_server.extend(known.remove_entry(below));
+        files.unread = Some(path);
+    }
+    Ok(())
+}
+
+/// Returns `None` if the ignore file is too large.
+async fn fetch_text(engine: &Engine, id: &str) -> Result<Option<String>, CallError> {
+    let (mut download, mut bytes) = (engine.client.content(id, None).await?, Vec::new());
+    while let Some(part) = download.next().await? {
+        bytes.extend_from_slice(&part);
         if bytes.len() > ignore_files::BYTES_MAX {
-            engine.warn(ignore_files::too_large(Path::new(&path)).full_message());
-            files.extend(known.get(&below).map(|text| (below, text.clone())));
-        } else {
-            files.insert(below, decode_patterns(&bytes));
+            return Ok(None);
         }
     }
-    Ok(files)
+    Ok(Some(decode_patterns(&bytes)))
 }
 
 /// The path of a shared folder may have placeholders for hidden names, which make it invalid.

@@ -1,6 +1,6 @@
 //! Executes the part of a plan without moves that can go ahead in this pass.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api_sync_core::{Options, Plan, Step, split};
 use node_base::Duration;
@@ -13,7 +13,7 @@ use crate::reconcile::execute::can_queue;
 use crate::reconcile::folders::chain;
 use crate::reconcile::omit::drop_deletions;
 use crate::reconcile::round::Round;
-use crate::reconcile::{filters, transfers};
+use crate::reconcile::{filters, ignore_file, transfers};
 use crate::state::Edit;
 
 impl Run<'_> {
@@ -25,6 +25,8 @@ impl Run<'_> {
         options: &Options,
     ) -> Result<Progress, Failure> {
         let (engine, pair, state, planned) = (self.engine, self.pair, self.state, plan.steps.len());
+        // An ignore file that arrives from here on is not in this slice's filters.
+        let waiting = ignore_file::find_waiting(pair, state, &round, &plan.steps)?;
         let overlaps =
             round.is_sliced && self.transfers.is_in_foreground() && can_queue(&plan.steps);
         if !overlaps && self.drain().await? {
@@ -35,9 +37,9 @@ impl Run<'_> {
             self.transfers.steps().for_each(|step| replacements.pending(step));
         }
         self.omit(&round, &mut plan, options)?;
-        let changes_filters = self.content_passes == 1 && keep_only_ignore_file(&mut plan.steps)
-            || self.content_passes < CONTENT_PASSES_MAX
-                && wait_for_nested_ignore_files(&mut plan.steps);
+        let changes_filters = self.content_passes < CONTENT_PASSES_MAX
+            && (keep_only_ignore_file(&mut plan.steps)
+                || wait_for_nested_ignore_files(&mut plan.steps));
         if Box::pin(self.restore(&round.trees, &plan.steps)).await?
             || self.transfers.make_way(&plan.steps).await?
         {
@@ -50,6 +52,7 @@ impl Run<'_> {
             }
             self.protect(&mut round, &plan.steps, options)?;
         }
+        self.hold_back(&waiting, &mut plan.steps, &mut replacements);
         let busy = pair
             .memory
             .watcher
@@ -82,6 +85,28 @@ impl Run<'_> {
             (false, true) => Progress::Restart,
             (false, false) => Progress::Executed,
         })
+    }
+
+    /// Removes the steps that send the items that wait for an ignore file, or that free their names
+    /// on the server. Reports the topmost items.
+    fn hold_back(
+        &mut self,
+        waiting: &BTreeMap<String, String>,
+        steps: &mut Vec<Step>,
+        replacements: &mut Replacements,
+    ) {
+        steps.retain(|step| {
+            let path = step.path();
+            let Some(file) = waiting.get(path) else { return true };
+            if !ignore_file::sends_new_item(step) {
+                return !matches!(step, Step::DeleteRemote { .. });
+            }
+            replacements.failed(path, matches!(step, Step::MakeRemoteFolder { .. }));
+            if !waiting.contains_key(split(path).0) {
+                self.unread.push(ignore_file::waiting_failure(path, file));
+            }
+            false
+        });
     }
 
     /// Removes the steps that are not to be tried in this pass, and stores what the guard holds.
