@@ -25,6 +25,12 @@ pub fn part_name(path: &str, version_id: &str) -> String {
     format!("{PART_PREFIX}{}{PART_SUFFIX}", &hash[..16])
 }
 
+/// Names the empty part that keeps a file's permissions from its rename to a conflict copy until
+/// the server's version takes its place.
+pub(crate) fn template_name(path: &str) -> String {
+    part_name(path, "permissions")
+}
+
 pub fn is_part(name: &str) -> bool {
     name.starts_with(PART_PREFIX) && name.ends_with(PART_SUFFIX)
 }

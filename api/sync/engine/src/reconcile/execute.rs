@@ -17,6 +17,7 @@ use node_base::limits::BATCH_ITEMS_MAX;
 
 use crate::failure::{Cause, Exit, Failure};
 use crate::local::disk::{self, Kind};
+use crate::local::scan::template_name;
 use crate::local::trash::Trash;
 use crate::reconcile::deletions::{self, Replacements};
 use crate::reconcile::pair::Pair;
@@ -518,6 +519,21 @@ impl<'a> Executor<'a> {
         Ok(!is_other || host.rename_no_replace(&new, &old).is_err())
     }
 
+    /// Saves the permissions of a new conflict copy for the download to `path`, because the copy
+    /// may be gone by then. If this fails, the download looks for the copy.
+    fn make_template(&self, path: &str, copy: &str) -> Option<PathBuf> {
+        let local = self.round.trees.local.get(path).filter(|_| self.is_file_there(path));
+        let Some(Local::File(file)) = local else { return None };
+        let copy = self.disk(copy);
+        let template = copy.with_file_name(template_name(path));
+        let part = disk::Part::claim(&self.pair.host, &template, true).ok()?;
+        if part.set_attributes(None, file.executable, Some(copy.as_path())).is_err() {
+            part.discard();
+            return None;
+        }
+        Some(template)
+    }
+
     fn perform_local(&mut self, step: &Step) {
         self.touch(step);
         match step {
@@ -525,6 +541,8 @@ impl<'a> Executor<'a> {
                 Ok(false) => self.fail(from, TransferError::ChangedLocally(from.clone())),
                 Ok(true) => {
                     self.round.scan.moved(from, to);
+                    let template = self.make_template(from, to);
+                    self.round.templates.extend(template.map(|it| (from.clone(), it)));
                     self.engine.note_copy(from, to);
                     self.edits.push(Edit::Forget { path: from.clone() });
                 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use api_language::message;
@@ -13,7 +13,7 @@ use crate::failure::{Failure, SkipCause};
 use crate::local::disk::FsCapabilities;
 use crate::local::filter::Selection;
 use crate::local::index::Index;
-use crate::local::scan::{Scan, SkippedItem};
+use crate::local::scan::{Scan, SkippedItem, template_name};
 use crate::reconcile::compare::Comparison;
 use crate::reconcile::filters::ActiveFilters;
 use crate::reconcile::folders::FolderReader;
@@ -44,6 +44,8 @@ pub(super) struct Round {
     pub(super) selection: Selection,
     /// The chunks of local files that turned out to have the server's content.
     pub(super) known: BTreeMap<String, Vec<Chunk>>,
+    /// The parts with the permissions for downloads, by their paths: see [`template_name`].
+    pub(super) templates: BTreeMap<String, PathBuf>,
     pub(super) protection: Protection,
     pub(super) capabilities: FsCapabilities,
     /// When the scan began in milliseconds, if no step is left out of the plan.
@@ -106,6 +108,7 @@ pub(super) async fn first(
     if !round.is_sliced {
         round.scan.parts = notes.parts;
     }
+    round.find_templates(&pair.root);
     Ok((round, comparison))
 }
 
@@ -120,7 +123,9 @@ pub(super) async fn next(
     }
     let load = move || (comparison.next_slice(), comparison);
     let (slice, comparison) = engine.world.blocking(load).await;
-    Ok((Round::new(engine, &comparison, slice?, capabilities), comparison))
+    let mut round = Round::new(engine, &comparison, slice?, capabilities);
+    round.find_templates(&comparison.reader.root);
+    Ok((round, comparison))
 }
 
 /// Takes the index of the previous pass, or starts a new one if the settings have changed.
@@ -180,11 +185,25 @@ impl Round {
             left_elsewhere: comparison.reader.elsewhere.clone(),
             selection: comparison.reader.selection.clone(),
             known: BTreeMap::new(),
+            templates: BTreeMap::new(),
             protection: Protection::default(),
             capabilities,
             complete_since: None,
             seen: engine.world.wall(),
         }
+    }
+
+    /// Takes the templates that are still needed out of the parts, which are cleared away.
+    fn find_templates(&mut self, root: &Path) {
+        if self.scan.parts.is_empty() {
+            return;
+        }
+        let mut parts = BTreeSet::from_iter(self.scan.parts.iter().cloned());
+        for path in self.trees.remote.keys().filter(|it| !self.trees.local.contains_key(*it)) {
+            let template = root.join(self.scan.on_disk(path)).with_file_name(template_name(path));
+            self.templates.extend(parts.take(&template).map(|it| (path.clone(), it)));
+        }
+        self.scan.parts.retain(|part| parts.contains(part));
     }
 
     /// Leaves these paths, and all below them, out of the pass.

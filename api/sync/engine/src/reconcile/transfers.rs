@@ -372,6 +372,7 @@ impl Executor<'_> {
         let is_replaced = |it: &String| over.is_none() && self.round.scan.seen.contains_key(it);
         let copy = self.engine.find_copy(step.path()).or_else(|| self.earlier_copy(step.path()));
         let copy = copy.filter(is_replaced).map(|it| self.disk(&it));
+        let copy = self.round.templates.get(step.path()).cloned().or(copy);
         jobs::Target { root: self.pair.root.clone(), path: self.disk(step.path()), over, copy }
     }
 

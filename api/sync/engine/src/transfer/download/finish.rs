@@ -8,6 +8,7 @@ use api_sync_core::Stamp;
 use super::{DownloadSpec, blocking};
 use crate::host::Host;
 use crate::local::disk::Part;
+use crate::local::scan::template_name;
 use crate::transfer::engine::{Engine, TransferError};
 use crate::transfer::{chunking, intent};
 
@@ -57,5 +58,13 @@ pub(crate) fn place(
     if is_there && is_recorded {
         host.process.unrecorded.insert(stamp.inode, &wanted.id, wanted.executable);
     }
-    Ok(is_there.then(|| (stamp, part.changed_at(&wanted.target, stamp))))
+    let placed = is_there.then(|| (stamp, part.changed_at(&wanted.target, stamp)));
+    if is_there
+        && wanted.like != wanted.target
+        && wanted.like.ends_with(template_name(&wanted.path))
+    {
+        // If this fails, a later pass clears it away.
+        let _ = host.remove_file(&wanted.like);
+    }
+    Ok(placed)
 }
