@@ -203,14 +203,19 @@ fn a_large_file_renamed_to_an_ignore_file_stops_no_sync_at_or_below_it() {
     setup.share("Team");
     setup.put("Team:/large", &"#\n".repeat(600_000));
     setup.put("Team:/d/x", "text");
-    setup.write("team/a", "text");
+    setup.write("team/b", "text");
+    setup.write("team/c", "text");
     setup.client.run(&["sync", "team", "Team", "--once"]);
+    setup.write("sub/e", "text");
+    setup.client.run(&["sync", "sub", "Team:/d/", "--once"]);
     setup.client.run(&["mv", "Team:/large", "Team:/.scaidriveignore"]);
     for (folder, place, name) in
         [("team", "Team:/", "b"), ("team", "Team:/", "c"), ("sub", "Team:/d/", "e")]
     {
         setup.write(&format!("{folder}/{name}"), name);
+        setup.write(&format!("{folder}/new"), "waits");
         let ran = setup.client.try_run(&["sync", folder, place, "--once"]);
+        assert!(ran.errors.contains("new: it waits for the download"), "{}", ran.errors);
         assert!(ran.errors.contains("larger than 1 MiB"), "{}", ran.errors);
         assert_eq!(setup.client.run(&["cat", &format!("{place}{name}")]).output, name);
     }
