@@ -45,6 +45,7 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s3627408150", "without birth times, the last file of a renamed folder leaves the share"),
         ("s3627408165", "a restricted file is saved, and both users move it to one path"),
         ("s3627408315", "a restricted file is saved, and dragged into a folder that comes back"),
+        ("s3629271855", "a colleague deletes a file that was edited in a dragged folder"),
     ] {
         let output = simulator(&["replay", seed]);
         assert!(output.status.success(), "{case}: {}", text(&output.stderr));

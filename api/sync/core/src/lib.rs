@@ -14,6 +14,7 @@
 //! Never here: I/O, a clock, HTTP.
 
 mod ambiguities;
+mod carried;
 mod crossings;
 mod departures;
 mod identity;
@@ -34,6 +35,7 @@ mod visit;
 mod tests;
 
 pub use ambiguities::{Ambiguities, ambiguities, moved_and_saved};
+pub use carried::{CarriedChange, carried_changes};
 pub use crossings::{BaseMove, Crossing, Crossings, crossings, parked_name, split_mount};
 pub use departures::{Cause, Departure, Stage, departures};
 pub use identity::{companions, is_draft_of, possible_copies};

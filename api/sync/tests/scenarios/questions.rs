@@ -178,3 +178,24 @@ async fn a_deletion_by_a_colleague_does_not_publish_it_either() {
     assert_eq!(ask(&ann).await, []);
     assert_eq!(on_server(&share), ["d/a"]);
 }
+
+#[tokio::test]
+async fn changes_to_deleted_items_stay_in_their_dragged_folder() {
+    let deleted = ["old/d/a", "old/d/touched", "old/d/e", "old/d/f"];
+    let (share, ann) =
+        scene(&["old/d/a", "old/d/touched", "old/d/e/b", "old/d/e/c", "old/d/f/g"]).await;
+    let ids = ["old/d/a", "old/d/e/b", "old/d/f"].map(|path| share.find(path));
+    ann.rename("old/d", "public/d");
+    ann.write("public/d/touched", b"old/d/touched");
+    let changed = ["public/d/a", "public/d/e/b", "public/d/f/new"];
+    for path in changed {
+        ann.write(path, b"changed");
+    }
+    for path in deleted {
+        share.delete(path);
+    }
+    ann.sync().await;
+    assert_synced(&ann, &share);
+    assert_eq!(on_server(&share), changed);
+    assert_eq!(["public/d/a", "public/d/e/b", "public/d/f"].map(|path| share.find(path)), ids);
+}

@@ -78,6 +78,17 @@ pub(super) async fn consists_of(engine: &Engine, path: PathBuf, chunks: Vec<Chun
     matches!(compare_file(engine, path, chunks).await, Compared::Same(_))
 }
 
+/// Returns `false` if the base entry is a file, and `disk` has its content or cannot be read.
+pub(super) async fn differs_from_base(
+    engine: &Engine,
+    state: &State,
+    base: &str,
+    disk: PathBuf,
+) -> Result<bool, StateError> {
+    let Some(chunks) = state.chunks(base)? else { return Ok(true) };
+    Ok(matches!(compare_file(engine, disk, chunks).await, Compared::Differs))
+}
+
 /// Compares contents and notes the results in the local tree. Unreadable files leave the pass.
 pub(super) async fn compare(
     engine: &Engine,

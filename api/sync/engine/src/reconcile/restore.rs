@@ -35,8 +35,40 @@ pub(super) async fn needed_folders(
         }
         needed.extend(id);
     }
+    folders_for(engine, state, &folders, &needed, tried).await
+}
+
+/// Restores the items at these base paths, except those whose folder has yet to come back.
+/// Returns whether the plan is now outdated.
+pub(super) async fn items(
+    engine: &Engine,
+    state: &State,
+    trees: &Trees,
+    paths: &BTreeSet<&str>,
+    tried: &mut BTreeSet<String>,
+) -> Result<bool, Failure> {
+    let items = paths.iter().map(|path| (*path, trees.base[*path].id()));
+    let needed = items.clone().map(|it| it.1).collect();
+    let (folders, files): (BTreeMap<_, _>, _) = items.partition(|it| trees.base[it.0].is_folder());
+    let mut has_restored = folders_for(engine, state, &folders, &needed, tried).await?;
+    for (path, id) in files {
+        if !folders.contains_key(split(path).0) && tried.insert(id.to_owned()) {
+            has_restored |= file(&engine.client, id).await?;
+        }
+    }
+    Ok(has_restored)
+}
+
+/// Restores `folders`, which has ids by path, with only the `needed` ids in them.
+async fn folders_for(
+    engine: &Engine,
+    state: &State,
+    folders: &BTreeMap<&str, &str>,
+    needed: &BTreeSet<&str>,
+    tried: &mut BTreeSet<String>,
+) -> Result<bool, Failure> {
     let mut has_restored = false;
-    for (path, id) in &folders {
+    for (path, id) in folders {
         // A folder inside another of these comes back with that one, or in the next pass.
         if folders.contains_key(split(path).0) || !tried.insert((*id).to_owned()) {
             continue;

@@ -433,6 +433,7 @@ impl<'a> Run<'a> {
             }
             if self.transfers.make_way(&arrangement.steps).await?
                 || self.restore_destinations(&round.trees, &arrangement).await?
+                || Box::pin(self.restore_carried(&round, &options, &arrangement.steps)).await?
             {
                 return Ok(Progress::Restart);
             }

@@ -3,13 +3,18 @@
 use std::collections::BTreeSet;
 
 use api_client::CallError;
-use api_sync_core::{Arrangement, Remote, Step, StepSubject, Trees, is_within, rebased, split};
+use api_sync_core::{
+    Arrangement, CarriedChange, Options, Remote, Step, StepSubject, Trees, carried_changes,
+    is_within, rebased, split,
+};
 use api_types::v1::error::ErrorCode;
 
 use super::Run;
 use crate::failure::{Failure, is_outage};
+use crate::reconcile::answers::differs_from_base;
 use crate::reconcile::folders::chain;
 use crate::reconcile::restore;
+use crate::reconcile::round::Round;
 
 impl Run<'_> {
     /// Records the items that were deleted on the server, and moved to another folder here.
@@ -41,8 +46,28 @@ impl Run<'_> {
         restore::needed_folders(self.engine, self.state, trees, &steps, &mut self.restores).await
     }
 
+    /// Restores the deleted items that changes in moved folders need. Returns whether the moves
+    /// are outdated.
+    pub(super) async fn restore_carried(
+        &mut self,
+        round: &Round,
+        options: &Options,
+        moves: &[Step],
+    ) -> Result<bool, Failure> {
+        let (trees, mut paths) = (&round.trees, BTreeSet::new());
+        for CarriedChange { local, deleted } in carried_changes(trees, options, moves) {
+            let disk = self.pair.root.join(round.scan.on_disk(local));
+            if !self.is_in_orphan(trees, deleted[0])
+                && differs_from_base(self.engine, self.state, deleted[0], disk).await?
+            {
+                paths.extend(deleted);
+            }
+        }
+        restore::items(self.engine, self.state, trees, &paths, &mut self.restores).await
+    }
+
     /// An orphan would return to its old folder, and take the user's changes there.
-    fn is_in_orphan(&self, trees: &Trees, path: &str) -> bool {
+    pub(super) fn is_in_orphan(&self, trees: &Trees, path: &str) -> bool {
         let mut ids = chain(path).filter_map(|path| Some(trees.base.get(path)?.id()));
         ids.any(|id| !id.is_empty() && self.history.is_orphan(id))
     }

@@ -103,7 +103,9 @@ impl JointTree<'_> {
         }
         let own = plan.steps.iter().flat_map(|it| &it.paths).map(|it| locate(it));
         let own = BTreeSet::from_iter(own.filter(|it| it.0 == 0).map(|it| it.1.to_owned()));
-        if self.members[0].run.transfers.cancel(|step| is_within(&own, step.path())).await? {
+        if self.members[0].run.transfers.cancel(|step| is_within(&own, step.path())).await?
+            || Box::pin(self.restore_carried(&plan.steps, &mut decisions.restored)).await?
+        {
             return Ok(None);
         }
         if plan.is_preparation {

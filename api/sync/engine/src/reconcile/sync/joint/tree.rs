@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 
 use api_language::Message;
 use api_sync_core::{
-    Base, Inode, Local, Options, Remote, Trees, join, possible_copies, split, split_mount,
+    Base, CarriedChange, Crossing, Inode, Local, Options, Remote, Trees, carried_changes, join,
+    possible_copies, split, split_mount,
 };
 
 use crate::failure::Failure;
@@ -18,6 +19,7 @@ use crate::reconcile::arrivals::suspects::Findings;
 use crate::reconcile::exclusion;
 use crate::reconcile::folders::chain;
 use crate::reconcile::questions::saved_since;
+use crate::reconcile::restore;
 use crate::reconcile::round::Round;
 use crate::reconcile::sync::Run;
 use crate::state::StateError;
@@ -182,6 +184,31 @@ impl<'a> JointTree<'a> {
     pub(super) fn is_dormant(&self, path: &str) -> bool {
         let at = locate(path).0;
         at != 0 && !self.members[at].run.pair.memory.is_continuous
+    }
+
+    /// The same as [`Run::restore_carried`], for the moves between members.
+    pub(super) async fn restore_carried(
+        &mut self,
+        crossings: &[Crossing],
+        tried: &mut BTreeSet<String>,
+    ) -> Result<bool, Failure> {
+        let moves = crossings.iter().filter_map(|it| Some(&it.step.as_ref()?.0));
+        let changes = carried_changes(&self.trees, &self.members[0].options, moves);
+        let (mut by_member, mut has_restored) = (BTreeMap::<_, BTreeSet<_>>::new(), false);
+        for CarriedChange { local, deleted } in changes {
+            let (at, base) = locate(deleted[0]);
+            let Run { engine, state, .. } = self.members[at].run;
+            if !self.members[at].run.is_in_orphan(&self.trees, deleted[0])
+                && answers::differs_from_base(engine, state, base, self.disk(local)).await?
+            {
+                by_member.entry(at).or_default().extend(deleted);
+            }
+        }
+        for (at, paths) in by_member {
+            let Run { engine, state, .. } = self.members[at].run;
+            has_restored |= restore::items(engine, state, &self.trees, &paths, tried).await?;
+        }
+        Ok(has_restored)
     }
 
     /// Between folders, equal content counts only with an equal name, and not for what may have
