@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::Write;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
@@ -70,7 +71,14 @@ impl Person {
     pub(super) fn write(&self, path: &str, bytes: &[u8]) {
         let path = self.path(path);
         fs::create_dir_all(path.parent().expect("below the root")).expect("made");
-        fs::write(path, bytes).expect("written");
+        let mut file = fs::File::create(path).expect("created");
+        file.write_all(bytes).expect("written");
+        // The server keeps milliseconds. A whole second looks like a coarse file system to a client
+        // that downloads the file, which then compares it in an extra pass.
+        let time = file.metadata().and_then(|it| it.modified()).expect("has a time");
+        if time.duration_since(std::time::UNIX_EPOCH).expect("after 1970").subsec_millis() == 0 {
+            file.set_modified(time + Duration::from_millis(1)).expect("dated");
+        }
     }
 
     pub(super) fn rename(&self, from: &str, to: &str) {
