@@ -192,3 +192,38 @@ fn a_move_into_a_folder_that_is_kept_back_is_reported() {
         assert_error(&run, "old/a.txt", "Its folder");
     }
 }
+
+/// P11, for a user's file that returns from the trash or from a backup.
+#[test]
+fn every_connector_of_a_folder_keeps_a_restored_file_back() {
+    let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
+    let server = node(home.path());
+    let admin = Admin::new(&server);
+    let first = connect_private_file(&admin, &samba, "first");
+    samba.user(Samba::ADMIN).create_folder("second").unwrap();
+    let settings = json!({ "base_path": "second", "target_share_id": first.share });
+    let second = admin.connect(SMB, samba.connector(), settings);
+    let sync = || [&first, &second].map(|connector| admin.sync(connector));
+    let (names, backups) = (["trash.txt", "backup.txt"], home.path().join("backups"));
+    for name in names {
+        admin.write(&first, name, name);
+    }
+    let backups = backups.to_str().unwrap();
+    server.command(&["backup", "--to", backups]);
+    sync();
+    let files = names.map(|name| admin.route(&first, name));
+    for file in &files {
+        admin.call(204, "DELETE", file, Value::Null);
+    }
+    for run in sync() {
+        assert_run(&run, "succeeded", &[("deleted", 2)]);
+    }
+    admin.call(200, "PATCH", &files[0], json!({ "is_deleted": false }));
+    server.command(&["backup", "restore", &first.share, "/backup.txt", "--from", backups]);
+    for run in sync() {
+        assert_run(&run, "partial", &[]);
+        for name in names {
+            assert_error(&run, name, "may have been private");
+        }
+    }
+}

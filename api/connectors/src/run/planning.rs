@@ -60,6 +60,8 @@ pub(super) struct Snapshot {
     pub(super) save_signs: BTreeMap<String, SaveSign>,
     /// By earlier passes and runs. In a run that confirms deletions, only by that run.
     recently_deleted: DeletedFiles,
+    /// The files that a retention policy has deleted.
+    expired: BTreeSet<ItemId>,
     /// Whether the cluster's feature level has the rules for authors.
     pub(super) has_authors: bool,
 }
@@ -77,6 +79,29 @@ impl Snapshot {
         });
         let files = items.filter(|(_, item)| item.file.is_some());
         files.map(|(path, _)| (ActionKind::DeleteInShare, path.clone())).collect()
+    }
+
+    /// Returns the changes that store the corrected records, and drop the rows that are outdated.
+    fn repairs(&self, departed: Option<&DepartedItems>) -> Vec<ConnectorChange> {
+        let mut repairs = records::differences(self.root, &self.stored, &self.records);
+        for item in departed.into_iter().flat_map(|departed| &departed.outdated) {
+            repairs.push(ChangeAction::ForgetDeparture(*item).into());
+        }
+        let mut unrecorded = self.expired.clone();
+        for (item, _) in &self.stored {
+            unrecorded.remove(item);
+        }
+        for item in unrecorded {
+            repairs.push(ChangeAction::Forget(item).into());
+        }
+        repairs
+    }
+
+    /// Takes the paths from `trees`, in which a dry run has simulated its moves.
+    fn expired_paths(&self, trees: &Trees) -> BTreeSet<String> {
+        let ids: BTreeSet<String> = self.expired.iter().copied().map(id_text).collect();
+        let expired = trees.base.iter().filter(|(_, base)| ids.contains(base.id()));
+        expired.map(|(path, _)| path.clone()).collect()
     }
 
     fn has_synchronized_folder(&self, path: &str) -> bool {
@@ -139,6 +164,7 @@ impl Planner {
             follows_saves: departed.is_some(),
             save_signs: BTreeMap::new(),
             recently_deleted: target.recently_deleted,
+            expired: target.expired,
             has_authors: target.has_authors,
         };
         let excluded = self.excluded(&snapshot, source);
@@ -148,10 +174,7 @@ impl Planner {
         if self.is_merging {
             super::merge::drop_outdated_records(&mut snapshot, source, self.direction);
         }
-        let mut repairs = records::differences(root, &snapshot.stored, &snapshot.records);
-        for item in departed.iter().flat_map(|departed| &departed.outdated) {
-            repairs.push(ChangeAction::ForgetDeparture(*item).into());
-        }
+        let repairs = snapshot.repairs(departed.as_ref());
         let mut decision = Decision { repairs, ..Decision::default() };
         if !decision.repairs.is_empty() && self.mode != RunMode::DryRun {
             return (snapshot, decision);
@@ -385,11 +408,16 @@ impl Planner {
             .mode
             .confirmed_files()
             .map(|files| (files.saturating_sub(at_source.saturating_add(in_share)), trees.clone()));
+        let expired = snapshot.expired_paths(&trees);
         let mut plan = api_sync_core::plan(trees, &options);
         let is_file_deletion = |step: &&Step| matches!(step, Step::DeleteLocalFile { .. });
         let doomed = plan.steps.iter().filter(is_file_deletion).count();
         let is_too_many = doomed.saturating_add(at_source as usize) > SOURCE_DELETIONS_MAX;
         let is_suspect = doomed > 0 && (self.has_held_deletions || is_too_many)
+            || plan
+                .steps
+                .iter()
+                .any(|step| is_file_deletion(&step) && expired.contains(step.path()))
             || is_mass_deletion(doomed, synced.saturating_sub(doomed), is_share_empty);
         let mut held = (plan.held_files + if is_suspect { doomed } else { 0 }) as u64;
         decision.held = snapshot.held_files(&plan.held);

@@ -20,8 +20,8 @@ use raft_schema::table::conflict::Conflicts;
 use raft_schema::table::connector::{
     AUTHORS_LEVEL, AuthoredItems, Connector, ConnectorKind, ConnectorRuns, ConnectorState,
     ConnectorStates, Connectors, DeletedFiles, IdentityMapping, IdentityMappings, PathList,
-    RecentDeletions, Run, RunMode, RunPaths, RunStatus, SourcePrincipal, SourcePrincipals,
-    StaleRecords, SyncRecord, SyncRecords,
+    RecentDeletions, RetentionDeletions, Run, RunMode, RunPaths, RunStatus, SourcePrincipal,
+    SourcePrincipals, StaleRecords, SyncRecord, SyncRecords,
 };
 use raft_schema::table::item::{Body, Children, File, Item, ItemId, Items, Parent};
 use raft_schema::table::job::ActiveJobs;
@@ -315,6 +315,8 @@ pub struct TargetTree {
     /// Items that vanished at the source and may return. `None` below feature level 3.
     pub departed: Option<DepartedItems>,
     pub recently_deleted: DeletedFiles,
+    /// The files that a retention policy has deleted. Some may have no record.
+    pub expired: BTreeSet<ItemId>,
     /// Whether the cluster's feature level records [authors](Author).
     pub has_authors: bool,
 }
@@ -344,7 +346,9 @@ pub fn target_tree(
     let Some(location) = target::locate(tables, (tenant, view.id), &view.row)? else {
         return Ok(None);
     };
-    let records = table::all::<SyncRecords>(tables, &(tenant, view.id, view.state.generation))?;
+    let prefix = (tenant, view.id, view.state.generation);
+    let records = table::all::<SyncRecords>(tables, &prefix)?;
+    let expired = table::all::<RetentionDeletions>(tables, &prefix)?;
     let mut tree = TargetTree {
         policy: chain.share.settings.name_policy,
         feed_position: feed_position(tables, tenant, share)?,
@@ -355,6 +359,7 @@ pub fn target_tree(
         conflicted: BTreeSet::new(),
         departed: departure::read(tables, (tenant, view.id), &view.state)?,
         recently_deleted: recently_deleted(tables, (tenant, view.id))?,
+        expired: expired.into_iter().map(|(key, ())| key.3).collect(),
         has_authors: level::active(tables)? >= AUTHORS_LEVEL,
     };
     for (item, record) in &tree.records {

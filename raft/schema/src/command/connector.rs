@@ -143,6 +143,8 @@ pub enum ChangeAction {
     },
     /// Restores a synchronized item that a user has moved to the trash. Needs level 5.
     Restore(ItemId),
+    /// Like `Keep`, and records that the source may have had the item. Needs level 5.
+    MarkPublished(ItemId),
 }
 
 /// The complete ACL of an item.

@@ -58,6 +58,15 @@ tables! {
     /// A row outlives its connector. That of a purged folder goes when the next one is added.
     FormerTargets(894, "former_connector_targets"): (TenantId, Target) => FormerTarget,
         owner Tenant, tenant_archive Exported, on_item copy Nothing, move Nothing, restore Nothing;
+    /// The files that a retention policy has deleted, keyed like [`SyncRecords`]. Their deletion at
+    /// the source needs confirmation. A row outlives the file and the policy, but not the record.
+    RetentionDeletions(896, "connector_retention_deletions"):
+        (TenantId, ConnectorId, u32, ItemId) => (),
+        owner Tenant, tenant_archive Exported, on_item copy Nothing, move Nothing, restore Nothing;
+    /// The connectors whose sources may have had a user's item, and may have restricted it.
+    PublishedItems(897, "connector_published_items"): (TenantId, ItemId) => Vec<ConnectorId>,
+        owner Tenant, tenant_archive Exported,
+        on_item copy Nothing, move Nothing, restore Run(Published), where deleted_with Items[0, 1];
 }
 
 /// The feature level of [`RecentDeletions`].
@@ -67,7 +76,8 @@ pub const ROLE_LIMITS_LEVEL: u32 = 4;
 pub const AUTHORS_LEVEL: u32 = 4;
 /// The feature level of [`ConnectorTargets`] and [`FormerTargets`].
 pub const TARGETS_LEVEL: u32 = 5;
-/// The feature level from which a confirmation can name a run, and a rejection restores items.
+/// The feature level from which a confirmation can name a run, and a rejection restores items. Also
+/// that of [`RetentionDeletions`] and [`PublishedItems`].
 pub const REVIEWS_LEVEL: u32 = 5;
 /// How long the deletion guard counts a deletion.
 pub const DELETION_PERIOD: Duration = Duration::from_secs(3_600);

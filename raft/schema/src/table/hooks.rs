@@ -35,4 +35,5 @@ pub enum MoveHook {
 #[derive(Debug, Clone, Copy)]
 pub enum RestoreHook {
     Properties,
+    Published,
 }

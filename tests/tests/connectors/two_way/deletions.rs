@@ -90,6 +90,41 @@ fn a_confirmation_covers_the_reviewed_files_and_a_rejection_restores_the_origina
     assert_eq!(["old", "keep/0"].map(|path| root.join(path).exists()), [false, true]);
 }
 
+#[test]
+fn a_retention_policy_deletes_at_the_source_only_after_a_confirmation() {
+    let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
+    let server = node(home.path());
+    let (admin, root) = (Admin::new(&server), samba.path());
+    let client = Client::new(&server, ADMIN);
+    let connector = admin.connect(SMB, samba.connector(), json!({}));
+    let scope = format!("{}:/old", connector.share);
+    client.run(&["mkdir", &scope]);
+    let policy =
+        client.json(&["retention", "add", "Old", &scope, "--after-days=0", "--action=delete"]);
+    client.run(&["retention", "run"]);
+    for path in ["old/a", "b", "c"] {
+        put(&root, path, path);
+    }
+    assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 3)]);
+    let purge = format!("{}?permanent=true", admin.route(&connector, "old/a"));
+    client.run(&["retention", "run"]);
+    // Neither the policy nor the file is left to show the cause of the deletion.
+    client.run(&["retention", "remove", text(&policy["id"])]);
+    admin.call(204, "DELETE", &purge, Value::Null);
+    for action in ["dry-run", "sync"] {
+        assert_error(
+            &admin.run(&connector, action, Value::Null),
+            "old/a",
+            "waits for confirmation",
+        );
+    }
+    assert!(root.join("old/a").exists());
+    let run = admin.run(&connector, "deletions", json!({ "decision": "confirm" }));
+    assert_run(&run, "succeeded", &[("deleted", 1)]);
+    admin.call(204, "DELETE", &admin.route(&connector, "b"), Value::Null);
+    assert_run(&admin.sync(&connector), "succeeded", &[("deleted", 1)]);
+}
+
 /// Deletes 26 files in steps that are each too small for the guard, and restarts the node between
 /// them. `delete_there` is `None` to delete them in the share.
 fn check_small_steps(routes: &str, source: Value, delete_there: Option<&dyn Fn(&str)>) {

@@ -8,7 +8,7 @@ use api_ops::meta::command::connector::{ChangeAction, ConnectorChange};
 use api_ops::meta::query::connector::TargetTree;
 use api_ops::meta::table;
 use api_ops::meta::table::acl::Trustee;
-use api_ops::meta::table::connector::{AuthoredItems, ConnectorStates, RunMode};
+use api_ops::meta::table::connector::{AuthoredItems, PublishedItems, RunMode};
 use api_ops::meta::table::item::ItemId;
 use api_sync_core::{Step, split};
 use node_base::Permission;
@@ -24,34 +24,28 @@ const WIDER: &str = "It is kept back, because more users could read it at the so
 const UNKNOWN: &str = "It is kept back, because it may have been private at the source, and would \
                        get its folder's permissions. To publish it, copy it. `scaidrive connector \
                        reject-deletions` publishes all such items if no deletions are held.";
-/// Matches no account at the source, so the author gains no rights from it.
-const UNKNOWN_OWNER: u64 = 0;
 
 impl Run {
     /// Marks the users' items that have a record, before a pass can drop it. The mark outlasts a
     /// deletion, and so tells a returning item from a new one.
     pub(in crate::run) async fn mark_published(&self, target: &TargetTree) -> Result<(), Stop> {
-        if !self.planner.has_reviews || self.permissions.is_some() {
+        if !self.planner.has_reviews {
             return Ok(());
         }
         let mut items: BTreeSet<ItemId> = target.records.iter().map(|(id, _)| *id).collect();
         for (_, item) in &target.items {
-            if item.is_imported || item.author.is_some() {
+            if item.is_imported {
                 items.remove(&item.id);
             }
         }
-        let tenant = self.view.tenant;
+        let (tenant, id) = (self.view.tenant, self.view.id);
         let read = self.ops().read_local(move |tables| {
             let mut changes = Vec::new();
             for item in items {
-                // An item has one row, which another connector may still need.
-                if let Some(row) = table::get::<AuthoredItems>(tables, &(tenant, item))?
-                    && table::has::<ConnectorStates>(tables, &(tenant, row.connector))?
-                {
-                    continue;
+                let marks = table::get::<PublishedItems>(tables, &(tenant, item))?;
+                if !marks.unwrap_or_default().contains(&id) {
+                    changes.push(ConnectorChange::from(ChangeAction::MarkPublished(item)));
                 }
-                let action = ChangeAction::KeepAuthored { item, source_owner: UNKNOWN_OWNER };
-                changes.push(ConnectorChange::from(action));
             }
             Ok(changes)
         });
@@ -66,8 +60,7 @@ impl Pass<'_> {
     pub(in crate::run) async fn mark_successors(&self) -> Result<(), Stop> {
         let mut changes = Vec::new();
         for &item in &self.successors {
-            let action = ChangeAction::KeepAuthored { item, source_owner: UNKNOWN_OWNER };
-            changes.push(ConnectorChange::from(action));
+            changes.push(ConnectorChange::from(ChangeAction::MarkPublished(item)));
         }
         self.run.commit_all(changes).await.map(drop)
     }
@@ -114,8 +107,13 @@ impl Pass<'_> {
             return Ok(true);
         }
         let (run, key) = (self.run, (self.run.view.tenant, item.id));
-        let read = run.ops().read_local(move |tables| table::get::<AuthoredItems>(tables, &key));
-        Ok(read.await?.is_some_and(|row| row.connector == run.view.id))
+        let read = run.ops().read_local(move |tables| {
+            let mut marks = table::get::<PublishedItems>(tables, &key)?.unwrap_or_default();
+            // Feature level 4 recorded only authors.
+            marks.extend(table::get::<AuthoredItems>(tables, &key)?.map(|row| row.connector));
+            Ok(marks)
+        });
+        Ok(read.await?.contains(&run.view.id))
     }
 
     /// Fails if writing the item at a path could give it more readers than it has in the share. A

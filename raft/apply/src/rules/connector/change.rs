@@ -14,14 +14,14 @@ use raft_schema::outcome::{CommandOutput, Invalid, Refusal};
 use raft_schema::table;
 use raft_schema::table::connector::{
     AUTHORS_LEVEL, AuthoredItem, AuthoredItems, ConnectorRuns, ConnectorStates, DeletedFiles,
-    REVIEWS_LEVEL, RunCounts, SyncRecord, SyncRecords,
+    REVIEWS_LEVEL, RetentionDeletions, RunCounts, SyncRecord, SyncRecords,
 };
 use raft_schema::table::item::{Body, Children, ItemId, ItemState, Items};
 use raft_schema::table::save::{Departures, SaveSign};
 use raft_schema::table::share::ConflictStrategy;
 use raft_schema::tables::TableError;
 
-use super::{deletions, runs, target};
+use super::{deletions, published, runs, target};
 use crate::rules::save::departure;
 use crate::rules::{self, Abort, Txn, permission};
 
@@ -179,7 +179,14 @@ fn act(
             note_authored(txn, scope, item, source_owner)?;
             return Ok((item, None, Vec::new()));
         }
+        ChangeAction::MarkPublished(item) => {
+            published::mark(txn, (scope.lease.tenant, scope.lease.connector), item)?;
+            return Ok((item, None, Vec::new()));
+        }
         ChangeAction::Forget(item) => {
+            if txn.level()? >= REVIEWS_LEVEL {
+                table::delete::<RetentionDeletions>(txn.tables, &scope.key(item))?;
+            }
             table::delete::<SyncRecords>(txn.tables, &scope.key(item))?;
             return Ok((item, None, Vec::new()));
         }

@@ -1,11 +1,14 @@
 //! Counts the files that a connector (a sync with an external file server) has recently deleted, so
 //! that its mass-deletion guard also catches deletions spread over several runs.
 
+use node_base::{ShareId, TenantId};
 use raft_schema::command::connector::{ChangeAction, ConnectorChange};
 use raft_schema::table;
 use raft_schema::table::connector::{
-    DELETION_COUNTS_LEVEL, DeletedFiles, DeletionCount, RecentDeletions,
+    ConnectorStates, Connectors, DELETION_COUNTS_LEVEL, DeletedFiles, DeletionCount, REVIEWS_LEVEL,
+    RecentDeletions, RetentionDeletions, SyncRecords,
 };
+use raft_schema::table::item::ItemId;
 use raft_schema::tables::TableError;
 
 use super::Key;
@@ -45,4 +48,27 @@ pub(super) fn reset(txn: &mut Txn<'_>, key: Key) -> Result<(), TableError> {
         return Ok(());
     }
     table::delete::<RecentDeletions>(txn.tables, &key)
+}
+
+/// Makes the share's connectors hold the deletion of a file that a retention policy has trashed.
+pub(crate) fn hold(
+    txn: &mut Txn<'_>,
+    (tenant, share): (TenantId, ShareId),
+    file: ItemId,
+) -> Result<(), TableError> {
+    if txn.level()? < REVIEWS_LEVEL {
+        return Ok(());
+    }
+    let connectors = table::all::<Connectors>(txn.reader(), &(tenant,))?;
+    for (connector, _) in connectors.into_iter().filter(|(_, row)| row.share == share) {
+        let Some(state) = table::get::<ConnectorStates>(txn.reader(), &connector)? else {
+            continue;
+        };
+        let key = (tenant, connector.1, state.generation, file);
+        // A run in progress may be about to write the record.
+        if state.job.is_some() || table::has::<SyncRecords>(txn.reader(), &key)? {
+            table::put::<RetentionDeletions>(txn.tables, &key, &())?;
+        }
+    }
+    Ok(())
 }

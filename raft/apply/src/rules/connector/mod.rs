@@ -2,8 +2,9 @@
 //! Each acts under an account of its own. Only a tenant's administrators manage them.
 
 mod change;
-mod deletions;
+pub(super) mod deletions;
 mod former;
+pub(super) mod published;
 mod runs;
 mod settings;
 mod target;
@@ -20,7 +21,7 @@ use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
 use raft_schema::table::audit::Category;
 use raft_schema::table::connector::{
     Connector, ConnectorState, ConnectorStates, Connectors, IdentityMapping, IdentityMappings,
-    MappingTarget, SourceSettings, StaleRecords, SyncRecords,
+    MappingTarget, RetentionDeletions, SourceSettings, StaleRecords, SyncRecords,
 };
 use raft_schema::table::people::{ProvisioningSource, User, UserStatus, Users};
 use raft_schema::table::save::Departures;
@@ -291,6 +292,13 @@ fn delete_stale_records(txn: &mut Txn<'_>, limit: u32) -> Result<u32, TableError
     if deleted < limit as usize {
         for key in table::some::<Departures>(txn.reader(), &stale, limit as usize - deleted)? {
             table::delete::<Departures>(txn.tables, &key)?;
+            deleted += 1;
+        }
+    }
+    if deleted < limit as usize {
+        let room = limit as usize - deleted;
+        for key in table::some::<RetentionDeletions>(txn.reader(), &stale, room)? {
+            table::delete::<RetentionDeletions>(txn.tables, &key)?;
             deleted += 1;
         }
     }

@@ -9,7 +9,7 @@ use raft_schema::table::item::ItemId;
 use raft_schema::tables::TableError;
 
 use super::relocate::{ShareMove, move_conflicts};
-use crate::rules::{Abort, Txn, attribute, dav};
+use crate::rules::{Abort, Txn, attribute, connector, dav};
 
 pub(crate) fn on_copy(
     txn: &mut Txn<'_>,
@@ -42,6 +42,7 @@ pub(super) fn on_restore(
 ) -> Result<(), TableError> {
     declared(|it| it.on_restore).try_for_each(|hook| match hook {
         RestoreHook::Properties => dav::restore_properties(txn, tenant, saved, id),
+        RestoreHook::Published => connector::published::restore(txn, tenant, id),
     })
 }
 

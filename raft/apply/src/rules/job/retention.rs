@@ -24,7 +24,7 @@ use super::{create, finish, note_success};
 use crate::rules::audit::{self, Draft};
 use crate::rules::item::trash;
 use crate::rules::item::tree::{index_trash, save, unlist};
-use crate::rules::{Abort, Txn, feed, permission};
+use crate::rules::{Abort, Txn, connector, feed, permission};
 
 const INTERVAL: Duration = Duration::from_secs(24 * 3_600);
 
@@ -130,6 +130,7 @@ fn act(
         save(txn, tenant, id, &mut item)?;
         index_trash(txn, tenant, id, &item, trashed)?;
         crate::rules::save::history::note_trashed(txn, tenant, id, &item)?;
+        connector::deletions::hold(txn, (tenant, item.share), id)?;
         let draft = trash::deletion(txn.reader(), tenant, id, &item)?;
         feed::append(txn, tenant, item.share, draft)?;
     }
