@@ -176,8 +176,8 @@ Example:
     Backup(crate::backup_schedule::BackupCommand),
     /// Restore a backup into an empty data directory, as the first node of a new cluster
     #[command(after_help = "\
-Connectors, webhooks, forwarding, mail, directory sync, backups, expiry and certificate orders wait
-for `resume`.
+Connectors, webhooks, forwarding, mail, directory sync, backups, expiry, certificate orders,
+external links and purges wait for `resume`.
 Exit code 8 means that some chunks were missing or corrupt in the backup.
 
 Examples:

@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use crate::address::{advertised_for_join, save_address};
 use crate::cluster::{join_failure, runtime};
-use crate::failure::{Exit, Failure};
+use crate::failure::{Exit, Failure, warn};
 use crate::output::{print_json, print_line};
 use crate::runtime::block_on;
 use crate::serve::{release, start_log};
@@ -60,6 +60,9 @@ pub(crate) struct RecoverArgs {
     /// Continue without drives that are permanently lost
     #[arg(long)]
     without_drives: bool,
+    /// The data is an older snapshot: make clients merge, and start paused
+    #[arg(long, requires = "survivor", conflicts_with = "follow")]
+    rolled_back: bool,
 }
 
 /// `flags` go into the suggested commands.
@@ -211,9 +214,16 @@ async fn recover_survivor(
     {
         check_quorum_is_lost(world, &state).await?;
     }
-    let recovered = recover::recover(world, settings, args.without_drives).await;
+    let recovered = recover::recover(world, settings, args.without_drives, args.rolled_back).await;
     let Recovered { node, address, end, token } =
         recovered.map_err(|error| recover_failure(&error))?;
+    if args.rolled_back {
+        warn(
+            "access that ended after the snapshot is back. Repeat later revocations and legal \
+             holds, then run `scaidrived resume all`; see \
+             deploy/runbooks/restore.md#repeat-revocations",
+        );
+    }
     if as_json {
         return print_json(&json!({
             "node": node.0,

@@ -338,7 +338,8 @@ async fn read_log_end(
     Ok(tail?.1.into())
 }
 
-/// Makes a stopped node the only member of its cluster.
+/// Makes a stopped node the only member of its cluster. `is_rolled_back` says that its data is an
+/// older copy, so that even an only voter needs the recovery.
 ///
 /// # Errors
 /// If the folder has no node data, is in use or corrupt, or the node is already the only voter.
@@ -347,8 +348,9 @@ pub async fn recover(
     path: PathBuf,
     settings: &Settings,
     state_machine: &'static StateMachine,
+    is_rolled_back: bool,
 ) -> Result<Recovered, RecoverError> {
-    recover_with(world, path, settings, Rules::new(state_machine)).await
+    recover_with(world, path, settings, Rules::new(state_machine), is_rolled_back).await
 }
 
 pub(crate) async fn recover_with(
@@ -356,11 +358,13 @@ pub(crate) async fn recover_with(
     path: PathBuf,
     settings: &Settings,
     rules: Rules,
+    is_rolled_back: bool,
 ) -> Result<Recovered, RecoverError> {
     let (folder, stopped) = StoppedNode::open(world, path, settings, rules, true).await?;
     let info = stopped.inspect().await?;
     let node = info.node;
-    if info.voters.all() == [node] && !stopped.is_resumed && !info.is_log_deleted {
+    if info.voters.all() == [node] && !stopped.is_resumed && !info.is_log_deleted && !is_rolled_back
+    {
         return Err(RecoverError::OnlyVoter { node });
     }
     let address = info.own().ok_or(RecoverError::Unknown { node })?.address.clone();
@@ -368,7 +372,7 @@ pub(crate) async fn recover_with(
     let mut folder = world.blocking(begin).await?;
     stopped.apply_all().await?;
     let cluster = world.random().max(1);
-    let (recovery, token) = prepare_recovery(world, cluster, &info)?;
+    let (recovery, token) = prepare_recovery(world, cluster, &info, is_rolled_back)?;
     let end = stopped.take_over(rules, recovery, address.clone()).await?;
     let voted = stopped.log.end().vote.map_or(0, |vote| vote.leader_id.term);
     let vote = Vote::new_committed(voted.max(end.leader_id.term) + 1, node.0);
@@ -391,6 +395,7 @@ fn prepare_recovery(
     world: &World,
     cluster: u128,
     info: &RaftInfo,
+    is_rolled_back: bool,
 ) -> Result<(Recovery, String), CredentialError> {
     let at = world.wall();
     let mut secret = [0; 32];
@@ -406,7 +411,8 @@ fn prepare_recovery(
         Some(ca) => format!("{secret}.{}", sha256(&ca.certificate)),
         None => secret,
     };
-    Ok((Recovery { survivor: info.node, at, authority, token }, text))
+    let restore_id = is_rolled_back.then_some(cluster as u64);
+    Ok((Recovery { survivor: info.node, at, authority, token, restore_id }, text))
 }
 
 /// Discards a stopped node's metadata and joins the survivor under a new node id. Without

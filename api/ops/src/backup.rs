@@ -88,11 +88,9 @@ impl BackupOps<'_> {
         authority: Authority<'_>,
         mut integrations: Vec<Integration>,
     ) -> Result<Vec<Integration>, OpError> {
-        let level = self.ops.read_linearizable(raft_meta::query::level::active).await?;
-        if level < Integration::EXPIRY_LEVEL {
-            integrations
-                .retain(|kind| !matches!(kind, Integration::Expiry | Integration::Certificates));
-        }
+        // Nodes of an older version cannot decode the kinds that they never pause.
+        let paused = self.ops.read_linearizable(restore::paused).await?;
+        integrations.retain(|kind| paused.contains(kind));
         let resume = command::cluster::Resume { integrations };
         self.ops.propose_as(authority, resume).await?;
         self.ops.read_linearizable(restore::paused).await

@@ -9,7 +9,8 @@ test('a restored cluster is resumed from its banner', async ({ page, startNode, 
   await admin.signIn(page, '/admin/users');
   const banner = page.getByRole('region', { name: 'Paused after a restore' });
   await expect(banner).toContainText(
-    'Paused: connectors, webhooks, SIEM forwarding, mail, directory sync, backups, expiry.',
+    'Paused: connectors, webhooks, SIEM forwarding, mail, directory sync, backups, expiry, ' +
+      'links, purges.',
   );
   await expect(banner).toContainText('Access that ended after the backup is back.');
   await checkScreen(page, 'admin-paused');
@@ -17,7 +18,8 @@ test('a restored cluster is resumed from its banner', async ({ page, startNode, 
   await button(page, 'Resume mail').click();
   await submit(dialog(page, 'Resume mail'), 'Resume');
   await expect(banner).toContainText(
-    'Paused: connectors, webhooks, SIEM forwarding, directory sync, backups, expiry.',
+    'Paused: connectors, webhooks, SIEM forwarding, directory sync, backups, expiry, ' +
+      'links, purges.',
   );
   await button(page, 'Resume all').click();
   await submit(dialog(page, 'Resume all'), 'Resume');

@@ -96,6 +96,7 @@ pub async fn recover(
     world: &World,
     settings: &Settings,
     without_drives: bool,
+    is_rolled_back: bool,
 ) -> Result<Recovered, RecoverError> {
     match require_drives(world, settings, without_drives).await {
         Err(error) if unfinished_role(&error) != Some(&RecoveryRole::Survivor) => {
@@ -104,7 +105,8 @@ pub async fn recover(
         _ => {}
     }
     let first_dir = settings.data_dirs.first().ok_or(RecoverError::NoFolder)?;
-    Ok(raft::recover(world, first_dir.join("raft"), &settings.raft, &STATE_MACHINE).await?)
+    let path = first_dir.join("raft");
+    Ok(raft::recover(world, path, &settings.raft, &STATE_MACHINE, is_rolled_back).await?)
 }
 
 #[derive(Debug, Clone)]

@@ -2,7 +2,7 @@
 //!
 //! The cluster id stays, so drives and backups still match. All other nodes are removed, and their
 //! drives leave the layout. Acknowledged writes may be missing, so all change-feed cursors expire:
-//! sync clients then merge, and do not mistake a missing file for a deletion.
+//! sync clients and connectors then merge, and do not mistake a missing file for a deletion.
 
 use node_base::{DriveLayout, Epoch};
 use raft_schema::backup::invalidate_cursors;
@@ -14,9 +14,9 @@ use raft_schema::table::cluster::{
 use raft_schema::table::{self, clear};
 use raft_schema::tables::{TableError, Writer};
 
-use crate::restore::close_leases;
+use crate::restore::{close_leases, pause, reset_connectors};
 
-/// Idempotent. Fails if the store does, or has no record of the survivor.
+/// May be repeated. Fails if the store does, or has no record of the survivor.
 pub(crate) fn take_over(tables: &mut dyn Writer, recovery: &Recovery) -> Result<(), TableError> {
     let survivor = recovery.survivor;
     let own = table::get::<Nodes>(tables, &(survivor.0,))?;
@@ -42,6 +42,12 @@ pub(crate) fn take_over(tables: &mut dyn Writer, recovery: &Recovery) -> Result<
     table::put::<ContentChecks>(tables, &(), &0)?;
     close_leases(tables)?;
     invalidate_cursors(tables, recovery.at)?;
+    let hidden = raft_schema::staging::hidden_tenants(tables)?;
+    raft_schema::hidden::write(tables, &hidden, |tables| reset_connectors(tables, recovery.at))?;
+    if let Some(restore_id) = recovery.restore_id {
+        pause(tables, restore_id, recovery.at)?;
+        raft_schema::hidden::write(tables, &hidden, crate::rules::notice::discard_pending)?;
+    }
     crate::rules::deletion::restart_grace(tables, recovery.at)?;
     clear::<Authorities>(tables)?;
     if let Some(authority) = &recovery.authority {
@@ -112,11 +118,13 @@ mod tests {
             at,
             authority: Some(authority.clone()),
             token: (sha256(b"new"), token),
+            restore_id: None,
         };
         for _ in 0..2 {
             take_over(&mut fixture.tables, &recovery).expect("it has a record");
         }
 
+        assert!(raft_meta::query::restore::paused(&fixture.tables).unwrap().is_empty());
         let nodes = table::all::<Nodes>(&fixture.tables, &()).expect("memory");
         let seats: Vec<(u64, DesiredRole)> =
             nodes.iter().map(|((id,), node)| (*id, node.desired_role)).collect();

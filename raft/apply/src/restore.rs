@@ -3,7 +3,8 @@
 //! Users, files, ACLs and keys stay. The old cluster's drive layouts, nodes, write leases and CA
 //! are dropped. Change-feed cursors expire, so sync clients merge and do not mistake a missing file
 //! for a deletion. Integrations are paused, because the old cluster may still be running. So is
-//! expiry, because the backup may be older than any retention period.
+//! expiry, because the backup may be older than any retention period. Links and purges wait until
+//! the revocations and legal holds that the backup lacks are repeated.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -16,7 +17,7 @@ use raft_schema::table::chunk::{
     BackupPins, Chunk, Chunks, LostChunks, PendingDeletions, ProfileCounts, UnreferencedChunks,
 };
 use raft_schema::table::cluster::{
-    Authorities, Clusters, JoinTokens, LayoutPolicies, Layouts, Nodes, Releases,
+    Authorities, Cluster, Clusters, JoinTokens, LayoutPolicies, Layouts, Nodes, Releases,
 };
 use raft_schema::table::connector::ConnectorStates;
 use raft_schema::table::conversion::{Conversion, Conversions, Stage};
@@ -29,7 +30,7 @@ use raft_schema::table::restore::{
 };
 use raft_schema::table::upload::{Writer as WriteId, Writers};
 use raft_schema::table::{self, clear};
-use raft_schema::tables::{TableError, Writer};
+use raft_schema::tables::{Reader, TableError, Writer};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct NewCluster {
@@ -92,23 +93,15 @@ pub fn enable_encryption(tables: &mut dyn Writer, root: &RootKey) -> Result<(), 
 /// # Errors
 /// If the store fails or has no cluster record.
 pub fn bootstrap(tables: &mut dyn Writer, new_cluster: NewCluster) -> Result<(), TableError> {
-    let cluster = table::get::<Clusters>(tables, &())?;
-    let mut cluster = cluster.ok_or(TableError::Invariant("the cluster record is missing"))?;
-    cluster.id = new_cluster.cluster;
-    // Every event in the backup is older than the restore, whatever the clocks say.
-    cluster.log_time = cluster.log_time.after(Duration::from_millis(1)).max(new_cluster.at);
+    let cluster = Cluster { id: new_cluster.cluster, ..load_cluster(tables)? };
     table::put::<Clusters>(tables, &(), &cluster)?;
     let restore_id = (new_cluster.cluster ^ (new_cluster.cluster >> 64)) as u64;
-    table::put::<Restores>(tables, &(cluster.log_time,), &restore_id)?;
+    let now = pause(tables, restore_id, new_cluster.at)?;
     table::put::<LastBackup>(tables, &(), &new_cluster.backup_at)?;
-    let paused = Integration::paused_by_restore(raft_meta::query::certificate::is_used(tables)?);
-    table::put::<PausedIntegrations>(tables, &(), &paused)?;
-    crate::rules::deletion::restart_grace(tables, cluster.log_time)?;
+    crate::rules::deletion::restart_grace(tables, now)?;
     let hidden = raft_schema::staging::hidden_tenants(tables)?;
-    raft_schema::hidden::write(tables, &hidden, |tables| {
-        reset_connectors(tables, cluster.log_time)
-    })?;
-    crate::rules::backup::reset(tables, cluster.log_time)?;
+    raft_schema::hidden::write(tables, &hidden, |tables| reset_connectors(tables, now))?;
+    crate::rules::backup::reset(tables, now)?;
     clear::<Layouts>(tables)?;
     clear::<LayoutPolicies>(tables)?;
     clear::<Nodes>(tables)?;
@@ -129,8 +122,29 @@ pub fn bootstrap(tables: &mut dyn Writer, new_cluster: NewCluster) -> Result<(),
     recount_chunks(tables)
 }
 
+fn load_cluster(tables: &dyn Reader) -> Result<Cluster, TableError> {
+    let cluster = table::get::<Clusters>(tables, &())?;
+    cluster.ok_or(TableError::Invariant("the cluster record is missing"))
+}
+
+/// Records a restore and starts its pause. Returns the new log time.
+pub(crate) fn pause(
+    tables: &mut dyn Writer,
+    restore_id: u64,
+    at: Timestamp,
+) -> Result<Timestamp, TableError> {
+    let mut cluster = load_cluster(tables)?;
+    // Every stored event is older than the restore, whatever the clocks say.
+    cluster.log_time = cluster.log_time.after(Duration::from_millis(1)).max(at);
+    table::put::<Clusters>(tables, &(), &cluster)?;
+    table::put::<Restores>(tables, &(cluster.log_time,), &restore_id)?;
+    let paused = Integration::paused_by_restore(raft_meta::query::certificate::is_used(tables)?);
+    table::put::<PausedIntegrations>(tables, &(), &paused)?;
+    Ok(cluster.log_time)
+}
+
 /// Cancels running syncs with external file servers (connectors), and makes each next run a merge.
-fn reset_connectors(tables: &mut dyn Writer, at: Timestamp) -> Result<(), TableError> {
+pub(crate) fn reset_connectors(tables: &mut dyn Writer, at: Timestamp) -> Result<(), TableError> {
     for (id, mut job) in raft_meta::query::job::active(tables)? {
         if job.kind == CONNECTOR_JOB {
             (job.state, job.updated_at, job.finished_at) = (JobState::Cancelled, at, Some(at));

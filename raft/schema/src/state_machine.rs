@@ -24,6 +24,8 @@ pub struct Recovery {
     pub authority: Option<Authority>,
     /// A join token for replacement nodes, with the digest of its secret.
     pub token: (Sha256, JoinToken),
+    /// Set if the node's data was rolled back, which counts as a restore with this id.
+    pub restore_id: Option<u64>,
 }
 
 /// A move for [`StateMachine::try_move`].

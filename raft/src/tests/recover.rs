@@ -38,7 +38,7 @@ async fn inspect(world: &World) -> Result<RaftInfo, RecoverError> {
 async fn recover(world: &World) -> Result<Recovered, RecoverError> {
     let inner = world.clone();
     let recovering =
-        async move { recover_with(&inner, PathBuf::from(FOLDER), &settings(), RULES).await };
+        async move { recover_with(&inner, PathBuf::from(FOLDER), &settings(), RULES, false).await };
     on(world, recovering).await
 }
 
@@ -182,7 +182,7 @@ fn a_recovery_that_loses_power_at_any_moment_is_done_again_and_loses_nothing() {
                 sim.crash_instead_of_change(node, sim.draw(1..60));
                 let inner = world.clone();
                 drop(world.spawn(async move {
-                    drop(recover_with(&inner, FOLDER.into(), &settings(), RULES).await);
+                    drop(recover_with(&inner, FOLDER.into(), &settings(), RULES, false).await);
                 }));
                 tokio::select! {
                     () = sim.down(node) => {}

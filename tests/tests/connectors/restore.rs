@@ -16,8 +16,17 @@ use tests_remote::Samba;
 use super::{ALLOW_LOOPBACK, Admin, Connector, SMB, checksum, list, local_tree, put, text};
 use crate::audit::receiver::Receiver;
 
-const KINDS: [&str; 7] =
-    ["connectors", "webhooks", "forwarding", "mail", "directory", "backups", "expiry"];
+const KINDS: [&str; 9] = [
+    "connectors",
+    "webhooks",
+    "forwarding",
+    "mail",
+    "directory",
+    "backups",
+    "expiry",
+    "links",
+    "purges",
+];
 
 /// A TCP relay on loopback that counts connections.
 struct Relay {

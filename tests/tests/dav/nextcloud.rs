@@ -20,8 +20,9 @@ fn an_app_signs_in_finds_changes_and_uploads() {
 }
 
 /// C2: unless the fingerprint of its root changes, a client deletes what a restored backup lacks.
+/// P11: a link may have been revoked since.
 #[test]
-fn a_restore_changes_the_data_fingerprint_of_every_folder() {
+fn a_restore_or_rollback_changes_every_data_fingerprint_and_pauses_links() {
     let home = tempfile::tempdir().expect("a folder");
     let server = Start::at(&home.path().join("live")).ready();
     let (mut ann, _) = team(&server);
@@ -34,17 +35,27 @@ fn a_restore_changes_the_data_fingerprint_of_every_folder() {
             found.expect(207).between("<oc:data-fingerprint>", "<")
         })
     };
-    let (before, backups) = (fingerprints(&ann), home.path().join("backups").display().to_string());
+    let link = ann.cli.run(&["link", "create", "Team:/a", "--json"]).json();
+    let mut before = fingerprints(&ann);
+    let backups = home.path().join("backups").display().to_string();
     server.command(&["backup", "--to", &backups]);
     ann.put(&format!("{HOME}/Team/a/new"), "1").expect(201);
     assert_eq!(fingerprints(&ann), before);
 
     let start = crate::cluster::node(home.path(), 2);
-    crate::cluster::succeeded(&start.form(&["restore", "--from", &backups]));
-    let restored = start.ready();
-    ann.url.clone_from(&restored.url);
-    for (old, new) in before.into_iter().zip(fingerprints(&ann)) {
-        assert_ne!(old, new);
+    let rollback = ["recover", "--survivor", "--accept-loss", "--rolled-back"];
+    for command in [&["restore", "--from", backups.as_str()][..], &rollback[..]] {
+        crate::cluster::succeeded(&start.form(command));
+        let restored = start.ready();
+        ann.url.clone_from(&restored.url);
+        let after = fingerprints(&ann);
+        assert!(before.iter().zip(&after).all(|(old, new)| old != new), "{after:?}");
+        before = after;
+        let url = format!("{}/api/v1/external/{}", restored.url, text(&link["token"]));
+        send("GET", &url, &[], "").expect(403);
+        restored.command(&["resume", "all"]);
+        send("GET", &url, &[], "").expect(200);
+        assert_eq!(restored.stop(), Some(0));
     }
 }
 

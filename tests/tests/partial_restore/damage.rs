@@ -336,6 +336,7 @@ fn a_backup_from_before_a_rollback_revives_no_member() {
     succeeded(&start.form(&["restore", "--from", &early]));
     let server = start.ready();
     let admin = Session::new(&server, ADMIN);
+    server.command(&["resume", "purges"]);
     for suffix in [format!("/members/{}", users[2]).as_str(), "", "?permanent=true"] {
         admin.call("DELETE", &format!("/shares/{share}{suffix}"), Value::Null);
     }

@@ -14,6 +14,7 @@ use raft_meta::query::{self};
 use raft_meta::table::acl::Target;
 use raft_meta::table::item::ItemId;
 use raft_meta::table::link::{Access, Action, LinkKind, LinkRefusal};
+use raft_meta::table::restore::Integration;
 use raft_meta::{Actor, LinkVisitor, Refusal};
 
 use super::LinkOps;
@@ -117,7 +118,11 @@ impl LinkOps<'_> {
             (key.to_owned(), client.session_tokens.clone(), self.ops.world.clone());
         let found = self.ops.read_linearizable(move |tables| {
             let now = query::log_time(tables)?.max(world.wall());
-            let Some(state) = link::find(tables, now, &key)? else { return Ok(None) };
+            let Some(mut state) = link::find(tables, now, &key)? else { return Ok(None) };
+            // Only visitors see the pause: lists and reports must show what resuming will open.
+            if state.blocked.is_none() && query::restore::is_paused(tables, Integration::Links)? {
+                state.blocked = Some(LinkRefusal::Disabled);
+            }
             let secrets = &state.link.secrets;
             let session = tokens.iter().find_map(|token| Session::verify(token, secrets, now));
             let id = session.as_ref().map(|session| session.id);

@@ -7,7 +7,8 @@ use utoipa::ToSchema;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PausedIntegrations {
     /// Any of `connectors`, `webhooks`, `forwarding` (to SIEM sinks), `mail`, `directory`,
-    /// `backups`, `certificates` and `expiry` (deletion by age). Later versions may add names.
+    /// `backups`, `certificates`, `links`, `purges` and `expiry` (deletion by age). Later versions
+    /// may add names.
     pub paused: Vec<String>,
     /// In the response to resuming `backups`: why the schedule cannot work, and what to do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -19,7 +20,7 @@ pub struct PausedIntegrations {
 #[serde(deny_unknown_fields)]
 pub struct ResumeIntegrations {
     /// Any of `connectors`, `webhooks`, `forwarding`, `mail`, `directory`, `backups`,
-    /// `certificates` and `expiry`, or `all`.
+    /// `certificates`, `links`, `purges` and `expiry`, or `all`.
     #[schema(min_items = 1, max_items = 16)]
     pub integrations: Vec<String>,
 }

@@ -22,6 +22,7 @@ export function PausedBanner() {
   const label = (kind: string) => text.kinds[kind] ?? kind;
   const warning = (kind: string) => {
     if (kind === 'expiry') return text.expiryWarning;
+    if (kind === 'links' || kind === 'purges') return text.accessIsBack;
     return kind === 'all' ? `${text.expiryWarning} ${text.warning}` : text.warning;
   };
   const resume = (kind: string) =>

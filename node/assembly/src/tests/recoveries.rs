@@ -16,7 +16,7 @@ use crate::recover::{FollowOptions, RecoverError, Recovered, follow, recover};
 
 async fn recover_in(world: &World, without_drives: bool) -> Result<Recovered, RecoverError> {
     let inner = world.clone();
-    on(world, async move { recover(&inner, &settings(None), without_drives).await }).await
+    on(world, async move { recover(&inner, &settings(None), without_drives, false).await }).await
 }
 
 /// Copies the data of node `from` to machine `to`, and makes it follow node 3.

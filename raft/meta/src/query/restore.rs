@@ -1,7 +1,7 @@
 //! When the last backup was made, and which *integrations* (work that acts on another system or
 //! destroys data) a restore from a backup has paused.
 //!
-//! Only a restore starts a pause, before any node runs. A stale read therefore never misses one.
+//! A pause starts only while no node runs. A stale read therefore never misses one.
 
 use node_base::{ConnectorId, TenantId, Timestamp};
 use raft_schema::caller::Scope;
@@ -36,6 +36,11 @@ pub fn is_paused(tables: &dyn Reader, integration: Integration) -> Result<bool, 
 /// no older version writes that pause.
 pub fn is_expiry_paused(tables: &dyn Reader) -> Result<bool, TableError> {
     is_paused(tables, Integration::Expiry)
+}
+
+/// Whether legal holds and retention policies may be missing, so that all content counts as held.
+pub fn are_purges_paused(tables: &dyn Reader) -> Result<bool, TableError> {
+    is_paused(tables, Integration::Purges)
 }
 
 /// Whether a deletion waits for the pause to end. One requested after the restore does not.

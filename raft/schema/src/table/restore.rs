@@ -23,7 +23,7 @@ tables! {
     LastBackup(313, "last_backup"): () => Timestamp, owner Cluster, tenant_archive Omitted;
 }
 
-/// A kind of work that acts on another system or destroys data. A restore pauses each of them.
+/// A kind of work that reaches outside the cluster or destroys data. A restore pauses each of them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Integration {
     Connectors,
@@ -39,13 +39,14 @@ pub enum Integration {
     Expiry,
     /// Orders of HTTPS certificates. Only a cluster that has placed one pauses them.
     Certificates,
+    /// Visits to external links, which may have been revoked after the backup.
+    Links,
+    /// Permanent deletion on request, which a later legal hold or retention policy may forbid.
+    Purges,
 }
 
 impl Integration {
-    /// Nodes below this feature level cannot decode [`Self::Expiry`] and [`Self::Certificates`].
-    pub const EXPIRY_LEVEL: u32 = 4;
-
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 10] = [
         Self::Connectors,
         Self::Webhooks,
         Self::Forwarding,
@@ -54,6 +55,8 @@ impl Integration {
         Self::Backups,
         Self::Expiry,
         Self::Certificates,
+        Self::Links,
+        Self::Purges,
     ];
 
     /// Returns what a restore pauses.
@@ -73,6 +76,8 @@ impl Integration {
             Self::Backups => "backups",
             Self::Expiry => "expiry",
             Self::Certificates => "certificates",
+            Self::Links => "links",
+            Self::Purges => "purges",
         }
     }
 

@@ -16,6 +16,8 @@ export const clusterText = {
       backups: 'Sicherungen',
       certificates: 'Zertifikatsbestellungen',
       expiry: 'Löschfristen',
+      links: 'Links',
+      purges: 'endgültiges Löschen',
     },
     summary: (kinds: string[]) =>
       'Dieser Cluster wurde aus einem Backup wiederhergestellt. Pausiert: ' +

@@ -15,6 +15,8 @@ export const clusterText = {
       backups: 'backups',
       certificates: 'certificate orders',
       expiry: 'expiry',
+      links: 'links',
+      purges: 'purges',
     } as Record<string, string>,
     summary: (kinds: string[]) =>
       `This cluster was restored from a backup. Paused: ${kinds.join(', ')}.`,

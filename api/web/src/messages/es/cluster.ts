@@ -16,6 +16,8 @@ export const clusterText = {
       backups: 'copias de seguridad',
       certificates: 'solicitudes de certificado',
       expiry: 'caducidad',
+      links: 'enlaces',
+      purges: 'eliminación definitiva',
     },
     summary: (kinds: string[]) =>
       `Este clúster se restauró desde una copia de seguridad. En pausa: ${kinds.join(', ')}.`,

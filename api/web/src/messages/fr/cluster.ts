@@ -16,6 +16,8 @@ export const clusterText = {
       backups: 'sauvegardes',
       certificates: 'demandes de certificat',
       expiry: 'expiration',
+      links: 'liens',
+      purges: 'suppression définitive',
     },
     summary: (kinds: string[]) =>
       `Ce cluster a été restauré depuis une sauvegarde. En pause\u00a0: ${kinds.join(', ')}.`,

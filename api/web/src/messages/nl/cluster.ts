@@ -16,6 +16,8 @@ export const clusterText = {
       backups: 'back-ups',
       certificates: 'certificaataanvragen',
       expiry: 'Bewaartermijnen',
+      links: 'Links',
+      purges: 'Definitief verwijderen',
     },
     summary: (kinds: string[]) =>
       `Dit cluster is hersteld uit een back-up. Gepauzeerd: ${kinds.join(', ')}.`,

@@ -15,6 +15,9 @@ use crate::rules::{Abort, Txn};
 const SWEEP_MAX: usize = 256;
 
 fn is_held(tables: &dyn Reader, tenant: TenantId, file: FileId) -> Result<bool, TableError> {
+    if raft_meta::query::restore::are_purges_paused(tables)? {
+        return Ok(true);
+    }
     let Some(mut coverage) = Coverage::of(tables, tenant)? else { return Ok(false) };
     let Some(item) = table::get::<Items>(tables, &(tenant, ItemId::File(file)))? else {
         return Ok(false);

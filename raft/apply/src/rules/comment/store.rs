@@ -108,6 +108,9 @@ fn is_protected(
     written_at: Timestamp,
 ) -> Result<bool, TableError> {
     let tables = txn.reader();
+    if raft_meta::query::restore::are_purges_paused(tables)? {
+        return Ok(true);
+    }
     let Some(mut coverage) = Coverage::of(tables, tenant)? else { return Ok(false) };
     let Some(item) = table::get::<Items>(tables, &(tenant, ItemId::File(file)))? else {
         return Ok(false);

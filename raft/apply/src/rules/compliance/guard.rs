@@ -7,6 +7,7 @@ use node_base::plant::{self, Bug};
 use node_base::{Duration, FileId, ShareId, TenantId, Timestamp};
 use raft_meta::query::clock::confirmed_time;
 use raft_meta::query::compliance::coverage::{self, Coverage};
+use raft_meta::query::restore::are_purges_paused;
 use raft_meta::query::tree::contents;
 use raft_schema::chain::Chain;
 use raft_schema::field;
@@ -17,6 +18,7 @@ use raft_schema::table::item::{
     Item, ItemId, Items, Parent, TrashByAge, Version, Versions, VersionsByAge,
 };
 use raft_schema::table::recovery::RetainedByAge;
+use raft_schema::table::restore::Integration;
 use raft_schema::table::{self, Part};
 use raft_schema::tables::{Reader, TableError};
 
@@ -29,12 +31,21 @@ const WALK_MAX: usize = 100_000;
 /// How long expiry leaves skipped entries alone while the rules do not change.
 const RECHECK_AFTER: Duration = Duration::from_secs(24 * 3_600);
 
+/// Rejects a permanent deletion while a restored cluster may lack the rule that forbids it.
+pub(crate) fn require_purges_resumed(txn: &Txn<'_>) -> Result<(), Abort> {
+    if are_purges_paused(txn.reader())? {
+        return Err(field::rule("id", &Integration::Purges.paused_message()).into());
+    }
+    Ok(())
+}
+
 /// Rejects the permanent deletion of the resource if it is or contains a protected file.
 pub(crate) fn require_purgeable(
     txn: &Txn<'_>,
     chain: &Chain,
     descendants: Descendants,
 ) -> Result<(), Abort> {
+    require_purges_resumed(txn)?;
     let Some(mut coverage) = Coverage::of(txn.reader(), txn.author()?.0)? else { return Ok(()) };
     let (refusal, _) = match chain.items.first() {
         None => search(txn, &mut coverage, chain.share_id, None)?,

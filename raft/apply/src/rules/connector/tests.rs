@@ -209,6 +209,24 @@ fn a_target_that_was_renamed_before_level_5_is_found_through_its_records() {
     assert!(table::all::<ConnectorTargets>(&fixture.tables, &()).unwrap().is_empty());
 }
 
+#[test]
+fn a_connector_merges_after_a_recovery() {
+    use raft_schema::command::{Command, MaintenanceCommand};
+    use raft_schema::state_machine::Recovery;
+    use raft_schema::table::cluster::JoinToken;
+
+    let mut fixture = Fixture::new();
+    let (tenant, row) = (fixture.tenant, settings(&fixture));
+    let key = (tenant, connect(&mut fixture, row).unwrap());
+    let (node, at) = (node_base::NodeId(1), fixture.now);
+    let start = MaintenanceCommand::StartNode { node, address: "a:1".into(), zone: "z".into() };
+    fixture.run_node(Command::Maintenance(start)).unwrap();
+    let token = (node_base::sha256(b"new"), JoinToken { expires_at: at, uses_left: 1 });
+    let recovery = Recovery { survivor: node, at, authority: None, token, restore_id: None };
+    crate::recover::take_over(&mut fixture.tables, &recovery).unwrap();
+    assert!(raft_meta::query::restore::is_merging(&fixture.tables, key).unwrap());
+}
+
 /// C3: after a planned move, a merge would write old content over the source's edits.
 #[test]
 fn an_imported_connector_continues_if_its_tenant_was_suspended() {

@@ -69,6 +69,7 @@ pub(super) fn delete(txn: &mut Txn<'_>, file: FileId, number: u32) -> Result<(),
         );
         return Err(Refusal::invalid("version", rule).into());
     }
+    guard::require_purges_resumed(txn)?;
     if let Some(refusal) = guard::version_protection(txn, tenant, (id, &item), &row)? {
         return Err(Refusal::Compliance(refusal).into());
     }

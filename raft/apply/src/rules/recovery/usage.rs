@@ -180,6 +180,9 @@ fn may_destroy(
     if administers_share(tables, &Viewer::of_user(tables, txn.now, tenant, user)?, &root)? {
         return Ok(false);
     }
+    if query::restore::are_purges_paused(tables)? {
+        return Ok(false);
+    }
     let Some(mut coverage) = Coverage::of(tables, tenant)? else { return Ok(true) };
     Ok(guard::file_protection(txn, &mut coverage, id, item)?.is_none())
 }

@@ -1,4 +1,4 @@
-//! A restored cluster deletes nothing by age until it is resumed.
+//! A restored cluster deletes nothing until it is resumed.
 
 use raft_meta::query;
 use raft_schema::command::audit::Configure;
@@ -52,5 +52,26 @@ fn trash_versions_audit_events_and_retention_wait_for_the_end_of_the_pause() {
             !matches!(item.state, ItemState::Trashed(_)),
         ];
         assert_eq!(kept, [is_kept; 4]);
+    }
+}
+
+/// The backup cannot know a later legal hold.
+#[test]
+fn permanent_deletions_wait_for_the_end_of_the_pause() {
+    let mut tree = Tree::new();
+    let (ann, file) = (tree.fixture.ann, tree.file(None, "a", 1));
+    let folder = tree.folder(None, "b");
+    tree.commit(ann, FileDestination::Replace { file, base: None }, 2).unwrap();
+    let cluster = NewCluster { cluster: 9, at: tree.fixture.now, backup_at: tree.fixture.now };
+    bootstrap(&mut tree.fixture.tables, cluster).unwrap();
+
+    for (resumed, is_allowed) in [(Integration::Links, false), (Integration::Purges, true)] {
+        tree.fixture.run_node(Resume { integrations: vec![resumed] }.into_command()).unwrap();
+        let commands = [
+            ItemCommand::DeleteVersion { file, number: 1 },
+            ItemCommand::Purge { item: ItemId::File(file) },
+            ItemCommand::Purge { item: ItemId::Folder(folder) },
+        ];
+        assert_eq!(commands.map(|command| tree.run(ann, command).is_ok()), [is_allowed; 3]);
     }
 }
