@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use api_ops::meta::command::directory_sync::{
     AddListPage, Apply, CHANGES_MAX, Change, NotePasswordStamp, PublishList,
 };
-use api_ops::meta::query::directory_sign_in::{UsedPassword, stamped_phc};
+use api_ops::meta::query::directory_sign_in::{UsedPassword, is_changed_since, stamped_phc};
 use api_ops::meta::query::directory_sync::{self, LinkedEntries};
 use api_ops::meta::query::level;
 use api_ops::meta::table::directory_sync::{
@@ -120,9 +120,13 @@ impl SyncRun<'_> {
         used: Vec<UsedPassword>,
         source: &Snapshot,
     ) -> Result<(), OpError> {
-        for UsedPassword { user, guid, phc: old_phc } in used {
+        for UsedPassword { user, guid, phc: old_phc, disabled_at } in used {
             let stamp = source.password_stamps.get(&guid).copied();
-            if self.mode != SyncMode::DryRun && stamped_phc(&old_phc, stamp) != old_phc {
+            let is_new = match disabled_at {
+                Some(time) => is_changed_since(stamp, time),
+                None => stamped_phc(&old_phc, stamp) != old_phc,
+            };
+            if self.mode != SyncMode::DryRun && is_new {
                 self.ops.propose_as_node(NotePasswordStamp { user, old_phc, stamp }).await?;
             }
         }

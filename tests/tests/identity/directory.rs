@@ -131,7 +131,7 @@ fn a_new_directory_password_ends_older_sessions_at_the_next_sign_in_or_sync() {
         wait("the sync ends", || site.get("/admin/directory")["status"] == "idle");
     };
     let new = json!({"name": "Phone", "scopes": ["files:read"]});
-    let [(first, kept), (zoe, app)] = [ANN, ZOE].map(|email| {
+    let [(first, phone), (zoe, app)] = [ANN, ZOE].map(|email| {
         let token = site.token(email, PASSWORD);
         let created = call(&site.server, &token, "POST /users/me/app-passwords", &new, 201);
         (token, text(&created["secret"]))
@@ -139,7 +139,7 @@ fn a_new_directory_password_ends_older_sessions_at_the_next_sign_in_or_sync() {
     slapd.replace("Ann", "userPassword", Some("a new password"));
     let second = site.token(ANN, "a new password");
     check(&first, 401);
-    check(&kept, 200);
+    check(&phone, 401);
 
     for (name, value) in [("userPassword", "a new password"), ("pwdReset", "TRUE")] {
         slapd.replace(r"Zoë\, *)(uid\=* \\", name, Some(value));
@@ -150,6 +150,26 @@ fn a_new_directory_password_ends_older_sessions_at_the_next_sign_in_or_sync() {
         check(&app, status);
         check(&second, 200);
     }
+}
+
+/// P12.
+#[test]
+fn a_local_password_does_not_return_after_a_new_directory_password() {
+    let slapd = Slapd::start();
+    let site = Site::start(&slapd, 0);
+    let switch = |is_enabled: bool| site.call(SWITCH, &json!({"enabled": is_enabled}), 200);
+    switch(false);
+    site.set_password(ANN, 200);
+    site.set_password(ZOE, 200);
+    let token = site.token(ANN, LOCAL);
+    switch(true);
+    slapd.replace("Ann", "userPassword", Some("a new password"));
+    site.call("POST /admin/directory/sync", &json!({"mode": "normal"}), 202);
+    wait("the sync ends", || site.get("/admin/directory")["status"] == "idle");
+    get(&site.server, &token, "/users/me", 401);
+    switch(false);
+    site.enter(ANN, LOCAL).shows(401, WRONG);
+    site.enter(ZOE, LOCAL).shows(200, SIGNED_IN);
 }
 
 #[test]

@@ -26,8 +26,6 @@ use super::{Abort, Txn, belonging, credential, session};
 
 /// The lifetime of an unused refresh token.
 pub(super) const REFRESH_KEPT: Duration = Duration::from_secs(30 * 24 * 3600);
-/// How far a directory's clock may be behind. Kerberos allows as much.
-const DIRECTORY_SKEW_MAX: Duration = Duration::from_secs(300);
 /// In bytes.
 const KID_MAX: usize = 64;
 const KEY_MAX: usize = 4_096;
@@ -121,7 +119,8 @@ pub(super) fn accepted_password(
     Ok(Password { failures: 0, failed_at: None, ..row })
 }
 
-/// As with a local password, a change ends the sessions, and a reset also the app passwords.
+/// A change ends the sessions, the app passwords and a disabled local password. Any change may be a
+/// reset after a theft: a directory marks a reset at most until the user chooses a password.
 pub(super) fn note_password_stamp(
     txn: &mut Txn<'_>,
     key: (TenantId, UserId),
@@ -129,23 +128,29 @@ pub(super) fn note_password_stamp(
     stamp: Option<PasswordStamp>,
 ) -> Result<(), Abort> {
     let phc = directory_sign_in::stamped_phc(old_phc, stamp);
-    let row = table::get::<Passwords>(txn.reader(), &key)?;
-    let Some(row) = row.filter(|row| row.is_in_directory() && row.phc == old_phc) else {
-        return Ok(());
-    };
-    if phc == old_phc || !directory_sign_in::applies_to(txn.reader(), key)? {
+    let Some(row) = table::get::<Passwords>(txn.reader(), &key)? else { return Ok(()) };
+    let stored = if row.is_in_directory() { row.phc.as_str() } else { DIRECTORY_PHC };
+    if stored != old_phc || phc == old_phc || !directory_sign_in::applies_to(txn.reader(), key)? {
         return Ok(());
     }
-    let is_reset = stamp.is_some_and(|it| it.is_reset);
-    // A first stamp may only have become readable. The row has the time of the first sign-in.
-    let predates_sign_in = old_phc == directory_sign_in::stamped_phc(DIRECTORY_PHC, None)
-        && stamp.is_some_and(|it| it.changed_at.after(DIRECTORY_SKEW_MAX) < row.changed_at);
-    if old_phc == DIRECTORY_PHC || (predates_sign_in && !is_reset) {
+    let is_first = old_phc == DIRECTORY_PHC;
+    let is_changed = if is_first {
+        directory_sign_in::enabled_at(txn.reader(), key.0)?
+            .is_some_and(|time| directory_sign_in::is_changed_since(stamp, time))
+    } else {
+        // A first stamp may only have become readable. The row has the time of the first sign-in.
+        old_phc != directory_sign_in::stamped_phc(DIRECTORY_PHC, None)
+            || directory_sign_in::is_changed_since(stamp, row.changed_at)
+    };
+    if is_changed {
+        credential::revoke_app_passwords(txn, key.0, key.1)?;
+    }
+    if row.is_in_directory() && (is_first || !is_changed) {
         let row = Password { phc, changed_at: txn.now, ..row };
         return Ok(table::put::<Passwords>(txn.tables, &key, &row)?);
     }
-    if is_reset {
-        credential::revoke_app_passwords(txn, key.0, key.1)?;
+    if !is_changed {
+        return Ok(());
     }
     store_password(txn, key, &phc).map(drop)
 }

@@ -1,7 +1,7 @@
 //! Decides which users sign in with their LDAP password. The callers check permissions.
 
 use node_base::plant::{self, Bug};
-use node_base::{TenantId, Timestamp};
+use node_base::{Duration, TenantId, Timestamp};
 use raft_schema::command::directory_sync::PasswordStamp;
 use raft_schema::table;
 use raft_schema::table::account_code::AccountKey;
@@ -13,11 +13,17 @@ use raft_schema::table::people::{AdminRole, ProvisioningSource, UserStatus, User
 use raft_schema::table::provisioning::UserProfiles;
 use raft_schema::tables::{Reader, TableError};
 
+/// How far a directory's clock may be behind. Kerberos allows as much.
+const SKEW_MAX: Duration = Duration::from_secs(300);
 /// Why such a user gets no password here.
 pub const MANAGED_RULE: &str = "signs in with the directory's password; change it in the directory";
 
 pub fn is_enabled(tables: &dyn Reader, tenant: TenantId) -> Result<bool, TableError> {
     table::has::<DirectorySignIns>(tables, &(tenant,))
+}
+
+pub fn enabled_at(tables: &dyn Reader, tenant: TenantId) -> Result<Option<Timestamp>, TableError> {
+    table::get::<DirectorySignIns>(tables, &(tenant,))
 }
 
 pub fn is_enabled_anywhere(tables: &dyn Reader) -> Result<bool, TableError> {
@@ -82,12 +88,20 @@ pub fn stamped_phc(old_phc: &str, stamp: Option<PasswordStamp>) -> String {
     }
 }
 
-/// A directory's password that a user has signed in with.
+/// Returns whether the directory's password may have been set after this time.
+pub fn is_changed_since(stamp: Option<PasswordStamp>, time: Timestamp) -> bool {
+    stamp.is_some_and(|it| it.is_reset || it.changed_at.after(SKEW_MAX) >= time)
+}
+
+/// A password that a directory's user has signed in with: the directory's, or a disabled local one.
 #[derive(Debug)]
 pub struct UsedPassword {
     pub user: AccountKey,
     pub guid: Vec<u8>,
+    /// [`DIRECTORY_PHC`] for a local password.
     pub phc: String,
+    /// When directory sign-in has disabled a local password.
+    pub disabled_at: Option<Timestamp>,
 }
 
 pub fn used_passwords(
@@ -96,11 +110,15 @@ pub fn used_passwords(
 ) -> Result<Vec<UsedPassword>, TableError> {
     let mut used = Vec::new();
     for (user, row) in table::all::<Passwords>(tables, &(tenant,))? {
-        if row.is_in_directory()
-            && row.phc != DIRECTORY_PHC
+        if row.phc != DIRECTORY_PHC
             && let Some(guid) = entry_id(tables, user)?
         {
-            used.push(UsedPassword { user, guid, phc: row.phc });
+            let (phc, disabled_at) = if row.is_in_directory() {
+                (row.phc, None)
+            } else {
+                (DIRECTORY_PHC.to_owned(), enabled_at(tables, tenant)?)
+            };
+            used.push(UsedPassword { user, guid, phc, disabled_at });
         }
     }
     Ok(used)

@@ -37,8 +37,8 @@ tables! {
         owner Tenant, tenant_archive Exported, where child_of Directories[0];
     RemovalReviews(895, "directory_removal_reviews"): (TenantId,) => RemovalReview,
         owner Tenant, tenant_archive Omitted, where child_of Directories[0];
-    /// The directories that check their users' passwords.
-    DirectorySignIns(940, "directory_sign_ins"): (TenantId,) => (),
+    /// The directories that check their users' passwords, and since when.
+    DirectorySignIns(940, "directory_sign_ins"): (TenantId,) => Timestamp,
         owner Tenant, tenant_archive Exported, where child_of Directories[0];
     /// The directories whose URL a super administrator has allowed to be on a private network.
     PrivateDirectories(941, "private_directories"): (TenantId,) => (),

@@ -16,25 +16,26 @@ pub(super) fn set_sign_in(txn: &mut Txn<'_>, is_enabled: bool) -> Result<(), Abo
         let rule = "you sign in through this directory; ask an administrator with a local password";
         return Err(field::rule("directory", rule).into());
     }
-    set_flag::<DirectorySignIns>(txn, "sign_in", is_enabled)
+    let since = is_enabled.then_some(txn.now);
+    set_flag::<DirectorySignIns>(txn, "sign_in", since.as_ref())
 }
 
 pub(super) fn set_private(txn: &mut Txn<'_>, is_private: bool) -> Result<(), Abort> {
-    set_flag::<PrivateDirectories>(txn, "private_network", is_private)
+    set_flag::<PrivateDirectories>(txn, "private_network", is_private.then_some(&()))
 }
 
-fn set_flag<T: Table<Key = (TenantId,), Row = ()>>(
+fn set_flag<T: Table<Key = (TenantId,)>>(
     txn: &mut Txn<'_>,
     name: &'static str,
-    is_set: bool,
+    row: Option<&T::Row>,
 ) -> Result<(), Abort> {
     let (tenant, _) = txn.author()?;
-    match (table::has::<T>(txn.reader(), &(tenant,))?, is_set) {
-        (false, true) => table::put::<T>(txn.tables, &(tenant,), &())?,
-        (true, false) => table::delete::<T>(txn.tables, &(tenant,))?,
+    match (table::has::<T>(txn.reader(), &(tenant,))?, row) {
+        (false, Some(row)) => table::put::<T>(txn.tables, &(tenant,), row)?,
+        (true, None) => table::delete::<T>(txn.tables, &(tenant,))?,
         _ => return Ok(()),
     }
-    let payload = vec![(name, is_set.to_string())];
+    let payload = vec![(name, row.is_some().to_string())];
     audit::record(
         txn,
         tenant,
