@@ -61,6 +61,8 @@ export interface Job {
   entries: Entry[];
   /** Missing in jobs that an earlier release saved. */
   accepted?: Accepted;
+  /** The existing subfolders and files that it writes to. Each can have outsiders of its own. */
+  reached?: string[];
   /** The value of `interruptions` at the last check of access. Unset when the job resumes. */
   checkedAt?: number;
   /** Ends with the last check of access that was requested. */

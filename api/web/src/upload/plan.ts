@@ -41,6 +41,14 @@ class Destination {
     return lookup(name);
   }
 
+  /** Returns the deepest existing subfolder above a path. */
+  async folderAbove(path: string): Promise<Item | undefined> {
+    const [parent] = splitPath(path);
+    if (parent === '') return undefined;
+    const item = await this.find(parent);
+    return item?.type === 'folder' ? item : this.folderAbove(parent);
+  }
+
   /** Returns the id of a folder, which is created with its parents if it does not exist. */
   async ensureFolder(path: string): Promise<string> {
     if (path === '') return this.place.folderId;
@@ -141,12 +149,16 @@ function replacementPicker(destination: Destination, entries: Entry[]) {
   };
 }
 
-/** Gives each entry a target, or ends it. `ask` is called once if some files already exist. */
+/**
+ * Gives each entry a target, or ends it. `ask` is called once if some files already exist. Before
+ * any change, `confirm` gets the existing subfolders and files that receive content.
+ */
 export async function plan(
   place: Place,
   entries: Entry[],
   signal: AbortSignal,
   ask: (paths: string[]) => Promise<Choice>,
+  confirm: (ids: string[]) => Promise<void>,
 ): Promise<void> {
   const [first] = entries;
   if (first?.versionOf) return planVersion(first, first.versionOf, signal);
@@ -161,6 +173,17 @@ export async function plan(
   }
   const choice =
     existing.size > 0 ? await ask([...existing.keys()].map(({ path }) => path)) : 'skip';
+  const reached = new Set<string>();
+  for (const entry of entries.filter(({ status }) => status !== 'done')) {
+    const item = existing.get(entry);
+    if (item && choice === 'skip') continue;
+    const folder = await persist(signal, () => destination.folderAbove(entry.path));
+    const replaced = item
+      ? choice === 'replace' && isFile(item) && item.id
+      : entry.target?.replaces?.fileId;
+    for (const id of [folder?.id, replaced]) if (id) reached.add(id);
+  }
+  await confirm([...reached]);
   const taken = new Set(entries.map(({ path }) => fold(path)));
   const pickReplacement = replacementPicker(destination, first?.job.entries ?? []);
 

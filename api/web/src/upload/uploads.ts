@@ -58,14 +58,26 @@ function fail(failed: Entry[], error: unknown): void {
     Object.assign(entry, { status: 'failed', message: errorMessage(error) });
 }
 
-/** After an interruption, asks about new outsiders. Pauses the job and rejects on a refusal. */
-async function recheck(job: Job, signal: AbortSignal): Promise<void> {
+/**
+ * Asks about new outsiders after an interruption, or if the job has `reached` further items. Pauses
+ * the job and rejects on a refusal.
+ */
+async function recheck(job: Job, signal: AbortSignal, reached: string[]): Promise<void> {
   signal.throwIfAborted();
-  if (job.checkedAt === interruptions.get()) return;
+  if (reached.length === 0 && job.checkedAt === interruptions.get()) return;
+  const ids = [...new Set([...(job.reached ?? []), ...reached])];
   const open = job.entries.filter(({ status }) => status !== 'done');
   const id = open[0]?.versionOf ?? resourceOf(job.place).id;
+  // They count as the destination's, so that a link which subfolders inherit is accepted once.
+  const fetchAll = async () => {
+    const found = await fetchOutsiders([id, ...ids]);
+    return [...new Set(found.map(({ sentence }) => sentence))].map((sentence) => ({
+      id,
+      sentence,
+    }));
+  };
   const check = () =>
-    persist(signal, async () => ({ outsiders: await fetchOutsiders([id]) }))
+    persist(signal, async () => ({ outsiders: await fetchAll() }))
       .catch(() => ({ isUnchecked: true }))
       .finally(() => signal.throwIfAborted());
   const name = job.accepted?.name ?? filesText.folder;
@@ -78,12 +90,13 @@ async function recheck(job: Job, signal: AbortSignal): Promise<void> {
     throw new Error('The upload is paused');
   }
   job.accepted = { name, outsiders };
+  job.reached = ids;
   job.checkedAt = interruptions.get();
 }
 
 /** The tasks of a job take turns, so that one answer serves them all. */
-function recheckInTurn(job: Job, signal: AbortSignal): Promise<void> {
-  const turn = Promise.resolve(job.checking).then(() => recheck(job, signal));
+function recheckInTurn(job: Job, signal: AbortSignal, reached: string[] = []): Promise<void> {
+  const turn = Promise.resolve(job.checking).then(() => recheck(job, signal, reached));
   job.checking = turn.catch(() => undefined);
   return turn;
 }
@@ -94,7 +107,7 @@ async function planJob(job: Job): Promise<void> {
   const { signal } = job.planning;
   // Planning creates folders.
   await recheckInTurn(job, signal)
-    .then(() => plan(job.place, pending, signal, ask))
+    .then(() => plan(job.place, pending, signal, ask, (ids) => recheckInTurn(job, signal, ids)))
     .catch((error) => fail(pending.filter(needsPlan), error));
   job.planning = undefined;
   advance();
