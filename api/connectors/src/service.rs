@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use api_connectors_source::{ErrorKind, Secret, SharePointSource, SmbSource, Source, SourceError};
+use api_connectors_source::{
+    Acl, ErrorKind, Secret, SharePointSource, SmbSource, Source, SourceError,
+};
 use api_egress::EgressPolicy;
 use api_ops::jobs::Worker;
 use api_ops::meta::Refusal;
@@ -79,6 +81,8 @@ pub(crate) struct Shared {
     sources: Mutex<BTreeMap<ConnectorId, (Connector, OpenSource)>>,
     /// The position in its share's change feed that each connector's last run here has seen.
     pub(crate) feed_positions: Mutex<BTreeMap<ConnectorId, u64>>,
+    /// The SMB share's own ACL, as a run here has last applied it to all of a connector's items.
+    pub(crate) share_acls: Mutex<BTreeMap<ConnectorId, Option<Acl>>>,
     pub(crate) stats: ConnectorStats,
 }
 
@@ -96,6 +100,7 @@ impl Connectors {
             is_enabled: AtomicBool::new(false),
             sources: Mutex::default(),
             feed_positions: Mutex::default(),
+            share_acls: Mutex::default(),
             stats: ConnectorStats::default(),
         }))
     }
@@ -452,6 +457,7 @@ impl Connectors {
         let is_kept = |id: &ConnectorId| views.iter().any(|view| view.id == *id);
         lock(&self.0.sources).retain(|id, _| is_kept(id));
         lock(&self.0.feed_positions).retain(|id, _| is_kept(id));
+        lock(&self.0.share_acls).retain(|id, _| is_kept(id));
     }
 }
 

@@ -140,6 +140,15 @@ impl Samba {
         SmbUser::new(self.port, name)
     }
 
+    /// Replaces the share's own permissions. They apply to new connections.
+    pub fn set_share_acl(&self, entries: &[Ace]) {
+        let encode = |it: &Ace| format!("{}:{}/0/{:#010x}", it.sid, u8::from(!it.allow), it.mask);
+        let list = entries.iter().map(encode).collect::<Vec<String>>().join(",");
+        let set = self.command("sharesec").args([Self::SHARE, "--replace"]).arg(list).output();
+        let set = set.expect(INSTALL);
+        assert!(set.status.success(), "sharesec: {set:?}");
+    }
+
     /// Ends the server and its connections with SIGKILL.
     pub fn kill(&mut self) {
         if let Some(mut child) = self.child.take() {

@@ -3,6 +3,7 @@
 mod authors;
 mod cases;
 mod random;
+mod share_acl;
 
 use std::collections::BTreeMap;
 

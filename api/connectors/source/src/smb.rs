@@ -6,9 +6,11 @@ mod descriptor;
 mod handle;
 mod links;
 mod negotiate;
+mod pipe;
 mod read;
 mod scan;
 mod share;
+mod share_info;
 mod status;
 mod watch;
 mod write;
@@ -173,6 +175,17 @@ impl Source for SmbSource {
                 acls.push(self.acl(Arc::clone(&root), &share.base[..depth].join("/")).await?);
             }
             Ok(acls)
+        })
+    }
+
+    fn share_permissions(&self) -> SourceFuture<'_, Option<Acl>> {
+        Box::pin(async move {
+            let share = self.share().await?;
+            let Some(descriptor) = Box::pin(share_info::read(&share)).await? else {
+                return Ok(None);
+            };
+            let acl = self.accounts.lock().await.acl(&share, &descriptor).await?;
+            Ok(Some(acl))
         })
     }
 

@@ -161,6 +161,14 @@ pub trait Source: Send + Sync {
         Box::pin(async { Ok(Vec::new()) })
     }
 
+    /// Returns the SMB share's own ACL, if it has one. No item gives a user more than it does.
+    ///
+    /// # Errors
+    /// `AccessDenied`, if the server does not show it to this account.
+    fn share_permissions(&self) -> SourceFuture<'_, Option<Acl>> {
+        Box::pin(async { Ok(None) })
+    }
+
     /// Returns a file's earlier versions, oldest first, without the current one.
     fn versions<'a>(&'a self, file: &'a Entry) -> SourceFuture<'a, Vec<Version>>;
 

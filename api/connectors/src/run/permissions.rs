@@ -42,7 +42,7 @@ const SMALL_TREE_MAX: usize = 5_000;
 pub(super) struct Permissions {
     identities: IdentityMap,
     memberships: OnceCell<Memberships>,
-    /// Of the folders above the base folder.
+    /// Of the SMB share and the folders above the base folder.
     outer_gate: OnceCell<Arc<Gate>>,
     state: Mutex<State>,
 }
@@ -54,6 +54,8 @@ struct State {
     /// Otherwise, the paths that it has planned steps for, and the folders above them.
     touched: BTreeSet<String>,
     checked: BTreeSet<String>,
+    /// The SMB share's own ACL, as read for the outer gate.
+    share_acl: Option<Acl>,
     /// The folders whose ACL in the share equals the source's.
     verified: BTreeMap<String, Arc<Acl<Trustee>>>,
     /// By folder, the users who reach its contents at the source.
@@ -238,6 +240,7 @@ impl Pass<'_> {
     /// closes those that the source no longer lists.
     pub(super) async fn import_permissions(&self, steps: &[Step]) -> Result<(), Stop> {
         let Some(permissions) = &self.run.permissions else { return Ok(()) };
+        Box::pin(self.run.inspect_parent_acls()).await?;
         let authors = self.authors();
         lock(&permissions.state).authors = authors;
         let is_small = self.run.view.row.source.kind() == ConnectorKind::Smb
@@ -262,7 +265,10 @@ impl Pass<'_> {
         // An item must not keep its old readers because its new ACL was refused.
         let refused = self.store_acls(permissions, changes).await?;
         let closed = refused.into_iter().map(|path| (path, CLOSED)).collect();
-        self.store_acls(permissions, closed).await.map(drop)
+        self.store_acls(permissions, closed).await?;
+        let share_acl = lock(&permissions.state).share_acl.clone();
+        lock(&self.run.connectors.0.share_acls).insert(self.run.view.id, share_acl);
+        Ok(())
     }
 
     /// Reports and returns the paths whose ACL was refused.

@@ -4,16 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use smb2::msg::create::CreateRequest;
-use smb2::msg::ioctl::{FSCTL_PIPE_TRANSCEIVE, IoctlRequest, IoctlResponse, SMB2_0_IOCTL_IS_FSCTL};
 use smb2::pack::ReadCursor;
-use smb2::types::Command;
-use smb2::{Tree, rpc};
+use smb2::rpc;
 
-use super::attributes::utf16;
 use super::descriptor::{Descriptor, Rule, Sid};
-use super::handle::{Handle, SHARE_ALL, open_request};
-use super::share::{CREDIT_BYTES, Share};
+use super::pipe::{POINTER, Pipe, read_string, words};
+use super::share::Share;
 use super::status::from_error;
 use crate::acl::{Acl, AclEntry, Principal, PrincipalKind};
 use crate::error::{ErrorKind, SourceError};
@@ -24,9 +20,6 @@ const INTERFACE: &[u8] = b"\x78\x57\x34\x12\x34\x12\xcd\xab\xef\0\x01\x23\x45\x6
 const OPEN_POLICY: u16 = 44;
 const LOOKUP_SIDS: u16 = 15;
 const POLICY_LOOKUP_NAMES: u32 = 0x800;
-const PIPE_READ_WRITE: u32 = 0x12_019F;
-/// Any value but zero marks an NDR pointer as present.
-const POINTER: u32 = 0x2_0000;
 const NONE_MAPPED: u32 = 0xC000_0073;
 const CACHE_LIFETIME: Duration = Duration::from_secs(600);
 const CACHED_MAX: usize = 100_000;
@@ -35,7 +28,7 @@ const CACHED_MAX: usize = 100_000;
 #[derive(Default)]
 pub(super) struct Accounts {
     known: BTreeMap<Sid, (Principal, Instant)>,
-    pipe: Option<Pipe>,
+    policy: Option<Policy>,
 }
 
 impl Accounts {
@@ -96,13 +89,14 @@ impl Accounts {
         sid: &Sid,
     ) -> Result<Option<Account>, SourceError> {
         // A server closes an idle pipe, so a failure on an old one is not final.
-        if let Some(pipe) = self.pipe.take().filter(|pipe| Arc::ptr_eq(&pipe.handle.share, share))
-            && let Ok(account) = pipe.look_up(sid).await
+        if let Some(policy) = self.policy.take()
+            && Arc::ptr_eq(&policy.pipe.handle.share, share)
+            && let Ok(account) = policy.look_up(sid).await
         {
-            self.pipe = Some(pipe);
+            self.policy = Some(policy);
             return Ok(account);
         }
-        self.pipe.insert(Pipe::open(share).await?).look_up(sid).await
+        self.policy.insert(Policy::open(share).await?).look_up(sid).await
     }
 }
 
@@ -113,48 +107,35 @@ pub(super) struct Account {
     name: String,
 }
 
-struct Pipe {
-    handle: Handle,
-    policy: Vec<u8>,
+/// An open LSA policy object.
+struct Policy {
+    pipe: Pipe,
+    handle: Vec<u8>,
 }
 
-impl Pipe {
+impl Policy {
     async fn open(share: &Arc<Share>) -> Result<Self, SourceError> {
-        let connect = || async {
-            let mut connection = share.connection.clone();
-            let tree = Box::pin(Tree::connect(&mut connection, "IPC$")).await;
-            tree.map(|tree| tree.tree_id).map_err(from_error)
-        };
-        let tree = *share.pipes.get_or_try_init(connect).await?;
-        let request = CreateRequest {
-            create_contexts: Vec::new(),
-            ..open_request("lsarpc".to_owned(), PIPE_READ_WRITE, SHARE_ALL)
-        };
-        let handle = Handle::create(share, tree, request).await?;
-        let mut pipe = Self { handle, policy: Vec::new() };
         // Bind requests differ only in the interface.
         let mut bind = rpc::build_srvsvc_bind(1);
         bind[32..52].copy_from_slice(INTERFACE);
-        rpc::parse_bind_ack(&pipe.exchange(bind).await?).map_err(from_error)?;
+        let pipe = Pipe::open(share, "lsarpc", bind).await?;
         // No server name, then empty object attributes of 24 bytes.
         let arguments = words(&[0, 24, 0, 0, 0, 0, 0, POLICY_LOOKUP_NAMES]);
         let response = pipe.call(OPEN_POLICY, &arguments).await?;
-        let Some((policy, [0, 0, 0, 0])) = response.split_at_checked(20) else {
+        let Some((handle, [0, 0, 0, 0])) = response.split_at_checked(20) else {
             return Err(SourceError::new(ErrorKind::AccessDenied, "names cannot be looked up"));
         };
-        pipe.policy = policy.to_vec();
-        Ok(pipe)
+        Ok(Self { pipe, handle: handle.to_vec() })
     }
 
-    /// One SID per call keeps the response within one RPC fragment.
     async fn look_up(&self, sid: &Sid) -> Result<Option<Account>, SourceError> {
         let numbers = u32::from(sid.as_bytes()[1]);
-        let mut arguments = self.policy.clone();
+        let mut arguments = self.handle.clone();
         arguments.extend(words(&[1, POINTER, 1, POINTER + 4, numbers]));
         arguments.extend(sid.as_bytes());
         // No names yet, the workstation's lookup level, none mapped yet.
         arguments.extend(words(&[0, 0, 1, 0]));
-        let response = self.call(LOOKUP_SIDS, &arguments).await?;
+        let response = self.pipe.call(LOOKUP_SIDS, &arguments).await?;
         match response.last_chunk::<4>().map(|status| u32::from_le_bytes(*status)) {
             Some(NONE_MAPPED) => Ok(None),
             Some(status) if status >> 30 == 3 => {
@@ -164,28 +145,6 @@ impl Pipe {
             _ => parse_account(&response).map_err(from_error),
         }
     }
-
-    async fn call(&self, operation: u16, arguments: &[u8]) -> Result<Vec<u8>, SourceError> {
-        let response = self.exchange(rpc::build_request(2, operation, arguments)).await?;
-        rpc::parse_response(&response).map(<[u8]>::to_vec).map_err(from_error)
-    }
-
-    async fn exchange(&self, input_data: Vec<u8>) -> Result<Vec<u8>, SourceError> {
-        let request = IoctlRequest {
-            ctl_code: FSCTL_PIPE_TRANSCEIVE,
-            file_id: self.handle.id,
-            max_input_response: 0,
-            max_output_response: CREDIT_BYTES,
-            flags: SMB2_0_IOCTL_IS_FSCTL,
-            input_data,
-        };
-        let response: IoctlResponse = self.handle.call(Command::Ioctl, &request, 0).await?;
-        Ok(response.output_data)
-    }
-}
-
-fn words(values: &[u32]) -> Vec<u8> {
-    values.iter().flat_map(|value| value.to_le_bytes()).collect()
 }
 
 /// Reads the referenced domains and the one translated name of an `LsarLookupSids` response.
@@ -228,12 +187,4 @@ fn read_domains(cursor: &mut ReadCursor<'_>) -> smb2::Result<Vec<String>> {
         }
     }
     Ok(names)
-}
-
-fn read_string(cursor: &mut ReadCursor<'_>) -> smb2::Result<String> {
-    cursor.skip(8)?;
-    let length = cursor.read_u32_le()?.min(CREDIT_BYTES) as usize;
-    let text = String::from_utf16_lossy(&utf16(cursor.read_bytes(2 * length)?));
-    cursor.skip(2 * (length % 2))?;
-    Ok(text)
 }

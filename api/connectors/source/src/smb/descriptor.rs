@@ -108,6 +108,11 @@ impl Descriptor {
         parse(bytes).ok_or_else(malformed)
     }
 
+    /// A share's list is never a Unix mode. Without a group, it is not taken for one.
+    pub(super) fn parse_for_share(bytes: &[u8]) -> Result<Self, SourceError> {
+        Ok(Self { group: None, ..Self::parse(bytes)? })
+    }
+
     pub(super) fn has_dacl_of(&self, other: &Self) -> bool {
         self.protected == other.protected && self.dacl == other.dacl
     }

@@ -89,7 +89,7 @@ pub(super) async fn read_part(
     Ok(part.into())
 }
 
-fn request(file_id: FileId, offset: u64, length: u32) -> ReadRequest {
+pub(super) fn request(file_id: FileId, offset: u64, length: u32) -> ReadRequest {
     ReadRequest {
         padding: 0x50,
         flags: 0,

@@ -1,7 +1,7 @@
 //! Evaluates ACLs for a tenant's users, and limits an ACL to the users who can reach its item.
 //!
 //! An ACL cannot say "members of both groups". An allow entry that would admit a user whom a folder
-//! stops is therefore replaced, using the group memberships at the time of the run.
+//! or the SMB share stops is therefore replaced, using the group memberships during the run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -79,61 +79,107 @@ pub(super) struct Gate {
     passing: Option<BTreeSet<User>>,
     /// The groups that those folders name, and whose members all pass.
     groups: BTreeSet<GroupId>,
+    /// The SMB share's limit: sets of rights, each with the users who have all of them. A set of
+    /// users comes before its subsets, so that their deny entries take nothing from it.
+    caps: Option<Arc<[(u8, Gate)]>>,
     /// Most items have one of few ACLs. `None` stands for this gate itself.
     inner: Mutex<BTreeMap<Acl<Trustee>, Option<Arc<Gate>>>>,
     limited: Mutex<BTreeMap<Acl<Trustee>, Arc<Acl<Trustee>>>>,
 }
 
 impl Gate {
+    /// Returns the gate of an SMB share, which limits each right on its own.
+    pub(super) fn of_share(share: &Acl<Trustee>, all: &Memberships) -> Arc<Self> {
+        let granted: BTreeSet<u8> = all.users.iter().map(|user| all.rights(share, *user)).collect();
+        // Each right is joined by those that all its holders have, so entries are rarely split.
+        let mut sets = BTreeSet::new();
+        for right in (0..Rights::ALL.count_ones()).map(|bit| 1_u8 << bit) {
+            let holders = granted.iter().map(|it| it & Rights::ALL).filter(|it| it & right != 0);
+            sets.extend(holders.reduce(|common, it| common & it));
+        }
+        let cap =
+            |rights: u8| (rights, Self::default().narrow(share, rights, all).unwrap_or_default());
+        let mut caps: Vec<(u8, Self)> = sets.into_iter().map(cap).collect();
+        caps.sort_by_key(|(rights, _)| rights.count_ones());
+        let is_open = granted.iter().all(|it| it & Rights::ALL == Rights::ALL);
+        Arc::new(Self { caps: (!is_open).then(|| Arc::from(caps)), ..Self::default() })
+    }
+
     pub(super) fn is_closed(&self) -> bool {
         self.passing.as_ref().is_some_and(BTreeSet::is_empty)
+            || self.caps.as_ref().is_some_and(|caps| caps.is_empty())
     }
 
     /// Returns the gate of a folder behind this one.
     pub(super) fn enter(self: &Arc<Self>, folder: &Acl<Trustee>, all: &Memberships) -> Arc<Self> {
         let mut cache = lock(&self.inner);
-        let inner = cache.entry(folder.clone()).or_insert_with(|| {
-            let before = self.passing.as_ref().unwrap_or(&all.users);
-            let passes = |user: &User| all.rights(folder, *user) & Rights::TRAVERSE != 0;
-            let passing: BTreeSet<User> = before.iter().copied().filter(passes).collect();
-            let mut groups = self.groups.clone();
-            for entry in folder.entries.iter().filter(|it| it.rights.0 & Rights::TRAVERSE != 0) {
-                if let (Trustee::Group(id), true) = (entry.principal, entry.allow && entry.this) {
-                    groups.insert(id);
-                }
-            }
-            groups.retain(|id| all.groups.get(id).is_some_and(|it| it.is_subset(&passing)));
-            (passing.len() < before.len())
-                .then(|| Arc::new(Self { passing: Some(passing), groups, ..Self::default() }))
-        });
+        let narrow = || self.narrow(folder, Rights::TRAVERSE, all).map(Arc::new);
+        let inner = cache.entry(folder.clone()).or_insert_with(narrow);
         Arc::clone(inner.as_ref().unwrap_or(self))
     }
 
-    /// Returns an ACL that allows the same to the users who pass, and nothing to others.
+    /// Returns a gate that also requires `rights` in an ACL, or `None` if that stops no more users.
+    fn narrow(&self, acl: &Acl<Trustee>, rights: u8, all: &Memberships) -> Option<Self> {
+        let before = self.passing.as_ref().unwrap_or(&all.users);
+        let passes = |user: &User| all.rights(acl, *user) & rights == rights;
+        let passing: BTreeSet<User> = before.iter().copied().filter(passes).collect();
+        let (mut groups, caps) = (self.groups.clone(), self.caps.clone());
+        for entry in acl.entries.iter().filter(|it| it.rights.0 & rights != 0) {
+            if let (Trustee::Group(id), true) = (entry.principal, entry.allow && entry.this) {
+                groups.insert(id);
+            }
+        }
+        groups.retain(|id| all.groups.get(id).is_some_and(|it| it.is_subset(&passing)));
+        (passing.len() < before.len()).then(|| Self {
+            passing: Some(passing),
+            groups,
+            caps,
+            ..Self::default()
+        })
+    }
+
+    /// Returns an ACL that allows the same to the users who pass, up to the SMB share's limit, and
+    /// nothing to others.
     pub(super) fn limit(&self, mut acl: Acl<Trustee>, all: &Memberships) -> Arc<Acl<Trustee>> {
         acl.entries.iter_mut().for_each(|entry| entry.rights.0 &= Rights::ALL);
         acl.entries.retain(|entry| entry.rights.0 != 0);
-        let Some(passing) = &self.passing else { return Arc::new(acl) };
+        if self.passing.is_none() && self.caps.is_none() {
+            return Arc::new(acl);
+        }
         let mut cache = lock(&self.limited);
         Arc::clone(cache.entry(acl).or_insert_with_key(|acl| {
             let mut entries = Vec::new();
             for (position, entry) in acl.entries.iter().enumerate() {
-                entries.extend(self.replace(entry, &acl.entries[..position], passing, all));
+                entries.extend(self.replace(entry, &acl.entries[..position], all));
             }
-            Arc::new(Acl { entries, protected: acl.protected })
+            Arc::new(Acl { entries: self.cap(entries, all), protected: acl.protected })
         }))
     }
 
-    fn replace(
-        &self,
-        entry: &Entry,
-        earlier: &[Entry],
-        passing: &BTreeSet<User>,
-        all: &Memberships,
-    ) -> Vec<Entry> {
-        if !entry.allow {
-            return vec![entry.clone()];
+    fn cap(&self, entries: Vec<Entry>, all: &Memberships) -> Vec<Entry> {
+        let Some(caps) = self.caps.as_deref() else { return entries };
+        let mut capped = Vec::new();
+        for (position, entry) in entries.iter().enumerate() {
+            if !entry.allow {
+                capped.push(entry.clone());
+                continue;
+            }
+            let mut undecided = entry.rights.0;
+            for (rights, gate) in caps {
+                if undecided & rights != 0 {
+                    let part = Entry { rights: Rights(entry.rights.0 & rights), ..*entry };
+                    capped.extend(gate.replace(&part, &entries[..position], all));
+                    undecided &= !rights;
+                }
+            }
         }
+        capped
+    }
+
+    fn replace(&self, entry: &Entry, earlier: &[Entry], all: &Memberships) -> Vec<Entry> {
+        let Some(passing) = self.passing.as_ref().filter(|_| entry.allow) else {
+            return vec![entry.clone()];
+        };
         let is_admitted = |user: &User| {
             let denies = earlier.iter().filter(|it| !it.allow && all.includes(it.principal, *user));
             let denies = denies.filter(|it| it.this >= entry.this && it.children >= entry.children);
@@ -180,10 +226,10 @@ mod tests {
                 4..7 => Trustee::Group(id.into()),
                 _ => Trustee::Everyone,
             };
-            let rights = Rights(rights & 3 | if rights > 3 { Rights::TRAVERSE } else { 0 });
+            let rights = Rights(rights & 7 | if rights > 7 { Rights::TRAVERSE } else { 0 });
             AclEntry { principal, allow: effect > 0, rights, this: scope > 0, children: scope != 1 }
         };
-        vec((0..10_u128, 0..4_u8, 0..16_u8, 0..6_u8).prop_map(entry), 1..6)
+        vec((0..10_u128, 0..4_u8, 0..32_u8, 0..6_u8).prop_map(entry), 1..6)
             .prop_map(|entries| Acl { entries, protected: false })
     }
 
@@ -196,21 +242,24 @@ mod tests {
         })]
 
         #[test]
-        fn exactly_the_users_who_pass_every_folder_keep_their_rights(
+        fn exactly_the_users_who_pass_every_folder_keep_what_the_share_allows(
             groups in vec(btree_set((0..4_u128).prop_map(|id| Some(id.into())), 1..4), 2),
             folders in vec(acl(), 0..4),
+            share in proptest::option::of(acl()),
             item in acl(),
         ) {
             let all = Memberships {
                 users: (0..4_u128).map(|id| Some(id.into())).chain([None]).collect(),
                 groups: (4_u128..).map(Into::into).zip(groups).collect(),
             };
-            let gate = folders.iter().fold(Arc::<Gate>::default(), |at, acl| at.enter(acl, &all));
+            let outer = share.as_ref().map_or_else(Arc::default, |acl| Gate::of_share(acl, &all));
+            let gate = folders.iter().fold(outer, |at, acl| at.enter(acl, &all));
             let limited = gate.limit(item.clone(), &all);
             for &user in &all.users {
                 let passes = folders.iter().all(|it| all.rights(it, user) & Rights::TRAVERSE != 0);
                 let expected = if passes { all.rights(&item, user) & Rights::ALL } else { 0 };
-                prop_assert_eq!(all.rights(&limited, user), expected);
+                let cap = share.as_ref().map_or(Rights::ALL, |acl| all.rights(acl, user));
+                prop_assert_eq!(all.rights(&limited, user), expected & cap);
             }
         }
     }

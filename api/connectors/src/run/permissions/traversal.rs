@@ -1,8 +1,9 @@
-//! Reads what users can do with an item at the source, given the folders on the way to it.
+//! Reads what users can do with an item at the source, given the SMB share and the folders on the
+//! way to it.
 
 use std::sync::Arc;
 
-use api_connectors_source::{Acl, Entry, EntryKind};
+use api_connectors_source::{Acl, Entry, EntryKind, ErrorKind};
 use api_ops::meta::table::acl::Trustee;
 use api_ops::meta::table::connector::ConnectorKind;
 use api_sync_core::split;
@@ -13,8 +14,9 @@ use crate::lock;
 use crate::run::Run;
 use crate::run::error::{Failure, Stop};
 
-const NO_WAY_IN: &str = "Everything is closed in ScaiDrive, because no mapped user may traverse \
-                         the base folder and the folders above it. Map their users and groups.";
+const ALL_CLOSED: &str = "Everything is closed in ScaiDrive";
+const NO_WAY_IN: &str = "no mapped user may traverse the SMB share, the base folder and the \
+                         folders above it. Map their users and groups.";
 
 impl Run {
     /// A Unix server checks every folder on a path, and Windows usually does not. Nothing in SMB
@@ -94,11 +96,15 @@ impl Run {
     fn note_gate(&self, permissions: &Permissions, path: &str, gate: &Arc<Gate>) {
         lock(&permissions.state).gates.insert(path.to_owned(), Arc::clone(gate));
         if path.is_empty() && gate.is_closed() {
-            lock(&self.errors).entry(String::new()).or_insert_with(|| NO_WAY_IN.to_owned());
+            let mut errors = lock(&self.errors);
+            // An earlier error may have the exact cause.
+            if !errors.get("").is_some_and(|it| it.starts_with(ALL_CLOSED)) {
+                errors.insert(String::new(), format!("{ALL_CLOSED}, because {NO_WAY_IN}"));
+            }
         }
     }
 
-    /// Notes the principals and errors on the way to the base folder, for a dry run.
+    /// Notes the principals and errors on the way to the base folder, even if no item is checked.
     pub(in crate::run) async fn inspect_parent_acls(&self) -> Result<(), Stop> {
         let Some(permissions) = &self.permissions else { return Ok(()) };
         self.outer_gate(permissions).await.map(drop)
@@ -110,13 +116,14 @@ impl Run {
     }
 
     async fn read_outer_gate(&self, permissions: &Permissions) -> Result<Arc<Gate>, Stop> {
+        let share = self.read_share_acl(permissions).await?;
         let acls = match self.source.permissions_above().await {
             Ok(acls) => acls,
             Err(error) if error.ends_run() => return Err(error.into()),
             Err(error) => {
                 let message = format!(
-                    "Everything is closed in ScaiDrive, because the permissions of a folder above \
-                     the base folder cannot be read. {}",
+                    "{ALL_CLOSED}, because the permissions of a folder above the base folder \
+                     cannot be read. {}",
                     error.message
                 );
                 lock(&self.errors).insert(String::new(), message);
@@ -124,10 +131,50 @@ impl Run {
             }
         };
         let (users, mut gate) = (self.memberships(permissions).await?, Arc::<Gate>::default());
+        if let Some(acl) = share {
+            permissions.note_principals("", &acl);
+            gate = Gate::of_share(&permissions.identities.translate(&acl), users);
+        }
         for acl in acls {
             permissions.note_principals("", &acl);
             gate = gate.enter(&permissions.identities.translate(&acl), users);
         }
         Ok(gate)
+    }
+
+    /// Windows shows this ACL only to privileged accounts, so a refusal is reported and limits no
+    /// user. Any other failure must not lift the limit.
+    async fn read_share_acl(&self, permissions: &Permissions) -> Result<Option<Acl>, Stop> {
+        let acl = match self.source.share_permissions().await {
+            Ok(acl) => acl,
+            Err(error) if error.ends_run() => return Err(error.into()),
+            Err(error) if error.kind == ErrorKind::AccessDenied => {
+                let message = format!(
+                    "The SMB share's own permissions were not checked: {error}. Files are still \
+                     synchronized, but users whom only the share restricts have more access in \
+                     ScaiDrive. On Windows, add the connector's account to Power Users, Server \
+                     Operators or Administrators; on Samba, let it open IPC$. Otherwise, set the \
+                     same restrictions on the folders."
+                );
+                lock(&self.errors).insert(String::new(), message);
+                None
+            }
+            Err(error) => {
+                let message = format!(
+                    "{ALL_CLOSED}, because the SMB share's own permissions cannot be read: \
+                     {error}. The next run tries again."
+                );
+                lock(&self.errors).insert(String::new(), message);
+                Some(Acl::default())
+            }
+        };
+        lock(&permissions.state).share_acl.clone_from(&acl);
+        // A change can affect any item without affecting the folders above it.
+        let mut applied = lock(&self.connectors.0.share_acls);
+        if self.checks_traversal() && applied.get(&self.view.id) != Some(&acl) {
+            applied.remove(&self.view.id);
+            permissions.read_all();
+        }
+        Ok(acl)
     }
 }

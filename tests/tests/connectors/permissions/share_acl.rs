@@ -1,0 +1,58 @@
+//! The SMB share's own permissions limit those of its items.
+
+use serde_json::json;
+use tests_remote::{Ace, Samba};
+
+use super::{Site, rights};
+use crate::connectors::{assert_error, assert_run, put};
+
+const FILE: &str = "docs/a.txt";
+
+#[test]
+fn a_change_of_the_share_alone_applies_at_the_next_run() {
+    let site = Site::new(Samba::start(), json!({}));
+    put(&site.samba.path(), FILE, "a");
+    assert_run(&site.sync(), "succeeded", &[("pulled", 1)]);
+    let file = site.items()[FILE].clone();
+    let allow = |who: &str, mask: u32| Ace::allow(who, mask, 0);
+    let check = |mut acl: Vec<Ace>, expected: [(bool, bool); 3]| {
+        acl.push(allow(Samba::ADMIN, Ace::FULL));
+        site.samba.set_share_acl(&acl);
+        let run = site.sync();
+        for (user, name) in Samba::USERS.into_iter().enumerate() {
+            let account = site.samba.user(name);
+            let there = (account.read(FILE).is_ok(), account.open_for_writing(FILE).is_ok());
+            let here = rights(&site.admin, &file, &site.users[user]);
+            assert_eq!([here, there], [expected[user]; 2], "{name} with {acl:?}: {run:#}");
+            assert_eq!(site.downloads(user, &file), there.0);
+        }
+        run
+    };
+    let (none, read, both) = ((false, false), (true, false), (true, true));
+    let open = allow("everyone", Ace::FULL);
+    let denies =
+        vec![Ace::deny("eng", Ace::WRITE, 0), Ace::deny("bob", Ace::FULL, 0), open.clone()];
+    // The response with this list has two fragments.
+    let others = (5000..5130).map(|id| allow(&format!("S-1-5-21-1-2-3-{id}"), Ace::READ));
+    let long: Vec<Ace> = others.chain([allow("fin", Ace::READ)]).collect();
+    assert_error(&check(Vec::new(), [none; 3]), "", "no mapped user");
+    for (acl, expected) in [
+        (vec![allow("eng", Ace::MODIFY), allow("everyone", Ace::READ)], [both, read, both]),
+        (denies, [read, none, read]),
+        (long, [none, read, read]),
+        (vec![open], [both; 3]),
+    ] {
+        assert_run(&check(acl, expected), "succeeded", &[]);
+    }
+}
+
+#[test]
+fn a_run_that_may_not_read_them_synchronizes_and_reports_it() {
+    let samba = Samba::with_settings("[IPC$]\ninvalid users = carol");
+    put(&samba.path(), FILE, "a");
+    let site = Site::new(samba, json!({ "username": "carol" }));
+    let run = site.sync();
+    assert_run(&run, "partial", &[("pulled", 1)]);
+    assert_error(&run, "", "own permissions were not checked");
+    assert!(site.downloads(0, &site.items()[FILE]));
+}
