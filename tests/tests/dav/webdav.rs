@@ -34,18 +34,6 @@ fn desktop_programs_save_safely_and_bad_input_loses_nothing() {
     check_saves(&ann, &bob);
     check_bad_requests(&ann);
     check_limits(&ann, &bob);
-    check_restricted_copies(&ann, &bob);
-}
-
-fn check_restricted_copies(ann: &User, bob: &User) {
-    ann.call("MKCOL", "/dav/Team/staff", &[], "").expect(201);
-    ann.put("/dav/Team/staff/pay", "pay").expect(201);
-    for (denied, copy) in [("Team:/staff/pay", "/dav/Team/one"), ("Team:/staff", "/dav/Team/two")] {
-        ann.cli.run(&["acl", "set", denied, &bob.email, "read", "--deny"]);
-        ann.call("COPY", "/dav/Team/staff", &[("destination", copy)], "").expect(201);
-        assert_eq!(ann.read(&format!("{copy}/pay")), "pay");
-        bob.call("GET", &format!("{copy}/pay"), &[], "").expect(404);
-    }
 }
 
 fn check_sign_in(server: &Server, ann: &User) {

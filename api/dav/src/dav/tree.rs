@@ -186,11 +186,7 @@ impl Transfer<'_> {
     async fn apply(&self, files: Files<'_>, replaces: Option<ItemId>) -> Result<ItemView, OpError> {
         let (item, to, name, is_move) = (self.item, self.to, self.name.to_owned(), self.is_move);
         let by_name = NameTransfer { item, to, name, replaces, is_move };
-        let done = if self.is_shallow {
-            None
-        } else {
-            Box::pin(self.files.transfer_by_name(self.from.share, by_name)).await?
-        };
+        let done = Box::pin(self.files.transfer_by_name(self.from.share, by_name)).await?;
         match (done, replaces) {
             (Some(view), _) => Ok(view),
             (_, Some(replaced)) => Box::pin(self.replace(files, replaced)).await,
@@ -200,7 +196,7 @@ impl Transfer<'_> {
 
     /// Stands in for a move that may not leave its share. The original goes to that share's trash.
     async fn copy_and_delete(&self) -> Result<ItemView, OpError> {
-        let view = Box::pin(self.apply(self.files, None)).await?;
+        let view = Box::pin(self.run()).await?;
         self.files.delete(self.item).await?;
         Ok(view)
     }

@@ -31,7 +31,7 @@ impl Files<'_> {
     }
 
     /// Moves or copies an item from the share `from` in one commit. Returns `None`, and changes
-    /// nothing, for a transfer that may need a job and is neither a save nor a restricted copy.
+    /// nothing, for a transfer that is no save and may need a job.
     pub async fn transfer_by_name(
         &self,
         from: ShareId,
@@ -52,18 +52,8 @@ impl Files<'_> {
                 _ => Ok(None),
             };
         }
-        if let ItemId::Folder(folder) = item {
-            let is_by_name = if is_move {
-                from == to.share
-            } else {
-                let found = self.ops.query(self.call, move |tables, viewer| {
-                    Ok(dav::is_restricted_copy(tables, viewer.tenant(), folder, to.parent)?)
-                });
-                found.await?
-            };
-            if !is_by_name {
-                return Ok(None);
-            }
+        if matches!(item, ItemId::Folder(_)) && !(is_move && from == to.share) {
+            return Ok(None);
         }
         match self.run(operation, self.ops.propose(self.call, TransferByName { transfer })).await {
             // The file's versions may be too many to change shares in one command.

@@ -7,8 +7,7 @@ use std::ops::ControlFlow;
 use node_base::{FolderId, Name, ShareId, TenantId};
 use raft_schema::chain::{Chain, parent_of};
 use raft_schema::table;
-use raft_schema::table::acl::{Acls, Effect, Target};
-use raft_schema::table::item::{Children, Item, ItemId, ItemState, Items, Parent, TrashedChildren};
+use raft_schema::table::item::{Children, ItemId, ItemState, Items, Parent, TrashedChildren};
 use raft_schema::tables::{Reader, TableError};
 
 use crate::query::children;
@@ -46,21 +45,6 @@ pub fn contents(
         check_limit(&ids)
     })?;
     Ok(ids)
-}
-
-/// Returns whether one of the items has a deny entry or does not inherit.
-pub fn is_restricted(
-    tables: &dyn Reader,
-    tenant: TenantId,
-    items: &[(ItemId, Item)],
-) -> Result<bool, TableError> {
-    for (id, item) in items.iter().filter(|(_, item)| item.has_own_acl()) {
-        let entries = table::get::<Acls>(tables, &(tenant, Target::Item(*id)))?;
-        if !item.inherits || entries.into_iter().flatten().any(|it| it.effect == Effect::Deny) {
-            return Ok(true);
-        }
-    }
-    Ok(false)
 }
 
 /// Returns the value in `known` of the item's nearest ancestor that has one, or else `false`. Adds

@@ -53,22 +53,6 @@ pub(crate) fn item(
     to: ParentRef,
     text: Option<&str>,
 ) -> Result<ItemView, Abort> {
-    let copy = subtree(txn, id, to, text)?.top;
-    super::view(txn, copy)
-}
-
-pub(crate) struct Copies {
-    pub(crate) top: ItemId,
-    /// Each descendant that has its own ACL, and its copy. A folder precedes its contents.
-    pub(crate) with_acl: Vec<(ItemId, ItemId)>,
-}
-
-pub(crate) fn subtree(
-    txn: &mut Txn<'_>,
-    id: ItemId,
-    to: ParentRef,
-    text: Option<&str>,
-) -> Result<Copies, Abort> {
     let transfer = plan(txn, id, to, text, Descendants::Check)?;
     let (tenant, _) = txn.author()?;
     let (_, source) = leaf(&transfer.source)?;
@@ -77,21 +61,18 @@ pub(crate) fn subtree(
     let parent = parent_of(&transfer.target);
     let (copy, row) = copier.copy(txn, id, &source, parent, transfer.name.clone())?;
     let mut folders = BTreeMap::from([(id, copy)]);
-    let mut with_acl = Vec::new();
     for (id, source) in below {
         // Trashed items are not copied, and neither are their descendants.
         let parent = source.parent.and_then(|parent| folders.get(&ItemId::Folder(parent)));
         if let (ItemState::Live, Some(parent)) = (source.state, parent.copied()) {
-            let child = copier.descendant(txn, id, &source, folder_of(parent))?;
-            folders.insert(id, child);
-            with_acl.extend(source.has_own_acl().then_some((id, child)));
+            folders.insert(id, copier.descendant(txn, id, &source, folder_of(parent))?);
         }
     }
     for held in &copier.contents {
         content::add_ref(txn, tenant, transfer.target.share_id, held)?;
     }
     finish(txn, id, (copy, &row), copier.sum)?;
-    Ok(Copies { top: copy, with_acl })
+    super::view(txn, copy)
 }
 
 /// Creates the top folder of a copy whose descendants exist already and add up to `sum`.

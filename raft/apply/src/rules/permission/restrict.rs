@@ -1,11 +1,14 @@
 //! Carries one item's ACL restrictions over to another, such as its backup or replacement, and
 //! records their origin. No user gains access by this.
 
+use node_base::TenantId;
 use raft_meta::access::id_text;
-pub(crate) use raft_meta::query::tree::is_restricted;
 use raft_schema::chain::Chain;
 use raft_schema::table;
+use raft_schema::table::acl::{Acls, Effect, Target};
+use raft_schema::table::item::{Item, ItemId};
 use raft_schema::table::save::{RestrictionOrigin, RestrictionOrigins};
+use raft_schema::tables::{Reader, TableError};
 
 use super::acl_store::{Acl, save};
 use super::intersect::{self, own_depths};
@@ -22,6 +25,21 @@ pub(crate) enum Age {
     Existing,
     /// This command has moved it to the trash.
     Trashed,
+}
+
+/// Returns whether one of the items has a deny entry or does not inherit.
+pub(crate) fn is_restricted(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    items: &[(ItemId, Item)],
+) -> Result<bool, TableError> {
+    for (id, item) in items.iter().filter(|(_, item)| item.has_own_acl()) {
+        let entries = table::get::<Acls>(tables, &(tenant, Target::Item(*id)))?;
+        if !item.inherits || entries.into_iter().flatten().any(|it| it.effect == Effect::Deny) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Returns whether [`carry_over`] would change the ACL of `item`.

@@ -3,11 +3,9 @@
 //! replaces the destination. A *vacancy* is a name that a document has just left during a save.
 
 use node_base::{Name, Permission, save_names};
-use raft_meta::query::dav::RESTRICTED_COPIES_LEVEL;
 use raft_meta::query::tree::holder;
 use raft_schema::chain::Chain;
 use raft_schema::command::save::NameTransfer;
-use raft_schema::field;
 use raft_schema::outcome::{ItemView, Refusal};
 use raft_schema::table::item::ItemId;
 use raft_schema::table::save::{SAVE_WINDOW, Vacancy};
@@ -19,9 +17,6 @@ use crate::rules::item::tree::{id_string, leaf, load_live, parse_name, record};
 use crate::rules::item::{self, commit, copy, purge, relocate, trash};
 use crate::rules::permission::restrict::{self, Age};
 use crate::rules::{Abort, Txn, audit, authorize, content};
-
-/// The most ACLs below a folder that one copy compares with its destination.
-const COPIED_ACLS_MAX: usize = 100;
 
 struct ResolvedTransfer<'a> {
     command: &'a NameTransfer,
@@ -97,9 +92,7 @@ impl ResolvedTransfer<'_> {
             },
         };
         // As a version, restricted content would reach the document's readers and links.
-        let keeps_restrictions = self.command.is_move
-            || (self.command.item != document && txn.level()? >= RESTRICTED_COPIES_LEVEL);
-        let is_other_document = keeps_restrictions
+        let is_other_document = self.command.is_move
             && restrict::is_more_restricted(txn, &self.source, &chain_of(txn, document)?)?;
         Ok((!is_other_document).then_some((document, vacancy)))
     }
@@ -195,40 +188,20 @@ impl ResolvedTransfer<'_> {
         scratch::delete_draft(txn, id).map(|()| false)
     }
 
-    /// Copies the source with its restrictions, because the client cannot ask whether to lift them.
-    fn copy(&self, txn: &mut Txn<'_>) -> Result<ItemId, Abort> {
-        let NameTransfer { item, to, .. } = *self.command;
-        let copy::Copies { top, with_acl } =
-            copy::subtree(txn, item, to, Some(self.name.as_str()))?;
-        successor::inherit(txn, top, (&self.folder, &self.name), Age::New)?;
-        if txn.level()? < RESTRICTED_COPIES_LEVEL {
-            if document::is_set_aside(&self.folder, &self.name, leaf(&self.source)?.1.name.as_str())
-            {
-                successor::restrict_to(txn, top, Some(item), Age::New)?;
-            }
-            return Ok(top);
-        }
-        if with_acl.len() > COPIED_ACLS_MAX {
-            let rule = format!(
-                "contains over {COPIED_ACLS_MAX} items with their own permissions; copy smaller \
-                 parts, or use the web app"
-            );
-            return Err(field::rule("source", &rule).into());
-        }
-        for (source, copy) in std::iter::once((item, top)).chain(with_acl) {
-            successor::restrict_to(txn, copy, Some(source), Age::New)?;
-        }
-        Ok(top)
-    }
-
     /// Puts the source, or a copy of it, at the name. What was there goes to the trash.
     fn replace(&self, txn: &mut Txn<'_>) -> Result<ItemId, Abort> {
-        let NameTransfer { item, replaces, is_move, .. } = *self.command;
+        let NameTransfer { item, to, replaces, is_move, .. } = *self.command;
         if let Some(replaced) = replaces {
             trash::delete(txn, replaced)?;
         }
         if !is_move {
-            return self.copy(txn);
+            let copy = copy::item(txn, item, to, Some(self.name.as_str()))?.id;
+            successor::inherit(txn, copy, (&self.folder, &self.name), Age::New)?;
+            if document::is_set_aside(&self.folder, &self.name, leaf(&self.source)?.1.name.as_str())
+            {
+                successor::restrict_to(txn, copy, Some(item), Age::New)?;
+            }
+            return Ok(copy);
         }
         document::move_to(txn, item, &self.folder, &self.name)?;
         successor::inherit_after_move(txn, &self.source)?;

@@ -1,7 +1,6 @@
 //! Reads for WebDAV and Nextcloud clients, which see all shares of a user as one tree.
 
 mod badges;
-mod copy;
 mod entry;
 mod mount;
 mod number;
@@ -18,7 +17,6 @@ use raft_schema::table::level;
 use crate::query;
 
 pub use badges::{Badges, badges};
-pub use copy::{RESTRICTED_COPIES_LEVEL, is_restricted_copy};
 pub use entry::{
     Entry, EntryCursor, EntryKind, EntryPage, Location, SharedMount, children, locate,
 };

@@ -305,27 +305,9 @@ fn a_restricted_file_that_is_moved_over_an_open_one_replaces_it() {
 }
 
 #[test]
-fn a_copy_by_name_is_no_more_open_than_its_source() {
-    for (steps, path) in [
-        ("cp pay.txt x", "x"),
-        ("put x; cp pay.txt x", "x"),
-        ("mkdir a; deny a; put a/x; cp a/x x", "x"),
-        ("mkdir a; deny a; put a/x; cp a b", "b/x"),
-        ("mkdir a; mkdir a/c; deny a/c; put a/c/x; as cleo; cp a b", "b/c/x"),
-        ("mkdir a; put a/x; deny a/x; mkdir b; cp a b", "b/x"),
-    ] {
-        let mut script = Script::new();
-        script.run(steps);
-        let fixture = &script.tree.fixture;
-        let reads = |user| fixture.mask(user, Some(script.id(path))).contains(Permission::Read);
-        assert_eq!([fixture.bob, fixture.cleo].map(reads), [false, true], "{steps}");
-    }
-}
-
-#[test]
 fn restrictions_do_not_spread_to_unrelated_files() {
     check("rm pay.txt; as bob; put pay.txt", 0, "pay.txt");
-    check("put a; cp a copy.txt", 1, "a copy.txt");
+    check("cp pay.txt copy.txt", 1, "copy.txt");
     check("put other; rm pay.txt; mv-by-id other pay.txt", 0, "pay.txt");
     let word = |name| format!("put 0.tmp; mv {name} 1.tmp; mv 0.tmp {name}; rm 1.tmp");
     check(&format!("put a.txt; {}; {}", word("pay.txt"), word("a.txt")), 2, "a.txt 1.tmp");
