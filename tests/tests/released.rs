@@ -183,17 +183,8 @@ async fn check_restore(start: &Start, flags: &[&str], recording: &Recording) {
     // A restore invalidates all cursors, so that clients merge instead of deleting.
     assert!(recording.compare(&server, |path| !path.starts_with("/sync/changes")).await > 50);
     let status = server.status();
-    let all = json!([
-        "connectors",
-        "webhooks",
-        "forwarding",
-        "mail",
-        "directory",
-        "backups",
-        "expiry",
-        "links",
-        "purges"
-    ]);
+    let all =
+        json!(["connectors", "webhooks", "forwarding", "mail", "directory", "backups", "expiry"]);
     assert!(status["paused"] == all && status["last_backup_at"].is_i64(), "{status}");
     assert!(server.command(&["resume", "all"]).contains("Nothing is paused"));
     write_and_check(start, server).await;

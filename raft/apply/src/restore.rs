@@ -138,7 +138,8 @@ pub(crate) fn pause(
     cluster.log_time = cluster.log_time.after(Duration::from_millis(1)).max(at);
     table::put::<Clusters>(tables, &(), &cluster)?;
     table::put::<Restores>(tables, &(cluster.log_time,), &restore_id)?;
-    let paused = Integration::paused_by_restore(raft_meta::query::certificate::is_used(tables)?);
+    let orders_certificates = raft_meta::query::certificate::is_used(tables)?;
+    let paused = Integration::paused_by_restore(table::level::active(tables)?, orders_certificates);
     table::put::<PausedIntegrations>(tables, &(), &paused)?;
     Ok(cluster.log_time)
 }

@@ -59,9 +59,16 @@ impl Integration {
         Self::Purges,
     ];
 
-    /// Returns what a restore pauses.
-    pub fn paused_by_restore(orders_certificates: bool) -> Vec<Self> {
-        let is_used = |kind: &Self| *kind != Self::Certificates || orders_certificates;
+    /// The feature level of [`Self::Links`] and [`Self::Purges`].
+    const LINKS_LEVEL: u32 = 5;
+
+    /// Returns what the restore of a backup with this feature level pauses.
+    pub fn paused_by_restore(level: u32, orders_certificates: bool) -> Vec<Self> {
+        let is_used = |kind: &Self| match kind {
+            Self::Certificates => orders_certificates,
+            Self::Links | Self::Purges => level >= Self::LINKS_LEVEL,
+            _ => true,
+        };
         Self::ALL.into_iter().filter(is_used).collect()
     }
 
