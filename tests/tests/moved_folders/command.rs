@@ -175,8 +175,8 @@ fn a_lost_database_does_not_publish_excluded_files() {
     let setup = Setup::shared();
     synced(&setup, "team", "Team");
     setup.write("team/x.private", "private");
-    for command in ["truncate -s 0", "rm"] {
-        shell(&setup, &format!("{command} .local/state/scaidrive/sync/*.redb"));
+    for command in ["truncate -s 0 */sync/*.redb", "rm */sync/*.redb", "rm -r scaidrive"] {
+        shell(&setup, &format!("cd .local/state && {command}"));
         setup.client.run(&["sync", "team", "Team", "--once"]);
         assert_eq!(remote_files(&setup, "Team"), FILES);
     }
@@ -235,4 +235,45 @@ fn put_and_the_sync_of_a_subfolder_obey_the_ignore_file() {
     assert!(errors.contains("skipped: d/x.key") && errors.contains("d/old.key.bak"), "{errors}");
     setup.client.run(&["sync", "b", "Team:/a/d", "--once"]);
     assert_eq!(remote_files(&setup, "Team"), ["a/d/x", "a/d/y"]);
+}
+
+/// C3: a device sends only what its user did.
+#[test]
+fn a_second_sync_inherits_excludes_for_later_items() {
+    for (folder, expected) in [("up", "team/sub/x"), ("up/team", "sub/x"), ("up/team/sub", "x")] {
+        let setup = Setup::shared();
+        setup.share("Team");
+        setup.share("Other");
+        setup.write("up/team/sub/x", "text");
+        setup.client.run(&[
+            "sync",
+            "up/team",
+            "Team",
+            "--once",
+            "--exclude=*.key",
+            "--exclude=s*/pay",
+        ]);
+        setup.client.run(&["sync", folder, "Other", "--once"]);
+        shell(&setup, "touch up/team/sub/a.key up/team/sub/pay");
+        setup.client.run(&["sync", folder, "Other", "--once"]);
+        assert_eq!(remote_files(&setup, "Other"), [expected]);
+    }
+}
+
+/// C3: a device sends only what its user did.
+#[test]
+fn the_servers_ignore_files_apply_without_a_local_copy() {
+    let setup = Setup::shared();
+    setup.share("Team");
+    setup.put("Team:/.scaidriveignore", "*.key");
+    setup.put("Team:/d/e/.scaidriveignore", "/pay");
+    for folder in ["a", "b", "c"] {
+        for name in [folder, "x.key", "pay"] {
+            setup.write(&format!("{folder}/d/e/{name}"), "text");
+        }
+    }
+    setup.client.run(&["put", "-r", "a/d", "Team:/"]);
+    setup.client.run(&["sync", "b", "Team", "--once", "--select", "d"]);
+    setup.client.run(&["sync", "c", "Team", "--once", "--exclude", ".*"]);
+    assert_eq!(remote_files(&setup, "Team"), ["d/e/a", "d/e/b", "d/e/c"]);
 }

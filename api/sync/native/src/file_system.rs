@@ -193,6 +193,36 @@ impl FileSystem for NativeFileSystem {
         platform::volume(folder)
     }
 
+    #[cfg(target_os = "linux")]
+    fn is_mount_point(&self, folder: &Path) -> bool {
+        use rustix::fs::{AtFlags, CWD, StatxAttributes, StatxFlags, statx};
+        statx(CWD, folder, AtFlags::SYMLINK_NOFOLLOW, StatxFlags::empty())
+            .is_ok_and(|it| it.stx_attributes.contains(StatxAttributes::MOUNT_ROOT))
+    }
+
+    #[cfg(any(target_os = "linux", target_os = "macos"))]
+    fn attribute(&self, folder: &Path, name: &str) -> io::Result<Vec<u8>> {
+        let mut value = vec![0_u8; rustix::fs::getxattr_query(folder, name)?];
+        let len = rustix::fs::getxattr(folder, name, &mut value[..])?;
+        value.truncate(len);
+        Ok(value)
+    }
+
+    #[cfg(any(target_os = "linux", target_os = "macos"))]
+    fn set_attribute(&self, folder: &Path, name: &str, value: &[u8]) -> io::Result<()> {
+        Ok(rustix::fs::setxattr(folder, name, value, rustix::fs::XattrFlags::empty())?)
+    }
+
+    #[cfg(windows)]
+    fn attribute(&self, folder: &Path, name: &str) -> io::Result<Vec<u8>> {
+        fs::read(format!("{}:{name}", folder.display()))
+    }
+
+    #[cfg(windows)]
+    fn set_attribute(&self, folder: &Path, name: &str, value: &[u8]) -> io::Result<()> {
+        fs::write(format!("{}:{name}", folder.display()), value)
+    }
+
     fn free_bytes(&self, path: &Path) -> io::Result<u64> {
         platform::free_bytes(path)
     }
@@ -291,6 +321,14 @@ mod tests {
     use std::io::ErrorKind::Unsupported;
 
     use rustix::io::Errno;
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_mount_point_is_recognized_without_comparing_disks() {
+        use super::{FileSystem, NativeFileSystem, Path};
+        assert!(NativeFileSystem.is_mount_point(Path::new("/proc")));
+        assert!(!NativeFileSystem.is_mount_point(tempfile::tempdir().unwrap().path()));
+    }
 
     #[test]
     fn a_missing_feature_is_unsupported_but_a_held_lock_is_not() {

@@ -4,6 +4,8 @@
 
 mod events;
 mod file_system;
+#[cfg(unix)]
+mod folder_access;
 mod permissions;
 mod placeholders;
 mod platform;

@@ -14,6 +14,8 @@ use api_sync_engine::local::disk::{Kind, Reader};
 use api_sync_engine::local::scan;
 use node_base::{Sha256, sha256};
 
+#[cfg(unix)]
+use super::folder_access::{is_private, loses_protection};
 use super::host;
 
 /// How often the original is read for changes that were made during the copy.
@@ -69,12 +71,12 @@ fn has_same_bytes(a: &Path, b: &Path) -> io::Result<bool> {
 /// every item in it has its permissions.
 ///
 /// # Errors
-/// The disk is too small, a file cannot be copied or keeps changing, or `on_progress` stopped it.
+/// The disk is too small or open to other users, a file cannot be copied or keeps changing, or
+/// `on_progress` stopped it.
 pub fn copy(from: &Path, staging: &Path, on_progress: &OnProgress<'_>) -> Result<(), Failure> {
     host().make_private_folder(staging).map_err(|it| Failure::file("creating", staging, &it))?;
-    // An earlier attempt may have opened it. Some file systems have no modes.
     #[cfg(unix)]
-    drop(fs::set_permissions(staging, std::os::unix::fs::PermissionsExt::from_mode(0o700)));
+    close_staging(staging)?;
     let total = size(from)?;
     let needed = total.saturating_sub(size(staging)?);
     if let Some(free) = host().files().room(staging).filter(|free| *free < needed) {
@@ -92,7 +94,7 @@ pub fn copy(from: &Path, staging: &Path, on_progress: &OnProgress<'_>) -> Result
             }
         }
         if copier.changed.is_none() {
-            if is_reachable_by_all(from) {
+            if !loses_protection(from, staging) {
                 drop(copy_folder_mode(from, staging));
             }
             return Ok(());
@@ -212,19 +214,41 @@ fn copy_folder_mode(_source: &Path, _target: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Whether the folders above `path` keep no user out. The copy does not have their protection.
-#[cfg(unix)]
-fn is_reachable_by_all(path: &Path) -> bool {
-    use std::os::unix::fs::MetadataExt;
-    let is_open = |folder: &Path| {
-        fs::symlink_metadata(folder).is_ok_and(|it| it.is_dir() && it.mode() & 0o011 == 0o011)
-    };
-    path.ancestors().skip(1).all(is_open)
+#[cfg(not(unix))]
+fn loses_protection(_from: &Path, _to: &Path) -> bool {
+    true
 }
 
-#[cfg(not(unix))]
-fn is_reachable_by_all(_path: &Path) -> bool {
-    false
+/// An earlier attempt may have opened the folder, and some file systems have no modes.
+#[cfg(unix)]
+fn close_staging(staging: &Path) -> Result<(), Failure> {
+    drop(fs::set_permissions(staging, std::os::unix::fs::PermissionsExt::from_mode(0o700)));
+    // Later downloads would get the entries that it has inherited.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::fs::removexattr(staging, "system.posix_acl_default");
+    if is_private(staging) {
+        return Ok(());
+    }
+    Err(Failure::usage("That disk cannot keep other users of this computer out."))
+}
+
+/// Moves a folder on its disk. It first becomes private if it leaves a folder that protects it.
+///
+/// # Errors
+/// `CrossesDevices` if it has to be copied.
+pub fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    #[cfg(unix)]
+    if loses_protection(from, to) {
+        use std::os::unix::fs::{MetadataExt, PermissionsExt};
+        let original = fs::symlink_metadata(from)?;
+        if original.dev() != fs::symlink_metadata(to.parent().unwrap_or(to))?.dev() {
+            return Err(io::ErrorKind::CrossesDevices.into());
+        }
+        fs::set_permissions(from, fs::Permissions::from_mode(original.mode() & 0o7700))?;
+        let renamed = host().rename_no_replace(from, to);
+        return renamed.inspect_err(|_| drop(fs::set_permissions(from, original.permissions())));
+    }
+    host().rename_no_replace(from, to)
 }
 
 fn is_same_link(a: &Path, b: &Path) -> bool {
@@ -324,6 +348,34 @@ mod tests {
         let is_private = || std::fs::symlink_metadata(&to).unwrap().mode() & 0o777 == 0o700;
         copy(&home.join("from"), &to, &|_, _| is_private()).unwrap();
         assert!(is_private());
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_folder_becomes_private_only_if_it_leaves_one_that_keeps_a_user_out() {
+        use std::fs::{Permissions, set_permissions, symlink_metadata};
+        use std::os::unix::fs::PermissionsExt;
+
+        use rustix::fs::{XattrFlags, lsetxattr};
+        // What the group and others may do in the folder above.
+        for (group, others, expected) in [(5, 5, 0o755), (5, 0, 0o700), (0, 5, 0o700)] {
+            let folder = tempfile::tempdir().unwrap();
+            let [home, from, beside, copied, moved] =
+                ["home", "home/a", "home/b", "copied", "moved"].map(|it| folder.path().join(it));
+            write(&from.join("x"), "text");
+            set_permissions(&from, Permissions::from_mode(0o755)).unwrap();
+            let mut acl = vec![2_u8, 0, 0, 0];
+            for (tag, access) in [(1, 7), (4, group), (16, 5), (32, others)] {
+                acl.extend([tag, 0, access, 0, 255, 255, 255, 255]);
+            }
+            lsetxattr(&home, "system.posix_acl_access", &acl, XattrFlags::empty()).unwrap();
+            let mode = |path: &Path| symlink_metadata(path).unwrap().permissions().mode() & 0o777;
+            super::rename(&from, &beside).unwrap();
+            assert_eq!(mode(&beside), 0o755);
+            copy(&beside, &copied, &|_, _| true).unwrap();
+            super::rename(&beside, &moved).unwrap();
+            assert_eq!([mode(&copied), mode(&moved)], [expected; 2]);
+        }
     }
 
     #[test]

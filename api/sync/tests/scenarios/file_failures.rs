@@ -538,3 +538,22 @@ async fn a_file_keeps_its_mode_if_its_conflict_copy_is_shortened_or_removed() {
     assert_eq!(modes.map(|mode| mode & 0o777), [0o640; 2]);
     assert_synced(&ann, &share);
 }
+
+/// A kill may follow the rename at once.
+#[cfg(target_os = "linux")]
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_files_mode_is_saved_before_it_becomes_a_conflict_copy() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    ann.write("pay", b"old");
+    ann.sync().await;
+    share.write("pay", b"theirs");
+    ann.write("pay", b"my own edit");
+    let source = ann.host.files().events().expect("a source");
+    source.watch(&ann.root).expect("watched");
+    ann.sync_with(|_| ()).await;
+    let events = source.drain();
+    let first =
+        |name: &str| events.iter().position(|it| it.name.ends_with(name)).expect("an event");
+    assert!(first(&api_sync_engine::local::scan::part_name("pay", "permissions")) < first("pay"));
+}

@@ -91,7 +91,7 @@ impl Move {
     fn transfer(&self, on_progress: &tree_copy::OnProgress<'_>) -> Result<Option<String>, Failure> {
         require(&self.from, &self.source)?;
         require(parent(&self.to), &self.parent)?;
-        match host().rename_no_replace(&self.from, &self.to) {
+        match tree_copy::rename(&self.from, &self.to) {
             Ok(()) => return Ok(None),
             Err(error) if error.kind() == ErrorKind::CrossesDevices => {}
             Err(error) => return Err(Failure::file("moving", &self.from, &error)),

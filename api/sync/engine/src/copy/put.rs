@@ -16,10 +16,11 @@ use crate::failure::{Exit, Failure, SkipCause};
 use crate::host::Host;
 use crate::local::disk::{self, Kind};
 use crate::local::filter::{FOLDER_ICON, IGNORE_FILE, Selection};
-use crate::local::ignore_files::IgnoreFiles;
+use crate::local::ignore_files::{IgnoreFiles, RemoteIgnoreFile};
 use crate::local::lookalikes;
 use crate::local::scan::{self, Scan, SkippedItem};
 use crate::place::{Found, Place, create_folders};
+use crate::reconcile::ignore_file::{fetch_above, fetch_or_warn, waiting_failure};
 use crate::state::{Chunk, Edit, State};
 use crate::transfer::chunking::SMALL_MAX;
 use crate::transfer::engine::{Engine, TransferError};
@@ -340,13 +341,15 @@ fn scan_folder(
     root: &Path,
     policy: node_base::NamePolicy,
     mut selection: Selection,
+    remote: IgnoreFiles,
 ) -> Result<Scan, Failure> {
     let failed = |error: std::io::Error| Failure::file("scanning", root, &error);
     selection.skips_private_leftovers = true;
     let all = scan::scan(host, root, policy, &selection).map_err(failed)?;
     let paths = all.tree.keys().chain(&all.blocked).filter(|path| split(path).1 == IGNORE_FILE);
     let folders = paths.map(|path| all.on_disk(split(path).0).to_string_lossy().into_owned());
-    let files = IgnoreFiles::read(host, root, folders)?;
+    let mut files = IgnoreFiles::read(host, root, folders)?;
+    (files.on_server, files.unsynced) = (remote.on_server, remote.unsynced);
     let errors = selection.ignore_others(&files);
     let mut scan = if files == IgnoreFiles::default() {
         all
@@ -396,6 +399,39 @@ fn skip_lookalikes(
     }
 }
 
+/// Downloads the server's ignore files above `root`, and those in the folders that `scan` has too.
+async fn fetch_ignore_files(
+    engine: &Engine,
+    place: &Place,
+    root: &str,
+    scan: &Scan,
+    existing: &BTreeMap<String, Listed>,
+) -> Result<IgnoreFiles, Failure> {
+    let mut files = IgnoreFiles::default();
+    if root != ROOT {
+        fetch_above(engine, root, &mut files).await?;
+    }
+    if let Some(path) = &files.unread {
+        return Err(waiting_failure(&place.shown(), path));
+    }
+    let child = |id: &str, name: &str| existing.get(id).and_then(|it| it.get(&place.key(name)));
+    let mut folders = BTreeMap::from([("", root)]);
+    for (path, _) in scan.tree.iter().filter(|it| it.1.is_folder()) {
+        let (above, name) = split(path);
+        if let Some(Item::Folder(found)) = folders.get(above).and_then(|&id| child(id, name)) {
+            folders.insert(path.as_str(), found.id.as_str());
+        }
+    }
+    for (folder, id) in folders {
+        let Some(Item::File(file)) = child(id, IGNORE_FILE) else { continue };
+        let (path, version_id) = (scan::path_of(folder, IGNORE_FILE), file.version_id.clone());
+        let text = fetch_or_warn(engine, &file.id, &path).await?;
+        let text = text.ok_or_else(|| waiting_failure(&place.shown(), &path))?;
+        files.unsynced.insert(folder.to_owned(), RemoteIgnoreFile { version_id, text });
+    }
+    Ok(files)
+}
+
 async fn plan_folder(
     engine: &Engine,
     place: &Place,
@@ -403,13 +439,25 @@ async fn plan_folder(
     plan: &mut Plan,
 ) -> Result<(), Failure> {
     let root = create_folders(&engine.client, place).await?;
-    let (host, at, policy) = (engine.host.clone(), disk_root.to_owned(), place.policy());
+    let (host, policy) = (&engine.host, place.policy());
     let refused =
         node_base::Name::new(FOLDER_ICON, policy).is_err().then(|| FOLDER_ICON.to_owned());
     let selection =
         Selection::new(refused.as_slice(), &[]).unwrap_or_default().without(host.own_folders()?);
-    let mut scan =
-        engine.world.blocking(move || scan_folder(&host, &at, policy, selection)).await?;
+    let scan_with = |remote: IgnoreFiles| {
+        let (host, at, selection) = (host.clone(), disk_root.to_owned(), selection.clone());
+        move || scan_folder(&host, &at, policy, selection, remote)
+    };
+    let mut scan = engine.world.blocking(scan_with(IgnoreFiles::default())).await?;
+    let (existing, is_hidden) = match all_below(engine, place, &root).await {
+        // An uploader cannot list even a folder that they have just created.
+        Err(failure) if failure.exit == Exit::NotFound => (BTreeMap::new(), true),
+        other => (other?, false),
+    };
+    let remote = Box::pin(fetch_ignore_files(engine, place, &root, &scan, &existing)).await?;
+    if remote != IgnoreFiles::default() {
+        scan = engine.world.blocking(scan_with(remote)).await?;
+    }
     refuse_clashing_siblings(place, disk_root, &mut scan);
     plan.problems.append(&mut scan.problems);
     // A skipped name is a failure, because the user may delete the local folder afterwards.
@@ -418,11 +466,6 @@ async fn plan_folder(
     plan.bad_names
         .extend(bad_names.iter().map(|left| Failure::new(Exit::Failed, left.to_string())));
     plan.left_alone.extend(left_alone);
-    let (existing, is_hidden) = match all_below(engine, place, &root).await {
-        // An uploader cannot list even a folder that they have just created.
-        Err(failure) if failure.exit == Exit::NotFound => (BTreeMap::new(), true),
-        other => (other?, false),
-    };
     let mut problems = BTreeMap::new();
     let placed = if is_hidden {
         Box::pin(place_hidden_folders(engine, place, root, &scan.tree, &mut problems)).await

@@ -4,6 +4,7 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+use api_language::{Message, message};
 use node_base::{NamePolicy, sha256};
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +13,10 @@ use crate::folder::check;
 use crate::folder::registry::{Record, Registry};
 use crate::host::Host;
 use crate::local::disk::Kind;
-use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns, folder_path, normalised};
+use crate::local::filter::{
+    IGNORE_FILE, Selection, decode_patterns, folder_path, globs, globs_below, normalised,
+};
+use crate::local::filter_backup::{FilterBackup, FilterLists};
 use crate::local::scan;
 use crate::reconcile::unchecked::pattern_for;
 use crate::state::records::{Filters, SelectedFolder};
@@ -58,32 +62,60 @@ pub(super) fn keep(host: &Host, record: &Record, filters: Filters) -> Result<(),
 /// Returns the filters of the last round, which the folder's summary repeats.
 pub(super) fn read_summary(registry: &Registry, id: &str) -> Filters {
     let last = status::read(&registry.host, &registry.file(id, "json")).unwrap_or_default();
+    from_lists(FilterLists { exclude: last.exclude, select: last.select })
+}
+
+fn from_lists(lists: FilterLists) -> Filters {
     let selected = |path: String| SelectedFolder { given: path.clone(), path, id: None };
-    let select = last.select.into_iter().map(selected).collect();
-    Filters { exclude: last.exclude, select, ..Filters::default() }
+    let select = lists.select.into_iter().map(selected).collect();
+    Filters { exclude: lists.exclude, select, ..Filters::default() }
 }
 
-/// Gives a state whose database was emptied or deleted the filters of its last round.
-pub(super) fn recover(registry: &Registry, id: &str, state: &State) -> Result<(), Failure> {
-    let last = read_summary(registry, id);
-    if last != Filters::default() && state.filters()? == Filters::default() {
-        // Sync may have added any of them, and a service's flags must not replace those.
-        state.write(&[Edit::Filters(Filters { followed: last.exclude.clone(), ..last })])?;
+/// Gives a state that has not synced yet the filters that its folder last had. Returns a notice if
+/// they are lost.
+pub(super) fn recover(
+    registry: &Registry,
+    id: &str,
+    root: &Path,
+    remote: (&str, &str),
+    policy: NamePolicy,
+    state: &State,
+) -> Result<Option<Message>, Failure> {
+    let host = &registry.host;
+    let adopt = |last: Filters| -> Result<bool, Failure> {
+        let is_needed = last != Filters::default() && state.filters()? == Filters::default();
+        if is_needed {
+            // Sync may have added any of them, and a service's flags must not replace those.
+            state.write(&[Edit::Filters(Filters { followed: last.exclude.clone(), ..last })])?;
+        }
+        Ok(is_needed)
+    };
+    adopt(read_summary(registry, id))?;
+    let backup = FilterBackup::new(root, remote);
+    if restore(host, root, remote, policy, state)? || check::is_empty(host, root) {
+        return Ok(None);
     }
-    Ok(())
+    let lists = backup.read(host);
+    let is_unknown = lists == FilterLists::unknown();
+    Ok((adopt(from_lists(lists))? && is_unknown).then(|| {
+        message!(
+            "The filters of {path} were lost. Everything is excluded until you set them again.",
+            path = root.display()
+        )
+    }))
 }
 
-/// Adds the kept filters of the folder at `root` to a state that has not synced yet.
-pub(super) fn restore(
+/// Adds the kept filters of the folder at `root` to a state. Returns whether there were any.
+fn restore(
     host: &Host,
     root: &Path,
     (share_id, folder_id): (&str, &str),
     policy: NamePolicy,
     state: &State,
-) -> Result<(), Failure> {
-    let home = home(host)?;
+) -> Result<bool, Failure> {
+    let (home, mut is_found) = (home(host)?, false);
     let entries = match host.list(&home) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
         listed => listed.map_err(|error| Failure::file("listing", &home, &error))?,
     };
     let names = entries.into_iter().filter_map(|entry| entry.name);
@@ -98,6 +130,7 @@ pub(super) fn restore(
         if !is_same && !may_be_copy {
             continue;
         }
+        is_found = true;
         let mut current = state.filters()?;
         if current.ignore_file.is_none() {
             current.ignore_file.clone_from(&filters.ignore_file);
@@ -115,17 +148,33 @@ pub(super) fn restore(
             host.remove_private(&file).map_err(|error| Failure::file("removing", &file, &error))?;
         }
     }
-    Ok(())
+    Ok(is_found)
 }
 
-/// Makes a state that has not synced yet leave out the local items that overlapping folders do.
+/// Rewrites the excludes of the folder `top` for `root`, which is in it or above it.
+fn translate(exclude: &[String], top: &Path, root: &Path) -> Vec<String> {
+    let relative = |path: &Path| folder_path(&path.to_string_lossy());
+    match (top.strip_prefix(root).map(relative), root.strip_prefix(top).map(relative)) {
+        (Ok(path), Err(_)) => {
+            globs(exclude).iter().map(|glob| format!("{}/{glob}", pattern_for(&path))).collect()
+        }
+        (Err(_), Ok(path)) => globs_below(exclude, &path),
+        _ => exclude.to_vec(),
+    }
+}
+
+/// Makes a state that has not synced yet leave out what overlapping folders do, except for the
+/// folders that the user selects. An empty `select` resets the filters.
 pub(super) fn inherit(
     registry: &Registry,
     record: &Record,
+    select: Option<&[String]>,
     policy: NamePolicy,
     state: &State,
 ) -> Result<(), Failure> {
-    let Some(root) = record.root() else { return Ok(()) };
+    let is_reset = select.is_some_and(<[String]>::is_empty);
+    let Some(root) = record.root().filter(|_| !is_reset) else { return Ok(()) };
+    let selected = Vec::from_iter(select.unwrap_or_default().iter().map(|it| folder_path(it)));
     let (host, stored) = (&registry.host, state.filters()?);
     let overlaps = |path: &Path| path.starts_with(root) || root.starts_with(path);
     let mut filters = stored.clone();
@@ -138,6 +187,22 @@ pub(super) fn inherit(
         if let Ok(Some(bytes)) = host.read_small(&top.join(IGNORE_FILE), FILE_MAX) {
             selection.ignore(&decode_patterns(&bytes));
         }
+        let between = root.strip_prefix(top).unwrap_or(Path::new(""));
+        if !selection.takes_folder(&folder_path(&between.to_string_lossy())) {
+            continue;
+        }
+        for pattern in translate(&last.exclude, top, root) {
+            let fits = Selection::new(std::slice::from_ref(&pattern), &[])
+                .is_ok_and(|it| selected.iter().all(|folder| it.takes_folder(folder)));
+            if fits && !filters.exclude.contains(&pattern) {
+                filters.exclude.push(pattern.clone());
+                filters.followed.push(pattern);
+            }
+        }
+        if select.is_some() {
+            continue;
+        }
+        let own = Selection::new(&filters.exclude, &[]).unwrap_or_default();
         let mut open = vec![(top.to_owned(), String::new())];
         while let Some((folder, parent)) = open.pop() {
             for entry in host.list(&folder).unwrap_or_default() {
@@ -147,10 +212,10 @@ pub(super) fn inherit(
                 if selection.takes(&path, is_folder) {
                     open.extend((is_folder && overlaps(&disk)).then_some((disk, path)));
                 } else if let Ok(below) = disk.strip_prefix(root) {
-                    let pattern = pattern_for(&folder_path(&below.to_string_lossy()));
-                    if disk != root && !filters.exclude.contains(&pattern) {
-                        filters.exclude.push(pattern.clone());
-                        filters.followed.push(pattern);
+                    let below = folder_path(&below.to_string_lossy());
+                    if disk != root && own.takes(&below, is_folder) {
+                        filters.exclude.push(pattern_for(&below));
+                        filters.followed.push(pattern_for(&below));
                     }
                 }
             }

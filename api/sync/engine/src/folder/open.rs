@@ -138,11 +138,9 @@ impl SyncedFolder {
         let state = Arc::new(registry.open_state(&record, cache_bytes)?);
         if state.cursor()?.is_none() && state.folder()?.is_none() {
             let remote = (target.share_id.as_str(), target.folder_id.as_str());
-            kept_filters::recover(registry, &id, &state)?;
-            kept_filters::restore(host, &root, remote, target.policy, &state)?;
-            if target.filters.select.is_none() {
-                kept_filters::inherit(registry, &record, target.policy, &state)?;
-            }
+            let (policy, select) = (target.policy, target.filters.select.as_deref());
+            notices.extend(kept_filters::recover(registry, &id, &root, remote, policy, &state)?);
+            kept_filters::inherit(registry, &record, select, policy, &state)?;
         }
         if record.is_stopped {
             stopped::resume(&mut record, &state, &root, target.policy, now)?;

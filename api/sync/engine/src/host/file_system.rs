@@ -132,6 +132,20 @@ pub trait FileSystem: Send + Sync {
     /// Returns the id of a folder's file system.
     fn volume(&self, folder: &Path) -> io::Result<u64>;
 
+    /// Returns whether a folder is known to be a mount point, even of its parent's file system.
+    fn is_mount_point(&self, _folder: &Path) -> bool {
+        false
+    }
+
+    /// Returns a folder's extended attribute, or its named stream on Windows.
+    fn attribute(&self, _folder: &Path, _name: &str) -> io::Result<Vec<u8>> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    fn set_attribute(&self, _folder: &Path, _name: &str, _value: &[u8]) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
     /// Returns the bytes that this user may still write on an item's file system.
     fn free_bytes(&self, path: &Path) -> io::Result<u64>;
 

@@ -164,6 +164,39 @@ fn respell_exclude(pattern: &str) -> Option<String> {
     respell(pattern).filter(|it| it != pattern && GlobBuilder::new(it).build().is_ok())
 }
 
+/// Returns the globs that excludes stand for. Each matches entire paths.
+pub(crate) fn globs(exclude: &[String]) -> Vec<String> {
+    let respelled: Vec<String> = exclude.iter().filter_map(|it| respell_exclude(it)).collect();
+    let patterns = exclude.iter().chain(&respelled);
+    let literals: Vec<String> = patterns.clone().filter_map(|it| escape_brackets(it)).collect();
+    let mut all = Vec::new();
+    for pattern in patterns.chain(&literals) {
+        let pattern = normalised(pattern.trim_end_matches('/'));
+        // `/a` and `./a` match only at the top.
+        all.push(pattern.trim_start_matches("./").trim_start_matches('/').to_owned());
+        if !pattern.contains('/') {
+            all.push(format!("**/{pattern}"));
+        }
+    }
+    all
+}
+
+/// Returns excludes that match the same items from within `folder`.
+pub(crate) fn globs_below(exclude: &[String], folder: &str) -> Vec<String> {
+    let mut below = Vec::new();
+    for glob in globs(exclude) {
+        for (end, _) in glob.match_indices('/') {
+            let (start, rest) = glob.split_at(end);
+            let built = GlobBuilder::new(start).literal_separator(true).build();
+            if built.is_ok_and(|it| it.compile_matcher().is_match(folder)) {
+                let depth = if split(start).1 == "**" { "/**" } else { "" };
+                below.push(format!("{depth}{rest}"));
+            }
+        }
+    }
+    below
+}
+
 /// The paths that are synced. The default takes everything.
 #[derive(Debug, Clone, Default)]
 pub struct Selection {
@@ -174,7 +207,7 @@ pub struct Selection {
     selected: Vec<String>,
     ignored: Option<Gitignore>,
     /// The other ignore files, with the keys of [`IgnoreFiles`].
-    ignored_within: BTreeMap<String, Gitignore>,
+    ignored_within: BTreeMap<String, Vec<Gitignore>>,
     ignored_above: Vec<(String, Gitignore)>,
     skips_leftovers: bool,
     /// Whether to leave out what [`Self::is_private_leftover`] matches.
@@ -195,25 +228,15 @@ impl Selection {
     /// # Errors
     /// A pattern is not a valid glob.
     pub fn new(exclude: &[String], select: &[String]) -> Result<Self, globset::Error> {
-        let mut globs = GlobSetBuilder::new();
-        let respelled: Vec<String> = exclude.iter().filter_map(|it| respell_exclude(it)).collect();
-        let patterns = exclude.iter().chain(&respelled);
-        let literals: Vec<String> = patterns.clone().filter_map(|it| escape_brackets(it)).collect();
-        for pattern in patterns.chain(&literals) {
-            let pattern = normalised(pattern.trim_end_matches('/'));
-            // `/a` and `./a` match only at the top.
-            let at_top = pattern.trim_start_matches("./").trim_start_matches('/');
-            globs.add(GlobBuilder::new(at_top).literal_separator(true).build()?);
-            if !pattern.contains('/') {
-                let deep = format!("**/{pattern}");
-                globs.add(GlobBuilder::new(&deep).literal_separator(true).build()?);
-            }
+        let mut set = GlobSetBuilder::new();
+        for glob in globs(exclude) {
+            set.add(GlobBuilder::new(&glob).literal_separator(true).build()?);
         }
         let mut selected: Vec<String> = select.iter().map(|folder| folder_path(folder)).collect();
         if selected.iter().any(String::is_empty) {
             selected.clear();
         }
-        Ok(Self { excluded: globs.build()?, selected, ..Self::default() })
+        Ok(Self { excluded: set.build()?, selected, ..Self::default() })
     }
 
     /// Also leaves out these folders.
@@ -261,10 +284,11 @@ impl Selection {
     /// with its folder.
     pub(crate) fn ignore_others(&mut self, files: &IgnoreFiles) -> Vec<(String, Message)> {
         let mut errors = Vec::new();
-        for (folder, text) in &files.within {
+        let unsynced = files.unsynced.iter().map(|(folder, file)| (folder, &file.text));
+        for (folder, text) in files.within.iter().chain(unsynced) {
             let (folder, mut parsed) = (folder_path(folder), Self::default());
             errors.extend(parsed.ignore(text).into_iter().map(|error| (folder.clone(), error)));
-            self.ignored_within.extend(parsed.ignored.map(|rules| (folder, rules)));
+            self.ignored_within.entry(folder).or_default().extend(parsed.ignored);
         }
         for (root, text) in files.above.iter().chain(&files.on_server) {
             let (root, mut parsed) = (folder_path(root), Self::default());
@@ -277,6 +301,10 @@ impl Selection {
         errors
     }
 
+    fn rules_in(&self, folder: &str) -> &[Gitignore] {
+        self.ignored_within.get(folder).map(Vec::as_slice).unwrap_or_default()
+    }
+
     /// Whether one of those files names `path`. No file can include what another ignores.
     pub(crate) fn is_ignored_by_others(&self, path: &str, is_folder: bool) -> bool {
         let names = |rules: &Gitignore, path: &str| {
@@ -286,7 +314,7 @@ impl Selection {
         self.ignored_above.iter().any(|(root, rules)| names(rules, &format!("{root}/{path}")))
             || !self.ignored_within.is_empty()
                 && splits.chain([("", path)]).any(|(folder, rest)| {
-                    self.ignored_within.get(folder).is_some_and(|rules| names(rules, rest))
+                    self.rules_in(folder).iter().any(|rules| names(rules, rest))
                 })
     }
 
@@ -314,7 +342,9 @@ impl Selection {
         };
         let splits = path.match_indices('/').map(|(end, _)| (&path[..end], &path[end + 1..]));
         names(self.ignored.as_ref(), path)
-            || splits.chain([("", path)]).any(|(at, rest)| names(self.ignored_within.get(at), rest))
+            || splits
+                .chain([("", path)])
+                .any(|(at, rest)| self.rules_in(at).iter().any(|it| names(Some(it), rest)))
     }
 
     /// Also selects this folder, unless everything is selected. Returns whether that is a change.

@@ -25,6 +25,15 @@ pub struct IgnoreFiles {
     /// The path in the share of one of those that could not be downloaded.
     #[serde(default)]
     pub unread: Option<String>,
+    /// Like `within`, for the server's files that are not downloaded into their folders.
+    #[serde(default)]
+    pub unsynced: BTreeMap<String, RemoteIgnoreFile>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RemoteIgnoreFile {
+    pub version_id: String,
+    pub text: String,
 }
 
 impl IgnoreFiles {
@@ -68,6 +77,7 @@ impl IgnoreFiles {
             (&self.on_server, &other.on_server),
         ];
         pairs.iter().all(|(own, others)| others.iter().all(|(at, text)| own.get(at) == Some(text)))
+            && other.unsynced.iter().all(|(at, file)| self.unsynced.get(at) == Some(file))
     }
 }
 

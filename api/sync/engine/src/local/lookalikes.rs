@@ -36,6 +36,11 @@ pub(crate) fn loose_selection(
     for (folder, text) in &others.within {
         files.within.insert(folder.to_lowercase(), loosen(&root.join(folder), text));
     }
+    for (folder, file) in &others.unsynced {
+        let mut file = file.clone();
+        file.text = loosen(&root.join(folder), &file.text);
+        files.unsynced.insert(folder.to_lowercase(), file);
+    }
     for (below, text) in &others.above {
         let folder = root.ancestors().nth(Path::new(below).components().count());
         files.above.insert(below.to_lowercase(), loosen(folder.unwrap_or(root), text));

@@ -3,6 +3,7 @@
 pub mod disk;
 pub(crate) mod durable;
 pub mod filter;
+pub(crate) mod filter_backup;
 pub mod ignore_files;
 pub mod index;
 pub(crate) mod lookalikes;

@@ -519,35 +519,44 @@ impl<'a> Executor<'a> {
         Ok(!is_other || host.rename_no_replace(&new, &old).is_err())
     }
 
-    /// Saves the permissions of a new conflict copy for the download to `path`, because the copy
-    /// may be gone by then. If this fails, the download looks for the copy.
-    fn make_template(&self, path: &str, copy: &str) -> Option<PathBuf> {
+    /// Saves the permissions of a file that is about to become a conflict copy, which may be gone
+    /// before the download to `path`. If this fails, the download looks for the copy.
+    fn make_template(&self, path: &str) -> Option<PathBuf> {
         let local = self.round.trees.local.get(path).filter(|_| self.is_file_there(path));
         let Some(Local::File(file)) = local else { return None };
-        let copy = self.disk(copy);
-        let template = copy.with_file_name(template_name(path));
+        let original = self.disk(path);
+        let template = original.with_file_name(template_name(path));
         let part = disk::Part::claim(&self.pair.host, &template, true).ok()?;
-        if part.set_attributes(None, file.executable, Some(copy.as_path())).is_err() {
+        if part.set_attributes(None, file.executable, Some(original.as_path())).is_err() {
             part.discard();
             return None;
         }
         Some(template)
     }
 
+    fn make_conflict_copy(&mut self, from: &str, to: &str) {
+        let template = self.make_template(from);
+        match self.keep_beside(from, to) {
+            Ok(true) => {
+                self.round.scan.moved(from, to);
+                self.round.templates.extend(template.map(|it| (from.to_owned(), it)));
+                self.engine.note_copy(from, to);
+                self.edits.push(Edit::Forget { path: from.to_owned() });
+                return;
+            }
+            Ok(false) => self.fail(from, TransferError::ChangedLocally(from.to_owned())),
+            Err(error) => self.fail_here("moving", from, error),
+        }
+        if let Some(template) = template {
+            // If this fails, a later pass clears it away.
+            let _ = self.pair.host.remove_file(&template);
+        }
+    }
+
     fn perform_local(&mut self, step: &Step) {
         self.touch(step);
         match step {
-            Step::KeepBeside { from, to } => match self.keep_beside(from, to) {
-                Ok(false) => self.fail(from, TransferError::ChangedLocally(from.clone())),
-                Ok(true) => {
-                    self.round.scan.moved(from, to);
-                    let template = self.make_template(from, to);
-                    self.round.templates.extend(template.map(|it| (from.clone(), it)));
-                    self.engine.note_copy(from, to);
-                    self.edits.push(Edit::Forget { path: from.clone() });
-                }
-                Err(error) => self.fail_here("moving", from, error),
-            },
+            Step::KeepBeside { from, to } => self.make_conflict_copy(from, to),
             Step::DeleteLocalFile { path, .. } => match self.remove_file(path) {
                 Ok(true) => self.edits.push(Edit::Forget { path: path.clone() }),
                 // The next pass sees the edit.

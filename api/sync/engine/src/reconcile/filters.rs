@@ -10,8 +10,10 @@ use api_sync_core::{Base, Inode, Step, Trees, is_within, join, rename, split};
 use node_base::sha256;
 
 use crate::failure::{Cause, Failure, SkipCause};
+use crate::host::Host;
 use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, Selection, folder_path, normalised};
+use crate::local::filter_backup::{FilterBackup, FilterLists};
 use crate::local::ignore_files::{self, IgnoreFiles};
 use crate::local::index::Index;
 use crate::local::scan::SkippedItem;
@@ -27,6 +29,7 @@ use crate::transfer::engine::{Engine, WarningCause};
 pub(super) struct ActiveFilters {
     stored: Filters,
     current: Filters,
+    backup: Box<FilterBackup>,
     pub(super) selection: Selection,
     /// What is wrong with the ignore file, and the local items in unchecked folders.
     pub(super) warnings: Vec<SkippedItem>,
@@ -50,6 +53,7 @@ impl ActiveFilters {
         let known = *state.filters()?.other_ignore_files;
         let mut others = IgnoreFiles::read(&pair.host, &pair.root, known.within.into_keys())?;
         (others.on_server, others.unread) = (known.on_server, known.unread);
+        others.unsynced = known.unsynced;
         let text = ignored.as_deref().unwrap_or_default();
         ignore_file::adopt(engine, pair, state, text, others).await?;
         Self::new(pair, state, ignored)
@@ -105,9 +109,11 @@ impl ActiveFilters {
         };
         let mut warnings = unchecked::local_items(&current, pair);
         warnings.extend(errors.chain(selection.ignore_others(others)).map(warning));
+        let remote = (pair.device.share_id.as_str(), pair.folder_id.as_deref().unwrap_or_default());
         Ok(Self {
             stored,
             current,
+            backup: Box::new(FilterBackup::new(&pair.root, remote)),
             selection,
             warnings,
             elsewhere,
@@ -136,6 +142,19 @@ impl ActiveFilters {
         has_changed
     }
 
+    /// Space is scarce there, so unchecked folders without local items are left out.
+    fn back_up(&self, host: &Host) {
+        let mut absent = BTreeSet::new();
+        for folder in &self.current.unchecked {
+            if matches!(host.lookup(&self.backup.root.join(&folder.path)), Ok(None)) {
+                absent.insert(unchecked::pattern_for(&folder.path));
+            }
+        }
+        let exclude = self.current.exclude.iter().filter(|it| !absent.contains(*it));
+        let select = self.current.select.iter().map(|folder| folder.path.clone()).collect();
+        self.backup.write(host, &FilterLists { exclude: exclude.cloned().collect(), select });
+    }
+
     /// Stores the filters, unless a newly selected folder exists on neither side.
     pub(super) fn remember(&self, state: &State, index: &Index) -> Result<(), Failure> {
         for folder in self.current.select.iter().filter(|folder| folder.id.is_none()) {
@@ -144,6 +163,7 @@ impl ActiveFilters {
                 return Err(Cause::UnknownSelection(folder.given.clone()).into());
             }
         }
+        self.back_up(&state.host);
         if self.current == self.stored {
             return Ok(());
         }

@@ -5,10 +5,12 @@
 //! with its disk, which looks like the deletion of a folder.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use api_sync_core::{Base, Inode, Options, Plan, Trees, is_mass_deletion, is_within, split};
 use serde::{Deserialize, Serialize};
 
+use crate::host::Host;
 use crate::reconcile::deletions;
 use crate::reconcile::pair::Pair;
 use crate::state::{State, StateError};
@@ -109,23 +111,44 @@ pub(super) async fn plan(
     Ok(deletions::plan(engine, pair, trees, &options).await)
 }
 
-/// Records the new local folders that are on another disk than their parents.
+/// Records the new local folders that are mount points.
 fn record_mounts(pair: &Pair, state: &State, trees: &Trees) -> Result<(), StateError> {
-    let volume = |path: &str| pair.host.files().volume(&pair.root.join(path)).ok();
     let mut found = BTreeSet::new();
     for (path, local) in trees.local.iter().filter(|it| it.1.is_folder()) {
         if trees.base.get(path).map(Base::inode) != Some(local.inode())
             && local.inode().number != 0
-            && volume(path).zip(volume(split(path).0)).is_some_and(|(own, above)| own != above)
+            && is_mount_point(&pair.host, &pair.root, path)
         {
             found.insert(local.inode());
         }
     }
+    add_mounts(state, found)
+}
+
+/// Records the synced folders that are mount points, which an earlier release may have missed.
+pub(super) fn record_synced_mounts(root: &Path, state: &State) -> Result<(), StateError> {
+    let mut found = BTreeSet::new();
+    state.view()?.find_base("", |path, base| {
+        if base.is_folder() && base.inode().number != 0 && is_mount_point(&state.host, root, path) {
+            found.insert(base.inode());
+        }
+        false
+    })?;
+    add_mounts(state, found)
+}
+
+fn add_mounts(state: &State, mut found: BTreeSet<Inode>) -> Result<(), StateError> {
     if found.is_empty() {
         return Ok(());
     }
     found.extend(state.ledger().load::<Vec<Inode>>(MOUNTS_RECORD)?.unwrap_or_default());
     state.ledger().store(MOUNTS_RECORD, &found)
+}
+
+fn is_mount_point(host: &Host, root: &Path, path: &str) -> bool {
+    let volume = |path: &str| host.files().volume(&root.join(path)).ok();
+    host.files().is_mount_point(&root.join(path))
+        || volume(path).zip(volume(split(path).0)).is_some_and(|(own, above)| own != above)
 }
 
 fn missing_folders(trees: &Trees) -> impl Iterator<Item = (&String, &Base)> {

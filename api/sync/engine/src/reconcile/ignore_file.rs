@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use api_client::{CallError, Lookup};
 use api_language::message;
-use api_sync_core::{Base, Remote, Step, join, split};
+use api_sync_core::{Base, Remote, RemoteFile, Step, join, split};
 use api_types::v1::Item;
 use api_types::v1::folders::FolderQuery;
 use node_base::NamePolicy;
@@ -19,7 +19,7 @@ use crate::failure::{Cause, Exit, Failure, is_outage};
 use crate::host::Host;
 use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns};
-use crate::local::ignore_files::{self, IgnoreFiles};
+use crate::local::ignore_files::{self, IgnoreFiles, RemoteIgnoreFile};
 use crate::local::{lookalikes, scan};
 use crate::reconcile::folders::chain;
 use crate::reconcile::pair::Pair;
@@ -142,11 +142,46 @@ pub(super) async fn discover(
     {
         fetch_above(engine, id, &mut others).await?;
     }
+    let mut known = std::mem::take(&mut others.unsynced);
+    for (folder, file) in find_unsynced(pair, state, round, &known)? {
+        let mut latest = known.remove(&folder);
+        if latest.as_ref().is_none_or(|it| it.version_id != file.version_id) {
+            let path = join(&folder, IGNORE_FILE);
+            if let Some(text) = Box::pin(fetch_or_warn(engine, &file.id, &path)).await? {
+                latest = Some(RemoteIgnoreFile { version_id: file.version_id, text });
+            }
+        }
+        others.unsynced.extend(latest.map(|it| (folder, it)));
+    }
     if others == *stored.other_ignore_files {
         return Ok(false);
     }
     adopt(engine, pair, state, stored.ignore_file.as_deref().unwrap_or_default(), others).await?;
     Ok(true)
+}
+
+/// Returns by folder the server's ignore files that the filters leave out: the known ones, and
+/// those above the local items of a slice.
+fn find_unsynced(
+    pair: &Pair,
+    state: &State,
+    round: &Round,
+    known: &BTreeMap<String, RemoteIgnoreFile>,
+) -> Result<Vec<(String, RemoteFile)>, Failure> {
+    let parents = BTreeSet::from_iter(round.trees.local.keys().map(|path| split(path).0));
+    let mut folders = BTreeSet::from_iter(parents.into_iter().flat_map(chain).chain([""]));
+    folders.extend(known.keys().map(String::as_str));
+    let mut found = Vec::new();
+    for folder in folders {
+        let path = join(folder, IGNORE_FILE);
+        if pair.file.is_some() || round.selection.takes(&path, false) {
+            continue;
+        }
+        if let Some(Remote::File(file)) = state.view()?.nodes.find(pair.root_id(), &path)? {
+            found.push((folder.to_owned(), file));
+        }
+    }
+    Ok(found)
 }
 
 /// Gives a pattern to each of a slice's [`lookalikes`] that was never synced. Returns whether the
@@ -233,7 +268,8 @@ pub(super) fn find_waiting(
         return Ok(waiting);
     }
     let (view, mut unread) = (state.view()?, BTreeMap::new());
-    unread.extend(state.filters()?.other_ignore_files.unread.map(|path| ("", path)));
+    let others = *state.filters()?.other_ignore_files;
+    unread.extend(others.unread.map(|path| ("", path)));
     let adopted = steps.iter().filter(|it| {
         matches!(it, Step::Adopt { .. } | Step::MarkLocal { .. } | Step::MarkRemote { .. })
     });
@@ -244,8 +280,9 @@ pub(super) fn find_waiting(
         let Some(Remote::File(file)) = view.nodes.find(pair.root_id(), &path)? else { continue };
         let base = view.base(&path)?;
         let is_here = adopted.contains(path.as_str())
+            || others.unsynced.get(folder).is_some_and(|it| it.version_id == file.version_id)
             || matches!(base, Some(Base::File(it)) if it.version_id == file.version_id);
-        if !is_here && round.selection.takes(&path, false) {
+        if !is_here {
             unread.insert(folder, path);
         }
     }
@@ -261,7 +298,7 @@ pub(super) fn sends_new_item(step: &Step) -> bool {
 }
 
 /// Reports that `item` waits for the ignore file at `path`.
-pub(super) fn waiting_failure(item: &str, path: &str) -> Failure {
+pub(crate) fn waiting_failure(item: &str, path: &str) -> Failure {
     let reason = message!(
         "it waits for the download of {path}. If that keeps failing, replace or delete that file \
          in the web app",
@@ -272,7 +309,11 @@ pub(super) fn waiting_failure(item: &str, path: &str) -> Failure {
 
 /// Downloads the ignore files above a folder of a share, as far as the user can see them.
 /// One that cannot be downloaded is reported, and its known text stays in effect.
-async fn fetch_above(engine: &Engine, id: &str, files: &mut IgnoreFiles) -> Result<(), Failure> {
+pub(crate) async fn fetch_above(
+    engine: &Engine,
+    id: &str,
+    files: &mut IgnoreFiles,
+) -> Result<(), Failure> {
     let (client, mut known) = (&engine.client, std::mem::take(&mut files.on_server));
     files.unread = None;
     let Some(folder) = if_visible(client.folder(id, &FolderQuery::default()).await)? else {
@@ -284,22 +325,30 @@ async fn fetch_above(engine: &Engine, id: &str, files: &mut IgnoreFiles) -> Resu
         let Some(Lookup::Found(item)) = found else { continue };
         let Item::File(file) = *item else { continue };
         let below = &folder.path[end + 1..];
-        let failure = match fetch_text(engine, &file.id).await {
-            Ok(Some(text)) => {
-                files.on_server.insert(below.to_owned(), text);
-                continue;
-            }
-            Ok(None) => ignore_files::too_large(Path::new(&path)),
-            Err(error) if is_outage(&error) || error.status() == Some(401) => {
-                return Err(error.into());
-            }
-            Err(error) => Failure::from(error).with_subject(&path),
-        };
-        engine.warn(failure.full_message());
-        files.on_server.extend(known.remove_entry(below));
-        files.unread = Some(path);
+        if let Some(text) = fetch_or_warn(engine, &file.id, &path).await? {
+            files.on_server.insert(below.to_owned(), text);
+        } else {
+            files.on_server.extend(known.remove_entry(below));
+            files.unread = Some(path);
+        }
     }
     Ok(())
+}
+
+/// Downloads an ignore file. Fails only if other requests would fail too.
+pub(crate) async fn fetch_or_warn(
+    engine: &Engine,
+    id: &str,
+    path: &str,
+) -> Result<Option<String>, Failure> {
+    let failure = match fetch_text(engine, id).await {
+        Ok(Some(text)) => return Ok(Some(text)),
+        Ok(None) => ignore_files::too_large(Path::new(path)),
+        Err(error) if is_outage(&error) || error.status() == Some(401) => return Err(error.into()),
+        Err(error) => Failure::from(error).with_subject(path),
+    };
+    engine.warn(failure.full_message());
+    Ok(None)
 }
 
 /// Returns `None` if the ignore file is too large.

@@ -17,6 +17,7 @@ use crate::local::scan::{Scan, SkippedItem, template_name};
 use crate::reconcile::compare::Comparison;
 use crate::reconcile::filters::ActiveFilters;
 use crate::reconcile::folders::FolderReader;
+use crate::reconcile::guard::record_synced_mounts;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::protection::Protection;
 use crate::reconcile::slice::Slice;
@@ -66,6 +67,13 @@ pub(super) async fn first(
     may_import: bool,
 ) -> Result<(Round, Comparison), Failure> {
     let mut filters = Box::pin(ActiveFilters::load(engine, pair, state)).await?;
+    // The digest changes with each release.
+    if state.settings()? != Some(filters.digest(capabilities.keeps_marks))
+        && !state.view()?.has_no_base()?
+    {
+        let (root, state) = (pair.root.clone(), Arc::clone(state));
+        engine.world.blocking(move || record_synced_mounts(&root, &state)).await?;
+    }
     let (slice, comparison) = loop {
         let mut comparison = Comparison {
             index: index(pair, state, &filters, capabilities)?,
