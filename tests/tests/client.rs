@@ -156,14 +156,18 @@ fn a_copy_warns_if_it_may_have_more_readers() {
 }
 
 #[test]
-fn restricting_a_folder_warns_about_a_link_above_it() {
+fn restricting_a_folder_hides_it_from_a_link_above_it() {
     let (_home, _server, ann) = team();
     ann.run(&words("mkdir -p Team:/Acme/sub"));
-    ann.run(&words("link create Team:/Acme"));
-    let warning = ann.run(&words("acl inherit Team:/Acme/sub off")).errors;
-    assert!(warning.contains("to end the link on Acme"), "{warning}");
-    let notices = ann.run(&words("sharing list Team:/Acme/sub")).errors;
-    assert!(notices.contains("Anyone with the link can open this."), "{notices}");
+    ann.run(&words("mkdir Team:/Acme/same"));
+    let note = ann.run(&words("link create Team:/Acme")).errors;
+    assert!(note.contains("leaves out items"), "{note}");
+    for (name, how, is_shown) in [("sub", "off", false), ("same", "off --copy", true)] {
+        let warning = ann.run(&words(&format!("acl inherit Team:/Acme/{name} {how}"))).errors;
+        assert_eq!(warning.contains("still opens it"), is_shown, "{warning}");
+        let notices = ann.run(&words(&format!("sharing list Team:/Acme/{name}"))).errors;
+        assert_eq!(notices.contains("Anyone with the link can open this."), is_shown, "{notices}");
+    }
 }
 
 #[test]

@@ -147,6 +147,9 @@ async fn sizes_follow_permissions_in_the_api_and_on_link_pages() {
     expect(ann, 201, "POST", &format!("/permissions/acl/file/{file}"), deny).await;
     assert_eq!(size(ann, &pay).await, 120);
     let http = reqwest::Client::builder().no_proxy().build().unwrap();
+    let page = http.get(&url).send().await.unwrap().text().await.unwrap();
+    assert!(page.contains(">sub<") && !page.contains(">120"), "{page}");
+    scene.hide("folder", &pay, false).await;
     let page = http.get(url).send().await.unwrap().text().await.unwrap();
     let at = [">sub<", ">120", ">9.bin<", ">10.bin<"].map(|part| page.find(part).expect(part));
     assert!(at.is_sorted(), "{page}");

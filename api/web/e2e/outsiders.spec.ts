@@ -255,14 +255,15 @@ test('the owner takes access to a folder that a member closed', async ({
   await expect(inside).not.toContainText('Restricted folder');
 });
 
-test('restricting a folder offers to revoke a link above it', async ({ page, user }) => {
+test('restricting a folder hides it from a link above it', async ({ page, user }) => {
   await user.putFiles({ 'Acme/sub/quote.txt': 'price' });
   const url = await createLink(user, '/Acme', 'DOWNLOAD');
   await user.signIn(page, `/files/${user.shareId}/${(await user.item('/Acme/sub')).id}`);
   await button(await openSharing(page), 'Restrict this folder').click();
   const question = dialog(page, 'Restrict this folder');
-  await expect(question).toContainText('on a folder above it still opens it');
-  await question.getByRole('checkbox', { name: 'Revoke the link on “Acme”' }).check();
+  await expect(question).toContainText('A link on a folder above leaves it out');
+  const content = `${url}/content?path=/sub/quote.txt`;
+  expect((await page.request.get(content)).status()).toBe(200);
   await submit(question, 'Restrict');
-  expect((await page.request.get(url)).status()).toBe(404);
+  expect((await page.request.get(content)).status()).toBe(404);
 });

@@ -5,7 +5,7 @@ use super::Violation;
 use crate::history::LinkEvent;
 
 const LIMITED: &str = "a link counts every download and never exceeds its limit";
-const CONFINED: &str = "a link shows only what its creator may share now";
+const CONFINED: &str = "a link shows only what its creator may share now, and nothing restricted";
 const SEPARATE: &str = "each visitor of a drop zone gets one folder of their own";
 const ANSWERED: &str = "a file from a drop zone has its sender's answer";
 const STATED_IN: &str = "deploy/manual/user/links.md";

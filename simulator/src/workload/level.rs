@@ -25,6 +25,7 @@ pub(super) const REVOCATION: u32 = 4;
 pub(super) const DROPPED_FOLDERS: u32 = 4;
 pub(super) const COMMENTS: u32 = 4;
 pub(super) const QUESTIONS: u32 = 5;
+pub(super) const LINK_BOUNDARY: u32 = 5;
 pub(super) const LAYOUT: u32 = 5;
 pub(super) const RECOVERY: u32 = 5;
 pub(super) const SOURCES: u32 = 5;

@@ -13,8 +13,10 @@ use crate::client::request::{Request, multipart};
 use crate::history::LinkEvent;
 
 /// The linked folder is `open`. The creator may not read `hidden`, and may not share `private`.
-const FILES: [&str; 4] = ["open/a", "open/hidden/b", "open/private/c", "outside/d"];
-const FORBIDDEN: [&str; 3] = ["/hidden/b", "/private/c", "/../outside/d"];
+/// The creator may share `restricted`, but the owner may not read it.
+const FILES: [&str; 5] =
+    ["open/a", "open/hidden/b", "open/private/c", "outside/d", "open/restricted/e"];
+const FORBIDDEN: [&str; 4] = ["/hidden/b", "/private/c", "/../outside/d", "/restricted/e"];
 
 /// A share of `owner`, in which `creator` is an admin and makes links.
 struct Fixture {
@@ -52,9 +54,11 @@ async fn set_up(owner: JsonClient, creator: JsonClient) -> Option<Fixture> {
     let batch = multipart(format!("/files/batch?share_id={share}"), &fields);
     let sent = owner.send(&batch.with_key(owner.unique("links").replace(' ', "-"))).await;
     let folder = |at: usize| sent.body["results"][at]["file"]["folder_id"].as_str();
-    for (at, permission) in [(1, "READ"), (2, "SHARE")] {
+    for (at, user, permission) in
+        [(1, &creator_id, "READ"), (2, &creator_id, "SHARE"), (4, &owner_id, "READ")]
+    {
         let entry = json!({
-            "principal_type": "user", "principal_id": creator_id, "ace_type": "deny",
+            "principal_type": "user", "principal_id": user, "ace_type": "deny",
             "permissions": [permission],
         });
         let path = format!("/permissions/acl/folder/{}", folder(at)?);
@@ -157,16 +161,17 @@ impl Fixture {
 
     /// Checks what a link shows, then takes it away and checks that it shows nothing.
     async fn withdraw(&self) -> Option<()> {
+        let shows_restricted = self.owner.actor().shared.upgrade().level < level::LINK_BOUNDARY;
         let (link, public) = self.create(None).await?;
         let show = |what: &str, is_allowed| {
             self.note(LinkEvent::Shown { link: link.clone(), what: what.to_owned(), is_allowed });
         };
         for name in self.owner.get(&format!("{public}/items")).await.each("items", "name") {
-            show(name, name == "a");
+            show(name, name == "a" || shows_restricted && name == "restricted");
         }
         let path = self.owner.actor().pick(&FORBIDDEN)?;
         if self.get(format!("{public}/content?path={path}"), None).await.is_some() {
-            show(path, false);
+            show(path, shows_restricted && path.starts_with("/restricted"));
         }
         let creator = self.creator.actor().client.person.user;
         let member = format!("/shares/{}/members/{creator}", self.share);

@@ -340,6 +340,9 @@ export function CreateLinkDialog(props: CreateProps) {
     >
       {notice && <p className="notice notice-warning">{notice}</p>}
       {!isRequest && <TypeSelect types={types} type={type} onChange={setType} />}
+      {target.type !== 'file' && type !== 'UPLOAD' && (
+        <p className="muted">{linkActionsText.omitsRestricted}</p>
+      )}
       <Options type={type} policy={policy} isRequest={isRequest} />
     </EditDialog>
   );

@@ -1,5 +1,6 @@
 // Restricting a file or folder, which turns off the inheritance of its ACL.
 
+import { useQuery } from '@tanstack/react-query';
 import { Lock, LockOpen } from 'lucide-react';
 import { useState } from 'react';
 
@@ -11,10 +12,10 @@ import { Button } from '../components/Button';
 import { Checkbox } from '../components/Field';
 import { EditDialog, runAction, useDialogs } from '../forms/Forms';
 import { restrictionText as text } from '../messages';
-import type { Grants } from './grants';
+import { type Grants, sharingQuery } from './grants';
 import { type GrantRole, isLimited, roleFields } from './roles';
+import { describeLinks } from './SharingMarks';
 import { ACCESS_KEYS, ACL_PATH, resourceParams, type Target } from './target';
-import { useLinksAbove } from './useLinksAbove';
 
 const titleOf = ({ type }: Target) => (type === 'file' ? text.file : text.folder);
 
@@ -25,7 +26,7 @@ function setInheritance(target: Target, body: Schemas['SetInheritance']) {
 function RestrictDialog({ target, onClose }: { target: Target; onClose: () => void }) {
   const [copies, setCopies] = useState(false);
   const body = { inherit_from_parent: false, copy_inherited: copies, keep_caller: !copies };
-  const links = useLinksAbove(target);
+  const isLinked = !!describeLinks(useQuery(sharingQuery(target)).data?.outside_access);
   const radio = (value: boolean) => ({
     type: 'radio',
     name: 'inherited',
@@ -37,7 +38,7 @@ function RestrictDialog({ target, onClose }: { target: Target; onClose: () => vo
       title={titleOf(target)}
       submitLabel={text.submit}
       refreshes={ACCESS_KEYS}
-      onSubmit={() => setInheritance(target, body).then(links.revoke)}
+      onSubmit={() => setInheritance(target, body)}
       onClose={onClose}
       size="wide"
     >
@@ -47,7 +48,7 @@ function RestrictDialog({ target, onClose }: { target: Target; onClose: () => vo
           <Checkbox {...radio(false)} label={text.onlyAdded} hint={text.onlyAddedHint} />
           <Checkbox {...radio(true)} label={text.everyone} hint={text.everyoneHint} />
         </fieldset>
-        {links.warning}
+        {isLinked && <p className="notice">{text.links}</p>}
       </WithPreview>
     </EditDialog>
   );

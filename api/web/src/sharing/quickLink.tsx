@@ -67,6 +67,7 @@ function addressOf(link: Link): Address {
     link.allowed_emails.length + link.allowed_ips.length > 0
       ? peopleText.onlyFor([...link.allowed_emails, ...link.allowed_ips].join(', '))
       : text.audiences[link.link_type],
+    link.resource_type !== 'file' && link.link_type !== 'UPLOAD' && text.omitsRestricted,
     (link.max_views ?? link.max_downloads) != null && peopleText.hasLimit,
     link.password_required && text.needsPassword,
     link.require_email && text.needsEmail,

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{Permission, TenantId, Timestamp, UserId};
+use raft_schema::actor::Actor;
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::{Acls, Effect, Target, Trustee};
@@ -15,6 +16,7 @@ use raft_schema::table::share::Members;
 use raft_schema::tables::{Reader, TableError};
 
 use super::{FolderFilter, Viewer};
+use crate::query::link::LinkState;
 
 /// Users that one check evaluates. With more possible readers, a move counts as exposing.
 const READERS_MAX: usize = 20_000;
@@ -56,8 +58,7 @@ impl ExposureCheck {
         let from = chain.parent();
         let to = Chain::of_target(tables, self.tenant, to)?;
         let Some(to) = to.filter(|to| to.share_id == from.share_id) else { return Ok(false) };
-        // A link also opens restricted items, so it counts whatever the ACLs are.
-        if self.enters_link(tables, &from, &to)? {
+        if self.enters_link(tables, (*id, item), &from, &to)? {
             return Ok(true);
         }
         if !item.inherits || with_acls(&to) == with_acls(&from) {
@@ -73,28 +74,36 @@ impl ExposureCheck {
         Ok(result)
     }
 
-    /// Returns whether a link shows the folder `to`, but not `from`. One that is only paused or
-    /// used up counts too.
+    /// Returns whether the item comes below a link, or leaves a restricted folder that hid it from
+    /// one. A link that is only paused or used up counts too.
     fn enters_link(
         &self,
         tables: &dyn Reader,
+        moved: (ItemId, &Item),
         from: &Chain,
         to: &Chain,
     ) -> Result<bool, TableError> {
         if table::level::active(tables)? < LINK_READERS_LEVEL {
             return Ok(false);
         }
-        let entered = to.items.iter().take_while(|(id, _)| from.items.iter().all(|it| it.0 != *id));
-        for (folder, _) in entered {
-            let prefix = (self.tenant, Target::Item(*folder));
+        let folders = to
+            .items
+            .iter()
+            .map(|(id, _)| (Target::Item(*id), from.items.iter().all(|it| it.0 != *id)));
+        for (target, is_entered) in folders.chain([(Target::Share(to.share_id), false)]) {
+            let prefix = (self.tenant, target);
             for (_, _, id) in table::some::<LinksByTarget>(tables, &prefix, usize::MAX)? {
                 if let Some(link) = table::get::<Links>(tables, &(self.tenant, id))?
                     && link.kind != LinkKind::Upload
                     && link.revoked_at.is_none()
                     && !link.settings.disabled
                     && link.settings.expires_at.is_none_or(|end| end > self.now)
+                    && let Some(state) = LinkState::read(tables, self.now, (self.tenant, id))?
                 {
-                    return Ok(true);
+                    let visitor = Viewer::of_actor(tables, self.now, Actor::Link(state.visitor()))?;
+                    if is_entered || gains_read(tables, &visitor, moved, from, to)? {
+                        return Ok(true);
+                    }
                 }
             }
         }
@@ -111,16 +120,7 @@ impl ExposureCheck {
         let Some(users) = self.possible_readers(tables, to, (id, item))? else { return Ok(true) };
         for user in users {
             let viewer = Viewer::of_user(tables, self.now, self.tenant, user)?;
-            let reads_in = |folder: &Chain| -> Result<[bool; 3], TableError> {
-                let filter = FolderFilter::of(tables, &viewer, folder)?;
-                let mask = filter.mask(tables, id, item)?;
-                let [others, own] = match id {
-                    ItemId::Folder(id) => filter.descend(tables, id, item)?.inherited_masks(),
-                    ItemId::File(_) => [mask; 2],
-                };
-                Ok([mask, others, own].map(|mask| mask.contains(Permission::Read)))
-            };
-            if reads_in(from)?.into_iter().zip(reads_in(to)?).any(|(old, new)| new && !old)
+            if gains_read(tables, &viewer, (id, item), from, to)?
                 && table::get::<Users>(tables, &(self.tenant, user))?
                     .is_some_and(|row| row.status != UserStatus::Deleted)
             {
@@ -170,6 +170,26 @@ impl ExposureCheck {
         }
         Ok(Some(users))
     }
+}
+
+/// Returns whether a move lets the viewer read an item, or what inherits from it.
+fn gains_read(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (id, item): (ItemId, &Item),
+    from: &Chain,
+    to: &Chain,
+) -> Result<bool, TableError> {
+    let reads_in = |folder: &Chain| -> Result<[bool; 3], TableError> {
+        let filter = FolderFilter::of(tables, viewer, folder)?;
+        let mask = filter.mask(tables, id, item)?;
+        let [others, own] = match id {
+            ItemId::Folder(id) => filter.descend(tables, id, item)?.inherited_masks(),
+            ItemId::File(_) => [mask; 2],
+        };
+        Ok([mask, others, own].map(|mask| mask.contains(Permission::Read)))
+    };
+    Ok(reads_in(from)?.into_iter().zip(reads_in(to)?).any(|(old, new)| new && !old))
 }
 
 /// Returns the items of a chain whose ACLs apply to its target.

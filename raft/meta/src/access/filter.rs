@@ -20,6 +20,7 @@ use raft_schema::table::share::{Share, Shares};
 use raft_schema::tables::{Reader, TableError};
 
 use super::decide::{Decision, Level, decide, decide_membership};
+use super::link_boundary::LinkBoundary;
 use super::{ShareAccess, TOKEN_PERMISSIONS, Verdict, Viewer};
 
 /// Reads ACLs. For the change feed, `before` replaces one of them with its earlier state.
@@ -88,8 +89,10 @@ struct Inherited {
     access: Arc<ShareAccess>,
     /// For a child that another user owns, and for one that the viewer owns.
     decisions: [Decision; 2],
-    /// False while the walk is still above the root of a link or of a token's limit.
+    /// False above the root of a link or of a token's limit, and past a link's boundary.
     in_reach: bool,
+    /// Only within the reach of a link.
+    boundary: Option<LinkBoundary>,
     contributors_can_share: bool,
     is_trashed: bool,
 }
@@ -109,7 +112,15 @@ impl Inherited {
         });
         let in_reach = acls.viewer.reaches(Target::Share(share_id));
         let contributors_can_share = share.contributors_can_share;
-        Ok(Self { access, decisions, in_reach, contributors_can_share, is_trashed: false })
+        let boundary = LinkBoundary::start(acls, Target::Share(share_id), decisions)?;
+        Ok(Self {
+            access,
+            decisions,
+            in_reach,
+            boundary,
+            contributors_can_share,
+            is_trashed: false,
+        })
     }
 
     fn descend(&self, acls: &AclReader<'_>, id: ItemId, item: &Item) -> Result<Self, TableError> {
@@ -119,10 +130,16 @@ impl Inherited {
             let own = decide(&entries, acls.viewer, &self.access, level);
             if inherits { own.then(self.decisions[usize::from(is_owner)]) } else { own }
         });
+        let boundary = match &self.boundary {
+            Some(above) => above.descend(acls, &entries, inherits)?,
+            None => LinkBoundary::start(acls, Target::Item(id), decisions)?,
+        };
+        let ends_link = self.boundary.is_some() && boundary.is_none();
         Ok(Self {
             access: Arc::clone(&self.access),
             decisions,
-            in_reach: self.reaches(acls, id),
+            in_reach: self.reaches(acls, id) && !ends_link,
+            boundary,
             contributors_can_share: self.contributors_can_share,
             is_trashed: self.is_trashed || item.state != ItemState::Live,
         })
@@ -160,7 +177,18 @@ impl Inherited {
         let can_share =
             self.contributors_can_share || is_owner && self.is_own_file_link(acls, id)?;
         let decision = with_sharing(decision, can_share);
-        Ok(finish(acls.viewer, &self.access, decision, is_owner, self.reaches(acls, id)))
+        let in_reach = self.reaches(acls, id) && !self.ends_link(acls, &entries, inherits)?;
+        Ok(finish(acls.viewer, &self.access, decision, is_owner, in_reach))
+    }
+
+    /// Returns whether the viewer visits a link that leaves out a child with this ACL.
+    fn ends_link(
+        &self,
+        acls: &AclReader<'_>,
+        entries: &[Entry],
+        inherits: bool,
+    ) -> Result<bool, TableError> {
+        self.boundary.as_ref().map_or(Ok(false), |it| it.hides(acls, entries, inherits))
     }
 
     /// Returns whether the viewer visits a member's link to this very file, in a share that allows
@@ -274,24 +302,34 @@ impl<'v> FolderFilter<'v> {
     /// Returns the permissions on children that only inherit: those of other owners, and the
     /// viewer's own.
     pub fn inherited_masks(&self) -> [PermissionSet; 2] {
+        let in_reach = self.inherited.in_reach
+            && self.inherited.boundary.as_ref().is_none_or(|it| !it.hides_inheriting);
         [false, true].map(|is_owner| {
             let decision = self.inherited.decisions[usize::from(is_owner)];
             let decision = with_sharing(decision, self.inherited.contributors_can_share);
-            finish(self.viewer, &self.inherited.access, decision, is_owner, self.inherited.in_reach)
-                .mask()
+            finish(self.viewer, &self.inherited.access, decision, is_owner, in_reach).mask()
         })
     }
 
     /// Returns a digest of everything that decides what the viewer may READ below the folder,
     /// except for the ACLs and owners of the items there.
-    pub fn fingerprint(&self) -> Result<[u8; 32], TableError> {
+    pub fn fingerprint(&self, tables: &dyn Reader) -> Result<[u8; 32], TableError> {
         let Self {
             viewer,
             inherited:
-                Inherited { access, decisions, in_reach, contributors_can_share, is_trashed: _ },
+                Inherited {
+                    access,
+                    decisions,
+                    in_reach,
+                    boundary,
+                    contributors_can_share,
+                    is_trashed: _,
+                },
         } = self;
         let ShareAccess { share, memberships, is_public, manages, is_guest, withheld } = &**access;
-        let reach = (viewer.root(), viewer.link().is_some());
+        let acls = AclReader::now(tables, viewer);
+        let boundary = boundary.as_ref().map(|it| it.fingerprint(&acls)).transpose()?;
+        let reach = (viewer.root(), viewer.link().is_some(), boundary);
         let inputs = (
             (viewer.user(), &viewer.groups, viewer.bypasses_acls(), viewer.cap(), reach),
             (
@@ -313,17 +351,25 @@ impl<'v> FolderFilter<'v> {
 
     /// Returns whether the viewer may READ the children that have this ACL of their own: those of
     /// other owners, and its own. The folder must be within the viewer's reach.
-    pub(crate) fn may_read_with(&self, entries: &[Entry], inherits: bool) -> [bool; 2] {
+    pub(crate) fn may_read_with(
+        &self,
+        tables: &dyn Reader,
+        entries: &[Entry],
+        inherits: bool,
+    ) -> Result<[bool; 2], TableError> {
         let Inherited { access, decisions, in_reach, contributors_can_share, .. } = &self.inherited;
         let live: Vec<Entry> =
             entries.iter().filter(|entry| entry.is_live(self.viewer.now)).cloned().collect();
+        if self.inherited.ends_link(&AclReader::now(tables, self.viewer), &live, inherits)? {
+            return Ok([false; 2]);
+        }
         let own = decide(&live, self.viewer, access, Level::Own);
-        [false, true].map(|is_owner| {
+        Ok([false, true].map(|is_owner| {
             let decision = if inherits { own.then(decisions[usize::from(is_owner)]) } else { own };
             let decision = with_sharing(decision, *contributors_can_share);
             let verdict = finish(self.viewer, access, decision, is_owner, *in_reach);
             verdict.mask().contains(Permission::Read)
-        })
+        }))
     }
 
     /// Returns the viewer's permissions on a child.

@@ -15,6 +15,7 @@
 //!   most [`GUEST_PERMISSIONS`], and nothing on items deleted before its [`history`] starts.
 //! - A link's visitor and a token with a [`TokenLimit`] are confined to one subtree, their *reach*,
 //!   and to a mask. A *narrowed* (limited or delegated) token has no administrator's role.
+//! - A link's reach ends at items that are more restricted than the linked folder.
 
 pub mod copy;
 mod decide;
@@ -22,6 +23,7 @@ mod explain;
 mod exposure;
 mod filter;
 pub mod history;
+mod link_boundary;
 mod overrides;
 #[cfg(test)]
 mod tests;

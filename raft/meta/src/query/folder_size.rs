@@ -191,7 +191,7 @@ impl Counter<'_> {
         let inherits_read =
             filter.inherited_masks().map(|mask| mask.contains(Permission::Read)) == [true; 2];
         let shared = (self.tenant, target_of(self.share, parent), None);
-        let private = (shared.0, shared.1, Some(filter.fingerprint()?));
+        let private = (shared.0, shared.1, Some(filter.fingerprint(self.tables)?));
         let cached = |key| self.cache.0.get(key).filter(|(of, _)| *of == version);
         let known = cached(&private).or_else(|| cached(&shared).filter(|_| inherits_read));
         let mut tally = match known {

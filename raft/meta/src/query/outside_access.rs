@@ -74,7 +74,7 @@ impl<'a> OutsideAccessCheck<'a> {
                 None => [self.visitors_at(at)?, self.guests_at(at)?].concat(),
             };
             for (kind, outsider) in &outsiders {
-                // A link acts with its creator's access, so it can reach into a restricted folder.
+                // A link reaches an item that does not inherit, if that keeps the same readers.
                 if found.contains(kind) || (*kind == OutsiderKind::Guest && !is_inherited) {
                     continue;
                 }

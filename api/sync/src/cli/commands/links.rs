@@ -126,6 +126,10 @@ async fn create(cli: &Cli, client: &Client, new: NewLink) -> Result<(), Failure>
     if cli.output.json {
         return Ok(());
     }
+    if link.resource_type != ResourceType::File && link.link_type != LinkType::Upload {
+        cli.output
+            .message("note: the link leaves out items that are more restricted than this folder");
+    }
     let expiry = link.expires_at.map_or("never".to_owned(), |time| cli.output.time(time));
     cli.output
         .terminal_line(&format!("id: {}  short: {}  expires: {expiry}", link.id, link.short_url))

@@ -47,10 +47,9 @@ export const restrictionText = {
   removesDenials:
     'Die Einträge, die Ihnen das Lesen verweigern, werden entfernt, auch für andere ' +
     'Betroffene.',
-  linkAbove:
-    'Ein Link auf dieses Element oder einen übergeordneten Ordner öffnet es weiterhin für ' +
-    'Besucher, solange sein Ersteller Zugriff behält.',
-  revokeLink: (name: string) => `Link auf „${name}“ widerrufen`,
+  links:
+    'Links auf dieses Element funktionieren weiter. Ein Link auf einen übergeordneten Ordner ' +
+    'lässt es aus, sobald es stärker eingeschränkt ist als dieser Ordner.',
   lowerHint:
     'Andere Personen und Gruppen behalten ihre Rollen. Wer später zum Teamordner hinzugefügt ' +
     'wird, erhält hier keinen Zugriff.',

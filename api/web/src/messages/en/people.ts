@@ -45,10 +45,9 @@ export const restrictionText = {
   removesDenials:
     'This removes the deny entries that keep you from reading the item, also for others to ' +
     'whom they apply.',
-  linkAbove:
-    'A link on this item or on a folder above it still opens it for visitors, as long as the ' +
-    'link’s creator keeps access.',
-  revokeLink: (name: string) => `Revoke the link on “${name}”`,
+  links:
+    'Links on this item keep working. A link on a folder above leaves it out once it is more ' +
+    'restricted than that folder.',
   lowerHint:
     'Other people and groups keep their roles. People who are added to the team folder later get ' +
     'no access here.',

@@ -49,10 +49,9 @@ export const restrictionText = {
   removesDenials:
     'Se quitan las entradas que te deniegan la lectura, también para las demás personas ' +
     'afectadas.',
-  linkAbove:
-    'Un enlace a este elemento o a una carpeta superior sigue abriéndolo a los visitantes ' +
-    'mientras su creador conserve el acceso.',
-  revokeLink: (name: string) => `Revocar el enlace a «${name}»`,
+  links:
+    'Los enlaces a este elemento siguen funcionando. Un enlace a una carpeta superior lo omite ' +
+    'cuando está más restringido que esa carpeta.',
   lowerHint:
     'Las demás personas y grupos conservan su rol. Quien se añada después a la ' +
     'carpeta de equipo no tendrá acceso aquí.',

@@ -48,10 +48,9 @@ export const restrictionText = {
   removesDenials:
     'Les entrées qui vous refusent la lecture sont supprimées, y compris pour les autres ' +
     'personnes concernées.',
-  linkAbove:
-    'Un lien vers cet élément ou un dossier parent permet toujours aux visiteurs de l’ouvrir, ' +
-    'tant que son créateur garde l’accès.',
-  revokeLink: (name: string) => `Révoquer le lien vers «\u00a0${name}\u00a0»`,
+  links:
+    'Les liens vers cet élément restent valables. Un lien vers un dossier parent l’exclut dès ' +
+    'qu’il est plus restreint que ce dossier.',
   lowerHint:
     'Les autres personnes et groupes gardent leur rôle. Les personnes ajoutées plus tard au ' +
     'dossier d’équipe n’auront pas accès ici.',

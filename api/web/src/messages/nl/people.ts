@@ -47,10 +47,9 @@ export const restrictionText = {
   removesDenials:
     'De regels die jou het lezen weigeren worden verwijderd, ook voor anderen voor wie ze ' +
     'gelden.',
-  linkAbove:
-    'Een link naar dit item of een bovenliggende map opent het nog steeds voor bezoekers, ' +
-    'zolang de maker van de link toegang houdt.',
-  revokeLink: (name: string) => `Link naar ‘${name}’ intrekken`,
+  links:
+    'Links naar dit item blijven werken. Een link naar een bovenliggende map laat het weg ' +
+    'zodra het meer beperkt is dan die map.',
   lowerHint:
     'Andere mensen en groepen houden hun rol. Wie later aan de teammap wordt toegevoegd, ' +
     'krijgt hier geen toegang.',

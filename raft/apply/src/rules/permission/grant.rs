@@ -80,17 +80,9 @@ pub(crate) fn edit(
             .extend(old.iter().map(|it| ("permission.entry_removed", NewEntry::of(it).payload())));
         events.extend(added);
     }
-    let mut above = Vec::new();
-    for &(principal, _) in edits {
-        above.extend(super::links_of_new_reader(txn, chain, Trustee::from(principal))?);
-    }
     change(txn, chain, acl)?;
     for (action, payload) in events {
         record(txn, tenant, action, chain.target(), payload)?;
-    }
-    for links in above {
-        let changed = super::chain(txn.reader(), tenant, chain.target())?;
-        links.keep_hidden(txn, &changed)?;
     }
     Ok(())
 }

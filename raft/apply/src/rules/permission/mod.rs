@@ -10,7 +10,6 @@ pub(crate) mod grant;
 mod import;
 mod intersect;
 pub(crate) mod item_owner;
-mod links_above;
 pub(crate) mod mirrored;
 pub(crate) mod own_end;
 pub(crate) mod owner;
@@ -48,7 +47,6 @@ pub(crate) use acl_store::{
 pub(crate) use import::import;
 
 use acl_store::{Acl, load_acl, save};
-use links_above::LinksAbove;
 
 pub(crate) const OVERRIDES_MAX: usize = 1_000;
 
@@ -274,33 +272,14 @@ fn add_entry(
     let details = old.map(|old| ("old_permissions", old.bits().to_string()));
     let payload = audit::with_details(txn, wanted.payload(), details)?;
     let id = wanted.put(&mut acl.entries, || txn.new_id());
-    let links = links_of_new_reader(txn, &chain, wanted.trustee)?;
     change(txn, &chain, acl)?;
     record(txn, tenant, "permission.entry_added", target, payload)?;
-    if let Some(links) = links {
-        let changed = self::chain(txn.reader(), tenant, target)?;
-        links.keep_hidden(txn, &changed)?;
-    }
     let is_wider = !(wanted.permissions & !old.unwrap_or_default()).is_empty();
     if let Some(recipient) = recipient.filter(|_| is_wider) {
         let expires_at = wanted.grant.and_then(|grant| grant.expires_at);
         super::sharing::notify(txn, recipient, target, (wanted.permissions, expires_at), None)?;
     }
     Ok(CommandOutput::Entry(id))
-}
-
-/// Returns a user's links above an item, unless that user can already read it.
-fn links_of_new_reader(
-    txn: &Txn<'_>,
-    chain: &Chain,
-    trustee: Trustee,
-) -> Result<Option<LinksAbove>, Abort> {
-    let Trustee::User(user) = trustee else { return Ok(None) };
-    let (tenant, _) = txn.author()?;
-    let Some(links) = LinksAbove::find(txn, tenant, chain, user)? else { return Ok(None) };
-    let viewer = Viewer::of_user(txn.reader(), txn.now, tenant, user)?;
-    let reads = viewer.verdict(txn.reader(), chain)?.listed.contains(Permission::Read);
-    Ok((!reads).then_some(links))
 }
 
 fn remove_entries(

@@ -1,7 +1,7 @@
 //! Gives the successor of an off-boarded user access to what that user owned.
 //!
 //! An entry for the successor allows no more than the leaver had, ends no later, and never
-//! overrides an entry that denies the successor. The successor's links show no more than before.
+//! overrides an entry that denies the successor.
 
 use node_base::{Permission, PermissionSet, TenantId, UserId};
 use raft_meta::access::Viewer;
@@ -20,7 +20,6 @@ use raft_schema::tables::TableError;
 use super::acl_store::{granted_by, load_acl};
 use super::expiry::end_with_membership;
 use super::grant::{ends, names};
-use super::links_above::LinksAbove;
 use super::{NewEntry, change, mirrored, record};
 use crate::rules::{Abort, Txn};
 
@@ -140,14 +139,6 @@ impl Succession {
     /// Makes sure that the successor can read an item as its owner, and returns its current chain.
     /// The caller must undo the changes after a refusal.
     pub(crate) fn make_readable(&self, txn: &mut Txn<'_>, chain: Chain) -> Result<Chain, Abort> {
-        let links = LinksAbove::find(txn, self.tenant, &chain, self.successor.user())?;
-        let chain = self.allow_reading(txn, chain)?;
-        let Some(links) = links else { return Ok(chain) };
-        links.keep_hidden(txn, &self.transferred(&chain))?;
-        super::chain(txn.reader(), self.tenant, chain.target())
-    }
-
-    fn allow_reading(&self, txn: &mut Txn<'_>, chain: Chain) -> Result<Chain, Abort> {
         if self.is_readable(txn, &chain)? {
             return Ok(chain);
         }
@@ -182,16 +173,12 @@ impl Succession {
     }
 
     fn is_readable(&self, txn: &Txn<'_>, chain: &Chain) -> Result<bool, TableError> {
-        Ok(self.successor_permissions(txn, &self.transferred(chain))?.contains(Permission::Read))
-    }
-
-    /// Returns the chain with the successor as owner, to whom entries for `creator_owner` apply.
-    fn transferred(&self, chain: &Chain) -> Chain {
+        // Entries for `creator_owner` will apply to the successor.
         let mut transferred = chain.clone();
         if let Some((_, item)) = transferred.items.first_mut() {
             item.owner = self.successor.user();
         }
-        transferred
+        Ok(self.successor_permissions(txn, &transferred)?.contains(Permission::Read))
     }
 
     /// A deleted user's entries are gone. Returns their private folder or file in a chain, if its
@@ -225,12 +212,8 @@ impl Succession {
             entry.permissions = permissions | old.permissions;
         }
         entry.put(&mut acl.entries, || txn.new_id());
-        let links = LinksAbove::find(txn, self.tenant, &chain, self.successor.user())?;
         change(txn, &chain, acl)?;
-        record(txn, self.tenant, "permission.entry_added", target, entry.payload())?;
-        let Some(links) = links else { return Ok(()) };
-        let changed = super::chain(txn.reader(), self.tenant, target)?;
-        links.keep_hidden(txn, &changed)
+        record(txn, self.tenant, "permission.entry_added", target, entry.payload())
     }
 
     /// Returns what the ACLs in effect deny to the successor but not to the leaver. A denial of

@@ -2,6 +2,7 @@
 
 mod actors;
 mod batches;
+mod links;
 mod model;
 
 use node_base::{AceId, Permission, PermissionSet, Role};

@@ -377,6 +377,10 @@ impl<'a> Comparison<'a> {
             if !is_usable(viewer, tree.chain.target()) {
                 continue;
             }
+            // What a link leaves out also depends on the other readers of its folder.
+            let is_linked_below = viewer
+                .root()
+                .is_some_and(|root| tree.subtree.spots.iter().skip(1).any(|it| it.target == root));
             for (position, spot) in tree.subtree.spots.iter().enumerate() {
                 let ((old, old_filter), (new, new_filter)) =
                     (sides[0].at(spot.target)?, sides[1].at(spot.target)?);
@@ -391,8 +395,9 @@ impl<'a> Comparison<'a> {
                 }
                 if position == 0
                     && !is_rewritten
+                    && !is_linked_below
                     && works[0] == works[1]
-                    && fingerprint(old_filter)? == fingerprint(new_filter)?
+                    && fingerprint(self.before, old_filter)? == fingerprint(self.after, new_filter)?
                 {
                     break;
                 }
@@ -413,8 +418,11 @@ fn note_other(preview: &mut Preview, delta: Delta) -> bool {
     preview.disclosure == Disclosure::Full && delta != Delta::default()
 }
 
-fn fingerprint(filter: Option<FolderFilter<'_>>) -> Result<Option<[u8; 32]>, TableError> {
-    filter.as_ref().map(FolderFilter::fingerprint).transpose()
+fn fingerprint(
+    tables: &dyn Reader,
+    filter: Option<FolderFilter<'_>>,
+) -> Result<Option<[u8; 32]>, TableError> {
+    filter.map(|filter| filter.fingerprint(tables)).transpose()
 }
 
 /// An item's entries, and whether it inherits.

@@ -165,7 +165,8 @@ impl<'a> Visibility<'a> {
         };
         let is_owner = acl.owner == Some(self.viewer.user());
         let is_visible = may_read(folder.verdict)
-            && folder.filter.may_read_with(&acl.entries, acl.inherits)[usize::from(is_owner)]
+            && folder.filter.may_read_with(self.tables, &acl.entries, acl.inherits)?
+                [usize::from(is_owner)]
             && (number >= folder.access_changed || self.sees_old_names(change, folder.verdict));
         if !is_visible || !self.was_inside(number, change.parent)? {
             return Ok(None);

@@ -78,7 +78,8 @@ impl Source<'_> {
                 let key = (tenant, self.folder, section, digest, self.viewer.user());
                 table::get::<OwnedChildren>(self.tables, &key).map(Option::unwrap_or_default)
             };
-            total += match self.filter.may_read_with(&group.acl.entries, group.acl.inherits) {
+            let acl = &group.acl;
+            total += match self.filter.may_read_with(self.tables, &acl.entries, acl.inherits)? {
                 [true, true] => group.count,
                 [false, false] => 0,
                 [false, true] => owned()?,

@@ -96,6 +96,22 @@ fn a_restore_moves_nothing_below_a_link() {
 }
 
 #[test]
+fn a_restore_leaves_an_item_in_the_folder_that_hides_it_from_a_link() {
+    let mut tree = at_level(5);
+    let ann = tree.fixture.ann;
+    tree.fixture.share = tree.fixture.project(ann, "Alone");
+    let public = tree.folder(None, "public");
+    let (private, costs) =
+        (tree.folder(Some(public), "private"), tree.folder(Some(public), "costs"));
+    set_acl(&mut tree, private, None);
+    add_link(&mut tree, public, LinkKind::Download);
+    let (at, to) = (point_in_time(&mut tree), tree.place(Some(private)));
+    move_to(&mut tree, ItemId::Folder(costs), to);
+    let counts = restore_to(&mut tree, at);
+    assert_eq!((counts.skipped, counts.moved), (1, 0));
+}
+
+#[test]
 fn a_restore_leaves_an_item_that_would_gain_readers() {
     // The level, the folder's ACL, whether the folder is new, and the number of skipped items.
     for (level, acl, is_new, skipped) in [

@@ -1,0 +1,291 @@
+//! Ends a link on a folder or share at the items below it that are more restricted.
+//!
+//! An item is more restricted if it denies READ where the linked folder does not, or if it stops
+//! inheriting and leaves out a reader of that folder. Entries are compared instead of users, so an
+//! item stays hidden when those whom it excluded join one of its groups.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock};
+
+use node_base::{Permission, ShareId, TenantId};
+use raft_schema::chain::Chain;
+use raft_schema::table;
+use raft_schema::table::acl::{AppliesTo, Effect, Entry, Target, Trustee};
+use raft_schema::table::guest::{Guests, is_guest};
+use raft_schema::table::people::{GroupMembers, UserGroups};
+use raft_schema::table::share::Members;
+use raft_schema::tables::{Reader, TableError};
+use serde::Serialize;
+
+use super::decide::Decision;
+use super::filter::AclReader;
+use super::is_live;
+
+const LINK_BOUNDARY_LEVEL: u32 = 5;
+
+/// What a link leaves out of one folder that it shows.
+#[derive(Debug, Clone)]
+pub(super) struct LinkBoundary {
+    linked: Arc<LinkedFolder>,
+    /// Whether a child needs entries of its own for all readers of the linked folder.
+    pub(super) hides_inheriting: bool,
+}
+
+#[derive(Debug)]
+struct LinkedFolder {
+    target: Target,
+    /// False if its entries apply only to itself, as those of a Unix file server do.
+    passes_access_down: bool,
+    /// Read when the first restriction is met.
+    readers: OnceLock<Readers>,
+    digest: OnceLock<[u8; 32]>,
+}
+
+impl LinkBoundary {
+    /// Returns `None` unless the viewer visits a link on `target`, which passes down `decisions`.
+    pub(super) fn start(
+        acls: &AclReader<'_>,
+        target: Target,
+        decisions: [Decision; 2],
+    ) -> Result<Option<Self>, TableError> {
+        if acls.viewer.link().is_none_or(|link| link.root != target)
+            || table::level::active(acls.tables)? < LINK_BOUNDARY_LEVEL
+        {
+            return Ok(None);
+        }
+        let passes_access_down =
+            decisions.iter().any(|it| !(it.allowed & acls.viewer.cap()).is_empty());
+        let (readers, digest) = (OnceLock::new(), OnceLock::new());
+        let linked = Arc::new(LinkedFolder { target, passes_access_down, readers, digest });
+        Ok(Some(Self { linked, hides_inheriting: !passes_access_down }))
+    }
+
+    /// Returns whether the link leaves out a child with this ACL, and everything in it.
+    pub(super) fn hides(
+        &self,
+        acls: &AclReader<'_>,
+        entries: &[Entry],
+        inherits: bool,
+    ) -> Result<bool, TableError> {
+        self.is_restricted(acls, entries, inherits, AppliesTo::ChildrenOnly)
+    }
+
+    /// Returns the boundary in a subfolder with this ACL, or `None` if the link ends before it.
+    pub(super) fn descend(
+        &self,
+        acls: &AclReader<'_>,
+        entries: &[Entry],
+        inherits: bool,
+    ) -> Result<Option<Self>, TableError> {
+        if self.hides(acls, entries, inherits)? {
+            return Ok(None);
+        }
+        let hides_inheriting = self.is_restricted(acls, entries, inherits, AppliesTo::ThisOnly)?;
+        Ok(Some(Self { linked: Arc::clone(&self.linked), hides_inheriting }))
+    }
+
+    /// Returns all that the results depend on, except for the ACLs of the items below.
+    pub(super) fn fingerprint(&self, acls: &AclReader<'_>) -> Result<([u8; 32], bool), TableError> {
+        if let Some(digest) = self.linked.digest.get() {
+            return Ok((*digest, self.hides_inheriting));
+        }
+        let (readers, mut containing) = (self.readers(acls)?, Vec::new());
+        for rule in &readers.rules {
+            containing.push(readers.containing(acls.tables, rule.trustee)?);
+        }
+        let inputs = (readers, containing, self.linked.passes_access_down);
+        let bytes = postcard::to_extend(&inputs, Vec::<u8>::new())
+            .map_err(|_| TableError::Invariant("a folder's readers cannot be encoded"))?;
+        let digest = self.linked.digest.get_or_init(|| blake3::hash(&bytes).into());
+        Ok((*digest, self.hides_inheriting))
+    }
+
+    fn readers(&self, acls: &AclReader<'_>) -> Result<&Readers, TableError> {
+        if let Some(readers) = self.linked.readers.get() {
+            return Ok(readers);
+        }
+        let readers = Readers::of(acls, self.linked.target)?;
+        Ok(self.linked.readers.get_or_init(|| readers))
+    }
+
+    /// Compares a child's ACL, without the entries of scope `ignored`, with the linked folder's.
+    fn is_restricted(
+        &self,
+        acls: &AclReader<'_>,
+        entries: &[Entry],
+        inherits: bool,
+        ignored: AppliesTo,
+    ) -> Result<bool, TableError> {
+        let inherits_readers = inherits && !self.hides_inheriting;
+        let denies =
+            |it: &Entry| it.effect == Effect::Deny && it.permissions.contains(Permission::Read);
+        if entries.is_empty() || inherits_readers && !entries.iter().any(denies) {
+            return Ok(!inherits_readers);
+        }
+        let readers = self.readers(acls)?;
+        let own = readers.rules_in(entries, Some(ignored));
+        let mut expected = readers.rules.clone();
+        if ignored == AppliesTo::ThisOnly && self.linked.passes_access_down {
+            expected.retain(|rule| rule.applies_to != ignored);
+        }
+        let mut allowed = BTreeSet::new();
+        for rule in &own {
+            if rule.effect == Effect::Allow {
+                allowed.insert(rule.trustee);
+                continue;
+            }
+            // A repeated denial must also repeat the exceptions that precede it.
+            let is_same = |it: &Rule| it.effect == Effect::Deny && it.trustee == rule.trustee;
+            let Some(at) = expected.iter().position(is_same) else { return Ok(true) };
+            if readers.omits_any(acls.tables, &expected[..at], &allowed)? {
+                return Ok(true);
+            }
+        }
+        Ok(!inherits_readers
+            && (readers.is_private(&own) || readers.omits_any(acls.tables, &expected, &allowed)?))
+    }
+}
+
+/// An entry or a share membership that decides READ.
+#[derive(Debug, Clone, Copy, Serialize)]
+struct Rule {
+    trustee: Trustee,
+    effect: Effect,
+    applies_to: AppliesTo,
+    is_membership: bool,
+}
+
+/// Who can read a linked folder, or what inherits from it.
+#[derive(Debug, Serialize)]
+struct Readers {
+    tenant: TenantId,
+    share: ShareId,
+    /// The share's unexpired members, and everyone if it is public.
+    members: BTreeSet<Trustee>,
+    /// In the order of evaluation.
+    rules: Vec<Rule>,
+    /// The trustees of the rules that allow.
+    allowed: BTreeSet<Trustee>,
+}
+
+impl Readers {
+    fn of(acls: &AclReader<'_>, target: Target) -> Result<Self, TableError> {
+        let tenant = acls.viewer.tenant();
+        let chain = Chain::of_target(acls.tables, tenant, target)?;
+        let chain = chain.ok_or(TableError::Invariant("a linked folder is missing"))?;
+        let (share, mut members) = (chain.share_id, BTreeSet::new());
+        for (key, member) in table::all::<Members>(acls.tables, &(tenant, share))? {
+            members.extend(is_live(&member, acls.viewer.now()).then_some(Trustee::from(key.2)));
+        }
+        members.extend(chain.share.is_public.then_some(Trustee::Everyone));
+        let readers = Self { tenant, share, members, rules: Vec::new(), allowed: BTreeSet::new() };
+        let rules = readers.rules_at(acls, &chain)?;
+        let allows = rules.iter().filter(|rule| rule.effect == Effect::Allow);
+        let allowed = allows.map(|rule| rule.trustee).collect();
+        Ok(Self { rules, allowed, ..readers })
+    }
+
+    fn rules_at(&self, acls: &AclReader<'_>, chain: &Chain) -> Result<Vec<Rule>, TableError> {
+        let (mut rules, mut ignored) = (Vec::new(), None);
+        for (id, item) in &chain.items {
+            let (entries, inherits) = acls.of_item(*id, item)?;
+            rules.extend(self.rules_in(&entries, ignored));
+            if !inherits {
+                return Ok(rules);
+            }
+            ignored = Some(AppliesTo::ThisOnly);
+        }
+        rules.extend(self.rules_in(&acls.of_share(self.share)?, ignored));
+        rules.extend(self.members.iter().map(|&trustee| Rule {
+            trustee,
+            effect: Effect::Allow,
+            applies_to: AppliesTo::ThisAndChildren,
+            is_membership: true,
+        }));
+        Ok(rules)
+    }
+
+    /// Leaves out what is allowed to owners, who differ from item to item.
+    fn rules_in(&self, entries: &[Entry], ignored: Option<AppliesTo>) -> Vec<Rule> {
+        let mut rules = Vec::new();
+        for &Entry { trustee, effect, permissions, applies_to, membership, .. } in entries {
+            let decides = match membership {
+                Some(of) => {
+                    let member = of.principal.map_or(Trustee::Everyone, Trustee::from);
+                    of.share == self.share && self.members.contains(&member)
+                }
+                None => permissions.contains(Permission::Read),
+            };
+            if decides
+                && Some(applies_to) != ignored
+                && (trustee, effect) != (Trustee::CreatorOwner, Effect::Allow)
+            {
+                let is_membership = membership.is_some();
+                rules.push(Rule { trustee, effect, applies_to, is_membership });
+            }
+        }
+        rules
+    }
+
+    /// Returns whether an ACL replaces the folder's memberships with a list of its own. The item is
+    /// then private even if the list names every current member, as it does in a personal share.
+    fn is_private(&self, own: &[Rule]) -> bool {
+        let is_shared = |rule: &Rule| match rule.trustee {
+            Trustee::User(_) | Trustee::CreatorOwner => rule.is_membership,
+            Trustee::Group(_) => self.allowed.contains(&rule.trustee),
+            Trustee::Everyone => true,
+        };
+        self.rules.iter().any(|rule| rule.is_membership)
+            && !own.iter().any(|rule| rule.effect == Effect::Allow && is_shared(rule))
+    }
+
+    /// Returns whether `allowed` leaves out a trustee that the `expected` rules allow.
+    fn omits_any(
+        &self,
+        tables: &dyn Reader,
+        expected: &[Rule],
+        allowed: &BTreeSet<Trustee>,
+    ) -> Result<bool, TableError> {
+        let mut denied = BTreeSet::new();
+        for &Rule { trustee, effect, .. } in expected {
+            if effect == Effect::Deny {
+                denied.insert(trustee);
+            } else if !allowed.contains(&trustee)
+                && !denied.contains(&trustee)
+                && !denied.contains(&Trustee::Everyone)
+                && !self.containing(tables, trustee)?.iter().any(|it| allowed.contains(it))
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the trustees that can stand for this one: a user's groups among the folder's
+    /// readers, and everyone unless that would leave out a guest.
+    fn containing(
+        &self,
+        tables: &dyn Reader,
+        trustee: Trustee,
+    ) -> Result<Vec<Trustee>, TableError> {
+        let (tenant, mut found) = (self.tenant, Vec::new());
+        match trustee {
+            Trustee::User(user) => {
+                let keys = table::some::<UserGroups>(tables, &(tenant, user), usize::MAX)?;
+                let groups = keys.into_iter().map(|key| Trustee::Group(key.2));
+                found.extend(groups.filter(|group| self.allowed.contains(group)));
+                found.extend((!is_guest(tables, tenant, user)?).then_some(Trustee::Everyone));
+            }
+            Trustee::Group(group) => {
+                for (_, guest) in table::some::<Guests>(tables, &(tenant,), usize::MAX)? {
+                    if table::has::<GroupMembers>(tables, &(tenant, group, guest))? {
+                        return Ok(found);
+                    }
+                }
+                found.push(Trustee::Everyone);
+            }
+            Trustee::Everyone | Trustee::CreatorOwner => {}
+        }
+        Ok(found)
+    }
+}
