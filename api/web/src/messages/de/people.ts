@@ -36,9 +36,7 @@ export const restrictionText = {
   toRole: (role: string) => `Auf ${role} einschränken`,
   question: 'Wer behält den Zugriff?',
   onlyAdded: 'Nur Sie und hier hinzugefügte Personen',
-  onlyAddedHint:
-    'Eigentümer und Admins des Teamordners können das weiterhin ändern. Ihre eigenen Links ' +
-    'funktionieren weiter.',
+  onlyAddedHint: 'Eigentümer und Admins des Teamordners können das weiterhin ändern.',
   everyone: 'Alle, die jetzt Zugriff haben',
   everyoneHint: 'Danach können Sie hier Personen entfernen oder Rollen herabstufen.',
   restrictedFolder: 'Eingeschränkter Ordner',

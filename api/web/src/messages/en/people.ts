@@ -35,8 +35,7 @@ export const restrictionText = {
   toRole: (role: string) => `Restrict to ${role}`,
   question: 'Who keeps access?',
   onlyAdded: 'Only you and the people added here',
-  onlyAddedHint:
-    'The team folder’s owner and admins can still change this. Your links keep working.',
+  onlyAddedHint: 'The team folder’s owner and admins can still change this.',
   everyone: 'Everyone who has access now',
   everyoneHint: 'You can then remove people or lower their roles here.',
   restrictedFolder: 'Restricted folder',

@@ -39,8 +39,7 @@ export const restrictionText = {
   question: '¿Quién conserva el acceso?',
   onlyAdded: 'Solo tú y las personas añadidas aquí',
   onlyAddedHint:
-    'El propietario y los administradores de la carpeta de equipo aún pueden ' +
-    'cambiarlo. Tus enlaces siguen funcionando.',
+    'El propietario y los administradores de la carpeta de equipo aún pueden cambiarlo.',
   everyone: 'Todos los que tienen acceso ahora',
   everyoneHint: 'Después podrás quitar personas o reducir su rol aquí.',
   restrictedFolder: 'Carpeta restringida',

@@ -37,9 +37,7 @@ export const restrictionText = {
   toRole: (role: string) => `Restreindre à ${role}`,
   question: 'Qui garde l’accès\u00a0?',
   onlyAdded: 'Seulement vous et les personnes ajoutées ici',
-  onlyAddedHint:
-    'Le propriétaire et les admins du dossier d’équipe peuvent toujours changer cela. Vos liens ' +
-    'restent actifs.',
+  onlyAddedHint: 'Le propriétaire et les admins du dossier d’équipe peuvent toujours changer cela.',
   everyone: 'Tous ceux qui y ont accès actuellement',
   everyoneHint: 'Vous pourrez ensuite retirer des personnes ou réduire leur rôle ici.',
   restrictedFolder: 'Dossier restreint',

@@ -36,9 +36,7 @@ export const restrictionText = {
   toRole: (role: string) => `Beperken tot ${role}`,
   question: 'Wie houdt toegang?',
   onlyAdded: 'Alleen jij en de mensen die hier zijn toegevoegd',
-  onlyAddedHint:
-    'De eigenaar en beheerders van de teammap kunnen dit nog wijzigen. Je links blijven ' +
-    'werken.',
+  onlyAddedHint: 'De eigenaar en beheerders van de teammap kunnen dit nog wijzigen.',
   everyone: 'Iedereen die nu toegang heeft',
   everyoneHint: 'Daarna kun je hier mensen verwijderen of hun rol verlagen.',
   restrictedFolder: 'Beperkte map',
