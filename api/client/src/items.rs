@@ -209,7 +209,29 @@ impl Client {
         idempotency_key: &str,
     ) -> Result<Item, CallError> {
         let call = Call::post(&["trash", singular(kind), id, "restore"]);
-        let call = call.unkeyed().header("idempotency-key", idempotency_key.to_owned());
+        self.send_restore(kind, call, idempotency_key).await
+    }
+
+    /// Restores an item, unless it stayed behind in the trash when its folder moved. For the key,
+    /// see [`Client::restore_item_once`].
+    ///
+    /// # Errors
+    /// As [`Client::ask`]. The status for such an item is 412.
+    pub async fn restore_unless_left_behind(
+        &self,
+        kind: ItemType,
+        id: &str,
+        idempotency_key: Option<&str>,
+    ) -> Result<Item, CallError> {
+        let call = Call::post(&["trash", singular(kind), id, "restore"]);
+        let call = call.query(&[("unless_left_behind", "true")]);
+        let random = || format!("{:032x}", self.0.machine.random());
+        let key = idempotency_key.map_or_else(random, str::to_owned);
+        self.send_restore(kind, call, &key).await
+    }
+
+    async fn send_restore(&self, kind: ItemType, call: Call, key: &str) -> Result<Item, CallError> {
+        let call = call.unkeyed().header("idempotency-key", key.to_owned());
         match kind {
             ItemType::File => self.ask(call).await.map(Item::File),
             ItemType::Folder => self.ask(call).await.map(Item::Folder),

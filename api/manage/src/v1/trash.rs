@@ -84,6 +84,13 @@ async fn list(
     Ok(Json(TrashPage::new(items, page.total)))
 }
 
+#[derive(serde::Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+struct RestoreItemQuery {
+    /// Fails with 412 if the item stayed behind in the trash when its folder moved.
+    unless_left_behind: Option<bool>,
+}
+
 /// Restore an item from the trash
 ///
 /// The item returns to its folder, or to the share's root if that folder is gone. For a caller who
@@ -91,16 +98,22 @@ async fn list(
 /// added. A retained version returns to its file, which is then the response.
 #[route(
     post, path = "/trash/{type}/{id}/restore", operation_id = "restore_item", tag = "trash",
-    params(("type" = api_types::v1::ItemType, Path), ("id" = String, Path)),
+    params(("type" = api_types::v1::ItemType, Path), ("id" = String, Path), RestoreItemQuery),
     responses((status = 200, description = "The restored file or folder.", body = Item)),
 )]
 async fn restore(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Path((kind, text)): Path<(String, String)>,
+    Query(query): Query<RestoreItemQuery>,
 ) -> Result<Tagged<Json<Seen<Item>>>, ApiError> {
-    let files = state.ops.files(&call);
-    let view = files.with_attributes(files.restore(item_id(&kind, &text)?).await?).await?;
+    let (files, target) = (state.ops.files(&call), item_id(&kind, &text)?);
+    let view = if query.unless_left_behind == Some(true) {
+        files.restore_unless_left_behind(target).await?
+    } else {
+        files.restore(target).await?
+    };
+    let view = files.with_attributes(view).await?;
     Ok(Tagged(present::revision(&view), Json(present::any(call.tenant(), &view))))
 }
 

@@ -35,6 +35,25 @@ impl Files<'_> {
         self.run(Operation::Restore, Box::pin(self.restore_in_steps(item))).await
     }
 
+    /// Like [`Self::restore`], but a precondition fails if a moved folder has left the item behind.
+    pub async fn restore_unless_left_behind(&self, item: ItemId) -> Result<ItemView, OpError> {
+        let work = async move {
+            let revision = self.ops.query(self.call, move |tables, viewer| {
+                Ok(query::trash::revision_unless_left_behind(tables, viewer.tenant(), item)?)
+            });
+            // A concurrent move that leaves the item behind changes its revision. Even without a
+            // match, the command checks permissions and returns the result of an earlier attempt.
+            let mut revisions = Vec::from_iter(revision.await?);
+            if let Some(expected) = &self.call.if_revision {
+                revisions.retain(|it| expected.contains(it));
+            }
+            let call = Call { if_revision: Some(revisions), ..self.call.clone() };
+            let files = self.ops.files(&call);
+            Box::pin(files.restore_in_steps(item)).await
+        };
+        self.run(Operation::Restore, work).await
+    }
+
     /// A large folder in the second stage is locked until it has been prepared.
     async fn restore_in_steps(&self, item: ItemId) -> Result<ItemView, OpError> {
         let (result, key) =

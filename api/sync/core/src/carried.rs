@@ -1,7 +1,7 @@
 //! Finds the deleted items that local changes in a moved folder need.
 //!
-//! A folder that changes its share or gains readers leaves its trash behind. Restored after that
-//! move, an item would take the user's changes to the folder's former parent, and to its readers.
+//! A folder that changes its share or gains readers leaves its trash behind. Only an item that is
+//! restored before that move keeps its id and versions.
 
 use std::collections::BTreeSet;
 

@@ -121,6 +121,42 @@ async fn links_and_the_changes_of_others_are_respected() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn edits_stay_in_a_dragged_folder_that_leaves_their_items_in_the_trash() {
+    for is_interrupted in [false, true] {
+        let two = TwoFolders::new().await;
+        let edited = ["d/a", "d/e/b", "d/e/c"];
+        for path in edited {
+            two.source.write(path, path.as_bytes());
+        }
+        two.source.sync().await;
+        two.drag("d", "d");
+        for path in edited {
+            two.target.write(path, b"changed");
+        }
+        let mut colleague = Some(two.team.clone());
+        two.archive.proxy.intercept(move |line| {
+            let team = colleague.take_if(|_| line.ends_with("/move"))?;
+            team.restrict("d/a");
+            team.restrict("d/e/c");
+            for path in ["d/a", "d/e/b", "d/e"] {
+                team.delete(path);
+            }
+            None
+        });
+        if is_interrupted {
+            for end in ["/files/batch", "/uploads"] {
+                two.archive.proxy.refuse(end.to_owned(), ErrorCode::Internal);
+            }
+            assert!(!two.target.try_sync(|_| ()).await.is_ok_and(|it| it.1.problems.is_empty()));
+            two.archive.proxy.clear_faults();
+        }
+        two.check(&["keep", "pay/a", "pay/old/b"], &edited).await;
+        assert!(two.archive.files().values().all(|it| it == b"changed"));
+        assert!(two.archive.is_restricted("d/a") && two.archive.is_restricted("d/e/c"));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_file_that_was_taken_out_of_a_dragged_folder_stays() {
     let two = TwoFolders::new().await;
     two.source.rename("pay/a", "a");

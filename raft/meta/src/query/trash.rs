@@ -1,13 +1,15 @@
 //! Lists a share's trash for one viewer. The share's admins also see its *second stage*: items that
 //! other users have purged or moved away, which are retained so that admins can restore them.
 
-use node_base::{Name, NamePolicy, Permission, ShareId, UserId};
+use node_base::{Name, NamePolicy, Permission, ShareId, TenantId, UserId};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{ItemView, Refusal, ResourceKind};
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::item::{Body, Checksum, File, Item, ItemId, Trash, TrashByAge};
-use raft_schema::table::recovery::{RECOVERY_LEVEL, RemovalCause, RetainedByAge, RetainedItems};
+use raft_schema::table::recovery::{
+    LeftTrash, RECOVERY_LEVEL, RemovalCause, RetainedByAge, RetainedItems,
+};
 use raft_schema::tables::{Reader, TableError};
 
 use super::feed::{ReaderAccess, Visibility};
@@ -76,6 +78,22 @@ pub fn entries(
     let Page { items, total } = pager.page();
     let items = items.into_iter().map(|id| entry(tables, viewer, id)).collect::<Result<_, _>>()?;
     Ok(Page { items, total })
+}
+
+/// Returns an item's revision, unless a moved folder has left it, or a folder above it, behind.
+/// It checks no permission.
+pub fn revision_unless_left_behind(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    id: ItemId,
+) -> Result<Option<u64>, TableError> {
+    let Some(chain) = Chain::of(tables, tenant, id)? else { return Ok(None) };
+    for (id, _) in &chain.items {
+        if table::has::<LeftTrash>(tables, &(tenant, *id))? {
+            return Ok(None);
+        }
+    }
+    Ok(chain.item().map(|item| item.revision))
 }
 
 fn entry(tables: &dyn Reader, viewer: &Viewer, id: ItemId) -> Result<TrashItem, TableError> {

@@ -59,6 +59,10 @@ tables! {
     /// The same for a restore to a point in time. It is deleted with the restore.
     JobAccessLosses(854, "job_access_losses"): (JobId,) => AccessLosses,
         owner Job, tenant_archive Omitted;
+    /// The trashed items that stayed behind when their folder moved.
+    LeftTrash(857, "left_trash"): (TenantId, ItemId) => (),
+        owner Tenant, tenant_archive Exported, on_item copy Nothing, move Nothing, restore Nothing,
+        where deleted_with Items[0, 1];
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

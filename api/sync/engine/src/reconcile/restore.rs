@@ -1,6 +1,8 @@
 //! Takes deleted items out of the server's trash when a local edit needs them.
 //!
-//! Restored, they keep their ids, versions, links and permissions.
+//! Restored, they keep their ids, versions, links and permissions. The server refuses those that a
+//! moved folder has left behind, which would take the edit to its old readers. They are created
+//! again instead.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -102,7 +104,8 @@ async fn folders_for(
 pub(super) async fn complete(client: &Client, restore: &FolderRestore) -> Result<bool, CallError> {
     let run = async {
         let FolderRestore { id, idempotency_key, .. } = restore;
-        match client.restore_item_once(ItemType::Folder, id, idempotency_key).await? {
+        let key = Some(idempotency_key.as_str());
+        match client.restore_unless_left_behind(ItemType::Folder, id, key).await? {
             Item::Folder(folder) => delete_unneeded(client, &folder.share_id, restore).await,
             Item::File(_) => Ok(()),
         }
@@ -227,7 +230,7 @@ pub(super) async fn edited_files(
 pub(super) async fn file(client: &Client, id: &str) -> Result<bool, CallError> {
     let restored = match client.file(id).await {
         Err(error) if error.code() == Some(ErrorCode::Trashed) => {
-            client.restore_item(ItemType::File, id).await.map(|_| true)
+            client.restore_unless_left_behind(ItemType::File, id, None).await.map(|_| true)
         }
         other => other.map(|_| false),
     };

@@ -20,6 +20,7 @@ use raft_schema::table::item::{
     Body, Child, Children, Extent, Extents, Item, ItemId, ItemState, Items, Trash, TrashByAge,
     Trashed, TrashedChildren,
 };
+use raft_schema::table::recovery::LeftTrash;
 use raft_schema::tables::{Reader, TableError};
 
 use super::{depth, index};
@@ -333,6 +334,9 @@ pub(crate) fn unindex_trash(
     item: &Item,
     trashed: Trashed,
 ) -> Result<(), TableError> {
+    if !table::some::<LeftTrash>(txn.reader(), &(tenant,), 1)?.is_empty() {
+        table::delete::<LeftTrash>(txn.tables, &(tenant, id))?;
+    }
     table::delete::<Trash>(txn.tables, &(tenant, item.share, id))?;
     table::delete::<TrashByAge>(txn.tables, &(tenant, item.share, trashed.at, id))?;
     table::delete::<TrashedChildren>(txn.tables, &(tenant, item.share, item.parent, id))

@@ -10,7 +10,7 @@ use raft_schema::chain::{Chain, parent_of};
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::item::{ItemId, ItemState, Trash, folder_of};
-use raft_schema::table::recovery::RECOVERY_LEVEL;
+use raft_schema::table::recovery::{LeftTrash, RECOVERY_LEVEL};
 use raft_schema::tables::{Reader, TableError};
 
 use crate::rules::item::Transfer;
@@ -27,6 +27,7 @@ fn detach(txn: &mut Txn<'_>, moved: &Chain, chain: &Chain) -> Result<(), Abort> 
     item.parent = parent_of(&folder);
     save(txn, tenant, id, &mut item)?;
     index_trash(txn, tenant, id, &item, trashed)?;
+    table::put::<LeftTrash>(txn.tables, &(tenant, id), &())?;
     history::set_barrier(txn, tenant, Target::Item(id))?;
     folder.items.insert(0, (id, item));
     acl.map_or(Ok(()), |acl| acl.store(txn, &folder))
