@@ -144,9 +144,11 @@ impl JointTree<'_> {
         let mut unasked = Questions::default();
         let changed =
             BTreeSet::from_iter(changed_locally(&self.trees).into_iter().map(String::from));
+        // They went to an unsynced folder and have no changes, so their old folder deletes them.
+        let mut dropped = BTreeSet::new();
         loop {
-            let (plan, mut has_changed) =
-                (self.plan(&waiting | &decisions.copied, decisions), false);
+            let stuck = &(&waiting | &dropped) | &decisions.copied;
+            let (plan, mut has_changed) = (self.plan(stuck, decisions), false);
             for crossing in &plan.steps {
                 let id = crossing.item.id.clone();
                 if self.would_drop_waiting(crossing, &plan.frozen) {
@@ -159,7 +161,7 @@ impl JointTree<'_> {
                         self.trees.waiting.insert(base.clone());
                         self.out_of_sight.insert(base, moved_to_unsynced(&folder));
                     } else {
-                        decisions.copied.insert(id);
+                        dropped.insert(id);
                     }
                     has_changed = true;
                     continue;
@@ -191,9 +193,26 @@ impl JointTree<'_> {
                 };
             }
             if !has_changed {
+                waiting.extend(self.changed_dependents(dropped, &changed, decisions));
                 return Ok((plan, waiting));
             }
         }
+    }
+
+    /// Returns the ids with unsent changes that get no step because the `dropped` items get none,
+    /// such as one that a colleague has moved into them. Unless they wait, they count as deleted.
+    fn changed_dependents(
+        &self,
+        dropped: BTreeSet<String>,
+        changed: &BTreeSet<String>,
+        decisions: &Decisions,
+    ) -> Vec<String> {
+        if dropped.is_empty() {
+            return Vec::new();
+        }
+        let frozen = self.plan(dropped, decisions).frozen;
+        let items = frozen.intersection(changed).filter_map(|path| self.trees.base.get(path));
+        items.map(Base::id).filter(|id| !id.is_empty()).map(str::to_owned).collect()
     }
 
     /// Asks about the doubtful drags that concern the first member. Those of others only wait.
