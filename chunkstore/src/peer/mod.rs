@@ -52,8 +52,6 @@ const REPORT_LEVEL: u32 = 5;
 pub(crate) struct Peers {
     addresses: RwLock<BTreeMap<NodeId, Peer>>,
     suspects: Mutex<BTreeSet<NodeId>>,
-    /// Suspects that let a write's probe time out. No other write waits for them in this outage.
-    unresponsive: Mutex<BTreeSet<NodeId>>,
     latencies: Mutex<RecentLatencies>,
     /// The peak latency of foreground transfers to and from peers, and of local writes.
     slowest: PeakDelay,
@@ -129,7 +127,6 @@ impl Inner {
         stats::add(&self.counts.failed_calls, 1);
         tracing::debug!(%node, %error, "another node's drives cannot be asked");
         if lock(&self.peers.suspects).insert(node) {
-            lock(&self.peers.unresponsive).remove(&node);
             self.world.spawn(probe_suspect(self.world.clone(), Arc::downgrade(self), node));
         }
     }
@@ -205,24 +202,23 @@ impl Inner {
     }
 
     /// Probes the suspects if a write would otherwise go to one node only: a suspect may have
-    /// started since it was last tried.
+    /// returned since it was last tried.
     async fn probe_before_single_copy(self: &Arc<Self>, layout: &DriveLayout) {
         if lock(&self.peers.suspects).is_empty() {
             return;
         }
-        let nodes: BTreeSet<NodeId> = layout.drives.iter().map(|drive| drive.node).collect();
-        let (mut down, up): (Vec<_>, Vec<_>) =
+        let nodes: BTreeSet<NodeId> =
+            layout.drives.iter().filter(|drive| drive.weight > 0).map(|drive| drive.node).collect();
+        let (down, up): (Vec<_>, Vec<_>) =
             nodes.into_iter().partition(|node| self.is_unreachable(*node));
         if up.len() > 1 {
             return;
         }
-        down.retain(|node| !lock(&self.peers.unresponsive).contains(node));
         let probes = down.into_iter().map(|node| async move {
             let ping = Request::Find { keys: Vec::new() };
             let probe = self.call(node, Class::ShardForeground, &ping, &[]);
-            if self.world.within(SUSPECT_TIMEOUT, probe).await.is_err() {
-                lock(&self.peers.unresponsive).insert(node);
-            }
+            // A node that does not respond stays a suspect.
+            let _ = self.world.within(SUSPECT_TIMEOUT, probe).await;
         });
         futures_util::future::join_all(probes).await;
     }

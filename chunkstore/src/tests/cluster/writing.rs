@@ -246,12 +246,13 @@ fn two_nodes_store_both_copies_as_soon_as_the_second_is_back() {
     });
 }
 
+/// P9: two nodes can store the write.
 #[test]
-fn writes_probe_an_unresponsive_node_once_per_outage() {
+fn the_first_write_after_an_outage_reaches_both_nodes() {
     simulate(9, async |sim| {
         let cluster = Cluster::start(&sim, 2, 1).await;
         // The first write of an outage makes the node a suspect, and the second probes it.
-        for (first, writes, is_probed) in [(10, 2, false), (20, 1, true)] {
+        for (first, writes) in [(10, 2), (20, 1)] {
             sim.pause(NodeId(2));
             for n in 0..writes {
                 cluster.put(1, first + n, 5_000).await;
@@ -259,7 +260,7 @@ fn writes_probe_an_unresponsive_node_once_per_outage() {
             sim.resume(NodeId(2));
             let key = cluster.put(1, first + writes, 5_000).await;
             let there = cluster.on(2, |store| async move { store.verify(&key).await }).await;
-            assert_eq!(there.intact.len(), usize::from(is_probed));
+            assert_eq!(there.intact.len(), 1);
             sim.sleep(Duration::from_secs(30)).await;
         }
     });
