@@ -157,6 +157,13 @@ impl Machine {
         Arc::clone(&self.0.tables.read().unwrap_or_else(PoisonError::into_inner))
     }
 
+    /// Returns a blocking test of whether the store's file was deleted, which does not keep the
+    /// store open.
+    pub(crate) fn deletion_test(&self) -> impl Fn() -> bool + Send + Sync + use<> {
+        let shared = Arc::downgrade(&self.0);
+        move || shared.upgrade().map(Self).is_some_and(|machine| machine.tables().is_deleted())
+    }
+
     pub(crate) fn progress(&self) -> watch::Receiver<Progress> {
         self.0.progress.subscribe()
     }

@@ -83,11 +83,17 @@ pub(crate) async fn open_files(
     space.refresh().await;
     let segment_bytes = space.segment_bytes(settings.log_segment_bytes);
     let (at, sizes) = (path.join("log"), LogSettings { segment_bytes, ..settings.log() });
-    let log = LogStore::open(world, node, &at, sizes, machine.durable()).await?;
+    let mut log = LogStore::open(world, node, &at, sizes, machine.durable()).await?;
     let has_applied = machine.durable().borrow().entry.is_some();
     if has_applied && log.is_new() {
         return Err(LogError::Deleted.into());
     }
+    let (monitor, is_store_deleted) = (space.clone(), machine.deletion_test());
+    log.set_after_append(move |is_log_deleted| {
+        if is_log_deleted || is_store_deleted() {
+            monitor.set_deleted(true);
+        }
+    });
     machine.attach_log(log.durable());
     certificate::install_at_startup(world, path, folder.identity(), &machine).await?;
     let cluster = folder.identity().and_then(|identity| identity.cluster);

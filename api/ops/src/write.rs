@@ -291,10 +291,21 @@ impl Ops {
         slot: Option<HashSlot>,
         user: Option<UserId>,
     ) -> Vec<Result<NewChunk, OpError>> {
-        let generations: Vec<Generation> = chunks.iter().map(|chunk| chunk.generation).collect();
-        let stored = self.store.put_queued(chunks, slot, user).await.into_iter();
-        let pairs = stored.zip(generations);
-        pairs.map(|(stored, generation)| Ok(to_new_chunk(generation, stored?))).collect()
+        let ids: Vec<_> = chunks.iter().map(|chunk| (chunk.tenant, chunk.generation)).collect();
+        let stored = self.store.put_queued(chunks, slot, user).await;
+        if self.store.has_unchecked_content() {
+            // The commit discards a new copy unless the earlier one is recorded as lost.
+            let mut hashes = Vec::new();
+            for (result, (tenant, _)) in stored.iter().zip(&ids) {
+                hashes.extend(result.as_ref().ok().map(|chunk| (*tenant, chunk.hash)));
+            }
+            if let Err(error) = Box::pin(self.losses().check_before_reuse(hashes)).await {
+                tracing::debug!(%error, "cannot check the earlier copies of written chunks");
+                return ids.iter().map(|_| Err(OpError::unavailable())).collect();
+            }
+        }
+        let pairs = stored.into_iter().zip(ids);
+        pairs.map(|(stored, (_, generation))| Ok(to_new_chunk(generation, stored?))).collect()
     }
 
     /// Makes the contents of files durable together.

@@ -3,7 +3,7 @@
 //!
 //! A segment is a sequence of checksummed records, called frames. An append or truncation is synced
 //! before it returns. Replay drops a torn write at the end of the last segment, and reports any
-//! other invalid frame as corruption. `World` is real or simulated I/O and time.
+//! other invalid or missing frame as corruption. `World` is real or simulated I/O and time.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -69,17 +69,19 @@ impl LogFiles {
             .filter_map(|entry| parse_number(&entry.name))
             .collect();
         numbers.sort_unstable();
-        let (mut state_file, state) = HardStateFile::open(disk, folder, numbers.is_empty())?;
+        let (state_file, state) = HardStateFile::open(disk, folder, numbers.is_empty())?;
         let mut replay = Replay::new(state.purged.map(LogId::from));
         let mut segments = open_segments(world, folder, &numbers, replay.purged)?;
+        let (end_segment, end_len) = state_file.read_end()?;
         // The first segment is created before the first vote.
-        let number = state_file.segment.max(u64::from(state.vote.is_some()));
+        let number = end_segment.max(u64::from(state.vote.is_some()));
         if segments.back().map_or(0, |last| last.number) < number {
             return Err(LogError::Missing { folder: folder.to_owned(), number });
         }
         let count = segments.len();
         for (i, segment) in segments.iter_mut().enumerate() {
-            replay.replay_segment(segment, i + 1 == count)?;
+            let len_min = if segment.number == end_segment { end_len } else { 0 };
+            replay.replay_segment(segment, len_min, i + 1 == count)?;
         }
         if segments.is_empty() {
             let next = numbers.last().map_or(1, |last| last + 1);
@@ -89,7 +91,7 @@ impl LogFiles {
             disk.sync_folder(folder).map_err(|s| LogError::disk("sync", folder, s))?;
         }
         let last = segments.back().expect("a segment always exists");
-        state_file.segment = last.number;
+        state_file.write_end(last.number, last.len);
         let path = Arc::from(last.path.as_path());
         let files = Self {
             world: world.clone(),
@@ -111,6 +113,12 @@ impl LogFiles {
     pub(super) fn is_deleted(&self) -> bool {
         self.state_file.is_deleted()
             || self.segments.iter().any(|segment| segment.file.is_gone_from(&segment.path))
+    }
+
+    /// Like [`Self::is_deleted`], for only the files that an append writes.
+    pub(super) fn is_end_deleted(&self) -> bool {
+        self.state_file.is_deleted()
+            || self.segments.back().is_some_and(|last| last.file.is_gone_from(&last.path))
     }
 
     fn unless_failed<T>(
@@ -151,7 +159,7 @@ impl LogFiles {
                     length: bytes.len() - start,
                 });
             }
-            write(segment, &bytes, files.segment_bytes)?;
+            write(segment, &files.state_file, &bytes, files.segment_bytes)?;
             Ok(locations)
         })
     }
@@ -164,7 +172,7 @@ impl LogFiles {
             put(&mut bytes, Kind::Truncate, segment.len, |out| {
                 out.extend_from_slice(&since.to_le_bytes());
             });
-            write(segment, &bytes, files.segment_bytes)
+            write(segment, &files.state_file, &bytes, files.segment_bytes)
         })
     }
 
@@ -205,7 +213,7 @@ impl LogFiles {
         // A failure in a deleted folder would stop the node, which may hold the last copy.
         if last.len >= self.segment_bytes && !self.is_deleted() {
             let next = Segment::create(self.world.disk(), &self.folder, last.number + 1, first)?;
-            self.state_file.segment = next.number;
+            self.state_file.write_end(next.number, next.len);
             self.state_file.write(&self.state)?;
             self.path = Arc::from(next.path.as_path());
             self.segments.push_back(next);
@@ -214,7 +222,12 @@ impl LogFiles {
     }
 }
 
-fn write(segment: &mut Segment, bytes: &[u8], segment_bytes: u64) -> Result<(), LogError> {
+fn write(
+    segment: &mut Segment,
+    state_file: &HardStateFile,
+    bytes: &[u8],
+    segment_bytes: u64,
+) -> Result<(), LogError> {
     let failed = |source| LogError::disk("write", &segment.path, source);
     let end = segment.len + bytes.len() as u64;
     segment.file.write_at(bytes, segment.len).map_err(failed)?;
@@ -228,6 +241,7 @@ fn write(segment: &mut Segment, bytes: &[u8], segment_bytes: u64) -> Result<(), 
     }
     segment.file.sync_data().map_err(failed)?;
     segment.len = end;
+    state_file.write_end(segment.number, end);
     Ok(())
 }
 
@@ -292,8 +306,13 @@ impl Replay {
         self.last_index.max(purged).map_or(0, |index| index + 1)
     }
 
-    /// Replays one segment, and truncates a torn tail of the last one.
-    fn replay_segment(&mut self, segment: &mut Segment, is_last: bool) -> Result<(), LogError> {
+    /// Replays a segment whose frames must reach `len_min`, and truncates a torn tail of the last.
+    fn replay_segment(
+        &mut self,
+        segment: &mut Segment,
+        len_min: u64,
+        is_last: bool,
+    ) -> Result<(), LogError> {
         let path: Arc<Path> = Arc::from(segment.path.as_path());
         let damaged = |offset, why| LogError::Damaged { path: segment.path.clone(), offset, why };
         let mut scan = Scanner::new(segment);
@@ -315,6 +334,11 @@ impl Replay {
                 }
             }
         };
+        if at < len_min {
+            let why = "a synced record is missing or fails its checksum; see \
+                       deploy/runbooks/lost-node.md#damaged-log-or-metadata";
+            return Err(damaged(at, why));
+        }
         if torn {
             let is_preallocated = is_last && scan.is_zero_from(at)?;
             if !is_preallocated && (!is_last || scan.was_synced(at)?) {

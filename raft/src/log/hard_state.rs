@@ -17,6 +17,8 @@ const MAGIC: u32 = u32::from_le_bytes(*b"SdVt");
 const HEADER_LEN: usize = 20;
 /// Each slot has its own page, so that a torn write never touches both.
 const SLOT_BYTES: u64 = 4096;
+const END_OFFSET: u64 = 2 * SLOT_BYTES;
+const END_LEN: usize = 20;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(super) struct HardState {
@@ -31,24 +33,35 @@ pub(super) struct HardState {
 ///            │ magic    u32  "SdVt"
 ///            │ length   u32  of the state
 ///            │ count    u64  of writes so far: the higher count wins
-///            │ state         in postcard
-///            ┘ segment  u64  optional, counted in the length: the newest segment's number
+///            ┘ state         in postcard
 /// 4096  slot
+/// 8192  end  ┐ segment  u64  the newest segment's number
+///            │ length   u64  its synced length
+///            ┘ checksum u32  CRC-32C of both
 /// ```
 ///
 /// A write syncs the first slot before it touches the second. So a torn write leaves one good slot,
 /// and corruption of either one loses nothing.
+///
+/// The end is written after the segment's sync, and needs no sync of its own: a power loss can
+/// leave it too low or invalid, but never too high.
 pub(super) struct HardStateFile {
     path: PathBuf,
     file: Arc<dyn File>,
     count: u64,
-    /// A log that ends before this segment has lost its end. Zero if it is not recorded.
-    pub(super) segment: u64,
 }
 
-fn encode_slot(count: u64, state: &HardState, segment: u64) -> Vec<u8> {
-    let mut body = encode(state);
-    body.put_u64_le(segment);
+fn encode_end(segment: u64, len: u64) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(END_LEN);
+    bytes.put_u64_le(segment);
+    bytes.put_u64_le(len);
+    let checksum = crc32c::crc32c(&bytes);
+    bytes.put_u32_le(checksum);
+    bytes
+}
+
+fn encode_slot(count: u64, state: &HardState) -> Vec<u8> {
+    let body = encode(state);
     let mut bytes = vec![0; 4];
     bytes.put_u32_le(MAGIC);
     bytes.put_u32_le(u32::try_from(body.len()).expect("the state is a few bytes"));
@@ -59,8 +72,8 @@ fn encode_slot(count: u64, state: &HardState, segment: u64) -> Vec<u8> {
     bytes
 }
 
-/// Returns the count, the state and the segment.
-fn parse(page: &[u8]) -> Option<(u64, HardState, u64)> {
+/// Returns the count and the state.
+fn parse(page: &[u8]) -> Option<(u64, HardState)> {
     let mut header = page.get(..HEADER_LEN)?;
     let checksum = header.get_u32_le();
     let magic = header.get_u32_le();
@@ -69,8 +82,7 @@ fn parse(page: &[u8]) -> Option<(u64, HardState, u64)> {
     let covered = page.get(4..HEADER_LEN.checked_add(length)?)?;
     let is_intact = magic == MAGIC && crc32c::crc32c(covered) == checksum;
     let body = page.get(HEADER_LEN..HEADER_LEN + length).filter(|_| is_intact)?;
-    let (state, mut rest) = postcard::take_from_bytes::<HardState>(body).ok()?;
-    Some((count, state, rest.try_get_u64_le().unwrap_or(0)))
+    Some((count, postcard::from_bytes(body).ok()?))
 }
 
 impl HardStateFile {
@@ -88,30 +100,47 @@ impl HardStateFile {
         let fault = |source| LogError::disk("open", &path, source);
         let file = disk.open(&path, OpenMode::Create).map_err(fault)?;
         let len = file.len().map_err(fault)?;
-        let mut newest: Option<(u64, HardState, u64)> = None;
+        let mut newest: Option<(u64, HardState)> = None;
         for start in [0, SLOT_BYTES].into_iter().filter(|start| *start < len) {
             let mut page = vec![0; (len - start).min(SLOT_BYTES) as usize];
             file.read_at(&mut page, start).map_err(fault)?;
-            newest = newest.into_iter().chain(parse(&page)).max_by_key(|(count, ..)| *count);
+            newest = newest.into_iter().chain(parse(&page)).max_by_key(|(count, _)| *count);
         }
-        if let Some((count, state, segment)) = newest {
+        if let Some((count, state)) = newest {
             // A killed process may have left the vote unsynced, and this node now relies on it.
             file.sync_data().map_err(fault)?;
-            return Ok((Self { path, file, count, segment }, state));
+            return Ok((Self { path, file, count }, state));
         }
         if !log_is_new {
             let why = "every copy of the vote is corrupt";
             return Err(LogError::Damaged { path, offset: 0, why });
         }
-        let mut state_file = Self { path, file, count: 0, segment: 0 };
+        let mut state_file = Self { path, file, count: 0 };
         state_file.write(&HardState::default())?;
         disk.sync_folder(folder).map_err(|s| LogError::disk("sync", folder, s))?;
         Ok((state_file, HardState::default()))
     }
 
+    /// Returns the segment and the length that the log is known to have reached, or zeros.
+    pub(super) fn read_end(&self) -> Result<(u64, u64), LogError> {
+        let fault = |source| LogError::disk("read", &self.path, source);
+        let mut bytes = vec![0_u8; END_LEN];
+        if self.file.len().map_err(fault)? >= END_OFFSET + END_LEN as u64 {
+            self.file.read_at(&mut bytes, END_OFFSET).map_err(fault)?;
+        }
+        let mut fields = bytes.as_slice();
+        let (segment, len) = (fields.get_u64_le(), fields.get_u64_le());
+        Ok(if bytes == encode_end(segment, len) { (segment, len) } else { (0, 0) })
+    }
+
+    pub(super) fn write_end(&self, segment: u64, len: u64) {
+        // The frames are durable, and an earlier end is still a valid lower bound.
+        let _ = self.file.write_at(&encode_end(segment, len), END_OFFSET);
+    }
+
     pub(super) fn write(&mut self, state: &HardState) -> Result<(), LogError> {
         self.count += 1;
-        let bytes = encode_slot(self.count, state, self.segment);
+        let bytes = encode_slot(self.count, state);
         let write = || -> io::Result<()> {
             for start in [0, SLOT_BYTES] {
                 self.file.write_at(&bytes, start)?;

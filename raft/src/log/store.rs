@@ -33,6 +33,7 @@ use crate::types::{Entry, LogId, StorageError, Types, Vote, decode_entry};
 const READ_BATCH_BYTES: usize = 4 << 20;
 
 type FlushCallback = Box<dyn FnOnce(io::Result<()>) + Send>;
+type AppendCallback = Arc<dyn Fn(bool) + Send + Sync>;
 
 struct Memory {
     index: Index,
@@ -62,6 +63,7 @@ pub(crate) struct LogStore {
     tables: watch::Receiver<Durable>,
     /// How much of the log is synced. `tables` reports this for the metadata store.
     durable: watch::Sender<Durable>,
+    after_append: Option<AppendCallback>,
 }
 
 impl LogStore {
@@ -96,7 +98,14 @@ impl LogStore {
             files: Arc::new(tokio::sync::Mutex::new(opened.files)),
             tables,
             durable: watch::channel(synced).0,
+            after_append: None,
         })
+    }
+
+    /// Sets a callback that learns whether a leader's append went to deleted files. It runs on the
+    /// writing thread, before the entries count as durable.
+    pub(crate) fn set_after_append(&mut self, callback: impl Fn(bool) + Send + Sync + 'static) {
+        self.after_append = Some(Arc::new(callback));
     }
 
     /// Whether it has never held an entry or a vote. Beside applied entries, it was deleted.
@@ -178,8 +187,15 @@ impl LogStore {
         }
         let (groups, callbacks): (Vec<_>, Vec<_>) = queue.into_iter().unzip();
         let entries: Vec<Entry> = groups.into_iter().flatten().collect();
-        let (files, result) =
-            self.with_files(files, move |files| files.append(&entries, committed)).await;
+        let after_append = if self.is_leader() { self.after_append.clone() } else { None };
+        let append = move |files: &mut LogFiles| {
+            let result = files.append(&entries, committed);
+            if let Some(callback) = after_append {
+                callback(files.is_end_deleted());
+            }
+            result
+        };
+        let (files, result) = self.with_files(files, append).await;
         let failure = match result {
             Ok(locations) => {
                 let mut memory = self.memory();

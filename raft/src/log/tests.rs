@@ -535,11 +535,31 @@ fn corruption_is_reported_with_file_and_offset() {
 }
 
 #[test]
-fn a_corrupt_last_frame_or_vote_slot_is_tolerated() {
+fn a_corrupt_page_of_the_vote_file_is_tolerated() {
     assert_eq!(open_corrupted("vote", 25).expect("the other copy is good"), 12);
     assert_eq!(open_corrupted("vote", 4096 + 25).expect("the other copy is good"), 12);
-    let len = run(9, async |world| write_two_segments(&world).await);
-    assert_eq!(open_corrupted("0000000000000002.log", len - 1).expect("the tail is dropped"), 11);
+    assert_eq!(open_corrupted("vote", 8192 + 12).expect("the end is optional"), 12);
+}
+
+/// P1: the loss of a synced frame is not an interrupted write.
+#[test]
+fn a_log_whose_end_was_truncated_or_zeroed_is_refused() {
+    let frame = 24 + 25 + 60;
+    for (lost, is_zeroed) in [(1, false), (frame, false), (1, true), (3 * frame, true)] {
+        run(10, move |world| async move {
+            let len = write_two_segments(&world).await;
+            let path = super::segment::path(Path::new(FOLDER), 2);
+            let file = world.disk().open(&path, OpenMode::Write).unwrap();
+            file.set_len(len - lost).unwrap();
+            if is_zeroed {
+                file.set_len(len).unwrap();
+            }
+            for _ in 0..2 {
+                let opened = open(&world).await.map(drop);
+                assert!(matches!(opened, Err(LogError::Damaged { .. })), "{opened:?}");
+            }
+        });
+    }
 }
 
 /// P1: the newest entries exist only in the log.

@@ -24,6 +24,14 @@ pub(super) fn require_space(raft: &Raft, command: &Command) -> Result<(), OpErro
     Ok(())
 }
 
+/// A command that was committed to deleted files has taken effect, but may not survive a restart.
+pub(super) fn require_durable(raft: &Raft, command: &Command) -> Result<(), OpError> {
+    if raft.is_metadata_deleted() && !is_needed_for_recovery(command) {
+        return Err(OpError::Unknown);
+    }
+    Ok(())
+}
+
 /// Backups, audited reads and the replacement of a node commit these.
 fn is_needed_for_recovery(command: &Command) -> bool {
     matches!(

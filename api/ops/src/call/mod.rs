@@ -257,6 +257,11 @@ impl Ops {
         call: &Call,
         mut proposal: Proposal,
     ) -> Result<CommandOutput, OpError> {
+        if let Command::Upload(command) = &proposal.command
+            && self.store.has_unchecked_content()
+        {
+            Box::pin(self.losses().check_upload(call.tenant(), command)).await?;
+        }
         loop {
             match (self.submit(&proposal).await, &mut proposal.idempotency_key) {
                 // An earlier attempt was rejected. The client still waits for this one, so it is
@@ -363,6 +368,10 @@ impl Ops {
         call: &Call,
     ) -> Result<Option<A>, OpError> {
         let Some(idempotency_key) = call.idempotency_key.clone() else { return Ok(None) };
+        if self.raft.is_metadata_deleted() {
+            // The output may be that of a command that was committed to the deleted files.
+            return Err(OpError::unavailable());
+        }
         let stored = self.query(call, move |tables, viewer| {
             Ok(outcome::stored(tables, viewer, &idempotency_key)?)
         });
@@ -380,6 +389,7 @@ impl Ops {
             outcome = Box::pin(self.raft.propose(&next)).await?;
             older = Some(next);
         }
+        growth::require_durable(&self.raft, &proposal.command)?;
         Ok(outcome?)
     }
 

@@ -464,6 +464,49 @@ fn a_quorum_with_deleted_metadata_refuses_writes_but_allows_a_backup() {
     }
 }
 
+/// P1: a write to deleted files is not durable.
+#[test]
+fn the_first_write_to_deleted_metadata_is_not_acknowledged() {
+    run(37, async |sim| {
+        let cluster = Cluster::of(sim.clone(), 1).await;
+        let (share, disk) = (cluster.share(1).await, cluster.node(1).0.disk());
+        for (n, name) in ["tables/tables.redb", "log/vote"].into_iter().enumerate() {
+            let (path, moved) = (Path::new("/data/raft").join(name), Path::new("/data/moved"));
+            disk.rename(&path, moved).unwrap();
+            let folder = format!(r#"{{"share_id":"{share}","name":"{n}"}}"#);
+            assert_eq!(cluster.call(1, "POST", "/folders", &folder).await.0, 503);
+            disk.rename(moved, &path).unwrap();
+            sim.sleep(Duration::from_secs(15)).await;
+        }
+    });
+}
+
+/// P1: the stopped node keeps the content check from finishing.
+#[test]
+fn an_upload_is_not_deduplicated_against_a_loss_that_is_not_recorded_yet() {
+    run(37, async |sim| {
+        let (mut cluster, files) = Cluster::filled(&sim, 2, &["/data"]).await;
+        let share = cluster.share_of(&files[0]).await;
+        let old = cluster.upload(1, &share, "old", "again").await;
+        for node in 1..=2 {
+            cluster.crash(node);
+            let (world, packs) = (sim.world(NodeId(node as u64)), Path::new("/data/chunks/packs"));
+            for entry in world.disk().list(packs).unwrap() {
+                world.disk().remove(&packs.join(&entry.name)).unwrap();
+            }
+            world.disk().sync_folder(packs).unwrap();
+        }
+        cluster.restart_on(1, &["/data"]).await.unwrap();
+        cluster.upload(1, &share, "other", "new content").await;
+        let content = format!("/files/{}/content", files[0]);
+        assert_eq!(cluster.call(1, "PUT", &content, "again").await.0, 503);
+        cluster.restart_on(2, &["/data"]).await.unwrap();
+        sim.sleep(Duration::from_secs(15)).await;
+        cluster.fetch(1, "PUT", &content, "again").await;
+        assert_eq!(cluster.content(1, &old).await, "again");
+    });
+}
+
 #[test]
 fn a_leader_without_space_pauses_and_catches_up_by_itself() {
     run(38, async |sim| {
