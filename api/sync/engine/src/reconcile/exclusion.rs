@@ -26,6 +26,11 @@ pub(super) fn moved_to_unsynced(folder: &Path) -> Message {
     )
 }
 
+fn unsent_changes(disk: &Path) -> Message {
+    let path = disk.display();
+    message!("it has unsent changes at {path}. Sync that folder, or remove them", path)
+}
+
 /// A base stamp is one nanosecond late when only its content has to be compared again.
 fn is_edited(was: Stamp, now: Stamp) -> bool {
     (was.size, was.inode) != (now.size, now.inode) || was.modified.abs_diff(now.modified) > 1
@@ -43,13 +48,16 @@ pub(super) fn changed_locally(trees: &Trees) -> BTreeSet<&str> {
 }
 
 /// Returns the paths of `trees` that wait for an unsynced place in `pair`, with the reasons.
+/// `members` are the synced folders that `trees` covers.
 pub(super) fn waiting(
     trees: &Trees,
+    members: &[(&Pair, &State)],
     pair: &Pair,
     state: &State,
     round: &Round,
 ) -> Result<BTreeMap<String, Message>, StateError> {
-    let (mut found, mut changed, view) = (moved_out(trees, pair, state)?, None, state.view()?);
+    let (mut found, mut changed, view) =
+        (moved_out(trees, members, pair, state)?, None, state.view()?);
     let has_left =
         |it: &(&String, &Base)| trees.remote.get(it.0).is_none_or(|now| now.id() != it.1.id());
     for (path, base) in trees.base.iter().filter(has_left) {
@@ -129,8 +137,10 @@ fn moved_in_and_replaced(
 }
 
 /// Returns the new items on the server that are still in an excluded folder here, with changes.
+/// A move to another unsynced place is a change of the folder that the item has left.
 fn moved_out(
     trees: &Trees,
+    members: &[(&Pair, &State)],
     pair: &Pair,
     state: &State,
 ) -> Result<BTreeMap<String, Message>, StateError> {
@@ -144,7 +154,20 @@ fn moved_out(
     }
     let rows = state.ledger().latest(new.keys().copied())?;
     let excluded = view.find_excluded(&rows.keys().map(String::as_str).collect())?;
-    let mut moved = moved_unseen(trees, pair, excluded.clone());
+    // A folder's children may be in a later slice.
+    let mut items = excluded.clone();
+    for (path, _) in excluded.iter().filter(|it| it.1.is_folder()) {
+        items.extend(view.excluded_children(path)?.into_iter().map(|(path, it)| (path, it.0)));
+    }
+    let mut moved = moved_unseen(trees, members, pair, items)?;
+    for (path, disk) in &moved {
+        if let Some(folder) = excluded.get(split(path).0)
+            && let Some((now, _)) = disk.parent().and_then(|it| pair.host.inode_and_mtime(it))
+            && now != folder.inode()
+        {
+            found.insert(new[folder.id()].clone(), unsent_changes(disk));
+        }
+    }
     for (path, base) in excluded {
         let disk = moved.remove(&path).unwrap_or_else(|| pair.root.join(&path));
         let is_changed = match (&base, pair.host.lookup(&disk)) {
@@ -164,10 +187,7 @@ fn moved_out(
             (_, _) => false,
         };
         if is_changed {
-            let path = disk.display();
-            let reason =
-                message!("it has unsent changes at {path}. Sync that folder, or remove them", path);
-            found.insert(new[base.id()].clone(), reason);
+            found.insert(new[base.id()].clone(), unsent_changes(&disk));
         }
     }
     Ok(found)
@@ -176,18 +196,26 @@ fn moved_out(
 /// Returns where those of the excluded items are that the user has moved to another excluded place.
 fn moved_unseen(
     trees: &Trees,
+    members: &[(&Pair, &State)],
     pair: &Pair,
     mut items: BTreeMap<String, Base>,
-) -> BTreeMap<String, PathBuf> {
+) -> Result<BTreeMap<String, PathBuf>, StateError> {
     items.retain(|path, was| {
         was.inode().born != 0 && pair.host.inode_and_mtime(&pair.root.join(path)).is_none()
     });
     if items.is_empty() {
-        return BTreeMap::new();
+        return Ok(BTreeMap::new());
     }
     let visible = BTreeSet::from_iter(trees.local.values().map(Local::inode));
-    let missing = MissingItems::of(&Scan::default(), &items);
-    let found = missing.find(&pair.host, pair.root.clone(), Path::new(""), 0).into_iter();
-    let unseen = found.filter(|it| it.is_certain && !visible.contains(&it.inode));
-    unseen.map(|it| (it.path, it.disk)).collect()
+    let (missing, mut unseen) = (MissingItems::of(&Scan::default(), &items), BTreeMap::new());
+    for (member, state) in members {
+        let mut found = missing.find(&pair.host, member.root.clone(), Path::new(""), 0);
+        // The trees lack the folders that have not changed.
+        let synced = state.ledger().synced_inodes(found.iter().map(|it| it.inode))?;
+        found.retain(|it| {
+            it.is_certain && !visible.contains(&it.inode) && !synced.contains(&it.inode)
+        });
+        unseen.extend(found.into_iter().map(|it| (it.path, it.disk)));
+    }
+    Ok(unseen)
 }

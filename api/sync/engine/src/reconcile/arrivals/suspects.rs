@@ -91,8 +91,9 @@ impl Inquiry<'_> {
         }
         self.new_here(&mut found).await?;
         found.strays = self.moved_into_excluded();
+        let members = [(self.pair, &**self.state)];
         found.out_of_sight =
-            exclusion::waiting(&self.round.trees, self.pair, self.state, self.round)?;
+            exclusion::waiting(&self.round.trees, &members, self.pair, self.state, self.round)?;
         let others = ledger.others().map_err(StateError::from)?.into_iter();
         let others = Vec::from_iter(others.filter_map(|it| Sibling::of(it).ok().flatten()));
         let own = others.first().and_then(|_| Sibling::of(ledger.clone()).ok().flatten());

@@ -155,9 +155,10 @@ impl<'a> JointTree<'a> {
         trees.moved_from =
             renames::sources(&members[0].run.pair.host, Path::new(""), &scan, &trees, &left_at);
         trees.insisted = carried_on_server(&trees);
+        let all = Vec::from_iter(members.iter().map(|it| (it.run.pair, &**it.run.state)));
         let mut out_of_sight = BTreeMap::new();
         for Member { run, round, .. } in &members {
-            out_of_sight.extend(exclusion::waiting(&trees, run.pair, run.state, round)?);
+            out_of_sight.extend(exclusion::waiting(&trees, &all, run.pair, run.state, round)?);
         }
         trees.waiting = out_of_sight.keys().cloned().collect();
         // An item at a place that no member syncs is not deleted, so it must not be created again.
