@@ -259,7 +259,6 @@ pub(super) async fn exclude_lookalikes(
 pub(super) fn find_waiting(
     pair: &Pair,
     state: &State,
-    round: &Round,
     steps: &[Step],
 ) -> Result<BTreeMap<String, String>, Failure> {
     let mut waiting = BTreeMap::new();

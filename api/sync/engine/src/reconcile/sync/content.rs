@@ -26,7 +26,7 @@ impl Run<'_> {
     ) -> Result<Progress, Failure> {
         let (engine, pair, state, planned) = (self.engine, self.pair, self.state, plan.steps.len());
         // An ignore file that arrives from here on is not in this slice's filters.
-        let waiting = ignore_file::find_waiting(pair, state, &round, &plan.steps)?;
+        let waiting = ignore_file::find_waiting(pair, state, &plan.steps)?;
         let overlaps =
             round.is_sliced && self.transfers.is_in_foreground() && can_queue(&plan.steps);
         if !overlaps && self.drain().await? {
