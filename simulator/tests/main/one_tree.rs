@@ -46,6 +46,8 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s3627408165", "a restricted file is saved, and both users move it to one path"),
         ("s3627408315", "a restricted file is saved, and dragged into a folder that comes back"),
         ("s3629271855", "a colleague deletes a file that was edited in a dragged folder"),
+        ("s3652915533", "a changed folder is moved into one that then goes to a stopped share"),
+        ("s3652915560", "a file moves between excluded folders, and a colleague moves the first"),
     ] {
         let output = simulator(&["replay", seed]);
         assert!(output.status.success(), "{case}: {}", text(&output.stderr));
