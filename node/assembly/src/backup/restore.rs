@@ -110,7 +110,7 @@ async fn fill_directories(
         Err(raft::RestoreError::Taken { .. }) => {
             remove_marker(world, first_dir).await?;
             let summary = Summary { missing_chunks: backup.absent_chunks, ..backup.summary };
-            // The tables are closed, so this lists only what every restore pauses.
+            // The store is not open, so this lists only what every restore pauses.
             let paused = Integration::paused_by_restore(levels.oldest, false);
             let damage = DamageReport::default();
             return Ok(RestoreReport { summary, damage, encryption, paused });

@@ -61,7 +61,7 @@ tables! {
         owner Job, tenant_archive Omitted;
     /// The trashed items that stayed behind when their folder moved.
     LeftTrash(857, "left_trash"): (TenantId, ItemId) => (),
-        owner Tenant, tenant_archive Exported, on_item copy Nothing, move Nothing, restore Nothing,
+        owner Tenant, tenant_archive Exported, on_item copy Nothing, move BuiltIn, restore Nothing,
         where deleted_with Items[0, 1];
 }
 
