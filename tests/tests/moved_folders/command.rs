@@ -277,3 +277,69 @@ fn the_servers_ignore_files_apply_without_a_local_copy() {
     setup.client.run(&["sync", "c", "Team", "--once", "--exclude", ".*"]);
     assert_eq!(remote_files(&setup, "Team"), ["d/e/a", "d/e/b", "d/e/c"]);
 }
+
+/// Runs each step as a single sync, or else loses the state. Returns the files of `Other`.
+fn files_after(steps: &[&str]) -> String {
+    let setup = Setup::shared();
+    setup.share("Team");
+    setup.share("Other");
+    for path in ["d/a/x", "d/a/y", "d/b/x"] {
+        setup.write(path, "text");
+    }
+    for &step in steps {
+        if step == "lose" {
+            shell(&setup, "rm -r .local/state/scaidrive; touch d/b/new");
+        } else {
+            setup
+                .client
+                .run(&Vec::from_iter(["sync", "--once"].into_iter().chain(step.split(' '))));
+        }
+    }
+    remote_files(&setup, "Other").join(" ")
+}
+
+#[test]
+fn after_a_lost_state_each_sync_keeps_its_own_filters() {
+    let steps = ["d Team --select=a", "d Other --select=b", "lose", "d Team", "d Other"];
+    assert_eq!(files_after(&steps), "b/new b/x");
+    let steps = ["d Other", "d Team --exclude=b", "lose", "d Team", "d Other"];
+    assert_eq!(files_after(&steps), "a/x a/y b/new b/x");
+}
+
+/// C3: a device sends only what its user did.
+#[test]
+fn after_a_lost_state_a_new_sync_inherits_excludes() {
+    assert_eq!(files_after(&["d Team --exclude=x", "lose", "d Other"]), "a/y b/new");
+    assert_eq!(files_after(&["d Team --exclude=x", "lose", "d/a Other"]), "y");
+}
+
+/// Linux limits an attribute to 64 KiB.
+#[cfg(target_os = "linux")]
+#[test]
+fn lost_filters_exclude_everything_until_others_are_given() {
+    let long = Vec::from_iter((0..330).map(|number| format!("--exclude=/{number:0200}"))).join(" ");
+    let [team, other] = ["Team", "Other"].map(|share| format!("d {share} --exclude=x {long}"));
+    assert_eq!(files_after(&[&team, "lose", "d/a Other"]), "");
+    assert_eq!(files_after(&[&other, "lose", "d Other", "d Other --exclude=x"]), "a/y b/new");
+}
+
+#[test]
+fn a_folder_whose_contents_are_excluded_can_have_its_own_sync() {
+    for outer in ["d Team --exclude=a/**", "d Team --exclude=a/*"] {
+        assert_eq!(files_after(&[outer, "d/a Other"]), "x y");
+    }
+}
+
+#[test]
+fn put_replaces_the_users_own_patterns_and_names_those_of_the_server() {
+    let setup = Setup::shared();
+    setup.share("Team");
+    setup.put("Team:/.scaidriveignore", "y");
+    setup.put("Team:/d/.scaidriveignore", "x");
+    for path in ["d/.scaidriveignore", "d/x", "d/y"] {
+        setup.write(path, "other");
+    }
+    let errors = setup.client.run(&["put", "-r", "d", "Team:/"]).errors;
+    assert!(errors.contains("y: the server's version") && errors.contains("version 1"), "{errors}");
+    assert_eq!(remote_files(&setup, "Team"), ["d/x"]);
+}

@@ -16,7 +16,7 @@ use crate::failure::{Exit, Failure, SkipCause};
 use crate::host::Host;
 use crate::local::disk::{self, Kind};
 use crate::local::filter::{FOLDER_ICON, IGNORE_FILE, Selection};
-use crate::local::ignore_files::{IgnoreFiles, RemoteIgnoreFile};
+use crate::local::ignore_files::{IgnoreFiles, RemoteIgnoreFile, read_in};
 use crate::local::lookalikes;
 use crate::local::scan::{self, Scan, SkippedItem};
 use crate::place::{Found, Place, create_folders};
@@ -349,6 +349,8 @@ fn scan_folder(
     let paths = all.tree.keys().chain(&all.blocked).filter(|path| split(path).1 == IGNORE_FILE);
     let folders = paths.map(|path| all.on_disk(split(path).0).to_string_lossy().into_owned());
     let mut files = IgnoreFiles::read(host, root, folders)?;
+    let mut local = Selection::default();
+    local.ignore_others(&files);
     (files.on_server, files.unsynced) = (remote.on_server, remote.unsynced);
     let errors = selection.ignore_others(&files);
     let mut scan = if files == IgnoreFiles::default() {
@@ -364,8 +366,10 @@ fn scan_folder(
     }
     for item in &scan.excluded {
         let is_folder = matches!(item.kind, Kind::Folder { .. });
-        let reason = if selection.is_ignored_by_others(&item.path, is_folder) {
+        let reason = if local.is_ignored_by_others(&item.path, is_folder) {
             format!("{IGNORE_FILE} lists it")
+        } else if selection.is_ignored_by_others(&item.path, is_folder) {
+            format!("the server's version of {IGNORE_FILE} lists it")
         } else if selection.is_private_leftover(&item.path) {
             "it holds deleted or ignored content; name it as an argument to upload it".to_owned()
         } else {
@@ -400,12 +404,14 @@ fn skip_lookalikes(
 }
 
 /// Downloads the server's ignore files above `root`, and those in the folders that `scan` has too.
+/// The user's own version does not apply if this upload replaces it.
 async fn fetch_ignore_files(
     engine: &Engine,
     place: &Place,
     root: &str,
-    scan: &Scan,
+    (disk_root, scan): (&Path, &Scan),
     existing: &BTreeMap<String, Listed>,
+    skipped: &mut Vec<SkippedItem>,
 ) -> Result<IgnoreFiles, Failure> {
     let mut files = IgnoreFiles::default();
     if root != ROOT {
@@ -427,6 +433,18 @@ async fn fetch_ignore_files(
         let (path, version_id) = (scan::path_of(folder, IGNORE_FILE), file.version_id.clone());
         let text = fetch_or_warn(engine, &file.id, &path).await?;
         let text = text.ok_or_else(|| waiting_failure(&place.shown(), &path))?;
+        let is_replaced = scan.tree.contains_key(&path)
+            && read_in(&engine.host, &disk_root.join(scan.on_disk(folder)))?
+                .is_some_and(|it| it != text);
+        if is_replaced
+            && file.sender.is_none()
+            && engine.client.me().await.is_ok_and(|me| me.id == file.modified_by)
+        {
+            let path = format!("the patterns in the server's version {} of {path}", file.version);
+            let reason = "your local file replaces it".to_owned().into();
+            skipped.push(SkippedItem { path, reason, cause: SkipCause::Unchecked });
+            continue;
+        }
         files.unsynced.insert(folder.to_owned(), RemoteIgnoreFile { version_id, text });
     }
     Ok(files)
@@ -454,7 +472,9 @@ async fn plan_folder(
         Err(failure) if failure.exit == Exit::NotFound => (BTreeMap::new(), true),
         other => (other?, false),
     };
-    let remote = Box::pin(fetch_ignore_files(engine, place, &root, &scan, &existing)).await?;
+    let (local, skipped) = ((disk_root, &scan), &mut plan.left_alone);
+    let remote =
+        Box::pin(fetch_ignore_files(engine, place, &root, local, &existing, skipped)).await?;
     if remote != IgnoreFiles::default() {
         scan = engine.world.blocking(scan_with(remote)).await?;
     }

@@ -11,12 +11,13 @@ use serde::{Deserialize, Serialize};
 use crate::failure::{Cause, Failure};
 use crate::folder::check;
 use crate::folder::registry::{Record, Registry};
+use crate::folder::target::Target;
 use crate::host::Host;
 use crate::local::disk::Kind;
 use crate::local::filter::{
     IGNORE_FILE, Selection, decode_patterns, folder_path, globs, globs_below, normalised,
 };
-use crate::local::filter_backup::{FilterBackup, FilterLists};
+use crate::local::filter_backup::{FilterBackup, FilterLists, PLACEHOLDER};
 use crate::local::scan;
 use crate::reconcile::unchecked::pattern_for;
 use crate::state::records::{Filters, SelectedFolder};
@@ -71,8 +72,8 @@ fn from_lists(lists: FilterLists) -> Filters {
     Filters { exclude: lists.exclude, select, ..Filters::default() }
 }
 
-/// Gives a state that has not synced yet the filters that its folder last had. Returns a notice if
-/// they are lost.
+/// Gives a state that has not synced yet the filters that its folder last had. Returns whether it
+/// continues a sync whose state was lost.
 pub(super) fn recover(
     registry: &Registry,
     id: &str,
@@ -80,29 +81,57 @@ pub(super) fn recover(
     remote: (&str, &str),
     policy: NamePolicy,
     state: &State,
-) -> Result<Option<Message>, Failure> {
+) -> Result<bool, Failure> {
     let host = &registry.host;
-    let adopt = |last: Filters| -> Result<bool, Failure> {
-        let is_needed = last != Filters::default() && state.filters()? == Filters::default();
-        if is_needed {
+    let adopt = |last: Filters| -> Result<(), Failure> {
+        if last != Filters::default() && state.filters()? == Filters::default() {
             // Sync may have added any of them, and a service's flags must not replace those.
             state.write(&[Edit::Filters(Filters { followed: last.exclude.clone(), ..last })])?;
         }
-        Ok(is_needed)
+        Ok(())
     };
     adopt(read_summary(registry, id))?;
     let backup = FilterBackup::new(root, remote);
     if restore(host, root, remote, policy, state)? || check::is_empty(host, root) {
+        return Ok(false);
+    }
+    adopt(from_lists(backup.read(host)))?;
+    Ok(backup.exists(host) || has_synced(registry, id))
+}
+
+fn has_synced(registry: &Registry, id: &str) -> bool {
+    let last = status::read(&registry.host, &registry.file(id, "json"));
+    last.is_some_and(|it| it.last_sync_ms.is_some())
+}
+
+/// Replaces lost filters with those that the user gives. Returns a notice if none are given.
+pub(super) fn replace_placeholder(
+    root: &Path,
+    target: &Target,
+    state: &State,
+) -> Result<Option<Message>, Failure> {
+    let (mut filters, given) = (state.filters()?, &target.filters);
+    if !filters.followed.iter().any(|it| it == PLACEHOLDER) {
         return Ok(None);
     }
-    let lists = backup.read(host);
-    let is_unknown = lists == FilterLists::unknown();
-    Ok((adopt(from_lists(lists))? && is_unknown).then(|| {
-        message!(
+    if given.exclude.is_none() && given.select.is_none() {
+        return Ok(Some(message!(
             "The filters of {path} were lost. Everything is excluded until you set them again.",
             path = root.display()
-        )
-    }))
+        )));
+    }
+    let exclude = given.exclude.clone().unwrap_or_default();
+    Selection::new(&exclude, &[]).map_err(Cause::InvalidExclude)?;
+    filters.followed.retain(|it| it != PLACEHOLDER);
+    filters.exclude.retain(|it| it != PLACEHOLDER);
+    // The new filters are stored in the same write, because the round may fail.
+    filters.exclude.extend(exclude);
+    if let Some(select) = &given.select {
+        let select = select.iter().map(|it| folder_path(it)).collect();
+        filters.select = from_lists(FilterLists { exclude: Vec::new(), select }).select;
+    }
+    state.write(&[Edit::Filters(filters)])?;
+    Ok(None)
 }
 
 /// Adds the kept filters of the folder at `root` to a state. Returns whether there were any.
@@ -163,6 +192,37 @@ fn translate(exclude: &[String], top: &Path, root: &Path) -> Vec<String> {
     }
 }
 
+/// Returns the folders and filters of the other syncs that overlap `root`. Those without a state
+/// are found only at `root` and above it.
+fn overlapping<'a>(
+    registry: &'a Registry,
+    record: &Record,
+    root: &'a Path,
+) -> Vec<(&'a Path, FilterLists)> {
+    let (host, mut found) = (&registry.host, Vec::new());
+    for other in registry.active().filter(|it| it.id != record.id) {
+        let top = other.root().filter(|it| it.starts_with(root) || root.starts_with(it));
+        if let Some(top) = top.filter(|_| other.is_in_place(host)) {
+            let last = status::read(host, &registry.file(&other.id, "json")).unwrap_or_default();
+            found.push((top, FilterLists { exclude: last.exclude, select: last.select }));
+        }
+    }
+    for top in root.ancestors() {
+        for backup in FilterBackup::list(host, top) {
+            let owns = |it: &Record| {
+                (it.syncs_with(&backup.id, "") || it.syncs_with("", &backup.id))
+                    && it.is_at(host, top)
+            };
+            let has_state =
+                registry.records.iter().any(|it| owns(it) && has_synced(registry, &it.id));
+            if !has_state && !owns(record) && !check::is_empty(host, top) {
+                found.push((top, backup.read(host)));
+            }
+        }
+    }
+    found
+}
+
 /// Makes a state that has not synced yet leave out what overlapping folders do, except for the
 /// folders that the user selects. An empty `select` resets the filters.
 pub(super) fn inherit(
@@ -178,20 +238,25 @@ pub(super) fn inherit(
     let (host, stored) = (&registry.host, state.filters()?);
     let overlaps = |path: &Path| path.starts_with(root) || root.starts_with(path);
     let mut filters = stored.clone();
-    for other in registry.active().filter(|it| it.id != record.id) {
-        let Some(top) = other.root().filter(|it| overlaps(it) && other.is_in_place(host)) else {
+    for (top, last) in overlapping(registry, record, root) {
+        if root.starts_with(top) && last.exclude.iter().any(|it| it == PLACEHOLDER) {
+            filters.exclude.push(PLACEHOLDER.to_owned());
+            filters.followed.push(PLACEHOLDER.to_owned());
             continue;
-        };
-        let last = status::read(host, &registry.file(&other.id, "json")).unwrap_or_default();
+        }
         let mut selection = Selection::new(&last.exclude, &last.select).unwrap_or_default();
         if let Ok(Some(bytes)) = host.read_small(&top.join(IGNORE_FILE), FILE_MAX) {
             selection.ignore(&decode_patterns(&bytes));
         }
         let between = root.strip_prefix(top).unwrap_or(Path::new(""));
-        if !selection.takes_folder(&folder_path(&between.to_string_lossy())) {
+        let translated = translate(&last.exclude, top, root);
+        // `a/**` and `a/*` leave the folder to its own sync, as `a` does.
+        let is_emptied = root != top
+            && translated.iter().any(|it| matches!(it.trim_start_matches("/**"), "" | "/*"));
+        if is_emptied || !selection.takes_folder(&folder_path(&between.to_string_lossy())) {
             continue;
         }
-        for pattern in translate(&last.exclude, top, root) {
+        for pattern in translated {
             let fits = Selection::new(std::slice::from_ref(&pattern), &[])
                 .is_ok_and(|it| selected.iter().all(|folder| it.takes_folder(folder)));
             if fits && !filters.exclude.contains(&pattern) {

@@ -139,9 +139,11 @@ impl SyncedFolder {
         if state.cursor()?.is_none() && state.folder()?.is_none() {
             let remote = (target.share_id.as_str(), target.folder_id.as_str());
             let (policy, select) = (target.policy, target.filters.select.as_deref());
-            notices.extend(kept_filters::recover(registry, &id, &root, remote, policy, &state)?);
-            kept_filters::inherit(registry, &record, select, policy, &state)?;
+            if !kept_filters::recover(registry, &id, &root, remote, policy, &state)? {
+                kept_filters::inherit(registry, &record, select, policy, &state)?;
+            }
         }
+        notices.extend(kept_filters::replace_placeholder(&root, &target, &state)?);
         if record.is_stopped {
             stopped::resume(&mut record, &state, &root, target.policy, now)?;
         }

@@ -6,6 +6,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::host::Host;
 
+/// The attribute that lists the remote ids of a folder's syncs, with or without filters.
+const INDEX: &str = "user.scaidrive.filters";
+/// The exclude that stands in for lost filters.
+pub(crate) const PLACEHOLDER: &str = "/**";
+
 #[derive(Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct FilterLists {
     pub(crate) exclude: Vec<String>,
@@ -15,24 +20,38 @@ pub(crate) struct FilterLists {
 impl FilterLists {
     /// Stands in for lists that do not fit the attribute, or are damaged.
     pub(crate) fn unknown() -> Self {
-        Self { exclude: vec!["/**".to_owned()], select: Vec::new() }
+        Self { exclude: vec![PLACEHOLDER.to_owned()], select: Vec::new() }
     }
 }
 
 pub(crate) struct FilterBackup {
     pub(crate) root: PathBuf,
-    name: String,
+    pub(crate) id: String,
 }
 
 impl FilterBackup {
     /// `folder_id` is empty for the share's root.
     pub(crate) fn new(root: &Path, (share_id, folder_id): (&str, &str)) -> Self {
         let id = if folder_id.is_empty() { share_id } else { folder_id };
-        Self { root: root.to_owned(), name: format!("user.scaidrive.filters.{id}") }
+        Self { root: root.to_owned(), id: id.to_owned() }
+    }
+
+    /// Returns the backup of each sync that the folder has had.
+    pub(crate) fn list(host: &Host, root: &Path) -> Vec<Self> {
+        let index = host.files().attribute(root, INDEX).unwrap_or_default();
+        String::from_utf8_lossy(&index).lines().map(|id| Self::new(root, (id, ""))).collect()
+    }
+
+    pub(crate) fn exists(&self, host: &Host) -> bool {
+        Self::list(host, &self.root).iter().any(|it| it.id == self.id)
+    }
+
+    fn name(&self) -> String {
+        format!("{INDEX}.{}", self.id)
     }
 
     pub(crate) fn read(&self, host: &Host) -> FilterLists {
-        match host.files().attribute(&self.root, &self.name) {
+        match host.files().attribute(&self.root, &self.name()) {
             Ok(json) => serde_json::from_slice(&json).unwrap_or_else(|_| FilterLists::unknown()),
             Err(_) => FilterLists::default(),
         }
@@ -40,10 +59,19 @@ impl FilterBackup {
 
     /// Does nothing on a disk without attributes.
     pub(crate) fn write(&self, host: &Host, lists: &FilterLists) {
+        let mut ids = Vec::from_iter(Self::list(host, &self.root).into_iter().map(|it| it.id));
+        if !ids.contains(&self.id) {
+            ids.push(self.id.clone());
+            drop(host.files().set_attribute(&self.root, INDEX, ids.join("\n").as_bytes()));
+        }
         let stored = self.read(host);
         let set = |lists: &FilterLists| -> std::io::Result<()> {
             if *lists != stored {
-                host.files().set_attribute(&self.root, &self.name, &serde_json::to_vec(lists)?)?;
+                host.files().set_attribute(
+                    &self.root,
+                    &self.name(),
+                    &serde_json::to_vec(lists)?,
+                )?;
                 drop(host.sync_folder(&self.root));
             }
             Ok(())
