@@ -11,6 +11,9 @@ use api_ops::meta::table::people::Principal;
 use node_base::PermissionSet;
 use unicode_normalization::UnicodeNormalization;
 
+/// No signed-in user has this SID. Guests, in contrast, is a group that can have any member.
+const ANONYMOUS_SID: &str = "S-1-5-7";
+
 pub(crate) fn folded(text: &str) -> String {
     text.trim().to_lowercase().nfc().collect()
 }
@@ -86,6 +89,7 @@ impl IdentityMap {
         }
         let found = match (kind, self.matching) {
             (PrincipalKind::Everyone, _) => return Some(MappingTarget::Everyone),
+            _ if id == ANONYMOUS_SID => return Some(MappingTarget::NoUser),
             (_, IdentityMatching::TableOnly) => None,
             _ if self.directory.by_sid.contains_key(id) => self.directory.by_sid[id],
             (PrincipalKind::User, IdentityMatching::Email) => {

@@ -64,6 +64,9 @@ commands! {
         /// Accepts the imported permissions of a folder that is no longer synced.
         KeepPermissions { target: Target } -> (), feature_level 5, by User, escalates_to Nothing,
             tenant_alive ViaCaller, guests IfPermitted, scoped_tokens Refused;
+        /// Records whether the SMB share has restrictions of its own.
+        SetSourceRestricted { run: RunLease, is_restricted: bool } -> (), feature_level 5, by Node,
+            escalates_to Nothing, tenant_alive ViaRows;
     }
 }
 

@@ -67,6 +67,9 @@ tables! {
     PublishedItems(897, "connector_published_items"): (TenantId, ItemId) => Vec<ConnectorId>,
         owner Tenant, tenant_archive Exported,
         on_item copy Nothing, move Nothing, restore Run(Published), where deleted_with Items[0, 1];
+    /// The connectors whose SMB share had restrictions of its own when a run could last read them.
+    RestrictedSources(898, "connector_restricted_sources"): (TenantId, ConnectorId) => (),
+        owner Tenant, tenant_archive Exported, where deleted_with Connectors[0, 1];
 }
 
 /// The feature level of [`RecentDeletions`].
@@ -77,7 +80,7 @@ pub const AUTHORS_LEVEL: u32 = 4;
 /// The feature level of [`ConnectorTargets`] and [`FormerTargets`].
 pub const TARGETS_LEVEL: u32 = 5;
 /// The feature level from which a confirmation can name a run, and a rejection restores items. Also
-/// that of [`RetentionDeletions`] and [`PublishedItems`].
+/// that of [`RetentionDeletions`], [`PublishedItems`] and [`RestrictedSources`].
 pub const REVIEWS_LEVEL: u32 = 5;
 /// How long the deletion guard counts a deletion.
 pub const DELETION_PERIOD: Duration = Duration::from_secs(3_600);

@@ -4,9 +4,10 @@ use serde_json::json;
 use tests_remote::{Ace, Samba};
 
 use super::{Site, rights};
-use crate::connectors::{assert_error, assert_run, put};
+use crate::connectors::{ADMIN, assert_error, assert_run, put};
 
 const FILE: &str = "docs/a.txt";
+const GENERIC_ALL: u32 = 0x1000_0000;
 
 #[test]
 fn a_change_of_the_share_alone_applies_at_the_next_run() {
@@ -40,6 +41,11 @@ fn a_change_of_the_share_alone_applies_at_the_next_run() {
         (vec![allow("eng", Ace::MODIFY), allow("everyone", Ace::READ)], [both, read, both]),
         (denies, [read, none, read]),
         (long, [none, read, read]),
+        (
+            vec![allow("eng", GENERIC_ALL), allow("bob", GENERIC_ALL | Ace::READ)],
+            [none, read, none],
+        ),
+        (vec![Ace::deny("S-1-5-7", Ace::FULL, 0), open.clone()], [both; 3]),
         (vec![open], [both; 3]),
     ] {
         assert_run(&check(acl, expected), "succeeded", &[]);
@@ -55,4 +61,37 @@ fn a_run_that_may_not_read_them_synchronizes_and_reports_it() {
     assert_run(&run, "partial", &[("pulled", 1)]);
     assert_error(&run, "", "own permissions were not checked");
     assert!(site.downloads(0, &site.items()[FILE]));
+}
+
+#[test]
+fn a_refusal_lifts_no_known_restriction_even_after_a_restart() {
+    let mut site = Site::new(Samba::with_settings("[IPC$]\ninvalid users = carol"), json!({}));
+    put(&site.samba.path(), FILE, "a");
+    site.samba.set_share_acl(&[Samba::ADMIN, "carol"].map(|who| Ace::allow(who, Ace::FULL, 0)));
+    assert_run(&site.sync(), "succeeded", &[("pulled", 1)]);
+    site.server = site.server.kill().ready();
+    site.admin.token = site.server.token(ADMIN);
+    site.admin.turn_to(&site.server);
+    let sync_as = |name: &str| {
+        let account = json!({ "username": name, "password": Samba::PASSWORD });
+        site.admin.call(200, "PATCH", &site.connector.path, account);
+        site.sync()
+    };
+    let file = site.items()[FILE].clone();
+    assert_error(&sync_as("carol"), "", "can no longer be read");
+    assert_eq!(rights(&site.admin, &file, &site.users[0]), (false, false));
+
+    site.samba.set_share_acl(&[Ace::allow("everyone", Ace::FULL, 0)]);
+    assert_run(&sync_as(Samba::ADMIN), "succeeded", &[]);
+    assert_error(&sync_as("carol"), "", "own permissions were not checked");
+    assert!(rights(&site.admin, &file, &site.users[0]).0);
+}
+
+#[test]
+fn an_unmapped_deny_that_closes_everything_is_named() {
+    let (site, guests) = (Site::new(Samba::start(), json!({})), "S-1-5-32-546");
+    put(&site.samba.path(), FILE, "a");
+    let acl = [Ace::deny(guests, Ace::FULL, 0), Ace::allow("everyone", Ace::FULL, 0)];
+    site.samba.set_share_acl(&acl);
+    assert_error(&site.sync(), "", guests);
 }

@@ -109,8 +109,17 @@ impl Descriptor {
     }
 
     /// A share's list is never a Unix mode. Without a group, it is not taken for one.
+    ///
+    /// Samba does not expand generic rights when it checks this list, so they allow nothing. Its
+    /// default list and those of user shares have the specific rights too (`sharesec.c`).
     pub(super) fn parse_for_share(bytes: &[u8]) -> Result<Self, SourceError> {
-        Ok(Self { group: None, ..Self::parse(bytes)? })
+        const GENERIC: u32 = GENERIC_ALL | GENERIC_EXECUTE | GENERIC_WRITE | GENERIC_READ;
+        let mut share = Self { group: None, ..Self::parse(bytes)? };
+        for ace in share.dacl.iter_mut().flatten().filter(|ace| ace.kind == 0) {
+            let mask = ace.body.first_chunk_mut::<4>().ok_or_else(malformed)?;
+            *mask = (u32::from_le_bytes(*mask) & !GENERIC).to_le_bytes();
+        }
+        Ok(share)
     }
 
     pub(super) fn has_dacl_of(&self, other: &Self) -> bool {

@@ -3,9 +3,11 @@
 
 use std::sync::Arc;
 
-use api_connectors_source::{Acl, Entry, EntryKind, ErrorKind};
+use api_connectors_source::{Acl, Entry, EntryKind, ErrorKind, PrincipalKind, Rights};
+use api_ops::meta::command::connector::SetSourceRestricted;
+use api_ops::meta::table;
 use api_ops::meta::table::acl::Trustee;
-use api_ops::meta::table::connector::ConnectorKind;
+use api_ops::meta::table::connector::{ConnectorKind, RestrictedSources, RunMode};
 use api_sync_core::split;
 
 use super::audience::{Gate, Memberships};
@@ -17,6 +19,30 @@ use crate::run::error::{Failure, Stop};
 const ALL_CLOSED: &str = "Everything is closed in ScaiDrive";
 const NO_WAY_IN: &str = "no mapped user may traverse the SMB share, the base folder and the \
                          folders above it. Map their users and groups.";
+const SHARE_ADVICE: &str = "On Windows, add the connector's account to Power Users, Server \
+                            Operators or Administrators; on Samba, let it open IPC$.";
+
+/// Returns whether an SMB share's ACL may withhold anything from any user.
+fn restricts(share: &Acl) -> bool {
+    let allows = share.entries.iter().take_while(|it| it.allow);
+    let for_all = allows.filter(|it| it.this && it.principal.kind == PrincipalKind::Everyone);
+    for_all.fold(0_u8, |sum, it| sum | it.rights.0) & Rights::ALL != Rights::ALL
+}
+
+/// Explains why no user reaches the base folder.
+fn closed_message(permissions: &Permissions) -> String {
+    let state = lock(&permissions.state);
+    let mut unmapped = state.principals.values().filter(|it| it.target.is_none());
+    let Some(denied) = unmapped.find(|it| it.denied_at.as_deref() == Some("")) else {
+        return format!("{ALL_CLOSED}, because {NO_WAY_IN}");
+    };
+    format!(
+        "{ALL_CLOSED}, because {NO_WAY_IN} The deny entry for {} ({}) applies to everyone until it \
+         is mapped. Map it to `nobody` if it stands for no user here.",
+        denied.name.as_deref().unwrap_or("an unknown account"),
+        denied.id
+    )
+}
 
 impl Run {
     /// A Unix server checks every folder on a path, and Windows usually does not. Nothing in SMB
@@ -96,10 +122,11 @@ impl Run {
     fn note_gate(&self, permissions: &Permissions, path: &str, gate: &Arc<Gate>) {
         lock(&permissions.state).gates.insert(path.to_owned(), Arc::clone(gate));
         if path.is_empty() && gate.is_closed() {
+            let message = closed_message(permissions);
             let mut errors = lock(&self.errors);
             // An earlier error may have the exact cause.
             if !errors.get("").is_some_and(|it| it.starts_with(ALL_CLOSED)) {
-                errors.insert(String::new(), format!("{ALL_CLOSED}, because {NO_WAY_IN}"));
+                errors.insert(String::new(), message);
             }
         }
     }
@@ -142,19 +169,44 @@ impl Run {
         Ok(gate)
     }
 
+    async fn was_restricted(&self) -> Result<bool, Stop> {
+        let key = (self.view.tenant, self.view.id);
+        let read =
+            self.ops().read_linearizable(move |at| table::has::<RestrictedSources>(at, &key));
+        Ok(Box::pin(read).await?)
+    }
+
     /// Windows shows this ACL only to privileged accounts, so a refusal is reported and limits no
-    /// user. Any other failure must not lift the limit.
+    /// user, unless the share is known to have restrictions. No failure lifts those.
     async fn read_share_acl(&self, permissions: &Permissions) -> Result<Option<Acl>, Stop> {
+        let remembers = self.checks_traversal() && self.planner.has_reviews;
+        let was_restricted = remembers && self.was_restricted().await?;
         let acl = match self.source.share_permissions().await {
-            Ok(acl) => acl,
+            Ok(acl) => {
+                let is_restricted = acl.as_ref().is_some_and(restricts);
+                if remembers
+                    && is_restricted != was_restricted
+                    && self.planner.mode != RunMode::DryRun
+                {
+                    let command = SetSourceRestricted { run: self.lease, is_restricted };
+                    Box::pin(self.ops().propose_as_node(command)).await?;
+                }
+                acl
+            }
             Err(error) if error.ends_run() => return Err(error.into()),
+            Err(error) if error.kind == ErrorKind::AccessDenied && was_restricted => {
+                let message = format!(
+                    "{ALL_CLOSED}, because the SMB share has restrictions of its own that can no \
+                     longer be read: {error}. {SHARE_ADVICE}"
+                );
+                lock(&self.errors).insert(String::new(), message);
+                Some(Acl::default())
+            }
             Err(error) if error.kind == ErrorKind::AccessDenied => {
                 let message = format!(
                     "The SMB share's own permissions were not checked: {error}. Files are still \
                      synchronized, but users whom only the share restricts have more access in \
-                     ScaiDrive. On Windows, add the connector's account to Power Users, Server \
-                     Operators or Administrators; on Samba, let it open IPC$. Otherwise, set the \
-                     same restrictions on the folders."
+                     ScaiDrive. {SHARE_ADVICE} Otherwise, set the same restrictions on the folders."
                 );
                 lock(&self.errors).insert(String::new(), message);
                 None

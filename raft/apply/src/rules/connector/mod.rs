@@ -21,7 +21,8 @@ use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
 use raft_schema::table::audit::Category;
 use raft_schema::table::connector::{
     Connector, ConnectorState, ConnectorStates, Connectors, IdentityMapping, IdentityMappings,
-    MappingTarget, RetentionDeletions, SourceSettings, StaleRecords, SyncRecords,
+    MappingTarget, RestrictedSources, RetentionDeletions, SourceSettings, StaleRecords,
+    SyncRecords,
 };
 use raft_schema::table::people::{ProvisioningSource, User, UserStatus, Users};
 use raft_schema::table::save::Departures;
@@ -55,6 +56,15 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &ConnectorCommand) -> Result<Comma
             runs::report(txn, *run, report, end.as_ref())?;
         }
         ConnectorCommand::ReportRunPaths { run, lists } => runs::report_paths(txn, *run, lists)?,
+        ConnectorCommand::SetSourceRestricted { run, is_restricted } => {
+            runs::held(txn, *run)?;
+            let key = (run.tenant, run.connector);
+            if *is_restricted {
+                table::put::<RestrictedSources>(txn.tables, &key, &())?;
+            } else {
+                table::delete::<RestrictedSources>(txn.tables, &key)?;
+            }
+        }
         ConnectorCommand::DeleteStaleRecords { limit } => {
             return Ok(CommandOutput::Processed(delete_stale_records(txn, *limit)?));
         }
