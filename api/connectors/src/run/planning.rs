@@ -436,9 +436,14 @@ impl Planner {
                 matches!(step, Step::DeleteLocalFile { .. } | Step::DeleteLocalFolder { .. })
             };
             for step in plan.steps.extract_if(.., |step| is_deletion(step)) {
-                let message = "It is missing in ScaiDrive. Its deletion at the source waits for \
-                               confirmation.";
-                decision.skipped.insert(step.path().to_owned(), message.to_owned());
+                let cause = if expired.contains(step.path()) {
+                    "A retention policy has deleted it in ScaiDrive"
+                } else {
+                    "It is missing in ScaiDrive"
+                };
+                let message =
+                    format!("{cause}. Its deletion at the source waits for confirmation.");
+                decision.skipped.insert(step.path().to_owned(), message);
             }
         }
         let message =

@@ -102,26 +102,25 @@ fn a_retention_policy_deletes_at_the_source_only_after_a_confirmation() {
     let policy =
         client.json(&["retention", "add", "Old", &scope, "--after-days=0", "--action=delete"]);
     client.run(&["retention", "run"]);
-    for path in ["old/a", "b", "c"] {
+    for path in ["old/a", "old/b", "c"] {
         put(&root, path, path);
     }
     assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 3)]);
     let purge = format!("{}?permanent=true", admin.route(&connector, "old/a"));
+    let restored = admin.route(&connector, "old/b");
     client.run(&["retention", "run"]);
     // Neither the policy nor the file is left to show the cause of the deletion.
     client.run(&["retention", "remove", text(&policy["id"])]);
     admin.call(204, "DELETE", &purge, Value::Null);
+    admin.call(200, "PATCH", &restored, json!({ "is_deleted": false }));
     for action in ["dry-run", "sync"] {
-        assert_error(
-            &admin.run(&connector, action, Value::Null),
-            "old/a",
-            "waits for confirmation",
-        );
+        assert_error(&admin.run(&connector, action, Value::Null), "old/a", "A retention policy");
     }
+    assert!(text(&admin.get(&connector.path)["status_message"]).starts_with("Deletions are held"));
     assert!(root.join("old/a").exists());
     let run = admin.run(&connector, "deletions", json!({ "decision": "confirm" }));
     assert_run(&run, "succeeded", &[("deleted", 1)]);
-    admin.call(204, "DELETE", &admin.route(&connector, "b"), Value::Null);
+    admin.call(204, "DELETE", &restored, Value::Null);
     assert_run(&admin.sync(&connector), "succeeded", &[("deleted", 1)]);
 }
 

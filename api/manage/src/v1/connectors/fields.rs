@@ -142,9 +142,8 @@ fn status_and_cause(view: &ConnectorView) -> (ConnectorStatus, Option<String>) {
         return (ConnectorStatus::Paused, Some(Integration::Connectors.paused_message()));
     }
     let held = view.state.held_deletions;
-    let waiting = (held > 0).then(|| {
-        format!("A large deletion is held. Confirm or reject the deletion of {held} file(s).")
-    });
+    let waiting = (held > 0)
+        .then(|| format!("Deletions are held. Confirm or reject the deletion of {held} file(s)."));
     let message = view.state.failure.clone().or(waiting);
     let status = match message {
         _ if view.is_running => ConnectorStatus::Running,

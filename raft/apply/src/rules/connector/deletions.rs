@@ -72,3 +72,14 @@ pub(crate) fn hold(
     }
     Ok(())
 }
+
+/// Undoes [`hold`] for an item that is restored from the trash.
+pub(crate) fn release(txn: &mut Txn<'_>, tenant: TenantId, item: ItemId) -> Result<(), TableError> {
+    for ((_, connector), state) in table::all::<ConnectorStates>(txn.reader(), &(tenant,))? {
+        let key = (tenant, connector, state.generation, item);
+        if table::has::<RetentionDeletions>(txn.reader(), &key)? {
+            table::delete::<RetentionDeletions>(txn.tables, &key)?;
+        }
+    }
+    Ok(())
+}

@@ -22,7 +22,7 @@ use super::tree::{
 };
 use crate::rules::feed::{self, Draft};
 use crate::rules::permission::{self, AclOf};
-use crate::rules::{Abort, Txn, authorize, history, recovery};
+use crate::rules::{Abort, Txn, authorize, connector, history, recovery};
 
 const NAME_ATTEMPTS_MAX: u32 = 1_000;
 
@@ -144,6 +144,7 @@ pub(crate) fn restore(txn: &mut Txn<'_>, id: ItemId) -> Result<ItemView, Abort> 
     }
     let folder = restore_folder(txn, &chain, needed(Permission::Create))?;
     unindex_trash(txn, tenant, id, &item, trashed)?;
+    connector::deletions::release(txn, tenant, id)?;
     let old = (item.parent, item.name.clone());
     item.parent = chain::parent_of(&folder);
     item.name = free_name(txn.reader(), tenant, &folder, &item.name)?;

@@ -20,7 +20,7 @@ use crate::rules::item::tree::{
     unlist,
 };
 use crate::rules::item::{commit, relocate, trash, version};
-use crate::rules::{Abort, Txn, authorize, feed, history};
+use crate::rules::{Abort, Txn, authorize, connector, feed, history};
 
 type Context = (JobId, ShareId);
 
@@ -239,6 +239,7 @@ fn undelete(
     check_path(txn, folder, &name, Some(id))?;
     let kind = if let ItemState::Trashed(trashed) = item.state {
         unindex_trash(txn, tenant, id, &item, trashed)?;
+        connector::deletions::release(txn, tenant, id)?;
         ChangeKind::Restored
     } else {
         unlist(txn, tenant, id, &item)?;
