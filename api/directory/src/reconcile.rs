@@ -120,9 +120,9 @@ impl SyncRun<'_> {
         used: Vec<UsedPassword>,
         source: &Snapshot,
     ) -> Result<(), OpError> {
-        for UsedPassword { user, guid, phc: old_phc, disabled_at } in used {
+        for UsedPassword { user, guid, phc: old_phc, since } in used {
             let stamp = source.password_stamps.get(&guid).copied();
-            let is_new = match disabled_at {
+            let is_new = match since {
                 Some(time) => is_changed_since(stamp, time),
                 None => stamped_phc(&old_phc, stamp) != old_phc,
             };

@@ -172,6 +172,26 @@ fn a_local_password_does_not_return_after_a_new_directory_password() {
     site.enter(ZOE, LOCAL).shows(200, SIGNED_IN);
 }
 
+/// P12. A failed attempt stores a row without a stamp.
+#[test]
+fn a_sync_ends_the_app_passwords_of_a_user_who_never_used_the_directory_password() {
+    let slapd = Slapd::start();
+    let site = Site::start(&slapd, 0);
+    let new = json!({"name": "Phone", "scopes": ["files:read"]});
+    let apps = [ANN, ZOE].map(|email| {
+        let token = site.server.token(email);
+        text(&call(&site.server, &token, "POST /users/me/app-passwords", &new, 201)["secret"])
+    });
+    site.enter(ZOE, "a guess").shows(401, WRONG);
+    for (name, app) in ["Ann", r"Zoë\, *)(uid\=* \\"].into_iter().zip(apps) {
+        get(&site.server, &app, "/users/me", 200);
+        slapd.replace(name, "userPassword", Some("a new password"));
+        site.call("POST /admin/directory/sync", &json!({"mode": "normal"}), 202);
+        wait("the sync ends", || site.get("/admin/directory")["status"] == "idle");
+        get(&site.server, &app, "/users/me", 401);
+    }
+}
+
 #[test]
 fn an_entry_takes_no_local_administrator_and_an_outage_stops_none() {
     let slapd = Slapd::start();

@@ -128,7 +128,7 @@ pub(super) fn note_password_stamp(
     stamp: Option<PasswordStamp>,
 ) -> Result<(), Abort> {
     let phc = directory_sign_in::stamped_phc(old_phc, stamp);
-    let Some(row) = table::get::<Passwords>(txn.reader(), &key)? else { return Ok(()) };
+    let Some(row) = directory_sign_in::usable_password(txn.reader(), key)? else { return Ok(()) };
     let stored = if row.is_in_directory() { row.phc.as_str() } else { DIRECTORY_PHC };
     if stored != old_phc || phc == old_phc || !directory_sign_in::applies_to(txn.reader(), key)? {
         return Ok(());
@@ -144,6 +144,10 @@ pub(super) fn note_password_stamp(
     };
     if is_changed {
         credential::revoke_app_passwords(txn, key.0, key.1)?;
+    }
+    // A new row would count as a use of the directory's password, which outlasts a promotion.
+    if !table::has::<Passwords>(txn.reader(), &key)? {
+        return Ok(());
     }
     if row.is_in_directory() && (is_first || !is_changed) {
         let row = Password { phc, changed_at: txn.now, ..row };

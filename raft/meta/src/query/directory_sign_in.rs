@@ -6,6 +6,7 @@ use raft_schema::command::directory_sync::PasswordStamp;
 use raft_schema::table;
 use raft_schema::table::account_code::AccountKey;
 use raft_schema::table::account_link::AccountLinks;
+use raft_schema::table::credential::{CredentialKind, Credentials};
 use raft_schema::table::directory_sync::{DirectorySignIns, DirectoryUsers};
 use raft_schema::table::identity::{DIRECTORY_PHC, Password, Passwords};
 use raft_schema::table::offboarding::Offboardings;
@@ -93,15 +94,15 @@ pub fn is_changed_since(stamp: Option<PasswordStamp>, time: Timestamp) -> bool {
     stamp.is_some_and(|it| it.is_reset || it.changed_at.after(SKEW_MAX) >= time)
 }
 
-/// A password that a directory's user has signed in with: the directory's, or a disabled local one.
+/// What a new directory password ends: an older one, a disabled local one, or only app passwords.
 #[derive(Debug)]
 pub struct UsedPassword {
     pub user: AccountKey,
     pub guid: Vec<u8>,
-    /// [`DIRECTORY_PHC`] for a local password.
+    /// [`DIRECTORY_PHC`] if no stamp is recorded.
     pub phc: String,
-    /// When directory sign-in has disabled a local password.
-    pub disabled_at: Option<Timestamp>,
+    /// Without a recorded stamp, the time from which a change counts.
+    pub since: Option<Timestamp>,
 }
 
 pub fn used_passwords(
@@ -109,17 +110,21 @@ pub fn used_passwords(
     tenant: TenantId,
 ) -> Result<Vec<UsedPassword>, TableError> {
     let mut used = Vec::new();
-    for (user, row) in table::all::<Passwords>(tables, &(tenant,))? {
-        if row.phc != DIRECTORY_PHC
-            && let Some(guid) = entry_id(tables, user)?
-        {
-            let (phc, disabled_at) = if row.is_in_directory() {
-                (row.phc, None)
-            } else {
-                (DIRECTORY_PHC.to_owned(), enabled_at(tables, tenant)?)
-            };
-            used.push(UsedPassword { user, guid, phc, disabled_at });
-        }
+    let Some(enabled) = enabled_at(tables, tenant)? else { return Ok(used) };
+    for (user, _) in table::all::<DirectoryUsers>(tables, &(tenant,))? {
+        let Some(guid) = entry_id(tables, user)? else { continue };
+        let row = table::get::<Passwords>(tables, &user)?;
+        let (phc, since) = match row.filter(|row| row.phc != DIRECTORY_PHC) {
+            Some(row) if row.is_in_directory() => (row.phc, None),
+            Some(_) => (DIRECTORY_PHC.to_owned(), Some(enabled)),
+            None => {
+                let all = table::all::<Credentials>(tables, &user)?;
+                let apps = all.iter().filter(|(_, it)| it.kind == CredentialKind::AppPassword);
+                let Some(oldest) = apps.map(|(_, it)| it.created_at).min() else { continue };
+                (DIRECTORY_PHC.to_owned(), Some(oldest.max(enabled)))
+            }
+        };
+        used.push(UsedPassword { user, guid, phc, since });
     }
     Ok(used)
 }
