@@ -283,5 +283,5 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} connectors hold back deletions"
-          description: Files are missing or have expired. A tenant administrator must confirm or reject.
+          description: One side has lost files. A tenant administrator must confirm or reject.
           runbook: deploy/runbooks/connector.md#deletions-are-held
