@@ -161,11 +161,14 @@ fn restricting_a_folder_hides_it_from_a_link_above_it() {
     ann.run(&words("mkdir -p Team:/Acme/sub"));
     ann.run(&words("mkdir Team:/Acme/same"));
     let note = ann.run(&words("link create Team:/Acme")).errors;
-    assert!(note.contains("leaves out items"), "{note}");
-    for (name, how, is_shown) in [("sub", "off", false), ("same", "off --copy", true)] {
-        let warning = ann.run(&words(&format!("acl inherit Team:/Acme/{name} {how}"))).errors;
-        assert_eq!(warning.contains("still opens it"), is_shown, "{warning}");
-        let notices = ann.run(&words(&format!("sharing list Team:/Acme/{name}"))).errors;
+    assert!(note.contains("leaves out the restricted items"), "{note}");
+    for (name, how, is_shown) in
+        [("/sub", "off", false), ("/same", "off --copy", false), ("", "off", true)]
+    {
+        let warning = ann.run(&words(&format!("acl inherit Team:/Acme{name} {how}"))).errors;
+        let expected = if is_shown { "on Acme: scaidrive link revoke" } else { "leave out" };
+        assert!(warning.contains(expected), "{warning}");
+        let notices = ann.run(&words(&format!("sharing list Team:/Acme{name}"))).errors;
         assert_eq!(notices.contains("Anyone with the link can open this."), is_shown, "{notices}");
     }
 }

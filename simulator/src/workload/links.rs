@@ -13,7 +13,7 @@ use crate::client::request::{Request, multipart};
 use crate::history::LinkEvent;
 
 /// The linked folder is `open`. The creator may not read `hidden`, and may not share `private`.
-/// The creator may share `restricted`, but the owner may not read it.
+/// The creator may share `restricted`, but the owner may not read it, or it does not inherit.
 const FILES: [&str; 5] =
     ["open/a", "open/hidden/b", "open/private/c", "outside/d", "open/restricted/e"];
 const FORBIDDEN: [&str; 4] = ["/hidden/b", "/private/c", "/../outside/d", "/restricted/e"];
@@ -62,7 +62,13 @@ async fn set_up(owner: JsonClient, creator: JsonClient) -> Option<Fixture> {
             "permissions": [permission],
         });
         let path = format!("/permissions/acl/folder/{}", folder(at)?);
-        owner.change(Method::POST, &path, &entry).await.is_done().then_some(())?;
+        let (method, path, body) = if at == 4 && owner.actor().happens(0.5) {
+            let copy = json!({"inherit_from_parent": false, "copy_inherited": true});
+            (Method::PUT, format!("{path}/inheritance"), copy)
+        } else {
+            (Method::POST, path, entry)
+        };
+        owner.change(method, &path, &body).await.is_done().then_some(())?;
     }
     Some(Fixture { folder: folder(0)?.to_owned(), owner, creator, share })
 }

@@ -53,6 +53,22 @@ fn a_restore_or_rollback_changes_every_data_fingerprint_and_pauses_links() {
         before = after;
         let url = format!("{}/api/v1/external/{}", restored.url, text(&link["token"]));
         send("GET", &url, &[], "").expect(403);
+        let cli = super::Client::new(&restored, &ann.email);
+        let fresh = cli.run(&["link", "create", "Team:/a", "--json"]).json();
+        send(
+            "GET",
+            &format!("{}/api/v1/external/{}", restored.url, text(&fresh["token"])),
+            &[],
+            "",
+        )
+        .expect(200);
+        let document = format!("{HOME}/Team/{}", command[0]);
+        let draft = format!("{document}.tmp");
+        ann.put(&document, "1").expect(201);
+        ann.put(&draft, "2").expect(201);
+        ann.call("MOVE", &draft, &[("destination", document.as_str())], "").expect(204);
+        let trash = cli.run(&["trash", "Team"]).output;
+        assert!(!trash.contains(".tmp"), "{trash}");
         restored.command(&["resume", "all"]);
         send("GET", &url, &[], "").expect(200);
         assert_eq!(restored.stop(), Some(0));

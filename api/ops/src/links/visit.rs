@@ -120,7 +120,9 @@ impl LinkOps<'_> {
             let now = query::log_time(tables)?.max(world.wall());
             let Some(mut state) = link::find(tables, now, &key)? else { return Ok(None) };
             // Only visitors see the pause: lists and reports must show what resuming will open.
-            if state.blocked.is_none() && query::restore::is_paused(tables, Integration::Links)? {
+            if state.blocked.is_none()
+                && query::restore::is_paused_for(tables, Integration::Links, state.link.created_at)?
+            {
                 state.blocked = Some(LinkRefusal::Disabled);
             }
             let secrets = &state.link.secrets;

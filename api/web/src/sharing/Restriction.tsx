@@ -74,7 +74,7 @@ export async function restrictToRole(
     ...(isLimited(role) ? [] : [{ update_grant: { principal_id, role } }]),
   ];
   const changes = edits.map((edit) => changeOf(target, edit));
-  const options = { description: text.lowerHint, alwaysAsks: true };
+  const options = { description: `${text.lowerHint} ${text.links}`, alwaysAsks: true };
   if (!(await confirmChanges(changes, text.submit, options))) return;
   await setInheritance(target, body);
   // The copied entries may last longer than the grant.

@@ -4,19 +4,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::{Permission, TenantId, Timestamp, UserId};
-use raft_schema::actor::Actor;
+use node_base::{LinkId, Permission, TenantId, Timestamp, UserId};
+use raft_schema::actor::{Actor, LinkVisitor};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::{Acls, Effect, Target, Trustee};
 use raft_schema::table::item::{Item, ItemId, Parent};
-use raft_schema::table::link::{LinkKind, Links, LinksByTarget};
+use raft_schema::table::link::{Link, LinkKind, Links, LinksByTarget};
 use raft_schema::table::people::{GroupMembers, UserStatus, Users};
 use raft_schema::table::share::Members;
 use raft_schema::tables::{Reader, TableError};
 
 use super::{FolderFilter, Viewer};
-use crate::query::link::LinkState;
 
 /// Users that one check evaluates. With more possible readers, a move counts as exposing.
 const READERS_MAX: usize = 20_000;
@@ -98,9 +97,12 @@ impl ExposureCheck {
                     && link.revoked_at.is_none()
                     && !link.settings.disabled
                     && link.settings.expires_at.is_none_or(|end| end > self.now)
-                    && let Some(state) = LinkState::read(tables, self.now, (self.tenant, id))?
                 {
-                    let visitor = Viewer::of_actor(tables, self.now, Actor::Link(state.visitor()))?;
+                    let visitor = Viewer::of_actor(
+                        tables,
+                        self.now,
+                        Actor::Link(link_visitor(self.tenant, id, &link)),
+                    )?;
                     if is_entered || gains_read(tables, &visitor, moved, from, to)? {
                         return Ok(true);
                     }
@@ -169,6 +171,21 @@ impl ExposureCheck {
             }
         }
         Ok(Some(users))
+    }
+}
+
+/// Returns an anonymous visitor of a link.
+pub(crate) fn link_visitor(tenant: TenantId, id: LinkId, link: &Link) -> LinkVisitor {
+    LinkVisitor {
+        tenant,
+        link: id,
+        creator: link.creator,
+        root: link.root,
+        mask: link.kind.permission().into(),
+        ip: None,
+        user_agent: None,
+        email: None,
+        name: None,
     }
 }
 

@@ -1,19 +1,23 @@
-//! Ends a link on a folder or share at the items below it that are more restricted.
+//! Ends a link on a folder or share at the restricted items below it: those that do not inherit,
+//! or that deny READ.
 //!
-//! An item is more restricted if it denies READ where the linked folder does not, or if it stops
-//! inheriting and leaves out a reader of that folder. Entries are compared instead of users, so an
-//! item stays hidden when those whom it excluded join one of its groups.
+//! A connector may import such an ACL for every item. In its target, an item is therefore only
+//! restricted if it denies READ where the linked folder does not, or leaves out one of its readers.
+//! Entries are compared instead of users, so joining a group reveals nothing.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
-use node_base::{Permission, ShareId, TenantId};
+use node_base::{Permission, PermissionSet, ShareId, TenantId};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::{AppliesTo, Effect, Entry, Target, Trustee};
+use raft_schema::table::connector::{ConnectorTargets, Connectors, FormerTargets};
 use raft_schema::table::guest::{Guests, is_guest};
-use raft_schema::table::people::{GroupMembers, UserGroups};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::people::{GroupMembers, UserGroups, Users};
 use raft_schema::table::share::Members;
+use raft_schema::table::sharing::LimitedRole;
 use raft_schema::tables::{Reader, TableError};
 use serde::Serialize;
 
@@ -36,8 +40,8 @@ struct LinkedFolder {
     target: Target,
     /// False if its entries apply only to itself, as those of a Unix file server do.
     passes_access_down: bool,
-    /// Read when the first restriction is met.
-    readers: OnceLock<Readers>,
+    /// Read when the first restriction is met. `None` unless its permissions are imported.
+    readers: OnceLock<Option<Readers>>,
     digest: OnceLock<[u8; 32]>,
 }
 
@@ -90,8 +94,10 @@ impl LinkBoundary {
             return Ok((*digest, self.hides_inheriting));
         }
         let (readers, mut containing) = (self.readers(acls)?, Vec::new());
-        for rule in &readers.rules {
-            containing.push(readers.containing(acls.tables, rule.trustee)?);
+        if let Some(readers) = readers {
+            for rule in &readers.rules {
+                containing.push(readers.containing(acls.tables, rule.trustee)?);
+            }
         }
         let inputs = (readers, containing, self.linked.passes_access_down);
         let bytes = postcard::to_extend(&inputs, Vec::<u8>::new())
@@ -100,15 +106,15 @@ impl LinkBoundary {
         Ok((*digest, self.hides_inheriting))
     }
 
-    fn readers(&self, acls: &AclReader<'_>) -> Result<&Readers, TableError> {
+    fn readers(&self, acls: &AclReader<'_>) -> Result<Option<&Readers>, TableError> {
         if let Some(readers) = self.linked.readers.get() {
-            return Ok(readers);
+            return Ok(readers.as_ref());
         }
         let readers = Readers::of(acls, self.linked.target)?;
-        Ok(self.linked.readers.get_or_init(|| readers))
+        Ok(self.linked.readers.get_or_init(|| readers).as_ref())
     }
 
-    /// Compares a child's ACL, without the entries of scope `ignored`, with the linked folder's.
+    /// Judges a child's ACL without the entries of scope `ignored`.
     fn is_restricted(
         &self,
         acls: &AclReader<'_>,
@@ -117,12 +123,19 @@ impl LinkBoundary {
         ignored: AppliesTo,
     ) -> Result<bool, TableError> {
         let inherits_readers = inherits && !self.hides_inheriting;
-        let denies =
-            |it: &Entry| it.effect == Effect::Deny && it.permissions.contains(Permission::Read);
+        let denies = |it: &Entry| {
+            it.effect == Effect::Deny
+                && it.applies_to != ignored
+                && it.permissions.contains(Permission::Read)
+        };
         if entries.is_empty() || inherits_readers && !entries.iter().any(denies) {
             return Ok(!inherits_readers);
         }
-        let readers = self.readers(acls)?;
+        // No connector imports a membership.
+        if entries.iter().any(|it| it.membership.is_some()) {
+            return Ok(true);
+        }
+        let Some(readers) = self.readers(acls)? else { return Ok(true) };
         let own = readers.rules_in(entries, Some(ignored));
         let mut expected = readers.rules.clone();
         if ignored == AppliesTo::ThisOnly && self.linked.passes_access_down {
@@ -144,6 +157,34 @@ impl LinkBoundary {
         Ok(!inherits_readers
             && (readers.is_private(&own) || readers.omits_any(acls.tables, &expected, &allowed)?))
     }
+}
+
+/// Returns whether a folder is in a target into which a connector imports permissions, or did.
+fn is_imported(tables: &dyn Reader, tenant: TenantId, chain: &Chain) -> Result<bool, TableError> {
+    let root = Target::Share(chain.share_id);
+    let folders: Vec<_> = chain.items.iter().map(|it| Target::Item(it.0)).chain([root]).collect();
+    for (key, row) in table::all::<Connectors>(tables, &(tenant,))? {
+        if row.share == chain.share_id && row.rules.permissions {
+            let is_inside = match table::get::<ConnectorTargets>(tables, &key)? {
+                Some(folder) => folders.contains(&Target::Item(ItemId::Folder(folder))),
+                None => row.target_path.split('/').all(str::is_empty),
+            };
+            if is_inside {
+                return Ok(true);
+            }
+        }
+    }
+    // After a migration, only the connector's account remains.
+    for (_, item) in chain.items.iter().filter(|(_, item)| !item.inherits) {
+        let creator = table::get::<Users>(tables, &(tenant, item.created_by))?;
+        if creator
+            .is_some_and(|it| it.is_service_account && it.email.ends_with("@connector.invalid"))
+        {
+            return Ok(true);
+        }
+    }
+    let former = table::all::<FormerTargets>(tables, &(tenant,))?;
+    Ok(former.iter().any(|(key, _)| folders.contains(&key.1)))
 }
 
 /// An entry or a share membership that decides READ.
@@ -169,10 +210,13 @@ struct Readers {
 }
 
 impl Readers {
-    fn of(acls: &AclReader<'_>, target: Target) -> Result<Self, TableError> {
+    fn of(acls: &AclReader<'_>, target: Target) -> Result<Option<Self>, TableError> {
         let tenant = acls.viewer.tenant();
         let chain = Chain::of_target(acls.tables, tenant, target)?;
         let chain = chain.ok_or(TableError::Invariant("a linked folder is missing"))?;
+        if !is_imported(acls.tables, tenant, &chain)? {
+            return Ok(None);
+        }
         let (share, mut members) = (chain.share_id, BTreeSet::new());
         for (key, member) in table::all::<Members>(acls.tables, &(tenant, share))? {
             members.extend(is_live(&member, acls.viewer.now()).then_some(Trustee::from(key.2)));
@@ -182,7 +226,7 @@ impl Readers {
         let rules = readers.rules_at(acls, &chain)?;
         let allows = rules.iter().filter(|rule| rule.effect == Effect::Allow);
         let allowed = allows.map(|rule| rule.trustee).collect();
-        Ok(Self { rules, allowed, ..readers })
+        Ok(Some(Self { rules, allowed, ..readers }))
     }
 
     fn rules_at(&self, acls: &AclReader<'_>, chain: &Chain) -> Result<Vec<Rule>, TableError> {
@@ -205,15 +249,24 @@ impl Readers {
         Ok(rules)
     }
 
-    /// Leaves out what is allowed to owners, who differ from item to item.
+    /// Leaves out what is allowed to owners, who differ from item to item, and to uploaders.
     fn rules_in(&self, entries: &[Entry], ignored: Option<AppliesTo>) -> Vec<Rule> {
         let mut rules = Vec::new();
+        let opens = (Effect::Allow, AppliesTo::ThisOnly, PermissionSet::READ);
+        let uploads =
+            (Effect::Allow, AppliesTo::ThisAndChildren, LimitedRole::Uploader.permissions());
+        let is_uploader = |who: Trustee| {
+            entries.iter().any(|it| {
+                it.trustee == who && (it.effect, it.applies_to, it.permissions) == uploads
+            })
+        };
         for &Entry { trustee, effect, permissions, applies_to, membership, .. } in entries {
             let decides = match membership {
                 Some(of) => {
                     let member = of.principal.map_or(Trustee::Everyone, Trustee::from);
                     of.share == self.share && self.members.contains(&member)
                 }
+                None if (effect, applies_to, permissions) == opens => !is_uploader(trustee),
                 None => permissions.contains(Permission::Read),
             };
             if decides
@@ -231,7 +284,7 @@ impl Readers {
     /// then private even if the list names every current member, as it does in a personal share.
     fn is_private(&self, own: &[Rule]) -> bool {
         let is_shared = |rule: &Rule| match rule.trustee {
-            Trustee::User(_) | Trustee::CreatorOwner => rule.is_membership,
+            Trustee::User(_) | Trustee::CreatorOwner => false,
             Trustee::Group(_) => self.allowed.contains(&rule.trustee),
             Trustee::Everyone => true,
         };

@@ -15,7 +15,7 @@
 //!   most [`GUEST_PERMISSIONS`], and nothing on items deleted before its [`history`] starts.
 //! - A link's visitor and a token with a [`TokenLimit`] are confined to one subtree, their *reach*,
 //!   and to a mask. A *narrowed* (limited or delegated) token has no administrator's role.
-//! - A link's reach ends at items that are more restricted than the linked folder.
+//! - A link's reach ends at the restricted items below the linked folder.
 
 pub mod copy;
 mod decide;
@@ -45,6 +45,7 @@ use raft_schema::tables::{Reader, TableError};
 pub use decide::{allowed_by, sort};
 pub use explain::{Explained, Reason, explain};
 pub use exposure::ExposureCheck;
+pub(crate) use exposure::link_visitor;
 pub use filter::{FilterCache, FolderFilter};
 
 use filter::AclReader;

@@ -122,17 +122,7 @@ impl LinkState {
 
     /// Returns an anonymous visitor of the link.
     pub fn visitor(&self) -> LinkVisitor {
-        LinkVisitor {
-            tenant: self.tenant,
-            link: self.id,
-            creator: self.link.creator,
-            root: self.link.root,
-            mask: self.link.kind.permission().into(),
-            ip: None,
-            user_agent: None,
-            email: None,
-            name: None,
-        }
+        crate::access::link_visitor(self.tenant, self.id, &self.link)
     }
 
     /// Returns the share that holds the linked item now.

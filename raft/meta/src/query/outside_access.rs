@@ -74,7 +74,7 @@ impl<'a> OutsideAccessCheck<'a> {
                 None => [self.visitors_at(at)?, self.guests_at(at)?].concat(),
             };
             for (kind, outsider) in &outsiders {
-                // A link reaches an item that does not inherit, if that keeps the same readers.
+                // A link can reach an imported item that does not inherit.
                 if found.contains(kind) || (*kind == OutsiderKind::Guest && !is_inherited) {
                     continue;
                 }

@@ -48,7 +48,17 @@ pub fn is_deletion_paused(
     tables: &dyn Reader,
     requested_at: Timestamp,
 ) -> Result<bool, TableError> {
-    Ok(is_expiry_paused(tables)? && history(tables)?.0.iter().any(|((at,), _)| requested_at < *at))
+    is_paused_for(tables, Integration::Expiry, requested_at)
+}
+
+/// Whether a pause applies to something created at this time, because a restore brought it back.
+pub fn is_paused_for(
+    tables: &dyn Reader,
+    integration: Integration,
+    created_at: Timestamp,
+) -> Result<bool, TableError> {
+    Ok(is_paused(tables, integration)?
+        && history(tables)?.0.iter().any(|((at,), _)| created_at < *at))
 }
 
 /// Whether the state of an SMB or SharePoint sync is from a backup, so that it must delete nothing.

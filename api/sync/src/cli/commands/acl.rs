@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use api_client::Client;
 use api_types::v1::folders::FolderQuery;
+use api_types::v1::links::{LinkStatus, LinkType, LinksQuery};
 use api_types::v1::permissions::{
     AceType, AclEntry, AddAclEntry, AppliesTo, EffectiveQuery, Explained, PermissionName,
     PrincipalType, Reason, RemoveAclEntry, SetInheritance,
@@ -387,15 +388,40 @@ async fn inherit(
     cli.output.show(&change, || vec![format!("inheritance is {state} for {path}")])
 }
 
-/// Warns if a link still opens an item: its own, or one on a folder with the same readers.
+/// Says what a restriction means for links. If one still opens the item, names those on it and
+/// above it that the caller manages.
 async fn warn_about_links(cli: &Cli, client: &Client, resource: &Resource) {
     let Ok(sharing) = client.sharing_details(resource.kind, &resource.id).await else { return };
+    let path = resource.shown();
     if !(sharing.outside_access.has_open_link || sharing.outside_access.has_restricted_link) {
+        cli.output.message(&format!("note: links on the folders above leave out {path}"));
         return;
     }
-    let path = resource.shown();
     cli.output
         .message(&format!("warning: a link on {path} or on a folder above it still opens it"));
+    let mut ids = vec![resource.share_id.clone(), resource.id.clone()];
+    let mut next = Some(resource.id.clone());
+    if let Some(place) = &resource.place
+        && let Ok(Found::Item(Item::File(file))) = place.find(client).await
+    {
+        next = file.folder_id;
+    }
+    while let Some(id) = next {
+        let folder = client.folder(&id, &FolderQuery::default()).await;
+        next = folder.ok().and_then(|folder| folder.parent_id);
+        ids.push(id);
+    }
+    let filter = LinksQuery {
+        share_id: Some(resource.share_id.clone()),
+        status: Some(LinkStatus::Active),
+        ..LinksQuery::default()
+    };
+    for link in client.links(&filter).await.unwrap_or_default() {
+        if link.link_type != LinkType::Upload && ids.contains(&link.resource_id) {
+            let (name, id) = (link.resource_name.unwrap_or(link.resource_id), link.id);
+            cli.output.message(&format!("to end the link on {name}: scaidrive link revoke {id}"));
+        }
+    }
 }
 
 fn trustee_name(kind: PrincipalType, name: &str) -> String {

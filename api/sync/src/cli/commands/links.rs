@@ -127,8 +127,7 @@ async fn create(cli: &Cli, client: &Client, new: NewLink) -> Result<(), Failure>
         return Ok(());
     }
     if link.resource_type != ResourceType::File && link.link_type != LinkType::Upload {
-        cli.output
-            .message("note: the link leaves out items that are more restricted than this folder");
+        cli.output.message("note: the link leaves out the restricted items in this folder");
     }
     let expiry = link.expires_at.map_or("never".to_owned(), |time| cli.output.time(time));
     cli.output

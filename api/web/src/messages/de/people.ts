@@ -46,8 +46,8 @@ export const restrictionText = {
     'Die Einträge, die Ihnen das Lesen verweigern, werden entfernt, auch für andere ' +
     'Betroffene.',
   links:
-    'Links auf dieses Element funktionieren weiter. Ein Link auf einen übergeordneten Ordner ' +
-    'lässt es aus, sobald es stärker eingeschränkt ist als dieser Ordner.',
+    'Links auf dieses Element funktionieren weiter. ' +
+    'Ein Link auf einen übergeordneten Ordner lässt es aus.',
   lowerHint:
     'Andere Personen und Gruppen behalten ihre Rollen. Wer später zum Teamordner hinzugefügt ' +
     'wird, erhält hier keinen Zugriff.',

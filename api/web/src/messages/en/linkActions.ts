@@ -12,7 +12,7 @@ export const linkActionsText = {
     UPLOAD: 'Anyone with the link can add files, and sees nothing that is in the folder.',
   },
   internal: 'Only people who already have access can open it.',
-  omitsRestricted: 'Items that are more restricted than this folder are left out.',
+  omitsRestricted: 'Restricted items in this folder are left out.',
   needsPassword: 'They need the password.',
   needsEmail: 'They must confirm an e-mail address.',
   expires: (time: string) => `It expires on ${time}.`,

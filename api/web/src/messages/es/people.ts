@@ -49,8 +49,7 @@ export const restrictionText = {
     'Se quitan las entradas que te deniegan la lectura, también para las demás personas ' +
     'afectadas.',
   links:
-    'Los enlaces a este elemento siguen funcionando. Un enlace a una carpeta superior lo omite ' +
-    'cuando está más restringido que esa carpeta.',
+    'Los enlaces a este elemento siguen funcionando. Un enlace a una carpeta superior lo omite.',
   lowerHint:
     'Las demás personas y grupos conservan su rol. Quien se añada después a la ' +
     'carpeta de equipo no tendrá acceso aquí.',

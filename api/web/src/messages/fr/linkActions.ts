@@ -15,7 +15,7 @@ export const linkActionsText = {
       'dossier.',
   },
   internal: 'Seules les personnes qui ont déjà accès peuvent l’ouvrir.',
-  omitsRestricted: 'Les éléments plus restreints que ce dossier sont exclus.',
+  omitsRestricted: 'Les éléments restreints de ce dossier sont exclus.',
   needsPassword: 'Le mot de passe est nécessaire.',
   needsEmail: 'Une adresse e-mail doit être confirmée.',
   expires: (time: string) => `Il expire le ${time}.`,

@@ -46,9 +46,7 @@ export const restrictionText = {
   removesDenials:
     'Les entrées qui vous refusent la lecture sont supprimées, y compris pour les autres ' +
     'personnes concernées.',
-  links:
-    'Les liens vers cet élément restent valables. Un lien vers un dossier parent l’exclut dès ' +
-    'qu’il est plus restreint que ce dossier.',
+  links: 'Les liens vers cet élément restent valables. Un lien vers un dossier parent l’exclut.',
   lowerHint:
     'Les autres personnes et groupes gardent leur rôle. Les personnes ajoutées plus tard au ' +
     'dossier d’équipe n’auront pas accès ici.',

@@ -45,9 +45,7 @@ export const restrictionText = {
   removesDenials:
     'De regels die jou het lezen weigeren worden verwijderd, ook voor anderen voor wie ze ' +
     'gelden.',
-  links:
-    'Links naar dit item blijven werken. Een link naar een bovenliggende map laat het weg ' +
-    'zodra het meer beperkt is dan die map.',
+  links: 'Links naar dit item blijven werken. Een link naar een bovenliggende map laat het weg.',
   lowerHint:
     'Andere mensen en groepen houden hun rol. Wie later aan de teammap wordt toegevoegd, ' +
     'krijgt hier geen toegang.',

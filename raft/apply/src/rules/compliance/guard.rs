@@ -46,6 +46,15 @@ pub(crate) fn require_purgeable(
     descendants: Descendants,
 ) -> Result<(), Abort> {
     require_purges_resumed(txn)?;
+    require_unprotected(txn, chain, descendants)
+}
+
+/// Like [`require_purgeable`], but ignores the pause after a restore.
+pub(crate) fn require_unprotected(
+    txn: &Txn<'_>,
+    chain: &Chain,
+    descendants: Descendants,
+) -> Result<(), Abort> {
     let Some(mut coverage) = Coverage::of(txn.reader(), txn.author()?.0)? else { return Ok(()) };
     let (refusal, _) = match chain.items.first() {
         None => search(txn, &mut coverage, chain.share_id, None)?,

@@ -68,11 +68,14 @@ fn execute(
     txn: &mut Txn<'_>,
     id: ItemId,
     descendants: Descendants,
-    may_retain: bool,
+    loses_content: bool,
 ) -> Result<(), Abort> {
     let chain = plan(txn, id)?;
     descendants.require(txn, &chain, Permission::Delete)?;
-    guard::require_purgeable(txn, &chain, descendants)?;
+    if loses_content {
+        guard::require_purges_resumed(txn)?;
+    }
+    guard::require_unprotected(txn, &chain, descendants)?;
     let (tenant, _) = txn.author()?;
     let (_, item) = leaf(&chain)?;
     let was_live = item.state == ItemState::Live;
@@ -83,7 +86,7 @@ fn execute(
     }
     enqueue(txn, tenant, id, item)?;
     record(txn, tenant, action(id), id, Vec::new())?;
-    if may_retain && recovery::retains(txn, &chain)? {
+    if loses_content && recovery::retains(txn, &chain)? {
         table::delete::<Purges>(txn.tables, &(tenant, id))?;
         return recovery::retain(txn, id, &chain, RemovalCause::Purged);
     }

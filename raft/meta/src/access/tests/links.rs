@@ -1,11 +1,12 @@
-//! A link on a folder ends at the items that are more restricted than that folder.
+//! A link on a folder ends at the restricted items below it.
 
-use node_base::{LinkId, Permission, PermissionSet, Role};
+use node_base::{ConnectorId, LinkId, Permission, PermissionSet, Role};
 use proptest::prelude::{prop_assert, proptest};
 use raft_schema::actor::{Actor, LinkVisitor};
 use raft_schema::table;
 use raft_schema::table::acl::{Entry, Membership, Target, Trustee};
 use raft_schema::table::cluster::ActiveLevels;
+use raft_schema::table::connector::{FormerTarget, FormerTargets};
 use raft_schema::table::people::Principal;
 
 use super::entry;
@@ -13,9 +14,15 @@ use super::model::{Model, NOW, Node, chain, models, share, tenant, user};
 use crate::access::{FilterCache, FolderFilter, Viewer, sort};
 
 /// Returns whether user 0's link on `root` shows an item, by every route of the evaluator.
-fn shows(model: &Model, level: u32, root: Option<usize>, at: usize) -> bool {
+fn shows(model: &Model, (level, is_imported): (u32, bool), root: Option<usize>, at: usize) -> bool {
     let mut tables = model.tables();
     table::put::<ActiveLevels>(&mut tables, &(), &level).unwrap();
+    if is_imported {
+        let former =
+            FormerTarget { connector: ConnectorId::from(1), connector_name: String::new() };
+        table::put::<FormerTargets>(&mut tables, &(tenant(), Target::Share(share())), &former)
+            .unwrap();
+    }
     let visitor = LinkVisitor {
         tenant: tenant(),
         link: LinkId::from(1),
@@ -74,7 +81,22 @@ fn nested(acls: [&str; 3]) -> Model {
 }
 
 #[test]
-fn a_link_ends_at_more_restricted_items() {
+fn a_link_ends_at_a_restriction_whoever_reads_its_folder() {
+    for (acls, expected) in [
+        (["", "+, members", ""], [false, false]),
+        (["", "+, A everyone RS", ""], [false, false]),
+        (["+, A u0 RS", "+, A u0 RS", ""], [false, false]),
+        (["D u1 R", "D u1 R", ""], [false, false]),
+        (["", "D u1 R children", ""], [true, false]),
+        (["+, A u0 RS", "D u1 W", "A u2 R"], [true, true]),
+    ] {
+        let model = nested(acls);
+        assert_eq!([1, 2].map(|at| shows(&model, (5, false), Some(0), at)), expected, "{acls:?}");
+    }
+}
+
+#[test]
+fn a_link_on_an_imported_folder_ends_at_more_restricted_items() {
     // The ACLs, and whether the link shows the folder and the file.
     for (acls, expected) in [
         (["", "+, A u0 RS", ""], [false, false]),
@@ -83,7 +105,9 @@ fn a_link_ends_at_more_restricted_items() {
         (["", "D u1 R this", ""], [false, false]),
         (["", "D u1 R children", ""], [true, false]),
         (["", "D u1 W", "A u2 R"], [true, true]),
-        (["", "+, members", "+, A everyone RS"], [true, true]),
+        (["", "+, members", ""], [false, false]),
+        (["", "+, A everyone RS", ""], [true, true]),
+        (["+, A g1 RS, A u2 C, A u2 R this", "+, A g1 RS", ""], [true, true]),
         (["A u2 R", "+, members", ""], [false, false]),
         (["+, D u2 R, A g1 RS"; 3], [true, true]),
         (["+, A g1 RS this"; 3], [true, true]),
@@ -92,10 +116,10 @@ fn a_link_ends_at_more_restricted_items() {
         (["A u1 R, D g2 R all 1", "D g2 R", ""], [false, false]),
     ] {
         let model = nested(acls);
-        assert_eq!([1, 2].map(|at| shows(&model, 5, Some(0), at)), expected, "{acls:?}");
+        assert_eq!([1, 2].map(|at| shows(&model, (5, true), Some(0), at)), expected, "{acls:?}");
         for at in [1, 2] {
-            assert!(shows(&model, 5, Some(at), at), "{acls:?}");
-            assert!(shows(&model, 4, Some(0), at), "{acls:?}");
+            assert!(shows(&model, (5, true), Some(at), at), "{acls:?}");
+            assert!(shows(&model, (4, true), Some(0), at), "{acls:?}");
         }
     }
 }
@@ -108,7 +132,7 @@ proptest! {
         let plain = model.nodes.len();
         model.nodes.push(Node { parent: None, owner: 0, inherits: true, entries: Vec::new() });
         let reads = |who, at| model.reference(who, at).contains(Permission::Read);
-        for at in (0..plain).filter(|at| shows(&model, 5, None, *at)) {
+        for at in (0..plain).filter(|at| shows(&model, (5, true), None, *at)) {
             for who in (0..3).filter(|who| reads(*who, None) && reads(*who, Some(plain))) {
                 prop_assert!(reads(who, Some(at)));
             }
