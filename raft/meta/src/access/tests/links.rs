@@ -81,7 +81,7 @@ fn nested(acls: [&str; 3]) -> Model {
 }
 
 #[test]
-fn a_link_ends_at_a_restriction_whoever_reads_its_folder() {
+fn a_link_ends_at_every_local_restriction() {
     for (acls, expected) in [
         (["", "+, members", ""], [false, false]),
         (["", "+, A everyone RS", ""], [false, false]),
