@@ -226,7 +226,8 @@ fn every_member_learns_that_guests_and_links_above_reach_a_file() {
             "permissions": ["READ"]});
         let denied = desk.post(&format!("/permissions/acl/file/{file}"), deny).await;
         assert!(denied.status.is_success());
-        assert_eq!(outside(&desk, &file, &bob).await, [[true; 3], [false, true, true]]);
+        // The denial also ends the links at this file.
+        assert_eq!(outside(&desk, &file, &bob).await, [[true; 3], [false; 3]]);
     });
 }
 
