@@ -2,6 +2,7 @@
 
 mod authors;
 mod cases;
+mod links;
 mod random;
 mod share_acl;
 

@@ -83,10 +83,12 @@ async fn a_tree_of_many_folders_is_put_with_few_requests() {
     run(&share, &words, None);
     let (folders, asked) = observe(&share);
     assert!(folders == expected, "{} of {} are there", folders.len(), expected.len());
-    assert!(asked.len() < 10, "{asked:?}");
+    assert!(asked.len() <= 10, "{asked:?}");
     run(&share, &words, None);
     let (_, asked) = observe(&share);
-    assert_eq!(asked, ["GET shares/SHARE", "GET shares/SHARE/items", "GET sync/snapshot"]);
+    assert_eq!(asked[..3], ["GET shares/SHARE", "GET shares/SHARE/items", "GET sync/snapshot"]);
+    let folder = format!("GET folders/{}", share.find("tree"));
+    assert_eq!(asked[3..], [&*folder, "GET shares/SHARE/items"], "to find the root's ignore file");
 }
 
 #[cfg(target_os = "linux")]
