@@ -276,7 +276,8 @@ impl Mover<'_> {
                 let is_later = is_unchanged && new.stamp.modified >= old.stamp.modified;
                 // It may still be another document, so the first must have become a version.
                 let rows = self.ledger.search(&[Key::Inode(old.stamp.inode.number)])?;
-                let is_sent = rows.iter().any(|it| it.base.inode() == old.stamp.inode);
+                let mut synced = rows.iter().filter(|it| !it.base.id().is_empty());
+                let is_sent = synced.any(|it| it.base.inode() == old.stamp.inode);
                 if is_later && !is_sent && key.is_empty() {
                     return Err(io::ErrorKind::ResourceBusy.into());
                 }

@@ -39,7 +39,7 @@ pub(crate) fn find_origin(
         names_since: None,
         has_excluded: false,
     };
-    let (traces, host) = (search.run()?, &search.own.host);
+    let ((traces, _), host) = (search.run()?, &search.own.host);
     Ok(search.items.iter().find_map(|item| {
         let trace = traces.get(&item.path)?.iter().find(|trace| is_taken(host, item, trace))?;
         (!trace.is_own).then(|| former_path(trace))

@@ -142,7 +142,9 @@ impl Inquiry<'_> {
         let names_since = self.state.seen()?.filter(|_| by_name).map(|at| at - LEFT_WITHIN_MS);
         let (own, has_excluded) = (self.state.ledger().clone(), view.has_excluded()?);
         let search = Search { own, root, items, names_since, has_excluded };
-        found.traces = self.engine.world.blocking(move || search.run()).await?;
+        let (traces, sent) = self.engine.world.blocking(move || search.run()).await?;
+        found.traces = traces;
+        found.suspects.extend(sent);
         let own = found.traces.values().flatten().filter(|it| it.is_own).map(Trace::id);
         let excluded = view.find_excluded(&own.collect())?;
         let excluded = BTreeSet::from_iter(excluded.values().map(Base::id));

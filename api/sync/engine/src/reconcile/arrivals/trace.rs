@@ -9,6 +9,7 @@ use api_sync_core::{Base, Inode, Local, split};
 
 use crate::local::disk;
 use crate::reconcile::folders::chain;
+use crate::reconcile::outcome::Suspects;
 use crate::state::ledger::{Key, Ledger, Owner, Row};
 
 /// A common name matches most frames, so a larger ledger is searched by name only if its folder
@@ -97,18 +98,19 @@ struct Source<'a> {
 }
 
 impl Search {
-    pub(super) fn run(&self) -> io::Result<Traces> {
-        let mut traces = Traces::new();
+    /// Also returns the items that another folder has begun to send, with no recorded result.
+    pub(super) fn run(&self) -> io::Result<(Traces, Suspects)> {
+        let (mut traces, mut sent) = (Traces::new(), Suspects::new());
         for ledger in self.own.others()?.iter().chain([&self.own]) {
-            self.search(ledger, &mut traces)?;
+            self.search(ledger, &mut traces, &mut sent)?;
         }
         for found in traces.values_mut() {
             found.sort_by_key(|it| (it.evidence, it.row.is_removed, -it.row.written_at));
         }
-        Ok(traces)
+        Ok((traces, sent))
     }
 
-    fn search(&self, ledger: &Ledger, traces: &mut Traces) -> io::Result<()> {
+    fn search(&self, ledger: &Ledger, traces: &mut Traces, sent: &mut Suspects) -> io::Result<()> {
         let Some((owner, (size, written))) = ledger.owner()?.zip(ledger.size_and_time()) else {
             return Ok(());
         };
@@ -118,6 +120,9 @@ impl Search {
             && (!is_own || self.has_excluded);
         let keys_of = |item| keys(item, written, is_own, by_name);
         let mut hits = ledger.search(&Vec::from_iter(self.items.iter().flat_map(keys_of)))?;
+        if !is_own {
+            sent.extend(self.unrecorded(ledger, Path::new(&owner.root), &hits));
+        }
         hits.retain(|row| !row.base.id().is_empty() && (row.is_removed || !is_own));
         if hits.is_empty() {
             return Ok(());
@@ -161,6 +166,21 @@ impl Search {
             }
         }
         Ok(())
+    }
+
+    /// Returns the items that left a folder while their last row had no id. A joint plan settles
+    /// that folder's intents, which shows whether the server has them.
+    fn unrecorded(&self, ledger: &Ledger, root: &Path, rows: &[Row]) -> Suspects {
+        let mut last = BTreeMap::new();
+        last.extend(rows.iter().map(|row| (row.base.inode(), row)));
+        let suspect = |item: &NewItem| {
+            let inode = item.local.inode();
+            let row = last.get(&inode).filter(|it| it.base.id().is_empty() && !it.is_removed)?;
+            let now = ledger.host.inode_and_mtime(&root.join(&row.path));
+            now.is_none_or(|it| it.0 != inode)
+                .then(|| (ledger.name(), inode.number.to_string(), item.path.clone()))
+        };
+        self.items.iter().filter_map(suspect).collect()
     }
 
     fn find<'a>(&self, source: &Source<'a>, item: &NewItem, key: Key<'a>) -> Vec<Trace> {

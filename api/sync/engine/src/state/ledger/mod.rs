@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 use self::frames::{Extent, FRAME_ROWS_MAX};
 pub(crate) use self::frames::{Key, Row};
 
+use super::intents::{Intent, RemoteEffect, UploadTarget};
 use super::view::View;
 use super::{Edit, State, StateError};
 use crate::host::{Host, OpenFile, OpenMode, RenameMode};
@@ -368,5 +369,24 @@ fn rows_of(view: &View, edits: &[Edit], written_at: i64) -> Result<Vec<Row>, Sta
     // The last row of an id counts, so a removal would hide the entry that remains.
     let survivors = overlay.survivors(&rows)?;
     rows.extend(survivors.into_iter().map(|entry| row(entry, false)));
+    rows.extend(edits.iter().flat_map(announced).map(|entry| row(entry, false)));
     Ok(rows)
+}
+
+/// Returns an entry for each item that is about to be created on the server, in case it leaves the
+/// folder before the result is recorded. It holds only the inode, in a folder's form without an id.
+fn announced(edit: &Edit) -> impl Iterator<Item = (String, Base)> {
+    let intents = if let Edit::Intents { batch, .. } = edit { &batch.intents[..] } else { &[] };
+    intents.iter().filter_map(|intent| {
+        let (path, inode) = match intent {
+            Intent::Remote(RemoteEffect::Upload(it))
+                if !matches!(it.target, UploadTarget::NextVersion { .. }) =>
+            {
+                (&it.path, it.stamp.inode)
+            }
+            Intent::Remote(RemoteEffect::Folder { path, inode, .. }) => (path, *inode),
+            _ => return None,
+        };
+        Some((path.clone(), Base::Folder { id: String::new(), inode }))
+    })
 }
