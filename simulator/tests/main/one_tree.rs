@@ -48,7 +48,7 @@ fn rare_combinations_of_moves_keep_their_items() {
         ("s3629271855", "a colleague deletes a file that was edited in a dragged folder"),
         ("s3652915533", "a changed folder is moved into one that then goes to a stopped share"),
         ("s3652915560", "a file moves between excluded folders, and a colleague moves the first"),
-        ("20.s3660419062", "a file is created on a full disk, and dragged to another share"),
+        ("s3660419062", "a file is created on a full disk, and dragged to another share"),
     ] {
         let output = simulator(&["replay", seed]);
         assert!(output.status.success(), "{case}: {}", text(&output.stderr));
