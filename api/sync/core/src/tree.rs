@@ -99,7 +99,7 @@ impl Remote {
 /// A file as of its last sync.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BaseFile {
-    /// Empty if a remote move of the file could not be applied locally.
+    /// Empty if the local file did not follow its move on the server.
     pub id: String,
     pub version_id: String,
     pub stamp: Stamp,

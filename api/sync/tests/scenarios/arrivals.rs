@@ -144,16 +144,94 @@ async fn edits_stay_in_a_dragged_folder_that_leaves_their_items_in_the_trash() {
             None
         });
         if is_interrupted {
-            for end in ["/files/batch", "/uploads"] {
-                two.archive.proxy.refuse(end.to_owned(), ErrorCode::Internal);
-            }
-            assert!(!two.target.try_sync(|_| ()).await.is_ok_and(|it| it.1.problems.is_empty()));
-            two.archive.proxy.clear_faults();
+            sync_without_uploads(&two.target, &two.archive).await;
         }
         two.check(&["keep", "pay/a", "pay/old/b"], &edited).await;
         assert!(two.archive.files().values().all(|it| it == b"changed"));
         assert!(two.archive.is_restricted("d/a") && two.archive.is_restricted("d/e/c"));
     }
+}
+
+/// Runs a round in which every upload fails.
+async fn sync_without_uploads(person: &Person, share: &Share) {
+    for end in ["/files/batch", "/uploads"] {
+        share.proxy.refuse(end.to_owned(), ErrorCode::Internal);
+    }
+    assert!(!person.try_sync(|_| ()).await.is_ok_and(|it| it.1.problems.is_empty()));
+    share.proxy.clear_faults();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn edits_do_not_follow_the_items_that_a_dragged_folder_left_behind() {
+    for is_source_first in [false, true] {
+        let two = TwoFolders::new().await;
+        for path in ["d/a", "d/e/b", "d/moved", "d/unchanged"] {
+            two.source.write(path, b"old");
+        }
+        two.source.sync().await;
+        two.team.restrict("d/a");
+        two.drag("d", "d");
+        for path in ["d/a", "d/e/new", "d/moved"] {
+            two.target.write(path, b"private");
+        }
+        let (mut colleague, id) = (Some(two.team.clone()), two.team.find("d/a"));
+        two.archive.proxy.intercept(move |line| {
+            let team = colleague.take_if(|_| line.ends_with("/move"))?;
+            team.delete("d/a");
+            for name in ["e", "moved", "unchanged"] {
+                team.rename(&format!("d/{name}"), name);
+            }
+            None
+        });
+        sync_without_uploads(&two.target, &two.archive).await;
+        two.team.restore("file", &id);
+        if is_source_first {
+            two.source.sync().await;
+        }
+        let team = ["a", "e/b", "keep", "moved", "pay/a", "pay/old/b", "unchanged"];
+        two.check(&team, &["d/a", "d/e/new", "d/moved"]).await;
+        assert!(two.team.files().values().all(|it| it != b"private"));
+        assert!(two.archive.files().values().all(|it| it == b"private"));
+        assert!(two.archive.is_restricted("d/a"));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_edit_does_not_follow_a_dragged_file_that_was_deleted_and_restored() {
+    let two = TwoFolders::new().await;
+    two.drag("pay/a", "a");
+    two.target.write("a", b"private");
+    two.team.delete("pay/a");
+    sync_without_uploads(&two.target, &two.archive).await;
+    two.team.restore("file", &two.id);
+    two.check(&["keep", "pay/a", "pay/old/b"], &["a"]).await;
+    assert_eq!(two.team.files()["pay/a"], b"pay/a");
+    assert!(two.archive.is_restricted("a"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn edits_do_not_follow_what_a_move_within_a_share_left_behind() {
+    let TwoFolders { team, source, id, .. } = TwoFolders::new().await;
+    source.write("pay/old/early", b"old");
+    source.write("private/keep", b"keep");
+    source.sync().await;
+    source.rename("pay/a", "private/a");
+    source.rename("pay/old", "private/old");
+    for path in ["private/a", "private/old/b", "private/old/early"] {
+        source.write(path, b"changed");
+    }
+    team.delete("pay/a");
+    team.rename("pay/old/early", "early");
+    team.before_changes(|team| team.rename("pay/old/b", "b"));
+    sync_without_uploads(&source, &team).await;
+    team.restore("file", &id);
+    source.sync().await;
+    assert_synced(&source, &team);
+    let mut changed = team.files();
+    changed.retain(|_, content| content == b"changed");
+    // An edit still follows a move that sync knew of before it moved the folder.
+    assert_eq!(Vec::from_iter(changed.into_keys()), ["early", "private/a", "private/old/b"]);
+    assert_eq!([&team.files()["b"][..], &team.files()["pay/a"]], [&b"pay/old/b"[..], b"pay/a"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

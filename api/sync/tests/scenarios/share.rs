@@ -194,6 +194,11 @@ impl Share {
         self.call("DELETE", &self.url(path), None);
     }
 
+    /// Restores an item of the type `file` or `folder` from the trash.
+    pub(super) fn restore(&self, kind: &str, id: &str) {
+        self.call("POST", &format!("/trash/{kind}/{id}/restore"), None);
+    }
+
     pub(super) fn move_to(&self, path: &str, other: &Self) {
         let body = json!({ "target_share_id": other.id });
         self.call("POST", &format!("{}/move", self.url(path)), Some(body));
@@ -281,6 +286,11 @@ impl Share {
     /// Runs `action` when a client starts its next upload.
     pub(super) fn before_upload(&self, action: impl FnOnce(&Self) + Send + 'static) {
         self.before(["/files/batch", "/uploads"], action);
+    }
+
+    /// Runs `action` when a client next sends moves or deletions within the share.
+    pub(super) fn before_changes(&self, action: impl FnOnce(&Self) + Send + 'static) {
+        self.before(["/sync/apply", "/move"], action);
     }
 
     /// Runs `action` when a client starts its next download.

@@ -15,6 +15,7 @@ mod history;
 pub mod ignore_file;
 mod inclusion;
 mod intents;
+mod left_behind;
 mod moves;
 mod omit;
 pub mod outcome;

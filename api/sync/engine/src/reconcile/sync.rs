@@ -413,6 +413,7 @@ impl<'a> Run<'a> {
             || Box::pin(self.update_filters(&round)).await?
             || self.resume_saves(&mut round).await?
             || Box::pin(self.check_siblings(&mut round)).await?
+            || self.detach_left_behind(&round)?
         {
             return Ok(Progress::Restart);
         }
@@ -437,7 +438,7 @@ impl<'a> Run<'a> {
             {
                 return Ok(Progress::Restart);
             }
-            self.note_orphans(&round.trees, &arrangement.steps);
+            self.note_moves(&round.trees, &arrangement.steps)?;
             filters::follow_moves(engine, state, &round, &arrangement.steps)?;
             self.protect(&mut round, &arrangement.steps, &options)?;
             return self.make_moves(round, &arrangement).await;

@@ -147,7 +147,7 @@ pub enum Edit {
     Exclude {
         path: String,
     },
-    /// Clears the ids of a subtree whose remote move could not be applied locally.
+    /// Clears the ids of a subtree that does not follow its move on the server.
     LeftBehind {
         path: String,
     },

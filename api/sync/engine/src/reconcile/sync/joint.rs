@@ -22,8 +22,8 @@ use crate::reconcile::arrivals::siblings::{self, Loan, Sibling};
 use crate::reconcile::folders::chain;
 use crate::reconcile::history::History;
 use crate::reconcile::outcome::Review;
-use crate::reconcile::round;
 use crate::reconcile::running::RunningTransfers;
+use crate::reconcile::{left_behind, round};
 use crate::state::write_access::Recheck;
 use crate::state::{Edit, StateError};
 
@@ -228,6 +228,8 @@ fn complete_handovers(runs: &mut [Run<'_>], now: i64) -> Result<(), StateError> 
             }
             if from == to {
                 added.append(&mut removed);
+            } else if !added.is_empty() {
+                left_behind::pass_on(runs[from].state, runs[to].state)?;
             }
             for (at, edits) in [(to, added), (from, removed)] {
                 runs[at].state.write(&[edits, runs[at].history.take_edits()].concat())?;

@@ -13,20 +13,40 @@ use super::Run;
 use crate::failure::{Failure, is_outage};
 use crate::reconcile::answers::differs_from_base;
 use crate::reconcile::folders::chain;
-use crate::reconcile::restore;
 use crate::reconcile::round::Round;
+use crate::reconcile::{left_behind, restore};
+use crate::state::StateError;
 
 impl Run<'_> {
-    /// Records the items that were deleted on the server, and moved to another folder here.
-    pub(super) fn note_orphans(&mut self, trees: &Trees, moves: &[Step]) {
-        let Some(Step::Rebase { paths }) = moves.last() else { return };
+    /// Records the folders that the user has moved to another folder, and the *orphans*: items
+    /// that were moved like that here, and deleted on the server.
+    pub(super) fn note_moves(&mut self, trees: &Trees, moves: &[Step]) -> Result<(), StateError> {
+        let Some(Step::Rebase { paths }) = moves.last() else { return Ok(()) };
+        let mut moved = Vec::from_iter(moves.iter().filter_map(left_behind::moved_folder));
         let there = BTreeSet::from_iter(trees.remote.values().map(Remote::id));
         for (from, to) in paths.iter().filter(|it| !there.contains(trees.base[it.0].id())) {
             let folder = rebased(paths, split(from).0);
             if to.as_ref().is_some_and(|to| folder.as_deref() != Some(split(to).0)) {
                 self.history.add_orphan(trees.base[from].clone());
+                moved.push(trees.base[from].id());
             }
         }
+        left_behind::record(self.state, trees, &moved)
+    }
+
+    /// Keeps changes from following an item that did not move with its folder. Returns whether the
+    /// trees are outdated.
+    pub(super) fn detach_left_behind(&mut self, round: &Round) -> Result<bool, StateError> {
+        if !round.is_first {
+            return Ok(false);
+        }
+        let paths = left_behind::find(self.state, &round.trees)?;
+        if paths.is_empty() {
+            left_behind::prune(self.state, &round.trees)?;
+        } else {
+            left_behind::detach(self.state, &mut self.history, &round.trees, &paths)?;
+        }
+        Ok(!paths.is_empty())
     }
 
     /// Restores the deleted folders that items are moved into. Returns whether the moves are

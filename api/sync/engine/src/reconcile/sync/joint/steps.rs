@@ -88,7 +88,7 @@ impl JointTree<'_> {
         questions: &mut Questions,
         decisions: &mut Decisions,
     ) -> Result<Option<Review>, Failure> {
-        if self.keep_carried_excluded()? {
+        if self.keep_carried_excluded()? || self.detach_left_behind()? {
             return Ok(None);
         }
         let unseen = self.trees.waiting.clone();
@@ -108,6 +108,7 @@ impl JointTree<'_> {
         {
             return Ok(None);
         }
+        self.note_moves(&plan.steps)?;
         if plan.is_preparation {
             Box::pin(self.prepare(&plan.steps, decisions)).await?;
         } else {

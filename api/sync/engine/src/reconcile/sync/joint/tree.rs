@@ -18,6 +18,7 @@ use crate::reconcile::answers;
 use crate::reconcile::arrivals::suspects::Findings;
 use crate::reconcile::exclusion;
 use crate::reconcile::folders::chain;
+use crate::reconcile::left_behind;
 use crate::reconcile::questions::saved_since;
 use crate::reconcile::restore;
 use crate::reconcile::round::Round;
@@ -210,6 +211,39 @@ impl<'a> JointTree<'a> {
             has_restored |= restore::items(engine, state, &self.trees, &paths, tried).await?;
         }
         Ok(has_restored)
+    }
+
+    /// Records the folders that the steps move, and the deleted items that the user has dragged.
+    pub(super) fn note_moves(&self, crossings: &[Crossing]) -> Result<(), StateError> {
+        let mut by_member = BTreeMap::<_, Vec<_>>::new();
+        for Crossing { item, paths, step, .. } in crossings {
+            let id = match step {
+                Some((step, _)) => left_behind::moved_folder(step),
+                None => Some(item.id.as_str()),
+            };
+            if let Some((id, base)) = id.zip(paths.last()) {
+                by_member.entry(locate(base).0).or_default().push(id);
+            }
+        }
+        for (at, ids) in by_member {
+            left_behind::record(self.members[at].run.state, &self.trees, &ids)?;
+        }
+        Ok(())
+    }
+
+    /// The same as [`Run::detach_left_behind`], for the items that are in another member.
+    pub(super) fn detach_left_behind(&mut self) -> Result<bool, StateError> {
+        let mut has_detached = false;
+        for (at, Member { run, round, .. }) in self.members.iter_mut().enumerate() {
+            let (found, mount) = (left_behind::find(run.state, &self.trees)?, format!("{at}/"));
+            let own = found.iter().filter_map(|path| path.strip_prefix(&mount));
+            let paths = BTreeSet::from_iter(own.map(str::to_owned));
+            if !paths.is_empty() {
+                left_behind::detach(run.state, &mut run.history, &round.trees, &paths)?;
+                has_detached = true;
+            }
+        }
+        Ok(has_detached)
     }
 
     /// Between folders, equal content counts only with an equal name, and not for what may have
