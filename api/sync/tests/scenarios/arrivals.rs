@@ -199,6 +199,7 @@ async fn edits_do_not_follow_the_items_that_a_dragged_folder_left_behind() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_edit_does_not_follow_a_dragged_file_that_was_deleted_and_restored() {
     let two = TwoFolders::new().await;
+    two.source.sync_with(|pair| pair.memory.is_continuous = true).await;
     two.drag("pay/a", "a");
     two.target.write("a", b"private");
     two.team.delete("pay/a");

@@ -28,6 +28,11 @@ fn cosine(left: &[f32], right: &[f32]) -> f32 {
     left.iter().zip(right).map(|(a, b)| a * b).sum()
 }
 
+/// Bypasses the timeout of queries, which a long text can exceed on a busy machine.
+async fn count_tokens(models: &Arc<LocalModels>, model: &str, text: &str) -> u64 {
+    models.embed(model, Purpose::Query, vec![text.to_owned()]).await.unwrap().tokens
+}
+
 #[tokio::test]
 async fn the_model_finds_meaning_and_queries_do_not_wait_for_documents() {
     let settings = EmbedSettings { cache_dir: cache_dir(), threads: Some(1), ..Default::default() };
@@ -35,8 +40,7 @@ async fn the_model_finds_meaning_and_queries_do_not_wait_for_documents() {
     let priority = || Ok(rustix::process::getpriority_process(None).unwrap());
     assert_eq!(models.background.run(priority).await, Ok(19));
     let _busy = models.background.permits.acquire().await.unwrap();
-    let query = models.embed(ENGLISH_MODEL, Purpose::Query, vec!["word ".repeat(300)]).await;
-    assert_eq!(query.unwrap().tokens, 256);
+    assert_eq!(count_tokens(&models, ENGLISH_MODEL, &"word ".repeat(300)).await, 256);
 
     let embedder = in_folder(&cache_dir(), ENGLISH_MODEL);
     let texts = [
@@ -61,7 +65,7 @@ async fn the_model_finds_meaning_and_queries_do_not_wait_for_documents() {
     }
     // Stored vectors of earlier releases are found under this name.
     assert_eq!(embedder.space(), "1e7d2ce8233c9592cfb0afd30c5a4311");
-    check_passages(&embedder).await;
+    check_passages(&embedder, &models, ENGLISH_MODEL).await;
 }
 
 #[tokio::test]
@@ -84,9 +88,9 @@ async fn the_default_model_matches_its_reference_across_languages() {
         assert_eq!(found.tokens, tokens, "{text}");
         assert!((cosine - expected).abs() < 0.02, "{text}: {cosine}");
     }
-    assert_eq!(embed(&"word ".repeat(300)).await.tokens, 256);
+    assert_eq!(count_tokens(&embedders.models, DEFAULT_MODEL, &"word ".repeat(300)).await, 256);
     assert_eq!(embed("\u{1}").await.tokens, 2);
-    check_passages(&embedder).await;
+    check_passages(&embedder, &embedders.models, DEFAULT_MODEL).await;
 }
 
 #[test]
@@ -103,14 +107,14 @@ fn the_default_is_a_model_that_the_folder_has() {
     }
 }
 
-async fn check_passages(embedder: &Embedder) {
+async fn check_passages(embedder: &Embedder, models: &Arc<LocalModels>, model: &str) {
     let text = "Überprüfung of antidisestablishmentarianism in 日本. ".repeat(25);
     let passages = embedder.split(&Document { text: text.clone(), ..Default::default() }).await;
     let passages = passages.unwrap();
     assert!(passages.len() > 1 && passages.last().unwrap().end == text.trim_end().len());
     assert!(passages[1].start < passages[0].end, "passages overlap");
-    let first = embedder.embed(Purpose::Query, &[&text[..passages[0].end]]).await.unwrap();
-    assert_eq!(first.tokens, u64::from(passages[0].tokens) + 2);
+    let tokens = count_tokens(models, model, &text[..passages[0].end]).await;
+    assert_eq!(tokens, u64::from(passages[0].tokens) + 2);
 }
 
 #[tokio::test]
