@@ -115,6 +115,8 @@ class AsyncClient(AdminMethods, ShareMethods):
 
         Keyword arguments are query parameters. A field that the server ignores is a warning.
         """
+        # An empty mapping, as in `json={}`, has nothing that the server could miss.
+        query = {name: value for name, value in query.items() if value != {}}
         for name, value in query.items():
             if isinstance(value, Mapping):
                 raise TypeError(
@@ -155,6 +157,12 @@ class AsyncClient(AdminMethods, ShareMethods):
         """
         return await self._exchange(None, resource, permissions, expires_in)
 
+    async def shares(self, *, include_trashed: bool = False) -> AsyncGenerator[Share, None]:
+        """Yields the shares that the caller can see."""
+        query = {"include_trashed": True} if include_trashed else {}
+        for share in await self._session.collect(Share, "/shares", "shares", self.request, **query):
+            yield share
+
     async def file(self, file: File | str) -> File:
         """Returns a file's current metadata."""
         return parse(File, await self.request("GET", route("/files/{}", file)))
@@ -173,7 +181,7 @@ class AsyncClient(AdminMethods, ShareMethods):
     ) -> AsyncGenerator[File | Folder, None]:
         """Yields the items in a folder or in the root of a share."""
         share_id, folder_id = _split(await self._or_default(folder))
-        async for item in children(self._session, share_id, folder_id):
+        async for item in children(self.request, share_id, folder_id):
             yield item
 
     async def walk(self, folder: Container | None = None) -> AsyncGenerator[File | Folder, None]:
@@ -427,7 +435,7 @@ class AsyncClient(AdminMethods, ShareMethods):
     ) -> Passages:
         """Returns the best passages that fit `max_tokens`. The options are those of `search`.
 
-        The query is plain text, unless `syntax` is `"operators"`.
+        The query is plain text. With `syntax="operators"`, `-word` excludes files with that word.
         """
         body = without_none({"query": query, "max_tokens": max_tokens, "syntax": syntax})
         found = await self._search("context", body, within, where, wait_for, wait_seconds)

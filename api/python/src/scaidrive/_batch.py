@@ -208,7 +208,7 @@ class Batch:
         listing = self._listings.setdefault(folder_id, {})
         if name not in listing:
             with suppress(PermissionDeniedError):
-                async for item in children(self._session, self._share_id, folder_id):
+                async for item in children(self._session.call, self._share_id, folder_id):
                     listing[item.name] = item.id
         if name in listing:
             return listing[name]

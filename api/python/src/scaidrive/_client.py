@@ -3,6 +3,7 @@
 import copy
 import inspect
 from collections.abc import AsyncGenerator, Awaitable, Callable, Iterator, Sequence
+from contextvars import ContextVar
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
 import httpx
@@ -16,6 +17,9 @@ from ._runtime import BlockingRuntime, iterate, run
 P = ParamSpec("P")
 T = TypeVar("T")
 _Item = TypeVar("_Item", File, Folder)
+
+_REQUESTING: ContextVar["Client | None"] = ContextVar("requesting", default=None)
+"""The client whose `request` is running on behalf of another method."""
 
 
 def _blocking(
@@ -45,6 +49,33 @@ def _describe(call: Any, method: Any, signature: inspect.Signature) -> None:
     call.__annotations__ = method.__annotations__ | {"return": signature.return_annotation}
 
 
+class _Delegate(AsyncClient):
+    """Runs the methods of a `Client`, and calls its `request`, which a subclass may override."""
+
+    def __init__(self, owner: "Client") -> None:
+        vars(self).update(vars(owner._core))
+        self._owner = owner
+
+    async def request(self, method: str, path: str, body: Any = None, /, **query: Any) -> Any:
+        # An override that calls other methods would otherwise recurse without end.
+        if _REQUESTING.get() is self._owner:
+            return await super().request(method, path, body, **query)
+        previous = _REQUESTING.set(self._owner)
+        try:
+            if body is None:
+                return self._owner.request(method, path, **query)
+            return self._owner.request(method, path, body, **query)
+        finally:
+            _REQUESTING.reset(previous)
+
+
+class _SessionAttribute:
+    """A client's session. Unlike a property, it leaves its name free for a subclass to assign."""
+
+    def __get__(self, client: "Client | None", _owner: type) -> Any:
+        return self if client is None else client._core._session
+
+
 class Client:
     """A connection to a ScaiDrive server with one identity. Threads may share it.
 
@@ -66,8 +97,12 @@ class Client:
         if isinstance(http, httpx.AsyncClient) or inspect.iscoroutinefunction(token):
             raise TypeError("an asynchronous `http` or `token` needs AsyncClient")
         runtime = BlockingRuntime(httpx.Client, http)
-        self._inner = AsyncClient.__new__(AsyncClient)
-        self._inner._configure(runtime, url, token, retry, owns_http=http is None)
+        self._core = AsyncClient.__new__(AsyncClient)
+        self._core._configure(runtime, url, token, retry, owns_http=http is None)
+
+    @property
+    def _inner(self) -> AsyncClient:
+        return _Delegate(self)
 
     def __enter__(self) -> "Client":
         return self
@@ -111,7 +146,7 @@ class Client:
         expires_in: int | None,
     ) -> "Client":
         client = copy.copy(self)
-        client._inner = run(lambda: self._inner._exchange(user, resource, permissions, expires_in))
+        client._core = run(lambda: self._core._exchange(user, resource, permissions, expires_in))
         return client
 
     def walk(self, folder: Container | None = None) -> Iterator[File | Folder]:
@@ -135,6 +170,10 @@ class Client:
         ends.
         """
         return ChangeFeed(run(lambda: self._inner.changes(share, cursor=cursor, follow=follow)))
+
+    # A program for 0.4.0 passes these two to the constructor of `ChangeFeed`.
+    _session = _SessionAttribute()
+    _token_share = _blocking(AsyncClient._token_share)
 
     close = _blocking(AsyncClient.close)
     request = _blocking(AsyncClient.request)

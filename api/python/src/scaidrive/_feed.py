@@ -4,11 +4,12 @@ import json
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import aclosing
+from typing import Any, overload
 
 import httpx
 
 from ._errors import NetworkError, NotFoundError
-from ._http import Session, read_json, route
+from ._http import JsonCall, Session, read_json, route
 from ._models import Change, File, Folder, Share, parse, parse_item
 from ._runtime import iterate, run
 
@@ -90,8 +91,23 @@ class AsyncChangeFeed(AsyncIterator[Change]):
 class ChangeFeed(Iterator[Change]):
     """An iterator over changes, oldest first. It can be iterated again for later changes."""
 
-    def __init__(self, feed: AsyncChangeFeed) -> None:
-        self._feed = feed
+    @overload
+    def __init__(self, feed: AsyncChangeFeed) -> None: ...
+
+    @overload
+    def __init__(
+        self,
+        session: Session,
+        share_id: str | None,
+        cursor: str | None,
+        follow: bool,
+        token_share: Callable[[], str | None],
+    ) -> None: ...
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        """Use `Client.changes` to get a feed. The second form is that of release 0.4.0."""
+        values = [*args, *kwargs.values()]
+        self._feed: AsyncChangeFeed = values[0] if len(values) == 1 else _open(*args, **kwargs)
 
     @property
     def cursor(self) -> str | None:
@@ -113,12 +129,27 @@ class ChangeFeed(Iterator[Change]):
         return iterate(self._feed.reset())
 
 
+def _open(
+    session: Session,
+    share_id: str | None,
+    cursor: str | None,
+    follow: bool,
+    token_share: Callable[[], str | None],
+) -> AsyncChangeFeed:
+    feed = AsyncChangeFeed(
+        session, share_id, cursor, follow, lambda: session.runtime.offload(token_share)
+    )
+    if cursor == "latest":
+        run(lambda: feed._fetch(wait=0))
+    return feed
+
+
 async def children(
-    session: Session, share_id: str | None, folder_id: str | None
+    call: JsonCall, share_id: str | None, folder_id: str | None
 ) -> AsyncIterator[File | Folder]:
     path, cursor = route("/folders/{}/children", folder_id or "root"), None
     while True:
-        page = await session.call("GET", path, share_id=share_id, limit=1000, cursor=cursor)
+        page = await call("GET", path, share_id=share_id, limit=1000, cursor=cursor)
         for item in page["items"]:
             yield parse_item(item)
         if not (cursor := page.get("next_cursor")):

@@ -28,6 +28,9 @@ from ._runtime import Runtime
 TokenSource = Callable[[str | None], Awaitable[Token]]
 """Returns the current token. The argument is a token that the server has just rejected."""
 
+JsonCall = Callable[..., Awaitable[Any]]
+"""`Session.call`, or a client's `request`."""
+
 
 @dataclass(frozen=True)
 class RetryPolicy:
@@ -85,11 +88,13 @@ class Session:
         """Sends and returns JSON."""
         return read_json(await self.send(method, path, body=body, query=query))
 
-    async def collect(self, model: type[Model], path: str, key: str, **query: Any) -> list[Model]:
+    async def collect(
+        self, model: type[Model], path: str, key: str, call: JsonCall | None = None, /, **query: Any
+    ) -> list[Model]:
         """Returns all pages of a list, so that a caller who deletes entries shifts no offset."""
         entries: list[Model] = []
         while True:
-            page = await self.call("GET", path, limit=100, offset=len(entries), **query)
+            page = await (call or self.call)("GET", path, limit=100, offset=len(entries), **query)
             entries += (parse(model, entry) for entry in page[key])
             if not page[key] or len(entries) >= page["total"]:
                 return entries

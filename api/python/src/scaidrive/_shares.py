@@ -1,6 +1,5 @@
 """The methods for shares and their members."""
 
-from collections.abc import AsyncGenerator
 from datetime import datetime
 from typing import Literal
 
@@ -24,12 +23,6 @@ Principal = User | Group | ServiceAccount | str
 
 class ShareMethods:
     _session: Session
-
-    async def shares(self, *, include_trashed: bool = False) -> AsyncGenerator[Share, None]:
-        """Yields the shares that the caller can see."""
-        trashed = include_trashed or None
-        for it in await self._session.collect(Share, "/shares", "shares", include_trashed=trashed):
-            yield it
 
     async def share(self, share: Share | str) -> Share:
         """Returns a share's current state."""

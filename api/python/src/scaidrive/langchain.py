@@ -8,7 +8,7 @@ from langchain_core.retrievers import BaseRetriever
 
 from ._async_client import AsyncClient, Container
 from ._client import Client
-from ._models import Where
+from ._models import Syntax, Where
 from ._retrieval import Found, best_passages, best_passages_async, require_known
 
 
@@ -22,6 +22,7 @@ class ScaiDriveRetriever(BaseRetriever):  # type: ignore[misc, unused-ignore]
     k: int = 4
     within: Container | None = None
     where: Where | None = None
+    syntax: Syntax | None = None
 
     def __init__(self, **fields: Any) -> None:
         require_known(fields, type(self).model_fields)
@@ -45,6 +46,9 @@ class ScaiDriveRetriever(BaseRetriever):  # type: ignore[misc, unused-ignore]
     def _arguments(self, k: int | None, options: dict[str, Any]) -> dict[str, Any]:
         require_known(options)
         count = self.k if k is None else k
+        # A subclass's `passages` may not take `syntax`.
+        if self.syntax is not None:
+            options = {"syntax": self.syntax} | options
         return {"count": count, "within": self.within, "where": self.where} | options
 
 

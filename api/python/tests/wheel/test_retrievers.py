@@ -69,6 +69,13 @@ def test_an_unknown_option_is_refused(client: Client, name: str) -> None:
         langchain.ScaiDriveRetriever(client=client).invoke("lighthouse", **options)
 
 
+@pytest.mark.parametrize(("syntax", "count"), [(None, 5), ("operators", 4)])
+def test_a_word_is_excluded_on_request(reader: Client, syntax: str | None, count: int) -> None:
+    options: dict[str, Any] = {"client": reader, "k": 9, "syntax": syntax}
+    assert len(langchain.ScaiDriveRetriever(**options).invoke("lighthouse -2022")) == count
+    assert len(llamaindex.ScaiDriveRetriever(**options).retrieve("lighthouse -2022")) == count
+
+
 def test_a_filter_from_a_generator_applies_to_every_query(reader: Client) -> None:
     conditions = (Condition("year", "eq", year) for year in [2022])
     retriever = llamaindex.ScaiDriveRetriever(reader, where=conditions)
