@@ -1,5 +1,6 @@
 //! What other systems use: SCIM, ScaiKey's webhook, generated clients and the API's conventions.
 
+mod compatibility;
 mod conventions;
 mod cors;
 mod deprovisioning;
@@ -148,18 +149,33 @@ fn a_generated_python_client_transfers_lists_and_polls() {
 /// The package's tests include one that runs the code of `deploy/manual/user/python.md`.
 #[test]
 fn the_python_package_and_its_guide_work() {
+    run_package_tests(&project_root(), &project_root());
+}
+
+fn project_root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+}
+
+/// Runs the Python tests of one source tree with the package of another, against a new node.
+fn run_package_tests(tests_tree: &Path, package_tree: &Path) {
     let home = tempfile::tempdir().expect("a temporary folder");
     let server = Start::at(&home.path().join("data")).ready();
-    let package = Path::new(env!("CARGO_MANIFEST_DIR")).join("../api/python");
-    let mut command = Command::new(python_tool("python"));
+    let mut command = pytest(&tests_tree.join("api/python"), home.path());
     command
-        .args(["-B", "-m", "pytest", "-q", "--basetemp"])
-        .arg(home.path().join("pytest"))
-        .current_dir(&package)
-        .env("PYTHONPATH", package.join("src"))
-        .env("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
+        .env("PYTHONPATH", package_tree.join("api/python/src"))
         .env("SCAIDRIVE_TEST_BINARIES", tests::binaries())
         .env("SCAIDRIVE_TEST_URL", &server.url)
         .env("SCAIDRIVE_TEST_DATA_DIR", server.data_dir());
     run_python(&mut command);
+}
+
+/// Returns the command that runs the tests in `folder`, and writes only below `home`.
+fn pytest(folder: &Path, home: &Path) -> Command {
+    let mut command = Command::new(python_tool("python"));
+    command
+        .args(["-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", "--basetemp"])
+        .arg(home.join("pytest"))
+        .current_dir(folder)
+        .env("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1");
+    command
 }

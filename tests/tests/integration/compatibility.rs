@@ -1,0 +1,33 @@
+//! Python and HTTP programs that were written for a release keep working.
+
+use std::process::Command;
+
+use super::{project_root, pytest, python_tool, run_package_tests, run_python};
+
+#[test]
+fn the_openapi_document_and_python_signatures_cover_every_release() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    run_python(&mut pytest(&project_root().join("tests/compatibility"), home.path()));
+}
+
+/// Runs a release's tests with both packages, because a server is often upgraded before a program.
+fn check_release(version: &str) {
+    let release = tempfile::tempdir().expect("a temporary folder");
+    let archive = project_root().join(format!("tests/fixtures/api-{version}.tar.xz"));
+    let mut unpack = Command::new(python_tool("python"));
+    run_python(unpack.args(["-m", "tarfile", "--extract"]).arg(archive).arg(release.path()));
+    eprintln!("With the current package:");
+    run_package_tests(release.path(), &project_root());
+    eprintln!("With the package of {version}:");
+    run_package_tests(release.path(), release.path());
+}
+
+#[test]
+fn the_python_tests_of_0_4_0_pass() {
+    check_release("0.4.0");
+}
+
+#[test]
+fn the_python_tests_of_0_5_0_pass() {
+    check_release("0.5.0");
+}
