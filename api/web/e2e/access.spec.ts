@@ -4,7 +4,7 @@ import { act, expectNames, item } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
 import { button, dialog, openSharing, pick, row, submit } from './support/forms';
 
-test('who has access, and who would gain it', async ({ page, createUser }) => {
+test('who has access, and who would gain it', { tag: '@quick' }, async ({ page, createUser }) => {
   const owner = await createUser({ name: 'Report Owner' });
   const partner = await createUser({ name: 'Project Partner' });
   const share = await owner.createShare('Projects');

@@ -1,34 +1,38 @@
 import { act, button, item } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
 
-test('the details show attributes, edit tags and search for one', async ({ page, user }) => {
-  const [plan] = await user.putFiles({ 'plan.txt': 'The plan', 'notes.txt': 'Notes' });
-  const path = `/files/${plan?.id}/attributes`;
-  await user.api('PATCH', path, { attributes: { customer: '<b>Acme</b>', tags: ['draft'] } });
-  await user.signIn(page);
+test(
+  'the details show attributes, edit tags and search for one',
+  { tag: '@quick' },
+  async ({ page, user }) => {
+    const [plan] = await user.putFiles({ 'plan.txt': 'The plan', 'notes.txt': 'Notes' });
+    const path = `/files/${plan?.id}/attributes`;
+    await user.api('PATCH', path, { attributes: { customer: '<b>Acme</b>', tags: ['draft'] } });
+    await user.signIn(page);
 
-  await act(page, 'plan.txt', 'Details');
-  await expect(page.locator('.attributes dd')).toHaveText(['<b>Acme</b>']);
-  const field = page.getByLabel('Add a tag');
-  await field.fill('R&D, legal');
-  await field.press('Enter');
-  await button(page, 'Remove tag “draft”').click();
-  await expect(field).toBeFocused();
-  await expect
-    .poll(() => user.api('GET', path))
-    .toEqual({ attributes: { customer: '<b>Acme</b>', tags: ['R&D', 'legal'] } });
-  const tags = page.getByRole('list', { name: 'Tags' }).getByRole('link');
-  await expect(tags).toHaveText(['R&D', 'legal']);
-  await checkScreen(page, 'attributes');
+    await act(page, 'plan.txt', 'Details');
+    await expect(page.locator('.attributes dd')).toHaveText(['<b>Acme</b>']);
+    const field = page.getByLabel('Add a tag');
+    await field.fill('R&D, legal');
+    await field.press('Enter');
+    await button(page, 'Remove tag “draft”').click();
+    await expect(field).toBeFocused();
+    await expect
+      .poll(() => user.api('GET', path))
+      .toEqual({ attributes: { customer: '<b>Acme</b>', tags: ['R&D', 'legal'] } });
+    const tags = page.getByRole('list', { name: 'Tags' }).getByRole('link');
+    await expect(tags).toHaveText(['R&D', 'legal']);
+    await checkScreen(page, 'attributes');
 
-  const attributes = [{ key: 'tags', value: 'R&D' }];
-  await user.api('POST', '/search', { attributes, wait_for_file: plan?.id, wait_ms: 60_000 });
-  await tags.first().click();
-  const results = page.getByRole('list', { name: 'Results' }).getByRole('listitem');
-  await expect(results).toHaveText([/plan\.txt/]);
-  await button(page, 'Tag: R&D').click();
-  await expect(page.getByText('Search names and contents')).toBeVisible();
-});
+    const attributes = [{ key: 'tags', value: 'R&D' }];
+    await user.api('POST', '/search', { attributes, wait_for_file: plan?.id, wait_ms: 60_000 });
+    await tags.first().click();
+    const results = page.getByRole('list', { name: 'Results' }).getByRole('listitem');
+    await expect(results).toHaveText([/plan\.txt/]);
+    await button(page, 'Tag: R&D').click();
+    await expect(page.getByText('Search names and contents')).toBeVisible();
+  },
+);
 
 test('lists show tags, and search finds them in any case', async ({ page, user }) => {
   const [plan, notes] = await user.putFiles({ 'plan.txt': 'The plan', 'notes.txt': 'Notes' });

@@ -11,40 +11,44 @@ async function takeSecret(page: Page, name: string, label: string): Promise<stri
   return secret;
 }
 
-test('service accounts, API keys and app passwords', async ({ page, createUser }) => {
-  const admin = await createUser({ name: 'Key Keeper', role: 'tenant_admin' });
-  await admin.signIn(page, '/admin/service-accounts');
-  const statusWith = async (secret: string) => {
-    const headers = { authorization: `Bearer ${secret}` };
-    return (await fetch(new URL('/api/v1/users/me', page.url()), { headers })).status;
-  };
+test(
+  'service accounts, API keys and app passwords',
+  { tag: '@quick' },
+  async ({ page, createUser }) => {
+    const admin = await createUser({ name: 'Key Keeper', role: 'tenant_admin' });
+    await admin.signIn(page, '/admin/service-accounts');
+    const statusWith = async (secret: string) => {
+      const headers = { authorization: `Bearer ${secret}` };
+      return (await fetch(new URL('/api/v1/users/me', page.url()), { headers })).status;
+    };
 
-  const name = `Export ${Date.now()}`;
-  await button(page, 'Add service account').click();
-  const fields = { Name: name, Access: 'Read files' };
-  await submit(dialog(page, 'Add service account'), 'Add service account', fields);
-  await choose(page, name, 'API keys');
-  await button(page, 'Create key').click();
-  await submit(dialog(page, 'Create key'), 'Create key', { Name: 'Production' });
-  const key = await takeSecret(page, 'Production', 'API key');
-  expect(await statusWith(key)).toBe(200);
-  await expect(row(dialog(page, /^API keys/), 'Production')).toContainText('Read files');
-  await checkScreen(page, 'admin-api-keys');
-  await button(page, 'Revoke Production').click();
-  await submit(dialog(page, /^Revoke/), 'Revoke');
-  expect(await statusWith(key)).toBe(401);
+    const name = `Export ${Date.now()}`;
+    await button(page, 'Add service account').click();
+    const fields = { Name: name, Access: 'Read files' };
+    await submit(dialog(page, 'Add service account'), 'Add service account', fields);
+    await choose(page, name, 'API keys');
+    await button(page, 'Create key').click();
+    await submit(dialog(page, 'Create key'), 'Create key', { Name: 'Production' });
+    const key = await takeSecret(page, 'Production', 'API key');
+    expect(await statusWith(key)).toBe(200);
+    await expect(row(dialog(page, /^API keys/), 'Production')).toContainText('Read files');
+    await checkScreen(page, 'admin-api-keys');
+    await button(page, 'Revoke Production').click();
+    await submit(dialog(page, /^Revoke/), 'Revoke');
+    expect(await statusWith(key)).toBe(401);
 
-  await page.goto(new URL('/account', page.url()).href);
-  await button(page, 'Create app password').click();
-  await submit(dialog(page, 'Create app password'), 'Create app password', { Name: 'Phone' });
-  const password = await takeSecret(page, 'Phone', 'App password');
-  expect(await statusWith(password)).toBe(200);
-  await button(page, 'Revoke Phone').scrollIntoViewIfNeeded();
-  await checkScreen(page, 'account-app-passwords');
-  await button(page, 'Revoke Phone').click();
-  await submit(dialog(page, /^Revoke/), 'Revoke');
-  expect(await statusWith(password)).toBe(401);
-});
+    await page.goto(new URL('/account', page.url()).href);
+    await button(page, 'Create app password').click();
+    await submit(dialog(page, 'Create app password'), 'Create app password', { Name: 'Phone' });
+    const password = await takeSecret(page, 'Phone', 'App password');
+    expect(await statusWith(password)).toBe(200);
+    await button(page, 'Revoke Phone').scrollIntoViewIfNeeded();
+    await checkScreen(page, 'account-app-passwords');
+    await button(page, 'Revoke Phone').click();
+    await submit(dialog(page, /^Revoke/), 'Revoke');
+    expect(await statusWith(password)).toBe(401);
+  },
+);
 
 test('an account that acts for a group, and a folder password', async ({ page, createUser }) => {
   const admin = await createUser({ name: 'Folder Keeper', role: 'tenant_admin' });

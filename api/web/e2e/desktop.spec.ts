@@ -85,96 +85,94 @@ async function whilePaused(page: Page, action: () => Promise<unknown>): Promise<
   await button(page, 'Resume syncing').click();
 }
 
-test('the first run leads to a folder with the chosen files', async ({
-  page,
-  desktop,
-  user,
-  otherSite,
-  consoleErrors,
-}) => {
-  await user.createShare('Marketing');
-  await user.putFiles({
-    'notes.txt': 'notes',
-    'Reports/budget.xlsx': 'b'.repeat(2048),
-    'Videos/2025/talk.mp4': seededBytes('talk', 300 << 10),
-    'Videos/2026/demo.mp4': 'd'.repeat(100 << 10),
-  });
-  await writeTree(desktop.home, { 'Documents/private.txt': 'private' });
-  await page.goto(await desktop.pageUrl());
+test(
+  'the first run leads to a folder with the chosen files',
+  { tag: '@quick' },
+  async ({ page, desktop, user, otherSite, consoleErrors }) => {
+    await user.createShare('Marketing');
+    await user.putFiles({
+      'notes.txt': 'notes',
+      'Reports/budget.xlsx': 'b'.repeat(2048),
+      'Videos/2025/talk.mp4': seededBytes('talk', 300 << 10),
+      'Videos/2026/demo.mp4': 'd'.repeat(100 << 10),
+    });
+    await writeTree(desktop.home, { 'Documents/private.txt': 'private' });
+    await page.goto(await desktop.pageUrl());
 
-  await test.step('a wrong address, then the right one', async () => {
-    consoleErrors.allow(/status of .*\/api\/sign-in$/);
-    await page.getByLabel('Server address').fill(otherSite);
-    await button(page, 'Continue').click();
-    await expect(page.getByRole('alert')).toContainText(`no ScaiDrive server at ${otherSite}`);
-    await checkScreen(page, 'desktop-address');
-    await signIn(page, user);
-  });
+    await test.step('a wrong address, then the right one', async () => {
+      consoleErrors.allow(/status of .*\/api\/sign-in$/);
+      await page.getByLabel('Server address').fill(otherSite);
+      await button(page, 'Continue').click();
+      await expect(page.getByRole('alert')).toContainText(`no ScaiDrive server at ${otherSite}`);
+      await checkScreen(page, 'desktop-address');
+      await signIn(page, user);
+    });
 
-  await test.step('a location and a selection', async () => {
-    await expect(checkbox(page, 'My files 402 KiB')).toBeChecked();
-    await expect(checkbox(page, 'Marketing')).toBeChecked();
-    await checkbox(page, 'Marketing').uncheck();
-    await checkScreen(page, 'desktop-shares');
-    await checkbox(page, 'Keep everything in one folder').uncheck();
-    await button(page, 'Change location').click();
-    await button(page, 'Documents').click();
-    await page.getByLabel('Folder name').fill('Work');
-    await expect(dialog(page)).toContainText('~/Documents/Work');
-    await checkScreen(page, 'desktop-location');
-    await submit(page, 'Use this folder');
-    await button(page, 'Choose folders').click();
-    await checkbox(page, 'Videos 400 KiB').uncheck();
-    await submit(page, 'Save');
-    await button(page, 'Start syncing').click();
-    await heading(page, 'Your files are up to date').waitFor();
-    await expect.poll(() => list(desktop, 'Documents/Work')).toEqual(['Reports', 'notes.txt']);
-    expect(await list(desktop, '.config/autostart')).toHaveLength(1);
-    await checkScreen(page, 'desktop-folders');
-    await button(page, 'Open folder').click();
-    await desktop.expectFile('.opened').toContain(desktop.path('Documents/Work'));
-  });
+    await test.step('a location and a selection', async () => {
+      await expect(checkbox(page, 'My files 402 KiB')).toBeChecked();
+      await expect(checkbox(page, 'Marketing')).toBeChecked();
+      await checkbox(page, 'Marketing').uncheck();
+      await checkScreen(page, 'desktop-shares');
+      await checkbox(page, 'Keep everything in one folder').uncheck();
+      await button(page, 'Change location').click();
+      await button(page, 'Documents').click();
+      await page.getByLabel('Folder name').fill('Work');
+      await expect(dialog(page)).toContainText('~/Documents/Work');
+      await checkScreen(page, 'desktop-location');
+      await submit(page, 'Use this folder');
+      await button(page, 'Choose folders').click();
+      await checkbox(page, 'Videos 400 KiB').uncheck();
+      await submit(page, 'Save');
+      await button(page, 'Start syncing').click();
+      await heading(page, 'Your files are up to date').waitFor();
+      await expect.poll(() => list(desktop, 'Documents/Work')).toEqual(['Reports', 'notes.txt']);
+      expect(await list(desktop, '.config/autostart')).toHaveLength(1);
+      await checkScreen(page, 'desktop-folders');
+      await button(page, 'Open folder').click();
+      await desktop.expectFile('.opened').toContain(desktop.path('Documents/Work'));
+    });
 
-  await test.step('one folder less, and one subfolder more', async () => {
-    await folderAction(page, 'Work', 'Choose folders');
-    await button(page, 'Folders in Videos').click();
-    await checkbox(page, '2026 100 KiB').check();
-    await expect(checkbox(page, 'Videos')).toBeChecked({ indeterminate: true });
-    await checkbox(page, 'Reports').uncheck();
-    await expect(dialog(page)).toContainText('100 KiB of 402 KiB selected');
-    await checkScreen(page, 'desktop-selection');
-    await submit(page, 'Save');
-    await desktop.expectFile('Documents/Work/Videos/2026/demo.mp4').toHaveLength(100 << 10);
-    expect(await list(desktop, 'Documents/Work/Videos')).toEqual(['2026']);
-    await desktop.expectFile('Documents/Work/Reports/budget.xlsx').toBe('');
-    expect(await user.read('Reports/budget.xlsx')).toHaveLength(2048);
-  });
+    await test.step('one folder less, and one subfolder more', async () => {
+      await folderAction(page, 'Work', 'Choose folders');
+      await button(page, 'Folders in Videos').click();
+      await checkbox(page, '2026 100 KiB').check();
+      await expect(checkbox(page, 'Videos')).toBeChecked({ indeterminate: true });
+      await checkbox(page, 'Reports').uncheck();
+      await expect(dialog(page)).toContainText('100 KiB of 402 KiB selected');
+      await checkScreen(page, 'desktop-selection');
+      await submit(page, 'Save');
+      await desktop.expectFile('Documents/Work/Videos/2026/demo.mp4').toHaveLength(100 << 10);
+      expect(await list(desktop, 'Documents/Work/Videos')).toEqual(['2026']);
+      await desktop.expectFile('Documents/Work/Reports/budget.xlsx').toBe('');
+      expect(await user.read('Reports/budget.xlsx')).toHaveLength(2048);
+    });
 
-  await test.step('a link', async () => {
-    await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
-    await folderAction(page, 'Work', 'Copy a link');
-    await button(dialog(page), 'notes.txt').click();
-    await button(page, 'Copy link').click();
-    const url = `${user.node.url}/open/file/${(await user.item('notes.txt')).id}`;
-    await expect.poll(() => page.evaluate(() => navigator.clipboard.readText())).toBe(url);
-    await submit(page, 'Done');
-  });
+    await test.step('a link', async () => {
+      await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+      await folderAction(page, 'Work', 'Copy a link');
+      await button(dialog(page), 'notes.txt').click();
+      await button(page, 'Copy link').click();
+      const url = `${user.node.url}/open/file/${(await user.item('notes.txt')).id}`;
+      await expect.poll(() => page.evaluate(() => navigator.clipboard.readText())).toBe(url);
+      await submit(page, 'Done');
+    });
 
-  await test.step('a limit, under which a download outlasts the test', async () => {
-    await goTo(page, 'Settings');
-    await page.getByLabel('Download limit').fill('10');
-    await page.getByLabel('No proxy').check();
-    await button(page, 'Save').click();
-    await expect
-      .poll(async () => (await desktop.api<Snapshot>('GET', '/state')).settings)
-      .toMatchObject({ download_bytes_per_second: 10_240, proxy: { mode: 'none' } });
-    await user.putFiles({ 'film.mp4': seededBytes('film', 4 << 20) });
-    await checkScreen(page, 'desktop-settings');
-    await goTo(page, 'Folders');
-    await expect(page.locator('.folder-card')).toContainText(/of 4(\.1)? MiB.*about .* left/);
-    await checkScreen(page, 'desktop-progress');
-  });
-});
+    await test.step('a limit, under which a download outlasts the test', async () => {
+      await goTo(page, 'Settings');
+      await page.getByLabel('Download limit').fill('10');
+      await page.getByLabel('No proxy').check();
+      await button(page, 'Save').click();
+      await expect
+        .poll(async () => (await desktop.api<Snapshot>('GET', '/state')).settings)
+        .toMatchObject({ download_bytes_per_second: 10_240, proxy: { mode: 'none' } });
+      await user.putFiles({ 'film.mp4': seededBytes('film', 4 << 20) });
+      await checkScreen(page, 'desktop-settings');
+      await goTo(page, 'Folders');
+      await expect(page.locator('.folder-card')).toContainText(/of 4(\.1)? MiB.*about .* left/);
+      await checkScreen(page, 'desktop-progress');
+    });
+  },
+);
 
 test('each thing that needs attention has a button that resolves it', async ({
   page,

@@ -5,47 +5,50 @@ import { expect, test } from './support/fixtures';
 
 test.use({ locale: 'de-DE' });
 
-test('pages follow the browser, then the choice under the account', async ({
-  page,
-  user,
-  newPage,
-  consoleErrors,
-}) => {
-  const [file] = await user.putFiles({ 'a.txt': 'a'.repeat(1536) });
-  const link = await user.api<{ url: string }>('POST', '/external/links', {
-    resource_type: 'file',
-    resource_id: file?.id,
-    share_id: user.shareId,
-    link_type: 'DOWNLOAD',
-  });
-  await page.goto(link.url);
-  await expect(page.locator('.facts span')).toHaveText(['Geteilt von Test User', '1,5 KiB']);
-  await expect(page.locator('[lang=de] footer')).toContainText('von einem Sprachmodell übersetzt.');
-  const refused = await page.request.get('/api/v1/none', { headers: { 'Accept-Language': 'de' } });
-  expect(await refused.text()).toContain('No endpoint matches');
+test(
+  'pages follow the browser, then the choice under the account',
+  { tag: '@quick' },
+  async ({ page, user, newPage, consoleErrors }) => {
+    const [file] = await user.putFiles({ 'a.txt': 'a'.repeat(1536) });
+    const link = await user.api<{ url: string }>('POST', '/external/links', {
+      resource_type: 'file',
+      resource_id: file?.id,
+      share_id: user.shareId,
+      link_type: 'DOWNLOAD',
+    });
+    await page.goto(link.url);
+    await expect(page.locator('.facts span')).toHaveText(['Geteilt von Test User', '1,5 KiB']);
+    await expect(page.locator('[lang=de] footer')).toContainText(
+      'von einem Sprachmodell übersetzt.',
+    );
+    const refused = await page.request.get('/api/v1/none', {
+      headers: { 'Accept-Language': 'de' },
+    });
+    expect(await refused.text()).toContain('No endpoint matches');
 
-  await user.signIn(page);
-  await expect(item(page, 'a.txt')).toContainText('1,5 KiB');
-  expect(await user.api('GET', '/users/me/language')).toMatchObject({ browser_language: 'de' });
-  await page.goto('/account');
-  const form = page.locator('form', { has: page.locator('[name=language]') });
-  await form.getByRole('combobox').selectOption('Français');
-  await form.getByRole('button').click();
-  await expect(page.locator('html[lang=fr] h1:not(.visually-hidden)')).toHaveText('Compte');
-  await page.goto(link.url);
-  await expect(page.getByText('Partagé par Test User')).toBeVisible();
+    await user.signIn(page);
+    await expect(item(page, 'a.txt')).toContainText('1,5 KiB');
+    expect(await user.api('GET', '/users/me/language')).toMatchObject({ browser_language: 'de' });
+    await page.goto('/account');
+    const form = page.locator('form', { has: page.locator('[name=language]') });
+    await form.getByRole('combobox').selectOption('Français');
+    await form.getByRole('button').click();
+    await expect(page.locator('html[lang=fr] h1:not(.visually-hidden)')).toHaveText('Compte');
+    await page.goto(link.url);
+    await expect(page.getByText('Partagé par Test User')).toBeVisible();
 
-  const other = await newPage();
-  await user.signIn(other);
-  await expect(other.getByRole('link', { name: 'Corbeille' })).toBeVisible();
+    const other = await newPage();
+    await user.signIn(other);
+    await expect(other.getByRole('link', { name: 'Corbeille' })).toBeVisible();
 
-  await test.step('without its catalogue, the app is English', async () => {
-    consoleErrors.allow(/messages-fr/);
-    await page.route('**/messages-fr-*', (route) => route.abort());
-    await page.goto('/');
-    await expect(button(page.locator('html[lang=en]'), 'New folder')).toBeVisible();
-  });
-});
+    await test.step('without its catalogue, the app is English', async () => {
+      consoleErrors.allow(/messages-fr/);
+      await page.route('**/messages-fr-*', (route) => route.abort());
+      await page.goto('/');
+      await expect(button(page.locator('html[lang=en]'), 'New folder')).toBeVisible();
+    });
+  },
+);
 
 test('the first load has one translation, and stays under 250 KB', async ({ page, user }) => {
   await user.signIn(page);

@@ -25,52 +25,56 @@ async function names(user: User, path: string): Promise<string[]> {
   return items.map(({ name }) => name);
 }
 
-test('a drop zone keeps folders, and the owner sees who sent them', async ({ page, user }) => {
-  const root = test.info().outputPath('Receipts');
-  await writeTree(root, {
-    'January/invoice.txt': 'one',
-    'February/invoice.txt': 'two',
-    'March/.DS_Store': 'litter',
-  });
-  await mkdir(join(root, 'April'));
-  await user.putFiles({ 'Inbox/Receipts/own.txt': 'own' });
-  await page.setViewportSize(PHONE);
-  await page.goto(await createLink(user, 'Inbox', 'UPLOAD'));
+test(
+  'a drop zone keeps folders, and the owner sees who sent them',
+  { tag: ['@quick', '@axe'] },
+  async ({ page, user }) => {
+    const root = test.info().outputPath('Receipts');
+    await writeTree(root, {
+      'January/invoice.txt': 'one',
+      'February/invoice.txt': 'two',
+      'March/.DS_Store': 'litter',
+    });
+    await mkdir(join(root, 'April'));
+    await user.putFiles({ 'Inbox/Receipts/own.txt': 'own' });
+    await page.setViewportSize(PHONE);
+    await page.goto(await createLink(user, 'Inbox', 'UPLOAD'));
 
-  await dragOnto(page, [root]);
-  await expect(page.getByRole('status')).toHaveText('Enter your name, then choose Upload.');
-  await check(page, 'drop-name');
-  await page.getByLabel('Your name').fill('You');
-  await page.keyboard.press('Enter');
-  await expect(page.getByRole('status')).toHaveText('4 of 4 files received');
-  // Chromium's other folder dialog hides this file.
-  await writeTree(root, { 'Shop.url': 'shortcut' });
-  const chooser = page.waitForEvent('filechooser');
-  await page.getByText('Choose a folder').click();
-  await (await chooser).setFiles(root);
-  await expect(page.getByRole('status')).toHaveText('8 of 8 files received');
-  await check(page, 'drop-folders');
-  expect(await names(user, 'Inbox/Receipts')).toEqual(['own.txt']);
-  expect(await names(user, 'Inbox/Receipts (2)')).toEqual([
-    'April',
-    'February',
-    'January',
-    'March',
-  ]);
-  expect(await names(user, 'Inbox/Receipts (2)/March')).toEqual([]);
-  expect(String(await user.read('Inbox/Receipts (3)/February/invoice.txt'))).toBe('two');
+    await dragOnto(page, [root]);
+    await expect(page.getByRole('status')).toHaveText('Enter your name, then choose Upload.');
+    await check(page, 'drop-name');
+    await page.getByLabel('Your name').fill('You');
+    await page.keyboard.press('Enter');
+    await expect(page.getByRole('status')).toHaveText('4 of 4 files received');
+    // Chromium's other folder dialog hides this file.
+    await writeTree(root, { 'Shop.url': 'shortcut' });
+    const chooser = page.waitForEvent('filechooser');
+    await page.getByText('Choose a folder').click();
+    await (await chooser).setFiles(root);
+    await expect(page.getByRole('status')).toHaveText('8 of 8 files received');
+    await check(page, 'drop-folders');
+    expect(await names(user, 'Inbox/Receipts')).toEqual(['own.txt']);
+    expect(await names(user, 'Inbox/Receipts (2)')).toEqual([
+      'April',
+      'February',
+      'January',
+      'March',
+    ]);
+    expect(await names(user, 'Inbox/Receipts (2)/March')).toEqual([]);
+    expect(String(await user.read('Inbox/Receipts (3)/February/invoice.txt'))).toBe('two');
 
-  await page.setViewportSize({ width: 1280, height: 800 });
-  const folder = await user.item('Inbox/Receipts (2)/January');
-  await user.signIn(page, `/files/${user.shareId}/${folder.id}`);
-  await expect(item(page, 'invoice.txt')).toContainText('Visitor “You”');
-  await act(page, 'invoice.txt', 'Details');
-  for (const tab of ['Details', 'Versions', 'Activity']) {
-    await page.getByRole('tab', { name: tab }).click();
-    await expect(page.getByRole('tabpanel', { name: tab })).toContainText('Visitor “You”');
-  }
-  await checkScreen(page, 'link-sender');
-});
+    await page.setViewportSize({ width: 1280, height: 800 });
+    const folder = await user.item('Inbox/Receipts (2)/January');
+    await user.signIn(page, `/files/${user.shareId}/${folder.id}`);
+    await expect(item(page, 'invoice.txt')).toContainText('Visitor “You”');
+    await act(page, 'invoice.txt', 'Details');
+    for (const tab of ['Details', 'Versions', 'Activity']) {
+      await page.getByRole('tab', { name: tab }).click();
+      await expect(page.getByRole('tabpanel', { name: tab })).toContainText('Visitor “You”');
+    }
+    await checkScreen(page, 'link-sender');
+  },
+);
 
 test('a folder is sent without JavaScript', async ({ browser, user }) => {
   const root = test.info().outputPath('Scans');

@@ -23,49 +23,55 @@ async function checkSaveAs(tab: Page): Promise<void> {
   await expect(editor.getByRole('textbox')).toHaveValue('A better plan');
 }
 
-test('locks, the editor and connecting a device', async ({ page, startNode, createUser }) => {
-  const discovery = await startCollabora();
-  const node = await startNode({ env: { SCAIDRIVE_WOPI_DISCOVERY_URL: discovery } });
-  const [ann, bob] = [
-    await createUser({ name: 'Ann' }, node),
-    await createUser({ name: 'Bob' }, node),
-  ];
-  const { id: share } = await ann.createShare('Team');
-  const member = { principal_type: 'user', principal_id: bob.id, role: 'contributor' };
-  await ann.api('POST', `/shares/${share}/members`, member);
-  const [plan] = await ann.putFiles({ 'plan.odt': 'The plan', 'notes.txt': 'Notes' }, share);
-  await bob.api('POST', `/files/${plan?.id}/locks`, { note: 'Updating the figures' });
-  await ann.signIn(page, `/files/${share}`);
+test(
+  'locks, the editor and connecting a device',
+  { tag: '@quick' },
+  async ({ page, startNode, createUser }) => {
+    const discovery = await startCollabora();
+    const node = await startNode({ env: { SCAIDRIVE_WOPI_DISCOVERY_URL: discovery } });
+    const [ann, bob] = [
+      await createUser({ name: 'Ann' }, node),
+      await createUser({ name: 'Bob' }, node),
+    ];
+    const { id: share } = await ann.createShare('Team');
+    const member = { principal_type: 'user', principal_id: bob.id, role: 'contributor' };
+    await ann.api('POST', `/shares/${share}/members`, member);
+    const [plan] = await ann.putFiles({ 'plan.odt': 'The plan', 'notes.txt': 'Notes' }, share);
+    await bob.api('POST', `/files/${plan?.id}/locks`, { note: 'Updating the figures' });
+    await ann.signIn(page, `/files/${share}`);
 
-  const padlock = (name: string) => item(page, name).getByRole('img', { name: /^Locked by/ });
-  await expect(padlock('plan.odt')).toHaveAccessibleName(/^Locked by Bob until/);
-  await act(page, 'notes.txt', 'Lock…');
-  await submit(dialog(page, /^Lock “notes.txt”/), 'Lock');
-  await expect(padlock('notes.txt')).toHaveAccessibleName(/^Locked by Ann until/);
-  await act(page, 'plan.odt', 'Details');
-  await expect(page.getByRole('region', { name: 'Details' })).toContainText('Updating the figures');
-  await checkScreen(page, 'locks');
-  await act(page, 'plan.odt', 'Break lock…');
-  await submit(dialog(page, /^Break the lock/), 'Break lock');
-  await act(page, 'notes.txt', 'Unlock');
-  await expect(page.locator('.item-lock')).toHaveCount(0);
+    const padlock = (name: string) => item(page, name).getByRole('img', { name: /^Locked by/ });
+    await expect(padlock('plan.odt')).toHaveAccessibleName(/^Locked by Bob until/);
+    await act(page, 'notes.txt', 'Lock…');
+    await submit(dialog(page, /^Lock “notes.txt”/), 'Lock');
+    await expect(padlock('notes.txt')).toHaveAccessibleName(/^Locked by Ann until/);
+    await act(page, 'plan.odt', 'Details');
+    await expect(page.getByRole('region', { name: 'Details' })).toContainText(
+      'Updating the figures',
+    );
+    await checkScreen(page, 'locks');
+    await act(page, 'plan.odt', 'Break lock…');
+    await submit(dialog(page, /^Break the lock/), 'Break lock');
+    await act(page, 'notes.txt', 'Unlock');
+    await expect(page.locator('.item-lock')).toHaveCount(0);
 
-  const opening = page.context().waitForEvent('page');
-  await act(page, 'plan.odt', 'Open in editor');
-  const tab = await opening;
-  await checkSaveAs(tab);
-  await tab.close();
-  await expect(item(page, 'plan v1.2.pdf')).toBeVisible();
-  await expect(item(page, 'plan (2).odt')).toHaveCount(0);
+    const opening = page.context().waitForEvent('page');
+    await act(page, 'plan.odt', 'Open in editor');
+    const tab = await opening;
+    await checkSaveAs(tab);
+    await tab.close();
+    await expect(item(page, 'plan v1.2.pdf')).toBeVisible();
+    await expect(item(page, 'plan (2).odt')).toHaveCount(0);
 
-  await page.goto(`${node.url}/connect?platform=macos`);
-  await button(page, 'Create an app password').click();
-  const value = (label: string) => page.getByLabel(label, { exact: true }).inputValue();
-  const headers = {
-    Authorization: `Basic ${btoa(`${await value('User name')}:${await value('App password')}`)}`,
-    Depth: '1',
-  };
-  const listing = await fetch(await value('WebDAV address'), { method: 'PROPFIND', headers });
-  expect(await listing.text()).toContain('Team');
-  await checkScreen(page, 'connect');
-});
+    await page.goto(`${node.url}/connect?platform=macos`);
+    await button(page, 'Create an app password').click();
+    const value = (label: string) => page.getByLabel(label, { exact: true }).inputValue();
+    const headers = {
+      Authorization: `Basic ${btoa(`${await value('User name')}:${await value('App password')}`)}`,
+      Depth: '1',
+    };
+    const listing = await fetch(await value('WebDAV address'), { method: 'PROPFIND', headers });
+    expect(await listing.text()).toContain('Team');
+    await checkScreen(page, 'connect');
+  },
+);

@@ -156,101 +156,104 @@ test('a folder is shared with a colleague and a guest, and others ask for access
   await expect(page.getByText('Declined the request of Curious Accountant')).toBeVisible();
 });
 
-test('permission entries, inheritance, effective access and owner', async ({
-  page,
-  createUser,
-}) => {
-  const owner = await createUser({ name: 'Finance Owner' });
-  const clerk = await createUser({ name: 'Payroll Clerk' });
-  const auditor = await createUser({ name: 'External Auditor' });
-  const share = await owner.createShare('Finance');
-  const membership = { principal_type: 'user', principal_id: clerk.id, role: 'contributor' };
-  await owner.api('POST', `/shares/${share.id}/members`, membership);
-  await owner.putFiles({ 'Payroll/2026/march.txt': 'figures' }, share.id);
-  const [parent, folder] = [
-    await owner.item('/Payroll', share.id),
-    await owner.item('/Payroll/2026', share.id),
-  ];
-  await owner.api('POST', `/permissions/acl/folder/${parent.id}`, {
-    principal_type: 'user',
-    principal_id: clerk.id,
-    ace_type: 'deny',
-    permissions: ['DELETE'],
-  });
-  const permissionsOf = async ({ id }: { id: string }) => {
-    const query = `resource_type=folder&resource_id=${folder.id}&principal_id=${id}`;
-    return (await owner.api<Schemas['Effective']>('GET', `/permissions/effective?${query}`))
-      .permissions;
-  };
-  await owner.signIn(page, `/files/${share.id}/${folder.id}`);
-  const sharing = await openSharing(page);
-  const openTab = (name: string) => sharing.getByRole('tab', { name }).click();
+test(
+  'permission entries, inheritance, effective access and owner',
+  { tag: '@quick' },
+  async ({ page, createUser }) => {
+    const owner = await createUser({ name: 'Finance Owner' });
+    const clerk = await createUser({ name: 'Payroll Clerk' });
+    const auditor = await createUser({ name: 'External Auditor' });
+    const share = await owner.createShare('Finance');
+    const membership = { principal_type: 'user', principal_id: clerk.id, role: 'contributor' };
+    await owner.api('POST', `/shares/${share.id}/members`, membership);
+    await owner.putFiles({ 'Payroll/2026/march.txt': 'figures' }, share.id);
+    const [parent, folder] = [
+      await owner.item('/Payroll', share.id),
+      await owner.item('/Payroll/2026', share.id),
+    ];
+    await owner.api('POST', `/permissions/acl/folder/${parent.id}`, {
+      principal_type: 'user',
+      principal_id: clerk.id,
+      ace_type: 'deny',
+      permissions: ['DELETE'],
+    });
+    const permissionsOf = async ({ id }: { id: string }) => {
+      const query = `resource_type=folder&resource_id=${folder.id}&principal_id=${id}`;
+      return (await owner.api<Schemas['Effective']>('GET', `/permissions/effective?${query}`))
+        .permissions;
+    };
+    await owner.signIn(page, `/files/${share.id}/${folder.id}`);
+    const sharing = await openSharing(page);
+    const openTab = (name: string) => sharing.getByRole('tab', { name }).click();
 
-  await pick(sharing, ADD, auditor.name);
-  await button(sharing, 'Share').click();
-  await expect(sharing.getByLabel('Role of External Auditor')).toHaveValue('reader');
-  await checkScreen(page, 'sharing-folder');
+    await pick(sharing, ADD, auditor.name);
+    await button(sharing, 'Share').click();
+    await expect(sharing.getByLabel('Role of External Auditor')).toHaveValue('reader');
+    await checkScreen(page, 'sharing-folder');
 
-  await button(sharing, 'Advanced').click();
-  await button(sharing, 'Add entry').click();
-  const entry = dialog(page, 'Add entry');
-  await pick(entry, 'User or group', clerk.name);
-  await fill(entry, { Type: 'Deny', 'Applies to': 'This folder only', Read: false });
-  await button(entry, 'Save').click();
-  await expect(entry.getByRole('alert')).toHaveText('Select at least one permission.');
-  await checkScreen(page, 'permissions-entry');
-  await submit(entry, 'Save', { Write: true });
-  await expect(sharing.getByRole('row').nth(1)).toContainText(/Deny.*Payroll Clerk.*Write.*None/);
-  await expect(
-    row(sharing, /Deny.*Delete/)
-      .getByRole('cell')
-      .nth(3),
-  ).toHaveText('Payroll');
-  await expect(row(sharing, /Allow.*Payroll Clerk/)).toContainText(
-    /Contributor.*Team folder membership/,
-  );
-  await checkScreen(page, 'permissions');
+    await button(sharing, 'Advanced').click();
+    await button(sharing, 'Add entry').click();
+    const entry = dialog(page, 'Add entry');
+    await pick(entry, 'User or group', clerk.name);
+    await fill(entry, { Type: 'Deny', 'Applies to': 'This folder only', Read: false });
+    await button(entry, 'Save').click();
+    await expect(entry.getByRole('alert')).toHaveText('Select at least one permission.');
+    await checkScreen(page, 'permissions-entry');
+    await submit(entry, 'Save', { Write: true });
+    await expect(sharing.getByRole('row').nth(1)).toContainText(/Deny.*Payroll Clerk.*Write.*None/);
+    await expect(
+      row(sharing, /Deny.*Delete/)
+        .getByRole('cell')
+        .nth(3),
+    ).toHaveText('Payroll');
+    await expect(row(sharing, /Allow.*Payroll Clerk/)).toContainText(
+      /Contributor.*Team folder membership/,
+    );
+    await checkScreen(page, 'permissions');
 
-  // A second entry of the same kind is merged into the first.
-  await button(sharing, 'Add entry').click();
-  await pick(entry, 'User or group', auditor.name);
-  await submit(entry, 'Save', { Read: false, Create: true });
-  expect(await permissionsOf(auditor)).toEqual(['READ', 'CREATE']);
-  await choose(sharing, 'Allow External Auditor', 'Edit');
-  await submit(dialog(page, 'Edit entry'), 'Save', { 'Applies to': 'Subfolders and files only' });
-  await expect(row(sharing, auditor.name)).toHaveText([/Subfolders and files only/]);
-  await choose(sharing, 'Allow External Auditor', 'Remove');
-  await review(page, 'Remove');
-  await expect(row(sharing, auditor.name)).toHaveCount(0);
+    // A second entry of the same kind is merged into the first.
+    await button(sharing, 'Add entry').click();
+    await pick(entry, 'User or group', auditor.name);
+    await submit(entry, 'Save', { Read: false, Create: true });
+    expect(await permissionsOf(auditor)).toEqual(['READ', 'CREATE']);
+    await choose(sharing, 'Allow External Auditor', 'Edit');
+    await submit(dialog(page, 'Edit entry'), 'Save', { 'Applies to': 'Subfolders and files only' });
+    await expect(row(sharing, auditor.name)).toHaveText([/Subfolders and files only/]);
+    await choose(sharing, 'Allow External Auditor', 'Remove');
+    await review(page, 'Remove');
+    await expect(row(sharing, auditor.name)).toHaveCount(0);
 
-  await openTab('Effective access');
-  await pick(sharing, 'Show access for', clerk.name);
-  await expect(row(sharing, /^Read/)).toContainText(
-    'AllowedTeam folder membership of Payroll Clerk',
-  );
-  await expect(row(sharing, /^Write/)).toContainText('Deny entry for Payroll Clerk on this item');
-  await expect(row(sharing, /^Delete/)).toContainText('Deny entry for Payroll Clerk on “Payroll”');
-  await expect(row(sharing, /^Share/)).toContainText('DeniedNo entry allows it');
-  await checkScreen(page, 'permissions-effective');
+    await openTab('Effective access');
+    await pick(sharing, 'Show access for', clerk.name);
+    await expect(row(sharing, /^Read/)).toContainText(
+      'AllowedTeam folder membership of Payroll Clerk',
+    );
+    await expect(row(sharing, /^Write/)).toContainText('Deny entry for Payroll Clerk on this item');
+    await expect(row(sharing, /^Delete/)).toContainText(
+      'Deny entry for Payroll Clerk on “Payroll”',
+    );
+    await expect(row(sharing, /^Share/)).toContainText('DeniedNo entry allows it');
+    await checkScreen(page, 'permissions-effective');
 
-  await openTab('Permissions');
-  const inheritance = dialog(page, 'Restrict this folder');
-  await button(sharing, 'Restrict this folder').click();
-  await checkScreen(page, 'permissions-inheritance');
-  await submit(inheritance, 'Restrict');
-  expect(await permissionsOf(clerk)).toEqual([]);
-  await button(sharing, 'Remove restriction').click();
-  await review(page, 'Remove restriction');
-  await button(sharing, 'Restrict this folder').click();
-  await submit(inheritance, 'Restrict', { 'Everyone who has access now': true });
-  await expect(row(sharing, 'None (copied)')).toHaveCount(3);
-  expect(await permissionsOf(clerk)).toEqual(['READ', 'CREATE']);
+    await openTab('Permissions');
+    const inheritance = dialog(page, 'Restrict this folder');
+    await button(sharing, 'Restrict this folder').click();
+    await checkScreen(page, 'permissions-inheritance');
+    await submit(inheritance, 'Restrict');
+    expect(await permissionsOf(clerk)).toEqual([]);
+    await button(sharing, 'Remove restriction').click();
+    await review(page, 'Remove restriction');
+    await button(sharing, 'Restrict this folder').click();
+    await submit(inheritance, 'Restrict', { 'Everyone who has access now': true });
+    await expect(row(sharing, 'None (copied)')).toHaveCount(3);
+    expect(await permissionsOf(clerk)).toEqual(['READ', 'CREATE']);
 
-  await button(sharing, 'Change owner').click();
-  await pick(dialog(page, 'Change owner'), 'New owner', clerk.name);
-  await submit(dialog(page, 'Change owner'), 'Change owner');
-  await expect(sharing.getByText('Owner Payroll Clerk')).toBeVisible();
-});
+    await button(sharing, 'Change owner').click();
+    await pick(dialog(page, 'Change owner'), 'New owner', clerk.name);
+    await submit(dialog(page, 'Change owner'), 'Change owner');
+    await expect(sharing.getByText('Owner Payroll Clerk')).toBeVisible();
+  },
+);
 
 test('a restriction that was carried over names its origin', async ({ page, createUser }) => {
   const owner = await createUser({ name: 'Board Secretary' });

@@ -25,40 +25,44 @@ function countChunks(page: Page): { count: number } {
   return counter;
 }
 
-test('an edit of a large file sends only its chunks', async ({ page, user }, info) => {
-  const root = info.outputPath();
-  const large = seededBytes('large', 20_000_001);
-  await writeTree(root, { 'Trip/a/large.bin': large });
-  await user.signIn(page);
-  await drop(page, [`${root}/Trip`]);
-  await expectUploads(page, '1 upload finished');
-  await expectNames(page, ['Trip']);
-  await checkScreen(page, 'uploads');
+test(
+  'an edit of a large file sends only its chunks',
+  { tag: '@quick' },
+  async ({ page, user }, info) => {
+    const root = info.outputPath();
+    const large = seededBytes('large', 20_000_001);
+    await writeTree(root, { 'Trip/a/large.bin': large });
+    await user.signIn(page);
+    await drop(page, [`${root}/Trip`]);
+    await expectUploads(page, '1 upload finished');
+    await expectNames(page, ['Trip']);
+    await checkScreen(page, 'uploads');
 
-  // The server cuts a file that is sent whole with the code that the command line uses.
-  const form = new FormData();
-  form.append('share_id', user.shareId);
-  form.append('file', new Blob([new Uint8Array(large)]), 'reference.bin');
-  await user.api('POST', '/files', form);
-  const chunksOf = async (path: string) =>
-    (await user.api<Schemas['Manifest']>('GET', `/files/${(await user.item(path)).id}/manifest`))
-      .chunks;
-  expect(await chunksOf('/Trip/a/large.bin')).toEqual(await chunksOf('/reference.bin'));
+    // The server cuts a file that is sent whole with the code that the command line uses.
+    const form = new FormData();
+    form.append('share_id', user.shareId);
+    form.append('file', new Blob([new Uint8Array(large)]), 'reference.bin');
+    await user.api('POST', '/files', form);
+    const chunksOf = async (path: string) =>
+      (await user.api<Schemas['Manifest']>('GET', `/files/${(await user.item(path)).id}/manifest`))
+        .chunks;
+    expect(await chunksOf('/Trip/a/large.bin')).toEqual(await chunksOf('/reference.bin'));
 
-  const edited = Buffer.concat([large.subarray(0, 7e6), Buffer.from('new'), large.subarray(7e6)]);
-  await writeTree(root, { 'reference.bin': edited });
-  const sent = countChunks(page);
-  await drop(page, [`${root}/reference.bin`]);
-  await button(page, 'Replace').waitFor();
-  await checkScreen(page, 'upload-exists');
-  await button(page, 'Replace').click();
-  await expectUploads(page, '1 upload finished');
-  expect((await user.read('/reference.bin')).equals(edited)).toBe(true);
-  await expect.poll(() => sent.count).toBe(1);
-  await drop(page, [`${root}/reference.bin`]);
-  await button(page, 'Keep both').click();
-  await expectNames(page, ['Trip', 'reference (2).bin', 'reference.bin']);
-});
+    const edited = Buffer.concat([large.subarray(0, 7e6), Buffer.from('new'), large.subarray(7e6)]);
+    await writeTree(root, { 'reference.bin': edited });
+    const sent = countChunks(page);
+    await drop(page, [`${root}/reference.bin`]);
+    await button(page, 'Replace').waitFor();
+    await checkScreen(page, 'upload-exists');
+    await button(page, 'Replace').click();
+    await expectUploads(page, '1 upload finished');
+    expect((await user.read('/reference.bin')).equals(edited)).toBe(true);
+    await expect.poll(() => sent.count).toBe(1);
+    await drop(page, [`${root}/reference.bin`]);
+    await button(page, 'Keep both').click();
+    await expectNames(page, ['Trip', 'reference (2).bin', 'reference.bin']);
+  },
+);
 
 test('an upload continues after a pause and a reload', async ({
   page,

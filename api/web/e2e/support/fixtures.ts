@@ -1,10 +1,8 @@
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
-
-import { AxeBuilder } from '@axe-core/playwright';
 import { test as base, type BrowserContext, expect, type Page } from '@playwright/test';
 
+import { findViolations } from './axe';
 import { type NodeOptions, ServerNode } from './node';
+import { IS_QUICK_TIER } from './tier';
 import { User, type UserOptions } from './user';
 
 export { expect };
@@ -99,33 +97,24 @@ async function finishTransitions(page: Page): Promise<void> {
   });
 }
 
-const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
-
-/** Loads axe once into a document without frames. AxeBuilder would load it twice for each check. */
-async function prepareAxe(page: Page): Promise<AxeBuilder> {
-  const hasFrames = page.frames().length > 1;
-  if (!hasFrames && !(await page.evaluate(() => 'axe' in window))) await page.evaluate(AXE);
-  const axe = new AxeBuilder({ page, axeSource: hasFrames ? AXE : ';' });
-  return axe.setLegacyMode().options({ resultTypes: ['violations'] });
-}
+/** The two colour schemes differ only in what these rules check. */
+const COLOR_RULES = ['color-contrast', 'link-in-text-block'];
 
 /**
  * Checks the current screen with axe, light and dark. With SCAIDRIVE_SCREENSHOTS set to a folder,
  * it also saves the screen there under `name`, at desktop and phone width.
+ *
+ * The quick tier does so only in tests tagged `@axe`. In the others, it waits for the screen.
  */
 export async function checkScreen(page: Page, name: string): Promise<void> {
   await expect(page.locator('#root:empty, .state-loading')).toHaveCount(0);
+  if (IS_QUICK_TIER && !test.info().tags.includes('@axe')) return finishTransitions(page);
   const folder = process.env.SCAIDRIVE_SCREENSHOTS;
   for (const colorScheme of ['dark', 'light'] as const) {
     await page.emulateMedia({ colorScheme });
     await finishTransitions(page);
     if (folder) await page.screenshot({ path: `${folder}/${name}-${colorScheme}.png` });
-    const axe = await prepareAxe(page);
-    // The two schemes differ only in colour.
-    if (colorScheme === 'dark') axe.withRules(['color-contrast', 'link-in-text-block']);
-    const found = (await axe.analyze()).violations.flatMap(({ id, nodes }) =>
-      nodes.map((node) => `${id}: ${node.html}\n${node.failureSummary}`),
-    );
+    const found = await findViolations(page, colorScheme === 'dark' ? COLOR_RULES : undefined);
     expect.soft(found, `axe on ${name}, ${colorScheme}`).toEqual([]);
   }
   const size = page.viewportSize();

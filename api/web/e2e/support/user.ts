@@ -2,6 +2,7 @@ import type { Page } from '@playwright/test';
 
 import type { components } from '../../generated/schema';
 import { PASSWORD, type ServerNode } from './node';
+import { IS_QUICK_TIER } from './tier';
 
 export type Schemas = components['schemas'];
 
@@ -97,7 +98,9 @@ export class User {
 
   /** Opens a page of the app, and signs in through the form. */
   async signIn(page: Page, path = '/', origin = this.node.url): Promise<void> {
-    await page.goto(origin + path);
+    // The app redirects there, so starting there saves loading it once.
+    const start = `/api/v1/auth/session/start?return_to=${encodeURIComponent(path)}`;
+    await page.goto(origin + (IS_QUICK_TIER && origin === this.node.url ? start : path));
     await page.locator('input[name=email]').fill(this.email);
     await page.locator('input[name=password]').fill(this.password);
     await page.locator('form button').first().click();
