@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use futures_util::future::join_all;
-use node_base::{Duration, NodeId, backoff};
+use node_base::{Duration, NodeId, backoff, feature};
 use node_world::{Class, Instant, NetError, Peer, World};
 use raft_meta::outcome::JoinRefusal;
 use raft_meta::query::level;
@@ -35,8 +35,6 @@ const WARN_EVERY: Duration = Duration::from_secs(60);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Allows for the three probes that a member makes before it replies.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(8);
-/// The cluster-wide protocol version from which every member can decode an announcement.
-const ANNOUNCEMENTS_LEVEL: u32 = 4;
 
 /// Another process runs as this node.
 #[derive(Debug, thiserror::Error)]
@@ -145,7 +143,7 @@ impl Group {
         if old.is_none() {
             tokio::join!(self.world.sleep(UNMOVED_AFTER), self.wait_for_membership());
             let read = |tables: &dyn Engine| level::active(&*tables.snapshot()?);
-            if self.machine.on_tables(read).await.unwrap_or(0) < ANNOUNCEMENTS_LEVEL {
+            if self.machine.on_tables(read).await.unwrap_or(0) < feature::ADDRESS_ANNOUNCEMENTS {
                 return std::future::pending().await;
             }
         }

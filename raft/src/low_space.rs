@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
-use node_base::{Duration, NodeId};
+use node_base::{Duration, NodeId, feature};
 use node_world::Peer;
 
 use crate::group::Group;
@@ -16,8 +16,6 @@ use crate::space::SpaceLevel;
 use crate::voters::Voters;
 use crate::wire::{Control, ControlReply};
 
-/// The cluster-wide protocol version from which every node can decode [`Control::GetSpace`].
-const SPACE_QUERY_LEVEL: u32 = 5;
 const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Group {
@@ -28,7 +26,7 @@ impl Group {
         }
         let members = self.raft.metrics().borrow().membership_config.membership().clone();
         let voters = Voters::of(&members);
-        let can_query = self.check_level(SPACE_QUERY_LEVEL).await.is_none();
+        let can_query = self.check_level(feature::SPACE_QUERY).await.is_none();
         let peers = members.nodes().map(|(id, at)| Peer { node: NodeId(*id), address: at.clone() });
         let peers: Vec<Peer> = peers.filter(|peer| peer.node != self.node).collect();
         let query = if can_query { Control::GetSpace } else { Control::Probe };

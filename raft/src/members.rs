@@ -28,7 +28,8 @@ use crate::group::Group;
 use crate::types::Members;
 use crate::wire::{Control, ControlReply, pack, unpack_reply};
 
-const VOTERS_MAX: usize = 7;
+/// The most voters that a cluster has. Its other nodes are learners.
+pub const VOTERS_MAX: usize = 7;
 /// The most entries by which a learner may lag when it is promoted.
 const LAG_MAX: u64 = 200;
 /// A node is down after this many probe intervals without a reply.

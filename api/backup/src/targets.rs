@@ -4,8 +4,8 @@ use api_egress::{EgressClient, EgressPolicy};
 use api_ops::secrets::{Secrets, UnsealError};
 use api_ops::{OpError, Ops};
 use api_types::v1::backup_target::{BackupTarget, SecretAccessKey};
-use node_base::TenantId;
 use node_base::crypto::KeyFingerprint;
+use node_base::{TenantId, feature};
 use node_world::World;
 use raft_meta::backup_target::{S3Access, StoredTarget};
 use raft_meta::{Refusal, query};
@@ -17,8 +17,6 @@ use crate::target::{Target, bucket_path, optional, required, session_token};
 const SECRET_PURPOSE: &str = "backup target";
 /// A target's credentials belong to no tenant.
 const NO_TENANT: u128 = 0;
-/// From this level on, a sealed secret can have a session token as its second line.
-const SESSION_TOKEN_LEVEL: u32 = 4;
 
 /// Converts between the public and the stored description of a target, and opens it under the
 /// egress policy. Cheap to clone.
@@ -64,8 +62,9 @@ impl Targets {
                 let mut secret = required("secret_access_key", secret)?.to_owned();
                 if let Some(token) = token {
                     let active = self.ops.read_local(query::level::active).await?;
-                    if active < SESSION_TOKEN_LEVEL {
-                        let refusal = Refusal::LevelTooLow { needed: SESSION_TOKEN_LEVEL, active };
+                    if active < feature::BACKUP_SESSION_TOKENS {
+                        let refusal =
+                            Refusal::LevelTooLow { needed: feature::BACKUP_SESSION_TOKENS, active };
                         return Err(OpError::from(refusal).into());
                     }
                     secret.extend(["\n", token]);

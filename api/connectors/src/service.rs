@@ -16,14 +16,13 @@ use api_ops::meta::query::connector::{self, ConnectorView, DirectoryEntry};
 use api_ops::meta::query::page::Page;
 use api_ops::meta::query::restore;
 use api_ops::meta::table::connector::{
-    Connector, ConnectorKind, IdentityMapping, REVIEWS_LEVEL, Run, RunMode, SourcePrincipal,
-    SourceSettings,
+    Connector, ConnectorKind, IdentityMapping, Run, RunMode, SourcePrincipal, SourceSettings,
 };
 use api_ops::meta::table::level;
 use api_ops::meta::table::restore::Integration;
 use api_ops::secrets::Secrets;
 use api_ops::{Call, OpError, Ops};
-use node_base::{ConnectorId, Duration, JobId, TenantId};
+use node_base::{ConnectorId, Duration, JobId, TenantId, feature};
 
 use crate::identity::Directory;
 use crate::mapping_table::{self, MappingRow};
@@ -281,7 +280,7 @@ impl Connectors {
             return Err(invalid("run_id", message));
         }
         let files = files.unwrap_or(held);
-        Ok(match level >= REVIEWS_LEVEL {
+        Ok(match level >= feature::CONNECTOR_REVIEWS {
             true => RunMode::ConfirmListed { files, run },
             false => RunMode::ConfirmDeletions(files),
         })

@@ -9,10 +9,10 @@ use api_ops::meta::query::directory_sign_in::{UsedPassword, is_changed_since, st
 use api_ops::meta::query::directory_sync::{self, LinkedEntries};
 use api_ops::meta::query::level;
 use api_ops::meta::table::directory_sync::{
-    LISTED_MAX, ListKind, ListedChange, REVIEW_LEVEL, ReadSummary, SyncMode,
+    LISTED_MAX, ListKind, ListedChange, ReadSummary, SyncMode,
 };
 use api_ops::{OpError, Ops};
-use node_base::{Sha256, TenantId, sha256};
+use node_base::{Sha256, TenantId, feature, sha256};
 
 use crate::plan;
 use crate::preview::{Describer, TenantModel};
@@ -57,7 +57,7 @@ impl SyncRun<'_> {
         mut linked: LinkedEntries,
     ) -> Result<ReadSummary, OpError> {
         let Self { ops, tenant, mode, held_before, links_existing_groups, .. } = *self;
-        let has_lists = ops.read_linearizable(level::active).await? >= REVIEW_LEVEL;
+        let has_lists = ops.read_linearizable(level::active).await? >= feature::DIRECTORY_REVIEWS;
         let confirmed =
             ops.read_local(move |tables| directory_sync::confirmed(tables, tenant)).await?;
         let mut model = None;

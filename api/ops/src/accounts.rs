@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
 
-use node_base::{Duration, Sha256, TenantId, Timestamp, UserId, sha256};
+use node_base::{Duration, Sha256, TenantId, Timestamp, UserId, feature, sha256};
 use raft_meta::command::account::{
     CodeOutcome, CreateGuestLink, CreateLink, IMPORT_ROWS_MAX, ImportRow, ImportUsers, NewLink,
     ROW_GROUPS_MAX, RedeemCode, RedeemLink, RowOutcome, SendCode, WelcomeOutcome,
@@ -15,7 +15,7 @@ use raft_meta::command::account::{
 use raft_meta::command::audit::ClientInfo;
 use raft_meta::query::account_code::{self as codes, GuestAccess, LinkKey, OpenLink};
 use raft_meta::query::user_import::{self, Importer};
-use raft_meta::table::account_code::{ACCOUNT_CODES_LEVEL, AccountKey};
+use raft_meta::table::account_code::AccountKey;
 use raft_meta::table::people::AdminRole;
 use raft_meta::{Refusal, Scope, query};
 
@@ -109,7 +109,7 @@ impl AccountOps<'_> {
     pub async fn can_mail(self) -> Result<bool, OpError> {
         let read = self.ops.read_linearizable(|tables| {
             Ok(query::mail::is_configured(tables)?
-                && query::level::active(tables)? >= ACCOUNT_CODES_LEVEL)
+                && query::level::active(tables)? >= feature::ACCOUNT_CODES)
         });
         read.await
     }

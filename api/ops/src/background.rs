@@ -10,7 +10,7 @@
 use std::sync::Arc;
 
 use chunkstore::{ChunkKey, ListCursor, TrashCursor};
-use node_base::{Duration, Epoch, Timestamp, limits};
+use node_base::{Duration, Epoch, Timestamp, feature, limits};
 use node_world::{Instant, Task};
 use raft_meta::query::chunk::{self, ChunkState, GarbageChunk};
 use raft_meta::query::clock;
@@ -39,8 +39,6 @@ const SHORT_TRASH_SECONDS: u64 = 3_600;
 /// A replaced shard stays this long, so that every node has put its own into the trash. Otherwise a
 /// peer would rebuild it.
 const REPLACED_TRASH_MS: i64 = 5_000;
-/// From this feature level on, every node's reads follow a chunk to the copy that replaced it.
-const EARLY_PURGE_LEVEL: u32 = 5;
 /// The interval between checks of incomplete chunks that may still be committed.
 const UNCOMMITTED_SECONDS: u64 = 10;
 
@@ -329,7 +327,7 @@ impl MaintenanceLoop {
         let ops = &self.ops;
         // This begins before re-encoding has to pause.
         let is_short = self.has_less_free_than(self.settings.free_percent.saturating_mul(2));
-        if !is_short || ops.read_local(level::active).await? < EARLY_PURGE_LEVEL {
+        if !is_short || ops.read_local(level::active).await? < feature::EARLY_PURGE {
             return Ok(());
         }
         let cutoff = Timestamp::from_millis(ops.world.wall().millis() - REPLACED_TRASH_MS);

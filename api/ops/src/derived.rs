@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use chunkstore::ChunkKey;
-use node_base::{Duration, Sha256, TenantId};
+use node_base::{Duration, Sha256, TenantId, feature};
 use raft::Consistency;
 use raft_meta::command::derived::{Append, Claim, DerivedPart, DerivedTarget, PartEnd};
 use raft_meta::query::{self, chunk};
@@ -18,8 +18,6 @@ use crate::error::OpError;
 /// How long a claim lasts without renewal: the time that other nodes wait for a node that died.
 const CLAIM_SECONDS: u32 = 20;
 const RENEW_EVERY: Duration = Duration::from_secs(6);
-/// The feature level that stores results.
-const LEVEL: u32 = 2;
 /// The bytes of a result in one chunk.
 const PIECE_BYTES: usize = 4 << 20;
 /// Every chunk of a result starts with its source's id. A result therefore never equals its own
@@ -81,7 +79,7 @@ impl Derived<'_> {
     /// # Errors
     /// If the metadata store fails.
     pub async fn is_available(&self) -> Result<bool, OpError> {
-        Ok(self.ops.read_local(query::level::active).await? >= LEVEL)
+        Ok(self.ops.read_local(query::level::active).await? >= feature::DERIVED_RESULTS)
     }
 
     /// Returns the state of each result in this node's replica.

@@ -88,9 +88,9 @@ pub use upload::{BatchedChunk, ChunkBatch, ChunkOutcome, StoredIndex};
 pub mod meta {
     pub use raft_meta::{
         Actor, Caller, Command, CommandOutput, Delegation, IdempotencyKey, LinkVisitor, Reader,
-        Refusal, Scope, Scopes, SystemService, TOKEN_LIMITS_LEVEL, TableError, TokenExchange,
-        TokenLimit, TypedCommand, TypedOutput, UserCaller, access, chain, command, field,
-        media_type, outcome, query, secret, table,
+        Refusal, Scope, Scopes, SystemService, TableError, TokenExchange, TokenLimit, TypedCommand,
+        TypedOutput, UserCaller, access, chain, command, field, media_type, outcome, query, secret,
+        table,
     };
 }
 pub use raft::{Consistency, MetadataDump};

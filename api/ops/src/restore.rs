@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use node_base::{Sha256, TenantId};
+use node_base::{Sha256, TenantId, feature};
 use raft_meta::Reader;
 use raft_meta::command::partial_restore::{
-    Action, ApplyBatch, ApplyRestrictedBatch, Batch, LATER_RESTRICTIONS_LEVEL, Origin,
-    REPAIR_CHUNKS_MAX, RepairChunks,
+    Action, ApplyBatch, ApplyRestrictedBatch, Batch, Origin, REPAIR_CHUNKS_MAX, RepairChunks,
 };
 use raft_meta::command::{LeaseStatus, WrittenChunk};
 use raft_meta::query::{chunk, level};
@@ -69,7 +68,7 @@ impl<'a> BatchWriter<'a> {
         }
         let (ops, lease, tenant) = (&self.job.ops, self.job.lease, self.tenant);
         let mut batch = Box::new(batch);
-        let status = if ops.read_local(level::active).await? >= LATER_RESTRICTIONS_LEVEL {
+        let status = if ops.read_local(level::active).await? >= feature::LATER_RESTRICTIONS {
             ops.propose_as_node(ApplyRestrictedBatch { lease, tenant, batch, origins, issues })
                 .await?
         } else {

@@ -11,7 +11,7 @@ use api_ops::meta::table::vectorization::{Provider, ProviderKind};
 use api_ops::secrets::Secrets;
 use api_ops::{Call, OpError, Ops};
 use api_search_types::{self as embed, ApiKey, Embed, EmbedError, EmbedderFactory, ProviderConfig};
-use node_base::{ProviderId, TenantId, Timestamp};
+use node_base::{ProviderId, TenantId, Timestamp, feature};
 
 pub use api_egress::EgressPolicy;
 pub use api_search_types::{EmbedSettings, Health as ProviderHealth, HealthState};
@@ -155,7 +155,7 @@ impl Providers {
 
     /// Returns whether a node may lack the multilingual model.
     async fn has_older_nodes(&self) -> Result<bool, OpError> {
-        Ok(self.0.ops.read_local(level::active).await? < 3)
+        Ok(self.0.ops.read_local(level::active).await? < feature::MULTILINGUAL_MODEL)
     }
 
     /// Returns the validated row that results from a change, with its key encrypted.

@@ -6,9 +6,9 @@ use api_egress::header::{HeaderMap, HeaderValue, LOCATION};
 use api_egress::{ClientIdentity, EgressClient, Method, Request, Response, TrustedRoots, Url};
 use api_ops::meta::query::{level, restore};
 use api_ops::meta::table::audit::Event;
-use api_ops::meta::table::webhook::{Attempt, SET_ASIDE_LEVEL, Webhook, WebhookKey, WebhookKind};
+use api_ops::meta::table::webhook::{Attempt, Webhook, WebhookKey, WebhookKind};
 use api_ops::problems::{Problem, ProblemKind};
-use node_base::{Duration, TenantId};
+use node_base::{Duration, TenantId, feature};
 use serde_json::json;
 
 use crate::Webhooks;
@@ -181,7 +181,13 @@ impl Webhooks {
         let status = attempt.response_status;
         tracing::warn!(%tenant, %webhook, number, %action, ?status, "set an audit event aside");
         // From this level on, the status has it from the stored list.
-        if self.0.ops.read_local(level::active).await.is_ok_and(|it| it >= SET_ASIDE_LEVEL) {
+        if self
+            .0
+            .ops
+            .read_local(level::active)
+            .await
+            .is_ok_and(|it| it >= feature::SET_ASIDE_EVENTS)
+        {
             return;
         }
         let message = format!(

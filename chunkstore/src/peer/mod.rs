@@ -19,7 +19,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock, Weak};
 
 use bytes::Bytes;
 use chunkstore_core::hedge::RecentLatencies;
-use node_base::{DriveLayout, Duration, NodeId, limits};
+use node_base::{DriveLayout, Duration, NodeId, feature, limits};
 use node_world::{Class, Instant, NetError, PeakDelay, Peer, World};
 
 use crate::store::{Inner, Store, lock, stats};
@@ -43,10 +43,6 @@ const REQUIRED_PEER_TIMEOUT: Duration = Duration::from_secs(45);
 const WAIT_STEP: Duration = Duration::from_secs(1);
 /// Short, because every call to a powered-off machine times out, and repair makes one per chunk.
 const SUSPECT_TIMEOUT: Duration = Duration::from_millis(500);
-/// The feature level (cluster-wide protocol version) that adds [`Request::GetMany`].
-const GET_MANY_LEVEL: u32 = 2;
-/// The same for [`Request::Report`].
-const REPORT_LEVEL: u32 = 5;
 
 #[derive(Default)]
 pub(crate) struct Peers {
@@ -61,11 +57,11 @@ pub(crate) struct Peers {
 
 impl Peers {
     pub(crate) fn support_batched_reads(&self) -> bool {
-        self.level.load(Ordering::Relaxed) >= GET_MANY_LEVEL
+        self.level.load(Ordering::Relaxed) >= feature::BATCHED_SHARD_READS
     }
 
     pub(crate) fn support_reports(&self) -> bool {
-        self.level.load(Ordering::Relaxed) >= REPORT_LEVEL
+        self.level.load(Ordering::Relaxed) >= feature::STORAGE_REPORTS
     }
 }
 

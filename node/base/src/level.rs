@@ -5,24 +5,17 @@
 //! of those, is committed through Raft, and never decreases. Nothing is written before its level is
 //! active, so nodes can be upgraded in any order.
 //!
-//! To add a level, raise `newest` in [`LEVELS`], describe it there, and check the active level
-//! before writing the new format. A command declares its level, and is rejected until then.
+//! After a release, raise `newest` in [`LEVELS`]. Declare each change in [`crate::feature`], and
+//! check the active level before writing the new format. A command declares its level, and is
+//! rejected until then.
 
 use serde::{Deserialize, Serialize};
 
 /// The default for a cluster that has committed no level, and for a node that reports none.
 pub const FIRST_LEVEL: u32 = 1;
 
-/// The levels of this version.
-///
-/// | level | what it adds |
-/// |---|---|
-/// | 1 | everything in release 0.1.0 |
-/// | 2 | link and system actors, jobs, listing indexes |
-/// | 3 | saves, stable share paths, credential limits, detailed audit events, encryption |
-/// | 4 | recorded damage of content and backups, repairs, corrections of clock and address |
-/// | 5 | everything after release 0.4.0 |
-pub const LEVELS: Levels = Levels { oldest: FIRST_LEVEL, newest: 5 };
+/// The levels of this version. [`crate::feature`] lists what each one adds.
+pub const LEVELS: Levels = Levels { oldest: FIRST_LEVEL, newest: 6 };
 
 const _: () = assert!(LEVELS.oldest <= LEVELS.newest && LEVELS.oldest >= FIRST_LEVEL);
 

@@ -7,6 +7,7 @@
 pub mod backoff;
 pub mod buffer;
 pub mod crypto;
+pub mod feature;
 pub mod hash;
 pub mod id;
 pub mod layout;

@@ -6,7 +6,7 @@
 
 use node_base::{
     CredentialId, FIRST_LEVEL, IdSeed, NodeId, PermissionSet, SessionId, Sha256, TenantId,
-    Timestamp, UserId,
+    Timestamp, UserId, feature,
 };
 use serde::{Deserialize, Serialize};
 
@@ -14,12 +14,6 @@ use crate::actor::{Actor, ConnectorActor, LinkVisitor, SystemService};
 use crate::command::{CallerKind, Command};
 use crate::format::{Format, FormatError, Initial};
 use crate::table::acl::Target;
-use crate::table::link::SENDERS_LEVEL;
-use crate::table::session::SESSIONS_LEVEL;
-use crate::table::token::TOKEN_BINDINGS_LEVEL;
-
-/// The feature level at which nodes know a [`TokenLimit`], a [`Delegation`] and `users:act`.
-pub const TOKEN_LIMITS_LEVEL: u32 = 4;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Proposal {
@@ -88,13 +82,15 @@ impl Caller {
     fn level(&self) -> u32 {
         match self {
             Self::Node(_) => FIRST_LEVEL,
-            Self::User(user) if user.exchange.is_some() => TOKEN_BINDINGS_LEVEL,
-            Self::User(user) if user.is_narrowed() => TOKEN_LIMITS_LEVEL,
-            Self::User(user) if user.token.is_some() => SESSIONS_LEVEL,
-            Self::User(user) if user.password_epoch.is_some() => user.scopes.level().max(3),
+            Self::User(user) if user.exchange.is_some() => feature::TOKEN_BINDINGS,
+            Self::User(user) if user.is_narrowed() => feature::TOKEN_LIMITS,
+            Self::User(user) if user.token.is_some() => feature::SESSIONS,
+            Self::User(user) if user.password_epoch.is_some() => {
+                user.scopes.level().max(feature::PASSWORD_EPOCHS)
+            }
             Self::User(user) => user.scopes.level(),
-            Self::Link(visitor) if visitor.name.is_some() => SENDERS_LEVEL,
-            Self::Link(_) | Self::System(_) => 2,
+            Self::Link(visitor) if visitor.name.is_some() => feature::LINK_SENDERS,
+            Self::Link(_) | Self::System(_) => feature::LINKS,
         }
     }
 }
@@ -309,9 +305,13 @@ impl Scopes {
     /// Returns the feature level at which nodes know all of these scopes.
     fn level(self) -> u32 {
         if self.contains(Scope::ActForUsers) {
-            return TOKEN_LIMITS_LEVEL;
+            return feature::TOKEN_LIMITS;
         }
-        if self.iter().any(|scope| scope == Scope::Provision) { 3 } else { FIRST_LEVEL }
+        if self.iter().any(|scope| scope == Scope::Provision) {
+            feature::PROVISIONING_SCOPE
+        } else {
+            FIRST_LEVEL
+        }
     }
 
     pub fn iter(self) -> impl Iterator<Item = Scope> {

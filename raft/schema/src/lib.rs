@@ -31,8 +31,8 @@ pub mod transaction;
 
 pub use actor::{Actor, ConnectorActor, LinkVisitor, SystemService};
 pub use caller::{
-    Caller, Delegation, IdempotencyKey, Proposal, Scope, Scopes, TOKEN_LIMITS_LEVEL, TokenExchange,
-    TokenLimit, UserCaller,
+    Caller, Delegation, IdempotencyKey, Proposal, Scope, Scopes, TokenExchange, TokenLimit,
+    UserCaller,
 };
 pub use command::{Command, TypedCommand, TypedOutput};
 pub use outcome::{CommandOutput, Outcome, Refusal};

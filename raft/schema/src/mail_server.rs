@@ -4,9 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::secret::SealedSecret;
 
-/// The feature level from which a mail server can be stored.
-pub const MAIL_SERVER_LEVEL: u32 = 5;
-
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MailServer {
     pub account: SmtpAccount,

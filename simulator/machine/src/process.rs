@@ -44,8 +44,8 @@ impl<'a> Operation<'a> {
 
 struct KillCountdown {
     left: u64,
-    /// If set, only changes below this path count.
-    below: Option<PathBuf>,
+    /// Only changes below this path count.
+    below: PathBuf,
 }
 
 #[derive(Default)]
@@ -63,7 +63,7 @@ impl ProcessState {
     /// Counts an operation, and returns whether the process lives to perform it.
     fn admit(&mut self, operation: &Operation<'_>) -> bool {
         let Some(countdown) = &mut self.countdown else { return true };
-        if countdown.below.as_ref().is_none_or(|top| operation.changes_below(top)) {
+        if operation.changes_below(&countdown.below) {
             let Some(left) = countdown.left.checked_sub(1) else { return false };
             countdown.left = left;
         }
@@ -97,14 +97,9 @@ impl Process {
         self.machine.kernel().processes.contains_key(&self.id)
     }
 
-    /// Lets it perform this many more operations. It dies in place of the next one.
-    pub fn kill_after(&self, operations: u64) {
-        self.with_state(|it| it.countdown = Some(KillCountdown { left: operations, below: None }));
-    }
-
-    /// Like [`Self::kill_after`], but counts only changes below a path.
+    /// Lets it make this many more changes below a path. It dies in place of the next one.
     pub fn kill_after_changes(&self, changes: u64, below: impl AsRef<Path>) {
-        let below = Some(below.as_ref().to_owned());
+        let below = below.as_ref().to_owned();
         self.with_state(|it| it.countdown = Some(KillCountdown { left: changes, below }));
     }
 

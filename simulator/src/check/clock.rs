@@ -2,18 +2,17 @@
 //! time, and that resetting the cluster's time leaves its counters correct.
 
 use node_assembly::{OpError, Ops};
-use node_base::{Duration, TenantId};
+use node_base::{Duration, TenantId, feature};
 use raft_meta::command::maintenance::Expire;
 use raft_meta::query::clock::ClockProblem;
 use raft_meta::query::{fsck, level};
 use raft_meta::table;
 use raft_meta::table::item::TrashByAge;
-use raft_meta::table::recovery::RetainedByAge;
+use raft_meta::table::second_stage::RetainedByAge;
 
 use super::Violation;
 use crate::cluster::Cluster;
 
-const JUMPS_RECORDED_LEVEL: u32 = 4;
 const TRIES: u32 = 60;
 const PAUSE: Duration = Duration::from_secs(1);
 
@@ -25,7 +24,7 @@ pub(super) async fn skip(cluster: &Cluster, tenant: TenantId, span: Duration) ->
 
 async fn jump_twice(cluster: &Cluster, tenant: TenantId, span: Duration) -> Result<(), String> {
     let level = retry(cluster, |ops| async move { ops.read_linearizable(level::active).await });
-    if level.await? < JUMPS_RECORDED_LEVEL {
+    if level.await? < feature::CLOCK_JUMPS {
         cluster.set_clocks_ahead(span);
         return Ok(());
     }

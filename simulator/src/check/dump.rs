@@ -11,7 +11,7 @@ use raft_meta::table::item::{
     Body, Checksum, Content as Chunks, ItemId, ItemState, Items, ManifestPages, Parent, Version,
     Versions,
 };
-use raft_meta::table::recovery::{ExemptItems, RetainedItems};
+use raft_meta::table::second_stage::{ExemptItems, RetainedItems};
 use raft_meta::table::upload::{UploadState, Uploads};
 use raft_meta::{Reader, TableError, table};
 

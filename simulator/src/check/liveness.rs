@@ -13,7 +13,7 @@ use raft_meta::query::chunk::{self, ChunkState};
 use raft_meta::query::level;
 use raft_meta::table::chunk::Chunks;
 use raft_meta::table::item::{Item, ItemState, Items};
-use raft_meta::table::recovery::RetainedByAge;
+use raft_meta::table::second_stage::RetainedByAge;
 use raft_meta::table::upload::{UploadState, Uploads};
 use raft_meta::{Reader, TableError, table};
 

@@ -13,7 +13,7 @@ use std::ops::RangeInclusive;
 use futures_util::future::{join, join5};
 use http::Method;
 use node_assembly::{Call, OpError};
-use node_base::{Duration, Timestamp, UserId, sha256};
+use node_base::{Duration, Timestamp, UserId, feature, sha256};
 use raft_meta::command::audit::ClientInfo;
 use raft_meta::command::credential::{CreateApiKey, CreateServiceAccount, NewCredential};
 use raft_meta::command::directory_sync::{self, Apply, Begin, Change, Configure};
@@ -23,18 +23,18 @@ use raft_meta::command::people::{DeleteUser, IdentityClaims, LinkAccount, SignIn
 use raft_meta::command::second_factor::{
     CodeAttempt, CodeProof, CodeVerdict, Enroll, NewFactor, UseCode,
 };
-use raft_meta::mail_server::{MAIL_SERVER_LEVEL, MailServer, SmtpAccount};
+use raft_meta::mail_server::{MailServer, SmtpAccount};
 use raft_meta::secret::{KeySource, SealedSecret};
 use raft_meta::table::credential::ExternalIdentity;
-use raft_meta::table::directory_sync::{DirectorySettings, EntryIds, SIGN_IN_LEVEL, SyncMode};
+use raft_meta::table::directory_sync::{DirectorySettings, EntryIds, SyncMode};
 use raft_meta::table::people::AdminRole;
 use raft_meta::table::second_factor::SecondFactors;
 use raft_meta::{Refusal, Scopes, TypedCommand, TypedOutput, UserCaller, table};
 use serde_json::json;
 
+use super::holds;
 use super::json_client::JsonClient;
 use super::run_state::Actor;
-use super::{holds, level};
 use crate::client::request::Request;
 use crate::client::{Person, sign_in};
 use crate::history::AccountCount;
@@ -173,7 +173,7 @@ async fn race_for_link(api: &JsonClient) -> Option<()> {
 /// An ordinary user tries to have the cluster's mail sent to another server.
 async fn redirect_mail(api: &JsonClient) -> Option<()> {
     let level = api.actor().shared.upgrade().level;
-    (level >= MAIL_SERVER_LEVEL).then_some(())?;
+    (level >= feature::MAIL_SERVER).then_some(())?;
     let person = new_person(api, "postmaster").await;
     let account = SmtpAccount { host: "smtp.example.com".to_owned(), ..SmtpAccount::default() };
     let from = "drive@example.com".to_owned();
@@ -256,7 +256,7 @@ async fn sync_directory(api: &JsonClient) -> Option<()> {
 
 /// A local account that is linked to an entry takes no directory password while it has a role.
 async fn claim_administrator(api: &JsonClient, person: &Person) -> Option<()> {
-    (api.actor().shared.upgrade().level >= SIGN_IN_LEVEL).then_some(())?;
+    (api.actor().shared.upgrade().level >= feature::DIRECTORY_SIGN_IN).then_some(())?;
     let (admin, tenant, user) = (Some(&api.actor().client.person), person.tenant, person.user);
     let enable = directory_sync::SetDirectorySignIn { is_enabled: true };
     commit(api, admin, enable).await?.result.ok()?;
@@ -282,7 +282,7 @@ pub(super) fn client_for(api: &JsonClient, person: &Person) -> JsonClient {
 }
 
 fn records_authority(api: &JsonClient) -> bool {
-    api.actor().shared.upgrade().level >= level::REVOCATION
+    api.actor().shared.upgrade().level >= feature::SESSIONS
 }
 
 /// Returns whether a read and a write with a person's token succeed, each on any node.

@@ -1,5 +1,5 @@
 //! Tracks the cluster's feature level, which rises once all nodes are upgraded and enables newer
-//! features. The constants are the levels that workloads need.
+//! features.
 //!
 //! Clients retry a 503 until it ends, and faults may keep the level from rising while they run. A
 //! workload that needs a level over HTTP therefore waits for it. Those that propose commands or use
@@ -13,25 +13,6 @@ use raft_meta::query::level;
 
 use super::run_state::SharedState;
 use crate::cluster::Cluster;
-
-pub(super) const LINKS: u32 = 2;
-pub(super) const HOLDS: u32 = 2;
-pub(super) const SAVES: u32 = 3;
-pub(super) const ACCOUNTS: u32 = 3;
-pub(super) const FOLDER_TOKENS: u32 = 4;
-pub(super) const ATTRIBUTES: u32 = 4;
-pub(super) const GRANTS: u32 = 4;
-pub(super) const REVOCATION: u32 = 4;
-pub(super) const DROPPED_FOLDERS: u32 = 4;
-pub(super) const COMMENTS: u32 = 4;
-pub(super) const QUESTIONS: u32 = 5;
-pub(super) const LINK_BOUNDARY: u32 = 5;
-pub(super) const LAYOUT: u32 = 5;
-pub(super) const RECOVERY: u32 = 5;
-pub(super) const SOURCES: u32 = 5;
-pub(super) const DEFAULT_QUOTA: u32 = 5;
-pub(super) const HISTORY: u32 = 5;
-pub(super) const TENANT_DELETION: u32 = 3;
 
 const POLL_PAUSE: Duration = Duration::from_millis(250);
 const READ_TIMEOUT: Duration = Duration::from_secs(1);

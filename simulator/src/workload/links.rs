@@ -5,10 +5,10 @@
 use bytes::Bytes;
 use futures_util::future::join_all;
 use http::Method;
+use node_base::feature;
 use serde_json::{Value, json};
 
 use super::json_client::JsonClient;
-use super::level;
 use crate::client::request::{Request, multipart};
 use crate::history::LinkEvent;
 
@@ -32,7 +32,7 @@ pub(crate) async fn run(owner: JsonClient, creator: JsonClient) {
     while fixture.owner.actor().pause().await {
         match fixture.owner.draw_below(3) {
             0 => Box::pin(fixture.race()).await,
-            1 if fixture.owner.actor().shared.upgrade().level >= level::DROPPED_FOLDERS => {
+            1 if fixture.owner.actor().shared.upgrade().level >= feature::LINK_SENDERS => {
                 Box::pin(fixture.drop_folders()).await
             }
             _ => Box::pin(fixture.withdraw()).await,
@@ -134,7 +134,7 @@ impl Fixture {
         let folders = listing.body["items"].as_array()?.iter();
         let senders = folders.map(|it| it["sender"]["name"].as_str().unwrap_or("").to_owned());
         self.note(LinkEvent::Dropped { link: link.clone(), accepted, senders: senders.collect() });
-        let can_ask = self.owner.actor().shared.upgrade().level >= level::QUESTIONS;
+        let can_ask = self.owner.actor().shared.upgrade().level >= feature::LINK_QUESTIONS;
         if can_ask { Box::pin(self.answer_question(link, &token, &zone)).await } else { Some(()) }
     }
 
@@ -167,7 +167,7 @@ impl Fixture {
 
     /// Checks what a link shows, then takes it away and checks that it shows nothing.
     async fn withdraw(&self) -> Option<()> {
-        let shows_restricted = self.owner.actor().shared.upgrade().level < level::LINK_BOUNDARY;
+        let shows_restricted = self.owner.actor().shared.upgrade().level < feature::LINK_BOUNDARY;
         let (link, public) = self.create(None).await?;
         let show = |what: &str, is_allowed| {
             self.note(LinkEvent::Shown { link: link.clone(), what: what.to_owned(), is_allowed });

@@ -73,7 +73,7 @@ mod user_settings;
 use std::sync::Arc;
 
 use http::Method;
-use node_base::{Duration, ShareId};
+use node_base::{Duration, ShareId, feature};
 use node_world::Task;
 use serde_json::{Value, json};
 
@@ -276,12 +276,15 @@ impl Clients {
             workers.push(cluster.spawn(tenant_admin::run(self.admin_client())));
         }
         if workload.accounts {
-            workers.push(self.spawn_at(level::ACCOUNTS, accounts::run(self.admin_client())));
-            workers.push(self.spawn_at(level::ACCOUNTS, domains::run(self.admin_client())));
-            workers.push(self.spawn_at(level::GRANTS, grants::run(self.admin_client())));
+            workers
+                .push(self.spawn_at(feature::PASSWORD_EPOCHS, accounts::run(self.admin_client())));
+            workers
+                .push(self.spawn_at(feature::PASSWORD_EPOCHS, domains::run(self.admin_client())));
+            workers.push(self.spawn_at(feature::GRANTS, grants::run(self.admin_client())));
         }
         if workload.tenants {
-            workers.push(self.spawn_at(level::TENANT_DELETION, tenants::run(self.admin_client())));
+            workers
+                .push(self.spawn_at(feature::TENANT_DELETION, tenants::run(self.admin_client())));
         }
         if workload.settings_clients > 0 {
             workers.push(
@@ -319,7 +322,7 @@ impl Clients {
             workers.push(cluster.spawn(backups::run(self.actor(0))));
         }
         if workload.layout {
-            workers.push(self.spawn_at(level::LAYOUT, layout::run(self.actor(0))));
+            workers.push(self.spawn_at(feature::LAYOUT_POLICY, layout::run(self.actor(0))));
         }
         if workload.jobs {
             workers.push(cluster.spawn(jobs::transfer(JsonClient::new(self.actor(1)))));
@@ -330,37 +333,40 @@ impl Clients {
         );
         if workload.links {
             let [owner, creator] = [1, 0].map(|person| JsonClient::new(self.actor(person)));
-            workers.push(self.spawn_at(level::LINKS, links::run(owner, creator)));
+            workers.push(self.spawn_at(feature::LINKS, links::run(owner, creator)));
         }
         if workload.folder_tokens {
             let [owner, mover] = [1, 0].map(|person| JsonClient::new(self.actor(person)));
-            workers.push(self.spawn_at(level::FOLDER_TOKENS, folder_tokens::run(owner, mover)));
+            workers.push(self.spawn_at(feature::TOKEN_LIMITS, folder_tokens::run(owner, mover)));
         }
         if workload.holds {
             workers.push(self.spawn_at(
-                level::HOLDS,
+                feature::COMPLIANCE,
                 holds::run(JsonClient::new(self.actor(1)), self.admin_client()),
             ));
         }
         if workload.attributes {
             let owner = JsonClient::new(self.actor(1));
-            workers.push(self.spawn_at(level::ATTRIBUTES, attributes::run(owner)));
+            workers.push(self.spawn_at(feature::ATTRIBUTES, attributes::run(owner)));
         }
         if workload.saves {
             let [owner, member] = [0, 1].map(|person| JsonClient::new(self.actor(person)));
-            workers.push(self.spawn_at(level::SAVES, saves::run(owner, member)));
+            workers.push(self.spawn_at(feature::SAVES, saves::run(owner, member)));
         }
         if workload.comments {
             let [owner, reader] = [1, 0].map(|person| JsonClient::new(self.actor(person)));
-            workers.push(self.spawn_at(level::COMMENTS, comments::run(owner, reader)));
+            workers.push(self.spawn_at(feature::COMMENTS, comments::run(owner, reader)));
         }
         if workload.recovery {
             let [owner, member] = [0, 1].map(|person| JsonClient::new(self.actor(person)));
-            workers.push(self.spawn_at(level::RECOVERY, recovery::run(owner, member)));
+            workers.push(self.spawn_at(feature::SECOND_STAGE, recovery::run(owner, member)));
         }
         if workload.outsiders {
             workers.push(
-                self.spawn_at(level::HISTORY, outsiders::run(JsonClient::new(self.actor(0)))),
+                self.spawn_at(
+                    feature::HIDDEN_HISTORY,
+                    outsiders::run(JsonClient::new(self.actor(0))),
+                ),
             );
         }
         if workload.share_admins > 0 {

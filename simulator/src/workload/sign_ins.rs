@@ -5,10 +5,10 @@
 //! read, so the register check reports any difference.
 
 use http::Method;
+use node_base::feature;
 use serde_json::{Value, json};
 
 use super::json_client::{JsonClient, JsonResponse};
-use super::level;
 use crate::client::request::Request;
 use crate::client::{Person, sign_in};
 
@@ -98,7 +98,7 @@ async fn sign_in_once(api: &JsonClient, email: &str, password: &str) {
 
 /// Refreshes once, and may then revoke the new token or reuse the old one.
 async fn renew(api: &JsonClient, first: String) {
-    let has_session = api.actor().shared.upgrade().level >= level::REVOCATION;
+    let has_session = api.actor().shared.upgrade().level >= feature::SESSIONS;
     let second = refresh(api, &first).await;
     let Some(next) = second.text("refresh_token") else { return };
     let access = second.text("access_token").filter(|_| has_session);

@@ -3,6 +3,7 @@
 //! to a register, which is later checked for stale reads.
 
 use http::Method;
+use node_base::feature;
 use serde_json::{Value, json};
 
 use super::json_client::{JsonClient, JsonResponse};
@@ -163,7 +164,7 @@ const QUOTA_FIELDS: [&str; 6] = [
 ];
 
 async fn set_default_quota(api: &JsonClient) {
-    if api.actor().shared.upgrade().level < super::level::DEFAULT_QUOTA {
+    if api.actor().shared.upgrade().level < feature::DEFAULT_QUOTA {
         return;
     }
     // Too large to stop another workload.
@@ -231,6 +232,11 @@ fn expect_no_drift(api: &JsonClient, usage: &JsonResponse) {
     }
 }
 
+/// Returns the register of one of the tenant's settings.
+pub(super) fn setting_register(field: &str) -> String {
+    format!("/admin/tenant/settings {field}")
+}
+
 async fn change_tenant(api: &JsonClient) {
     let settings = match api.draw_below(3) {
         0 => json!({"vectorization_enabled": api.actor().happens(0.5)}),
@@ -241,11 +247,11 @@ async fn change_tenant(api: &JsonClient) {
     let done = api.change(Method::PATCH, "/admin/tenant", &body).await;
     api.record_write(&done, "/admin/tenant display_name".to_owned(), body["display_name"].clone());
     for (field, value) in settings.as_object().into_iter().flatten() {
-        api.record_write(&done, format!("/admin/tenant/settings {field}"), value.clone());
+        api.record_write(&done, setting_register(field), value.clone());
     }
     let response = api.read_fields("/admin/tenant", &["display_name"]).await;
     for (field, value) in response.body["settings"].as_object().into_iter().flatten() {
-        api.record_read(&response, format!("/admin/tenant/settings {field}"), value.clone());
+        api.record_read(&response, setting_register(field), value.clone());
     }
 }
 

@@ -21,6 +21,7 @@ mod finding;
 mod handlers;
 mod heads;
 mod install;
+mod levels;
 mod links;
 mod lints;
 mod manifests;

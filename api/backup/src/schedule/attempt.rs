@@ -4,15 +4,13 @@ use std::collections::BTreeMap;
 
 use api_ops::OpError;
 use api_ops::jobs::HeldJob;
-use node_base::Duration;
+use node_base::{Duration, feature};
 use node_world::Instant;
 use raft_meta::command::JobReport;
 use raft_meta::command::backup::{Finding, RecordFinding, ReportProgress};
 use raft_meta::command::job::Report;
 use raft_meta::query::{self, backup};
-use raft_meta::table::backup::{
-    BackupRecord, BackupRun, BackupSchedule, FINDINGS_LEVEL, TargetState,
-};
+use raft_meta::table::backup::{BackupRecord, BackupRun, BackupSchedule, TargetState};
 use raft_meta::table::job::Progress;
 use raft_meta::{Reader, Refusal, TypedCommand};
 use serde::{Deserialize, Serialize};
@@ -62,7 +60,7 @@ pub(super) struct Attempt<'a> {
     /// failed attempts, so work that is only repeated must not count.
     pub(super) has_advanced: bool,
     pub(super) is_repeating: bool,
-    /// False below [`FINDINGS_LEVEL`], where findings last only for this attempt.
+    /// False below `feature::BACKUP_FINDINGS`, where findings last only for this attempt.
     pub(super) keeps_findings: bool,
     /// The target of a restored cluster belongs to the old one, which may still prune it.
     pub(super) ownership: Ownership,
@@ -90,7 +88,7 @@ impl<'a> Attempt<'a> {
         Ok(Self {
             paced: (job.ops.world.now(), run.progress.copied_bytes + run.progress.verified_bytes),
             checkpoint: postcard::from_bytes(&checkpoint).unwrap_or_default(),
-            keeps_findings: level >= FINDINGS_LEVEL,
+            keeps_findings: level >= feature::BACKUP_FINDINGS,
             has_advanced: false,
             is_repeating: false,
             ownership: Ownership::Own,

@@ -15,14 +15,13 @@ use std::path::PathBuf;
 
 use api_ops::{Authority, Call, OpError};
 use api_types::v1::backup_target::BackupTarget;
-use node_base::Timestamp;
 use node_base::crypto::{KeyFingerprint, SecretKey};
+use node_base::{Timestamp, feature};
 use raft_meta::backup_target::StoredTarget;
 use raft_meta::command::backup::{SetSchedule, SetScheduleWithPeriod};
 use raft_meta::query::{self, backup, restore};
 use raft_meta::table::backup::{
-    BackupDamage, BackupPolicy, BackupRecord, BackupRun, BackupSchedule, FINDINGS_LEVEL,
-    TargetState,
+    BackupDamage, BackupPolicy, BackupRecord, BackupRun, BackupSchedule, TargetState,
 };
 use raft_meta::{Reader, Refusal, TableError};
 
@@ -115,7 +114,11 @@ impl Backups {
         policy.check()?;
         BackupPolicy::check_period(verification_days)?;
         let active = self.ops.read_local(query::level::active).await?;
-        let needed = if verification_days.is_some() { FINDINGS_LEVEL } else { 3 };
+        let needed = if verification_days.is_some() {
+            feature::BACKUP_FINDINGS
+        } else {
+            feature::SCHEDULED_BACKUPS
+        };
         if active < needed {
             return Err(Refusal::LevelTooLow { needed, active }.into());
         }
@@ -166,7 +169,7 @@ impl Backups {
             };
             Box::pin(self.ops.keys().create_backup_root(unkeyed, key)).await?;
         }
-        if active < FINDINGS_LEVEL {
+        if active < feature::BACKUP_FINDINGS {
             return self.ops.propose_as(authority, SetSchedule { target, policy }).await;
         }
         let command = SetScheduleWithPeriod { target, policy, days: verification_days };

@@ -1,12 +1,11 @@
 //! Keeps the scheduled backups readable with the current recovery key alone.
 
 use api_ops::OpError;
-use node_base::Duration;
+use node_base::{Duration, feature};
 use raft_meta::Reader;
 use raft_meta::backup_target::StoredTarget;
 use raft_meta::command::backup::RecordStoredKey;
 use raft_meta::query::{self, backup};
-use raft_meta::table::backup::FINDINGS_LEVEL;
 
 use crate::error::Result;
 use crate::repository::Repository;
@@ -50,7 +49,7 @@ impl Backups {
         let key = repository.newest_key()?.fingerprint;
         let is_new = move |tables: &dyn Reader| {
             let is_recorded = backup::target_state(tables)?.stored_key == Some(key);
-            Ok(!is_recorded && query::level::active(tables)? >= FINDINGS_LEVEL)
+            Ok(!is_recorded && query::level::active(tables)? >= feature::BACKUP_FINDINGS)
         };
         if self.ops.read_local(is_new).await? {
             self.ops.propose_as_node(RecordStoredKey { key }).await?;

@@ -2,6 +2,7 @@
 //! there.
 
 use api_ops::{OpError, Ops};
+use node_base::feature;
 use node_world::World;
 use raft::ScratchTables;
 use raft_meta::archive::{
@@ -11,7 +12,6 @@ use raft_meta::table::cluster::Clusters;
 use raft_meta::table::identity::Grants;
 use raft_meta::table::job::StagingLayers;
 use raft_meta::table::people::Partners;
-use raft_meta::table::transfer::CONTINUITY_LEVEL;
 use raft_meta::table::{self, Table};
 use raft_meta::{Writer, hidden, query};
 
@@ -95,7 +95,7 @@ impl Attempt<'_> {
         let cluster = read_table::<Clusters>(snapshot).await?.pop();
         let mut ranges = archive::ranges(tenant);
         // A backup's sign-ins may have ended since.
-        if cluster.is_none() && level >= CONTINUITY_LEVEL {
+        if cluster.is_none() && level >= feature::TRANSFER_CONTINUITY {
             ranges.push(archive::range_of::<Grants>(&()));
         }
         let key = cluster.map_or_else(|| secrets_key(&self.key), |((), row)| row.cursor_key);

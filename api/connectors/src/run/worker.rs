@@ -13,11 +13,11 @@ use api_ops::meta::command::connector::{
 };
 use api_ops::meta::query::connector::{self, ConnectorView};
 use api_ops::meta::query::directory_sync;
-use api_ops::meta::table::connector::{REVIEWS_LEVEL, RunMode, RunReport};
+use api_ops::meta::table::connector::{RunMode, RunReport};
 use api_ops::meta::table::share::Shares;
 use api_ops::meta::{Reader, Refusal, TableError, table};
 use futures_util::future::BoxFuture;
-use node_base::{ConnectorId, Duration, JobId, NamePolicy, TenantId, Timestamp};
+use node_base::{ConnectorId, Duration, JobId, NamePolicy, TenantId, Timestamp, feature};
 
 use super::copies::aside_mark;
 use super::error::Stop;
@@ -96,7 +96,7 @@ fn read_setup(
     let share = table::get::<Shares>(tables, &(tenant, view.row.share))?;
     Ok(Some(Box::new(Setup {
         reviewed: ReviewedDeletions::new(connector::reviewed_lists(tables, &view, run.mode)?),
-        has_reviews: table::level::active(tables)? >= REVIEWS_LEVEL,
+        has_reviews: table::level::active(tables)? >= feature::CONNECTOR_REVIEWS,
         view,
         mode: run.mode,
         started_at: run.started_at,

@@ -9,7 +9,7 @@ use api_ops::meta::table::credential::ExternalIdentity;
 use api_ops::meta::table::people::AdminRole;
 use api_ops::meta::{Refusal, Scopes, command, query};
 use api_types::v1::error::ErrorCode;
-use node_base::{Duration, Sha256, TenantId, UserId};
+use node_base::{Duration, Sha256, TenantId, UserId, feature};
 
 use super::profile::Profile;
 use super::{Authenticator, VerifiedToken};
@@ -116,7 +116,10 @@ impl Authenticator {
         let account = self.ops.read_local(move |tables| {
             let role = query::people::user(tables, tenant, user)?.and_then(|row| row.admin_role);
             let change = account_link::profile_change(tables, (tenant, user), &compared)?;
-            Ok((role, !change.is_empty() && query::level::active(tables)? >= 3))
+            Ok((
+                role,
+                !change.is_empty() && query::level::active(tables)? >= feature::PROVIDER_PROFILES,
+            ))
         });
         let (role, differs) = account.await?;
         if role > Some(claims.role_max) {
@@ -137,7 +140,7 @@ impl Authenticator {
         let Some(claim) = profile.groups(self.world.wall()).await else { return Ok(()) };
         let (tenant, listed) = (profile.tenant, claim.clone());
         let differs = self.ops.read_local(move |tables| {
-            Ok(query::level::active(tables)? >= 2
+            Ok(query::level::active(tables)? >= feature::CLAIMED_GROUPS
                 && query::credential::claim_differs(tables, (tenant, user), &listed)?)
         });
         if !differs.await? {
@@ -190,7 +193,7 @@ impl Authenticator {
         profile.provider.require_domain(&email)?;
         let (tenant, claims) = (profile.tenant, self.claims_of(profile));
         let level = self.ops.read_local(|tables| query::level::active(tables)).await?;
-        let result = if level >= 3 {
+        let result = if level >= feature::PROVIDER_PROFILES {
             self.ops.propose_as_node(SignIn { tenant, claims }).await
         } else {
             let ExternalIdentity { issuer, subject } = claims.identity;

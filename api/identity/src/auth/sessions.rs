@@ -9,14 +9,12 @@ use api_ops::OpError;
 use api_ops::meta::command::audit::ClientInfo;
 use api_ops::meta::command::identity::{FinishWipe, NoteMissedWipe, RecordSession, SignOut};
 use api_ops::meta::query;
-use api_ops::meta::table::session::{
-    MISSED_WIPES_LEVEL, SESSIONS_LEVEL, SessionKey, Wipe, WipeReport, id_of, proof_of,
-};
+use api_ops::meta::table::session::{SessionKey, Wipe, WipeReport, id_of, proof_of};
 use api_ops::secrets::UnsealError;
 use api_types::v1::auth::Tokens;
 use api_types::v1::devices::WipeCheck;
 use node_base::limits::CLOCK_SKEW_MAX;
-use node_base::{Duration, SessionId, Sha256, TenantId, Timestamp};
+use node_base::{Duration, SessionId, Sha256, TenantId, Timestamp, feature};
 
 use super::Authenticator;
 use crate::sealed_text;
@@ -64,7 +62,7 @@ impl OpenWipe {
 
 impl Authenticator {
     async fn records_sessions(&self) -> Result<bool, OpError> {
-        Ok(self.ops.read_local(|tables| query::level::active(tables)).await? >= SESSIONS_LEVEL)
+        Ok(self.ops.read_local(|tables| query::level::active(tables)).await? >= feature::SESSIONS)
     }
 
     /// Removes the session's seal from a refresh token that has one. Returns `None` if the seal is
@@ -218,7 +216,7 @@ impl Authenticator {
     pub async fn note_missed_wipe(&self, app_password: &str) -> Result<(), ApiError> {
         let digest = WipeCheck::digest(app_password);
         let is_new = self.ops.read_local(move |tables| {
-            Ok(query::level::active(tables)? >= MISSED_WIPES_LEVEL
+            Ok(query::level::active(tables)? >= feature::MISSED_WIPES
                 && query::session::wipeable_app_password(tables, digest)?.is_some())
         });
         if is_new.await? {

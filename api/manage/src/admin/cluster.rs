@@ -6,12 +6,11 @@ use api_http::error::ApiError;
 use api_ops::OpError;
 use api_ops::meta::Refusal;
 use api_ops::meta::query::belonging;
-use api_ops::meta::query::layout::POLICY_LEVEL;
 use api_ops::meta::table::cluster::DesiredRole;
 use api_types::v1::cluster::{GarbageStatus, Node};
 use api_types::v1::cluster::{OpenJoinToken, OpenJoinTokenList};
 use api_types::v1::cluster_layout::ClusterDriveList;
-use node_base::NodeId;
+use node_base::{NodeId, feature};
 use serde::{Deserialize, Serialize};
 
 use super::cluster_layout::drive_list;
@@ -109,7 +108,7 @@ pub(super) async fn overview(state: &ApiState) -> Result<ClusterLine, ApiError> 
         is_content_check_pending: status.collecting.is_check_pending,
         garbage,
         storage: drive_list(&status, &report),
-        placement: (status.level >= POLICY_LEVEL).then_some(placement),
+        placement: (status.level >= feature::LAYOUT_POLICY).then_some(placement),
     })
 }
 

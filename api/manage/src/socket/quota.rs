@@ -9,14 +9,11 @@ use api_types::v1::error::ErrorCode;
 use api_types::v1::quotas::QuotaDefaults;
 use axum::Json;
 use axum::extract::State;
-use node_base::QuotaId;
+use node_base::{QuotaId, feature};
 use serde::{Deserialize, Serialize};
 
 use super::people;
 use crate::state::ApiState;
-
-/// The feature level from which a node may set quotas without a user's token.
-const NODE_QUOTA_LEVEL: u32 = 2;
 
 /// Selects quotas. Without a name, the other fields filter the list of all quotas.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -104,7 +101,7 @@ async fn find(state: &ApiState, selector: &QuotaSelector) -> Result<QuotaReport,
 }
 
 async fn require_level(state: &ApiState) -> Result<(), ApiError> {
-    if state.ops.cluster().cluster_summary().await?.level >= NODE_QUOTA_LEVEL {
+    if state.ops.cluster().cluster_summary().await?.level >= feature::NODE_QUOTAS {
         return Ok(());
     }
     let message = "This command needs feature level 2. Upgrade all nodes, or set the quota \

@@ -193,7 +193,7 @@ fn move_to(target: Target, to: folders::Target) -> Result<Change, ApiError> {
     let Target::Item(item) = target else {
         return Err(ApiError::invalid("body", &["resource_type"], "must be file or folder"));
     };
-    let to = super::transfer::destination(None, to)?;
+    let to = super::move_copy::destination(None, to)?;
     Ok(Change::Move { item, share: to.share, folder: to.folder, name: to.name })
 }
 

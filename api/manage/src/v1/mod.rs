@@ -35,6 +35,7 @@ mod locks;
 mod mail_server;
 pub mod mcp;
 mod me;
+mod move_copy;
 mod names;
 mod notices;
 mod offboarding;
@@ -57,9 +58,8 @@ mod sharing;
 mod signed_in_devices;
 mod tenant_deletions;
 mod tenant_sign_in;
+mod tenant_transfers;
 mod tenants;
-mod transfer;
-mod transfers;
 mod trash;
 mod unreadable;
 mod users;
@@ -121,7 +121,7 @@ pub fn routes() -> Routes<ApiState> {
         .merge(offboarding::routes())
         .merge(belongings::routes())
         .merge(signed_in_devices::routes())
-        .merge(transfers::routes())
+        .merge(tenant_transfers::routes())
         .merge(restores::routes())
         .merge(file_routes())
 }
@@ -131,7 +131,7 @@ fn file_routes() -> Routes<ApiState> {
     Routes::default()
         .merge(activity::routes())
         .merge(attributes::routes())
-        .merge(transfer::routes())
+        .merge(move_copy::routes())
         .merge(versions::routes())
         .merge(locks::routes())
         .merge(open_uploads::routes())

@@ -13,7 +13,7 @@ use api_ops::meta::table::acl::{Target, Trustee};
 use api_ops::meta::table::compliance as rows;
 use api_ops::meta::table::compliance::RestoreSource;
 use api_ops::meta::table::item::ItemId;
-use api_ops::meta::table::recovery::AccessHolder;
+use api_ops::meta::table::second_stage::AccessHolder;
 use api_ops::{Call, OpError};
 use api_types::Time;
 use api_types::v1::ItemType;

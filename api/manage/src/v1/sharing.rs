@@ -11,7 +11,6 @@ use api_ops::meta::command::sharing::{self as command, RECIPIENTS_MAX, Recipient
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::{grant, level, mail, outside_access};
 use api_ops::meta::table::acl::Target;
-use api_ops::meta::table::history::HISTORY_LEVEL;
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::people::Principal;
 use api_ops::{AdminOverride, Call, OpError};
@@ -26,7 +25,7 @@ use api_types::v1::sharing::{
 use axum::Json;
 use axum::extract::{Path, State};
 use http::StatusCode;
-use node_base::{Role, limits};
+use node_base::{Role, feature, limits};
 
 use super::permissions::target_in_path;
 use crate::present;
@@ -174,10 +173,14 @@ async fn history_to_set(
 ) -> Result<Option<bool>, ApiError> {
     let Some(is_included) = wanted else { return Ok(None) };
     let active = state.ops.query(call, |tables, _| Ok(level::active(tables)?)).await?;
-    if active < HISTORY_LEVEL && !is_included {
-        return Err(OpError::Refused(Refusal::LevelTooLow { needed: HISTORY_LEVEL, active }).into());
+    if active < feature::HIDDEN_HISTORY && !is_included {
+        return Err(OpError::Refused(Refusal::LevelTooLow {
+            needed: feature::HIDDEN_HISTORY,
+            active,
+        })
+        .into());
     }
-    Ok((active >= HISTORY_LEVEL).then_some(is_included))
+    Ok((active >= feature::HIDDEN_HISTORY).then_some(is_included))
 }
 
 /// Share a resource with users, groups and e-mail addresses

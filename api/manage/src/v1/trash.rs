@@ -9,7 +9,7 @@ use api_identity::caller::Authenticated;
 use api_ops::meta::outcome::{ItemView, ResourceKind};
 use api_ops::meta::query::trash;
 use api_ops::meta::table::item::{ItemId, ItemState};
-use api_ops::meta::table::recovery::RemovalCause;
+use api_ops::meta::table::second_stage::RemovalCause;
 use api_types::Time;
 use api_types::v1::Item;
 use api_types::v1::versions::{Retained, TrashEntry, TrashItem, TrashPage, TrashQuery};

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use node_base::{Duration, Sha256, TenantId, Timestamp};
+use node_base::{Duration, Sha256, TenantId, Timestamp, feature};
 use raft_meta::command::audit::{BufferedEvent, RecordBatch};
 use raft_meta::query::{audit_log, level};
 use raft_meta::table::audit::{Category, Severity};
@@ -93,7 +93,7 @@ fn read_policies(
     tenants: BTreeSet<TenantId>,
 ) -> Result<ReadPolicies, TableError> {
     let mut policies = ReadPolicies::new();
-    if level::active(tables)? >= 2 {
+    if level::active(tables)? >= feature::BUFFERED_AUDIT_EVENTS {
         for tenant in tenants {
             policies.insert(tenant, audit_log::policy(tables, tenant)?.records_reads);
         }

@@ -1,10 +1,10 @@
 //! Attributes of files and folders.
 
-use node_base::TenantId;
+use node_base::{TenantId, feature};
 use raft_meta::command::{FileDestination, ParentRef, attribute};
 use raft_meta::outcome::ItemView;
 use raft_meta::query::level;
-use raft_meta::table::attribute::{ATTRIBUTES_LEVEL, AttributePatch, Attributes};
+use raft_meta::table::attribute::{AttributePatch, Attributes};
 use raft_meta::table::item::ItemId;
 use raft_meta::{Actor, Reader, Refusal, TableError, TypedCommand, query};
 
@@ -89,8 +89,8 @@ impl Files<'_> {
             Ok((level::active(tables)?, current.transpose()?.unwrap_or_default()))
         });
         let (active, current) = state.await?;
-        if active < ATTRIBUTES_LEVEL {
-            return Err(Refusal::LevelTooLow { needed: ATTRIBUTES_LEVEL, active }.into());
+        if active < feature::ATTRIBUTES {
+            return Err(Refusal::LevelTooLow { needed: feature::ATTRIBUTES, active }.into());
         }
         current.patched(patch)?;
         Ok(())

@@ -2,7 +2,7 @@
 //!
 //! During a rolling upgrade from feature level 2, saves use that level's `Overwrite` command.
 
-use node_base::{FileId, ShareId};
+use node_base::{FileId, ShareId, feature};
 use raft_meta::Refusal;
 use raft_meta::command::dav::Overwrite;
 use raft_meta::command::output::CommitResult;
@@ -103,7 +103,7 @@ impl Files<'_> {
         let wanted = name.to_owned();
         let displaced =
             self.ops.query(self.call, move |tables, viewer| match level::active(tables)? {
-                3.. => Ok(None),
+                feature::SAVES.. => Ok(None),
                 _ => Ok(dav::displaced_file(tables, viewer, folder, &wanted)?),
             });
         let Some(target) = displaced.await?.filter(|target| *target != source) else {
@@ -115,6 +115,6 @@ impl Files<'_> {
     }
 
     async fn is_level_2(&self) -> Result<bool, OpError> {
-        Ok(self.ops.read_local(level::active).await? < 3)
+        Ok(self.ops.read_local(level::active).await? < feature::SAVES)
     }
 }

@@ -6,7 +6,7 @@ use raft_meta::command::item::{PrepareRecovery, Restore};
 use raft_meta::outcome::{ItemView, ResourceKind};
 use raft_meta::query::page::Page;
 use raft_meta::table::item::{ItemId, ItemState, Items};
-use raft_meta::table::recovery::RetainedItems;
+use raft_meta::table::second_stage::RetainedItems;
 use raft_meta::{Refusal, query, table};
 
 use super::{Files, Operation};

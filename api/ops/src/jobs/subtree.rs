@@ -1,6 +1,6 @@
 //! Starts copies, moves, deletions and purges, and waits for those that become jobs.
 
-use node_base::{Duration, JobId, backoff};
+use node_base::{Duration, JobId, backoff, feature};
 use raft_meta::command::job::Subtree;
 use raft_meta::command::{ItemCommand, SubtreeOperation, SubtreeOutput};
 use raft_meta::outcome::{ItemView, ResourceKind};
@@ -64,7 +64,7 @@ impl JobOps<'_> {
             && !matches!(operation, SubtreeOperation::Move { .. });
         if !is_always_small
             && call.actor.as_user().is_some()
-            && self.ops.read_local(query::level::active).await? >= 2
+            && self.ops.read_local(query::level::active).await? >= feature::JOBS
         {
             let idempotency_key =
                 call.idempotency_key.clone().filter(|_| completion == Completion::Wait);

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chunkstore::{DriveCondition, Shape, rank, tolerance};
 use node_base::limits::STRIPE_MIN;
 use node_base::{Drive, DriveId, DriveLayout, NodeId, Profile, Sha256, TenantId};
+use raft::VOTERS_MAX;
 use raft_meta::Reader;
 use raft_meta::query::chunk::{self, CodingPolicy};
 use raft_meta::query::layout::{LayoutInputs, has_several_nodes};
@@ -21,7 +22,6 @@ const PAGE_ROWS: usize = 10_000;
 const SAMPLE_CHUNKS: u64 = 100_000;
 /// About what a pack file adds to each shard.
 const SHARD_OVERHEAD: u64 = 128;
-const VOTERS_MAX: usize = 7;
 
 pub struct NodeSpace {
     pub node: NodeId,

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex};
 
-use node_base::{Duration, NodeId, TenantId, Timestamp, UserId};
+use node_base::{Duration, NodeId, TenantId, Timestamp, UserId, feature};
 use node_world::{Peer, World};
 use raft_meta::query::level;
 use raft_meta::table::budget::RateLimits;
@@ -283,7 +283,10 @@ pub(super) async fn update_peers(ops: &Ops) -> Result<(), OpError> {
     let mut peers = ops.raft.status().members;
     peers.retain(|peer| peer.node != ops.node);
     let is_known = !lock(&ops.state::<Limits>().rate.state).peers.is_empty();
-    if !peers.is_empty() && !is_known && ops.read_local(level::active).await? < 2 {
+    if !peers.is_empty()
+        && !is_known
+        && ops.read_local(level::active).await? < feature::SHARED_RATE_LIMITS
+    {
         peers.clear();
     }
     let (mut state, Now(now, _)) = (lock(&ops.state::<Limits>().rate.state), Now::of(&ops.world));

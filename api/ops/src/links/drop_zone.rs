@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use node_base::{Name, Sha256, Timestamp};
+use node_base::{Name, Sha256, Timestamp, feature};
 use raft::Consistency;
 use raft_meta::command::link::DropFolder;
 use raft_meta::command::{FileDestination, ParentRef};
@@ -12,7 +12,7 @@ use raft_meta::query::link_input::{
 use raft_meta::table::acl::Target;
 use raft_meta::table::attribute::{ANSWER_KEY, AttributePatch, AttributeValue, QUESTION_KEY};
 use raft_meta::table::item::ItemId;
-use raft_meta::table::link::{LinkKind, SENDERS_LEVEL};
+use raft_meta::table::link::LinkKind;
 use raft_meta::{Actor, IdempotencyKey, Refusal, query};
 
 use super::visit::Visit;
@@ -100,7 +100,8 @@ impl DropZone {
         self.set_batch(key.to_owned());
         // Raft proposes a command with a key again, which a lower level would apply twice.
         let level = self.visit.ops.read_local(query::level::active).await?;
-        self.retry_key = (level >= SENDERS_LEVEL).then(|| node_base::sha256(key.as_bytes()));
+        self.retry_key =
+            (level >= feature::LINK_SENDERS).then(|| node_base::sha256(key.as_bytes()));
         Ok(())
     }
 

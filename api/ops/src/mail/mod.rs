@@ -16,7 +16,7 @@ mod text;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use node_base::{Duration, Timestamp, backoff};
+use node_base::{Duration, Timestamp, backoff, feature};
 use node_world::{BoxFuture, Instant};
 use raft_meta::command::mail::SetSender;
 use raft_meta::query::{level, mail};
@@ -195,7 +195,7 @@ async fn register(ops: &Ops) {
         let read = ops.read_local(move |tables| {
             let is_due = mail::is_sender(tables, node)? != is_configured;
             let leader_sends = leader.map(|leader| mail::is_sender(tables, leader)).transpose()?;
-            Ok((is_due && level::active(tables)? >= 2, leader_sends))
+            Ok((is_due && level::active(tables)? >= feature::MAIL_SENDERS, leader_sends))
         });
         let (is_due, leader_sends) = read.await?;
         if !is_configured {

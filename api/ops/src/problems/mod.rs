@@ -12,7 +12,7 @@ use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use futures_util::future::join_all;
-use node_base::{Duration, NodeId};
+use node_base::{Duration, NodeId, feature};
 use node_world::{BoxFuture, Instant};
 use raft::SpaceLevel;
 use raft_meta::query::level;
@@ -22,8 +22,6 @@ use crate::call::Ops;
 use crate::error::OpError;
 use crate::loops;
 
-/// From this feature level on, every node can read a request for its problems.
-const PEER_REPORTS_LEVEL: u32 = 4;
 const REPORT_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Problems of one kind that the metadata, or one node, contributes to the list.
 const PER_KIND_MAX: usize = 20;
@@ -134,11 +132,6 @@ impl<'a> ProblemOps<'a> {
         }));
     }
 
-    /// Records a failure of the node's start, which only another start can resolve.
-    pub fn add_until_restart(self, problem: Problem) {
-        self.add_check(move || Some(problem.clone()));
-    }
-
     /// Records an item that a queue gave up on. Only the latest of each kind are kept, in memory.
     pub fn add_for_a_day(self, problem: Problem) {
         let (mut recent, kind) = (self.recent(), problem.kind);
@@ -218,7 +211,7 @@ impl<'a> ProblemOps<'a> {
         });
         let (mut found, level) = read.await?;
         let mut peers = self.ops.raft.status().members;
-        peers.retain(|peer| peer.node != self.ops.node && level >= PEER_REPORTS_LEVEL);
+        peers.retain(|peer| peer.node != self.ops.node && level >= feature::PEER_PROBLEMS);
         let requests = peers.into_iter().map(|peer| {
             let (node, request) = (peer.node, self.ops.raft.request_report(peer, REPORT_TIMEOUT));
             async move { (node, request.await.and_then(|bytes| decode(&bytes))) }

@@ -4,10 +4,10 @@
 use std::mem::{replace, take};
 use std::ops::ControlFlow;
 
-use node_base::{JobId, limits};
+use node_base::{JobId, feature, limits};
 use raft_schema::archive::{ArchiveError, Destination};
 use raft_schema::field;
-use raft_schema::table::belonging::{Belonging, SOURCES_LEVEL, Sponsors, import_mark, is_mark};
+use raft_schema::table::belonging::{Belonging, Sponsors, import_mark, is_mark};
 use raft_schema::table::change::{Changes, Feed, ShareFeeds, TenantFeeds};
 use raft_schema::table::connector::{ConnectorStates, SyncRecords};
 use raft_schema::table::credential::{Credentials, CredentialsByDigest};
@@ -149,7 +149,7 @@ pub(super) fn to_destination(
         let role = row.admin_role.min(Some(AdminRole::TenantAdmin));
         roles += u64::from(replace(&mut row.admin_role, role) != role);
     })?;
-    if to.level >= SOURCES_LEVEL {
+    if to.level >= feature::PAUSED_BELONGINGS {
         mark_running_integrations(tables)?;
     }
     // The source cluster may still run whatever acts on other systems.

@@ -4,14 +4,14 @@
 mod adapt;
 mod content;
 mod continuity;
-mod recovery;
+mod second_stage;
 #[cfg(test)]
 pub(crate) mod tests;
 mod tree;
 
 use std::ops::ControlFlow;
 
-use node_base::TenantId;
+use node_base::{TenantId, feature};
 use raft_meta::query::fsck::{self, Counter, Subject};
 use raft_schema::archive::{
     ArchiveError, Destination, PreparedTenant, TenantRows, check_importable, check_rows,
@@ -24,7 +24,6 @@ use raft_schema::table::listing::ListingBackfill;
 use raft_schema::table::people::{AccountStatus, Tenants};
 use raft_schema::table::quota::Usages;
 use raft_schema::table::sign_in::{SignInPolicies, TenantSignIns};
-use raft_schema::table::transfer::CONTINUITY_LEVEL;
 use raft_schema::table::{self, Table};
 use raft_schema::tables::{MemoryTables, Writer};
 
@@ -92,13 +91,13 @@ pub(crate) fn prepare(
     continuity::drop_ended_sign_ins(tables)?;
     if row.account_status != AccountStatus::Suspended {
         continuity::mark_merging_connectors(tables)?;
-    } else if destination.level >= CONTINUITY_LEVEL {
+    } else if destination.level >= feature::TRANSFER_CONTINUITY {
         continuity::record_origins(tables, tenant)?;
     }
     let notes = adapt::to_destination(tables, destination)?;
     table::delete::<Tenants>(tables, &(tenant,))?;
     tree::rebuild(tables)?;
-    recovery::check(tables)?;
+    second_stage::check(tables)?;
     content::rebuild(tables, tenant)?;
     recount(tables, tenant, destination.secret)?;
     table::delete::<ActiveLevels>(tables, &())?;

@@ -23,7 +23,7 @@ use raft_schema::table::range::{self, RawRow};
 use raft_schema::table::sign_in::{TenantSignIn, TenantSignIns};
 use raft_schema::table::transfer::{ArchiveAccess, ImportOptions, Transfers, WrappedKey};
 use raft_schema::table::upload::{Writer as WriteId, Writers};
-use raft_schema::table::{self, Table, recovery};
+use raft_schema::table::{self, Table, second_stage};
 use raft_schema::tables::{MemoryTables, Writer};
 use raft_schema::{Command, hidden, staging};
 
@@ -420,7 +420,7 @@ fn retained_items_are_imported_and_not_purged() {
     cluster.store(lease, &prepared).unwrap();
     cluster.finish(lease, &prepared).unwrap();
     assert_eq!(cluster.visible::<table::item::Purges>(), []);
-    assert_eq!(cluster.visible::<recovery::RetainedItems>().len(), 2);
+    assert_eq!(cluster.visible::<second_stage::RetainedItems>().len(), 2);
     assert_eq!(recount(&cluster.0.tables, tenant).unwrap(), []);
 }
 
@@ -434,16 +434,16 @@ fn recovery_rows_that_contradict_the_items_are_refused() {
     let (mut tree, folder, retained) = source_with_retained_items();
     let (file, live) = (tree.file(None, "live", 6), ItemId::Folder(folder));
     let Fixture { tenant, share, bob, now, .. } = tree.fixture;
-    let row = table::get::<recovery::RetainedItems>(&tree.fixture.tables, &(tenant, retained));
-    check::<recovery::RetainedItems>(&tree, &(tenant, live), &row.unwrap().unwrap());
-    check::<recovery::RetainedByAge>(&tree, &(tenant, share, now, retained), &());
-    check::<recovery::RetainedVersions>(&tree, &(tenant, share, file, 1), &file);
+    let row = table::get::<second_stage::RetainedItems>(&tree.fixture.tables, &(tenant, retained));
+    check::<second_stage::RetainedItems>(&tree, &(tenant, live), &row.unwrap().unwrap());
+    check::<second_stage::RetainedByAge>(&tree, &(tenant, share, now, retained), &());
+    check::<second_stage::RetainedVersions>(&tree, &(tenant, share, file, 1), &file);
     let walk = vec![table::job::Frame { folder, copy: None, after: table::job::Position::Start }];
-    check::<recovery::RetentionWalks>(&tree, &(tenant, retained), &walk);
-    check::<recovery::RecoveryWalks>(&tree, &(tenant, retained), &walk);
-    let exemption = recovery::Exemption { user: bob, bytes: 0 };
-    check::<recovery::ExemptItems>(&tree, &(tenant, live), &exemption);
-    check::<recovery::MovedCopies>(&tree, &(tenant, share, retained, 1), &live);
+    check::<second_stage::RetentionWalks>(&tree, &(tenant, retained), &walk);
+    check::<second_stage::RecoveryWalks>(&tree, &(tenant, retained), &walk);
+    let exemption = second_stage::Exemption { user: bob, bytes: 0 };
+    check::<second_stage::ExemptItems>(&tree, &(tenant, live), &exemption);
+    check::<second_stage::MovedCopies>(&tree, &(tenant, share, retained, 1), &live);
 }
 
 #[test]

@@ -8,7 +8,7 @@ use raft_schema::table::item::{
     VersionsByAge,
 };
 use raft_schema::table::range::RowCursor;
-use raft_schema::table::recovery::RetainedItems;
+use raft_schema::table::second_stage::RetainedItems;
 use raft_schema::table::share::{PurgedShares, Shares};
 use raft_schema::tables::{Reader, Writer};
 

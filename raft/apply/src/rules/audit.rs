@@ -4,7 +4,7 @@
 mod subject;
 mod values;
 
-use node_base::TenantId;
+use node_base::{TenantId, feature};
 use raft_meta::query::audit_log;
 use raft_schema::command::audit::{BufferedEvent, ClientInfo, Origin};
 use raft_schema::table;
@@ -56,7 +56,7 @@ pub(crate) fn with_details(
     mut payload: Payload,
     details: impl IntoIterator<Item = (&'static str, String)>,
 ) -> Result<Payload, TableError> {
-    if txn.level()? >= 3 {
+    if txn.level()? >= feature::AUDIT_DETAILS {
         for (key, text) in details {
             if payload.iter().all(|(other, _)| *other != key) {
                 payload.push((key, text));
@@ -143,7 +143,7 @@ pub(super) fn append(
     events: impl IntoIterator<Item = BufferedEvent>,
 ) -> Result<(), Abort> {
     let mut chain = audit_log::head(txn.reader(), tenant)?;
-    let names_subjects = txn.level()? >= 3;
+    let names_subjects = txn.level()? >= feature::AUDIT_DETAILS;
     let mut last_folder = subject::LastFolder::default();
     for mut new in events {
         if names_subjects {

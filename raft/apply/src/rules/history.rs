@@ -5,16 +5,14 @@
 use std::collections::BTreeSet;
 
 use node_base::plant::{self, Bug};
-use node_base::{Permission, ShareId, TenantId, Timestamp, UserId};
+use node_base::{Permission, ShareId, TenantId, Timestamp, UserId, feature};
 use raft_meta::access::{self, ExposureCheck};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::{Acls, AclsByTrustee, AppliesTo, Effect, Entry, Target, Trustee};
 use raft_schema::table::change::Change;
 use raft_schema::table::guest::{Guests, is_guest};
-use raft_schema::table::history::{
-    AccessStart, AccessStarts, GuestGroupChanges, HISTORY_LEVEL, HistoryBarriers,
-};
+use raft_schema::table::history::{AccessStart, AccessStarts, GuestGroupChanges, HistoryBarriers};
 use raft_schema::table::item::ItemId;
 use raft_schema::table::people::Principal;
 use raft_schema::table::share::Members;
@@ -26,7 +24,7 @@ type GrantKey = (TenantId, Target, Principal);
 
 fn is_recorded(txn: &Txn<'_>, tenant: TenantId) -> Result<bool, TableError> {
     Ok(!table::some::<Guests>(txn.reader(), &(tenant,), 1)?.is_empty()
-        && txn.level()? >= HISTORY_LEVEL)
+        && txn.level()? >= feature::HIDDEN_HISTORY)
 }
 
 fn can_be_guest(txn: &Txn<'_>, tenant: TenantId, trustee: Trustee) -> Result<bool, TableError> {
@@ -140,7 +138,7 @@ pub(crate) fn groups_change(
     tenant: TenantId,
     user: UserId,
 ) -> Result<(), TableError> {
-    if is_guest(txn.reader(), tenant, user)? && txn.level()? >= HISTORY_LEVEL {
+    if is_guest(txn.reader(), tenant, user)? && txn.level()? >= feature::HIDDEN_HISTORY {
         table::put::<GuestGroupChanges>(txn.tables, &(tenant, user), &txn.now)?;
     }
     Ok(())

@@ -5,7 +5,7 @@
 //! stores its log index as a fence (`Withdrawn`), and only attempts that cite that index pass.
 
 use node_base::plant::{self, Bug};
-use node_base::{Timestamp, limits};
+use node_base::{Timestamp, feature, limits};
 use raft_schema::caller::{Caller, IdempotencyKey, Proposal, UserCaller};
 use raft_schema::format::Format;
 use raft_schema::idempotency::{
@@ -15,7 +15,6 @@ use raft_schema::outcome::{CommandOutput, Invalid, Outcome, Refusal};
 use raft_schema::table::audit::{
     Outcomes, OutcomesByAge, SavedResponse, SavedResponses, StoredOutcome,
 };
-use raft_schema::table::link::SENDERS_LEVEL;
 use raft_schema::table::{self, Table};
 use raft_schema::tables::TableError;
 
@@ -29,7 +28,7 @@ fn key<'a>(
         (Caller::User(user), Some(idempotency_key)) => {
             Some((user_key(user, idempotency_key), idempotency_key))
         }
-        (Caller::Link(visitor), Some(idempotency_key)) if txn.level()? >= SENDERS_LEVEL => {
+        (Caller::Link(visitor), Some(idempotency_key)) if txn.level()? >= feature::LINK_SENDERS => {
             Some((visitor_key(visitor, idempotency_key), idempotency_key))
         }
         _ => None,

@@ -3,7 +3,7 @@
 //! A grant is stored under the SHA-256 of its secret. Authorization and device codes work once.
 //! Refresh tokens rotate, and reusing one revokes its whole family, since it may have been stolen.
 
-use node_base::{CredentialId, Duration, Sha256, TenantId, UserId};
+use node_base::{CredentialId, Duration, Sha256, TenantId, UserId, feature};
 use raft_meta::query::{self, directory_sign_in};
 use raft_schema::command::IdentityCommand;
 use raft_schema::command::audit::Origin;
@@ -34,7 +34,7 @@ const GRANT_TEXT_MAX: usize = 2_048;
 pub(crate) fn run(txn: &mut Txn<'_>, command: &IdentityCommand) -> Result<CommandOutput, Abort> {
     match command {
         IdentityCommand::SetPassword { tenant, user, phc } => {
-            if txn.level()? >= 3 {
+            if txn.level()? >= feature::PASSWORD_EPOCHS {
                 credential::revoke_app_passwords(txn, *tenant, *user)?;
             }
             set_password(txn, *tenant, *user, phc)
@@ -99,7 +99,7 @@ pub(super) fn set_password(
     if row.admin_role.is_none() && directory_sign_in::applies_to(txn.reader(), (tenant, id))? {
         return Err(field::rule("user_id", directory_sign_in::MANAGED_RULE).into());
     }
-    if txn.level()? >= 3 && row.is_service_account {
+    if txn.level()? >= feature::PASSWORDLESS_SERVICE_ACCOUNTS && row.is_service_account {
         let rule = "is a service account, which has no password; create an API key for it";
         return Err(field::rule("user_id", rule).into());
     }
@@ -164,7 +164,7 @@ fn store_password(
     (tenant, id): (TenantId, UserId),
     phc: &str,
 ) -> Result<CommandOutput, Abort> {
-    if txn.level()? >= 3 {
+    if txn.level()? >= feature::PASSWORD_EPOCHS {
         let epoch = query::identity::password_epoch(txn.reader(), tenant, id)?;
         table::put::<PasswordEpochs>(txn.tables, &(tenant, id), &(epoch + 1))?;
     }

@@ -48,13 +48,13 @@ mod partial_restore;
 pub(crate) mod people;
 pub(crate) mod permission;
 pub(crate) mod quota;
-pub(crate) mod recovery;
 #[cfg(test)]
 mod released;
 #[cfg(test)]
 mod row_budget;
 pub(crate) mod save;
 mod second_factor;
+pub(crate) mod second_stage;
 mod session;
 pub(crate) mod share;
 pub(crate) mod sharing;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use node_base::TenantId;
 use node_base::plant::{self, Bug};
+use node_base::{TenantId, feature};
 use raft_meta::query::sign_in as query;
 use raft_schema::command::sign_in::SignInCommand;
 use raft_schema::outcome::{CommandOutput, Refusal};
@@ -25,8 +25,6 @@ const DOMAIN_BYTES_MAX: usize = 253;
 const LABEL_BYTES_MAX: usize = 63;
 const TEXT_BYTES_MAX: usize = 512;
 const PAIRS_MAX: usize = 16;
-/// The feature level from which requiring single sign-on ends password sessions at once.
-const PASSWORD_SIGN_OUT_LEVEL: u32 = 5;
 /// The sessions that one command ends. Any others end at their next refresh, within an hour.
 const ENDED_SESSIONS_MAX: usize = 5_000;
 
@@ -90,7 +88,7 @@ fn set_policy(
     } else {
         table::put::<SignInPolicies>(txn.tables, &(tenant,), &policy)?;
     }
-    if policy.requires_single_sign_on && txn.level()? >= PASSWORD_SIGN_OUT_LEVEL {
+    if policy.requires_single_sign_on && txn.level()? >= feature::PASSWORD_SIGN_OUT {
         end_password_sessions(txn, tenant)?;
     }
     let payload = vec![
@@ -122,7 +120,7 @@ fn end_password_sessions(txn: &mut Txn<'_>, tenant: TenantId) -> Result<(), Abor
 pub(super) fn refuse_password_session(txn: &Txn<'_>) -> Result<(), Abort> {
     let user = txn.author()?;
     if txn.user()?.password_epoch.is_some()
-        && txn.level()? >= PASSWORD_SIGN_OUT_LEVEL
+        && txn.level()? >= feature::PASSWORD_SIGN_OUT
         && query::must_use_provider(txn.reader(), user)?
         && table::has::<Passwords>(txn.reader(), &user)?
     {

@@ -1,6 +1,6 @@
 //! Audits the MCP tool calls of AI assistants and applies their changes, which must be undoable.
 
-use node_base::{FileId, Permission, VersionId};
+use node_base::{FileId, Permission, VersionId, feature};
 use raft_schema::caller::Caller;
 use raft_schema::command::access::{AccessCommand, TOOL_CALL_TEXT_MAX, ToolChange};
 use raft_schema::command::{NewContent, ParentRef};
@@ -16,8 +16,6 @@ use super::item::tree;
 use super::item::{Update, change, commit, create, relocate, version, view};
 use super::{Abort, Txn};
 
-/// From this feature level, events and changes name the assistant.
-const ASSISTANT_NAMES_LEVEL: u32 = 4;
 /// The name of an assistant whose token comes from no app password, consent or API key.
 const UNNAMED_ASSISTANT: &str = "MCP client";
 
@@ -49,7 +47,7 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &AccessCommand) -> Result<CommandO
 /// Returns the name of the assistant that makes the command, if one does: that of its credential.
 pub(super) fn assistant_name(txn: &Txn<'_>) -> Result<Option<String>, TableError> {
     let Caller::User(caller) = txn.caller else { return Ok(None) };
-    if !txn.is_tool_call || txn.level()? < ASSISTANT_NAMES_LEVEL {
+    if !txn.is_tool_call || txn.level()? < feature::ASSISTANT_NAMES {
         return Ok(None);
     }
     let key = match caller.delegation {

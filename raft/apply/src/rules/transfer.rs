@@ -3,7 +3,7 @@
 //! The importing node has checked that the rows are consistent ([`raft_schema::archive`]). Apply
 //! checks again what protects other tenants, and keeps the tenant hidden until the end.
 
-use node_base::{JobId, PartnerId, Sha256, TenantId};
+use node_base::{JobId, PartnerId, Sha256, TenantId, feature};
 use raft_meta::query;
 use raft_schema::archive;
 use raft_schema::command::transfer::{EXPORT_JOB, IMPORT_JOB, TransferCommand};
@@ -17,7 +17,7 @@ use raft_schema::table::people::{AccountStatus, Partners, Tenant, Tenants};
 use raft_schema::table::quota::{QuotaTarget, Usage, Usages};
 use raft_schema::table::range::RawRow;
 use raft_schema::table::transfer::{
-    ArchiveAccess, CONTINUITY_LEVEL, ExportCounts, ImportOptions, Transfer, Transfers,
+    ArchiveAccess, ExportCounts, ImportOptions, Transfer, Transfers,
 };
 use raft_schema::tables::TableError;
 use raft_schema::{field, hidden, table};
@@ -129,7 +129,7 @@ fn start(
         Some(_) => (IMPORT_JOB, "tenant.import_started"),
         None => (EXPORT_JOB, "tenant.export_started"),
     };
-    if import.is_none() && txn.level()? >= CONTINUITY_LEVEL {
+    if import.is_none() && txn.level()? >= feature::TRANSFER_CONTINUITY {
         let count = table::get::<ExportCounts>(txn.reader(), &(tenant,))?.unwrap_or_default();
         table::put::<ExportCounts>(txn.tables, &(tenant,), &count.saturating_add(1))?;
     }
@@ -203,7 +203,7 @@ fn add_chunks(txn: &mut Txn<'_>, tenant: TenantId, chunks: &[NewChunk]) -> Resul
 
 fn add_row(txn: &mut Txn<'_>, tenant: TenantId, (key, value): &RawRow) -> Result<(), Abort> {
     archive::check_importable(txn.reader(), tenant, key, value)??;
-    if archive::needs_continuity(key) && txn.level()? < CONTINUITY_LEVEL {
+    if archive::needs_continuity(key) && txn.level()? < feature::TRANSFER_CONTINUITY {
         return Err(field::rule("archive", "a row does not belong to the tenant").into());
     }
     if let Some(((digest,), grant)) = table::decode::<Grants>(key, value)? {

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::{LinkId, Permission, TenantId, Timestamp, UserId};
+use node_base::{LinkId, Permission, TenantId, Timestamp, UserId, feature};
 use raft_schema::actor::{Actor, LinkVisitor};
 use raft_schema::chain::Chain;
 use raft_schema::table;
@@ -19,8 +19,6 @@ use super::{FolderFilter, Viewer};
 
 /// Users that one check evaluates. With more possible readers, a move counts as exposing.
 const READERS_MAX: usize = 20_000;
-/// The feature level from which the visitors of links count as readers.
-const LINK_READERS_LEVEL: u32 = 5;
 
 /// What a result depends on: the items with ACLs from the item up, the same from its destination
 /// up, the owner if the item is a file, and whether the first ACL is the item's own.
@@ -82,7 +80,7 @@ impl ExposureCheck {
         from: &Chain,
         to: &Chain,
     ) -> Result<bool, TableError> {
-        if table::level::active(tables)? < LINK_READERS_LEVEL {
+        if table::level::active(tables)? < feature::LINK_READERS {
             return Ok(false);
         }
         let folders = to

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
-use node_base::{Permission, PermissionSet, ShareId, TenantId};
+use node_base::{Permission, PermissionSet, ShareId, TenantId, feature};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::{AppliesTo, Effect, Entry, Target, Trustee};
@@ -24,8 +24,6 @@ use serde::Serialize;
 use super::decide::Decision;
 use super::filter::AclReader;
 use super::is_live;
-
-const LINK_BOUNDARY_LEVEL: u32 = 5;
 
 /// What a link leaves out of one folder that it shows.
 #[derive(Debug, Clone)]
@@ -53,7 +51,7 @@ impl LinkBoundary {
         decisions: [Decision; 2],
     ) -> Result<Option<Self>, TableError> {
         if acls.viewer.link().is_none_or(|link| link.root != target)
-            || table::level::active(acls.tables)? < LINK_BOUNDARY_LEVEL
+            || table::level::active(acls.tables)? < feature::LINK_BOUNDARY
         {
             return Ok(None);
         }

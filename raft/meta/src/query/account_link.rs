@@ -5,13 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use node_base::plant::{self, Bug};
-use node_base::{TenantId, Timestamp, UserId};
+use node_base::{TenantId, Timestamp, UserId, feature};
 use raft_schema::command::people::IdentityClaims;
 use raft_schema::field::{self, folded};
 use raft_schema::outcome::Refusal;
 use raft_schema::table::account_link::{
-    ADDRESS_HISTORY_LEVEL, AccountLink, AccountLinks, DeletedAddresses, PendingLinks,
-    UsersBySignInName, WantedAddresses,
+    AccountLink, AccountLinks, DeletedAddresses, PendingLinks, UsersBySignInName, WantedAddresses,
 };
 use raft_schema::table::credential::ExternalIdentity;
 use raft_schema::table::directory_sync::DirectoryUsers;
@@ -104,7 +103,7 @@ pub fn require_successor_token(
     tenant: TenantId,
     claims: &IdentityClaims,
 ) -> Reply<()> {
-    if level::active(tables)? < ADDRESS_HISTORY_LEVEL {
+    if level::active(tables)? < feature::ADDRESS_HISTORY {
         return Ok(Ok(()));
     }
     let deleted_at = |email: &str| table::get::<DeletedAddresses>(tables, &(tenant, folded(email)));
@@ -253,7 +252,7 @@ pub fn profile_change(
         }
         if others.is_empty() || change.swap.is_some() {
             change.email = Some(email.clone());
-        } else if level::active(tables)? >= ADDRESS_HISTORY_LEVEL {
+        } else if level::active(tables)? >= feature::ADDRESS_HISTORY {
             wanted = Some(email.clone());
         }
     }

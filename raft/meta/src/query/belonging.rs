@@ -6,10 +6,9 @@ mod describe;
 
 use std::ops::ControlFlow;
 
-use node_base::{TenantId, Timestamp, UserId};
+use node_base::{TenantId, Timestamp, UserId, feature};
 use raft_schema::table::belonging::{
-    BELONGINGS_LEVEL, Belonging, BelongingSummary, ClusterSponsors, Disposition, SOURCES_LEVEL,
-    Sponsors,
+    Belonging, BelongingSummary, ClusterSponsors, Disposition, Sponsors,
 };
 use raft_schema::table::cluster::{JoinToken, JoinTokens};
 use raft_schema::table::connector::Connectors;
@@ -61,7 +60,7 @@ pub fn of_sponsor(
     for ((belonging,), sponsors) in table::all::<ClusterSponsors>(tables, &())? {
         found.extend(sponsors.contains(&user).then_some((own, belonging)));
     }
-    let has_chains = level::active(tables)? >= SOURCES_LEVEL;
+    let has_chains = level::active(tables)? >= feature::PAUSED_BELONGINGS;
     table::scan::<Sponsors>(tables, &(), &mut |key, sponsors| {
         // An imported tenant's rows may name anyone, also for kinds that never have such a row.
         let is_shared = match key.1 {
@@ -176,7 +175,7 @@ pub(crate) fn of_leaver(
     was_administrator: bool,
 ) -> Result<Vec<BelongingView>, TableError> {
     let mut views = devices(tables, viewer.now(), (viewer.tenant(), leaver))?;
-    if level::active(tables)? >= BELONGINGS_LEVEL {
+    if level::active(tables)? >= feature::BELONGINGS {
         views.extend(of_sponsor(tables, viewer, leaver)?);
     }
     if was_administrator {

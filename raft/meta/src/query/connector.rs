@@ -7,7 +7,7 @@ pub mod target;
 
 use std::collections::BTreeSet;
 
-use node_base::{ConnectorId, JobId, NamePolicy, ShareId, TenantId, UserId};
+use node_base::{ConnectorId, JobId, NamePolicy, ShareId, TenantId, UserId, feature};
 use raft_schema::actor::{Actor, ConnectorActor};
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
@@ -18,10 +18,10 @@ use raft_schema::table::belonging::Belonging;
 use raft_schema::table::change::ShareFeeds;
 use raft_schema::table::conflict::Conflicts;
 use raft_schema::table::connector::{
-    AUTHORS_LEVEL, AuthoredItems, Connector, ConnectorKind, ConnectorRuns, ConnectorState,
-    ConnectorStates, Connectors, DeletedFiles, IdentityMapping, IdentityMappings, PathList,
-    RecentDeletions, RetentionDeletions, Run, RunMode, RunPaths, RunStatus, SourcePrincipal,
-    SourcePrincipals, StaleRecords, SyncRecord, SyncRecords,
+    AuthoredItems, Connector, ConnectorKind, ConnectorRuns, ConnectorState, ConnectorStates,
+    Connectors, DeletedFiles, IdentityMapping, IdentityMappings, PathList, RecentDeletions,
+    RetentionDeletions, Run, RunMode, RunPaths, RunStatus, SourcePrincipal, SourcePrincipals,
+    StaleRecords, SyncRecord, SyncRecords,
 };
 use raft_schema::table::item::{Body, Children, File, Item, ItemId, Items, Parent};
 use raft_schema::table::job::ActiveJobs;
@@ -360,7 +360,7 @@ pub fn target_tree(
         departed: departure::read(tables, (tenant, view.id), &view.state)?,
         recently_deleted: recently_deleted(tables, (tenant, view.id))?,
         expired: expired.into_iter().map(|(key, ())| key.3).collect(),
-        has_authors: level::active(tables)? >= AUTHORS_LEVEL,
+        has_authors: level::active(tables)? >= feature::CONNECTOR_AUTHORS,
     };
     for (item, record) in &tree.records {
         let Some(conflict) = record.conflict else { continue };

@@ -4,7 +4,9 @@ mod limit;
 
 use std::collections::BTreeSet;
 
-use node_base::{CredentialId, GroupId, Sha256, ShareId, TenantId, Timestamp, UserId, limits};
+use node_base::{
+    CredentialId, GroupId, Sha256, ShareId, TenantId, Timestamp, UserId, feature, limits,
+};
 use raft_schema::caller::{Scope, Scopes, TokenLimit, UserCaller};
 use raft_schema::command::credential::ClaimedGroups;
 use raft_schema::field;
@@ -68,7 +70,8 @@ fn effective_scopes(
     let account = table::get::<ServiceAccounts>(tables, &(tenant, owner))?;
     // Before protocol level 3, a service account could be given a password and create app
     // passwords.
-    if row.kind == CredentialKind::AppPassword && (account.is_none() || level::active(tables)? < 3)
+    if row.kind == CredentialKind::AppPassword
+        && (account.is_none() || level::active(tables)? < feature::PASSWORDLESS_SERVICE_ACCOUNTS)
     {
         return Ok(own);
     }
@@ -116,7 +119,7 @@ pub(super) fn has_ended(
     let Some(id) = caller.credential() else { return Ok(false) };
     let key = (caller.tenant, caller.user, id);
     let Some(row) = table::get::<Credentials>(tables, &key)? else {
-        return Ok(level::active(tables)? >= 2);
+        return Ok(level::active(tables)? >= feature::CREDENTIALS);
     };
     if let Some(stored) = row.limit
         && !limit::stays_within(tables, caller, stored)?

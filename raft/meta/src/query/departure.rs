@@ -2,7 +2,7 @@
 //! because a program was saving them. A connector syncs a folder with its *source*, an SMB share or
 //! a SharePoint library.
 
-use node_base::{ConnectorId, Duration, TenantId, Timestamp, UserId};
+use node_base::{ConnectorId, Duration, TenantId, Timestamp, UserId, feature};
 use raft_schema::chain::Chain;
 use raft_schema::table::connector::ConnectorState;
 use raft_schema::table::item::{ItemId, ItemState, Trashed};
@@ -31,7 +31,7 @@ pub fn read(
     (tenant, connector): (TenantId, ConnectorId),
     state: &ConnectorState,
 ) -> Result<Option<DepartedItems>, TableError> {
-    if level::active(tables)? < 3 {
+    if level::active(tables)? < feature::CONNECTOR_DEPARTURES {
         return Ok(None);
     }
     let now = super::log_time(tables)?;

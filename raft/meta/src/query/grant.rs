@@ -6,7 +6,7 @@ mod restricted;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use node_base::{Permission, PermissionSet, Role, ShareId, TenantId, Timestamp, UserId};
+use node_base::{Permission, PermissionSet, Role, ShareId, TenantId, Timestamp, UserId, feature};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::Refusal;
 use raft_schema::table::acl::{
@@ -338,7 +338,7 @@ pub fn sharing(tables: &dyn Reader, viewer: &Viewer, target: Target) -> Result<S
         can_link: (verdict.listed & verdict.cap).contains(Permission::Share)
             || link::may_link_as_owner(tables, viewer, &chain)?,
         has_denials: manages && has_denials,
-        awaits_upgrade: level::active(tables)? < table::sharing::GRANTS_LEVEL,
+        awaits_upgrade: level::active(tables)? < feature::GRANTS,
         grants,
         requests: if may_grant { requests_for(tables, viewer, &chain)? } else { Vec::new() },
     })
@@ -424,7 +424,7 @@ pub fn sharing_with_effect(
             sum.inherits_history |= at != target;
         }
     }
-    let can_hide_history = level::active(tables)? >= table::history::HISTORY_LEVEL;
+    let can_hide_history = level::active(tables)? >= feature::HIDDEN_HISTORY;
     let effect = SharingEffect {
         grants: grants.into_values().collect(),
         outside: check.evaluate(&chain)?,
@@ -516,8 +516,7 @@ pub fn inner(
     viewer.note_verdict(target, verdict, Permission::ManagePermissions);
     let only = only.map(Trustee::from);
     // A grant that is left in the trash would return with its item.
-    let has_trash =
-        only.is_some() && table::level::active(tables)? >= table::history::HISTORY_LEVEL;
+    let has_trash = only.is_some() && table::level::active(tables)? >= feature::HIDDEN_HISTORY;
     let candidates: Vec<Target> = if let Some(trustee) = only {
         let keys = table::some::<AclsByTrustee>(tables, &(tenant, trustee), INNER_MAX + 1)?;
         keys.into_iter().map(|key| key.2).collect()

@@ -2,7 +2,7 @@
 //! operator's choices. The rule that commits a layout and the preview of a change both use it.
 
 use node_base::plant::{self, Bug};
-use node_base::{Drive, DriveId, DriveLayout};
+use node_base::{Drive, DriveId, DriveLayout, feature};
 use raft_schema::outcome::{Invalid, Refusal, ResourceKind};
 use raft_schema::table;
 use raft_schema::table::chunk::ProfileCounts;
@@ -13,8 +13,6 @@ use raft_schema::tables::{Reader, TableError};
 
 use super::level;
 
-/// From this cluster-wide protocol version on, the layout follows a [`LayoutPolicy`].
-pub const POLICY_LEVEL: u32 = 5;
 /// The nodes and drives that one edit can name, and the drained drives that are remembered.
 const EDITS_MAX: usize = 1_000;
 
@@ -43,7 +41,7 @@ impl LayoutInputs {
         let nodes = nodes.filter(|node| node.desired_role != DesiredRole::Removed).collect();
         let policy = table::get::<LayoutPolicies>(tables, &())?.unwrap_or_default();
         let newest = table::all::<Layouts>(tables, &())?.pop().map(|it| it.1).unwrap_or_default();
-        let guards_zones = level::active(tables)? >= POLICY_LEVEL
+        let guards_zones = level::active(tables)? >= feature::LAYOUT_POLICY
             && !policy.accepts_zones
             && has_several_nodes(&newest.drives)
             && !has_several_zones(&newest.drives)

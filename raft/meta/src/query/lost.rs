@@ -16,7 +16,7 @@ use raft_schema::table::conflict::{Conflict, Conflicts};
 use raft_schema::table::derived::DerivedResults;
 use raft_schema::table::item::{Body, ItemId, ItemState, Items, Version, Versions};
 use raft_schema::table::people::Tenants;
-use raft_schema::table::recovery::RetainedItems;
+use raft_schema::table::second_stage::RetainedItems;
 use raft_schema::table::share::Shares;
 use raft_schema::tables::{Reader, TableError};
 

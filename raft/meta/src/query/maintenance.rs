@@ -44,7 +44,7 @@ pub fn work_pending(tables: &dyn Reader, now: Timestamp) -> Result<Pending, Tabl
             || pins.iter().any(|(_, until)| *until <= now),
         release: first_key::<DroppedManifests>(tables)?.is_some()
             || first_key::<Purges>(tables)?.is_some()
-            || first_key::<table::recovery::RetentionWalks>(tables)?.is_some()
+            || first_key::<table::second_stage::RetentionWalks>(tables)?.is_some()
             || first_key::<PurgedShares>(tables)?.is_some()
             || first_key::<DeletedUsers>(tables)?.is_some()
             || has_obsolete_generation(tables)?,

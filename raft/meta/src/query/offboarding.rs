@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use node_base::{ShareId, TenantId, UserId};
+use node_base::{ShareId, TenantId, UserId, feature};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table::belonging::Belonging;
@@ -90,7 +90,7 @@ fn require_own_password(
 /// Refuses if the viewer uses a key or app password that the off-boarding would end.
 pub fn require_own_key(tables: &dyn Reader, viewer: &Viewer, leaver: UserId) -> Result<(), Denied> {
     if let Some(caller) = viewer.actor().as_user()
-        && table::level::active(tables)? >= table::belonging::SOURCES_LEVEL
+        && table::level::active(tables)? >= feature::PAUSED_BELONGINGS
         && super::source::depends_on(tables, caller, leaver)?
     {
         let rule = "the key or app password that you are using would end with this user; sign in \

@@ -161,7 +161,7 @@ fn trashed_files(
     visit: &mut dyn FnMut(FileId) -> Result<(), TableError>,
 ) -> Result<(), TableError> {
     for ((_, _, item), _) in table::all::<Trash>(tables, &(tenant, share))? {
-        if super::recovery::is_exempt(tables, tenant, item)? {
+        if super::second_stage::is_exempt(tables, tenant, item)? {
             continue;
         }
         match item {

@@ -4,7 +4,9 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use node_base::{InvitationId, Permission, PermissionSet, Role, ShareId, TenantId, UserId};
+use node_base::{
+    InvitationId, Permission, PermissionSet, Role, ShareId, TenantId, UserId, feature,
+};
 use raft_schema::chain::Chain;
 use raft_schema::field::folded;
 use raft_schema::outcome::{Refusal, ResourceKind};
@@ -14,8 +16,8 @@ use raft_schema::table::acl::{AclsByTrustee, Target, Trustee};
 use raft_schema::table::people::{Groups, Principal, Users};
 use raft_schema::table::quota::{QuotaTarget, Quotas, Usages};
 use raft_schema::table::share::{
-    INVITEES_LEVEL, Invitation, InvitationState, Invitations, InvitationsByEmail, Invitees, Member,
-    Members, PrincipalShares, Share, Shares,
+    Invitation, InvitationState, Invitations, InvitationsByEmail, Invitees, Member, Members,
+    PrincipalShares, Share, Shares,
 };
 use raft_schema::table::sharing::LimitedRole;
 use raft_schema::tables::{Reader, TableError};
@@ -278,7 +280,7 @@ pub fn is_invitee(
     row: &Invitation,
     user: UserId,
 ) -> Result<bool, TableError> {
-    if table::level::active(tables)? < INVITEES_LEVEL {
+    if table::level::active(tables)? < feature::INVITEES {
         return Ok(true);
     }
     if let Some(invitee) = table::get::<Invitees>(tables, &key)? {

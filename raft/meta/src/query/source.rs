@@ -7,11 +7,10 @@ use std::collections::btree_map::Entry;
 use std::ops::ControlFlow;
 
 use node_base::plant::{self, Bug};
-use node_base::{JobId, TenantId, Timestamp, UserId};
+use node_base::{JobId, TenantId, Timestamp, UserId, feature};
 use raft_schema::caller::UserCaller;
 use raft_schema::table::belonging::{
-    Belonging, BelongingSummary, ClusterSponsors, InactiveSources, SOURCES_LEVEL, Sponsors,
-    former_staff, is_mark,
+    Belonging, BelongingSummary, ClusterSponsors, InactiveSources, Sponsors, former_staff, is_mark,
 };
 use raft_schema::table::connector::ConnectorStates;
 use raft_schema::table::credential::Credentials;
@@ -94,7 +93,7 @@ pub fn is_paused(
     for user in sources(tables, tenant, belonging)? {
         let home = if belonging.is_of_cluster() { find_user(tables, tenant, user)? } else { None };
         if let Some((home, _)) = &home
-            && level::active(tables)? >= SOURCES_LEVEL
+            && level::active(tables)? >= feature::PAUSED_BELONGINGS
             && is_suspended(tables, *home)?
         {
             return Ok(true);
@@ -283,7 +282,7 @@ pub fn undecided_in(
     tenant: TenantId,
     with_cluster: bool,
 ) -> Result<Vec<Undecided>, TableError> {
-    if level::active(tables)? < SOURCES_LEVEL {
+    if level::active(tables)? < feature::PAUSED_BELONGINGS {
         return Ok(Vec::new());
     }
     let (mut found, mut states) = (Vec::new(), BTreeMap::new());

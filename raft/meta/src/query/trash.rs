@@ -1,20 +1,18 @@
 //! Lists a share's trash for one viewer. The share's admins also see its *second stage*: items that
 //! other users have purged or moved away, which are retained so that admins can restore them.
 
-use node_base::{Name, NamePolicy, Permission, ShareId, TenantId, UserId};
+use node_base::{Name, NamePolicy, Permission, ShareId, TenantId, UserId, feature};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{ItemView, Refusal, ResourceKind};
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::item::{Body, Checksum, File, Item, ItemId, Trash, TrashByAge};
-use raft_schema::table::recovery::{
-    LeftTrash, RECOVERY_LEVEL, RemovalCause, RetainedByAge, RetainedItems,
-};
+use raft_schema::table::second_stage::{LeftTrash, RemovalCause, RetainedByAge, RetainedItems};
 use raft_schema::tables::{Reader, TableError};
 
 use super::feed::{ReaderAccess, Visibility};
 use super::page::{Page, Pager};
-use super::{Denied, item, recovery};
+use super::{Denied, item, second_stage};
 use crate::access::{self, FilterCache, Viewer};
 
 #[derive(Debug, Clone, PartialEq)]
@@ -56,14 +54,14 @@ pub fn entries(
         return Err(Refusal::NotFound(ResourceKind::Share).into());
     }
     let is_admin = access::administers_share(tables, viewer, &root)?
-        && table::level::active(tables)? >= RECOVERY_LEVEL;
+        && table::level::active(tables)? >= feature::SECOND_STAGE;
     let (mut memo, mut keys) = (FilterCache::new(viewer), Vec::new());
     if is_admin {
         keys = table::some::<RetainedByAge>(tables, &(tenant, share), usize::MAX)?;
     }
     let is_undoable = |id| -> Result<bool, TableError> {
         let deletion = table::get::<Trash>(tables, &(tenant, share, id))?;
-        deletion.map_or(Ok(false), |it| recovery::is_undoable(tables, viewer, &root, it.by))
+        deletion.map_or(Ok(false), |it| second_stage::is_undoable(tables, viewer, &root, it.by))
     };
     for key in table::some::<TrashByAge>(tables, &(tenant, share), usize::MAX)? {
         if let Some(mask) = memo.mask(tables, key.3)?
@@ -97,7 +95,7 @@ pub fn revision_unless_left_behind(
 }
 
 fn entry(tables: &dyn Reader, viewer: &Viewer, id: ItemId) -> Result<TrashItem, TableError> {
-    let found = recovery::chain_as_trashed(tables, viewer, id)?;
+    let found = second_stage::chain_as_trashed(tables, viewer, id)?;
     let (chain, may_read) = found.ok_or(TableError::Invariant("a trashed item is missing"))?;
     if viewer.bypasses_acls() && viewer.verdict(tables, &chain)?.is_override(Permission::Read) {
         viewer.note_below(Target::Share(chain.share_id));

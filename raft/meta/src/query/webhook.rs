@@ -5,16 +5,15 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use node_base::{Duration, TenantId, Timestamp, WebhookId};
+use node_base::{Duration, TenantId, Timestamp, WebhookId, feature};
 use raft_schema::outcome::ResourceKind;
 use raft_schema::table::audit::{Event, Events};
 use raft_schema::table::belonging::{Belonging, offboarding_mark};
 use raft_schema::table::restore::Integration;
 use raft_schema::table::webhook::{
-    Cursor, DEFERRALS_LEVEL, DELIVERIES_KEPT, Deferral, Deferrals, Delivery, RETRIES_MAX,
-    RETRIES_OVERFULL, Retry, SET_ASIDE_LEVEL, SET_ASIDE_MAX, SetAsideEvents, SetAsideOverflows,
-    WaitingRange, Webhook, WebhookCursors, WebhookDeliveries, WebhookKey, WebhookRetries, Webhooks,
-    retry_stages,
+    Cursor, DELIVERIES_KEPT, Deferral, Deferrals, Delivery, RETRIES_MAX, RETRIES_OVERFULL, Retry,
+    SET_ASIDE_MAX, SetAsideEvents, SetAsideOverflows, WaitingRange, Webhook, WebhookCursors,
+    WebhookDeliveries, WebhookKey, WebhookRetries, Webhooks, retry_stages,
 };
 use raft_schema::table::{self, level, range};
 use raft_schema::tables::{Reader, TableError};
@@ -144,7 +143,7 @@ pub fn forwarded_up_to(tables: &dyn Reader, tenant: TenantId) -> Result<u64, Tab
             continue;
         }
         least = least.min(cursor(tables, key)?.after);
-        if level::active(tables)? >= DEFERRALS_LEVEL {
+        if level::active(tables)? >= feature::WEBHOOK_DEFERRALS {
             for (_, deferral) in deferred(tables, key)? {
                 least = least.min(deferral.waiting.after);
             }
@@ -200,7 +199,7 @@ fn takes_new(
     if row.kind.is_sink() {
         return Ok(cursor.sink_due_at() <= now);
     }
-    Ok(cursor.retries < RETRIES_MAX || level::active(tables)? >= DEFERRALS_LEVEL)
+    Ok(cursor.retries < RETRIES_MAX || level::active(tables)? >= feature::WEBHOOK_DEFERRALS)
 }
 
 fn is_due(deferral: &Deferral, cursor: &Cursor, now: Timestamp) -> bool {
@@ -295,7 +294,7 @@ pub fn next_round(
         return Ok(None);
     }
     let (round, is_last) = (cursor.round, after == newest && !is_catching_up);
-    let can_set_aside = level::active(tables)? >= SET_ASIDE_LEVEL;
+    let can_set_aside = level::active(tables)? >= feature::SET_ASIDE_EVENTS;
     let is_crowded = cursor.retries >= RETRIES_MAX / 2
         && cursor.delivered_at.is_some_and(|at| now.since(at) < WORKING_WINDOW);
     Ok(Some(Round {

@@ -116,7 +116,7 @@ pub fn replace_secret(raw: &mut RawRow, visit: SecretVisitor<'_>) -> Result<(), 
     Ok(())
 }
 
-/// Whether importing a row needs [`CONTINUITY_LEVEL`](table::transfer::CONTINUITY_LEVEL).
+/// Whether importing a row needs `feature::TRANSFER_CONTINUITY`.
 pub fn needs_continuity(key: &[u8]) -> bool {
     let kinds = [Grants::KIND, ExportCounts::KIND, ShareFeedOrigins::KIND, TenantFeedOrigins::KIND];
     table::kind_of(key).is_some_and(|kind| kinds.contains(&kind))

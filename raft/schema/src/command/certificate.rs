@@ -6,9 +6,6 @@ use crate::table::certificate::{Certificate, OrderFailure, PendingOrder};
 
 /// The kind of the job that places one order.
 pub const CERTIFICATE_JOB: &str = "certificate";
-pub const CERTIFICATES_LEVEL: u32 = 4;
-/// From this level, an order outlasts an outage of the authority.
-pub const KEPT_ORDERS_LEVEL: u32 = 5;
 
 commands! {
     pub enum CertificateCommand in Command::Certificate {

@@ -18,8 +18,6 @@ use crate::table::sharing::ShareV1;
 use crate::table::transfer::WrappedKey;
 
 pub const ACTIONS_MAX: usize = 100;
-/// From this level, a restore also applies the restrictions made since the backup.
-pub const LATER_RESTRICTIONS_LEVEL: u32 = 4;
 /// The kind of the job that replaces lost chunks from the scheduled backups.
 pub const REPAIR_JOB: &str = "backup_repair";
 /// The most chunks that one command replaces.

@@ -6,8 +6,6 @@ use serde::{Deserialize, Serialize};
 use super::people::Users;
 use super::tables;
 
-/// The feature level from which accounts have codes.
-pub const ACCOUNT_CODES_LEVEL: u32 = 4;
 /// How long a mailed code is valid, and how long a user then has to choose a password.
 pub const CODE_LIFETIME: Duration = Duration::from_secs(15 * 60);
 pub const LINK_LIFETIME: Duration = Duration::from_secs(7 * 24 * 3_600);

@@ -28,9 +28,6 @@ tables! {
         owner Tenant, tenant_archive Exported, where deleted_with Users[0, 1];
 }
 
-/// The feature level from which deletions and changes of address are recorded.
-pub const ADDRESS_HISTORY_LEVEL: u32 = 4;
-
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccountLink {
     pub identity: ExternalIdentity,

@@ -9,9 +9,6 @@ use super::item::{ItemId, Items};
 use super::tables;
 use crate::outcome::{Invalid, Refusal};
 
-pub const ATTRIBUTES_LEVEL: u32 = 4;
-/// The feature level from which a legal hold keeps the earlier attributes of a file.
-pub const KEPT_ATTRIBUTES_LEVEL: u32 = 5;
 /// The most attributes of one item.
 pub const KEYS_MAX: usize = 32;
 pub const KEY_CHARS_MAX: usize = 64;
@@ -25,8 +22,6 @@ pub const BYTES_MAX: usize = 16 << 10;
 pub const NUMBER_MAX: f64 = 9_007_199_254_740_992.0;
 /// The key whose value must be a list.
 pub const TAGS_KEY: &str = "tags";
-/// The feature level from which tags that differ only in case are stored once.
-pub const UNIQUE_TAGS_LEVEL: u32 = 5;
 /// The keys for the question that an upload-only link asks, and for the visitor's answer.
 pub const QUESTION_KEY: &str = "request_question";
 pub const ANSWER_KEY: &str = "request_answer";

@@ -1,7 +1,7 @@
 //! The audit log, hash-chained per tenant so that tampering shows, and the stored outcomes that
 //! make retries idempotent.
 
-use node_base::{EventId, LinkId, Sha256, TenantId, Timestamp, UserId};
+use node_base::{EventId, LinkId, Sha256, TenantId, Timestamp, UserId, feature};
 use serde::{Deserialize, Serialize};
 
 use super::tables;
@@ -120,7 +120,7 @@ impl EventActor {
 
 impl Upgrade for Event {
     type Previous = Initial<EventV1>;
-    const LEVEL: u32 = 2;
+    const LEVEL: u32 = feature::AUDIT_ACTORS;
 
     fn upgrade(old: EventV1) -> Self {
         Self {

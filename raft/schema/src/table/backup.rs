@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use node_base::crypto::KeyFingerprint;
-use node_base::{JobId, NodeId, Timestamp};
+use node_base::{JobId, NodeId, Timestamp, feature};
 use serde::{Deserialize, Serialize};
 
 use super::job::JobState;
@@ -34,9 +34,6 @@ tables! {
     TargetStates(543, "backup_target_state"): () => TargetState,
         owner Cluster, tenant_archive Omitted;
 }
-
-/// From this level, the cluster remembers what runs find, and prunes on request.
-pub const FINDINGS_LEVEL: u32 = 4;
 
 pub const DAY_MINUTES: u32 = 24 * 60;
 
@@ -142,7 +139,7 @@ pub struct BackupRunV1 {
 
 impl Upgrade for BackupRun {
     type Previous = Initial<BackupRunV1>;
-    const LEVEL: u32 = FINDINGS_LEVEL;
+    const LEVEL: u32 = feature::BACKUP_FINDINGS;
 
     fn upgrade(old: BackupRunV1) -> Self {
         let BackupRunV1 { job, kind, state, error, node, started_at, finished_at, progress } = old;

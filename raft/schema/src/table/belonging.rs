@@ -4,7 +4,7 @@
 
 use node_base::{
     ConnectorId, CredentialId, InvitationId, LinkId, ProviderId, RetentionPolicyId, SessionId,
-    Sha256, ShareId, TenantId, UserId, WebhookId,
+    Sha256, ShareId, TenantId, UserId, WebhookId, feature,
 };
 use serde::{Deserialize, Serialize};
 
@@ -12,10 +12,6 @@ use super::key::{KeyReader, Part};
 use super::offboarding::Offboardings;
 use super::people::Users;
 use super::tables;
-
-pub const BELONGINGS_LEVEL: u32 = 4;
-/// The feature level from which a belonging works only while all its sponsors are active.
-pub const SOURCES_LEVEL: u32 = 5;
 
 /// Stands among the sponsors of an integration that an off-boarding has disabled, until an
 /// administrator decides about it. No user has this id.
@@ -50,7 +46,8 @@ tables! {
     SettledBelongings(686, "settled_belongings"): (TenantId, UserId) => Vec<BelongingSummary>,
         owner Tenant, tenant_archive Exported, where child_of Offboardings[0, 1];
     /// The addresses of the users whose belongings in a tenant are paused. They may be of another
-    /// tenant. Users who left below [`SOURCES_LEVEL`] have no row, so an upgrade stops nothing.
+    /// tenant. Users who left below `feature::PAUSED_BELONGINGS` have no row, so an upgrade stops
+    /// nothing.
     InactiveSources(860, "inactive_sources"): (TenantId, UserId) => String,
         owner Tenant, tenant_archive Exported;
     /// What another tenant's administrator last did with an account's password or keys.
@@ -142,8 +139,8 @@ impl Belonging {
             | Self::GuestAccess(_)
             | Self::TenantDeletion
             | Self::RetentionPolicy(_)
-            | Self::CorsOrigins => SOURCES_LEVEL,
-            _ => BELONGINGS_LEVEL,
+            | Self::CorsOrigins => feature::PAUSED_BELONGINGS,
+            _ => feature::BELONGINGS,
         }
     }
 

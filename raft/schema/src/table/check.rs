@@ -49,7 +49,7 @@ const MODULES: &[&[TableInfo]] = &[
     people::TABLES,
     super::provisioning::TABLES,
     quota::TABLES,
-    super::recovery::TABLES,
+    super::second_stage::TABLES,
     super::restore::TABLES,
     super::save::TABLES,
     super::second_factor::TABLES,

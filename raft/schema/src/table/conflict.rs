@@ -11,11 +11,6 @@ use super::item::{ItemId, Items, Version};
 use super::share::{ConflictStrategy, Shares};
 use super::tables;
 
-/// The feature level from which a version keeps its number when a conflict is resolved.
-pub const STABLE_NUMBERS_LEVEL: u32 = 5;
-/// The feature level from which a conflict keeps the attributes that were sent with its content.
-pub const CONFLICT_ATTRIBUTES_LEVEL: u32 = 5;
-
 tables! {
     Conflicts(100, "conflicts"): (TenantId, ConflictId) => Conflict,
         owner Tenant, tenant_archive Exported;

@@ -72,16 +72,6 @@ tables! {
         owner Tenant, tenant_archive Exported, where deleted_with Connectors[0, 1];
 }
 
-/// The feature level of [`RecentDeletions`].
-pub const DELETION_COUNTS_LEVEL: u32 = 4;
-/// The feature level of [`RoleLimits`], and of refusing restrictions above a target folder.
-pub const ROLE_LIMITS_LEVEL: u32 = 4;
-pub const AUTHORS_LEVEL: u32 = 4;
-/// The feature level of [`ConnectorTargets`] and [`FormerTargets`].
-pub const TARGETS_LEVEL: u32 = 5;
-/// The feature level from which a confirmation can name a run, and a rejection restores items. Also
-/// that of [`RetentionDeletions`], [`PublishedItems`] and [`RestrictedSources`].
-pub const REVIEWS_LEVEL: u32 = 5;
 /// How long the deletion guard counts a deletion.
 pub const DELETION_PERIOD: Duration = Duration::from_secs(3_600);
 
@@ -293,7 +283,8 @@ pub enum RunMode {
     ConfirmDeletions(u64),
     /// Copies what is missing on one side back from the other.
     RejectDeletions,
-    /// Like `ConfirmDeletions`, for the deletions that `run` lists. Needs [`REVIEWS_LEVEL`].
+    /// Like `ConfirmDeletions`, for the deletions that `run` lists. Needs
+    /// `feature::CONNECTOR_REVIEWS`.
     ConfirmListed {
         files: u64,
         run: JobId,
@@ -415,7 +406,7 @@ pub enum PathListKind {
     Skipped(SkipReason),
     /// Has the names of principals instead of paths.
     Unmapped,
-    /// Has one hash of all held deletions, listed or not. Needs [`REVIEWS_LEVEL`].
+    /// Has one hash of all held deletions, listed or not. Needs `feature::CONNECTOR_REVIEWS`.
     HeldDigest,
 }
 

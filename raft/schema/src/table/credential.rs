@@ -1,11 +1,11 @@
 //! Service accounts, long-lived credentials, and the group memberships that tokens assert.
 
-use node_base::{CredentialId, GroupId, Sha256, TenantId, Timestamp, UserId, sha256};
+use node_base::{CredentialId, GroupId, Sha256, TenantId, Timestamp, UserId, feature, sha256};
 use serde::{Deserialize, Serialize};
 
 use super::people::Users;
 use super::tables;
-use crate::caller::{Scope, Scopes, TOKEN_LIMITS_LEVEL, TokenLimit};
+use crate::caller::{Scope, Scopes, TokenLimit};
 use crate::format::{Initial, Upgrade, Upgraded};
 
 tables! {
@@ -56,7 +56,7 @@ pub struct ServiceAccountV1 {
 
 impl Upgrade for ServiceAccount {
     type Previous = Initial<ServiceAccountV1>;
-    const LEVEL: u32 = TOKEN_LIMITS_LEVEL;
+    const LEVEL: u32 = feature::TOKEN_LIMITS;
 
     fn upgrade(old: ServiceAccountV1) -> Self {
         Self { scopes: old.scopes, acts_for: None }
@@ -95,7 +95,7 @@ pub struct CredentialV1 {
 
 impl Upgrade for Credential {
     type Previous = Initial<CredentialV1>;
-    const LEVEL: u32 = TOKEN_LIMITS_LEVEL;
+    const LEVEL: u32 = feature::TOKEN_LIMITS;
 
     fn upgrade(old: CredentialV1) -> Self {
         let CredentialV1 { kind, name, digest, scopes, created_at, expires_at } = old;

@@ -3,7 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::{Duration, FolderId, Sha256, ShareId, TenantId, Timestamp, UploadId, UserId};
+use node_base::{
+    Duration, FolderId, Sha256, ShareId, TenantId, Timestamp, UploadId, UserId, feature,
+};
 use serde::{Deserialize, Serialize};
 
 use super::acl::Target;
@@ -30,8 +32,6 @@ pub const MULTIPART_IDLE_MAX: Duration = node_base::limits::UPLOAD_IDLE_MAX;
 pub const SHARED_NAMES_MAX: usize = 5_000;
 /// The most former names that stay reserved for one user. The oldest become free first.
 pub const FORMER_NAMES_MAX: usize = 1_000;
-/// The feature level from which users choose names for their shared items.
-pub const OWN_NAMES_LEVEL: u32 = 5;
 
 tables! {
     /// The last change anywhere below a folder. Without a row, there was none at level 2.
@@ -100,7 +100,7 @@ pub struct SharedFolderV1 {
 
 impl Upgrade for SharedFolder {
     type Previous = Initial<SharedFolderV1>;
-    const LEVEL: u32 = OWN_NAMES_LEVEL;
+    const LEVEL: u32 = feature::OWN_NAMES;
 
     fn upgrade(old: SharedFolderV1) -> Self {
         let SharedFolderV1 { name, home_name, created_at, items, refused_at } = old;

@@ -45,10 +45,6 @@ tables! {
         owner Tenant, tenant_archive Omitted, where child_of Directories[0];
 }
 
-/// From this level, a directory can check passwords, and be allowed on a private network.
-pub const SIGN_IN_LEVEL: u32 = 5;
-/// From this level, a sync lists changes for review, and links outlive a disconnect.
-pub const REVIEW_LEVEL: u32 = 5;
 /// The changes in one list. It counts the rest.
 pub const LISTED_MAX: usize = 100_000;
 
@@ -160,7 +156,7 @@ pub enum Problem {
     UnknownStatus,
     TooManyGroups,
     InvalidValue,
-    /// From [`REVIEW_LEVEL`].
+    /// From `feature::DIRECTORY_REVIEWS`.
     NewId,
     /// An ACL has no room for the deny entries that a user keeps from a group. From level 5.
     AclFull,

@@ -9,8 +9,6 @@ use super::tables;
 use crate::table;
 use crate::tables::{Reader, TableError};
 
-pub const GUESTS_LEVEL: u32 = 4;
-
 tables! {
     /// One row for each guest that is neither deleted nor converted.
     Guests(710, "guests"): (TenantId, UserId) => Guest,

@@ -10,9 +10,6 @@ use super::people::{Principal, Users};
 use super::share::Shares;
 use super::tables;
 
-/// The feature level from which a new grant gives a guest no history.
-pub const HISTORY_LEVEL: u32 = 5;
-
 tables! {
     /// Since when the ACL or a membership has let a guest or a group read the target. A grant from
     /// an earlier feature level has no row, and includes the history.

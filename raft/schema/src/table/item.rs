@@ -144,7 +144,8 @@ pub enum ItemState {
     Live,
     /// Its descendants stay `Live`, and count as trashed through it.
     Trashed(Trashed),
-    /// Gone for every caller. It is being deleted, or is in the [second trash](super::recovery).
+    /// Gone for every caller. It is being deleted, or is in the
+    /// [second-stage trash](super::second_stage).
     Purging,
 }
 

@@ -2,7 +2,7 @@
 //! upload-only link.
 
 use node_base::{
-    Duration, LinkId, Permission, Sha256, ShareId, TenantId, Timestamp, UserId, VersionId,
+    Duration, LinkId, Permission, Sha256, ShareId, TenantId, Timestamp, UserId, VersionId, feature,
 };
 use serde::{Deserialize, Serialize};
 
@@ -59,11 +59,6 @@ tables! {
         owner Tenant, tenant_archive Exported, where deleted_with Links[0, 1];
 }
 
-/// The feature level that has senders, dropped folders and links to a member's own files.
-pub const SENDERS_LEVEL: u32 = 4;
-/// The feature level from which a drop zone can ask a question.
-pub const QUESTIONS_LEVEL: u32 = 5;
-
 /// A visitor who sent something to a drop zone.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Sender {
@@ -88,7 +83,7 @@ pub struct LoggedAccess {
 
 impl Upgrade for LoggedAccess {
     type Previous = Initial<Access>;
-    const LEVEL: u32 = SENDERS_LEVEL;
+    const LEVEL: u32 = feature::LINK_SENDERS;
 
     fn upgrade(access: Access) -> Self {
         Self { access, visitor_name: None }

@@ -22,8 +22,6 @@ tables! {
         where deleted_with Items[0, 1];
 }
 
-/// The feature level from which [`EditorBases`] is written.
-pub const EDITOR_BASES_LEVEL: u32 = 5;
 /// The longest time for which a lock is granted or refreshed.
 pub const TIMEOUT_SECONDS_MAX: u32 = 7 * 24 * 3600;
 /// Bytes of a lock's owner text.

@@ -26,9 +26,6 @@ tables! {
     MailServers(930, "mail_servers"): () => MailServer, owner Cluster, tenant_archive Omitted;
 }
 
-/// The feature level at which mail has senders, time zones and summaries of link activity.
-pub const MAIL_DETAILS_LEVEL: u32 = 5;
-
 /// The key of a queued message. It changes with every attempt.
 pub type MailKey = (Timestamp, u64);
 
@@ -84,12 +81,12 @@ pub enum MailContent {
         target: Target,
         visitor_name: Option<String>,
     },
-    /// A message on behalf of a user. Needs [`MAIL_DETAILS_LEVEL`].
+    /// A message on behalf of a user. Needs `feature::MAIL_DETAILS`.
     FromUser {
         user: UserId,
         content: Box<Self>,
     },
-    /// Needs [`MAIL_DETAILS_LEVEL`].
+    /// Needs `feature::MAIL_DETAILS`.
     LinkSummary(LinkSummary),
 }
 

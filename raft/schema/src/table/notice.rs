@@ -48,7 +48,6 @@ tables! {
         where child_of Follows[0, 2, 1];
 }
 
-pub const NOTICES_LEVEL: u32 = 4;
 /// The section for what users send. Digests have their own, so that they cannot displace it.
 pub const DIRECT: u8 = 0;
 pub const DIGESTS: u8 = 1;

@@ -1,7 +1,7 @@
 //! The directory: users and groups, the tenants (organisations) that isolate them, and the partners
 //! (resellers) that administer tenants.
 
-use node_base::{GroupId, PartnerId, TenantId, Timestamp, UserId};
+use node_base::{GroupId, PartnerId, TenantId, Timestamp, UserId, feature};
 use serde::{Deserialize, Serialize};
 
 use super::item::Items;
@@ -62,7 +62,7 @@ pub struct UserLanguageV1 {
 
 impl Upgrade for UserLanguage {
     type Previous = Initial<UserLanguageV1>;
-    const LEVEL: u32 = super::mail::MAIL_DETAILS_LEVEL;
+    const LEVEL: u32 = feature::MAIL_DETAILS;
 
     fn upgrade(UserLanguageV1 { chosen, browser }: UserLanguageV1) -> Self {
         Self { chosen, browser, offsets: Vec::new() }

@@ -3,7 +3,7 @@
 //! A restore writes these rows at any feature level: its node is alone, and raises the level when
 //! it first starts.
 
-use node_base::{ConnectorId, TenantId, Timestamp};
+use node_base::{ConnectorId, TenantId, Timestamp, feature};
 use serde::{Deserialize, Serialize};
 
 use super::connector::Connectors;
@@ -59,14 +59,11 @@ impl Integration {
         Self::Purges,
     ];
 
-    /// The feature level of [`Self::Links`] and [`Self::Purges`].
-    const LINKS_LEVEL: u32 = 5;
-
     /// Returns what the restore of a backup with this feature level pauses.
     pub fn paused_by_restore(level: u32, orders_certificates: bool) -> Vec<Self> {
         let is_used = |kind: &Self| match kind {
             Self::Certificates => orders_certificates,
-            Self::Links | Self::Purges => level >= Self::LINKS_LEVEL,
+            Self::Links | Self::Purges => level >= feature::RESTORE_PAUSES_LINKS,
             _ => true,
         };
         Self::ALL.into_iter().filter(is_used).collect()

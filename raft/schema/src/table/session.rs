@@ -9,12 +9,6 @@ use super::people::Users;
 use super::tables;
 use crate::command::audit::ClientInfo;
 
-pub const SESSIONS_LEVEL: u32 = 4;
-/// The feature level from which a device can be wiped after its user is deleted, and can report a
-/// wipe without its app password.
-pub const LASTING_DEVICES_LEVEL: u32 = 5;
-pub const MISSED_WIPES_LEVEL: u32 = 5;
-
 tables! {
     /// A row whose device can be wiped outlives the deletion of its user.
     Sessions(680, "sessions"): SessionKey => Session, owner Tenant, tenant_archive Exported;
@@ -25,7 +19,7 @@ tables! {
     RevokedTokens(682, "revoked_tokens"): SessionKey => Timestamp,
         owner Tenant, tenant_archive Exported, where deleted_with Users[0, 1];
     /// Finds an unfinished wipe by the id of a token. A revoked device cannot name its user.
-    /// From [`MISSED_WIPES_LEVEL`], a revoked app password is listed before any wipe is ordered.
+    /// From `feature::MISSED_WIPES`, a revoked app password is listed before any wipe is ordered.
     OpenWipes(683, "open_wipes"): (TenantId, SessionId) => (UserId, SessionId),
         owner Tenant, tenant_archive Exported;
     /// App passwords that a Nextcloud desktop client has erased, so that it cannot ask for a wipe.

@@ -1,7 +1,7 @@
 //! Shares (folder trees with their own members, settings and trash), and invitations to them.
 
 use node_base::{
-    InvitationId, NamePolicy, PermissionSet, Role, ShareId, TenantId, Timestamp, UserId,
+    InvitationId, NamePolicy, PermissionSet, Role, ShareId, TenantId, Timestamp, UserId, feature,
 };
 use serde::{Deserialize, Serialize};
 
@@ -10,9 +10,6 @@ use super::people::Principal;
 use super::sharing::ShareV1;
 use super::tables;
 use crate::format::{Initial, Upgrade, Upgraded};
-
-/// The feature level from which an invitation belongs to an account instead of its address.
-pub const INVITEES_LEVEL: u32 = 5;
 
 tables! {
     Shares(20, "shares"): (TenantId, ShareId) => Share, in Upgraded<Share>,
@@ -40,7 +37,7 @@ tables! {
     ExpiryBackfills(27, "expiry_backfills"): () => ExpiryBackfill,
         owner Cluster, tenant_archive Omitted;
     /// The invited account, or `None` for the first account that gets the address. An invitation
-    /// that was last sent below [`INVITEES_LEVEL`] may have no row.
+    /// that was last sent below `feature::INVITEES` may have no row.
     Invitees(891, "invitees"): (TenantId, ShareId, InvitationId) => Option<UserId>,
         owner Tenant, tenant_archive Exported, where child_of Invitations[0, 1, 2];
 }
@@ -116,7 +113,7 @@ pub struct Share {
 
 impl Upgrade for Share {
     type Previous = Initial<ShareV1>;
-    const LEVEL: u32 = super::sharing::GRANTS_LEVEL;
+    const LEVEL: u32 = feature::GRANTS;
 
     fn upgrade(previous: ShareV1) -> Self {
         previous.into()

@@ -10,10 +10,6 @@ use super::people::{Principal, Users};
 use super::share::{Share, ShareKind, ShareSettings};
 use super::tables;
 
-/// The feature level from which entries record who granted them, and can end.
-pub const GRANTS_LEVEL: u32 = 4;
-/// The feature level from which a grant can have a [`LimitedRole`].
-pub const LIMITED_ROLES_LEVEL: u32 = 5;
 /// How long a request for access waits for an answer.
 pub const REQUEST_KEPT: Duration = Duration::from_secs(30 * 86_400);
 

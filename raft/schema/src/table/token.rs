@@ -7,10 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use super::tables;
 
-/// The feature level from which an exchanged token can be revoked, and a narrowed token leaves no
-/// lock, upload or restriction behind.
-pub const TOKEN_BINDINGS_LEVEL: u32 = 5;
-
 tables! {
     /// A row is deleted with its lock.
     TokenLocks(880, "token_locks"): (TenantId, ShareId, LockId) => TokenBinding,

@@ -2,7 +2,7 @@
 //! that changes with each restore or import.
 
 use node_base::crypto::KeyFingerprint;
-use node_base::{JobId, PartnerId, ShareId, TenantId};
+use node_base::{JobId, PartnerId, ShareId, TenantId, feature};
 use serde::{Deserialize, Serialize};
 
 use super::share::Shares;
@@ -10,9 +10,6 @@ use super::tables;
 use crate::backup_target::StoredTarget;
 use crate::format::{Initial, Upgrade, Upgraded};
 use crate::secret::SealedSecret;
-
-/// From this level on, cursors and sign-ins survive the move of a suspended tenant.
-pub const CONTINUITY_LEVEL: u32 = 4;
 
 tables! {
     /// Kept as long as the job.
@@ -79,7 +76,7 @@ pub struct TransferV1 {
 
 impl Upgrade for Transfer {
     type Previous = Initial<TransferV1>;
-    const LEVEL: u32 = 4;
+    const LEVEL: u32 = feature::LOSSY_TRANSFERS;
 
     fn upgrade(old: TransferV1) -> Self {
         let TransferV1 { tenant, name, import, location, access, index, has_written, summary } =

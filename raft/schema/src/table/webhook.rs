@@ -15,20 +15,16 @@ const RETRY_SECONDS: [u64; 7] = [30, 60, 300, 900, 3_600, 6 * 3_600, 24 * 3_600]
 /// The backoff of a sink or a deferred action starts at one second and doubles up to this.
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
 /// Events of one webhook that wait for a retry. At this number, an action that fails is deferred.
-/// Below [`DEFERRALS_LEVEL`], all new events wait in the audit log.
+/// Below `feature::WEBHOOK_DEFERRALS`, all new events wait in the audit log.
 pub const RETRIES_MAX: u32 = 2_000;
 /// At this number, any failure defers its action, and deferred events are sent one at a time.
 pub const RETRIES_OVERFULL: u32 = 2 * RETRIES_MAX;
 /// A failed attempt that took this long defers its action at once, since it delays the others.
 pub const SLOW_FAILURE_MS: u32 = 5_000;
-/// The feature level from which a webhook's other events pass those of a failing action.
-pub const DEFERRALS_LEVEL: u32 = 5;
 /// Attempts that the delivery log of one destination keeps.
 pub const DELIVERIES_KEPT: u64 = 1_000;
 /// Set-aside events that one destination lists.
 pub const SET_ASIDE_MAX: usize = 1_000;
-/// The feature level from which set-aside events are stored and can be resent.
-pub const SET_ASIDE_LEVEL: u32 = 4;
 const ERROR_BYTES_MAX: usize = 400;
 
 tables! {
@@ -192,7 +188,7 @@ pub struct Retry {
 
 impl Retry {
     /// Marks an attempt for one event that has no schedule: if it fails, the event is set aside.
-    /// As a stored retry it is a resend, which is due at once. Needs [`SET_ASIDE_LEVEL`].
+    /// As a stored retry it is a resend, which is due at once. Needs `feature::SET_ASIDE_EVENTS`.
     pub const FINAL: Self = Self { failures: 0, failed_at: Timestamp::from_millis(0) };
 }
 

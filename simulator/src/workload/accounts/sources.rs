@@ -3,7 +3,7 @@
 //! the first, is suspended or deleted. That lasts through a tenant move or a restore, until another
 //! administrator adopts (takes over) the key or the source returns.
 
-use node_base::{CredentialId, TenantId, Timestamp, UserId, sha256};
+use node_base::{CredentialId, TenantId, Timestamp, UserId, feature, sha256};
 use raft_meta::command::credential::{CreateApiKey, CreateServiceAccount, NewCredential};
 use raft_meta::command::people::{DecideBelongings, DeleteUser, SetSuspended, UpdateUser};
 use raft_meta::query::{credential, people};
@@ -14,7 +14,6 @@ use raft_meta::{Reader, Refusal, Scopes, TableError, UserCaller, table};
 use super::{client_for, commit, commit_as, count, is_served};
 use crate::client::{Person, sign_in_to};
 use crate::workload::json_client::JsonClient;
-use crate::workload::level;
 
 /// A key that is never adopted has this name, followed by the id of its first source. A backup of
 /// any moment can then be checked without knowing that moment.
@@ -81,7 +80,7 @@ async fn create_key(
 impl KeyChain {
     /// Creates a chain in the tenant of the client's user.
     pub(in crate::workload) async fn create(api: &JsonClient) -> Option<Self> {
-        (api.actor().shared.upgrade().level >= level::SOURCES).then_some(())?;
+        (api.actor().shared.upgrade().level >= feature::PAUSED_BELONGINGS).then_some(())?;
         let leaver = Box::pin(new_administrator(api)).await?;
         let colleague = Box::pin(new_administrator(api)).await?;
         let (tenant, user) = (leaver.tenant, leaver.user);

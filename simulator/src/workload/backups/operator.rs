@@ -10,8 +10,8 @@ use api_types::v1::backups::{BackupRun, BackupStatus};
 use api_types::v1::jobs::JobStatus;
 use bytes::Bytes;
 use node_assembly::backup::Source;
-use node_base::Duration;
 use node_base::crypto::SecretKey;
+use node_base::{Duration, feature};
 use serde_json::{Value, json};
 use simulator_world::Chance;
 
@@ -26,10 +26,6 @@ const ROUNDS: u8 = 4;
 const DAMAGES_PER_ROUND: u32 = 2;
 /// A recovery key is one repeated byte. The encryption workload counts from zero.
 const FIRST_KEY: u8 = 100;
-/// From this cluster format version on, a verification without a number covers every backup.
-const VERIFY_ALL_LEVEL: u32 = 4;
-/// From this level on, lost files can be repaired.
-const REPAIR_LEVEL: u32 = 4;
 
 fn key(byte: u8) -> SecretKey {
     SecretKey::from_bytes([byte; 32])
@@ -99,7 +95,7 @@ impl Operator {
 
     /// Leaves neither a lost file nor an incomplete backup, which would fail every verification.
     async fn lose_files(&mut self) -> Option<()> {
-        (self.actor.shared.upgrade().level >= REPAIR_LEVEL).then_some(())?;
+        (self.actor.shared.upgrade().level >= feature::FILE_REPAIR).then_some(())?;
         let mut files = Vec::new();
         Box::pin(self.lose_and_repair(&mut files)).await;
         for file in files {
@@ -246,7 +242,7 @@ impl Operator {
     async fn verify(&mut self) -> Option<()> {
         let mut covered = self.target.listed_backups();
         let number = self.pick(covered.iter().copied()).filter(|_| self.chance.happens(0.3));
-        if number.is_some() || self.actor.shared.upgrade().level < VERIFY_ALL_LEVEL {
+        if number.is_some() || self.actor.shared.upgrade().level < feature::BACKUP_FINDINGS {
             covered.clear();
         }
         let (run, key) = Box::pin(self.run("verify", number)).await?;

@@ -17,10 +17,7 @@ use api_ops::meta::query::credential::{
 use api_ops::meta::query::{level, people};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::audit::Category;
-use api_ops::meta::table::token::TOKEN_BINDINGS_LEVEL;
-use api_ops::meta::{
-    Actor, Reader, Refusal, Scope, TOKEN_LIMITS_LEVEL, TableError, TokenLimit, UserCaller,
-};
+use api_ops::meta::{Actor, Reader, Refusal, Scope, TableError, TokenLimit, UserCaller};
 use api_ops::{Call, credentials};
 use api_types::v1::auth::{
     ACCESS_TOKEN_TYPE, RESOURCE_PREFIX, TokenRequest, Tokens, USER_TOKEN_TYPE,
@@ -28,7 +25,7 @@ use api_types::v1::auth::{
 use axum::Json;
 use axum::response::{IntoResponse, Response};
 use http::{Extensions, header};
-use node_base::{Duration, Timestamp, UserId};
+use node_base::{Duration, Timestamp, UserId, feature};
 use serde::Serialize;
 
 use self::error::TokenExchangeError as Error;
@@ -137,8 +134,8 @@ fn authorize(
     (user, root): (Option<&str>, Option<Target>),
 ) -> Result<Result<UserCaller, Error>, TableError> {
     let active = level::active(tables)?;
-    if active < TOKEN_LIMITS_LEVEL {
-        let refusal = Refusal::LevelTooLow { needed: TOKEN_LIMITS_LEVEL, active };
+    if active < feature::TOKEN_LIMITS {
+        let refusal = Refusal::LevelTooLow { needed: feature::TOKEN_LIMITS, active };
         return Ok(Err(Error::Rejected("unsupported_grant_type", refusal.to_string())));
     }
     let caller = match user.map(|name| act_for(tables, now, &source, name)).transpose()? {
@@ -254,7 +251,7 @@ impl Authenticator {
         let caller = self.ops.read_linearizable(read).await??;
         let mut token = source.into_token(&caller, root, access, now)?;
         if !token.parents.is_empty()
-            && self.ops.read_local(|tables| level::active(tables)).await? < TOKEN_BINDINGS_LEVEL
+            && self.ops.read_local(|tables| level::active(tables)).await? < feature::TOKEN_BINDINGS
         {
             // A node of an earlier release would reject a token with this field.
             token.parents.clear();

@@ -5,7 +5,7 @@ mod import;
 #[cfg(test)]
 mod tests;
 
-use node_base::{Duration, Sha256, UserId, sha256};
+use node_base::{Duration, Sha256, UserId, feature, sha256};
 use raft_meta::query;
 use raft_meta::query::account_code::{self as codes, GuestAccess, LinkKey};
 use raft_schema::caller::{Caller, Scope};
@@ -15,11 +15,10 @@ use raft_schema::command::audit::{ClientInfo, Origin};
 use raft_schema::field;
 use raft_schema::outcome::{CommandOutput, Expired, Refusal};
 use raft_schema::table::account_code::{
-    ACCOUNT_CODES_LEVEL, AccountCodeState, AccountCodes, AccountKey, AccountMail, CodeKind,
-    LINK_LIFETIME, OneTimeCode,
+    AccountCodeState, AccountCodes, AccountKey, AccountMail, CodeKind, LINK_LIFETIME, OneTimeCode,
 };
 use raft_schema::table::audit::Category;
-use raft_schema::table::belonging::{Belonging, SOURCES_LEVEL, Sponsors};
+use raft_schema::table::belonging::{Belonging, Sponsors};
 use raft_schema::table::identity::Passwords;
 use raft_schema::table::mail::{Mail, MailContent};
 use raft_schema::table::people::{Tenants, User, Users};
@@ -121,7 +120,7 @@ pub(crate) fn revoke_passed_on(txn: &mut Txn<'_>, key: AccountKey) -> Result<(),
 /// Ends the codes of an account whose address changes. Codes go to the new address only if the
 /// caller may sign in as the user: a provisioning key must not get in by "forgot password".
 pub(crate) fn note_new_address(txn: &mut Txn<'_>, key: AccountKey) -> Result<(), Abort> {
-    if txn.level()? < ACCOUNT_CODES_LEVEL {
+    if txn.level()? < feature::ACCOUNT_CODES {
         return Ok(());
     }
     let gets_codes = table::has::<Passwords>(txn.reader(), &key)?
@@ -354,7 +353,7 @@ fn redeem_link(
     identity::set_password(txn, key.0, key.1, phc)?;
     update(txn, key, |state| (state.is_welcomed, state.password_set_by) = (false, link_issuer))?;
     if let Some(sponsor) = sponsor
-        && txn.level()? >= SOURCES_LEVEL
+        && txn.level()? >= feature::PAUSED_BELONGINGS
     {
         // The link's issuer may know the password, so their off-boarding lists this account.
         sponsors.extend((!sponsors.contains(&sponsor)).then_some(sponsor));

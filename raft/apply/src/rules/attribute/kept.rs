@@ -1,9 +1,9 @@
 //! Keeps the earlier attributes of files under a legal hold, until the hold ends.
 
-use node_base::{ConflictId, FileId, TenantId};
+use node_base::{ConflictId, FileId, TenantId, feature};
 use raft_meta::query::compliance::coverage::Coverage;
 use raft_schema::table::attribute::{
-    Attributes, KEPT_ATTRIBUTES_LEVEL, KeptAttributeSweeps, KeptAttributes, ReplacedAttributes,
+    Attributes, KeptAttributeSweeps, KeptAttributes, ReplacedAttributes,
 };
 use raft_schema::table::compliance::RuleId;
 use raft_schema::table::item::{ItemId, Items};
@@ -34,7 +34,7 @@ pub(super) fn keep_if_held(
 ) -> Result<(), Abort> {
     let ItemId::File(file) = item else { return Ok(()) };
     let (tenant, replaced_by) = txn.author()?;
-    if txn.level()? < KEPT_ATTRIBUTES_LEVEL || !is_held(txn.reader(), tenant, file)? {
+    if txn.level()? < feature::KEPT_ATTRIBUTES || !is_held(txn.reader(), tenant, file)? {
         return Ok(());
     }
     let newest = range::read::<KeptAttributes>(txn.reader(), &(tenant, file), None, true, 1)?;

@@ -8,7 +8,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use node_base::plant::{self, Bug};
-use node_base::{ConflictId, Permission, TenantId};
+use node_base::{ConflictId, Permission, TenantId, feature};
 use raft_meta::query;
 use raft_schema::caller::Caller;
 use raft_schema::command::UploadCommand;
@@ -16,13 +16,11 @@ use raft_schema::command::attribute::AttributeCommand;
 use raft_schema::outcome::{CommandOutput, ItemView, Refusal};
 use raft_schema::table;
 use raft_schema::table::attribute::{
-    ATTRIBUTES_LEVEL, AttributePatch, AttributeValue, Attributes, ItemAttributes, TAGS_KEY,
-    UNIQUE_TAGS_LEVEL,
+    AttributePatch, AttributeValue, Attributes, ItemAttributes, TAGS_KEY,
 };
 use raft_schema::table::change::ChangeKind;
-use raft_schema::table::conflict::{CONFLICT_ATTRIBUTES_LEVEL, ConflictAttributes};
+use raft_schema::table::conflict::ConflictAttributes;
 use raft_schema::table::item::{ItemId, Items};
-use raft_schema::table::link::QUESTIONS_LEVEL;
 use raft_schema::table::upload::{UploadState, Uploads};
 use raft_schema::tables::TableError;
 
@@ -32,7 +30,7 @@ use super::{Abort, Txn, feed, upload};
 use crate::rules::authorize;
 
 pub(super) fn run(txn: &mut Txn<'_>, command: &AttributeCommand) -> Result<CommandOutput, Abort> {
-    if matches!(txn.caller, Caller::Link(_)) && txn.level()? < QUESTIONS_LEVEL {
+    if matches!(txn.caller, Caller::Link(_)) && txn.level()? < feature::LINK_QUESTIONS {
         return Err(Refusal::WrongCaller.into());
     }
     let (mut answer, patch) = match command {
@@ -79,7 +77,7 @@ pub(crate) fn keep_in_conflict(
     conflict: ConflictId,
     patch: &AttributePatch,
 ) -> Result<(), Abort> {
-    if patch.is_empty() || txn.level()? < CONFLICT_ATTRIBUTES_LEVEL {
+    if patch.is_empty() || txn.level()? < feature::CONFLICT_ATTRIBUTES {
         return Ok(());
     }
     patch.check()?;
@@ -116,7 +114,7 @@ pub(crate) fn merge(
     let old = query::attribute::of(txn.reader(), tenant, view.id)?;
     let mut new = old.patched(patch)?;
     if patch.0.contains_key(TAGS_KEY)
-        && txn.level()? >= UNIQUE_TAGS_LEVEL
+        && txn.level()? >= feature::UNIQUE_TAGS
         && let Some(AttributeValue::List(tags)) = new.0.get_mut(TAGS_KEY)
     {
         let mut seen = BTreeSet::new();
@@ -146,7 +144,7 @@ pub(super) fn restore(
     id: ItemId,
     attributes: &Attributes,
 ) -> Result<(), Abort> {
-    if txn.level()? < ATTRIBUTES_LEVEL {
+    if txn.level()? < feature::ATTRIBUTES {
         return Ok(());
     }
     attributes.check()?;

@@ -6,7 +6,7 @@ mod findings;
 mod tests;
 
 use node_base::plant::{self, Bug};
-use node_base::{Duration, JobId, Timestamp};
+use node_base::{Duration, JobId, Timestamp, feature};
 use raft_meta::query;
 use raft_meta::query::backup::{current_run, error_of, next_run_at};
 use raft_schema::backup_target::StoredTarget;
@@ -15,8 +15,8 @@ use raft_schema::command::backup::{BACKUP_JOB, BackupCommand};
 use raft_schema::outcome::{CommandOutput, Refusal};
 use raft_schema::table::audit::{Category, Severity};
 use raft_schema::table::backup::{
-    BackupPolicy, BackupRun, BackupRuns, BackupSchedule, BackupSchedules, FINDINGS_LEVEL, RunKind,
-    RunProgress, RunTotals, TargetStates, VerificationMode,
+    BackupPolicy, BackupRun, BackupRuns, BackupSchedule, BackupSchedules, RunKind, RunProgress,
+    RunTotals, TargetStates, VerificationMode,
 };
 use raft_schema::table::chunk::BackupPins;
 use raft_schema::table::cluster::Clusters;
@@ -316,7 +316,7 @@ pub(crate) fn end(txn: &mut Txn<'_>, id: JobId, job: &Job) -> Result<(), TableEr
         (JobState::Failed, RunKind::Prune | RunKind::Delete(_)) => "backup.failed",
         (_, RunKind::Verify(_) | RunKind::Prune | RunKind::Delete(_)) => "backup.cancelled",
     };
-    if txn.level()? >= FINDINGS_LEVEL {
+    if txn.level()? >= feature::BACKUP_FINDINGS {
         if run.kind == RunKind::Backup && run.progress.snapshot.is_some() {
             findings::update_target(txn, |state| state.turn = state.turn.wrapping_add(1))?;
         }

@@ -9,7 +9,7 @@ pub(super) mod source;
 mod tests;
 
 use node_base::plant::{self, Bug};
-use node_base::{TenantId, UserId};
+use node_base::{TenantId, UserId, feature};
 use raft_meta::query::belonging::{self as query, BelongingView};
 use raft_meta::query::link::LinkState;
 use raft_meta::query::offboarding;
@@ -19,8 +19,8 @@ use raft_schema::command::{BelongingRule, Command};
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal};
 use raft_schema::table::audit::Category;
 use raft_schema::table::belonging::{
-    BELONGINGS_LEVEL, Belonging, BelongingSummary, ClusterSponsors, Disposition, PartnerAction,
-    PartnerActions, SOURCES_LEVEL, SettledBelongings, Sponsors, is_mark, offboarding_mark,
+    Belonging, BelongingSummary, ClusterSponsors, Disposition, PartnerAction, PartnerActions,
+    SettledBelongings, Sponsors, is_mark, offboarding_mark,
 };
 use raft_schema::table::cluster::JoinTokens;
 use raft_schema::table::credential::{CredentialKind, Credentials};
@@ -52,7 +52,7 @@ pub(super) fn record(
 ) -> Result<(), Abort> {
     let rule = command.spec().belonging;
     let Caller::User(caller) = txn.caller else { return Ok(()) };
-    if matches!(rule, BelongingRule::Nothing) || txn.level()? < BELONGINGS_LEVEL {
+    if matches!(rule, BelongingRule::Nothing) || txn.level()? < feature::BELONGINGS {
         return Ok(());
     }
     let (tenant, belongings) = affected_by(txn, caller.tenant, rule, output)?;
@@ -66,13 +66,13 @@ pub(super) fn only_renames(txn: &Txn<'_>, command: &Command) -> Result<bool, Tab
         Command::Connector(command) => connector::only_renames(txn, command)?,
         _ => false,
     };
-    Ok(only_renames && txn.level()? >= SOURCES_LEVEL)
+    Ok(only_renames && txn.level()? >= feature::PAUSED_BELONGINGS)
 }
 
 /// Returns the caller, and then everyone else who may know the caller's credential.
 fn caller_sponsors(txn: &Txn<'_>) -> Result<Vec<UserId>, TableError> {
     let Caller::User(caller) = txn.caller else { return Ok(Vec::new()) };
-    let credential = if txn.level()? >= SOURCES_LEVEL {
+    let credential = if txn.level()? >= feature::PAUSED_BELONGINGS {
         credential_of(caller)
     } else {
         caller.credential().map(|id| Belonging::Credential(caller.user, id))
@@ -93,7 +93,7 @@ pub(super) fn sponsor(
 
 /// The same for a belonging whose own row names the caller.
 pub(super) fn inherit(txn: &mut Txn<'_>, belonging: Belonging) -> Result<(), Abort> {
-    if txn.level()? < SOURCES_LEVEL {
+    if txn.level()? < feature::PAUSED_BELONGINGS {
         return Ok(());
     }
     let ((tenant, user), mut new) = (txn.author()?, caller_sponsors(txn)?);
@@ -228,7 +228,7 @@ pub(super) fn transfer(
     let mut kept = Vec::new();
     for (kind, id) in chosen {
         let mut of_kind = views.iter().filter(|view| view.summary.kind == *kind);
-        if id == ALL && txn.level()? >= SOURCES_LEVEL {
+        if id == ALL && txn.level()? >= feature::PAUSED_BELONGINGS {
             kept.extend(of_kind.filter(|view| view.is_transferable).take(KEPT_MAX + 1));
         } else if let Some(view) =
             of_kind.find(|view| view.summary.id == *id).filter(|view| view.is_transferable)
@@ -260,7 +260,7 @@ fn hand_over(
     (own_tenant, leaver): (TenantId, UserId),
     mut successor: UserId,
 ) -> Result<(), Abort> {
-    if view.tenant != own_tenant && txn.level()? >= SOURCES_LEVEL {
+    if view.tenant != own_tenant && txn.level()? >= feature::PAUSED_BELONGINGS {
         let row = table::get::<Users>(txn.reader(), &(own_tenant, successor))?;
         if row.and_then(|it| it.admin_role) < Some(AdminRole::PartnerAdmin) {
             successor = txn.author()?.1;
@@ -307,7 +307,7 @@ pub(super) fn begin(
     leaver: (TenantId, UserId),
     was_administrator: bool,
 ) -> Result<(), Abort> {
-    if txn.level()? < BELONGINGS_LEVEL {
+    if txn.level()? < feature::BELONGINGS {
         return Ok(());
     }
     source::require_own_password(txn, leaver.1)?;
@@ -339,7 +339,7 @@ pub(super) fn settle(
     leaver: (TenantId, UserId),
     successor: UserId,
 ) -> Result<bool, Abort> {
-    if txn.level()? < BELONGINGS_LEVEL {
+    if txn.level()? < feature::BELONGINGS {
         return Ok(true);
     }
     let mut views = query::of_sponsor(txn.reader(), &txn.viewer()?, leaver.1)?;
@@ -369,7 +369,7 @@ pub(super) fn settle(
             view.summary.disposition = Disposition::End;
         }
         let is_stopped = view.summary.disposition == Disposition::Pause
-            && txn.level()? >= SOURCES_LEVEL
+            && txn.level()? >= feature::PAUSED_BELONGINGS
             && was_enabled;
         // Another tenant's settings stay as they are.
         let stays_paused =
@@ -392,7 +392,7 @@ pub(super) fn settle(
 
 fn disable(txn: &mut Txn<'_>, tenant: TenantId, belonging: Belonging) -> Result<(), Abort> {
     if let Some(user) = belonging.account()
-        && txn.level()? >= SOURCES_LEVEL
+        && txn.level()? >= feature::PAUSED_BELONGINGS
         && txn.author()?.0 != tenant
         && table::has::<table::people::Tenants>(txn.reader(), &(tenant,))?
     {
@@ -453,7 +453,7 @@ fn audit_disposition(
 ) -> Result<(), Abort> {
     let draft =
         || Draft::info(Category::Admin, "offboarding.belonging_settled", leaver, payload(summary));
-    if tenant != own_tenant && txn.level()? >= SOURCES_LEVEL {
+    if tenant != own_tenant && txn.level()? >= feature::PAUSED_BELONGINGS {
         audit::record(txn, tenant, draft())?;
     }
     audit::record(txn, own_tenant, draft())

@@ -9,7 +9,7 @@ mod partner;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::{Duration, LEVELS, Sha256, TenantId, UserId, sha256};
+use node_base::{Duration, LEVELS, Sha256, TenantId, UserId, feature, sha256};
 use raft_meta::query::link::LinkState;
 use raft_meta::query::source::{self, Undecided};
 use raft_meta::query::{self, belonging};
@@ -18,7 +18,7 @@ use raft_schema::command::identity::ChangePassword;
 use raft_schema::command::people::DecideBelongings;
 use raft_schema::command::{TypedCommand, TypedOutput, cluster, connector, share};
 use raft_schema::table;
-use raft_schema::table::belonging::{Belonging, SOURCES_LEVEL, Sponsors};
+use raft_schema::table::belonging::{Belonging, Sponsors};
 use raft_schema::table::cluster::ActiveLevels;
 use raft_schema::table::connector::RunMode;
 
@@ -380,7 +380,7 @@ fn a_belonging_works_exactly_while_its_sources_do() {
 fn an_upgrade_stops_nothing_and_lists_what_has_no_active_source() {
     let routes = ROUTES.into_iter().filter(|route| !matches!(route, Route::Offboarding { .. }));
     for (seed, route) in routes.enumerate() {
-        let mut model = Model::new(seed, SOURCES_LEVEL - 1);
+        let mut model = Model::new(seed, feature::PAUSED_BELONGINGS - 1);
         model.depart(route).unwrap();
         let (items, mut expected) = (model.items.clone(), Vec::new());
         for (index, item) in items.iter().enumerate() {
@@ -399,7 +399,8 @@ fn an_upgrade_stops_nothing_and_lists_what_has_no_active_source() {
             expected.push((index, choice < 2 || model.has_lost_source(item)));
         }
         let before: Vec<bool> = items.iter().map(|item| model.works(item)).collect();
-        table::put::<ActiveLevels>(&mut model.fixture.tables, &(), &SOURCES_LEVEL).unwrap();
+        table::put::<ActiveLevels>(&mut model.fixture.tables, &(), &feature::PAUSED_BELONGINGS)
+            .unwrap();
         for (item, worked) in items.iter().zip(before) {
             assert_eq!(model.works(item), worked, "seed {seed}: {item:?}");
         }

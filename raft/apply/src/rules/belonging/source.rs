@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use node_base::{TenantId, UserId};
+use node_base::{TenantId, UserId, feature};
 use raft_meta::query::belonging::{BelongingView, sponsors};
 use raft_meta::query::source::{self as query, SourceState, Undecided};
 use raft_meta::query::transfer;
@@ -14,7 +14,7 @@ use raft_schema::caller::{Caller, Scope};
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal};
 use raft_schema::table::audit::Category;
 use raft_schema::table::belonging::{
-    Belonging, ClusterSponsors, Disposition, InactiveSources, SOURCES_LEVEL, Sponsors, former_staff,
+    Belonging, ClusterSponsors, Disposition, InactiveSources, Sponsors, former_staff,
 };
 use raft_schema::table::directory_sync::DirectoryStates;
 use raft_schema::table::people::{AdminRole, Tenant, Tenants, User, UserStatus, Users};
@@ -34,7 +34,8 @@ pub(in crate::rules) fn put_user(
     let old = table::get::<Users>(txn.reader(), &key)?;
     table::put::<Users>(txn.tables, &key, new)?;
     let Some(old) = old else { return Ok(()) };
-    if txn.level()? < SOURCES_LEVEL || (old.status, old.admin_role) == (new.status, new.admin_role)
+    if txn.level()? < feature::PAUSED_BELONGINGS
+        || (old.status, old.admin_role) == (new.status, new.admin_role)
     {
         return Ok(());
     }
@@ -76,7 +77,7 @@ pub(in crate::rules) fn on_tenant_status_change(
     txn: &mut Txn<'_>,
     covers: impl Fn(TenantId, &Tenant) -> bool,
 ) -> Result<(), TableError> {
-    if txn.level()? < SOURCES_LEVEL {
+    if txn.level()? < feature::PAUSED_BELONGINGS {
         return Ok(());
     }
     let mut suspended = BTreeMap::new();
@@ -114,7 +115,7 @@ pub(in crate::rules) fn on_tenant_status_change(
 
 /// Ends the join tokens of a tenant's users before its purge, after which nothing would pause them.
 pub(in crate::rules) fn end_join_tokens(txn: &mut Txn<'_>, tenant: TenantId) -> Result<(), Abort> {
-    if txn.level()? < SOURCES_LEVEL {
+    if txn.level()? < feature::PAUSED_BELONGINGS {
         return Ok(());
     }
     for ((belonging,), users) in table::all::<ClusterSponsors>(txn.reader(), &())? {
@@ -197,7 +198,7 @@ pub(super) fn require_own_password(txn: &Txn<'_>, leaver: UserId) -> Result<(), 
         && sponsors(txn.reader(), caller.tenant, Belonging::Password(caller.user))?
             .contains(&leaver)
     {
-        let rule = match txn.level()? >= SOURCES_LEVEL {
+        let rule = match txn.level()? >= feature::PAUSED_BELONGINGS {
             true => raft_meta::query::offboarding::OWN_PASSWORD_RULE,
             false => "set your password, which would end with them; change your password first",
         };

@@ -2,7 +2,7 @@
 //! ahead. One pass per table runs in bounded, resumable steps.
 
 use node_base::limits::CLOCK_SKEW_MAX;
-use node_base::{Duration, Timestamp};
+use node_base::{Duration, Timestamp, feature};
 use raft_meta::query::clock;
 use raft_schema::table::clock::{ClockReset, ClockResets};
 use raft_schema::table::{self, Key, KeyReader, Table};
@@ -128,7 +128,7 @@ pub(super) fn advance(txn: &mut Txn<'_>, limit: u32) -> Result<u32, Abort> {
     };
     // Access comes first: until its turn, a row from the wrong time is valid for too long.
     let mut passes = [access::PASSES, schedules::PASSES, content::PASSES].concat();
-    if txn.level()? >= table::history::HISTORY_LEVEL {
+    if txn.level()? >= feature::HIDDEN_HISTORY {
         passes.extend(super::history::PASSES);
     }
     let fix = Correction { from, to, now: txn.now };

@@ -6,7 +6,7 @@ use raft_schema::table;
 use raft_schema::table::attribute::KeptAttributes;
 use raft_schema::table::history::{AccessStarts, GuestGroupChanges, HistoryBarriers};
 use raft_schema::table::item::{ItemId, Items};
-use raft_schema::table::recovery::{
+use raft_schema::table::second_stage::{
     RemovalCause, RetainedByAge, RetainedItems, Retention, TokenEdits,
 };
 use raft_schema::table::webhook::Deferrals;

@@ -12,7 +12,7 @@ mod sharing;
 #[cfg(test)]
 mod tests;
 
-use node_base::Timestamp;
+use node_base::{Timestamp, feature};
 use raft_meta::query::clock::{self, ClockProblem};
 use raft_schema::command::clock::ClockCommand;
 use raft_schema::field;
@@ -28,7 +28,6 @@ use self::correction::Correction;
 use super::audit::{self, Draft};
 use super::{Abort, Txn};
 
-const JUMPS_RECORDED_LEVEL: u32 = 4;
 const ROWS_MAX: u32 = 10_000;
 
 /// Records a step of log time if it is a jump. Call it before the new time is stored.
@@ -38,7 +37,7 @@ pub(super) fn detect_jump(
     to: Timestamp,
 ) -> Result<(), TableError> {
     let skipped = to.since(from);
-    if skipped <= STEP_MAX || level::active(tables)? < JUMPS_RECORDED_LEVEL {
+    if skipped <= STEP_MAX || level::active(tables)? < feature::CLOCK_JUMPS {
         return Ok(());
     }
     // The wait is as long as the jump, so a weekend without power needs no operator.

@@ -4,7 +4,7 @@
 use std::ops::ControlFlow;
 
 use node_base::plant::{self, Bug};
-use node_base::{Duration, FileId, ShareId, TenantId, Timestamp};
+use node_base::{Duration, FileId, ShareId, TenantId, Timestamp, feature};
 use raft_meta::query::clock::confirmed_time;
 use raft_meta::query::compliance::coverage::{self, Coverage};
 use raft_meta::query::restore::are_purges_paused;
@@ -17,8 +17,8 @@ use raft_schema::table::conflict::{Conflicts, ItemConflicts};
 use raft_schema::table::item::{
     Item, ItemId, Items, Parent, TrashByAge, Version, Versions, VersionsByAge,
 };
-use raft_schema::table::recovery::RetainedByAge;
 use raft_schema::table::restore::Integration;
+use raft_schema::table::second_stage::RetainedByAge;
 use raft_schema::table::{self, Part};
 use raft_schema::tables::{Reader, TableError};
 
@@ -86,7 +86,7 @@ pub(crate) fn file_protection(
 ) -> Result<Option<Refusal>, TableError> {
     let ItemId::File(file) = id else { return Ok(None) };
     let written_at = match txn.level()? {
-        ..3 => item.modified_at,
+        ..feature::RETENTION_FROM_CONTENT => item.modified_at,
         _ => last_written(txn.reader(), (coverage.tenant, file), item)?,
     };
     let now = confirmed_time(txn.reader(), txn.now)?;

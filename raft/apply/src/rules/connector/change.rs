@@ -2,7 +2,7 @@
 //! its ACL and its sync record change atomically under the run's lease, so a node that has lost the
 //! lease changes nothing, and no imported item is ever visible without its ACL.
 
-use node_base::{ConflictId, Generation, Sha256, ShareId, TenantId};
+use node_base::{ConflictId, Generation, Sha256, ShareId, TenantId, feature};
 use raft_meta::query::connector::actor;
 use raft_schema::caller::Caller;
 use raft_schema::chain::Chain;
@@ -13,8 +13,8 @@ use raft_schema::command::{Command, ComputedChecksum, ItemCommand, SyncCommand, 
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal};
 use raft_schema::table;
 use raft_schema::table::connector::{
-    AUTHORS_LEVEL, AuthoredItem, AuthoredItems, ConnectorRuns, ConnectorStates, DeletedFiles,
-    REVIEWS_LEVEL, RetentionDeletions, RunCounts, SyncRecord, SyncRecords,
+    AuthoredItem, AuthoredItems, ConnectorRuns, ConnectorStates, DeletedFiles, RetentionDeletions,
+    RunCounts, SyncRecord, SyncRecords,
 };
 use raft_schema::table::item::{Body, Children, ItemId, ItemState, Items};
 use raft_schema::table::save::{Departures, SaveSign};
@@ -59,7 +59,7 @@ pub(super) fn apply_all(
     {
         // Keeping both writes the restored content to the source, where another file with more
         // readers may have taken the name.
-        let asks = txn.level()? >= REVIEWS_LEVEL;
+        let asks = txn.level()? >= feature::CONNECTOR_REVIEWS;
         strategy = if asks { ConflictStrategy::Manual } else { ConflictStrategy::KeepBoth };
     }
     let scope = Scope { lease, share: row.share, generation: state.generation, strategy };
@@ -184,7 +184,7 @@ fn act(
             return Ok((item, None, Vec::new()));
         }
         ChangeAction::Forget(item) => {
-            if txn.level()? >= REVIEWS_LEVEL {
+            if txn.level()? >= feature::CONNECTOR_REVIEWS {
                 table::delete::<RetentionDeletions>(txn.tables, &scope.key(item))?;
             }
             table::delete::<SyncRecords>(txn.tables, &scope.key(item))?;
@@ -223,7 +223,7 @@ fn note_authored(
     source_owner: u64,
 ) -> Result<(), TableError> {
     let key = (scope.lease.tenant, item);
-    if txn.level()? < AUTHORS_LEVEL || !table::has::<Items>(txn.reader(), &key)? {
+    if txn.level()? < feature::CONNECTOR_AUTHORS || !table::has::<Items>(txn.reader(), &key)? {
         return Ok(());
     }
     let (connector, generation) = (scope.lease.connector, scope.generation);

@@ -1,12 +1,12 @@
 //! Counts the files that a connector (a sync with an external file server) has recently deleted, so
 //! that its mass-deletion guard also catches deletions spread over several runs.
 
-use node_base::{ShareId, TenantId};
+use node_base::{ShareId, TenantId, feature};
 use raft_schema::command::connector::{ChangeAction, ConnectorChange};
 use raft_schema::table;
 use raft_schema::table::connector::{
-    ConnectorStates, Connectors, DELETION_COUNTS_LEVEL, DeletedFiles, DeletionCount, REVIEWS_LEVEL,
-    RecentDeletions, RetentionDeletions, SyncRecords,
+    ConnectorStates, Connectors, DeletedFiles, DeletionCount, RecentDeletions, RetentionDeletions,
+    SyncRecords,
 };
 use raft_schema::table::item::ItemId;
 use raft_schema::tables::TableError;
@@ -28,7 +28,7 @@ pub(super) fn of_change(change: &ConnectorChange) -> DeletedFiles {
 
 /// Keeps one count for each minute of the period.
 pub(super) fn add(txn: &mut Txn<'_>, key: Key, mut files: DeletedFiles) -> Result<(), TableError> {
-    if files == DeletedFiles::default() || txn.level()? < DELETION_COUNTS_LEVEL {
+    if files == DeletedFiles::default() || txn.level()? < feature::CONNECTOR_DELETION_COUNTS {
         return Ok(());
     }
     let at = txn.now;
@@ -44,7 +44,7 @@ pub(super) fn add(txn: &mut Txn<'_>, key: Key, mut files: DeletedFiles) -> Resul
 }
 
 pub(super) fn reset(txn: &mut Txn<'_>, key: Key) -> Result<(), TableError> {
-    if txn.level()? < DELETION_COUNTS_LEVEL {
+    if txn.level()? < feature::CONNECTOR_DELETION_COUNTS {
         return Ok(());
     }
     table::delete::<RecentDeletions>(txn.tables, &key)
@@ -56,7 +56,7 @@ pub(crate) fn hold(
     (tenant, share): (TenantId, ShareId),
     file: ItemId,
 ) -> Result<(), TableError> {
-    if txn.level()? < REVIEWS_LEVEL {
+    if txn.level()? < feature::CONNECTOR_REVIEWS {
         return Ok(());
     }
     let connectors = table::all::<Connectors>(txn.reader(), &(tenant,))?;

@@ -1,14 +1,14 @@
 //! Lists folders whose ACLs a connector imported from an external file server but no longer
 //! refreshes, so that an administrator can review the stale permissions.
 
-use node_base::TenantId;
+use node_base::{TenantId, feature};
 use raft_meta::query::connector::former::undecided;
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::connector::{
-    Connector, ConnectorState, ConnectorTargets, FormerTarget, FormerTargets, TARGETS_LEVEL,
+    Connector, ConnectorState, ConnectorTargets, FormerTarget, FormerTargets,
 };
 use raft_schema::table::item::ItemId;
 use raft_schema::tables::TableError;
@@ -32,7 +32,7 @@ pub(super) fn note(
     state: &ConnectorState,
     cause: Cause,
 ) -> Result<(), TableError> {
-    if !row.rules.permissions || txn.level()? < TARGETS_LEVEL {
+    if !row.rules.permissions || txn.level()? < feature::CONNECTOR_TARGETS {
         return Ok(());
     }
     prune(txn, key.0)?;

@@ -1,9 +1,9 @@
 //! Remembers which items a connector's source (an external file server) may have had. The source
 //! may have restricted such an item, so it does not return there without a decision.
 
-use node_base::TenantId;
+use node_base::{TenantId, feature};
 use raft_schema::table;
-use raft_schema::table::connector::{ConnectorStates, PublishedItems, REVIEWS_LEVEL};
+use raft_schema::table::connector::{ConnectorStates, PublishedItems};
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::tables::TableError;
 
@@ -13,7 +13,7 @@ use crate::rules::Txn;
 /// An item that was purged during the run gets no row.
 pub(super) fn mark(txn: &mut Txn<'_>, (tenant, id): Key, item: ItemId) -> Result<(), TableError> {
     let key = (tenant, item);
-    if txn.level()? < REVIEWS_LEVEL || !table::has::<Items>(txn.reader(), &key)? {
+    if txn.level()? < feature::CONNECTOR_REVIEWS || !table::has::<Items>(txn.reader(), &key)? {
         return Ok(());
     }
     let mut connectors = vec![id];
@@ -28,7 +28,7 @@ pub(super) fn mark(txn: &mut Txn<'_>, (tenant, id): Key, item: ItemId) -> Result
 /// A backup does not say where an item was published later, so every connector counts.
 pub(crate) fn restore(txn: &mut Txn<'_>, tenant: TenantId, item: ItemId) -> Result<(), TableError> {
     let keys = table::some::<ConnectorStates>(txn.reader(), &(tenant,), CONNECTORS_MAX)?;
-    if !keys.is_empty() && txn.level()? >= REVIEWS_LEVEL {
+    if !keys.is_empty() && txn.level()? >= feature::CONNECTOR_REVIEWS {
         let connectors: Vec<_> = keys.into_iter().map(|(_, id)| id).collect();
         table::put::<PublishedItems>(txn.tables, &(tenant, item), &connectors)?;
     }

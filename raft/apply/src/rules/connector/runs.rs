@@ -1,7 +1,7 @@
 //! Starts, cancels and ends the runs of a connector, which syncs with an external file server. Each
 //! run is a leased background job, and a connector has one run at a time.
 
-use node_base::{Duration, JobId, Timestamp};
+use node_base::{Duration, JobId, Timestamp, feature};
 use raft_meta::query::connector::{INTERRUPTED, is_paused_by_sponsor, is_running};
 use raft_schema::caller::Caller;
 use raft_schema::command::connector::{CONNECTOR_JOB, PRINCIPALS_MAX, RunEnd, RunLease};
@@ -58,8 +58,9 @@ pub(super) fn start(txn: &mut Txn<'_>, key: Key, mode: RunMode) -> Result<JobId,
     };
     if let Some((action, files)) = decision {
         // A rejection also copies back the imported items that a run has reported as kept back.
-        let may_publish =
-            mode == RunMode::RejectDeletions && state.error_count > 0 && txn.level()? >= 5;
+        let may_publish = mode == RunMode::RejectDeletions
+            && state.error_count > 0
+            && txn.level()? >= feature::CONNECTOR_REVIEWS;
         if state.held_deletions == 0 && !may_publish {
             return Err(field::rule("id", "no deletions are waiting for a decision").into());
         }
@@ -211,7 +212,7 @@ pub(super) fn report_paths(
 
 fn delete_run(txn: &mut Txn<'_>, (tenant, id): Key, number: u64) -> Result<(), TableError> {
     table::delete::<ConnectorRuns>(txn.tables, &(tenant, id, number))?;
-    if txn.level()? >= 3 {
+    if txn.level()? >= feature::CONNECTOR_RUN_DETAILS {
         table::delete::<RunPaths>(txn.tables, &(tenant, id, number))?;
     }
     Ok(())
@@ -254,7 +255,7 @@ fn is_uneventful(
     let holds_others = run.report.held_deletions > 0 && run.report.held_deletions != held;
     let has_recovered = run.status != RunStatus::Failed
         && previous.as_ref().is_some_and(|run| run.status == RunStatus::Failed);
-    if (holds_others || has_recovered) && txn.level()? >= 3 {
+    if (holds_others || has_recovered) && txn.level()? >= feature::CONNECTOR_RUN_DETAILS {
         return Ok(false);
     }
     let known: Vec<PathError> = previous.map(|run| run.report.errors).unwrap_or_default();

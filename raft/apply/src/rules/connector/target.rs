@@ -4,12 +4,10 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use node_base::FolderId;
+use node_base::{FolderId, feature};
 use raft_meta::query::connector::target::{existing, locate};
 use raft_schema::table;
-use raft_schema::table::connector::{
-    Connector, ConnectorState, ConnectorTargets, SyncRecords, TARGETS_LEVEL,
-};
+use raft_schema::table::connector::{Connector, ConnectorState, ConnectorTargets, SyncRecords};
 use raft_schema::table::item::ItemId;
 use raft_schema::tables::TableError;
 
@@ -24,7 +22,7 @@ pub(super) fn bind(
     state: &ConnectorState,
 ) -> Result<(), TableError> {
     if row.target_path.is_empty()
-        || txn.level()? < TARGETS_LEVEL
+        || txn.level()? < feature::CONNECTOR_TARGETS
         || table::has::<ConnectorTargets>(txn.reader(), &key)?
     {
         return Ok(());
@@ -37,7 +35,7 @@ pub(super) fn bind(
 }
 
 /// Returns the one folder that all synced items are below. If they were written before
-/// [`TARGETS_LEVEL`], the path may lead elsewhere by now.
+/// `feature::CONNECTOR_TARGETS`, the path may lead elsewhere by now.
 fn recorded_root(
     txn: &Txn<'_>,
     (tenant, id): Key,
@@ -72,7 +70,7 @@ pub(super) fn is_replaced(
 }
 
 pub(super) fn unbind(txn: &mut Txn<'_>, key: Key) -> Result<(), TableError> {
-    if txn.level()? < TARGETS_LEVEL {
+    if txn.level()? < feature::CONNECTOR_TARGETS {
         return Ok(());
     }
     table::delete::<ConnectorTargets>(txn.tables, &key)

@@ -2,7 +2,7 @@ mod deletions;
 mod former;
 mod restrictions;
 
-use node_base::{ConnectorId, JobId};
+use node_base::{ConnectorId, JobId, feature};
 use raft_schema::command::connector::{
     ApplyChanges, ChangeAction, ChangeResults, ConnectorChange, Create, Delete, DeleteStaleRecords,
     ImportedAcl, RunLease, StartRun,
@@ -178,7 +178,7 @@ fn changes_need_the_current_lease_and_spare_what_users_added() {
 #[test]
 fn a_target_that_was_renamed_before_level_5_is_found_through_its_records() {
     use raft_schema::command::connector::{ReportRun, RunEnd};
-    use raft_schema::table::connector::{ConnectorTargets, RunReport, TARGETS_LEVEL};
+    use raft_schema::table::connector::{ConnectorTargets, RunReport};
 
     let mut fixture = at_level(4);
     let mut row = settings(&fixture);
@@ -201,7 +201,12 @@ fn a_target_that_was_renamed_before_level_5_is_found_through_its_records() {
     as_node(&mut fixture, ReportRun { run, report, end }).unwrap();
     assert!(table::all::<ConnectorTargets>(&fixture.tables, &()).unwrap().is_empty());
 
-    table::put::<table::cluster::ActiveLevels>(&mut fixture.tables, &(), &TARGETS_LEVEL).unwrap();
+    table::put::<table::cluster::ActiveLevels>(
+        &mut fixture.tables,
+        &(),
+        &feature::CONNECTOR_TARGETS,
+    )
+    .unwrap();
     start_run(&mut fixture, id, RunMode::Manual);
     let view = raft_meta::query::connector::find(&fixture.tables, fixture.tenant, id).unwrap();
     assert_eq!(view.unwrap().row.target_path, "renamed");

@@ -1,11 +1,11 @@
 //! Manages service accounts: users for programs, without a password or a personal share.
 
-use node_base::{GroupId, TenantId, UserId};
+use node_base::{GroupId, TenantId, UserId, feature};
 use raft_schema::caller::{Scope, Scopes};
 use raft_schema::command::credential::NewCredential;
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
 use raft_schema::table::audit::Category;
-use raft_schema::table::belonging::{Belonging, SOURCES_LEVEL};
+use raft_schema::table::belonging::Belonging;
 use raft_schema::table::credential::{
     CredentialKind, Credentials, CredentialsByDigest, ExternalIdentity, ServiceAccount,
     ServiceAccounts,
@@ -142,7 +142,7 @@ pub(super) fn update(
     }
     if let Some(scopes) = scopes {
         row.admin_role = role_for(txn, scopes)?;
-        if row.admin_role != old.admin_role && txn.level()? >= SOURCES_LEVEL {
+        if row.admin_role != old.admin_role && txn.level()? >= feature::PAUSED_BELONGINGS {
             crate::rules::people::group::announce_role_change(txn, (tenant, id))?;
         }
         payload.push(("scopes", scope_list(scopes)));
@@ -177,8 +177,10 @@ pub(super) fn update(
 fn role_for(txn: &Txn<'_>, scopes: Scopes) -> Result<Option<AdminRole>, Abort> {
     if scopes.contains(Scope::PartnerAdmin) {
         let rule = match txn.level()? {
-            ..3 => "can only be files:read, files:write and tenant:admin",
-            3 => "can only be files:read, files:write, tenant:admin and tenant:provision",
+            ..feature::PROVISIONING_SCOPE => "can only be files:read, files:write and tenant:admin",
+            feature::PROVISIONING_SCOPE..feature::TOKEN_LIMITS => {
+                "can only be files:read, files:write, tenant:admin and tenant:provision"
+            }
             _ => {
                 "can only be files:read, files:write, tenant:admin, tenant:provision and users:act"
             }

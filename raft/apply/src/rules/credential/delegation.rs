@@ -6,7 +6,7 @@
 #[cfg(test)]
 mod tests;
 
-use node_base::{GroupId, TenantId, Timestamp, UserId};
+use node_base::{GroupId, TenantId, Timestamp, UserId, feature};
 use raft_meta::query::account_link::is_unclaimed;
 use raft_meta::query::credential::may_provision;
 use raft_schema::caller::{Caller, Scope, Scopes, UserCaller};
@@ -64,7 +64,7 @@ pub(in crate::rules) fn check(txn: &Txn<'_>, command: &Command) -> Result<(), Ab
         _ => viewer.administers(),
     };
     // Other callers get the command's own refusal, which reveals nothing about its target.
-    if txn.level()? < 3 || !is_authorized {
+    if txn.level()? < feature::CREDENTIAL_LIMITS || !is_authorized {
         return Ok(());
     }
     if granted.role > viewer.admin_role() {

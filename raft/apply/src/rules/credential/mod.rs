@@ -9,13 +9,12 @@ mod limit_tests;
 #[cfg(test)]
 mod tests;
 
-use node_base::{CredentialId, Permission, TenantId, UserId};
+use node_base::{CredentialId, Permission, TenantId, UserId, feature};
 use raft_meta::access::id_text;
 use raft_meta::query::credential::{check_root, require_sign_in};
 use raft_schema::caller::{Scope, Scopes, TokenLimit};
 use raft_schema::command::credential::{CredentialCommand, NewCredential};
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
-use raft_schema::table::account_link::ADDRESS_HISTORY_LEVEL;
 use raft_schema::table::audit::Category;
 use raft_schema::table::belonging::Belonging;
 use raft_schema::table::credential::{
@@ -237,7 +236,7 @@ pub(crate) fn keep_user_name(
     user: (TenantId, UserId),
     old_email: &str,
 ) -> Result<(), TableError> {
-    if txn.level()? < ADDRESS_HISTORY_LEVEL {
+    if txn.level()? < feature::ADDRESS_HISTORY {
         return Ok(());
     }
     for key in table::some::<Credentials>(txn.reader(), &user, CREDENTIALS_MAX)? {
@@ -249,7 +248,7 @@ pub(crate) fn keep_user_name(
 }
 
 pub(crate) fn forget(txn: &mut Txn<'_>, tenant: TenantId, user: UserId) -> Result<(), TableError> {
-    if txn.level()? < 2 {
+    if txn.level()? < feature::CREDENTIALS {
         return Ok(());
     }
     for (key, row) in table::all::<Credentials>(txn.reader(), &(tenant, user))? {

@@ -9,7 +9,7 @@ mod shared_tests;
 #[cfg(test)]
 mod tests;
 
-use node_base::{Permission, TenantId};
+use node_base::{Permission, TenantId, feature};
 use raft_meta::access;
 use raft_schema::chain::Chain;
 use raft_schema::command::dav::{DavCommand, PropertyPatch};
@@ -78,7 +78,7 @@ pub(crate) fn stamp_ancestors(
     change: &Change,
 ) -> Result<(), TableError> {
     let old_parent = change.old.as_ref().and_then(|(parent, _)| *parent);
-    if (change.parent.is_none() && old_parent.is_none()) || txn.level()? < 2 {
+    if (change.parent.is_none() && old_parent.is_none()) || txn.level()? < feature::FOLDER_STAMPS {
         return Ok(());
     }
     let stamp = FolderStamp { index: txn.index, at: txn.now };

@@ -3,7 +3,7 @@
 //! Parts only hold references to chunks. The file is committed like any other, with the chunks of
 //! all parts, and the upload is discarded afterwards.
 
-use node_base::{TenantId, UploadId, UserId};
+use node_base::{TenantId, UploadId, UserId, feature};
 use raft_meta::query::{Denied, dav, token};
 use raft_schema::caller::Scope;
 use raft_schema::command::NewChunk;
@@ -80,7 +80,7 @@ pub(super) fn put_part(
     table::put::<UploadParts>(txn.tables, &(tenant, upload.id, part.to_owned()), &row)?;
     table::put::<MultipartUploads>(txn.tables, &key, &upload)?;
     token_limit::bind_upload(txn, upload.id)?;
-    if txn.level()? >= 3 {
+    if txn.level()? >= feature::UPLOAD_EVICTION {
         make_room(txn, &key)?;
     }
     Ok(CommandOutput::Received { redundant })

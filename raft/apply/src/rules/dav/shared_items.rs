@@ -1,11 +1,11 @@
 //! Backs WebDAV's "Shared with me" folder: stores a stable name for each shared item, and lets its
 //! recipient undo deletions without access to the rest of the share.
 
-use node_base::{Name, NamePolicy, Permission};
+use node_base::{Name, NamePolicy, Permission, feature};
 use raft_meta::access;
 use raft_meta::query::dav::fold_mount_name as fold;
 use raft_meta::query::dav::shared_folder::{
-    SHARED_FOLDER_LEVEL, add_names, new_folder, stored_folder, take_free_name, taken_names,
+    add_names, new_folder, stored_folder, take_free_name, taken_names,
 };
 use raft_meta::query::shared_item;
 use raft_meta::query::tree::holder;
@@ -122,7 +122,7 @@ fn check_count(items: &[ItemId]) -> Result<(), Refusal> {
 /// A caller who deleted a shared item itself may put it back. An item whose folder is in the trash
 /// returns to the nearest folder above it, because the root is outside what was shared.
 pub(crate) fn restore_folder(txn: &mut Txn<'_>, chain: &Chain) -> Result<Option<Chain>, Abort> {
-    if txn.level()? < SHARED_FOLDER_LEVEL || chain.share.trashed.is_some() {
+    if txn.level()? < feature::SHARED_FOLDER || chain.share.trashed.is_some() {
         return Ok(None);
     }
     let (viewer, mut folder) = (txn.viewer()?, chain.parent());

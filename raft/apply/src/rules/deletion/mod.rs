@@ -8,7 +8,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use node_base::{Duration, PartnerId, TenantId, Timestamp};
+use node_base::{Duration, PartnerId, TenantId, Timestamp, feature};
 use raft_meta::query;
 use raft_meta::query::compliance::coverage::Coverage;
 use raft_schema::caller::Caller;
@@ -67,7 +67,8 @@ pub(super) fn run(txn: &mut Txn<'_>, command: &DeletionCommand) -> Result<Comman
 
 /// Whether the tenant no longer exists. None is deleted below feature level 3.
 pub(super) fn is_gone(txn: &Txn<'_>, tenant: TenantId) -> Result<bool, TableError> {
-    Ok(!table::has::<Tenants>(txn.reader(), &(tenant,))? && txn.level()? >= 3)
+    Ok(!table::has::<Tenants>(txn.reader(), &(tenant,))?
+        && txn.level()? >= feature::TENANT_DELETION)
 }
 
 /// Rejects a node's late command for a deleted tenant.

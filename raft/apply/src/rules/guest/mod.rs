@@ -6,7 +6,7 @@ mod rules;
 #[cfg(test)]
 mod tests;
 
-use node_base::{Duration, TenantId, Timestamp, UserId};
+use node_base::{Duration, TenantId, Timestamp, UserId, feature};
 use raft_meta::{access, query};
 use raft_schema::chain::Chain;
 use raft_schema::command::guest::GuestCommand;
@@ -16,8 +16,8 @@ use raft_schema::table;
 use raft_schema::table::audit::Category;
 use raft_schema::table::belonging::Belonging;
 use raft_schema::table::guest::{
-    self, GUESTS_LEVEL, Guest, GuestPolicies, GuestPolicy, Guests, InvitationCount,
-    SponsorInvitations, TenantInvitations,
+    self, Guest, GuestPolicies, GuestPolicy, Guests, InvitationCount, SponsorInvitations,
+    TenantInvitations,
 };
 use raft_schema::table::people::{Principal, ProvisioningSource, Tenants, User, UserStatus, Users};
 use raft_schema::tables::TableError;
@@ -124,8 +124,8 @@ pub(crate) fn user_for_address(txn: &mut Txn<'_>, email: &str) -> Result<Address
         None => {}
     }
     let active = txn.level()?;
-    if active < GUESTS_LEVEL {
-        return Err(Refusal::LevelTooLow { needed: GUESTS_LEVEL, active }.into());
+    if active < feature::GUESTS {
+        return Err(Refusal::LevelTooLow { needed: feature::GUESTS, active }.into());
     }
     // Mail is the guest's only way in, so a pasted `Name <address>` or a list must not pass.
     let is_special =

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use node_base::{Permission, limits};
+use node_base::{Permission, feature, limits};
 use raft_meta::query::tree::holder;
 use raft_schema::chain::{Chain, parent_of};
 use raft_schema::command::{BatchFile, BatchTarget, FileDestination, ParentRef};
@@ -17,9 +17,6 @@ use super::commit::{self, Committed, Prepared, prepare, stored_file};
 use super::create;
 use super::tree::{destination_of, load_live, name_conflict, parse_name};
 use crate::rules::{Abort, Txn, attribute, content};
-
-/// The feature level from which a batch cannot store one file under two spellings of its path.
-const ONE_SPELLING_LEVEL: u32 = 5;
 
 /// Commits the files, each with the attribute patch at its position if there is one.
 pub(crate) fn files(
@@ -40,7 +37,7 @@ pub(crate) fn files(
             let (mut status, unused) = commit_one(txn, place, file)?;
             if let Some((id, path)) = stored_by_path(file, &status)
                 && paths.get(&id).is_some_and(|first| differ_in_spelling(first, path))
-                && txn.level()? >= ONE_SPELLING_LEVEL
+                && txn.level()? >= feature::ONE_SPELLING
             {
                 return Err(name_conflict(txn, id)?.into());
             }

@@ -3,15 +3,16 @@
 //! All write paths end here. The caller hands over one [reference](crate::rules::content) to the
 //! content, which passes to a version or a conflict, or is released if the content is unchanged.
 
-use node_base::{ConflictId, FileId, Permission, ShareId, TenantId, Timestamp, UserId, VersionId};
+use node_base::{
+    ConflictId, FileId, Permission, ShareId, TenantId, Timestamp, UserId, VersionId, feature,
+};
 use raft_meta::query;
 use raft_schema::chain::{Chain, policy};
 use raft_schema::command::{FileDestination, NewContent, NewFile};
 use raft_schema::outcome::{CommandOutput, Invalid, ItemView, Refusal};
 use raft_schema::table::change::ChangeKind;
 use raft_schema::table::conflict::{
-    Conflict, ConflictKind, Conflicts, FileMetadata, ItemConflicts, STABLE_NUMBERS_LEVEL,
-    ShareConflicts, VersionCounters,
+    Conflict, ConflictKind, Conflicts, FileMetadata, ItemConflicts, ShareConflicts, VersionCounters,
 };
 use raft_schema::table::item::{
     Body, Checksum, ChunkRef, Content, File, Item, ItemId, Version, Versions,
@@ -269,7 +270,7 @@ fn update_stat(txn: &mut Txn<'_>, chain: &Chain, prepared: &Prepared) -> Result<
     (file.client_modified_at, file.executable) = (at, prepared.executable);
     version::copy_stat(txn, (tenant, id), file)?;
     save(txn, tenant, ItemId::File(id), &mut item)?;
-    if txn.level()? >= 3 {
+    if txn.level()? >= feature::AUDIT_DETAILS {
         record_change(txn, "file.changed", chain, Vec::new())?;
     }
     let draft = feed_draft(ItemId::File(id), &item, ChangeKind::Updated);
@@ -324,7 +325,8 @@ pub(crate) fn conflict(
 
 /// Stores the losing side of a conflict as an old version, under the next unused number.
 ///
-/// Below [`STABLE_NUMBERS_LEVEL`], the current version then moves to the number after that.
+/// Below `feature::STABLE_VERSION_NUMBERS`, the current version then moves to the number after
+/// that.
 pub(crate) fn insert_loser(
     txn: &mut Txn<'_>,
     chain: &Chain,
@@ -339,7 +341,7 @@ pub(crate) fn insert_loser(
     let size = signed(version.size);
     let delta = Delta { bytes: size, version_bytes: size, ..Delta::default() };
     quota::charge(txn, tenant, item.share, item.owner, delta)?;
-    if txn.level()? >= STABLE_NUMBERS_LEVEL {
+    if txn.level()? >= feature::STABLE_VERSION_NUMBERS {
         table::put::<VersionCounters>(txn.tables, &(tenant, id), &number)?;
     } else {
         let top = table::get::<Versions>(txn.reader(), &(tenant, id, file.version))?;

@@ -3,7 +3,7 @@
 //! Level 1 limits the folders *above* an item, which lets a folder itself be one level too deep.
 //! Such trees keep working: only a change that puts a folder deeper than it was is checked.
 
-use node_base::{FolderId, ShareId, TenantId, limits};
+use node_base::{FolderId, ShareId, TenantId, feature, limits};
 use raft_meta::query::tree::contents;
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Invalid, Refusal};
@@ -18,7 +18,7 @@ use crate::rules::{Abort, Txn};
 const SEARCH_MAX: usize = 10_000;
 
 pub(super) fn check_new_folder(txn: &Txn<'_>, parent: &Chain) -> Result<(), Abort> {
-    if parent.items.len() >= limits::DEPTH_MAX && txn.level()? >= 2 {
+    if parent.items.len() >= limits::DEPTH_MAX && txn.level()? >= feature::DEPTH_LIMIT {
         return Err(too_deep());
     }
     Ok(())
@@ -33,7 +33,7 @@ pub(super) fn check_subtree(
     (folder, levels): (FolderId, u32),
 ) -> Result<(), Abort> {
     let above = parent.items.len();
-    if above + (levels as usize) < limits::DEPTH_MAX || txn.level()? < 2 {
+    if above + (levels as usize) < limits::DEPTH_MAX || txn.level()? < feature::DEPTH_LIMIT {
         return Ok(());
     }
     let Some(source) = Chain::of(txn.reader(), tenant, ItemId::Folder(folder))? else {

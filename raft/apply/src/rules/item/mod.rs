@@ -28,7 +28,7 @@ use raft_schema::table::item::ItemId;
 use raft_schema::tables::TableError;
 
 use super::{Abort, Txn};
-use crate::rules::recovery;
+use crate::rules::second_stage;
 
 pub(crate) use change::Update;
 pub(crate) use commit::{Committed, Prepared, commit};
@@ -64,7 +64,7 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &ItemCommand) -> Result<CommandOut
             purge::item(txn, *item, subtree::Descendants::Check).map(|()| CommandOutput::Done)
         }
         ItemCommand::PrepareRecovery { item, rows } => {
-            recovery::restore::prepare_command(txn, *item, *rows).map(CommandOutput::Processed)
+            second_stage::restore::prepare_command(txn, *item, *rows).map(CommandOutput::Processed)
         }
         ItemCommand::RestoreVersion { file, number } => {
             version::restore(txn, *file, *number).map(CommandOutput::Item)

@@ -14,7 +14,7 @@ use raft_schema::table::acl::Target;
 use raft_schema::table::change::VisibilityChanges;
 use raft_schema::table::item::{Item, ItemId, ItemState, Items, Purges};
 use raft_schema::table::people::Tenants;
-use raft_schema::table::recovery::RemovalCause;
+use raft_schema::table::second_stage::RemovalCause;
 use raft_schema::table::share::Shares;
 use raft_schema::tables::{Reader, TableError};
 
@@ -24,7 +24,7 @@ use super::tree::{leaf, permitted, record, save, unindex_trash, unlist};
 use super::{trash, version};
 use crate::rules::compliance::guard::{self, Expiring};
 use crate::rules::quota::{self, Delta};
-use crate::rules::{Abort, Txn, feed, people, permission, recovery};
+use crate::rules::{Abort, Txn, feed, people, permission, second_stage};
 
 /// The most versions that the purge command itself removes.
 const AT_ONCE_MAX: usize = 64;
@@ -43,10 +43,10 @@ pub(crate) fn plan(txn: &mut Txn<'_>, id: ItemId) -> Result<Chain, Abort> {
 /// Deletes an item permanently, whether or not it is in the trash. Requires DELETE on it and on all
 /// its descendants. Unless the caller administers the share, the item is retained.
 pub(crate) fn item(txn: &mut Txn<'_>, id: ItemId, descendants: Descendants) -> Result<(), Abort> {
-    if let Some(chain) = recovery::restore::open(txn, id, Permission::Delete)? {
+    if let Some(chain) = second_stage::restore::open(txn, id, Permission::Delete)? {
         guard::require_purgeable(txn, &chain, Descendants::Check)?;
         let (tenant, _) = txn.author()?;
-        recovery::destroy(txn, (tenant, id))?;
+        second_stage::destroy(txn, (tenant, id))?;
         return record(txn, tenant, action(id), id, Vec::new());
     }
     execute(txn, id, descendants, true)
@@ -86,9 +86,9 @@ fn execute(
     }
     enqueue(txn, tenant, id, item)?;
     record(txn, tenant, action(id), id, Vec::new())?;
-    if loses_content && recovery::retains(txn, &chain)? {
+    if loses_content && second_stage::retains(txn, &chain)? {
         table::delete::<Purges>(txn.tables, &(tenant, id))?;
-        return recovery::retain(txn, id, &chain, RemovalCause::Purged);
+        return second_stage::retain(txn, id, &chain, RemovalCause::Purged);
     }
     if matches!(id, ItemId::File(_)) {
         remove_subtree(txn, tenant, id, AT_ONCE_MAX)?;
@@ -136,7 +136,8 @@ pub(crate) fn expire_trash(txn: &mut Txn<'_>, limit: u32) -> Result<u32, Abort> 
             enqueue(txn, tenant, *id, item)?;
             record(txn, tenant, "trash.expired", *id, Vec::new())?;
         }
-        Ok(examined + recovery::expire(txn, (tenant, share), kept, limit.saturating_sub(examined))?)
+        Ok(examined
+            + second_stage::expire(txn, (tenant, share), kept, limit.saturating_sub(examined))?)
     })
 }
 
@@ -155,7 +156,7 @@ pub(crate) fn enqueue_root_purge(
         enqueue(txn, tenant, id, item)?;
         queued += 1;
     }
-    Ok(queued + recovery::empty(txn, (tenant, share), limit - queued)?)
+    Ok(queued + second_stage::empty(txn, (tenant, share), limit - queued)?)
 }
 
 pub(crate) fn release_purges(txn: &mut Txn<'_>, limit: u32) -> Result<u32, Abort> {
@@ -229,19 +230,19 @@ fn remove(
         ItemId::File(file) => {
             let dropped = version::drop_all(txn, tenant, file, item, limit, &mut delta)?;
             if dropped == limit {
-                recovery::usage::charge(txn, (tenant, id), item, delta)?;
+                second_stage::usage::charge(txn, (tenant, id), item, delta)?;
                 return Ok((side_rows + dropped, false));
             }
             rows += dropped;
             delta.files = -1;
         }
     }
-    if raft_meta::query::recovery::is_exempt(txn.reader(), tenant, id)? {
-        recovery::usage::put_exemption(txn, (tenant, id), None)?;
+    if raft_meta::query::second_stage::is_exempt(txn.reader(), tenant, id)? {
+        second_stage::usage::put_exemption(txn, (tenant, id), None)?;
     } else {
         quota::charge(txn, tenant, item.share, item.owner, delta)?;
     }
-    recovery::moved::unlink(txn, (tenant, id))?;
+    second_stage::moved::unlink(txn, (tenant, id))?;
     match item.state {
         ItemState::Live => unlist(txn, tenant, id, item)?,
         ItemState::Trashed(trashed) => unindex_trash(txn, tenant, id, item, trashed)?,

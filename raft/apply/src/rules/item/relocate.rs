@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use node_base::{FileId, Name, Permission, ShareId, TenantId, UserId};
+use node_base::{FileId, Name, Permission, ShareId, TenantId, UserId, feature};
 use raft_meta::query::children;
 use raft_meta::query::tree::contents;
 use raft_schema::chain::{Chain, parent_of, policy};
@@ -26,7 +26,7 @@ use super::tree::{
 use super::{hooks, trash, version};
 use crate::rules::quota::{self, Delta};
 use crate::rules::save::successor;
-use crate::rules::{Abort, Txn, authorize, content, feed, history, lock, permission, recovery};
+use crate::rules::{Abort, Txn, authorize, content, feed, history, lock, permission, second_stage};
 
 /// The most chunks and conflicts that one command moves to another share.
 const CHUNKS_MAX: usize = 100_000;
@@ -92,7 +92,7 @@ pub(crate) fn plan(
 /// Keeps a user with whom only a part of a share was shared from taking items out of the share.
 pub(crate) fn require_may_leave_share(txn: &Txn<'_>, chain: &Chain) -> Result<(), Abort> {
     let root = Chain { share_id: chain.share_id, share: chain.share.clone(), items: Vec::new() };
-    if txn.level()? < table::sharing::GRANTS_LEVEL
+    if txn.level()? < feature::GRANTS
         || txn.viewer()?.mask(txn.reader(), &root)?.contains(Permission::Read)
     {
         return Ok(());
@@ -103,7 +103,7 @@ pub(crate) fn require_may_leave_share(txn: &Txn<'_>, chain: &Chain) -> Result<()
 pub(crate) fn execute(txn: &mut Txn<'_>, transfer: &Transfer) -> Result<ItemView, Abort> {
     let (id, item) = leaf(&transfer.source)?;
     crate::rules::save::history::note_leaving(txn, txn.author()?.0, id, &item)?;
-    recovery::left_trash::before_move(txn, transfer, usize::MAX)?;
+    second_stage::left_trash::before_move(txn, transfer, usize::MAX)?;
     if transfer.target.share_id == item.share {
         move_within_share(txn, transfer)?;
     } else {
@@ -154,9 +154,9 @@ fn move_across_shares(txn: &mut Txn<'_>, transfer: &Transfer) -> Result<(), Abor
     let below = collect(txn.reader(), tenant, id, &item)?;
     let deletion = trash::deletion(txn.reader(), tenant, id, &item)?;
     let mut mover = ShareMove::new(tenant, transfer);
-    mover.leaves_copy = recovery::moved::leaves_copy(txn, &transfer.source)?;
+    mover.leaves_copy = second_stage::moved::leaves_copy(txn, &transfer.source)?;
     if mover.leaves_copy {
-        recovery::moved::begin(txn, &transfer.source)?;
+        second_stage::moved::begin(txn, &transfer.source)?;
     }
     let moved = mover.top(txn)?;
     mover.all_versions(txn, id, &item)?;
@@ -190,7 +190,7 @@ pub(crate) fn finish(
     lock::release_subtree(txn, from, id)?;
     history::set_barrier(txn, tenant, table::acl::Target::Item(id))?;
     if mover.leaves_copy {
-        recovery::moved::finish(txn, &mover.transfer.source)?;
+        second_stage::moved::finish(txn, &mover.transfer.source)?;
     }
     feed::append(txn, tenant, from, deletion)?;
     let mut draft = feed_draft(id, moved, ChangeKind::Created);
@@ -286,7 +286,7 @@ impl<'a> ShareMove<'a> {
             }
             ItemState::Live | ItemState::Purging => {
                 if self.leaves_copy {
-                    recovery::moved::copy_item(txn, id, old)?;
+                    second_stage::moved::copy_item(txn, id, old)?;
                 }
                 unlist(txn, tenant, id, old)?;
                 let place = (tenant, target.share_id, item.parent);
@@ -344,7 +344,7 @@ impl<'a> ShareMove<'a> {
             }
             version::move_age_index(txn, self.tenant, self.shares(), id, number, &row)?;
             if self.leaves_copy {
-                recovery::moved::copy_version(
+                second_stage::moved::copy_version(
                     txn,
                     (self.tenant, self.shares().0),
                     (id, number),
@@ -390,7 +390,7 @@ pub(crate) fn move_conflicts(
         if let Some(version) = &row.content {
             mover.take_content(version.content.clone())?;
             if mover.leaves_copy {
-                recovery::moved::copy_conflict(txn, (tenant, from), id, version)?;
+                second_stage::moved::copy_conflict(txn, (tenant, from), id, version)?;
             }
             let sum = mover.sums.entry(row.user).or_default();
             sum.bytes = sum.bytes.saturating_add(signed(version.size));

@@ -1,7 +1,7 @@
 //! Writes the items and versions that a partial restore has read from a backup. All get new ids and
 //! free names, so nothing is overwritten. A manifest is a large file's paged chunk list.
 
-use node_base::{FileId, Name, ShareId, TenantId, UploadId, limits};
+use node_base::{FileId, Name, ShareId, TenantId, UploadId, feature, limits};
 use raft_meta::query::partial_restore::name_marks;
 use raft_meta::query::tree::holder;
 use raft_schema::chain::{Chain, parent_of, policy};
@@ -10,7 +10,7 @@ use raft_schema::command::partial_restore::{SavedItem, SavedVersion};
 use raft_schema::outcome::{Invalid, Refusal, ResourceKind};
 use raft_schema::table;
 use raft_schema::table::change::ChangeKind;
-use raft_schema::table::conflict::{STABLE_NUMBERS_LEVEL, VersionCounters};
+use raft_schema::table::conflict::VersionCounters;
 use raft_schema::table::item::{
     Body, ChunkRef, Content, Item, ItemId, ItemState, Items, Manifest, ManifestPage, ManifestPages,
     Manifests, Version, Versions,
@@ -101,7 +101,7 @@ pub(crate) fn add_version(
     }
     let size = signed(put_version(txn, (tenant, share, file), saved, manifest)?.size);
     version::retire(txn, tenant, share, file, saved.number)?;
-    if txn.level()? >= STABLE_NUMBERS_LEVEL
+    if txn.level()? >= feature::STABLE_VERSION_NUMBERS
         && saved.number >= next_number(txn.reader(), tenant, file, file_of(&chain)?.version)?
     {
         table::put::<VersionCounters>(txn.tables, &(tenant, file), &saved.number)?;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use node_base::{FolderId, Permission, ShareId, TenantId};
+use node_base::{FolderId, Permission, ShareId, TenantId, feature};
 use raft_meta::access::{FolderFilter, Viewer};
 use raft_meta::query::tree::{contents, is_below};
 use raft_schema::chain::{Chain, parent_of};
@@ -44,7 +44,8 @@ impl Descendants {
             None => {
                 // Only a device's batch of changes, which cannot become a job, gets this far with a
                 // large subtree.
-                let limit = if txn.level()? >= 2 { usize::MAX } else { ITEMS_MAX };
+                let limit =
+                    if txn.level()? >= feature::LARGE_SUBTREES { usize::MAX } else { ITEMS_MAX };
                 walk(txn.reader(), &txn.viewer()?.with_old_trash(), chain, permission, limit)
             }
         }

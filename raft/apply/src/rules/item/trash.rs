@@ -2,9 +2,9 @@
 //! size. A restore never overwrites: it picks a free name. Share admins can also restore *retained*
 //! items, which others have purged or moved out of the share.
 
-use node_base::{Name, NamePolicy, Permission, TenantId};
+use node_base::{Name, NamePolicy, Permission, TenantId, feature};
 use raft_meta::access::administers_share;
-use raft_meta::query::recovery::is_undoable;
+use raft_meta::query::second_stage::is_undoable;
 use raft_meta::query::tree::{contents, holder};
 use raft_schema::chain::{self, Chain, policy};
 use raft_schema::outcome::{ItemView, Refusal};
@@ -12,7 +12,6 @@ use raft_schema::table;
 use raft_schema::table::acl::{Acls, Target};
 use raft_schema::table::change::{ChangeKind, PreviousAcl};
 use raft_schema::table::item::{Item, ItemId, ItemState, Items, Trashed, folder_of};
-use raft_schema::table::recovery::RECOVERY_LEVEL;
 use raft_schema::tables::{Reader, TableError};
 
 use super::subtree::{Descendants, acls_below};
@@ -22,7 +21,7 @@ use super::tree::{
 };
 use crate::rules::feed::{self, Draft};
 use crate::rules::permission::{self, AclOf};
-use crate::rules::{Abort, Txn, authorize, connector, history, recovery};
+use crate::rules::{Abort, Txn, authorize, connector, history, second_stage};
 
 const NAME_ATTEMPTS_MAX: u32 = 1_000;
 
@@ -44,7 +43,7 @@ pub(crate) fn require_not_shared_item(txn: &Txn<'_>, chain: &Chain) -> Result<()
     let (_, user) = txn.author()?;
     if chain.item().is_none_or(|item| !item.has_own_entries || item.owner == user)
         || txn.user().is_err()
-        || !recovery::retains(txn, chain)?
+        || !second_stage::retains(txn, chain)?
     {
         return Ok(());
     }
@@ -113,14 +112,14 @@ pub(crate) fn deletion(
 
 /// Restores an item to its folder or, if that is gone or trashed, to the share's root. Idempotent.
 pub(crate) fn restore(txn: &mut Txn<'_>, id: ItemId) -> Result<ItemView, Abort> {
-    let retained = recovery::restore::open(txn, id, Permission::Write)?;
+    let retained = second_stage::restore::open(txn, id, Permission::Write)?;
     if let Some(chain) = &retained {
-        if let Some(file) = recovery::version::restore(txn, chain)? {
+        if let Some(file) = second_stage::version::restore(txn, chain)? {
             return super::view(txn, file);
         }
         // A larger folder needs `PrepareRecovery` first.
-        let mut budget = recovery::restore::PREPARED_MAX;
-        if !recovery::restore::to_trash(txn, chain, None, &mut budget)? {
+        let mut budget = second_stage::restore::PREPARED_MAX;
+        if !second_stage::restore::to_trash(txn, chain, None, &mut budget)? {
             return Err(Refusal::Locked.into());
         }
     }
@@ -140,7 +139,7 @@ pub(crate) fn restore(txn: &mut Txn<'_>, id: ItemId) -> Result<ItemView, Abort> 
         };
     };
     if retained.is_none() {
-        recovery::lost_access::take(txn, (tenant, id))?;
+        second_stage::lost_access::take(txn, (tenant, id))?;
     }
     let folder = restore_folder(txn, &chain, needed(Permission::Create))?;
     unindex_trash(txn, tenant, id, &item, trashed)?;
@@ -190,7 +189,7 @@ fn overrides_acl(txn: &Txn<'_>, id: ItemId, was_retained: bool) -> Result<bool, 
     let is_allowed = viewer.mask(tables, &chain)?.contains(Permission::Write)
         && viewer.mask(tables, &chain.parent())?.contains(Permission::Create);
     Ok(!is_allowed
-        && txn.level()? >= RECOVERY_LEVEL
+        && txn.level()? >= feature::SECOND_STAGE
         && administers_share(tables, &viewer, &chain)?
         && (was_retained || is_undoable(tables, &viewer, &chain, trashed.by)?))
 }

@@ -7,7 +7,7 @@
 //! A folder's *extent* is an upper bound on the depth and path length below it, so that moving a
 //! large folder reads one row. It is recomputed only if it would refuse the move.
 
-use node_base::{FolderId, Name, NamePolicy, Permission, TenantId, limits};
+use node_base::{FolderId, Name, NamePolicy, Permission, TenantId, feature, limits};
 use raft_meta::query::children;
 use raft_meta::query::tree::{contents, holder};
 use raft_schema::chain::{Chain, parent_of, policy};
@@ -20,7 +20,7 @@ use raft_schema::table::item::{
     Body, Child, Children, Extent, Extents, Item, ItemId, ItemState, Items, Trash, TrashByAge,
     Trashed, TrashedChildren,
 };
-use raft_schema::table::recovery::LeftTrash;
+use raft_schema::table::second_stage::LeftTrash;
 use raft_schema::tables::{Reader, TableError};
 
 use super::{depth, index};
@@ -177,7 +177,7 @@ fn recount(
     let (share, mut seen, mut at) = (row.share, 0, 0);
     let mut found = vec![Visited { id: top, name: row.name, above: 0, extent: Extent::default() }];
     // Giving up would refuse a move that fits, only because the folder is large.
-    let limit = if txn.level()? >= 2 { usize::MAX } else { ITEMS_MAX };
+    let limit = if txn.level()? >= feature::LARGE_SUBTREES { usize::MAX } else { ITEMS_MAX };
     while let Some(folder) = found.get(at).map(|folder| folder.id) {
         for id in contents(txn.reader(), tenant, share, Some(folder), limit)? {
             seen += 1;

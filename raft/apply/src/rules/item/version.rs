@@ -4,7 +4,7 @@
 
 use std::ops::ControlFlow;
 
-use node_base::{Duration, FileId, Permission, ShareId, TenantId, Timestamp, UserId};
+use node_base::{Duration, FileId, Permission, ShareId, TenantId, Timestamp, UserId, feature};
 use raft_meta::access::history;
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Invalid, ItemView, Refusal, ResourceKind};
@@ -14,7 +14,7 @@ use raft_schema::table::item::{
     Checksum, File, Item, ItemId, Items, UnverifiedVersions, Version, Versions, VersionsByAge,
 };
 use raft_schema::table::people::Tenants;
-use raft_schema::table::recovery::{RECOVERY_LEVEL, TokenEdits};
+use raft_schema::table::second_stage::TokenEdits;
 use raft_schema::table::share::Shares;
 use raft_schema::tables::{Reader, TableError};
 
@@ -23,7 +23,7 @@ use super::sweep::{Sweep, sweep};
 use super::tree::{load_live, record, record_change, save};
 use crate::rules::compliance::guard::{self, Expiring};
 use crate::rules::quota::Delta;
-use crate::rules::{Abort, Txn, content, recovery};
+use crate::rules::{Abort, Txn, content, second_stage};
 
 /// The most old versions that one commit prunes.
 const PRUNED_MAX: usize = 16;
@@ -31,7 +31,7 @@ const PRUNED_MAX: usize = 16;
 /// Guests cannot load versions from before their access began.
 fn load(txn: &Txn<'_>, chain: &Chain, key: (TenantId, FileId, u32)) -> Result<Version, Abort> {
     let mut row = table::get::<Versions>(txn.reader(), &key)?;
-    if txn.level()? >= table::history::HISTORY_LEVEL {
+    if txn.level()? >= feature::HIDDEN_HISTORY {
         let start = history::start(txn.reader(), &txn.viewer()?, chain)?;
         row = row.filter(|row| start.shows_version(row));
     }
@@ -73,9 +73,9 @@ pub(super) fn delete(txn: &mut Txn<'_>, file: FileId, number: u32) -> Result<(),
     if let Some(refusal) = guard::version_protection(txn, tenant, (id, &item), &row)? {
         return Err(Refusal::Compliance(refusal).into());
     }
-    if recovery::retains(txn, &chain)? {
+    if second_stage::retains(txn, &chain)? {
         let author = txn.author()?;
-        recovery::version::retain(txn, author, &chain, number, &row)?;
+        second_stage::version::retain(txn, author, &chain, number, &row)?;
     }
     drop_version(txn, tenant, id, &item, number, &row)?;
     save(txn, tenant, ItemId::File(id), &mut item)?;
@@ -183,7 +183,7 @@ fn drop_version(
     content::release(txn, tenant, item.share, &row.content)?;
     let size = -signed(row.size);
     let delta = Delta { bytes: size, version_bytes: size, ..Delta::default() };
-    recovery::usage::charge(txn, (tenant, ItemId::File(id)), item, delta)
+    second_stage::usage::charge(txn, (tenant, ItemId::File(id)), item, delta)
 }
 
 /// Removes up to `limit` versions of a purged file, subtracts them from `sum`, and counts them.
@@ -253,8 +253,8 @@ pub(super) fn prune_excess(
     let versions = oldest(txn.reader(), tenant, id, limit + PRUNED_MAX)?;
     let user = txn.author()?.1;
     // Another user's versions may be what pushes these out.
-    let has_other_authors =
-        versions.iter().any(|(_, row)| row.created_by != user) && txn.level()? >= RECOVERY_LEVEL;
+    let has_other_authors = versions.iter().any(|(_, row)| row.created_by != user)
+        && txn.level()? >= feature::SECOND_STAGE;
     for (number, row) in versions.iter().take(versions.len().saturating_sub(limit)) {
         if row.superseded_at <= token_edit
             || guard::version_protection(txn, tenant, (id, item), row)?.is_some()
@@ -262,9 +262,9 @@ pub(super) fn prune_excess(
             continue;
         }
         if let Some(chain) = Chain::of(txn.reader(), tenant, ItemId::File(id))?
-            && (has_other_authors || recovery::retains(txn, &chain)?)
+            && (has_other_authors || second_stage::retains(txn, &chain)?)
         {
-            recovery::version::retain(txn, (tenant, user), &chain, *number, row)?;
+            second_stage::version::retain(txn, (tenant, user), &chain, *number, row)?;
         }
         drop_version(txn, tenant, id, item, *number, row)?;
     }
@@ -278,7 +278,7 @@ fn track_token_edit(
     file: (TenantId, FileId),
     share: ShareId,
 ) -> Result<Option<Timestamp>, TableError> {
-    if txn.level()? < RECOVERY_LEVEL {
+    if txn.level()? < feature::SECOND_STAGE {
         return Ok(None);
     }
     if txn.user().is_ok_and(|user| !user.is_narrowed()) {
@@ -316,7 +316,8 @@ fn retain_overwritten(
 ) -> Result<(), Abort> {
     let tables = txn.reader();
     let kept = super::purge::trash_period(tables, tenant, item.share)?;
-    if txn.level()? < RECOVERY_LEVEL || row.superseded_at.is_none_or(|at| txn.now.since(at) > kept)
+    if txn.level()? < feature::SECOND_STAGE
+        || row.superseded_at.is_none_or(|at| txn.now.since(at) > kept)
     {
         return Ok(());
     }
@@ -325,10 +326,11 @@ fn retain_overwritten(
     let by = next.map(|next| next.created_by);
     let token_edit = table::get::<TokenEdits>(tables, &(tenant, id))?;
     if (by != Some(row.created_by) || row.superseded_at <= token_edit)
-        && let Some(chain) = raft_meta::query::recovery::chain(tables, tenant, ItemId::File(id))?
+        && let Some(chain) =
+            raft_meta::query::second_stage::chain(tables, tenant, ItemId::File(id))?
     {
         let user = by.unwrap_or(item.modified_by);
-        recovery::version::retain(txn, (tenant, user), &chain, number, row)?;
+        second_stage::version::retain(txn, (tenant, user), &chain, number, row)?;
     }
     Ok(())
 }

@@ -27,14 +27,14 @@ use raft_schema::table::compliance::{
 };
 use raft_schema::table::item::ItemId;
 use raft_schema::table::job::{Job, JobFailure, JobState, Jobs, Progress};
-use raft_schema::table::recovery::JobAccessLosses;
+use raft_schema::table::second_stage::JobAccessLosses;
 use raft_schema::table::{self, Table};
 use raft_schema::tables::{Reader, TableError};
 
 use super::{create, fail, finish, nested, note_success, revert};
 use crate::rules::audit::{self, Draft};
-use crate::rules::recovery::lost_access;
-use crate::rules::recovery::rewind::Rewind;
+use crate::rules::second_stage::lost_access;
+use crate::rules::second_stage::rewind::Rewind;
 use crate::rules::{Abort, Txn, authorize};
 
 /// Restores that run in one tenant at the same time.

@@ -2,7 +2,7 @@
 //! restore](super::restore). Its present state is recorded first, so that the restore can be
 //! undone.
 
-use node_base::{JobId, Name, Permission, ShareId, Timestamp, VersionId, limits};
+use node_base::{JobId, Name, Permission, ShareId, Timestamp, VersionId, feature, limits};
 use raft_meta::access::ExposureCheck;
 use raft_meta::query;
 use raft_meta::query::tree::holder;
@@ -71,7 +71,9 @@ fn run_task(
     )?;
     let destination = location.as_ref().map(|(parent, _)| *parent);
     let chain = match destination {
-        Some(_) if txn.level()? >= 3 => Chain::of(txn.reader(), txn.author()?.0, id)?,
+        Some(_) if txn.level()? >= feature::RESTORE_CHECKS => {
+            Chain::of(txn.reader(), txn.author()?.0, id)?
+        }
         _ => None,
     };
     if let (Some(chain), Some(parent)) = (&chain, destination)

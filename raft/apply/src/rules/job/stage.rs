@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use node_base::{FileId, JobId, TenantId};
+use node_base::{FileId, JobId, TenantId, feature};
 use raft_schema::chain::Chain;
 use raft_schema::staging::{LayerWriter, WriteThrough};
 use raft_schema::table;
@@ -17,7 +17,6 @@ use raft_schema::table::item::{
     Content, Item, ItemId, ItemState, Items, Version, Versions, folder_of,
 };
 use raft_schema::table::job::{LayerState, StagedReferences, Staging, StagingLayers, UsageDelta};
-use raft_schema::table::recovery::RECOVERY_LEVEL;
 use raft_schema::tables::{Reader, TableError};
 
 use super::{nested, walk};
@@ -26,7 +25,7 @@ use crate::rules::item::relocate::{self, ShareMove};
 use crate::rules::item::tree::leaf;
 use crate::rules::item::{Transfer, trash};
 use crate::rules::quota::Delta;
-use crate::rules::{Abort, Txn, content, recovery};
+use crate::rules::{Abort, Txn, content, second_stage};
 
 /// An item counts as this many rows: its own and its index entries.
 const ITEM_WEIGHT: usize = 2;
@@ -109,8 +108,8 @@ pub(super) fn begin(
         let placeholder = Item { parent: None, ..source };
         let key = (tenant, ItemId::Folder(copy));
         table::put::<Items>(&mut LayerWriter::new(txn.tables, job), &key, &placeholder)?;
-    } else if recovery::moved::leaves_copy(txn, &transfer.source)? {
-        staged(txn, job, |txn| recovery::moved::begin(txn, &transfer.source))?;
+    } else if second_stage::moved::leaves_copy(txn, &transfer.source)? {
+        staged(txn, job, |txn| second_stage::moved::begin(txn, &transfer.source))?;
     }
     let mut walk = Vec::new();
     walk::descend(&mut walk, top, copy);
@@ -191,7 +190,7 @@ fn move_some(
             staged(txn, job, |txn| mover.versions(txn, file, &item, page))?;
             staging.versions = next.map(|number| (id, number));
         } else if let Some((id, item)) = walk::next(txn.reader(), source, &mut staging.walk)? {
-            if item.state != ItemState::Live && txn.level()? >= RECOVERY_LEVEL {
+            if item.state != ItemState::Live && txn.level()? >= feature::SECOND_STAGE {
                 (items, sum) = (items + 1, sum + ITEM_WEIGHT);
                 continue;
             }
@@ -218,7 +217,7 @@ fn resume<'a>(
 ) -> Result<ShareMove<'a>, Abort> {
     let mut mover = ShareMove::new(txn.author()?.0, transfer);
     mover.sums = staging.usage.iter().map(|(owner, sum)| (*owner, (*sum).into())).collect();
-    mover.leaves_copy = recovery::moved::leaves_copy(txn, &transfer.source)?;
+    mover.leaves_copy = second_stage::moved::leaves_copy(txn, &transfer.source)?;
     Ok(mover)
 }
 

@@ -6,7 +6,7 @@
 //! quotas, appends to the change feed and commits the layer. Until that step, abandoning the job
 //! only has to discard the layer.
 
-use node_base::{JobId, Permission, PermissionSet, Sha256, sha256};
+use node_base::{JobId, Permission, PermissionSet, Sha256, feature, sha256};
 use raft_meta::access::{self, FilterCache, FolderFilter};
 use raft_meta::query;
 use raft_meta::query::compliance::coverage::Coverage;
@@ -22,7 +22,6 @@ use raft_schema::table::job::{
     Frame, Job, JobFailure, JobLimit, JobLimits, JobState, LayerState, Phase, Progress, RawKey,
     StagedReferences, StagingLayers, SubtreeJob, SubtreeJobs, SubtreeLocks, TenantJobs,
 };
-use raft_schema::table::recovery::RECOVERY_LEVEL;
 use raft_schema::tables::TableError;
 use raft_schema::{staging, table};
 
@@ -31,7 +30,7 @@ use crate::rules::compliance::guard;
 use crate::rules::item::subtree::{Descendants, needs_walk};
 use crate::rules::item::{self, Transfer, copy, purge, relocate, trash};
 use crate::rules::permission::item_owner;
-use crate::rules::{Abort, Txn, content, idempotency, recovery};
+use crate::rules::{Abort, Txn, content, idempotency, second_stage};
 
 /// Unfinished subtree jobs of one user, and of one tenant. Every write scans its tenant's locks.
 const USER_JOBS_MAX: usize = 8;
@@ -119,8 +118,8 @@ impl Plan {
         let access = (inherited, principals, roles, viewer.bypasses_acls(), source.share.is_public);
         let rules = match self {
             Self::Purge(source) => guard::purge_basis(txn, source)?,
-            Self::MoveAcross(to) if txn.level()? >= RECOVERY_LEVEL => vec![
-                recovery::moved::leaves_copy(txn, source)?.into(),
+            Self::MoveAcross(to) if txn.level()? >= feature::SECOND_STAGE => vec![
+                second_stage::moved::leaves_copy(txn, source)?.into(),
                 item_owner::cannot_share(txn, &to.target)?.into(),
             ],
             _ => Vec::new(),
@@ -332,7 +331,7 @@ fn work(
             }
             // Not in the layer: the folder that keeps the trash is not locked.
             if staging.copy.is_none()
-                && !recovery::left_trash::before_move(txn, transfer, LEFT_TRASH_MAX)?
+                && !second_stage::left_trash::before_move(txn, transfer, LEFT_TRASH_MAX)?
             {
                 return Ok(Outcome::Continue);
             }
@@ -343,7 +342,7 @@ fn work(
             // The items now own the references in the target share; a move still owes the source's,
             // unless it leaves a copy there.
             let owes =
-                staging.copy.is_none() && !recovery::moved::leaves_copy(txn, &transfer.source)?;
+                staging.copy.is_none() && !second_stage::moved::leaves_copy(txn, &transfer.source)?;
             state.references_share = owes.then_some(transfer.source.share_id);
             return Ok(Outcome::Committed(Some(Box::new(item::view(txn, top)?))));
         }

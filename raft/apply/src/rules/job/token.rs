@@ -1,18 +1,17 @@
 //! Ties a background copy, move or delete to the token that started it, so that revocation stops
 //! it.
 
-use node_base::JobId;
+use node_base::{JobId, feature};
 use raft_meta::query;
 use raft_schema::caller::UserCaller;
 use raft_schema::outcome::Refusal;
 use raft_schema::table;
 use raft_schema::table::job::{JobToken, JobTokens};
-use raft_schema::table::token::TOKEN_BINDINGS_LEVEL;
 
 use crate::rules::{Abort, Txn};
 
 pub(super) fn bind(txn: &mut Txn<'_>, id: JobId, caller: &UserCaller) -> Result<(), Abort> {
-    if txn.level()? < TOKEN_BINDINGS_LEVEL {
+    if txn.level()? < feature::TOKEN_BINDINGS {
         return Ok(());
     }
     let UserCaller { tenant, user, password_epoch, .. } = *caller;

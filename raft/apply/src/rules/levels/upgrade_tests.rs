@@ -1,6 +1,6 @@
 //! P10 and P11 for the guests and the trash of release 0.4.0, which has feature level 4.
 
-use node_base::PermissionSet;
+use node_base::{PermissionSet, feature};
 use raft_meta::access::{Viewer, history};
 use raft_schema::caller::Proposal;
 use raft_schema::chain::Chain;
@@ -8,7 +8,6 @@ use raft_schema::command::{FileDestination, ItemCommand};
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::cluster::{ActiveLevels, Clusters};
-use raft_schema::table::history::HISTORY_LEVEL;
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::table::people::{Principal, Users};
 use raft_schema::tables::{MemoryTables, Writer};
@@ -33,7 +32,7 @@ fn permissions(tables: &MemoryTables) -> Vec<PermissionSet> {
 /// Raises the level, and checks that no user gains a permission.
 fn upgrade(tables: &mut MemoryTables) {
     let before = permissions(tables);
-    table::put::<ActiveLevels>(tables, &(), &HISTORY_LEVEL).unwrap();
+    table::put::<ActiveLevels>(tables, &(), &feature::HIDDEN_HISTORY).unwrap();
     let after = permissions(tables);
     assert_eq!(after.len(), before.len());
     assert!(after.into_iter().zip(before).all(|(after, before)| (after & !before).is_empty()));
@@ -60,7 +59,8 @@ fn no_user_gains_access_in_the_released_logs_with_guests() {
 #[test]
 fn an_old_grant_keeps_its_history_and_a_new_one_has_none() {
     let mut tree = Tree::new();
-    table::put::<ActiveLevels>(&mut tree.fixture.tables, &(), &(HISTORY_LEVEL - 1)).unwrap();
+    table::put::<ActiveLevels>(&mut tree.fixture.tables, &(), &(feature::HIDDEN_HISTORY - 1))
+        .unwrap();
     let Fixture { tenant, ann, bob, .. } = tree.fixture;
     let [old, new] = ["old", "new"].map(|name| tree.fixture.guest(ann, name));
     let folder = tree.folder(None, "Bids");

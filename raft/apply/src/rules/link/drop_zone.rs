@@ -1,7 +1,7 @@
 //! Creates folders in a *drop zone*, an upload-only public link, and records each item's sender.
 
 use node_base::plant::{self, Bug};
-use node_base::{Name, Permission, Sha256, sha256};
+use node_base::{Name, Permission, Sha256, feature, sha256};
 use raft_meta::query;
 use raft_meta::query::link::LinkState;
 use raft_meta::query::link_input::check_folders;
@@ -11,7 +11,7 @@ use raft_schema::outcome::{CommandOutput, ItemView, Refusal};
 use raft_schema::table::acl::Target;
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::table::link::{
-    DroppedFolderCounts, DroppedItem, DroppedItems, LinkRefusal, SENDERS_LEVEL, Sender,
+    DroppedFolderCounts, DroppedItem, DroppedItems, LinkRefusal, Sender,
 };
 use raft_schema::tables::TableError;
 use raft_schema::{field, table};
@@ -94,7 +94,7 @@ pub(crate) fn note_sender(
     folder_key: Option<Sha256>,
 ) -> Result<(), Abort> {
     let Ok(visitor) = visitor(txn) else { return Ok(()) };
-    if txn.level()? < SENDERS_LEVEL {
+    if txn.level()? < feature::LINK_SENDERS {
         return Ok(());
     }
     let sender = Sender { name: visitor.name.clone() };

@@ -7,7 +7,7 @@ mod settings;
 mod tests;
 mod visit;
 
-use node_base::{LinkId, Permission, ShareId, TenantId, UserId};
+use node_base::{LinkId, Permission, ShareId, TenantId, UserId, feature};
 use raft_meta::access;
 use raft_meta::query::link::{self as query, LinkControl, LinkState, REVOKED_KEPT};
 use raft_meta::query::link_input::{QUESTION_CHARS_MAX, normalize_line};
@@ -244,7 +244,7 @@ fn managed(txn: &Txn<'_>, id: LinkId) -> Result<LinkState, Abort> {
 fn editable(txn: &Txn<'_>, id: LinkId, only_disables: bool) -> Result<(TenantId, Link), Abort> {
     let state = managed(txn, id)?;
     if !only_disables
-        && txn.level()? >= 3
+        && txn.level()? >= feature::LINK_CONTROL
         && !LinkControl::new(txn.reader(), &txn.viewer()?).is_full(&state)?
     {
         return Err(Refusal::PermissionDenied.into());

@@ -3,7 +3,7 @@
 //! Limits are enforced here, so that concurrent requests on several nodes cannot exceed them.
 
 use node_base::plant::{self, Bug};
-use node_base::{Duration, LinkId, Name, Sha256, TenantId, VersionId};
+use node_base::{Duration, LinkId, Name, Sha256, TenantId, VersionId, feature};
 use raft_meta::query::directory;
 use raft_meta::query::link::{self as query, LinkState};
 use raft_meta::query::link_input::check_upload;
@@ -17,9 +17,9 @@ use raft_schema::table::audit::Category;
 use raft_schema::table::budget::BudgetKind;
 use raft_schema::table::link::{
     Access, Action, Attempts, LinkAccesses, LinkAttempts, LinkGrants, LinkRefusal, LinkUsage,
-    LinkUsages, Links, LoggedAccess, OneTimeCode, SENDERS_LEVEL, view_grant,
+    LinkUsages, Links, LoggedAccess, OneTimeCode, view_grant,
 };
-use raft_schema::table::mail::{LinkActivity, LinkSummary, MAIL_DETAILS_LEVEL, Mail, MailContent};
+use raft_schema::table::mail::{LinkActivity, LinkSummary, Mail, MailContent};
 
 use super::drop_zone;
 use crate::rules::audit::{self, Draft};
@@ -267,7 +267,7 @@ pub(crate) fn admit_upload(
         name = wanted.marked(&format!(" ({number})"));
     }
     state.usage.uploads += 1;
-    let path = match txn.level()? >= SENDERS_LEVEL {
+    let path = match txn.level()? >= feature::LINK_SENDERS {
         true => drop_zone::relative_path(&state, folder, &name),
         false => format!("/{name}"),
     };
@@ -297,7 +297,9 @@ fn notify(
     let recent = state.usage.notified_at[slot];
     let recent = recent.filter(|at| txn.now.since(*at) < NOTIFICATION_INTERVAL);
     if let Some(at) = recent
-        && (at > txn.now || activity == LinkActivity::Opened || txn.level()? < MAIL_DETAILS_LEVEL)
+        && (at > txn.now
+            || activity == LinkActivity::Opened
+            || txn.level()? < feature::MAIL_DETAILS)
     {
         return Ok(());
     }
@@ -319,7 +321,7 @@ fn notify(
         let (link, target, first) = (state.id, state.link.root, state.usage.logged[0]);
         let summary = LinkSummary { link, link_name, target, activity, first, until };
         content = MailContent::LinkSummary(summary);
-    } else if txn.level()? >= SENDERS_LEVEL {
+    } else if txn.level()? >= feature::LINK_SENDERS {
         let (activity, target) = (Box::new(content), state.link.root);
         content = MailContent::LinkedItem { content: activity, target, visitor_name: name };
     }

@@ -9,7 +9,7 @@ mod tests;
 
 use std::ops::ControlFlow;
 
-use node_base::{Duration, ShareId, TenantId, Timestamp, UserId, backoff};
+use node_base::{Duration, ShareId, TenantId, Timestamp, UserId, backoff, feature};
 use raft_meta::query;
 use raft_meta::query::mail::{current_allowance, is_open};
 use raft_schema::caller::Caller;
@@ -19,8 +19,8 @@ use raft_schema::table;
 use raft_schema::table::account_code::AccountMail;
 use raft_schema::table::acl::Target;
 use raft_schema::table::mail::{
-    MAIL_DETAILS_LEVEL, Mail, MailAllowances, MailContent, MailCounters, MailKey, MailQueue,
-    MailSenders, QueuedMail, UsageWarning,
+    Mail, MailAllowances, MailContent, MailCounters, MailKey, MailQueue, MailSenders, QueuedMail,
+    UsageWarning,
 };
 use raft_schema::table::notice::DIRECT_MAIL;
 use raft_schema::table::people::{AdminRole, Principal, User, UserStatus, Users};
@@ -100,7 +100,7 @@ pub(crate) fn enqueue(
             MailContent::Invitation { .. } | MailContent::Account(AccountMail::Welcome { .. })
         );
         if let Some(user) = sender.filter(|_| is_personal)
-            && txn.level()? >= MAIL_DETAILS_LEVEL
+            && txn.level()? >= feature::MAIL_DETAILS
         {
             mail.content = MailContent::FromUser { user, content: Box::new(mail.content) };
         }
@@ -200,7 +200,7 @@ pub(crate) fn invite(
     };
     if enqueue(txn, tenant, Some(row.invited_by), Mail { to: row.email.clone(), content })?
         || !query::mail::is_configured(txn.reader())?
-        || txn.level()? < MAIL_DETAILS_LEVEL
+        || txn.level()? < feature::MAIL_DETAILS
     {
         return Ok(());
     }

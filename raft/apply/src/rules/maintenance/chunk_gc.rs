@@ -6,7 +6,7 @@
 use std::ops::ControlFlow;
 
 use node_base::plant::{self, Bug};
-use node_base::{Generation, Sha256, TenantId};
+use node_base::{Generation, Sha256, TenantId, feature};
 use raft_meta::query;
 use raft_schema::caller::Caller;
 use raft_schema::command::WrittenChunk;
@@ -108,7 +108,7 @@ pub(super) fn confirm_deleted(txn: &mut Txn<'_>, up_to: u64) -> Result<u32, Abor
         table::put::<Nodes>(txn.tables, key, node)?;
     }
     // Otherwise a draining node would keep shards that were replaced, and report them as live.
-    let awaits_draining = txn.level()? >= query::layout::POLICY_LEVEL;
+    let awaits_draining = txn.level()? >= feature::LAYOUT_POLICY;
     let holders =
         nodes.iter().filter(|(_, it)| it.is_in() || (awaits_draining && it.must_settle()));
     let up_to = holders.map(|(_, node)| node.deleted_up_to).min().unwrap_or(up_to);

@@ -11,12 +11,12 @@ use raft_schema::table::{self, Key, Table};
 use raft_schema::tables::{Reader, TableError};
 
 use super::{count, shares, users};
-use crate::rules::{Abort, Txn, content, item, recovery};
+use crate::rules::{Abort, Txn, content, item, second_stage};
 
 /// Releases rows until `limit` of them were touched; the last page may go beyond it.
 pub(super) fn run(txn: &mut Txn<'_>, limit: u32) -> Result<u32, Abort> {
     let mut worked = item::release_purges(txn, limit)?;
-    worked += recovery::usage::continue_exempting(txn, limit.saturating_sub(worked))?;
+    worked += second_stage::usage::continue_exempting(txn, limit.saturating_sub(worked))?;
     worked += shares::release(txn, limit.saturating_sub(worked))?;
     worked += users::release(txn, limit.saturating_sub(worked))?;
     worked += release_manifests(txn, limit.saturating_sub(worked))?;

@@ -1,7 +1,7 @@
 //! Cleans up after deleted users in bounded steps: their sync devices, ACL entries, notifications
 //! and settings. A user leaves the queue only when nothing is left.
 
-use node_base::{TenantId, UserId};
+use node_base::{TenantId, UserId, feature};
 use raft_schema::table;
 use raft_schema::table::acl::{AclsByTrustee, Trustee};
 use raft_schema::table::people::DeletedUsers;
@@ -22,7 +22,7 @@ pub(super) fn release(txn: &mut Txn<'_>, limit: u32) -> Result<u32, TableError> 
         if worked < limit {
             budget::forget(txn, QuotaTarget::User(user.0, user.1))?;
             table::delete::<table::dav::MountNames>(txn.tables, &user)?;
-            if txn.level()? >= raft_meta::query::dav::shared_folder::SHARED_FOLDER_LEVEL {
+            if txn.level()? >= feature::SHARED_FOLDER {
                 table::delete::<table::dav::SharedFolders>(txn.tables, &user)?;
             }
             table::delete::<DeletedUsers>(txn.tables, &user)?;

@@ -1,8 +1,8 @@
 //! Commits new versions of the *layout*, the set of drives that shards are placed on. An operator
 //! can drain drives, and stage several changes so that they cause a single rebalance.
 
-use node_base::{DriveLayout, Epoch};
-use raft_meta::query::layout::{LayoutInputs, POLICY_LEVEL, has_several_zones};
+use node_base::{DriveLayout, Epoch, feature};
+use raft_meta::query::layout::{LayoutInputs, has_several_zones};
 use raft_schema::outcome::CommandOutput;
 use raft_schema::table;
 use raft_schema::table::cluster::{LayoutEdit, LayoutPolicies, LayoutPolicy, Layouts, Nodes};
@@ -16,7 +16,7 @@ pub(super) fn commit(txn: &mut Txn<'_>, inputs: LayoutInputs) -> Result<(), Tabl
     if next == newest {
         return Ok(());
     }
-    if has_several_zones(&newest.drives) && txn.level()? >= POLICY_LEVEL {
+    if has_several_zones(&newest.drives) && txn.level()? >= feature::LAYOUT_POLICY {
         let policy = LayoutPolicy { accepts_zones: true, ..policy };
         table::put::<LayoutPolicies>(txn.tables, &(), &policy)?;
     }

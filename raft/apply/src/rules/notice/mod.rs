@@ -9,7 +9,7 @@ mod undelivered;
 
 use std::collections::BTreeSet;
 
-use node_base::{Duration, TenantId, UserId};
+use node_base::{Duration, TenantId, UserId, feature};
 use raft_meta::query;
 use raft_meta::query::notice::{inbox, newest_keys};
 use raft_schema::caller::{Caller, Scope};
@@ -18,9 +18,9 @@ use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
 use raft_schema::table::acl::Target;
 use raft_schema::table::audit::Category;
 use raft_schema::table::notice::{
-    DIGEST_MINUTES_MAX, DIRECT, Inboxes, Mailings, NOTICE_LIFETIME, NOTICES_LEVEL, Notice,
-    NoticeCategory, NoticeCounters, NoticeKind, NoticeRange, Notices, NoticesByAge,
-    NoticesByAuthor, SECTION_MAX, mail_class,
+    DIGEST_MINUTES_MAX, DIRECT, Inboxes, Mailings, NOTICE_LIFETIME, Notice, NoticeCategory,
+    NoticeCounters, NoticeKind, NoticeRange, Notices, NoticesByAge, NoticesByAuthor, SECTION_MAX,
+    mail_class,
 };
 use raft_schema::table::people::{Groups, Principal, UserStatus, Users};
 use raft_schema::table::range::RowCursor;
@@ -87,7 +87,7 @@ pub(crate) fn send(
 ) -> Result<(), Abort> {
     let Caller::User(caller) = txn.caller else { return Ok(()) };
     let (tenant, author) = (caller.tenant, caller.user);
-    if txn.level()? < NOTICES_LEVEL {
+    if txn.level()? < feature::NOTICES {
         return Ok(());
     }
     let is_reachable = match recipient {

@@ -1,11 +1,11 @@
 //! Reports to a user that the mail about what they shared was not delivered.
 
-use node_base::{TenantId, UserId};
+use node_base::{TenantId, UserId, feature};
 use raft_meta::query;
 use raft_schema::command::mail::DeliveryResult;
 use raft_schema::table::acl::Target;
 use raft_schema::table::mail::{MailContent, MailKey, MailQueue};
-use raft_schema::table::notice::{DIRECT, NOTICES_LEVEL, Notice, NoticeKind, NoticeMail, Notices};
+use raft_schema::table::notice::{DIRECT, Notice, NoticeKind, NoticeMail, Notices};
 use raft_schema::table::people::{Principal, Users};
 use raft_schema::table::share::{InvitationState, Invitations, InvitationsByEmail};
 use raft_schema::tables::{Reader, TableError};
@@ -27,7 +27,7 @@ pub(crate) fn report_undelivered(
     result: DeliveryResult,
 ) -> Result<(), Abort> {
     if matches!(result, DeliveryResult::Sent | DeliveryResult::Deferred)
-        || txn.level()? < NOTICES_LEVEL
+        || txn.level()? < feature::NOTICES
     {
         return Ok(());
     }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use node_base::{Role, TenantId};
+use node_base::{Role, TenantId, feature};
 use raft_meta::access::is_live;
 use raft_meta::query::guest;
 use raft_meta::query::partial_restore::plan::principal_name;
@@ -13,7 +13,6 @@ use raft_schema::chain::Chain;
 use raft_schema::command::partial_restore::{Origin, SavedItem, SavedShare};
 use raft_schema::table;
 use raft_schema::table::acl::{Effect, Entry, Trustee};
-use raft_schema::table::history::HISTORY_LEVEL;
 use raft_schema::table::item::{Body, Item};
 use raft_schema::table::partial_restore::{IssueKind, Report};
 use raft_schema::table::people::Principal;
@@ -168,7 +167,7 @@ pub(super) fn drop_guests(
     path: &str,
     report: &mut Report,
 ) -> Result<(), TableError> {
-    if txn.level()? < HISTORY_LEVEL {
+    if txn.level()? < feature::HIDDEN_HISTORY {
         return Ok(());
     }
     let guests = guest::among(txn.reader(), tenant, entries)?;

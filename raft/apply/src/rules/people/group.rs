@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use node_base::{GroupId, ShareId, TenantId, UserId, limits};
+use node_base::{GroupId, ShareId, TenantId, UserId, feature, limits};
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
 use raft_schema::table::acl::{AclsByTrustee, Target, Trustee};
 use raft_schema::table::audit::{Category, Severity};
@@ -28,8 +28,6 @@ const DELETE_CHANGES_MAX: usize = 10_000;
 const ACLS_MAX: usize = 10_000;
 /// The most shares whose feeds report a change of an administrator's role.
 const ROLE_SHARES_MAX: usize = 10_000;
-/// The feature level from which feeds report a guest's conversion.
-const REPORTS_LEVEL: u32 = 5;
 
 pub(super) fn create(
     txn: &mut Txn<'_>,
@@ -265,7 +263,7 @@ pub(super) fn announce_conversion(
     (tenant, user): (TenantId, UserId),
     has_role: bool,
 ) -> Result<(), Abort> {
-    if txn.level()? < REPORTS_LEVEL {
+    if txn.level()? < feature::GUEST_CONVERSION_FEEDS {
         return Ok(());
     }
     if has_role {

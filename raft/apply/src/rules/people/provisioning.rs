@@ -1,6 +1,6 @@
 //! Creates, updates and deletes the users and groups that an identity provider manages by SCIM.
 
-use node_base::{GroupId, TenantId, UserId, limits};
+use node_base::{GroupId, TenantId, UserId, feature, limits};
 use raft_meta::query;
 use raft_schema::command::NewUser;
 use raft_schema::command::provisioning::{MEMBER_CHANGES_MAX, ProvisioningCommand};
@@ -173,7 +173,8 @@ pub(super) fn save_external_group(
     name: Option<&str>,
     description: Option<&str>,
 ) -> Result<GroupId, Abort> {
-    let (Some(name), Some(id), 3..) = (name, external_id, txn.level()?) else {
+    let (Some(name), Some(id), feature::EXTERNAL_GROUP_NAMES..) = (name, external_id, txn.level()?)
+    else {
         return save_group(txn, tenant, existing, name, description);
     };
     field::display_name("name", name)?;

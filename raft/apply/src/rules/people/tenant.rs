@@ -1,7 +1,7 @@
 //! Creates, updates and suspends tenants, and partners (resellers that manage tenants). Names are
 //! unique regardless of case, and administrators cannot suspend themselves or a higher role.
 
-use node_base::{PartnerId, TenantId, limits};
+use node_base::{PartnerId, TenantId, feature, limits};
 use raft_schema::caller::Caller;
 use raft_schema::command::TenantSettingsChange;
 use raft_schema::outcome::{CommandOutput, Refusal, ResourceKind};
@@ -42,7 +42,10 @@ pub(crate) fn require_no_lockout(
     account_status: Option<AccountStatus>,
     covers: impl Fn(TenantId, &Tenant) -> bool,
 ) -> Result<(), Abort> {
-    if account_status != Some(AccountStatus::Suspended) || txn.user().is_err() || txn.level()? < 3 {
+    if account_status != Some(AccountStatus::Suspended)
+        || txn.user().is_err()
+        || txn.level()? < feature::LOCKOUT_CHECK
+    {
         return Ok(());
     }
     let viewer = txn.viewer()?;

@@ -1,13 +1,13 @@
 //! Creates, updates, suspends and deletes users, and provisions them at their first OIDC sign-in.
 //! E-mail addresses and OIDC subjects are unique in a tenant. No user administers a higher role.
 
-use node_base::{ShareId, TenantId, UserId, limits};
+use node_base::{ShareId, TenantId, UserId, feature, limits};
 use raft_meta::{access, query};
 use raft_schema::caller::Caller;
 use raft_schema::chain::Chain;
 use raft_schema::command::NewUser;
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
-use raft_schema::table::account_link::{ADDRESS_HISTORY_LEVEL, AccountLinks, DeletedAddresses};
+use raft_schema::table::account_link::{AccountLinks, DeletedAddresses};
 use raft_schema::table::acl::Target;
 use raft_schema::table::audit::Category;
 use raft_schema::table::identity::{Password, Passwords};
@@ -382,7 +382,7 @@ pub(crate) fn delete(txn: &mut Txn<'_>, user: UserId) -> Result<CommandOutput, A
     session::forget(txn, (tenant, user))?;
     credential::forget(txn, tenant, user)?;
     belonging::forget_account(txn, tenant, user)?;
-    if txn.level()? >= ADDRESS_HISTORY_LEVEL {
+    if txn.level()? >= feature::ADDRESS_HISTORY {
         table::put::<DeletedAddresses>(txn.tables, &(tenant, field::folded(&row.email)), &txn.now)?;
     }
     super::account_link::set_sign_in_name(txn, tenant, user, None)?;

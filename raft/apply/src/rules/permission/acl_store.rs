@@ -93,7 +93,7 @@ pub(crate) fn drop_trustee(
     // A purge removes the whole ACL anyway.
     let chain = match target {
         Target::Share(share) => Chain::root(txn.reader(), tenant, share)?,
-        Target::Item(id) => raft_meta::query::recovery::chain(txn.reader(), tenant, id)?,
+        Target::Item(id) => raft_meta::query::second_stage::chain(txn.reader(), tenant, id)?,
     };
     let Some(chain) = chain else { return Ok(()) };
     let mut acl = load_acl(txn.reader(), tenant, &chain)?;

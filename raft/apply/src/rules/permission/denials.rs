@@ -1,7 +1,7 @@
 //! Keeps the deny entries of a group in effect when the group is deleted, and finds those that a
 //! leaving member is freed of.
 
-use node_base::{GroupId, TenantId, UserId, limits};
+use node_base::{GroupId, TenantId, UserId, feature, limits};
 use raft_schema::chain::Chain;
 use raft_schema::table::acl::{Acls, AclsByTrustee, Effect, Entry, Target, Trustee};
 use raft_schema::table::range::RowCursor;
@@ -10,7 +10,6 @@ use raft_schema::{field, table};
 use super::acl_store::{load_acl, save};
 use crate::rules::{Abort, Txn};
 
-const KEPT_DENIALS_LEVEL: u32 = 5;
 /// The most entries that one call copies.
 const COPIES_MAX: usize = 100_000;
 /// The most shares and items that an audit event names.
@@ -26,7 +25,7 @@ pub(crate) fn pass_to_members(
     group: GroupId,
     members: &[UserId],
 ) -> Result<(), Abort> {
-    if members.is_empty() || txn.level()? < KEPT_DENIALS_LEVEL {
+    if members.is_empty() || txn.level()? < feature::KEPT_DENIALS {
         return Ok(());
     }
     let (trustee, mut copies) = (Trustee::Group(group), 0);
@@ -37,7 +36,7 @@ pub(crate) fn pass_to_members(
         let chain = match target {
             _ if denials.is_empty() => None,
             Target::Share(share) => Chain::root(txn.reader(), tenant, share)?,
-            Target::Item(id) => raft_meta::query::recovery::chain(txn.reader(), tenant, id)?,
+            Target::Item(id) => raft_meta::query::second_stage::chain(txn.reader(), tenant, id)?,
         };
         let Some(chain) = chain else { continue };
         let mut acl = load_acl(txn.reader(), tenant, &chain)?;
@@ -65,7 +64,7 @@ pub(crate) fn find_lifted(
     acls_max: usize,
 ) -> Result<Vec<String>, Abort> {
     let (trustee, mut ids) = (Trustee::Group(group), Vec::new());
-    if txn.level()? < KEPT_DENIALS_LEVEL {
+    if txn.level()? < feature::KEPT_DENIALS {
         return Ok(ids);
     }
     let named = table::some::<AclsByTrustee>(txn.reader(), &(tenant, trustee), acls_max)?;

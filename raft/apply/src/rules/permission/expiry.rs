@@ -3,14 +3,14 @@
 //! An entry allows nothing from its end, whether or not this has run. But clients and the search
 //! index learn of a change only from the feed.
 
-use node_base::{TenantId, Timestamp};
+use node_base::{TenantId, Timestamp, feature};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::{Entry, Grant, Membership, Target, ends};
 use raft_schema::table::change::PreviousAcl;
 use raft_schema::table::item::ItemState;
 use raft_schema::table::share::Members;
-use raft_schema::table::sharing::{GRANTS_LEVEL, GrantExpiries};
+use raft_schema::table::sharing::GrantExpiries;
 use raft_schema::tables::TableError;
 
 use super::acl_store::{Acl, announce, before, load_acl, save};
@@ -41,7 +41,7 @@ pub(super) fn end_with_membership(
     entry: &mut Entry,
 ) -> Result<(), TableError> {
     if let Some(Membership { share, principal: Some(principal) }) = entry.membership
-        && txn.level()? >= GRANTS_LEVEL
+        && txn.level()? >= feature::GRANTS
         && let Some(member) = table::get::<Members>(txn.reader(), &(tenant, share, principal))?
         && member.expires_at.is_some_and(|end| entry.expires_at().is_none_or(|own| end < own))
     {

@@ -3,14 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use node_base::{Permission, PermissionSet, Timestamp, UserId};
+use node_base::{Permission, PermissionSet, Timestamp, UserId, feature};
 use raft_meta::access::Viewer;
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::{Acls, AppliesTo, Effect, Entry, Grant, Target, Trustee};
 use raft_schema::table::people::Principal;
 use raft_schema::table::share::Members;
-use raft_schema::table::sharing::{GRANTS_LEVEL, LimitedRole};
+use raft_schema::table::sharing::LimitedRole;
 
 use super::acl_store::load_acl;
 use super::intersect::entry_for;
@@ -97,7 +97,7 @@ pub(super) fn prepare_entry(
     wanted: &mut NewEntry,
 ) -> Result<Option<Principal>, Abort> {
     let principal = match (wanted.effect, wanted.trustee) {
-        _ if txn.level()? < GRANTS_LEVEL => return Ok(None),
+        _ if txn.level()? < feature::GRANTS => return Ok(None),
         (Effect::Allow, Trustee::User(user)) => Principal::User(user),
         (Effect::Allow, Trustee::Group(group)) => Principal::Group(group),
         (Effect::Allow, Trustee::Everyone | Trustee::CreatorOwner) => {
@@ -182,7 +182,7 @@ pub(crate) fn while_held(
 ) -> Result<Vec<Entry>, Abort> {
     let (tenant, granted_by) = txn.author()?;
     let (tables, mut left, mut entries) = (txn.reader(), permissions, Vec::new());
-    if !permissions.is_empty() && txn.level()? >= GRANTS_LEVEL {
+    if !permissions.is_empty() && txn.level()? >= feature::GRANTS {
         let present = Viewer::of_user(tables, txn.now, tenant, user)?;
         for end in ends(txn, chains, &present)? {
             let (later, before) = (Viewer::of_user(tables, end, tenant, user)?, left);

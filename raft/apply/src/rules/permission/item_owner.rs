@@ -1,6 +1,6 @@
 //! While "Contributors can share" is off, owning an item allows restricting it but not sharing it.
 
-use node_base::{PermissionSet, Role};
+use node_base::{PermissionSet, Role, feature};
 use raft_meta::access::{self, FolderFilter, Viewer};
 use raft_meta::query;
 use raft_schema::chain::Chain;
@@ -15,14 +15,12 @@ use crate::rules::item::Transfer;
 use crate::rules::item::tree::leaf;
 use crate::rules::{Abort, Txn};
 
-/// The feature level from which the setting covers what members own.
-const OWNED_ITEMS_LEVEL: u32 = 5;
 const EDIT: PermissionSet = Role::Contributor.permissions();
 
 /// Returns whether the share's setting keeps the caller from sharing the resource.
 pub(crate) fn cannot_share(txn: &Txn<'_>, chain: &Chain) -> Result<bool, Abort> {
     Ok(!chain.share.contributors_can_share
-        && txn.level()? >= OWNED_ITEMS_LEVEL
+        && txn.level()? >= feature::OWNED_ITEMS
         && query::grant::is_limited(txn.reader(), &txn.viewer()?.without_limit(), chain)?)
 }
 
@@ -85,7 +83,7 @@ pub(crate) fn check_grant(
 /// Returns what the caller keeps when an item stops inheriting. An owner goes on managing it as its
 /// owner: an entry would allow sharing, whatever the setting says.
 pub(super) fn kept_permissions(txn: &Txn<'_>, chain: &Chain) -> Result<PermissionSet, Abort> {
-    let is_limited = txn.level()? >= OWNED_ITEMS_LEVEL
+    let is_limited = txn.level()? >= feature::OWNED_ITEMS
         && query::grant::is_limited(txn.reader(), &txn.viewer()?, chain)?;
     if !is_limited {
         return Ok(PermissionSet::ALL);
@@ -107,7 +105,7 @@ pub(crate) fn limit_moved_acl(
     let (tenant, caller) = txn.author()?;
     let key = (tenant, Target::Item(id));
     let stored = table::get::<Acls>(txn.reader(), &key)?.unwrap_or_default();
-    if txn.level()? < OWNED_ITEMS_LEVEL {
+    if txn.level()? < feature::OWNED_ITEMS {
         return Ok(!stored.is_empty());
     }
     let (is_limited, drops_guests) = (cannot_share(txn, target)?, cannot_share(txn, source)?);

@@ -4,15 +4,14 @@
 
 use std::collections::BTreeSet;
 
-use node_base::{Name, Permission, PermissionSet, TenantId};
+use node_base::{Name, Permission, PermissionSet, TenantId, feature};
 use raft_meta::query::children;
 use raft_meta::query::connector::{self, ConnectorView, target};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::Refusal;
 use raft_schema::table::acl::{Acls, AppliesTo, Effect, Entry, Target, Trustee};
 use raft_schema::table::connector::{
-    AUTHORS_LEVEL, Connector, ConnectorKind, Connectors, Direction, ROLE_LIMITS_LEVEL, SyncRecord,
-    SyncRecords, TARGETS_LEVEL,
+    Connector, ConnectorKind, Connectors, Direction, SyncRecord, SyncRecords,
 };
 use raft_schema::table::item::{Item, ItemId};
 use raft_schema::tables::{Reader, TableError};
@@ -37,7 +36,7 @@ impl Mirror {
         for ((_, id), row) in table::all::<Connectors>(tables, &(tenant,))? {
             if row.share == chain.share_id
                 && row.rules.permissions
-                && txn.level()? >= 3
+                && txn.level()? >= feature::MIRRORED_PERMISSIONS
                 && let Some(location) = target::locate(tables, (tenant, id), &row)?
                 && let Some(depth) = depth_below(tables, tenant, chain, &location.path)?
             {
@@ -120,7 +119,7 @@ pub(super) fn check_restriction(txn: &Txn<'_>, chain: &Chain) -> Result<(), Abor
     for (key, row) in table::all::<Connectors>(tables, &(tenant,))? {
         if row.share == chain.share_id
             && row.rules.permissions
-            && txn.level()? >= ROLE_LIMITS_LEVEL
+            && txn.level()? >= feature::CONNECTOR_ROLE_LIMITS
             && folders_above(tables, tenant, &target::with_current_path(tables, key, row)?)?
                 .contains(&chain.target())
         {
@@ -145,7 +144,7 @@ pub(crate) fn check_new_target(
     tenant: TenantId,
     row: &Connector,
 ) -> Result<(), Abort> {
-    if !row.rules.permissions || txn.level()? < ROLE_LIMITS_LEVEL {
+    if !row.rules.permissions || txn.level()? < feature::CONNECTOR_ROLE_LIMITS {
         return Ok(());
     }
     for folder in folders_above(txn.reader(), tenant, row)? {
@@ -166,7 +165,7 @@ fn check_target_move(txn: &Txn<'_>, id: ItemId, chain: &Chain, to: &Chain) -> Re
     for (key, row) in table::all::<Connectors>(tables, &(tenant,))? {
         if row.share == chain.share_id
             && row.rules.permissions
-            && txn.level()? >= TARGETS_LEVEL
+            && txn.level()? >= feature::CONNECTOR_TARGETS
             && let Some(Some(folder)) = target::existing(tables, key, &row)?
             && let Some(target) = Chain::of(tables, tenant, ItemId::Folder(folder))?
             && target.items.iter().any(|(above, _)| *above == id)
@@ -209,7 +208,7 @@ pub(crate) fn check_move(txn: &Txn<'_>, chain: &Chain, to: &Chain) -> Result<(),
         is_kept_back |= !mirror.manages(tables, *id, folder)?;
     }
     // A connector's entry for `creator_owner` applies to no item that it has synchronized.
-    let ignored = (txn.level()? >= AUTHORS_LEVEL).then_some(Trustee::CreatorOwner);
+    let ignored = (txn.level()? >= feature::CONNECTOR_AUTHORS).then_some(Trustee::CreatorOwner);
     let inherited = |folder| rules(tables, tenant, folder, AppliesTo::ThisOnly, ignored);
     let own = |chain| rules(tables, tenant, chain, AppliesTo::ChildrenOnly, ignored);
     let holds = if item.inherits {

@@ -21,7 +21,7 @@ pub(crate) mod succession;
 #[cfg(test)]
 mod tests;
 
-use node_base::{AceId, Permission, PermissionSet, TenantId, UserId};
+use node_base::{AceId, Permission, PermissionSet, TenantId, UserId, feature};
 use raft_meta::access::copy::check_length;
 use raft_meta::access::{self, FolderFilter, Viewer, id_text};
 use raft_schema::chain::Chain;
@@ -104,7 +104,7 @@ pub(crate) fn check_trash(txn: &Txn<'_>, chain: &Chain, removes_grant: bool) -> 
     let is_allowed = !chain.is_trashed()
         || (removes_grant
             && chain.share.trashed.is_none()
-            && txn.level()? >= table::history::HISTORY_LEVEL);
+            && txn.level()? >= feature::HIDDEN_HISTORY);
     if is_allowed { Ok(()) } else { Err(Refusal::Trashed.into()) }
 }
 

@@ -1,18 +1,14 @@
 //! Keeps users with temporary access from granting, or keeping, access beyond its expiry. An *end*
 //! is an expiry time, and the caller's *own end* is when they lose the right to manage the item.
 
-use node_base::{Permission, PermissionSet, Role, Timestamp};
+use node_base::{Permission, PermissionSet, Role, Timestamp, feature};
 use raft_meta::access::{self, Viewer};
 use raft_schema::chain::Chain;
 use raft_schema::field;
 use raft_schema::table::item::ItemId;
-use raft_schema::table::sharing::GRANTS_LEVEL;
 
 use super::grant::ends;
 use crate::rules::{Abort, Txn};
-
-/// The feature level from which a move cannot extend the access of the user who makes it.
-const MOVE_CHECK_LEVEL: u32 = 5;
 
 /// Permissions, and when they end.
 pub(crate) type Terms = (PermissionSet, Option<Timestamp>);
@@ -34,7 +30,7 @@ pub(crate) fn of(
     chain: &Chain,
     permissions: PermissionSet,
 ) -> Result<Option<Timestamp>, Abort> {
-    if txn.level()? < GRANTS_LEVEL || txn.user().is_err() {
+    if txn.level()? < feature::GRANTS || txn.user().is_err() {
         return Ok(None);
     }
     let (tables, viewer) = (txn.reader(), txn.viewer()?);
@@ -103,7 +99,7 @@ pub(crate) fn check_move(txn: &Txn<'_>, source: &Chain, folder: &Chain) -> Resul
     let is_own_file = matches!(id, ItemId::File(_)) && item.owner == txn.author()?.1;
     if is_own_file
         || access::ExposureCheck::has_same_acls(&source.parent(), folder)
-        || txn.level()? < MOVE_CHECK_LEVEL
+        || txn.level()? < feature::MOVE_ACCESS_CHECK
     {
         return Ok(());
     }

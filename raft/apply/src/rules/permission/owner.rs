@@ -1,7 +1,7 @@
 //! Transfers the ownership of an item or share, together with its quota usage. Only the owner or a
 //! tenant administrator may do so. A folder's contents keep their owners.
 
-use node_base::{Permission, Role, TenantId, UserId};
+use node_base::{Permission, Role, TenantId, UserId, feature};
 use raft_meta::access::{self, Viewer};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{CommandOutput, Refusal};
@@ -70,7 +70,7 @@ fn transfer_item(
     (id, item): (ItemId, Item),
     user: UserId,
 ) -> Result<(), Abort> {
-    if txn.level()? >= 3 {
+    if txn.level()? >= feature::NEW_OWNER_CHECK {
         require_readable_by(txn, tenant, chain, user)?;
     }
     let delta = item_usage(txn.reader(), tenant, id, &item)?;

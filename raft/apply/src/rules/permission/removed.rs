@@ -9,7 +9,7 @@ use raft_schema::table;
 use raft_schema::table::acl::{Acls, Effect, Entry, ItemsWithAcl, Target, Trustee};
 use raft_schema::table::item::{Item, ItemId, Items};
 use raft_schema::table::people::Principal;
-use raft_schema::table::recovery::CopyOrigins;
+use raft_schema::table::second_stage::CopyOrigins;
 use raft_schema::table::share::Members;
 use raft_schema::tables::{Reader, TableError};
 
@@ -97,7 +97,7 @@ pub(crate) fn drop_stale_grants(
     id: ItemId,
 ) -> Result<(), TableError> {
     let tables = txn.reader();
-    let Some(chain) = query::recovery::chain(tables, tenant, id)? else { return Ok(()) };
+    let Some(chain) = query::second_stage::chain(tables, tenant, id)? else { return Ok(()) };
     let original = match table::get::<CopyOrigins>(tables, &(tenant, id))? {
         Some((_, original, _)) if table::has::<Items>(tables, &(tenant, original))? => {
             Some(entries_of(tables, tenant, original)?)

@@ -2,11 +2,11 @@
 //! from an external file server. Those cannot be edited here, so without a row in [`RoleLimits`] a
 //! removed member would keep all that they allow. Like the ACLs, the row outlives the connector.
 
-use node_base::{PermissionSet, ShareId, TenantId, UserId};
+use node_base::{PermissionSet, ShareId, TenantId, UserId, feature};
 use raft_meta::access::{self, Viewer};
 use raft_schema::chain::Chain;
 use raft_schema::table::acl::Trustee;
-use raft_schema::table::connector::{Connectors, ROLE_LIMITS_LEVEL, RoleLimits};
+use raft_schema::table::connector::{Connectors, RoleLimits};
 use raft_schema::table::people::{GroupMembers, Principal};
 use raft_schema::tables::TableError;
 use raft_schema::{field, table};
@@ -16,7 +16,7 @@ use crate::rules::{Abort, Txn};
 fn applies(txn: &Txn<'_>, tenant: TenantId, share: ShareId) -> Result<bool, TableError> {
     let connectors = table::all::<Connectors>(txn.reader(), &(tenant,))?;
     Ok(connectors.iter().any(|(_, row)| row.share == share && row.rules.permissions)
-        && txn.level()? >= ROLE_LIMITS_LEVEL)
+        && txn.level()? >= feature::CONNECTOR_ROLE_LIMITS)
 }
 
 /// Limits the principal's users whose roles no longer give all that a membership `gave`. Call it

@@ -3,7 +3,7 @@
 //! An entry for the successor allows no more than the leaver had, ends no later, and never
 //! overrides an entry that denies the successor.
 
-use node_base::{Permission, PermissionSet, TenantId, UserId};
+use node_base::{Permission, PermissionSet, TenantId, UserId, feature};
 use raft_meta::access::Viewer;
 use raft_schema::chain::Chain;
 use raft_schema::outcome::Refusal;
@@ -14,7 +14,6 @@ use raft_schema::table::acl::{
 use raft_schema::table::item::ItemId;
 use raft_schema::table::offboarding::FormerOwners;
 use raft_schema::table::people::{UserStatus, Users};
-use raft_schema::table::sharing::GRANTS_LEVEL;
 use raft_schema::tables::TableError;
 
 use super::acl_store::{granted_by, load_acl};
@@ -159,7 +158,7 @@ impl Succession {
     fn allow_while_held(&self, txn: &mut Txn<'_>, chain: &Chain) -> Result<(), Abort> {
         let (leaver, target) = (self.leaver.user(), chain.target());
         let mut left = self.leaver_permissions(txn, chain)?;
-        if txn.level()? >= GRANTS_LEVEL {
+        if txn.level()? >= feature::GRANTS {
             for end in ends(txn, &[chain], &self.leaver)? {
                 let later = Viewer::of_user(txn.reader(), end, self.tenant, leaver)?;
                 let kept = later.verdict(txn.reader(), chain)?.listed;

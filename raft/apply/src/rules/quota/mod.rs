@@ -8,7 +8,7 @@
 mod tests;
 
 use node_base::plant::{self, Bug};
-use node_base::{ShareId, TenantId, UserId, limits};
+use node_base::{ShareId, TenantId, UserId, feature, limits};
 use raft_meta::access::Viewer;
 use raft_meta::query::guest;
 use raft_meta::query::quota::{effective, user_default};
@@ -507,7 +507,7 @@ fn load_quota(txn: &Txn<'_>, target: QuotaTarget) -> Result<Quota, Abort> {
 /// From feature level 2, a node may set any quota for its operator. Returns the tenant whose audit
 /// log records the change: the target's, or the first tenant for a partner.
 fn authorize_node(txn: &Txn<'_>, target: QuotaTarget) -> Result<TenantId, Abort> {
-    if txn.level()? < 2 {
+    if txn.level()? < feature::NODE_QUOTAS {
         return Err(Refusal::WrongCaller.into());
     }
     let tables = txn.reader();

@@ -2,7 +2,7 @@
 //! one run and return in a later one, as during a save. A *departure* records the vanished item.
 //! The connector can bring back only what it has itself moved to the trash.
 
-use node_base::{ConnectorId, TenantId, save_names};
+use node_base::{ConnectorId, TenantId, feature, save_names};
 use raft_meta::query::departure::deletion_of;
 use raft_schema::chain::Chain;
 use raft_schema::command::ParentRef;
@@ -12,7 +12,7 @@ use raft_schema::table::connector::{SyncRecord, SyncRecords};
 use raft_schema::table::item::{Children, ItemId, ItemState, Trashed};
 use raft_schema::table::save::{Departure, Departures, SAVE_WINDOW, SaveSign};
 
-use super::{LEVEL, chain_of, folder_of, history, successor};
+use super::{chain_of, folder_of, history, successor};
 use crate::rules::item::tree::{index_trash, leaf, save, unlist};
 use crate::rules::item::{relocate, trash};
 use crate::rules::{Abort, Txn};
@@ -27,7 +27,7 @@ pub(crate) fn note_deleted(
     record: SyncRecord,
     sign: Option<SaveSign>,
 ) -> Result<(), Abort> {
-    if txn.level()? < LEVEL {
+    if txn.level()? < feature::SAVES {
         return Ok(());
     }
     let mut departure = Departure { record, at: txn.now, sign };
@@ -44,7 +44,7 @@ pub(crate) fn note_deleted(
 
 /// Records a rename to a backup name, and carries restrictions over to the moved item.
 pub(crate) fn note_moved(txn: &mut Txn<'_>, key: Key, before: &Chain) -> Result<(), Abort> {
-    if txn.level()? < LEVEL {
+    if txn.level()? < feature::SAVES {
         return Ok(());
     }
     let (id, item) = leaf(&chain_of(txn, key.3)?)?;

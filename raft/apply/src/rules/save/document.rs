@@ -2,14 +2,13 @@
 //! The freed name is a short-lived *vacancy*. If the same user and credential fill it, the content
 //! becomes a new version, so the document keeps its id, ACL and links.
 
-use node_base::{Duration, FileId, Name, Permission, save_names, sha256};
+use node_base::{Duration, FileId, Name, Permission, feature, save_names, sha256};
 use raft_meta::query::tree::holder;
 use raft_schema::chain::{Chain, parent_of};
 use raft_schema::command::ParentRef;
 use raft_schema::outcome::ItemView;
 use raft_schema::table::item::{Checksum, Content, Item, ItemId};
 use raft_schema::table::save::{Deletion, SAVE_WINDOW, Vacancy};
-use raft_schema::table::sharing::LIMITED_ROLES_LEVEL;
 
 use super::{chain_of, folder_of, history, readable, split_move, successor, tenant};
 use crate::rules::item::commit::{self, Prepared};
@@ -117,7 +116,7 @@ pub(super) fn bring_back(
     }
     let (_, backup) = leaf(&aside)?;
     let has_copy =
-        backup.name.as_str().ends_with(IN_PLACE_SUFFIX) && txn.level()? >= LIMITED_ROLES_LEVEL;
+        backup.name.as_str().ends_with(IN_PLACE_SUFFIX) && txn.level()? >= feature::LIMITED_ROLES;
     if !aside.is_trashed() && !has_copy {
         let copy = copy::item(txn, document, folder_of(&backup), Some(backup.name.as_str()))?;
         successor::restrict_to(txn, copy.id, Some(document), Age::New)?;

@@ -2,7 +2,7 @@
 //! recreated under that name gets their restrictions. A row also holds a save in progress (a
 //! *vacancy*) and the source items that clients have declared. All of these expire.
 
-use node_base::{Duration, Name, NamePolicy, ShareId, TenantId, save_names};
+use node_base::{Duration, Name, NamePolicy, ShareId, TenantId, feature, save_names};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::{ItemsWithAcl, Target};
@@ -12,7 +12,7 @@ use raft_schema::table::save::{
 };
 use raft_schema::tables::TableError;
 
-use super::{LEVEL, folder_of, folder_target};
+use super::{folder_of, folder_target};
 use crate::rules::Txn;
 
 /// How long the old name of a renamed item counts. A device that was offline may still write to it.
@@ -92,7 +92,7 @@ pub(crate) fn note_trashed(
 ) -> Result<(), TableError> {
     let matters = item.has_own_acl()
         || (matches!(id, ItemId::Folder(_)) && has_acls(txn, tenant, item.share)?);
-    if !matters || txn.level()? < LEVEL {
+    if !matters || txn.level()? < feature::SAVES {
         return Ok(());
     }
     // The next file of a temporary name may belong to any other document.
@@ -111,7 +111,10 @@ pub(crate) fn note_leaving(
     id: ItemId,
     item: &Item,
 ) -> Result<(), TableError> {
-    if !item.has_own_acl() || save_names::is_temporary(item.name.as_str()) || txn.level()? < LEVEL {
+    if !item.has_own_acl()
+        || save_names::is_temporary(item.name.as_str())
+        || txn.level()? < feature::SAVES
+    {
         return Ok(());
     }
     let until = Some(txn.now.after(RENAME_KEPT));

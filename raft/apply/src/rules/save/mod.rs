@@ -29,8 +29,6 @@ use raft_schema::table::item::{Item, ItemId};
 use super::item::tree::noun;
 use super::{Abort, Txn};
 
-const LEVEL: u32 = 3;
-
 pub(super) fn run(txn: &mut Txn<'_>, command: &SaveCommand) -> Result<CommandOutput, Abort> {
     match command {
         SaveCommand::TransferByName { transfer } => {

@@ -3,12 +3,12 @@
 
 use std::ops::ControlFlow;
 
-use node_base::{Duration, Permission, PermissionSet, Role, save_names};
+use node_base::{Duration, Permission, PermissionSet, Role, feature, save_names};
 use raft_meta::query::tree::contents;
 use raft_schema::chain::{Chain, parent_of};
 use raft_schema::table;
 use raft_schema::table::item::{ItemId, Versions};
-use raft_schema::table::sharing::{LIMITED_ROLES_LEVEL, LimitedRole};
+use raft_schema::table::sharing::LimitedRole;
 
 use super::{chain_of, document, tenant};
 use crate::rules::item::trash;
@@ -84,7 +84,7 @@ fn listed_on(txn: &Txn<'_>, chain: &Chain) -> Result<PermissionSet, Abort> {
 fn is_editor(txn: &Txn<'_>, listed: PermissionSet) -> Result<bool, Abort> {
     Ok(LimitedRole::of(listed & Role::Contributor.permissions()) == Some(LimitedRole::Editor)
         && txn.user().is_ok()
-        && txn.level()? >= LIMITED_ROLES_LEVEL)
+        && txn.level()? >= feature::LIMITED_ROLES)
 }
 
 fn is_lock_name(name: &str) -> bool {

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use node_base::plant::{self, Bug};
-use node_base::{Name, TenantId, save_names};
+use node_base::{Name, TenantId, feature, save_names};
 use raft_meta::query::tree::holder;
 use raft_schema::chain::{Chain, parent_of, policy};
 use raft_schema::outcome::Refusal;
@@ -15,16 +15,13 @@ use raft_schema::table::connector::Connectors;
 use raft_schema::table::item::{Children, ItemId};
 use raft_schema::table::save::{FormerItem, NameHistories};
 
-use super::{LEVEL, chain_of, history, readable, tenant};
+use super::{chain_of, history, readable, tenant};
 use crate::rules::item::tree::leaf;
 use crate::rules::permission::restrict::{self, Age};
 use crate::rules::{Abort, Txn, token_limit};
 
 /// The most siblings that are compared with a name such as `plan.bak`.
 const STEM_SIBLINGS_MAX: usize = 16;
-
-/// From this feature level, a declaration also restricts a file that comes from another share.
-const ARRIVALS_LEVEL: u32 = 5;
 
 /// `None` stands for a restricted item whose permissions are unknown.
 type Predecessors = BTreeSet<Option<ItemId>>;
@@ -47,7 +44,7 @@ pub(crate) fn inherit(
         found.extend(declared(txn, folder, name)?);
         mark_filled(txn, folder, name)?;
     }
-    if found.is_empty() || txn.level()? < LEVEL {
+    if found.is_empty() || txn.level()? < feature::SAVES {
         return Ok(false);
     }
     for predecessor in found {
@@ -82,7 +79,7 @@ pub(crate) fn inherit_declared(
     id: ItemId,
     (folder, name): (&Chain, &Name),
 ) -> Result<(), Abort> {
-    if !matches!(id, ItemId::File(_)) || txn.level()? < ARRIVALS_LEVEL {
+    if !matches!(id, ItemId::File(_)) || txn.level()? < feature::SAVES_ACROSS_SHARES {
         return Ok(());
     }
     let found = declared(txn, folder, name)?;
@@ -97,7 +94,7 @@ pub(crate) fn inherit_after_overwrite(txn: &mut Txn<'_>, file: &Chain) -> Result
     let Some((id, item)) = file.items.first() else { return Ok(()) };
     let name = item.name.as_str();
     let is_backup = save_names::originals(name).iter().any(|it| save_names::is_backup_of(name, it));
-    if is_backup && applies(txn)? && txn.level()? >= LEVEL {
+    if is_backup && applies(txn)? && txn.level()? >= feature::SAVES {
         for original in of_originals(txn, &file.parent(), &item.name, false)? {
             restrict_to(txn, *id, original, Age::Existing)?;
         }
@@ -140,7 +137,7 @@ pub(crate) fn restrict_to(
 fn applies(txn: &Txn<'_>) -> Result<bool, Abort> {
     let Some(connector) = txn.caller.connector() else { return Ok(txn.user().is_ok()) };
     let row = table::get::<Connectors>(txn.reader(), &(connector.account.tenant, connector.id))?;
-    Ok(row.is_some_and(|row| !row.rules.permissions) && txn.level()? >= LEVEL)
+    Ok(row.is_some_and(|row| !row.rules.permissions) && txn.level()? >= feature::SAVES)
 }
 
 /// Returns the items that the name is a backup, temporary or conflict form of.

@@ -7,7 +7,7 @@ mod tests;
 mod wipe;
 
 use node_base::plant::{self, Bug};
-use node_base::{DeviceId, Duration, SessionId, Sha256, TenantId, Timestamp, UserId};
+use node_base::{DeviceId, Duration, SessionId, Sha256, TenantId, Timestamp, UserId, feature};
 use raft_meta::query::session as query;
 use raft_schema::caller::Scope;
 use raft_schema::command::audit::ClientInfo;
@@ -20,9 +20,8 @@ use raft_schema::table::identity::Grants;
 use raft_schema::table::job::{JobTokens, SubtreeLocks};
 use raft_schema::table::people::{UserStatus, Users};
 use raft_schema::table::session::{
-    DeviceLabel, DeviceSessions, LASTING_DEVICES_LEVEL, MISSED_WIPES_LEVEL, MissedWipes, OpenWipes,
-    RevokedTokens, SESSIONS_LEVEL, Session, SessionKey, SessionKind, Sessions, Wipe, id_of,
-    proof_of,
+    DeviceLabel, DeviceSessions, MissedWipes, OpenWipes, RevokedTokens, Session, SessionKey,
+    SessionKind, Sessions, Wipe, id_of, proof_of,
 };
 use raft_schema::tables::TableError;
 
@@ -46,7 +45,7 @@ const REVOCATION_MAX: Duration = Duration::from_secs(368 * 24 * 3_600);
 const PRUNED_MAX: usize = 64;
 
 fn is_recorded(txn: &Txn<'_>) -> Result<bool, TableError> {
-    Ok(txn.level()? >= SESSIONS_LEVEL)
+    Ok(txn.level()? >= feature::SESSIONS)
 }
 
 /// Stores a new session, and drops the user's obsolete ones.
@@ -73,7 +72,7 @@ fn insert(txn: &mut Txn<'_>, key: SessionKey, row: &Session) -> Result<(), Table
 
 fn delete(txn: &mut Txn<'_>, key: SessionKey, row: &Session) -> Result<(), TableError> {
     let is_app_password = matches!(row.kind, SessionKind::AppPassword { .. });
-    let may_be_missed = is_app_password && txn.level()? >= MISSED_WIPES_LEVEL;
+    let may_be_missed = is_app_password && txn.level()? >= feature::MISSED_WIPES;
     if may_be_missed {
         table::delete::<MissedWipes>(txn.tables, &key)?;
     }
@@ -301,10 +300,10 @@ pub(super) fn note_revoked_app_password(
         return Ok(());
     }
     let (key, ended_at) = ((credential.0, credential.1, id_of(row.digest)), Some(txn.now));
-    if txn.level()? >= MISSED_WIPES_LEVEL {
+    if txn.level()? >= feature::MISSED_WIPES {
         table::put::<OpenWipes>(txn.tables, &(key.0, key.2), &(key.1, key.2))?;
     }
-    let has_proof = txn.level()? >= LASTING_DEVICES_LEVEL;
+    let has_proof = txn.level()? >= feature::LASTING_DEVICES;
     let tokens = Vec::from_iter(has_proof.then(|| (proof_of(row.digest), txn.now)));
     match table::get::<Sessions>(txn.reader(), &key)? {
         Some(row) => table::put::<Sessions>(txn.tables, &key, &Session { ended_at, tokens, ..row }),
@@ -373,7 +372,7 @@ fn revoke_token(txn: &mut Txn<'_>, key: SessionKey, until: Timestamp) -> Result<
 /// Removes the sessions of a deleted user, except those whose devices can be wiped. Call it while
 /// the user's app passwords still exist.
 pub(super) fn forget(txn: &mut Txn<'_>, user: (TenantId, UserId)) -> Result<(), TableError> {
-    let keeps_devices = txn.level()? >= LASTING_DEVICES_LEVEL;
+    let keeps_devices = txn.level()? >= feature::LASTING_DEVICES;
     if keeps_devices {
         prune_around(txn, user)?;
         for (key, row) in table::all::<Credentials>(txn.reader(), &user)? {

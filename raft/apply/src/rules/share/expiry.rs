@@ -5,7 +5,7 @@
 
 use std::ops::ControlFlow;
 
-use node_base::{ShareId, TenantId};
+use node_base::{ShareId, TenantId, feature};
 use raft_meta::access;
 use raft_schema::chain::Chain;
 use raft_schema::table;
@@ -19,7 +19,7 @@ use crate::rules::{Abort, Txn};
 type MemberKey = (TenantId, ShareId, Principal);
 
 fn is_enabled(txn: &Txn<'_>) -> Result<bool, TableError> {
-    Ok(txn.level()? >= 2)
+    Ok(txn.level()? >= feature::MEMBERSHIP_EXPIRY)
 }
 
 /// Updates the expiry index. Call it before the membership is replaced by `new`, or deleted.

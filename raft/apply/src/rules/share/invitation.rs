@@ -3,7 +3,9 @@
 
 use std::ops::ControlFlow;
 
-use node_base::{Duration, InvitationId, Role, ShareId, TenantId, Timestamp, UserId, limits};
+use node_base::{
+    Duration, InvitationId, Role, ShareId, TenantId, Timestamp, UserId, feature, limits,
+};
 use raft_meta::query::share::is_invitee;
 use raft_meta::query::source;
 use raft_schema::caller::Scope;
@@ -13,9 +15,8 @@ use raft_schema::table::account_link::DeletedAddresses;
 use raft_schema::table::belonging::Belonging;
 use raft_schema::table::people::{Principal, Users, UsersByEmail};
 use raft_schema::table::share::{
-    INVITEES_LEVEL, Invitation, InvitationState, Invitations, InvitationsByEmail, Invitees,
+    Invitation, InvitationState, Invitations, InvitationsByEmail, Invitees,
 };
-use raft_schema::table::sharing::GRANTS_LEVEL;
 use raft_schema::tables::TableError;
 use raft_schema::{field, table};
 
@@ -80,21 +81,21 @@ fn record_invitee(
     key: InvitationKey,
     row: &Invitation,
 ) -> Result<(), TableError> {
-    if txn.level()? < INVITEES_LEVEL {
+    if txn.level()? < feature::INVITEES {
         return Ok(());
     }
     let holder = table::get::<UsersByEmail>(txn.reader(), &(key.0, field::folded(&row.email)))?;
     table::put::<Invitees>(txn.tables, &key, &holder)
 }
 
-/// Returns the unanswered invitations to an address, or none below [`INVITEES_LEVEL`].
+/// Returns the unanswered invitations to an address, or none below `feature::INVITEES`.
 fn pending(
     txn: &Txn<'_>,
     tenant: TenantId,
     email: &str,
 ) -> Result<Vec<(InvitationKey, Invitation)>, TableError> {
     let (prefix, mut found) = ((tenant, field::folded(email)), Vec::new());
-    if txn.level()? >= INVITEES_LEVEL {
+    if txn.level()? >= feature::INVITEES {
         for ((_, _, id), share) in table::all::<InvitationsByEmail>(txn.reader(), &prefix)? {
             let key = (tenant, share, id);
             found.extend(table::get::<Invitations>(txn.reader(), &key)?.map(|row| (key, row)));
@@ -167,7 +168,7 @@ pub(in crate::rules) fn delete(
     let (tenant, share, id) = key;
     table::delete::<Invitations>(txn.tables, &key)?;
     table::delete::<InvitationsByEmail>(txn.tables, &(tenant, field::folded(email), id))?;
-    if txn.level()? >= INVITEES_LEVEL {
+    if txn.level()? >= feature::INVITEES {
         table::delete::<Invitees>(txn.tables, &key)?;
     }
     belonging::forget(txn, tenant, Belonging::Invitation(share, id))
@@ -177,7 +178,7 @@ pub(in crate::rules) fn delete(
 /// Without external sharing, or for an admin, the invitation waits for an administrator to add the
 /// user.
 fn provide_account(txn: &mut Txn<'_>, chain: &Chain, email: &str, role: Role) -> Result<(), Abort> {
-    if txn.level()? >= GRANTS_LEVEL
+    if txn.level()? >= feature::GRANTS
         && role < Role::Admin
         && raft_meta::query::link::is_enabled(txn.reader(), txn.author()?.0)?
     {
@@ -246,7 +247,7 @@ pub(super) fn resend(
     }
     let deleted_at =
         table::get::<DeletedAddresses>(txn.reader(), &(tenant, field::folded(&row.email)))?;
-    if txn.level()? >= INVITEES_LEVEL && deleted_at.is_some_and(|at| at > row.sent_at) {
+    if txn.level()? >= feature::INVITEES && deleted_at.is_some_and(|at| at > row.sent_at) {
         let rule = "was invited before its account was deleted; create a new invitation";
         return Err(field::rule("email", rule).into());
     }

@@ -1,14 +1,14 @@
 //! Creates, updates, trashes, restores and purges shares: top-level folder trees with their own
 //! members, quota and change feed. Only a trashed share without protected content can be purged.
 
-use node_base::{NamePolicy, PermissionSet, Role, ShareId, TenantId, UserId, limits};
+use node_base::{NamePolicy, PermissionSet, Role, ShareId, TenantId, UserId, feature, limits};
 use raft_schema::caller::Scope;
 use raft_schema::command::ShareSettingsChange;
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal};
 use raft_schema::table::acl::Target;
 use raft_schema::table::change::ChangeKind;
 use raft_schema::table::item::Trashed;
-use raft_schema::table::link::{OwnFileLinkShares, SENDERS_LEVEL};
+use raft_schema::table::link::OwnFileLinkShares;
 use raft_schema::table::people::{Principal, Tenants, UserGroups, UserStatus, Users};
 use raft_schema::table::quota::{QuotaTarget, Quotas};
 use raft_schema::table::share::{Member, PurgedShares, Share, ShareKind, ShareSettings, Shares};
@@ -148,7 +148,7 @@ fn insert(
         contributors_can_share: false,
     };
     table::put::<Shares>(txn.tables, &(tenant, share), &row)?;
-    if txn.level()? >= SENDERS_LEVEL {
+    if txn.level()? >= feature::LINK_SENDERS {
         table::put::<OwnFileLinkShares>(txn.tables, &(tenant, share), &())?;
     }
     let (added_by, added_at) = (created_by, txn.now);

@@ -4,6 +4,7 @@
 
 use node_base::{
     ConflictId, DeviceId, Duration, Name, NamePolicy, Permission, Timestamp, UserId, VersionId,
+    feature,
 };
 use raft_meta::access;
 use raft_meta::query::sync::orphan_root;
@@ -14,10 +15,8 @@ use raft_schema::table;
 use raft_schema::table::change::ChangeKind;
 use raft_schema::table::conflict::{Conflict, ConflictKind, Conflicts, Resolved};
 use raft_schema::table::device::Devices;
-use raft_schema::table::history::HISTORY_LEVEL;
 use raft_schema::table::item::{Item, ItemId, ItemState, Version, Versions, folder_of};
 use raft_schema::table::people::Users;
-use raft_schema::table::recovery::RECOVERY_LEVEL;
 use raft_schema::table::share::ConflictStrategy;
 use raft_schema::tables::TableError;
 
@@ -202,7 +201,7 @@ pub(super) fn resolve(
         }
     };
     let chain = chain.ok_or(Refusal::NotFound(ResourceKind::Conflict))?;
-    if txn.level()? >= HISTORY_LEVEL {
+    if txn.level()? >= feature::HIDDEN_HISTORY {
         let start = access::history::start(txn.reader(), &txn.viewer()?, &chain)?;
         if !start.shows(row.created_at, Some(row.user)) {
             return Err(Refusal::NotFound(ResourceKind::Conflict).into());
@@ -340,7 +339,7 @@ fn decide_content(
     let chain = untrash(txn, row.item, chain)?;
     let (id, item) = file_item(&chain)?;
     supersede(txn, tenant, id, item, version, ChangeKind::Updated)?;
-    if txn.level()? >= 3 {
+    if txn.level()? >= feature::AUDIT_DETAILS {
         item::tree::record_change(txn, "file.updated", &chain, Vec::new())?;
     }
     item::view(txn, row.item).map(Some)
@@ -386,7 +385,7 @@ fn keep_both(
     // In a name conflict, the content does not come from the server's item.
     let like = if row.kind == ConflictKind::Name { AclOf::Sibling } else { AclOf::Original };
     permission::derive_acl(txn, file, chain, like)?;
-    if like == AclOf::Sibling && txn.level()? >= 3 {
+    if like == AclOf::Sibling && txn.level()? >= feature::SAVES {
         successor::restrict_to(txn, file, Some(row.item), Age::New)?;
     }
     permission::grant_author(txn, file, row.user)?;
@@ -405,7 +404,7 @@ fn take_content(txn: &mut Txn<'_>, row: &mut Conflict, chain: &Chain) -> Result<
         content::release(txn, tenant, row.share, &version.content)?;
     }
     // As its author, the user who resolves the conflict could destroy the content.
-    let author = if txn.level()? >= RECOVERY_LEVEL { row.user } else { user };
+    let author = if txn.level()? >= feature::SECOND_STAGE { row.user } else { user };
     Ok(Version { id: version.id, ..new_version(txn, author, version.into()) })
 }
 
@@ -429,7 +428,7 @@ fn last_writer(txn: &Txn<'_>, row: &Conflict, chain: &Chain) -> Result<ConflictS
     };
     // Level 1 capped both to the present, so a timestamp in the future won every later conflict.
     let (client_arrived, server_arrived) = match txn.level()? {
-        ..2 => (txn.now, txn.now),
+        ..feature::CONFLICT_ARRIVAL_TIMES => (txn.now, txn.now),
         _ => (row.created_at, version_created_at(txn, row.item, chain)?.unwrap_or(txn.now)),
     };
     let of_content = || row.content.as_ref().and_then(|version| version.client_modified_at);

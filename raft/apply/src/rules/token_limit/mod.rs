@@ -7,12 +7,12 @@ mod binding_tests;
 #[cfg(test)]
 mod tests;
 
-use node_base::{Permission, UploadId};
+use node_base::{Permission, UploadId, feature};
 use raft_schema::caller::{Caller, UserCaller};
 use raft_schema::command::{Command, TokenRule};
 use raft_schema::outcome::Refusal;
 use raft_schema::table;
-use raft_schema::table::token::{TOKEN_BINDINGS_LEVEL, TokenBinding, TokenUploads};
+use raft_schema::table::token::{TokenBinding, TokenUploads};
 use raft_schema::tables::TableError;
 
 use super::{Abort, Txn};
@@ -41,7 +41,7 @@ fn is_allowed(user: &UserCaller, command: &Command) -> bool {
 
 /// Returns whether the caller is a narrowed token that must leave nothing behind.
 pub(super) fn is_bound(txn: &Txn<'_>) -> Result<bool, TableError> {
-    Ok(txn.user().is_ok_and(UserCaller::is_narrowed) && txn.level()? >= TOKEN_BINDINGS_LEVEL)
+    Ok(txn.user().is_ok_and(UserCaller::is_narrowed) && txn.level()? >= feature::TOKEN_BINDINGS)
 }
 
 /// Returns what ties a lock or an upload to the caller, if that is a narrowed token.

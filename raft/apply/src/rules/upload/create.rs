@@ -1,7 +1,7 @@
 //! Opens an upload session, checking permission, size and quota before any data is sent. A session
 //! reserves its size, so all of a user's open uploads must fit the quotas together.
 
-use node_base::{FileId, Name, Permission, Sha256, ShareId, Timestamp, UploadId, limits};
+use node_base::{FileId, Name, Permission, Sha256, ShareId, Timestamp, UploadId, feature, limits};
 use raft_meta::query;
 use raft_schema::chain::Chain;
 use raft_schema::command::{ChunkSpec, FileDestination};
@@ -9,7 +9,6 @@ use raft_schema::field;
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind, UploadOutput};
 use raft_schema::table::item::{Body, ItemId, Manifest, Manifests};
 use raft_schema::table::people::Tenants;
-use raft_schema::table::token::TOKEN_BINDINGS_LEVEL;
 use raft_schema::table::upload::{
     Chunking, Destination, OpenUploads, Reservation, Upload, UploadState, Uploads, UploadsDue,
     Writer, Writers,
@@ -120,7 +119,7 @@ fn insert(
 /// Checks that a new session fits, if necessary after ending those abandoned by restricted tokens.
 fn reserve(txn: &mut Txn<'_>, new: Reservation) -> Result<(), Abort> {
     match check_reservation(txn, new) {
-        Err(Abort::Refused(_)) if txn.level()? >= TOKEN_BINDINGS_LEVEL => {}
+        Err(Abort::Refused(_)) if txn.level()? >= feature::TOKEN_BINDINGS => {}
         result => return result,
     }
     let (tenant, user) = txn.author()?;

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use node_base::feature;
 use raft_schema::table;
 use raft_schema::table::webhook::{
-    Attempt, Cursor, DEFERRALS_LEVEL, Deferral, Deferrals, RETRIES_MAX, RETRIES_OVERFULL, Retry,
-    SLOW_FAILURE_MS, WaitingRange, WebhookKey,
+    Attempt, Cursor, Deferral, Deferrals, RETRIES_MAX, RETRIES_OVERFULL, Retry, SLOW_FAILURE_MS,
+    WaitingRange, WebhookKey,
 };
 use raft_schema::tables::TableError;
 
@@ -20,7 +21,7 @@ pub(super) fn settle(
     attempts: &[(Attempt, Option<Retry>)],
     waiting: &[(String, WaitingRange)],
 ) -> Result<(), TableError> {
-    if txn.level()? < DEFERRALS_LEVEL {
+    if txn.level()? < feature::WEBHOOK_DEFERRALS {
         return Ok(());
     }
     let mut actions: BTreeSet<_> = attempts.iter().map(|(attempt, _)| &attempt.action).collect();

@@ -1,13 +1,14 @@
 //! The dead-letter list of a webhook or SIEM sink: audit events whose delivery was given up. Each
 //! stays listed until the destination accepts it or an administrator dismisses it.
 
+use node_base::feature;
 use raft_meta::query;
 use raft_schema::field;
 use raft_schema::outcome::ResourceKind;
 use raft_schema::table::audit::{Category, Events};
 use raft_schema::table::webhook::{
-    Attempt, Cursor, Delivery, Retry, SET_ASIDE_LEVEL, SET_ASIDE_MAX, SetAsideEvents,
-    SetAsideOverflows, Webhook, WebhookCursors, WebhookKey, WebhookRetries, Webhooks,
+    Attempt, Cursor, Delivery, Retry, SET_ASIDE_MAX, SetAsideEvents, SetAsideOverflows, Webhook,
+    WebhookCursors, WebhookKey, WebhookRetries, Webhooks,
 };
 use raft_schema::table::{self, range};
 use raft_schema::tables::TableError;
@@ -24,7 +25,7 @@ pub(super) fn update(
     delivery: &Delivery,
 ) -> Result<(), TableError> {
     let key = (tenant, id, delivery.attempt.number);
-    if txn.level()? < SET_ASIDE_LEVEL {
+    if txn.level()? < feature::SET_ASIDE_EVENTS {
         return Ok(());
     }
     if delivery.attempt.error.is_some() {

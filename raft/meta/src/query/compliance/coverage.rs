@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use node_base::{Duration, FileId, RetentionPolicyId, ShareId, TenantId, Timestamp};
+use node_base::{Duration, FileId, RetentionPolicyId, ShareId, TenantId, Timestamp, feature};
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::compliance::{
@@ -175,7 +175,7 @@ impl Coverage {
                 location = Location::clone(&*self.location(tables, share, row.parent)?);
                 location.is_trashed |= matches!(row.state, ItemState::Trashed(_));
                 location.is_purged |= row.state == ItemState::Purging;
-            } else if table::level::active(tables)? >= table::recovery::RECOVERY_LEVEL {
+            } else if table::level::active(tables)? >= feature::SECOND_STAGE {
                 // A purged item that admins can still restore can outlive its folder.
                 location.rules.clone_from(&self.location(tables, share, None)?.rules);
             }

@@ -3,7 +3,7 @@
 //! The share's own feed is enough unless an item has left the share and returned. The reader then
 //! starts over on the tenant's feed, which includes what happened in the other shares.
 
-use node_base::{ShareId, TenantId, Timestamp};
+use node_base::{ShareId, TenantId, Timestamp, feature};
 use raft_schema::field;
 use raft_schema::table::acl::Target;
 use raft_schema::table::change::{
@@ -11,11 +11,11 @@ use raft_schema::table::change::{
 };
 use raft_schema::table::compliance::{PastState, RestorePhase};
 use raft_schema::table::item::{ItemId, Items};
-use raft_schema::table::recovery::{CopyOrigins, MovedCopies};
+use raft_schema::table::second_stage::{CopyOrigins, MovedCopies};
 use raft_schema::table::{self, level};
 use raft_schema::tables::{Reader, TableError};
 
-use crate::query::{Denied, recovery};
+use crate::query::{Denied, second_stage};
 
 /// Looks up what the changes that were read so far say about an item.
 pub(crate) type History<'a> = &'a dyn Fn(ItemId) -> Result<Option<PastState>, TableError>;
@@ -48,7 +48,8 @@ impl FeedReader<'_> {
     fn step_in_share(&self, number: u64) -> Result<Rewound, Denied> {
         let Self { tables, tenant, share, .. } = *self;
         let Some(change) = self.own_change(number)? else { return Ok(END) };
-        if self.has_returned(&change, number)? && level::active(tables)? >= 3 {
+        if self.has_returned(&change, number)? && level::active(tables)? >= feature::RESTORE_CHECKS
+        {
             let entry = table::get::<TenantFeeds>(tables, &(tenant,))?.unwrap_or_default().last;
             let own = table::get::<ShareFeeds>(tables, &(tenant, share))?.unwrap_or_default();
             let phase = RestorePhase::ReadTenant { entry, share_entry: own.last, has_gap: false };
@@ -101,7 +102,7 @@ impl FeedReader<'_> {
         if table::some::<MovedCopies>(self.tables, &share, 1)?.is_empty() {
             return Ok(change);
         }
-        let successor = |id, number| recovery::successor(self.tables, share, id, number);
+        let successor = |id, number| second_stage::successor(self.tables, share, id, number);
         let mut parents_at = number;
         if let Target::Item(id) = &mut change.target {
             // A part of a copy can be restored alone, although no change has deleted it.

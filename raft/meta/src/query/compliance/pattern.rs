@@ -2,13 +2,12 @@
 //!
 //! Replicas must get the same result, so the matcher is ours: it must not change with a library.
 
+use node_base::feature;
 use raft_schema::outcome::{Invalid, Refusal};
 use unicode_normalization::UnicodeNormalization;
 
 /// Bytes of a list of patterns. Matching takes at most this times the length of the name.
 const PATTERNS_BYTES_MAX: usize = 512;
-/// The feature level from which patterns also select names in another Unicode form.
-const UNICODE_FORMS_LEVEL: u32 = 5;
 
 /// Rejects syntax of other pattern languages, which would silently match nothing.
 pub fn check(field: &str, patterns: &str) -> Result<(), Refusal> {
@@ -35,7 +34,7 @@ pub(super) fn selects(
     };
     let nfc = |text: &str| text.nfc().collect::<String>();
     is_selected(&|patterns: &str| matches(patterns, name))
-        || (level >= UNICODE_FORMS_LEVEL
+        || (level >= feature::UNICODE_PATTERNS
             && is_selected(&|patterns: &str| matches(&nfc(patterns), &nfc(name))))
 }
 

@@ -7,7 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use node_base::{Duration, FileId, JobId, Name, Permission, ShareId, TenantId, Timestamp, limits};
+use node_base::{
+    Duration, FileId, JobId, Name, Permission, ShareId, TenantId, Timestamp, feature, limits,
+};
 use raft_schema::chain::{Chain, parent_of};
 use raft_schema::field;
 use raft_schema::outcome::{ItemView, Refusal, ResourceKind};
@@ -21,7 +23,7 @@ use raft_schema::table::item::{
 };
 use raft_schema::table::job::Job;
 use raft_schema::table::people::Tenants;
-use raft_schema::table::recovery::{
+use raft_schema::table::second_stage::{
     AccessHolder, AccessLosses, ItemAccessLosses, JobAccessLosses, MovedCopies,
 };
 use raft_schema::table::{self, level};
@@ -31,7 +33,7 @@ use super::history::{FeedReader, History};
 use super::returned::Departures;
 use crate::access::{self, ExposureCheck, FilterCache, Viewer};
 use crate::query::page::Page;
-use crate::query::{self, Denied, recovery};
+use crate::query::{self, Denied, second_stage};
 
 /// Changes that a preview reads, and items that it lists. The job has no limit.
 const PREVIEW_CHANGES_MAX: usize = 250_000;
@@ -222,7 +224,7 @@ impl<'a> Planner<'a> {
             let is_foreign = |row: &Item| row.parent.is_none() && row.share != self.root.share;
             if past.location.is_none()
                 && row.as_ref().is_some_and(is_foreign)
-                && level::active(self.tables)? >= 3
+                && level::active(self.tables)? >= feature::RESTORE_CHECKS
             {
                 break unknown;
             }
@@ -265,7 +267,7 @@ impl<'a> Planner<'a> {
             )?);
         }
         for other in related {
-            if recovery::latest_copy(tables, (tenant, share), other)?.is_none()
+            if second_stage::latest_copy(tables, (tenant, share), other)?.is_none()
                 && (self.history)(other)?.is_none()
             {
                 decisions.push((other, self.decide_one(other)?));
@@ -295,7 +297,7 @@ impl<'a> Planner<'a> {
         let Some(mut location) = past.location.filter(|_| Some(id) != root) else {
             return Ok(decision);
         };
-        let chain = recovery::chain(self.tables, self.tenant, id)?;
+        let chain = second_stage::chain(self.tables, self.tenant, id)?;
         let chain = chain.filter(|chain| chain.share_id == self.root.share);
         let item = chain.as_ref().and_then(Chain::item);
         let is_live = item.is_none_or(|item| item.state == ItemState::Live);
@@ -336,7 +338,8 @@ impl<'a> Planner<'a> {
             }
         }
         if matches!(id, ItemId::Folder(_)) && past.is_updated && then.is_inside {
-            decision.counts.unavailable = u64::from(level::active(self.tables)? >= 3);
+            decision.counts.unavailable =
+                u64::from(level::active(self.tables)? >= feature::RESTORE_CHECKS);
         }
         let is_moved = (item.parent, &item.name) != (location.0, &location.1);
         decision.counts.undeleted = u64::from(!is_live);
@@ -368,7 +371,7 @@ fn version_at(
     if found.is_some() {
         return Ok(found);
     }
-    Ok(recovery::find_version(tables, share, file, was_current)?.map(|(_, version)| version))
+    Ok(second_stage::find_version(tables, share, file, was_current)?.map(|(_, version)| version))
 }
 
 /// Whether the file has this version's content already, as it does after an earlier restore.
@@ -408,7 +411,7 @@ pub fn preview(
     for id in pasts.keys().copied().chain(moved).collect::<BTreeSet<_>>() {
         decisions.extend(planner.decide(id)?);
     }
-    if level::active(tables)? >= 3 {
+    if level::active(tables)? >= feature::RESTORE_CHECKS {
         skip_exposing_moves(tables, viewer, &mut decisions)?;
     }
     let mut memo = FilterCache::new(viewer);
@@ -417,7 +420,8 @@ pub fn preview(
         Ok(match memo.mask(tables, id)? {
             Some(mask) => mask.contains(Permission::Read),
             None => {
-                is_admin && recovery::chain_as_trashed(tables, viewer, id)?.is_some_and(|it| it.1)
+                is_admin
+                    && second_stage::chain_as_trashed(tables, viewer, id)?.is_some_and(|it| it.1)
             }
         })
     };
@@ -429,7 +433,7 @@ pub fn preview(
         }
         counts.include(decision.counts);
         if let Some(planned) = decision.target.filter(|_| sample.len() < SAMPLE_MAX)
-            && let Some((chain, _)) = recovery::chain_as_trashed(tables, viewer, id)?
+            && let Some((chain, _)) = second_stage::chain_as_trashed(tables, viewer, id)?
         {
             let verdict = viewer.verdict(tables, &chain)?;
             if verdict.is_override(Permission::Read) {

@@ -9,12 +9,12 @@ use raft_schema::table::change::Changes;
 use raft_schema::table::compliance::PastState;
 use raft_schema::table::item::{ItemId, ItemState, Items, folder_of};
 use raft_schema::table::range::read;
-use raft_schema::table::recovery::{
+use raft_schema::table::second_stage::{
     CopyOrigins, MovedCopies, RemovalCause, RetainedByAge, RetainedItems,
 };
 use raft_schema::tables::{Reader, TableError};
 
-use crate::query::{item, recovery};
+use crate::query::{item, second_stage};
 
 /// The moves out of one share after a point in time.
 #[derive(Debug, Clone, Copy)]
@@ -66,7 +66,7 @@ impl Departures {
         }
         for ((.., number), copy) in table::all::<MovedCopies>(tables, &(tenant, share, id))? {
             if self.retains(tables, copy)? {
-                return Ok(recovery::chain(tables, tenant, id)?.map(|_| copy));
+                return Ok(second_stage::chain(tables, tenant, id)?.map(|_| copy));
             }
             let change = table::get::<Changes>(tables, &(tenant, share, number))?;
             if change.is_some_and(|change| change.at > at) {
@@ -89,7 +89,7 @@ impl Departures {
 
     /// Returns whether an item is part of the retained copy from one of these moves.
     fn retains(self, tables: &dyn Reader, id: ItemId) -> Result<bool, TableError> {
-        let Some(chain) = recovery::chain(tables, self.tenant, id)? else { return Ok(false) };
+        let Some(chain) = second_stage::chain(tables, self.tenant, id)? else { return Ok(false) };
         let top = chain.items.iter().find(|(_, item)| item.state == ItemState::Purging);
         let Some((top, _)) = top else { return Ok(false) };
         let row = table::get::<RetainedItems>(tables, &(self.tenant, *top))?;
@@ -116,7 +116,7 @@ impl Departures {
         if is_removed && let Some((.., number)) = table::get::<CopyOrigins>(tables, &key)? {
             past.was_live = past.was_live.or(Some(true));
             if let Some(folder) = row.parent.map(ItemId::Folder) {
-                row.parent = folder_of(recovery::successor(tables, share, folder, number)?);
+                row.parent = folder_of(second_stage::successor(tables, share, folder, number)?);
             }
         }
         past.location = past.location.or(Some((row.parent, row.name)));

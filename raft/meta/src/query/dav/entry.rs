@@ -6,7 +6,9 @@
 
 use std::ops::ControlFlow;
 
-use node_base::{Permission, PermissionSet, Sha256Hasher, ShareId, TenantId, Timestamp, UserId};
+use node_base::{
+    Permission, PermissionSet, Sha256Hasher, ShareId, TenantId, Timestamp, UserId, feature,
+};
 use raft_schema::chain::Chain;
 use raft_schema::command::ParentRef;
 use raft_schema::outcome::{Refusal, ResourceKind};
@@ -472,7 +474,7 @@ fn scope(tables: &dyn Reader, viewer: &Viewer, folder: &Chain) -> Result<Scope, 
     let rights = (roles, principals, viewer.bypasses_acls(), viewer.actor().scopes());
     let mut context = postcard::to_extend(&rights, context)
         .map_err(|_| TableError::Invariant("a viewer's roles cannot be encoded"))?;
-    if level::active(tables)? < 2 {
+    if level::active(tables)? < feature::FOLDER_STAMPS {
         // Folders are not stamped yet, so every change of the share counts.
         let feed = table::get::<ShareFeeds>(tables, &(tenant, share))?.unwrap_or_default();
         context.extend(feed.last.to_be_bytes());

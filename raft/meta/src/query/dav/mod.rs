@@ -11,7 +11,7 @@ mod tree;
 
 use std::ops::ControlFlow;
 
-use node_base::{Duration, FileId, Permission, ShareId, Timestamp, save_names};
+use node_base::{Duration, FileId, Permission, ShareId, Timestamp, feature, save_names};
 use raft_schema::table::level;
 
 use crate::query;
@@ -210,7 +210,7 @@ pub fn check_part(
     let key = (viewer.tenant(), upload.id, part.replace('\0', "\u{1}"));
     let replaced = table::get::<UploadParts>(tables, &key)?.map_or(0, |part| part.size());
     let mut staged = upload.bytes;
-    if level::active(tables)? < 3 {
+    if level::active(tables)? < feature::UPLOAD_EVICTION {
         // The state machine does not yet discard other uploads to make room.
         let all = table::all::<MultipartUploads>(tables, &(viewer.tenant(), viewer.user()))?;
         staged = all.iter().map(|(_, upload)| upload.bytes).sum();

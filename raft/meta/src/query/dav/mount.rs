@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::plant::{self, Bug};
-use node_base::{Name, NamePolicy, Permission, ShareId, Timestamp};
+use node_base::{Name, NamePolicy, Permission, ShareId, Timestamp, feature};
 use raft_schema::chain::Chain;
 use raft_schema::table::dav::{MountName, MountNames, MountNamesSince};
 use raft_schema::table::people::Users;
@@ -12,7 +12,7 @@ use raft_schema::table::share::Members;
 use raft_schema::table::{self, level};
 use raft_schema::tables::{Reader, TableError};
 
-use super::shared_folder::{SHARED_FOLDER_LEVEL, SHARED_FOLDER_NAME, stored_folder};
+use super::shared_folder::{SHARED_FOLDER_NAME, stored_folder};
 use crate::access::Viewer;
 use crate::query::{children, share};
 
@@ -81,7 +81,7 @@ impl Top {
         let mut has_new_names = false;
         if !roots.iter().all(is_named) {
             names = assign(tables, viewer, names, &roots, personal)?;
-            has_new_names = level::active(tables)? >= 3;
+            has_new_names = level::active(tables)? >= feature::MOUNT_NAMES;
         }
         let (mut home, mut mounts) = (None, Vec::new());
         for root in roots {
@@ -123,14 +123,14 @@ fn assign(
             names.insert(share, name);
         }
     }
-    if level::active(tables)? >= SHARED_FOLDER_LEVEL {
+    if level::active(tables)? >= feature::SHARED_FOLDER {
         taken.insert(fold(SHARED_FOLDER_NAME));
         if let Some(shared) = stored_folder(tables, viewer)? {
             taken.extend([fold(&shared.name), fold(&shared.home_name)]);
         }
     }
     // Older releases gave all shares of one name a suffix. Clients may have stored those paths.
-    let is_old_cluster = level::active(tables)? < 3;
+    let is_old_cluster = level::active(tables)? < feature::MOUNT_NAMES;
     let since = table::get::<MountNamesSince>(tables, &())?.unwrap_or_default();
     let (mut new, mut old_uses) = (Vec::new(), BTreeMap::<String, u32>::new());
     for root in roots.iter().filter(|root| !names.contains_key(&root.share_id)) {

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::{Name, NamePolicy};
+use node_base::{Name, NamePolicy, feature};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::ItemView;
 use raft_schema::table::acl::{Grant, Target};
@@ -22,8 +22,6 @@ use crate::query::page::{Page, Pager};
 use crate::query::{children, item, shared_item};
 
 pub const SHARED_FOLDER_NAME: &str = "Shared with me";
-/// The cluster-wide protocol version from which names are stored, and the tree has the folder.
-pub const SHARED_FOLDER_LEVEL: u32 = 4;
 /// Numbered names that are tried for the folder when its own is taken.
 const FOLDER_NAMES_TRIED: u32 = 100;
 
@@ -45,7 +43,7 @@ impl SharedItems {
         tables: &dyn Reader,
         viewer: &Viewer,
     ) -> Result<Option<Self>, TableError> {
-        if level::active(tables)? < SHARED_FOLDER_LEVEL {
+        if level::active(tables)? < feature::SHARED_FOLDER {
             return Ok(None);
         }
         Self::of(tables, viewer)
@@ -65,7 +63,7 @@ impl SharedItems {
         new.sort_by_key(|(granted_at, _)| *granted_at);
         let new: Vec<&Chain> = new.into_iter().map(|(_, chain)| chain).collect();
         let mut unnamed = add_names(tables, viewer, &mut folder, &new)?;
-        if level::active(tables)? < SHARED_FOLDER_LEVEL {
+        if level::active(tables)? < feature::SHARED_FOLDER {
             unnamed.clear();
         }
         let items = chains.into_iter().map(|chain| {

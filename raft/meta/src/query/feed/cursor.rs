@@ -15,7 +15,7 @@
 //!
 //! `groups` is a keyed digest of the viewer's groups, and absent if there are none.
 
-use node_base::{ShareId, TenantId};
+use node_base::{ShareId, TenantId, feature};
 use raft_schema::outcome::{Expired, Invalid, Refusal};
 use raft_schema::table;
 use raft_schema::table::change::{Changes, TenantChanges};
@@ -34,8 +34,6 @@ const TAG: usize = 8;
 /// No other optional fields add up to this size, so a cursor's length shows which it has.
 const GROUPS: usize = 12;
 const MAC: usize = 16;
-/// Nodes of earlier feature levels refuse a cursor with a tag or groups.
-const TAGS_LEVEL: u32 = 5;
 /// An incarnation is a log index until a restore or an import replaces it with a time.
 const RENEWED_MIN: u64 = 1 << 40;
 
@@ -127,7 +125,7 @@ pub(super) fn write(
     is_regrouped: bool,
 ) -> Result<String, TableError> {
     let tenant = viewer.tenant();
-    let is_extended = table::level::active(tables)? >= TAGS_LEVEL;
+    let is_extended = table::level::active(tables)? >= feature::CURSOR_TAGS;
     let mut bytes = fields(tenant, stream, position);
     let exports = table::get::<ExportCounts>(tables, &(tenant,))?;
     if is_extended && let Some(tag) = compute_tag(tables, tenant, stream, position.last)? {

@@ -11,7 +11,7 @@ mod ledger;
 mod listing;
 mod names;
 mod principals;
-mod recovery;
+mod second_stage;
 #[cfg(test)]
 mod tests;
 mod trees;
@@ -65,7 +65,7 @@ fn compare(
     names::rows(tables, tenant, &mut ledger)?;
     comments::rows(tables, tenant, &mut ledger)?;
     cors::index(tables, tenant, &mut ledger)?;
-    recovery::rows(tables, tenant, &mut ledger)?;
+    second_stage::rows(tables, tenant, &mut ledger)?;
     content::chunks(tables, tenant, &mut ledger)?;
     trees::usages(tables, tenant, &mut ledger)?;
     audit_chain(tables, tenant, &mut ledger)?;

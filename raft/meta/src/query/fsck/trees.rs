@@ -20,7 +20,7 @@ use raft_schema::tables::{Reader, TableError};
 
 use super::ledger::{Ledger, Subject};
 use crate::query::children;
-use crate::query::recovery::is_exempt;
+use crate::query::second_stage::is_exempt;
 
 /// Finds the quotas that an item counts against.
 struct QuotaOwners {

@@ -1,11 +1,11 @@
 //! Recognizes the *limited roles* editor and uploader, which are stored as ACL entries and not as
 //! share memberships. A *chain* is an item with its ancestors.
 
-use node_base::{Permission, PermissionSet, Role, TenantId, Timestamp};
+use node_base::{Permission, PermissionSet, Role, TenantId, Timestamp, feature};
 use raft_schema::chain::Chain;
 use raft_schema::table::acl::{Acls, AppliesTo, Effect, Entry, Target, Trustee};
 use raft_schema::table::people::Principal;
-use raft_schema::table::sharing::{LIMITED_ROLES_LEVEL, LimitedRole};
+use raft_schema::table::sharing::LimitedRole;
 use raft_schema::table::{self, level};
 use raft_schema::tables::{Reader, TableError};
 
@@ -20,7 +20,7 @@ pub fn entries(tables: &dyn Reader, acl: (TenantId, Target)) -> Result<Vec<Entry
     let opens = (Effect::Allow, AppliesTo::ThisOnly, PermissionSet::READ);
     let uploaders: Vec<Trustee> =
         entries.iter().filter(|entry| shape(entry) == uploads).map(|entry| entry.trustee).collect();
-    if !uploaders.is_empty() && level::active(tables)? >= LIMITED_ROLES_LEVEL {
+    if !uploaders.is_empty() && level::active(tables)? >= feature::LIMITED_ROLES {
         entries.retain(|entry| shape(entry) != opens || !uploaders.contains(&entry.trustee));
     }
     Ok(entries)
@@ -33,7 +33,7 @@ pub fn direct(
     chain: &Chain,
     principal: Principal,
 ) -> Result<Option<DirectGrant>, TableError> {
-    if level::active(tables)? < LIMITED_ROLES_LEVEL {
+    if level::active(tables)? < feature::LIMITED_ROLES {
         return Ok(None);
     }
     let mut grants = in_acl(tables, (tenant, now), chain, chain.target())?.into_iter();
@@ -74,7 +74,8 @@ pub(super) fn grantable(
     viewer: &Viewer,
     chain: &Chain,
 ) -> Result<Vec<LimitedRole>, TableError> {
-    if level::active(tables)? < LIMITED_ROLES_LEVEL || !super::may_grant(tables, viewer, chain)? {
+    if level::active(tables)? < feature::LIMITED_ROLES || !super::may_grant(tables, viewer, chain)?
+    {
         return Ok(Vec::new());
     }
     let is_limited = super::is_limited(tables, viewer, chain)?;

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::crypto::KeyFingerprint;
-use node_base::{CredentialId, Duration, Role, ShareId, TenantId, Timestamp, UserId, sha256};
+use node_base::{
+    CredentialId, Duration, Role, ShareId, TenantId, Timestamp, UserId, feature, sha256,
+};
 use raft_meta::access::Viewer;
 use raft_meta::query::{self, belonging};
 use raft_schema::backup_target::StoredTarget;
@@ -18,12 +20,12 @@ use raft_schema::command::{
     NewUser, ShareSettingsChange, backup, cluster, compliance, connector, cors, deletion,
     directory_sync, keys, link, mail, share, sharing, sign_in, vectorization, webhook,
 };
-use raft_schema::mail_server::{MAIL_SERVER_LEVEL, MailServer, SmtpAccount};
+use raft_schema::mail_server::{MailServer, SmtpAccount};
 use raft_schema::secret::{KeySource, SealedSecret};
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::backup::{BackupPolicy, VerificationMode};
-use raft_schema::table::belonging::{Belonging, SOURCES_LEVEL};
+use raft_schema::table::belonging::Belonging;
 use raft_schema::table::cluster::ActiveLevels;
 use raft_schema::table::compliance::{RetentionAction, RetentionTerms, RetentionTrigger};
 use raft_schema::table::connector::{
@@ -159,7 +161,7 @@ impl Model {
         let role = self.user(caller.tenant, caller.user).admin_role;
         match kind {
             Belonging::MailServer => {
-                role == Some(AdminRole::SuperAdmin) && self.level >= MAIL_SERVER_LEVEL
+                role == Some(AdminRole::SuperAdmin) && self.level >= feature::MAIL_SERVER
             }
             Belonging::JoinToken(_) | Belonging::BackupSchedule | Belonging::TenantDeletion => {
                 role == Some(AdminRole::SuperAdmin)
@@ -268,13 +270,13 @@ impl Model {
             && depth < DEPTH_MAX
         {
             // Level 4 follows a chain through keys only.
-            let inherits =
-                self.level >= SOURCES_LEVEL || self.user(tenant, user).is_service_account;
+            let inherits = self.level >= feature::PAUSED_BELONGINGS
+                || self.user(tenant, user).is_service_account;
             let chain = sources.iter().copied().filter(|_| inherits).chain([user]).collect();
             self.agents.push(Agent { caller, chain, depth });
         }
         let item = Item { tenant, belonging, sources, holder, depth, state: State::Live };
-        if self.level >= SOURCES_LEVEL && rule(belonging) != Rule::Own {
+        if self.level >= feature::PAUSED_BELONGINGS && rule(belonging) != Rule::Own {
             self.check_previews(&item);
         }
         self.items.push(item);

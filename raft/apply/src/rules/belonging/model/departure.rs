@@ -1,12 +1,11 @@
 //! The routes by which a user leaves and returns.
 
-use node_base::{TenantId, UserId};
+use node_base::{TenantId, UserId, feature};
 use raft_meta::query::{self, source};
 use raft_schema::command::directory_sync::{Apply, Begin, Change};
 use raft_schema::command::people::{DeleteUser, SetSuspended};
 use raft_schema::command::provisioning::{ApplyEvent, DirectoryEvent, SaveUser};
 use raft_schema::command::{JobLease, LeaseStatus, job};
-use raft_schema::table::belonging::SOURCES_LEVEL;
 use raft_schema::table::directory_sync::EntryIds;
 use raft_schema::table::people::{AdminRole, User, UserStatus};
 use raft_schema::table::provisioning::UserProfile;
@@ -148,7 +147,7 @@ impl Model {
     fn check_status(&self, (tenant, user): (TenantId, UserId), route: Route, is_active: bool) {
         let (row, context) = (self.user(tenant, user), (self.seed, &self.events));
         assert_eq!(row.status == UserStatus::Active, is_active, "{context:#?}");
-        if self.level >= SOURCES_LEVEL {
+        if self.level >= feature::PAUSED_BELONGINGS {
             let awaiting = source::awaiting_offboarding(&self.fixture.tables, tenant).unwrap();
             let is_done = is_active || matches!(route, Route::Offboarding { .. });
             let is_listed = awaiting.iter().any(|(id, _)| *id == user);

@@ -1,12 +1,12 @@
 //! Keeps the mapping of users and groups to LDAP entries while no directory is connected, so that
 //! reconnecting finds the same accounts.
 
-use node_base::TenantId;
+use node_base::{TenantId, feature};
 use raft_schema::table;
 use raft_schema::table::audit::Category;
 use raft_schema::table::directory_sync::{
     DirectoryGroups, DirectoryUsers, EntryIds, FormerDirectoryGroups, FormerDirectoryUsers,
-    REVIEW_LEVEL, UserLink,
+    UserLink,
 };
 use raft_schema::table::people::Users;
 
@@ -14,7 +14,7 @@ use crate::rules::audit::{self, Draft};
 use crate::rules::{Abort, Txn};
 
 pub(super) fn set_aside(txn: &mut Txn<'_>, tenant: TenantId) -> Result<(), Abort> {
-    let is_kept = txn.level()? >= REVIEW_LEVEL;
+    let is_kept = txn.level()? >= feature::DIRECTORY_REVIEWS;
     for (key, link) in table::all::<DirectoryUsers>(txn.reader(), &(tenant,))? {
         table::delete::<DirectoryUsers>(txn.tables, &key)?;
         if is_kept && let Some(user) = table::get::<Users>(txn.reader(), &key)? {

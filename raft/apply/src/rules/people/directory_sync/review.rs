@@ -1,10 +1,10 @@
 //! An LDAP sync holds back mass removals for review. This decides whether a confirmation without a
 //! list id covers them: it must not cover a list that replaced the one the administrator saw.
 
-use node_base::{Sha256, TenantId};
+use node_base::{Sha256, TenantId, feature};
 use raft_meta::query::directory_sync;
 use raft_schema::table;
-use raft_schema::table::directory_sync::{ListKind, REVIEW_LEVEL, RemovalReview, RemovalReviews};
+use raft_schema::table::directory_sync::{ListKind, RemovalReview, RemovalReviews};
 use raft_schema::tables::TableError;
 
 use crate::rules::{Abort, Txn};
@@ -45,7 +45,7 @@ pub(super) fn update(
     tenant: TenantId,
     change: impl FnOnce(&mut RemovalReview),
 ) -> Result<(), TableError> {
-    if txn.level()? < REVIEW_LEVEL {
+    if txn.level()? < feature::DIRECTORY_REVIEWS {
         return Ok(());
     }
     let mut review = table::get::<RemovalReviews>(txn.reader(), &(tenant,))?.unwrap_or_default();

@@ -6,7 +6,7 @@ use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::item::{ItemState, Items};
 use raft_schema::table::range::RowCursor;
-use raft_schema::table::recovery::{ExemptItems, RetainedByAge, RetainedItems, UsedAllowances};
+use raft_schema::table::second_stage::{ExemptItems, RetainedByAge, RetainedItems, UsedAllowances};
 use raft_schema::tables::{Reader, TableError};
 
 use super::ledger::{Ledger, Subject};

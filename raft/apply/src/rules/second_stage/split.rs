@@ -1,10 +1,10 @@
 //! Splits a *retained* subtree (the hidden, recoverable copy of a folder that left its share), so
 //! that one part can be restored alone. Both parts keep the expiry and any traversal in progress.
 
-use raft_meta::query::recovery;
+use raft_meta::query::second_stage;
 use raft_schema::table::item::{ItemId, ItemState};
 use raft_schema::table::job::Frame;
-use raft_schema::table::recovery::{
+use raft_schema::table::second_stage::{
     RecoveryWalks, RetainedByAge, RetainedItems, Retention, RetentionWalks,
 };
 use raft_schema::table::{self, Table};
@@ -22,7 +22,7 @@ pub(super) fn top_of(
     (tenant, id): ItemKey,
 ) -> Result<(ItemId, Retention), TableError> {
     let (tables, missing) = (txn.reader(), || TableError::Invariant("an item is not retained"));
-    let items = recovery::chain(tables, tenant, id)?.ok_or_else(missing)?.items;
+    let items = second_stage::chain(tables, tenant, id)?.ok_or_else(missing)?.items;
     let depth = items.iter().position(|it| it.1.state == ItemState::Purging).ok_or_else(missing)?;
     let top = items[depth].0;
     let mut row = table::get::<RetainedItems>(tables, &(tenant, top))?.ok_or_else(missing)?;

@@ -2,12 +2,12 @@
 //! can recover it. It returns to its file only under its original version number.
 
 use node_base::{Duration, FileId, TenantId, UserId};
-use raft_meta::query::{self, recovery};
+use raft_meta::query::{self, second_stage};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::Refusal;
 use raft_schema::table;
 use raft_schema::table::item::{Body, Item, ItemId, ItemState, Version, Versions};
-use raft_schema::table::recovery::{Exemption, RemovalCause, RetainedItems};
+use raft_schema::table::second_stage::{Exemption, RemovalCause, RetainedItems};
 
 use super::{destroy, load, usage};
 use crate::rules::item::commit::{file_body, file_item, next_number, signed};
@@ -59,7 +59,7 @@ pub(crate) fn restore(txn: &mut Txn<'_>, chain: &Chain) -> Result<Option<ItemId>
     };
     let days = version::settings(tables, tenant, item.share)?.0;
     let is_kept = txn.now.since(superseded_at) < Duration::from_secs(u64::from(days) * 86_400);
-    let id = recovery::item_or_copy(tables, (tenant, item.share), ItemId::File(file))?;
+    let id = second_stage::item_or_copy(tables, (tenant, item.share), ItemId::File(file))?;
     let file = Chain::of(tables, tenant, id)?.filter(|it| is_kept && it.share_id == item.share);
     let Some(file) = file else { return Ok(None) };
     if query::job::is_locked(tables, tenant, &file)? {
@@ -71,7 +71,7 @@ pub(crate) fn restore(txn: &mut Txn<'_>, chain: &Chain) -> Result<Option<ItemId>
 /// Moves a retained version into a file. Returns false as [`undelete`] does.
 pub(super) fn put_back(txn: &mut Txn<'_>, holder: FileId, file: FileId) -> Result<bool, Abort> {
     let (tenant, _) = txn.author()?;
-    let held = recovery::held_version(txn.reader(), tenant, holder)?;
+    let held = second_stage::held_version(txn.reader(), tenant, holder)?;
     let Some((number, row)) = held else { return Ok(false) };
     let is_back = undelete(txn, file, number, &row)?;
     if is_back {

@@ -12,14 +12,14 @@ mod tests;
 pub(crate) mod usage;
 pub(crate) mod version;
 
-use node_base::{Duration, ShareId, TenantId, UserId};
+use node_base::{Duration, ShareId, TenantId, UserId, feature};
 use raft_meta::access;
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::item::{Item, ItemId, ItemState, Items, Purges, Trashed};
-use raft_schema::table::recovery::{
-    RECOVERY_LEVEL, RecoveryWalks, RemovalCause, RetainedByAge, RetainedItems, RetainedVersions,
-    Retention, RetentionWalks,
+use raft_schema::table::second_stage::{
+    RecoveryWalks, RemovalCause, RetainedByAge, RetainedItems, RetainedVersions, Retention,
+    RetentionWalks,
 };
 use raft_schema::tables::TableError;
 
@@ -32,7 +32,7 @@ type ItemKey = (TenantId, ItemId);
 
 /// Returns whether what the caller removes from this item's share is retained.
 pub(crate) fn retains(txn: &Txn<'_>, chain: &Chain) -> Result<bool, Abort> {
-    Ok(txn.level()? >= RECOVERY_LEVEL
+    Ok(txn.level()? >= feature::SECOND_STAGE
         && !access::administers_share(txn.reader(), &txn.viewer()?, chain)?)
 }
 

@@ -12,7 +12,7 @@ use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::item::{Item, ItemId, ItemState, Versions};
 use raft_schema::table::quota::QuotaTarget;
-use raft_schema::table::recovery::{
+use raft_schema::table::second_stage::{
     ExemptItems, Exemption, RemovalCause, RetainedItems, Retention, RetentionWalks, UsedAllowances,
 };
 use raft_schema::tables::TableError;
@@ -40,7 +40,7 @@ pub(crate) fn charge(
     item: &Item,
     delta: Delta,
 ) -> Result<(), Abort> {
-    if query::recovery::is_exempt(txn.reader(), tenant, id)? {
+    if query::second_stage::is_exempt(txn.reader(), tenant, id)? {
         return Ok(());
     }
     quota::charge(txn, tenant, item.share, item.owner, delta)

@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use node_base::{FolderId, ShareId, TenantId};
+use node_base::{FolderId, ShareId, TenantId, feature};
 use raft_meta::access::ExposureCheck;
 use raft_meta::query::tree::{contents, is_below};
 use raft_schema::chain::{Chain, parent_of};
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::item::{ItemId, ItemState, Trash, folder_of};
-use raft_schema::table::recovery::{LeftTrash, RECOVERY_LEVEL};
+use raft_schema::table::second_stage::LeftTrash;
 use raft_schema::tables::{Reader, TableError};
 
 use crate::rules::item::Transfer;
@@ -42,7 +42,9 @@ pub(crate) fn before_move(
 ) -> Result<bool, Abort> {
     let (Transfer { source, target, .. }, (tenant, _)) = (transfer, txn.author()?);
     let Some(folder) = parent_of(source) else { return Ok(true) };
-    if ExposureCheck::has_same_acls(&source.parent(), target) || txn.level()? < RECOVERY_LEVEL {
+    if ExposureCheck::has_same_acls(&source.parent(), target)
+        || txn.level()? < feature::SECOND_STAGE
+    {
         return Ok(true);
     }
     let trashed = trashed_below(txn.reader(), (tenant, source.share_id), folder)?;

@@ -2,8 +2,8 @@
 //! share's admins can recover them. It takes over their chunk references, so no data is copied.
 
 use node_base::plant::{self, Bug};
-use node_base::{FileId, NamePolicy, ShareId, TenantId};
-use raft_meta::query::{children, recovery};
+use node_base::{FileId, NamePolicy, ShareId, TenantId, feature};
+use raft_meta::query::{children, second_stage};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::change::ShareFeeds;
@@ -12,9 +12,7 @@ use raft_schema::table::item::{
     Body, Children, Item, ItemId, ItemState, Items, Parent, Version, folder_of,
 };
 use raft_schema::table::people::Principal;
-use raft_schema::table::recovery::{
-    CopyOrigins, Exemption, MovedCopies, RECOVERY_LEVEL, RemovalCause,
-};
+use raft_schema::table::second_stage::{CopyOrigins, Exemption, MovedCopies, RemovalCause};
 use raft_schema::tables::TableError;
 
 use super::{ItemKey, load, retain, retains, usage};
@@ -30,11 +28,11 @@ type ShareKey = (TenantId, ShareId);
 /// because a drag is no decision to destroy.
 pub(crate) fn leaves_copy(txn: &Txn<'_>, source: &Chain) -> Result<bool, Abort> {
     let is_owner = source.share.owner == Principal::User(txn.author()?.1);
-    Ok(txn.level()? >= RECOVERY_LEVEL && (!is_owner || retains(txn, source)?))
+    Ok(txn.level()? >= feature::SECOND_STAGE && (!is_owner || retains(txn, source)?))
 }
 
 fn copy_of(txn: &Txn<'_>, share: ShareKey, id: ItemId) -> Result<ItemId, TableError> {
-    let copy = recovery::latest_copy(txn.reader(), share, id)?;
+    let copy = second_stage::latest_copy(txn.reader(), share, id)?;
     copy.ok_or(TableError::Invariant("a moved item has no copy"))
 }
 

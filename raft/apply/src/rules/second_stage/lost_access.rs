@@ -10,7 +10,9 @@ use raft_schema::table;
 use raft_schema::table::acl::{Acls, Effect, Entry, Target};
 use raft_schema::table::item::ItemId;
 use raft_schema::table::link::LinksByTarget;
-use raft_schema::table::recovery::{AccessHolder, AccessLosses, ItemAccessLosses, JobAccessLosses};
+use raft_schema::table::second_stage::{
+    AccessHolder, AccessLosses, ItemAccessLosses, JobAccessLosses,
+};
 use raft_schema::tables::TableError;
 
 use super::{ItemKey, load};

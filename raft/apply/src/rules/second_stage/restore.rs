@@ -5,7 +5,7 @@ use node_base::Permission;
 use raft_meta::access;
 use raft_meta::query::compliance::returned::Departures;
 use raft_meta::query::link::LinkState;
-use raft_meta::query::recovery;
+use raft_meta::query::second_stage;
 use raft_schema::caller::Scope;
 use raft_schema::chain::{Chain, parent_of};
 use raft_schema::outcome::Refusal;
@@ -14,7 +14,7 @@ use raft_schema::table::acl::Target;
 use raft_schema::table::item::{Item, ItemId, ItemState};
 use raft_schema::table::link::LinksByTarget;
 use raft_schema::table::people::{UserStatus, Users};
-use raft_schema::table::recovery::{
+use raft_schema::table::second_stage::{
     AccessHolder, CopyOrigins, RecoveryWalks, RemovalCause, RetainedItems, RetentionWalks,
 };
 use raft_schema::tables::TableError;
@@ -42,7 +42,7 @@ pub(crate) fn open(
     {
         return Ok(None);
     }
-    let Some(chain) = recovery::chain(tables, tenant, id)? else { return Ok(None) };
+    let Some(chain) = second_stage::chain(tables, tenant, id)? else { return Ok(None) };
     let viewer = txn.viewer()?;
     if !access::administers_share(tables, &viewer, &chain)? {
         return Ok(None);

@@ -6,7 +6,7 @@ use node_base::{FileId, Permission, ShareId, TenantId, UserId};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::item::{Item, ItemId, ItemState, Items, Version, Versions};
-use raft_schema::table::recovery::{
+use raft_schema::table::second_stage::{
     CopyOrigins, ExemptItems, MovedCopies, RemovalCause, RetainedItems, RetainedVersions,
 };
 use raft_schema::tables::{Reader, TableError};

@@ -6,7 +6,7 @@ use raft_schema::archive::ArchiveError;
 use raft_schema::table::item::{ItemId, ItemState, Items};
 use raft_schema::table::job::Frame;
 use raft_schema::table::range::RowCursor;
-use raft_schema::table::recovery::{
+use raft_schema::table::second_stage::{
     CopyOrigins, ExemptItems, MovedCopies, RecoveryWalks, RemovalCause, RetainedByAge,
     RetainedItems, RetainedVersions, Retention, RetentionWalks,
 };

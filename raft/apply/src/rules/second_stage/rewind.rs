@@ -4,7 +4,7 @@
 
 use node_base::{FileId, JobId, Permission, ShareId, VersionId};
 use raft_meta::query::compliance::returned::Departures;
-use raft_meta::query::{self, recovery};
+use raft_meta::query::{self, second_stage};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::item::{ItemId, ItemState, Versions, folder_of};
@@ -33,7 +33,7 @@ impl Rewind {
     ) -> Result<bool, Abort> {
         let (tenant, _) = txn.author()?;
         loop {
-            let chain = recovery::chain(txn.reader(), tenant, id)?;
+            let chain = second_stage::chain(txn.reader(), tenant, id)?;
             let Some(chain) = chain.filter(|it| it.share_id == self.share) else { return Ok(true) };
             let top = chain.items.iter().rfind(|(_, item)| item.state == ItemState::Purging);
             let Some(&(top, _)) = top else { break };
@@ -84,7 +84,7 @@ impl Rewind {
     ) -> Result<(), Abort> {
         let (tables, (tenant, _)) = (txn.reader(), txn.author()?);
         let held =
-            recovery::find_version(tables, (tenant, self.share), file, |it| it.id == wanted)?;
+            second_stage::find_version(tables, (tenant, self.share), file, |it| it.id == wanted)?;
         let copy = self.departures.map_or(Ok(None), |it| it.copy_of(tables, ItemId::File(file)))?;
         if (held.is_none() && copy.is_none())
             || query::version::number_of(tables, &txn.viewer()?, file, wanted)?.is_some()

@@ -11,9 +11,6 @@ use super::item::{ItemId, Items, Trashed};
 use super::job::Frame;
 use super::tables;
 
-/// The feature level from which the trash has a second stage, and stays behind in a move.
-pub const RECOVERY_LEVEL: u32 = 5;
-
 tables! {
     /// The top of each retained subtree.
     RetainedItems(840, "retained_items"): (TenantId, ItemId) => Retention,

@@ -6,7 +6,7 @@ use raft_meta::query::page::Page;
 use raft_schema::command::item::{Delete, Purge, Restore};
 use raft_schema::table::acl::Trustee;
 use raft_schema::table::item::ItemId;
-use raft_schema::table::recovery::AccessHolder;
+use raft_schema::table::second_stage::AccessHolder;
 
 use super::{Scene, grant};
 

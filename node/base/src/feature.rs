@@ -1,0 +1,227 @@
+//! The table of features that wait for a [feature level](crate::level).
+//!
+//! Code compares the active level with one of these constants, never with a number. Each comment
+//! says what holds from that level on, and tidy's `levels` copies it into the manual. Append new
+//! features with the newest level. The level of a released feature never changes.
+
+/// Visitors of links, and the system itself, can propose commands.
+pub const LINKS: u32 = 2;
+/// Long operations, such as the move of a large folder, run as jobs.
+pub const JOBS: u32 = 2;
+/// The checks of a move or a deletion examine a folder of any size.
+pub const LARGE_SUBTREES: u32 = 2;
+/// No folder can be created or moved below the greatest depth.
+pub const DEPTH_LIMIT: u32 = 2;
+/// The choice of the newer side of a conflict considers when each side arrived.
+pub const CONFLICT_ARRIVAL_TIMES: u32 = 2;
+/// API keys and app passwords are stored, and end with their user.
+pub const CREDENTIALS: u32 = 2;
+/// A user's groups follow the claims of the identity provider.
+pub const CLAIMED_GROUPS: u32 = 2;
+/// Memberships with an end date are indexed by that date.
+pub const MEMBERSHIP_EXPIRY: u32 = 2;
+/// An operator can set quotas on a node, without a user's token.
+pub const NODE_QUOTAS: u32 = 2;
+/// Nodes exchange their counts of requests.
+pub const SHARED_RATE_LIMITS: u32 = 2;
+/// An audit event can have an actor that is not a user.
+pub const AUDIT_ACTORS: u32 = 2;
+/// Nodes collect audit events, such as reads, and store them in batches.
+pub const BUFFERED_AUDIT_EVENTS: u32 = 2;
+/// A tenant can have legal holds and retention policies.
+pub const COMPLIANCE: u32 = 2;
+/// A folder's WebDAV ETag ignores changes elsewhere in its share.
+pub const FOLDER_STAMPS: u32 = 2;
+/// The cluster records which nodes can send mail.
+pub const MAIL_SENDERS: u32 = 2;
+/// Results that are computed from a file's content are stored.
+pub const DERIVED_RESULTS: u32 = 2;
+/// A node can read several shards from a peer in one request.
+pub const BATCHED_SHARD_READS: u32 = 2;
+
+/// A file that an application saves by renaming keeps its history and restrictions.
+pub const SAVES: u32 = 3;
+/// The WebDAV path of a share is stored, so that it stays the same.
+pub const MOUNT_NAMES: u32 = 3;
+/// A WebDAV upload in parts discards the user's other uploads to make room.
+pub const UPLOAD_EVICTION: u32 = 3;
+/// Audit events name their subjects, have details, and cover more changes.
+pub const AUDIT_DETAILS: u32 = 3;
+/// A credential cannot grant more access than it has.
+pub const CREDENTIAL_LIMITS: u32 = 3;
+/// A credential can have the scope for provisioning.
+pub const PROVISIONING_SCOPE: u32 = 3;
+/// A new password ends older tokens. A reset also revokes app passwords.
+pub const PASSWORD_EPOCHS: u32 = 3;
+/// A service account cannot be given a password.
+pub const PASSWORDLESS_SERVICE_ACCOUNTS: u32 = 3;
+/// A sign-in updates the user's name and address from the provider.
+pub const PROVIDER_PROFILES: u32 = 3;
+/// A provisioned group whose name is taken gets another name.
+pub const EXTERNAL_GROUP_NAMES: u32 = 3;
+/// A user's language is stored.
+pub const USER_LANGUAGES: u32 = 3;
+/// A suspension that would lock out its administrator is refused.
+pub const LOCKOUT_CHECK: u32 = 3;
+/// A tenant can be deleted.
+pub const TENANT_DELETION: u32 = 3;
+/// A tenant can be exported and imported.
+pub const TENANT_ARCHIVES: u32 = 3;
+/// A user without full control of a link can only disable it.
+pub const LINK_CONTROL: u32 = 3;
+/// An item can only be given to an owner who can read it.
+pub const NEW_OWNER_CHECK: u32 = 3;
+/// A restore to an earlier time follows moves, and skips those that expose items.
+pub const RESTORE_CHECKS: u32 = 3;
+/// A file's retention period starts when its content was last written.
+pub const RETENTION_FROM_CONTENT: u32 = 3;
+/// Connector runs list their paths, and report newly held deletions.
+pub const CONNECTOR_RUN_DETAILS: u32 = 3;
+/// A connector remembers the items that have left its target.
+pub const CONNECTOR_DEPARTURES: u32 = 3;
+/// Changes in a connector's target respect its imported permissions.
+pub const MIRRORED_PERMISSIONS: u32 = 3;
+/// The cluster runs backups on a schedule.
+pub const SCHEDULED_BACKUPS: u32 = 3;
+/// Content can be encrypted at rest.
+pub const ENCRYPTION: u32 = 3;
+/// Search can use the multilingual embedding model.
+pub const MULTILINGUAL_MODEL: u32 = 3;
+
+/// A node can ask its peers for their problems.
+pub const PEER_PROBLEMS: u32 = 4;
+/// A node announces its new address to the other members.
+pub const ADDRESS_ANNOUNCEMENTS: u32 = 4;
+/// Jumps of the clock are recorded, and can be confirmed or reset.
+pub const CLOCK_JUMPS: u32 = 4;
+/// The cluster orders TLS certificates with ACME.
+pub const CERTIFICATES: u32 = 4;
+/// Damage in backups is recorded, and backups can be pruned on request.
+pub const BACKUP_FINDINGS: u32 = 4;
+/// The credentials of a backup target can include a session token.
+pub const BACKUP_SESSION_TOKENS: u32 = 4;
+/// Lost files can be repaired from a backup.
+pub const FILE_REPAIR: u32 = 4;
+/// A restore from a backup applies the restrictions made since then.
+pub const LATER_RESTRICTIONS: u32 = 4;
+/// Cursors and sign-ins survive the move of a suspended tenant.
+pub const TRANSFER_CONTINUITY: u32 = 4;
+/// A tenant's export or import can continue without unreadable content.
+pub const LOSSY_TRANSFERS: u32 = 4;
+/// Sessions can be listed and revoked, and devices can be wiped.
+pub const SESSIONS: u32 = 4;
+/// A token can be narrowed, and a service account can act for users.
+pub const TOKEN_LIMITS: u32 = 4;
+/// Accounts have one-time codes.
+pub const ACCOUNT_CODES: u32 = 4;
+/// Deleted and changed email addresses are recorded.
+pub const ADDRESS_HISTORY: u32 = 4;
+/// Belongings, such as API keys and webhooks, record their sponsors.
+pub const BELONGINGS: u32 = 4;
+/// A grant records who made it, and can have an end date.
+pub const GRANTS: u32 = 4;
+/// Items can be shared with guests.
+pub const GUESTS: u32 = 4;
+/// WebDAV has the folder `Shared with me`, whose names are stored.
+pub const SHARED_FOLDER: u32 = 4;
+/// Drop zones accept folders and record senders. Members can link their files.
+pub const LINK_SENDERS: u32 = 4;
+/// Users get notices, and can follow items.
+pub const NOTICES: u32 = 4;
+/// Files have comments.
+pub const COMMENTS: u32 = 4;
+/// Items have attributes.
+pub const ATTRIBUTES: u32 = 4;
+/// Audit events and changes name the assistant that made them.
+pub const ASSISTANT_NAMES: u32 = 4;
+/// Events that a destination refuses are stored, and can be resent.
+pub const SET_ASIDE_EVENTS: u32 = 4;
+/// A connector counts its recent deletions across runs.
+pub const CONNECTOR_DELETION_COUNTS: u32 = 4;
+/// Imported ACLs respect a reduced role. Restrictions above a target are refused.
+pub const CONNECTOR_ROLE_LIMITS: u32 = 4;
+/// A connector remembers which items it copied from the share to the source.
+pub const CONNECTOR_AUTHORS: u32 = 4;
+
+/// Purged items go to a second-stage trash. Trash stays behind in a move.
+pub const SECOND_STAGE: u32 = 5;
+/// A grant can hide earlier history. A guest's new grant does by default.
+pub const HIDDEN_HISTORY: u32 = 5;
+/// A belonging is paused unless all its sponsors are active.
+pub const PAUSED_BELONGINGS: u32 = 5;
+/// A link to a folder or share ends at the restricted items below it.
+pub const LINK_BOUNDARY: u32 = 5;
+/// The check whether a move exposes an item counts the visitors of links.
+pub const LINK_READERS: u32 = 5;
+/// A drop zone can ask its senders a question.
+pub const LINK_QUESTIONS: u32 = 5;
+/// A grant can have a limited role.
+pub const LIMITED_ROLES: u32 = 5;
+/// An invitation belongs to an account instead of its address.
+pub const INVITEES: u32 = 5;
+/// The deny entries of a group stay in effect when the group is deleted.
+pub const KEPT_DENIALS: u32 = 5;
+/// The setting that lets contributors share also covers the items they own.
+pub const OWNED_ITEMS: u32 = 5;
+/// A move cannot extend the access of the user who makes it.
+pub const MOVE_ACCESS_CHECK: u32 = 5;
+/// Change feeds report the conversion of a guest.
+pub const GUEST_CONVERSION_FEEDS: u32 = 5;
+/// The cursor of a change feed can carry a tag and the reader's groups.
+pub const CURSOR_TAGS: u32 = 5;
+/// A batch cannot store one file under two spellings of its path.
+pub const ONE_SPELLING: u32 = 5;
+/// A declared save also restricts a file from another share.
+pub const SAVES_ACROSS_SHARES: u32 = 5;
+/// A version keeps its number when a conflict is resolved.
+pub const STABLE_VERSION_NUMBERS: u32 = 5;
+/// A conflict keeps the attributes that were sent with its content.
+pub const CONFLICT_ATTRIBUTES: u32 = 5;
+/// A legal hold keeps the earlier attributes of a file.
+pub const KEPT_ATTRIBUTES: u32 = 5;
+/// Tags that differ only in case are stored once.
+pub const UNIQUE_TAGS: u32 = 5;
+/// Compliance patterns also select names in another Unicode form.
+pub const UNICODE_PATTERNS: u32 = 5;
+/// The cluster records which version an office editor has loaded.
+pub const EDITOR_BASES: u32 = 5;
+/// Users can rename the items that are shared with them, for themselves.
+pub const OWN_NAMES: u32 = 5;
+/// A tenant can have a default quota for its users.
+pub const DEFAULT_QUOTA: u32 = 5;
+/// The product's name, logo and colour can be replaced.
+pub const BRANDING: u32 = 5;
+/// Exchanged tokens can be revoked. Locks and uploads end with a narrowed token.
+pub const TOKEN_BINDINGS: u32 = 5;
+/// Requiring single sign-on ends password sessions at once.
+pub const PASSWORD_SIGN_OUT: u32 = 5;
+/// A device can be wiped after its user or its app password is deleted.
+pub const LASTING_DEVICES: u32 = 5;
+/// A revoked app password is listed before any wipe is ordered.
+pub const MISSED_WIPES: u32 = 5;
+/// A directory can check passwords, and can be on a private network.
+pub const DIRECTORY_SIGN_IN: u32 = 5;
+/// A directory sync lists changes for review. Its links outlast a disconnect.
+pub const DIRECTORY_REVIEWS: u32 = 5;
+/// A mail server can be stored in the cluster.
+pub const MAIL_SERVER: u32 = 5;
+/// Mail has senders, time zones and summaries of link activity.
+pub const MAIL_DETAILS: u32 = 5;
+/// A webhook's other events overtake those of a failing action.
+pub const WEBHOOK_DEFERRALS: u32 = 5;
+/// A connector remembers its target folder, and its former ones.
+pub const CONNECTOR_TARGETS: u32 = 5;
+/// Confirming held deletions can name a run. Rejecting them restores items.
+pub const CONNECTOR_REVIEWS: u32 = 5;
+/// Layout changes can be staged, and single drives can be drained.
+pub const LAYOUT_POLICY: u32 = 5;
+/// A node can ask its peers about their drives and shard placement.
+pub const STORAGE_REPORTS: u32 = 5;
+/// A node can ask its peers whether they have space for metadata.
+pub const SPACE_QUERY: u32 = 5;
+/// Replaced shards are purged early, because reads follow a chunk's new copy.
+pub const EARLY_PURGE: u32 = 5;
+/// An ACME order outlasts an outage of the certificate authority.
+pub const KEPT_ORDERS: u32 = 5;
+/// Restoring a cluster from a backup also pauses links and purges.
+pub const RESTORE_PAUSES_LINKS: u32 = 5;
