@@ -17,7 +17,6 @@ use simulator_world::Chance;
 
 use super::Violation;
 use crate::cluster::Cluster;
-use crate::fault::victim;
 use crate::run::Run;
 
 /// The backup workload destroys a chunk of this size on purpose.
@@ -46,7 +45,7 @@ pub(crate) async fn watch(cluster: &Cluster, run: &Run) -> Violation {
 async fn check(cluster: &Cluster, run: &Run, node: NodeId) -> Option<String> {
     let chunks = committed(cluster, node).await?;
     // In a run that damages a node, the one failure is that node's.
-    let victim = run.plan.destroys_data().then(|| victim(&run.options).0);
+    let victim = run.plan.damaged_node();
     let is_visible = |node| {
         Some(node) == victim
             || cluster.ops(node).is_some_and(|ops| ops.store().missing_drives().is_empty())

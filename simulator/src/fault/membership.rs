@@ -101,8 +101,14 @@ fn draw_rolling_upgrade(options: &Options, chance: &Chance) -> Vec<Span<Membersh
 }
 
 impl Membership {
-    pub(super) const fn loses_shards(&self) -> bool {
-        matches!(self, Self::Remove { .. } | Self::Replace { .. })
+    /// Returns the node that leaves without moving its shards first.
+    pub(super) const fn lost_node(&self) -> Option<NodeId> {
+        match self {
+            Self::Remove { node } | Self::Replace { node, .. } => Some(*node),
+            Self::Join { .. } | Self::Upgrade { .. } | Self::Demote { .. } | Self::Drain { .. } => {
+                None
+            }
+        }
     }
 
     pub(super) const fn stopped_node(&self) -> Option<NodeId> {

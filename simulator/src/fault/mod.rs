@@ -137,7 +137,12 @@ impl Plan {
     }
 
     pub(crate) fn destroys_data(&self) -> bool {
-        self.0.iter().any(|planned| planned.fault.destroys_data())
+        self.damaged_node().is_some()
+    }
+
+    /// Returns the first node that loses data. In a scenario, it need not be the seed's [`victim`].
+    pub(crate) fn damaged_node(&self) -> Option<NodeId> {
+        self.0.iter().find_map(|planned| planned.fault.damaged_node())
     }
 
     /// Returns a node that stays down after the faults end, while clients finish. It is the one
@@ -211,7 +216,7 @@ fn limit_for_two_domains(options: &Options, spans: &mut Vec<Span<Fault>>) {
         !needs_absences && Chance::new(options.seed, "one or the other").happens(0.5);
     spans.retain(|span| match destroys_data {
         true => !span.fault.blocks_intact_domain(options),
-        false => !span.fault.destroys_data(),
+        false => span.fault.damaged_node().is_none(),
     });
 }
 
@@ -227,16 +232,16 @@ impl Fault {
         )
     }
 
-    fn destroys_data(&self) -> bool {
+    fn damaged_node(&self) -> Option<NodeId> {
         match self {
-            Self::Damage(_) => true,
-            Self::Membership(fault) => fault.loses_shards(),
+            Self::Damage(fault) => Some(fault.node),
+            Self::Membership(fault) => fault.lost_node(),
             Self::Crash(_)
             | Self::Pause(_)
             | Self::Network(_)
             | Self::Clock(_)
             | Self::Disk(_)
-            | Self::Sync(_) => false,
+            | Self::Sync(_) => None,
         }
     }
 
