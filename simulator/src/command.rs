@@ -91,10 +91,10 @@ pub(crate) enum Command {
         /// The seed, as printed by a run.
         seed: String,
     },
-    /// Runs a regression scenario, which has a fixed fault plan.
+    /// Runs regression scenarios, which have fixed fault plans.
     Scenario {
         #[arg(conflicts_with_all = ["list", "all"])]
-        name: Option<String>,
+        names: Vec<String>,
         #[arg(long)]
         list: bool,
         /// Runs all scenarios.
@@ -193,10 +193,10 @@ impl Command {
                 replay_seed(seed(&text)?, &replay, html)
             }
             Self::Shrink { seed: text } => shrink(seed(&text)?),
-            Self::Scenario { all: true, .. } => run_all_scenarios(),
-            Self::Scenario { name, list, trace, html, .. } => {
+            Self::Scenario { all: true, .. } => run_scenarios(&Vec::from_iter(scenario::ALL)),
+            Self::Scenario { names, trace, html, .. } => {
                 let replay = Replay { trace, html: html.is_some(), ..Replay::default() };
-                run_named_scenario(name.as_deref(), list, &replay, html)
+                run_named_scenarios(&names, &replay, html)
             }
             Self::Determinism { seed: text, seeds, twice } => {
                 check_determinism(seed(&text)?, seeds, twice)
@@ -289,32 +289,40 @@ fn shrink(seed: Seed) -> Result<(), Failure> {
     }
 }
 
-fn run_named_scenario(
-    name: Option<&str>,
-    list: bool,
+fn find_scenario(name: &str) -> Result<&'static Scenario, Failure> {
+    scenario::ALL.iter().find(|scenario| scenario.name == name).ok_or_else(|| {
+        Failure::Usage(format!("there is no scenario '{name}'; see simulator scenario --list"))
+    })
+}
+
+/// Lists the scenarios if there is no name.
+fn run_named_scenarios(
+    names: &[String],
     replay: &Replay,
     html: Option<PathBuf>,
 ) -> Result<(), Failure> {
-    if list || name.is_none() {
-        for scenario in scenario::ALL {
-            outln!("{:<40} {}", scenario.name, scenario.title);
+    let scenarios = names.iter().map(|name| find_scenario(name)).collect::<Result<Vec<_>, _>>()?;
+    match scenarios.as_slice() {
+        [] => {
+            for scenario in scenario::ALL {
+                outln!("{:<40} {}", scenario.name, scenario.title);
+            }
+            Ok(())
         }
-        return Ok(());
+        [scenario] => run_scenario(scenario, replay, html),
+        _ if replay.trace || replay.html => {
+            Err(Failure::Usage("--trace and --html take only one scenario".to_owned()))
+        }
+        several => run_scenarios(several),
     }
-    let name = name.unwrap_or_default();
-    let scenario = scenario::ALL.iter().find(|scenario| scenario.name == name);
-    let scenario = scenario.ok_or_else(|| {
-        Failure::Usage(format!("there is no scenario '{name}'; see simulator scenario --list"))
-    })?;
-    run_scenario(scenario, replay, html)
 }
 
 /// Runs the scenarios on all cores, and returns a failure if there is one.
 #[expect(clippy::disallowed_methods, reason = "each scenario stays on one thread")]
-fn run_all_scenarios() -> Result<(), Failure> {
+fn run_scenarios(scenarios: &[&Scenario]) -> Result<(), Failure> {
     let next = AtomicUsize::new(0);
     let work = || {
-        while let Some(scenario) = scenario::ALL.get(next.fetch_add(1, Ordering::Relaxed)) {
+        while let Some(scenario) = scenarios.get(next.fetch_add(1, Ordering::Relaxed)) {
             if let Some((run, result)) = scenario.run()
                 && !result.violations.is_empty()
             {

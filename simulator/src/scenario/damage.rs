@@ -2,7 +2,7 @@
 
 use node_base::NodeId;
 
-use super::fault_free;
+use super::{fault_free, files_only};
 use crate::fault::{Plan, PlannedFault, victim};
 use crate::options::{DamageLimit, Options, Rates, Seed, Tuning, Workload};
 use crate::run::Run;
@@ -12,7 +12,7 @@ use crate::run::Run;
 /// lost.
 pub(super) fn corruption_during_outage() -> Vec<Run> {
     let run = |seed| {
-        let base = fault_free(Seed(seed), 3, 30_000);
+        let base = files_only(Seed(seed), 3, 30_000);
         let options = Options {
             tuning: Tuning { maintenance_seconds: 1, ..base.tuning.clone() },
             // Small files are replicated, so they tolerate one node down and another one corrupt.
@@ -32,7 +32,7 @@ pub(super) fn corruption_during_outage() -> Vec<Run> {
 pub(super) fn reupload_after_loss() -> Vec<Run> {
     let run = |seed| {
         let faults = Rates { disk_rot_ms: Some(3_000), ..Rates::default() };
-        let base = fault_free(Seed(seed), 1, 20_000);
+        let base = files_only(Seed(seed), 1, 20_000);
         Run::of(Options { damages: DamageLimit::Beyond, faults, ..base })
     };
     (1..=3).map(run).collect()

@@ -3,14 +3,14 @@
 
 use node_base::NodeId;
 
-use super::fault_free;
+use super::files_only;
 use crate::fault::{Plan, PlannedFault};
 use crate::options::{Options, Seed, Tuning, Workload};
 use crate::run::Run;
 
 /// Nodes replace their leases every second, under many uploads.
 fn with_short_leases(seed: u64) -> Options {
-    let base = fault_free(Seed(seed), 3, 20_000);
+    let base = files_only(Seed(seed), 3, 20_000);
     Options {
         tuning: Tuning {
             lease_seconds: 1,

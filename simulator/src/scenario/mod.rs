@@ -7,7 +7,7 @@ mod power;
 mod timing;
 mod voters;
 
-use crate::options::{DamageLimit, Members, Options, Rates, Seed};
+use crate::options::{DamageLimit, Members, Options, Rates, Seed, Workload};
 use crate::run::{Run, RunResult};
 
 pub(crate) struct Scenario {
@@ -81,7 +81,7 @@ pub(crate) const ALL: &[Scenario] = &[
 ];
 
 /// Returns options without random faults or membership changes.
-fn fault_free(seed: Seed, nodes: u64, length_ms: u64) -> Options {
+pub(crate) fn fault_free(seed: Seed, nodes: u64, length_ms: u64) -> Options {
     let mut drawn = Options::draw_at_newest_level(seed);
     drawn.workload.encryption = false;
     drawn.workload.tenants = false;
@@ -94,6 +94,24 @@ fn fault_free(seed: Seed, nodes: u64, length_ms: u64) -> Options {
         damages: DamageLimit::Tolerated,
         ..drawn
     }
+}
+
+/// Like [`fault_free`], but clients only upload, move and delete files and follow the change feed.
+/// Scenarios about shards and voters need no other workload.
+fn files_only(seed: Seed, nodes: u64, length_ms: u64) -> Options {
+    let base = fault_free(seed, nodes, length_ms);
+    let workload = Workload {
+        users: base.workload.users,
+        shares: base.workload.shares,
+        uploaders: base.workload.uploaders,
+        movers: base.workload.movers,
+        deleters: base.workload.deleters,
+        feed_followers: 1,
+        pause_ms_max: base.workload.pause_ms_max,
+        file_bytes_max: base.workload.file_bytes_max,
+        ..Workload::default()
+    };
+    Options { workload, ..base }
 }
 
 impl Scenario {

@@ -2,7 +2,7 @@
 
 use node_base::NodeId;
 
-use super::fault_free;
+use super::files_only;
 use crate::fault::{Plan, PlannedFault};
 use crate::options::{Leave, Members, Network, Options, Seed};
 use crate::run::Run;
@@ -18,7 +18,7 @@ pub(super) fn remove_only_voter() -> Vec<Run> {
             PlannedFault::demotion(0, NodeId(1), 3_000, 12_000),
             PlannedFault::removal(1, NodeId(2), 8_000),
         ]);
-        Run { plan, ..Run::of(fault_free(Seed(seed), 3, 15_000)) }
+        Run { plan, ..Run::of(files_only(Seed(seed), 3, 15_000)) }
     };
     (1..=4).map(run).collect()
 }
@@ -33,7 +33,7 @@ pub(super) fn crash_during_removal() -> Vec<Run> {
             PlannedFault::crash(2, NodeId(2), 8_060 + 20 * seed, 500),
         ]);
         // On a fast network, the change of voters could finish before the node exits.
-        Run { plan, ..Run::of(Options { network: SLOW, ..fault_free(Seed(seed), 3, 15_000) }) }
+        Run { plan, ..Run::of(Options { network: SLOW, ..files_only(Seed(seed), 3, 15_000) }) }
     };
     (1..=6).map(run).collect()
 }
@@ -44,7 +44,7 @@ pub(super) fn crash_during_removal() -> Vec<Run> {
 pub(super) fn lose_bootstrap_node() -> Vec<Run> {
     let run = |at_ms| {
         let members = Members { joiners: 0, leave: Some(Leave::Replaced) };
-        let options = Options { network: SLOW, members, ..fault_free(Seed(1), 3, 3_000) };
+        let options = Options { network: SLOW, members, ..files_only(Seed(1), 3, 3_000) };
         let lost = PlannedFault::replacement(0, NodeId(1), options.successor(), at_ms);
         Run { plan: Plan(vec![lost]), ..Run::of(options) }
     };

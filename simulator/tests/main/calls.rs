@@ -11,6 +11,8 @@ fn invalid_arguments_are_usage_errors() {
         (&["swarm", "--level", "0"], "0 is not in 1..="),
         (&["swarm", "--sync", "--nodes", "2"], "sync seeds have 1 or 3 nodes"),
         (&["scenario", "none"], "there is no scenario 'none'"),
+        (&["scenario", "first-power-loss", "none"], "there is no scenario 'none'"),
+        (&["scenario", "first-power-loss", "a-node-stands-still", "--trace"], "only one scenario"),
         (&["plant", "none"], "there is no bug 'none'"),
         (&["plant"], "name a bug"),
         (&["determinism"], "required"),
