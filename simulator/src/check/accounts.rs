@@ -8,7 +8,7 @@ const GUARANTEE: &str = "only its holder signs in to an account, it reaches only
                        and only until the end date, and a successor gets its files";
 const STATED_IN: &str = "deploy/manual/admin/authentication.md";
 
-pub(super) fn check(counts: &[AccountCount]) -> Vec<Violation> {
+pub(crate) fn check(counts: &[AccountCount]) -> Vec<Violation> {
     let violation = |AccountCount { user, what, found, allowed }: &AccountCount| Violation {
         guarantee: GUARANTEE,
         stated_in: STATED_IN,

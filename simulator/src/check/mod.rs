@@ -33,7 +33,7 @@
 //! Most checks compare the clients' history with a dump of the metadata, so a unit test can build
 //! both. A new check needs a module, a row in this table, and a call in [`after`].
 
-mod accounts;
+pub(crate) mod accounts;
 mod atomicity;
 #[cfg(test)]
 mod builder;
@@ -57,7 +57,7 @@ mod permissions;
 mod raft;
 mod recovery;
 mod redundancy;
-mod registers;
+pub(crate) mod registers;
 mod reupload;
 mod saves;
 mod tenants;

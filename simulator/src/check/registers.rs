@@ -12,7 +12,7 @@ use crate::history::{History, NEVER};
 const GUARANTEE: &str = "P8 Linearizability";
 const STATED_IN: &str = "ARCHITECTURE.md, P8";
 
-pub(super) fn check(history: &History) -> Vec<Violation> {
+pub(crate) fn check(history: &History) -> Vec<Violation> {
     let mut registers: BTreeMap<&str, Vec<&RegisterAccess>> = BTreeMap::new();
     for access in &history.accesses {
         registers.entry(&access.register).or_default().push(access);

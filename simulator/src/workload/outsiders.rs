@@ -108,15 +108,8 @@ pub(super) async fn invite(
     if known.is_some() {
         return known.cloned();
     }
-    // No token is issued while the tenant locks guests out.
-    let stopped = async { while owner.actor().pause().await {} };
-    tokio::select! {
-        biased;
-        guest = Box::pin(sign_in(&owner.actor().client.cluster, &email)) => {
-            Some(client_for(owner, &guest))
-        }
-        () = stopped => None,
-    }
+    let guest = Box::pin(sign_in(&owner.actor().client.cluster, &email)).await;
+    Some(client_for(owner, &guest))
 }
 
 const fn kind(at: usize) -> &'static str {

@@ -3,6 +3,7 @@
 mod calls;
 mod determinism;
 mod one_tree;
+mod pinned_seeds;
 mod upgrades;
 
 use std::process::Output;
