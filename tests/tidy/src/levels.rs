@@ -117,7 +117,7 @@ fn a_level_outside_the_table_is_found() {
         ("level::active(txn.reader())?\n    < 3", true),
         ("ops.read_local(level::active).await? == 2", true),
         ("if 3 <= txn.level()? {", true),
-        ("if active < 4 {", true),
+        ("let active = txn.level()?; if active < 4 {", true),
         ("scopes.level().max(3)", true),
         ("match txn.level()? {\n    ..3 => old,", true),
         ("match level {\n    ..feature::JOBS => old,\n    3 => new,", true),
