@@ -126,3 +126,8 @@ fn logs_of_level_3_give_the_released_outcomes_and_rows() {
 fn logs_of_level_4_give_the_released_outcomes_and_rows() {
     replay(include_bytes!("../../golden/level-4.zst"), 4, 190);
 }
+
+#[test]
+fn logs_of_level_5_give_the_released_outcomes_and_rows() {
+    replay(include_bytes!("../../golden/level-5.zst"), 5, 220);
+}
