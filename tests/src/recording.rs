@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
@@ -10,6 +11,8 @@ use serde_json::{Value, json};
 use crate::{Api, Server};
 
 const CURSOR_SIGNATURE_LEN: usize = 32;
+/// The digits of a share's cursor that count the exports of its tenant.
+const CURSOR_EXPORTS: Range<usize> = 100..116;
 
 /// Responses to GET requests, in the order of their recording.
 #[derive(Default)]
@@ -100,16 +103,26 @@ fn collect_differences(at: &str, old: &Value, new: &Value, differences: &mut Vec
         // An ETag is a revision, which If-Match compares, and a hash of the body, which may grow.
         (Value::String(old), Value::String(new))
             if at.ends_with(".etag") && old.split('-').next() == new.split('-').next() => {}
-        // An export of the tenant adds a counter between a cursor's position and its signature.
         (Value::String(old), Value::String(new))
-            if at.ends_with(".cursor")
-                && new.len() > old.len()
-                && new.starts_with(&old[..old.len() - CURSOR_SIGNATURE_LEN]) => {}
+            if at.ends_with(".cursor") && is_same_position(old, new) => {}
         // A link's URL starts with the address of the node.
         (Value::String(old), Value::String(new))
             if at.ends_with("url") && old.split('/').skip(3).eq(new.split('/').skip(3)) => {}
         _ if old == new => {}
         _ => differences.push(format!("{at} was {old}, is {new}")),
+    }
+}
+
+/// Whether a cursor has only gained fields before its signature, or has counted an export.
+fn is_same_position(old: &str, new: &str) -> bool {
+    let fields = &old[..old.len() - CURSOR_SIGNATURE_LEN];
+    match (fields.get(CURSOR_EXPORTS), new.get(CURSOR_EXPORTS)) {
+        (Some(before), Some(after)) if before < after => {
+            let mut expected = fields.to_owned();
+            expected.replace_range(CURSOR_EXPORTS, after);
+            new.starts_with(&expected)
+        }
+        _ => new.len() > old.len() && new.starts_with(fields),
     }
 }
 

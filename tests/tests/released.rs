@@ -15,7 +15,7 @@ use crate::cluster::succeeded;
 use crate::desktop::harness::{APP_FOLDER, Desktop, text};
 use crate::identity::{call, get};
 
-const RELEASES: [&str; 4] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0"];
+const RELEASES: [&str; 5] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0"];
 
 /// Returns `first` and all later releases.
 fn releases_since(first: &str) -> &'static [&'static str] {
@@ -97,7 +97,7 @@ async fn a_released_backup_restores_to_the_same_responses() {
     for release in RELEASES {
         let (home, recording) = unpack(release);
         let start = crate::cluster::node(home.path(), 9);
-        check_restore(&start, &["--from", &path(&home, "backups")], &recording).await;
+        check_restore(release, &start, &["--from", &path(&home, "backups")], &recording).await;
     }
 }
 
@@ -107,7 +107,8 @@ async fn a_released_encrypted_backup_restores_to_the_same_responses() {
         let (home, recording) = unpack(release);
         let start = with_key(crate::cluster::node(home.path(), 9), &home);
         let [from, key] = ["encrypted/backups", "encrypted/recovery.key"].map(|it| path(&home, it));
-        check_restore(&start, &["--from", &from, "--recovery-key-file", &key], &recording).await;
+        check_restore(release, &start, &["--from", &from, "--recovery-key-file", &key], &recording)
+            .await;
     }
 }
 
@@ -175,7 +176,7 @@ fn damage_to_a_released_backup_is_named() {
     }
 }
 
-async fn check_restore(start: &Start, flags: &[&str], recording: &Recording) {
+async fn check_restore(release: &str, start: &Start, flags: &[&str], recording: &Recording) {
     let restored = start.form(&[&["restore"], flags].concat());
     assert_eq!(restored.code, Some(0), "{}", restored.errors);
     assert!(restored.errors.contains("access that ended"), "{}", restored.errors);
@@ -183,9 +184,12 @@ async fn check_restore(start: &Start, flags: &[&str], recording: &Recording) {
     // A restore invalidates all cursors, so that clients merge instead of deleting.
     assert!(recording.compare(&server, |path| !path.starts_with("/sync/changes")).await > 50);
     let status = server.status();
-    let all =
-        json!(["connectors", "webhooks", "forwarding", "mail", "directory", "backups", "expiry"]);
-    assert!(status["paused"] == all && status["last_backup_at"].is_i64(), "{status}");
+    let mut all =
+        vec!["connectors", "webhooks", "forwarding", "mail", "directory", "backups", "expiry"];
+    if releases_since("0.5.0").contains(&release) {
+        all.extend(["links", "purges"]);
+    }
+    assert!(status["paused"] == json!(all) && status["last_backup_at"].is_i64(), "{status}");
     assert!(server.command(&["resume", "all"]).contains("Nothing is paused"));
     write_and_check(start, server).await;
 }
@@ -421,4 +425,46 @@ fn released_guests_gain_no_access_and_the_trash_is_restorable() {
     assert_eq!(totals(ann.token()), [3, 1]);
     ann.run(&["restore", "Sample:/deleted.txt"]);
     assert_eq!(ann.run(&["cat", "Sample:/deleted.txt"]).output, "in the trash\n");
+}
+
+#[test]
+fn a_released_second_stage_is_restorable_and_hidden_data_stays_hidden() {
+    for release in releases_since("0.5.0") {
+        let (home, _) = unpack(release);
+        let (server, stored) = start_at_release_time(&home);
+        let newest = u64::from(node_base::LEVELS.newest);
+        wait("the level has risen", || server.status()["cluster"]["level"] == newest);
+        let admin = Client::new(&server, "admin@scaidrive.local");
+        let [link, key, leaver] =
+            ["link", "paused_key", "leaver"].map(|name| text(&stored["level_5"][name]));
+        let news = admin.json(&["stat", "Studio:/Press/news.txt"]);
+        let total = |token: &str, path: &str| get(&server, token, path, 200)["total"].take();
+
+        // Only the share's owner sees what Bob purged or moved away.
+        let trash = format!("/trash?share_id={}", text(&news["share_id"]));
+        assert_eq!(total(&server.token("bob@example.com"), &trash), 0);
+        assert_eq!(total(admin.token(), &trash), 2);
+        for action in ["purged", "moved"] {
+            let file = format!("Studio:/{action}.txt");
+            admin.run(&["restore", &file]);
+            assert_eq!(admin.run(&["cat", &file]).output, format!("{action} by Bob\n"));
+        }
+
+        // The first version is older than the guest's grant.
+        let versions = format!("/files/{}/versions", text(&news["id"]));
+        assert_eq!(total(&server.token("hal@example.net"), &versions), 1);
+        assert_eq!(total(admin.token(), &versions), 2);
+
+        // The link ends at the folder Embargo while that is restricted.
+        let embargo = format!("/external/{link}/items?path=/Embargo");
+        get(&server, "", &embargo, 404);
+        admin.run(&["acl", "inherit", "Studio:/Press/Embargo", "on"]);
+        assert_eq!(get(&server, "", &embargo, 200)["items"][0]["name"], "launch.txt");
+
+        // The API key is paused while its creator is suspended.
+        assert_eq!(get(&server, &key, "/users/me", 403)["error"]["reason"], "source_inactive");
+        let activate = format!("POST /admin/users/{leaver}/activate");
+        call(&server, admin.token(), &activate, &Value::Null, 200);
+        get(&server, &key, "/users/me", 200);
+    }
 }

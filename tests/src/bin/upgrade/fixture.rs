@@ -20,9 +20,9 @@ use serde_json::{Value, json};
 use tests::{Client, Server, Start, sign_in};
 
 use crate::desktop::{self, APP_FOLDER, Desktop, text};
-use crate::level_4;
 use crate::sample::{self, ADMIN, ANN};
 use crate::stored::run;
+use crate::{level_4, level_5};
 
 const STATES: &str = ".local/state/scaidrive/sync";
 /// Without this variable, clients store the host name.
@@ -37,17 +37,24 @@ pub(crate) async fn write(released: &Path, archive: &Path) {
     let home = home.path();
     let start = Start::at(&home.join("data")).with_binaries(released);
     let server = start.ready();
+    let paused_key = level_5::prepare_tenant(&server).await;
     let mut recording = sample::store(&server, released).await;
     sample::store_level_3(&server, &mut recording).await;
     let projects = level_4::store(&server, released, &mut recording).await;
+    level_5::store(&server, released, &mut recording).await;
     recording.save(&home.join("responses.ndjson"));
     write_client_state(&server, released, home);
     write_desktop_home(&server, released, &home.join("desktop"), &device);
     write_account_folder(&server, released, &home.join("account"), &device, &projects.bids);
     assert_eq!(server.stop(), Some(0));
     let server = start.ready();
-    let (expiring, mut credentials) = level_4::store_expiring(&server, &projects).await;
+    let (mut expiring, mut credentials) = level_4::store_expiring(&server, &projects).await;
+    credentials["level_5"] = paused_key;
+    credentials["level_5"]["link"] =
+        level_5::store_expiring(&server, released, &mut expiring).await;
     expiring.save(&home.join("expiring.ndjson"));
+    // Fails if a later step has changed a recorded response.
+    recording.compare(&server, |_| true).await;
     server.command(&["backup", "--to", &home.join("backups").display().to_string()]);
     server.kill();
     write_encrypted(released, home).await;

@@ -15,6 +15,7 @@ mod clients;
 mod desktop;
 mod fixture;
 mod level_4;
+mod level_5;
 #[expect(dead_code, reason = "the identity tests use the rest of their browser")]
 #[path = "../../../tests/identity/pages.rs"]
 mod pages;
