@@ -61,12 +61,14 @@ def read_code(file: Path) -> str:
 
 
 def expand_macros(text: str) -> str:
-    """Appends the expansions of the macros that add fields to structs."""
+    """Appends the expansions of the macros that add fields to structs, and of `defaults!`."""
     templates = {}
     for _, head, body in list(items(text)):
         if head.startswith("macro_rules!") and body and "pub struct" in body:
             template = next(items(body.split("=>", 1)[1]))[2] or ""
             templates[head.split()[1] + "!"] = re.sub(r"\$\(#\[.*\]\)\*", "", template)
+        elif head == "defaults!" and body:
+            text += re.sub(r"(\S+) => \w+,", r"impl Default for \1 {}", body)
         elif head in templates and body and "pub struct" in body:
             _, struct, fields = next(items(body))
             named = templates[head].replace("$name", struct.split()[-1])
@@ -111,6 +113,7 @@ class Module:
     def print(self) -> None:
         lines = [line for item in items(self.code) for line in self.use_item(*item)]
         words = set(re.findall(r"(?<!:)\b\w+\b(?!: )", "\n".join(lines)))
+        words.update(re.findall(r"implements!\((\w+)", "\n".join(lines)))
         paths = [path for name, path in self.imports.items() if name in words]
         paths = [it for it in paths if not it.startswith("utoipa") and not it.endswith("ialize")]
         if lines:
