@@ -126,8 +126,12 @@ impl Cluster {
     }
 
     pub(super) async fn add_join_token(&self, uses: u32) {
+        self.add_join_token_for(3600, uses).await;
+    }
+
+    pub(super) async fn add_join_token_for(&self, seconds: u32, uses: u32) {
         let secret = sha256(TOKEN.as_bytes());
-        let add = ClusterCommand::AddJoinToken { secret, seconds: 3600, uses };
+        let add = ClusterCommand::AddJoinToken { secret, seconds, uses };
         commit(&self.nodes[0], NodeId(1), Command::Cluster(add)).await;
     }
 

@@ -64,8 +64,8 @@ fn a_join_is_idempotent_and_a_used_token_is_rejected() {
 fn an_expired_token_is_rejected() {
     Simulation::new(2, Options::default()).run(async |sim: Sim| {
         let cluster = Cluster::of_one(sim.clone()).await;
-        cluster.add_join_token(1).await;
-        sim.sleep(Duration::from_secs(3601)).await;
+        cluster.add_join_token_for(60, 1).await;
+        sim.sleep(Duration::from_secs(61)).await;
         let world = sim.world(NodeId(2));
         let refused = try_join(&world, cluster.request(NodeId(2))).await;
         assert!(matches!(refused, Err(JoinError::Refused(JoinRefusal::ExpiredToken))));

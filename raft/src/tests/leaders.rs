@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use node_base::{Duration, NodeId};
-use simulator_world::DiskFaults;
+use simulator_world::{DiskFaults, sample_cases};
 
 use super::cluster::{Cluster, on, run};
 use super::key;
@@ -12,7 +12,7 @@ use super::recover::copy_folder;
 /// A partitioned node has campaigned, and lacks entries that the leader has since purged.
 #[test]
 fn a_leader_whose_drive_is_slow_hears_of_a_higher_vote_and_follows() {
-    for seed in 0..8 {
+    for seed in sample_cases(0..8, 4) {
         run(seed, async |sim| {
             let cluster = Cluster::of_three(sim.clone()).await;
             let leader = cluster.leader().expect("a leader exists");

@@ -20,6 +20,7 @@ mod node;
 mod random;
 mod simulation;
 mod task;
+mod tier;
 mod trace;
 
 use node_base::NodeId;
@@ -29,6 +30,7 @@ pub use disk::DiskFaults;
 pub use net::NetFaults;
 pub use random::Chance;
 pub use simulation::{Options, Sim, Simulation};
+pub use tier::sample_cases;
 pub use trace::Trace;
 
 /// Runs `scenario` on one node without faults, and returns its output.

@@ -1,4 +1,4 @@
-//! Every check and every test.
+//! Runs every lint, and the tests of one tier.
 //!
 //! Formatting and the tidy rules come first, then the build. After it, two suites that depend on
 //! real time run side by side, because they often wait. The other suites use the CPU time that is
@@ -14,6 +14,8 @@ mod runner;
 mod suite;
 #[cfg(test)]
 mod tests;
+mod tiers;
+mod unbuilt;
 
 use std::process::ExitCode;
 use std::thread;
@@ -23,16 +25,21 @@ use crate::project::{self, Project, cargo};
 use crate::python;
 use plan::Plan;
 use runner::{Options, Runner};
+use tiers::Tier;
 
 pub(crate) fn run(project: &Project, arguments: &[String]) -> Result<ExitCode, Failure> {
-    let keeps_going = match arguments {
-        [] => false,
-        [flag] if flag == "--keep-going" => true,
-        _ => return Err(Failure::Usage),
-    };
+    let mut keeps_going = false;
+    let mut tier = Tier::Quick;
+    for flag in arguments {
+        match flag.as_str() {
+            "--keep-going" => keeps_going = true,
+            "--all" => tier = Tier::All,
+            _ => return Err(Failure::Usage),
+        }
+    }
     let skips_unchanged = !std::env::var("CI").is_ok_and(|value| value == "true");
     let runner = Runner::new(project, Options { keeps_going, skips_unchanged })?;
-    let plan = Plan::new(project)?;
+    let plan = Plan::new(project, tier)?;
     // A download at the lowest priority would hold Cargo's package lock against the build.
     project::run(cargo(&["fetch", "--locked", "--quiet"]).current_dir(&project.root))?;
     thread::scope(|threads| {
@@ -62,6 +69,12 @@ fn build_and_test(project: &Project, plan: &Plan, runner: &Runner) {
         threads.spawn(|| runner.check("Python tools", python::prepare(project)));
         runner.run(&plan.build())
     });
+    runner.end_build();
+    if !runner.is_stopped() {
+        let tests = built.iter().filter(|binary| binary.is_test);
+        let paths: Vec<_> = tests.map(|binary| binary.path.as_path()).collect();
+        runner.check("tests in no tier", unbuilt::check(project, &paths));
+    }
     if !runner.is_stopped()
         && let Some(suites) = runner.check("finding the tests", plan.suites(&built))
     {

@@ -44,8 +44,8 @@ usage: cargo xtask TASK
   test PACKAGE [NAME] [-- OPTION...]
                             build incrementally and run a package's tests, or those with
                             NAME in their names; options go to the test binary
-  ci [--keep-going]         check formatting and lints, build, and run every test;
-                            --keep-going continues after a suite has failed
+  ci [--all] [--keep-going] check formatting and lints, build, and run the quick tests;
+                            --all runs every test; --keep-going continues after a failure
   soak --minutes N          find all injected bugs, then run fresh seeds for N minutes
   sync-soak [--runs N] [--from SEED] [--parallel N]
                             run three real sync clients under random work and faults

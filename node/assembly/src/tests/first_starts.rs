@@ -3,7 +3,7 @@
 
 use node_base::{LEVELS, NodeId};
 use raft_meta::table::{self, cluster::Nodes};
-use simulator_world::Sim;
+use simulator_world::{Sim, sample_cases};
 
 use super::{Cluster, begin_start, noise, on, run, start};
 use crate::JoinSettings;
@@ -19,12 +19,14 @@ enum Crash {
 /// seed ends in the number of the write.
 fn at_each_change(scenario: impl AsyncFn(Sim, Crash, u64) -> bool + Sync) {
     for (crash, first_seed) in [(Crash::Power, 0), (Crash::Process, 1_000)] {
-        let (mut change, mut crashed) = (0, true);
-        while crashed {
+        for change in sample_cases(0.., 7) {
+            let mut crashed = false;
             run(first_seed + change, async |sim| crashed = scenario(sim, crash, change).await);
-            change += 1;
+            if !crashed {
+                assert!(change >= 20, "a first start has more changes than {change}");
+                break;
+            }
         }
-        assert!(change > 20, "a first start has more changes than {change}");
     }
 }
 
@@ -111,7 +113,7 @@ fn a_node_that_is_killed_as_it_asks_to_join_and_then_loses_power_joins_with_the_
         let (_, node) = start(&sim, 2, None).await.unwrap();
         assert_eq!(node.ops().raft().status().members.len(), 2);
     });
-    for seed in 0..CHANGES * CHANGES {
+    for seed in sample_cases(0..CHANGES * CHANGES, 7) {
         let (first, second) = (seed / CHANGES, seed % CHANGES);
         run(seed, async |sim| {
             let cluster = Cluster::of(sim.clone(), 1).await;

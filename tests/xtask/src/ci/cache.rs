@@ -8,12 +8,13 @@ use std::process::Command;
 
 use sha2::{Digest, Sha256};
 
+use super::report::STARTED_VARIABLE;
 use super::suite::Suite;
 use crate::project::{Project, output};
 use crate::{python, workspace};
 
 /// Variables that differ between shells and runs, and that no test reads.
-const IGNORED_VARIABLES: [&str; 5] = ["_", "CI", "OLDPWD", "PWD", "SHLVL"];
+const IGNORED_VARIABLES: [&str; 6] = ["_", "CI", "OLDPWD", "PWD", "SHLVL", STARTED_VARIABLE];
 
 /// Hashes a suite's command, environment, binaries and input files, and the installed programs.
 /// Returns nothing if any of that is unknown, for example outside a Git checkout.
@@ -57,7 +58,7 @@ fn installed_programs(project: &Project) -> Vec<PathBuf> {
     paths
 }
 
-fn project_files(project: &Project) -> Option<Vec<String>> {
+pub(super) fn project_files(project: &Project) -> Option<Vec<String>> {
     let mut git = Command::new("git");
     git.args(["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
     let listed = output(git.current_dir(&project.root)).ok()?;

@@ -2,10 +2,12 @@
 
 use std::path::PathBuf;
 use std::process::Command;
+use std::{fs, io};
 
 use super::inputs::{files_read_by, is_data_in};
 use super::output::Format;
 use super::suite::{Priority, Suite};
+use super::tiers::{self, TIERS_FILE, TestsBySuite, Tier};
 use crate::failure::Failure;
 use crate::project::{self, Project};
 use crate::workspace::{self, BLACK_BOX, Executable, PROGRAMS, Package, WITH_FEATURES};
@@ -13,10 +15,17 @@ use crate::{cross, programs, python};
 
 const TIDY: &str = "tests-tidy";
 
-const SIMULATIONS: [(&str, &[&str]); 4] = [
+/// These have fixed seeds, so that the same commit always gets the same verdict.
+const QUICK_SIMULATIONS: &[(&str, &[&str])] = &[
+    ("seeds", &["swarm", "--from", "1", "--seeds", "8"]),
+    ("scenarios", &["scenario", "first-power-loss", "rot-beside-a-node-down"]),
+    ("sync seeds", &["swarm", "--sync", "--from", "1", "--seeds", "4"]),
+];
+
+const ALL_SIMULATIONS: &[(&str, &[&str])] = &[
+    ("seeds", &["swarm", "--from", "1", "--seeds", "8"]),
     ("scenarios", &["scenario", "--all"]),
     ("sync seeds", &["swarm", "--sync", "--from", "1", "--seeds", "8"]),
-    ("seeds", &["swarm", "--from", "1", "--seeds", "8"]),
     // The first line of its output names the seeds.
     ("fresh seeds", &["swarm", "--seeds", "8"]),
 ];
@@ -28,13 +37,14 @@ const PYTHON_CHECKS: [(&str, &[&str]); 2] = [
 
 pub(super) struct Plan<'a> {
     project: &'a Project,
+    tier: Tier,
     packages: Vec<Package>,
     /// The name suffixes of the tests that this machine cannot run.
     unmet_needs: Vec<&'static str>,
 }
 
 impl<'a> Plan<'a> {
-    pub(super) fn new(project: &'a Project) -> Result<Self, Failure> {
+    pub(super) fn new(project: &'a Project, tier: Tier) -> Result<Self, Failure> {
         let folders = workspace::tool_folders(project);
         let has = |program| folders.iter().any(|folder| folder.join(program).is_file());
         let needs = [
@@ -43,7 +53,12 @@ impl<'a> Plan<'a> {
             ("_needs_garage", has("garage")),
         ];
         let unmet = needs.into_iter().filter(|(_, is_met)| !is_met).map(|(suffix, _)| suffix);
-        Ok(Self { project, packages: workspace::packages(project)?, unmet_needs: unmet.collect() })
+        Ok(Self {
+            project,
+            tier,
+            packages: workspace::packages(project)?,
+            unmet_needs: unmet.collect(),
+        })
     }
 
     pub(super) fn format_check(&self) -> Suite {
@@ -73,6 +88,7 @@ impl<'a> Plan<'a> {
         let (mut longest, mut unit, mut integration) = (Vec::new(), Vec::new(), Vec::new());
         let mut binaries: Vec<_> = built.iter().filter(|binary| binary.is_test).collect();
         binaries.sort_by_key(|binary| &binary.path);
+        let selected = self.select_tests(&binaries)?;
         for binary in binaries {
             let (package, target) = (self.package_of(binary), &binary.target);
             let group = match (package.name.as_str(), target.kind.as_str(), target.name.as_str()) {
@@ -81,18 +97,41 @@ impl<'a> Plan<'a> {
                 (_, "test", _) => &mut integration,
                 _ => &mut unit,
             };
-            group.push(self.rust_tests(binary)?);
+            group.extend(self.rust_tests(binary, &selected[&self.suite_name(binary)])?);
         }
         let mut suites = longest;
         suites.extend(PYTHON_CHECKS.map(|(name, arguments)| self.python_check(name, arguments)));
+        suites.extend(self.web_suites());
         suites.extend(unit);
         suites.extend(self.doc_tests()?);
-        suites.extend(self.web_suites());
         suites.push(self.real_tree());
         suites.extend(integration);
         // These come last because they keep every core busy.
-        suites.extend(SIMULATIONS.map(|(name, arguments)| self.simulation(name, arguments)));
+        let simulations = match self.tier {
+            Tier::Quick => QUICK_SIMULATIONS,
+            Tier::All => ALL_SIMULATIONS,
+        };
+        suites.extend(simulations.iter().map(|(name, arguments)| self.simulation(name, arguments)));
+        for suite in &mut suites {
+            suite.command.env(Tier::VARIABLE, self.tier.name());
+        }
         Ok(suites)
+    }
+
+    /// Returns all unit tests, and the integration tests of this run's tier.
+    fn select_tests(&self, binaries: &[&Executable]) -> Result<TestsBySuite, Failure> {
+        let mut selected = TestsBySuite::new();
+        let mut integration = TestsBySuite::new();
+        for binary in binaries {
+            let mut command = self.package_of(binary).test_command(self.project, binary);
+            let group = if binary.target.kind == "test" { &mut integration } else { &mut selected };
+            group.insert(self.suite_name(binary), workspace::list_tests(&mut command)?);
+        }
+        let path = self.project.root.join(TIERS_FILE);
+        let rules = fs::read_to_string(&path).map_err(Failure::file(&path))?;
+        let integration = tiers::select(&rules, integration, self.tier).map_err(io::Error::other);
+        selected.extend(integration.map_err(Failure::io(TIERS_FILE))?);
+        Ok(selected)
     }
 
     fn cargo(&self, arguments: &[&str]) -> Command {
@@ -117,29 +156,34 @@ impl<'a> Plan<'a> {
         owner.expect("Cargo builds the tests of workspace members only")
     }
 
+    fn suite_name(&self, binary: &Executable) -> String {
+        let package = &self.package_of(binary).name;
+        match binary.target.kind.as_str() {
+            "lib" => package.clone(),
+            kind => format!("{package} {kind} {}", binary.target.name),
+        }
+    }
+
     fn test_binary(&self, binary: &Executable, priority: Priority) -> Suite {
-        let (package, target) = (self.package_of(binary), &binary.target);
-        let mut command = package.test_command(self.project, binary);
+        let mut command = self.package_of(binary).test_command(self.project, binary);
         // Only this unstable format has each test's time, and its output as soon as it fails.
         command.args(["-Zunstable-options", "--format=json", "--report-time"]);
         command.env("RUSTC_BOOTSTRAP", "1");
-        command.args(self.unmet_needs.iter().flat_map(|suffix| ["--skip", suffix]));
         // Property tests give the same verdict for the same commit.
         command.env("PROPTEST_RNG_SEED", "1");
-        let name = match target.kind.as_str() {
-            "lib" => package.name.clone(),
-            kind => format!("{} {kind} {}", package.name, target.name),
-        };
-        Suite::new(&name, command, priority).with_format(Format::RustTests)
+        Suite::new(&self.suite_name(binary), command, priority).with_format(Format::RustTests)
     }
 
-    fn rust_tests(&self, binary: &Executable) -> Result<Suite, Failure> {
+    /// Returns the suite of the named tests, unless this machine can run none of them.
+    fn rust_tests(&self, binary: &Executable, names: &[String]) -> Result<Option<Suite>, Failure> {
         let (package, target) = (self.package_of(binary), &binary.target);
-        if !self.unmet_needs.is_empty() {
-            let mut command = package.test_command(self.project, binary);
-            for name in workspace::list_tests(command.args(&self.unmet_needs))? {
-                println!("== left out: {name}");
-            }
+        let is_left_out = |name: &&String| self.unmet_needs.iter().any(|need| name.contains(need));
+        let (left_out, names): (Vec<_>, Vec<_>) = names.iter().partition(is_left_out);
+        for name in left_out {
+            println!("== left out: {name}");
+        }
+        if names.is_empty() {
+            return Ok(None);
         }
         let sources = target.sources()?;
         let mut programs: Vec<&str> = package.programs_for(target, &sources);
@@ -151,7 +195,9 @@ impl<'a> Plan<'a> {
         let folder = format!("{}/", folder.display());
         let uses_harness = package.uses(BLACK_BOX) || package.uses("tests-remote");
         let is_input = files_read_by(sources, folder, uses_harness);
-        Ok(self.test_binary(binary, priority_of(package)).with_inputs(executables, is_input))
+        let mut suite = self.test_binary(binary, priority_of(package));
+        suite.command.arg("--exact").args(names);
+        Ok(Some(suite.with_inputs(executables, is_input)))
     }
 
     /// Rustdoc would expand every library, only to find that most have no example.
@@ -177,22 +223,26 @@ impl<'a> Plan<'a> {
             Suite::new(name, shell, priority)
         };
         let is_web = |path: &str| is_data_in(path, "api/web/") || path == "deploy/openapi.json";
-        // Both scripts generate the same file, so they must not overlap.
-        let lints = "npm run typecheck; types=$?; npm run lint && exit $types";
+        let browser = match self.tier {
+            Tier::Quick => "npm run e2e -- --grep @quick",
+            Tier::All => "npm run e2e",
+        };
         let programs = PROGRAMS.map(|name| self.program(name)).into();
         [
-            // Vitest's timeouts are short.
             suite("web tests", "npm test", Priority::Normal).with_inputs(Vec::new(), is_web),
-            suite("browser tests", "npm run e2e", Priority::Foreground)
+            suite("browser tests", browser, Priority::Foreground)
                 .with_format(Format::Playwright)
                 .with_inputs(programs, move |path| is_web(path) || is_data_in(path, "tests/")),
-            suite("web lints and types", lints, Priority::Background)
+            suite("web lints and types", "npm run check", Priority::Background)
                 .with_inputs(Vec::new(), is_web),
         ]
     }
 
     fn real_tree(&self) -> Suite {
-        let command = programs::tree_command(self.project, &self.project.target.join("debug"));
+        let mut command = programs::tree_command(self.project, &self.project.target.join("debug"));
+        if self.tier == Tier::Quick {
+            command.arg("sync");
+        }
         let executables = PROGRAMS.map(|name| self.program(name)).into();
         let folders = ["tests/", "api/python/", "api/web/", "deploy/manual/admin/"];
         Suite::new("real tree", command, Priority::Foreground)

@@ -1,12 +1,14 @@
 //! The end of the log: times, failures and totals.
 
 use std::fmt;
-use std::time::Instant;
+use std::time::{Duration, Instant, SystemTime};
 
 use super::output::{FailedCheck, Output};
 use super::process::total_cpu_seconds;
 
 const SLOWEST_TESTS: usize = 20;
+/// The Unix time at which `tests/run` started, before it installed programs and built this one.
+pub(super) const STARTED_VARIABLE: &str = "SCAIDRIVE_TEST_STARTED";
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(super) enum Outcome {
@@ -22,10 +24,23 @@ pub(super) enum Outcome {
 
 pub(super) struct Report {
     pub(super) started: Instant,
+    pub(super) build_ended: Option<Instant>,
     pub(super) suites: Vec<(Output, Outcome)>,
 }
 
+/// Returns when `tests/run` started, if it started this program.
+fn script_start() -> Option<Instant> {
+    let seconds = std::env::var(STARTED_VARIABLE).ok()?.parse().ok()?;
+    let started = SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(seconds))?;
+    Instant::now().checked_sub(started.elapsed().ok()?)
+}
+
 impl Report {
+    pub(super) fn start() -> Self {
+        let started = script_start().unwrap_or_else(Instant::now);
+        Self { started, build_ended: None, suites: Vec::new() }
+    }
+
     pub(super) fn has_failures(&self) -> bool {
         self.failures().next().is_some()
     }
@@ -75,6 +90,12 @@ impl fmt::Display for Report {
             if count > 0 {
                 writeln!(f, "{label}: {count}")?;
             }
+        }
+        if let Some(build_ended) = self.build_ended {
+            let build = (build_ended - self.started).as_secs_f64();
+            let tests = build_ended.elapsed().as_secs_f64();
+            writeln!(f, "Until the build ended: {build:.0} s")?;
+            writeln!(f, "Tests: {tests:.0} s, {:.2} x as long", tests / build)?;
         }
         let passed: usize = self.suites.iter().map(|(output, _)| output.passed).sum();
         writeln!(f, "{passed} passed, {} failed", self.failures().count())

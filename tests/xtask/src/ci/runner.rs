@@ -37,12 +37,17 @@ impl<'a> Runner<'a> {
     pub(super) fn new(project: &'a Project, options: Options) -> Result<Self, Failure> {
         let folder = project.target.join("suites");
         fs::create_dir_all(&folder).map_err(Failure::file(&folder))?;
-        let report = Mutex::new(Report { started: Instant::now(), suites: Vec::new() });
+        let report = Mutex::new(Report::start());
         Ok(Self { project, options, folder, report })
     }
 
     pub(super) fn is_stopped(&self) -> bool {
         !self.options.keeps_going && self.report().has_failures()
+    }
+
+    /// Counts the rest of the run as the time of the tests.
+    pub(super) fn end_build(&self) {
+        self.report().build_ended = Some(Instant::now());
     }
 
     pub(super) fn into_report(self) -> Report {

@@ -127,3 +127,13 @@ fn a_failure_or_an_edit_during_the_run_is_not_recorded() {
         assert!(!checkout.is_skipped(DEFAULT, script), "{script}");
     }
 }
+
+#[test]
+fn a_file_with_tests_must_be_in_a_test_binary() {
+    let checkout = Checkout::new("unbuilt");
+    let check = || super::unbuilt::check(&checkout.0, &[&checkout.0.root.join("program")]);
+    checkout.edit("echo '#[test]' > built.rs; touch plain.rs; echo built.rs: > program.d");
+    check().unwrap();
+    checkout.edit("cp built.rs forgotten.rs");
+    assert!(check().unwrap_err().to_string().starts_with("forgotten.rs: no test binary"));
+}
