@@ -1,5 +1,6 @@
 """What programs for a release rely on, and its own tests do not cover."""
 
+import asyncio
 import secrets
 from typing import Any
 from unittest.mock import patch
@@ -7,7 +8,7 @@ from unittest.mock import patch
 import pytest
 from conftest import scaidrived
 
-from scaidrive import ChangeFeed, Client, Folder, NotFoundError
+from scaidrive import AsyncClient, ChangeFeed, Client, Folder, NotFoundError
 
 
 def test_methods_call_the_request_of_a_subclass(url: str, token: str, folder: Folder) -> None:
@@ -39,6 +40,22 @@ def test_request_can_be_mocked(client: Client) -> None:
     with patch.object(client, "request", return_value={"id": "fld_1", "name": "a"}) as request:
         assert client.folder("fld_1").name == "a"
     request.assert_called_once_with("GET", "/folders/fld_1")
+
+
+def test_a_wrapped_request_lends_no_rights_to_a_narrowed_client(
+    client: Client, url: str, token: str, folder: Folder
+) -> None:
+    outside = client.create_folder("Beside", folder.share_id)
+    with patch.object(client, "request", wraps=client.request), pytest.raises(NotFoundError):
+        client.narrow(folder).folder(outside)
+
+    async def read_outside() -> None:
+        async with AsyncClient(url, token) as parent:
+            with patch.object(parent, "request", wraps=parent.request):
+                await (await parent.narrow(folder)).folder(outside)
+
+    with pytest.raises(NotFoundError):
+        asyncio.run(read_outside())
 
 
 def test_an_override_of_request_can_call_methods(url: str, token: str, folder: Folder) -> None:

@@ -486,6 +486,8 @@ class AsyncClient(AdminMethods, ShareMethods):
             "permissions": permissions and " ".join(permissions),
         }
         client = copy.copy(self)
+        # A wrapper on the instance is bound to this client, and so to its token.
+        vars(client).pop("request", None)
         tokens = ExchangedTokens(self._session, self._tokens, user, limits, expires_in)
         client._tokens = tokens
         client._session, client._owns_http = replace(self._session, tokens=client._tokens), False

@@ -146,6 +146,8 @@ class Client:
         expires_in: int | None,
     ) -> "Client":
         client = copy.copy(self)
+        # A wrapper on the instance is bound to this client, and so to its token.
+        vars(client).pop("request", None)
         client._core = run(lambda: self._core._exchange(user, resource, permissions, expires_in))
         return client
 
