@@ -130,7 +130,8 @@ fn wait_for_cleanup(runtime: &Runtime, api: &Api) {
 #[test]
 fn a_large_folder_is_copied_and_moved_although_the_jobs_node_is_killed() {
     let home = tempfile::tempdir().expect("a temporary folder");
-    let mut bench = Bench::form(home.path(), 3, false);
+    let mut bench =
+        Bench::form_with_settings(home.path(), 3, &[("SCAIDRIVE_SEARCH_ENABLED", "false")]);
     let runtime = Runtime::new().expect("a runtime");
     let leader = bench.leader().expect("a leader");
     let follower = bench.server((leader + 1) % 3);

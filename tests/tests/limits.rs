@@ -92,7 +92,7 @@ impl Cluster {
 #[test]
 fn budgets_and_rate_limits_hold_across_three_nodes() {
     let home = tempfile::tempdir().expect("a temporary directory");
-    let bench = Bench::form(home.path(), 3, false);
+    let bench = Bench::form_with_settings(home.path(), 3, &[("SCAIDRIVE_SEARCH_ENABLED", "false")]);
     bench.any().command(&["user", "add", "root@example.org", "--role", "super_admin"]);
     let admin = Api::new(&bench.any().url, &bench.any().token("root@example.org"), TIMEOUT);
     let cluster = Cluster { bench, runtime: Runtime::new().expect("a runtime"), admin };

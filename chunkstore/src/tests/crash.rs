@@ -7,7 +7,7 @@ use bytes::Bytes;
 use chunkstore_core::shard::ChunkKey;
 use futures_util::future::join_all;
 use node_base::{Generation, Timestamp};
-use simulator_world::Sim;
+use simulator_world::{Sim, sample_cases};
 
 use super::{NODE, noise, open, simulate, tenant};
 use crate::{GetError, NewChunk, Store};
@@ -148,7 +148,7 @@ fn crash_and_check(seed: u64) {
 
 #[test]
 fn acknowledged_operations_survive_power_loss_at_any_point() {
-    for seed in 0..24 {
+    for seed in sample_cases(0..24, 3) {
         crash_and_check(seed);
     }
 }

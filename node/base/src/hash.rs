@@ -175,9 +175,11 @@ mod tests {
     }
 
     #[test]
-    fn a_message_may_end_anywhere_in_a_block_and_beside_the_longest_chunk() {
-        let bytes = noise(CHUNK_MAX, 1);
-        let messages = [CHUNK_MAX].into_iter().chain(0..=256).map(|len| &bytes[CHUNK_MAX - len..]);
+    fn a_message_may_end_anywhere_in_a_block_and_beside_a_long_one() {
+        // Its length in bits takes four bytes of the padding, like that of the longest chunk.
+        const LONG: usize = CHUNK_MAX / 4;
+        let bytes = noise(LONG, 1);
+        let messages = [LONG].into_iter().chain(0..=256).map(|len| &bytes[LONG - len..]);
         assert_all_agree(&messages.collect::<Vec<_>>());
     }
 

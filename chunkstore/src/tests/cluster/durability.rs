@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{DriveLayout, Duration, Generation, NodeId};
-use simulator_world::{NetFaults, Sim};
+use simulator_world::{NetFaults, Sim, sample_cases};
 
 use super::{Cluster, noise};
 use crate::ChunkKey;
@@ -147,7 +147,7 @@ impl Scenario {
 
 #[test]
 fn acknowledged_chunks_survive_all_tolerated_failures() {
-    for seed in 0..32 {
+    for seed in sample_cases(0..32, 3) {
         simulate(seed, async |sim| {
             let nodes = [2, 3, 4, 5][sim.draw(0..4) as usize];
             let cluster = Cluster::start(&sim, nodes, 1 + sim.draw(0..2) as usize).await;

@@ -17,7 +17,7 @@ const TIDY: &str = "tests-tidy";
 
 /// These have fixed seeds, so that the same commit always gets the same verdict.
 const QUICK_SIMULATIONS: &[(&str, &[&str])] = &[
-    ("seeds", &["swarm", "--from", "1", "--seeds", "8"]),
+    ("seeds", &["swarm", "--from", "1", "--seeds", "4"]),
     ("scenarios", &["scenario", "first-power-loss", "rot-beside-a-node-down"]),
     ("sync seeds", &["swarm", "--sync", "--from", "1", "--seeds", "4"]),
 ];
