@@ -106,6 +106,24 @@ async fn a_key_is_used_but_never_shown_or_stored_in_the_clear() {
 }
 
 #[tokio::test]
+async fn a_new_key_replaces_the_old_one_without_a_restart() {
+    let home = tempfile::tempdir().unwrap();
+    let mut start = Start::at(home.path());
+    start.environment.push(("SCAIDRIVE_EGRESS_ALLOW".into(), "127.0.0.1".into()));
+    let server = start.ready();
+    let (api, (url, seen)) = (administrator(&server), fake_provider());
+    let new = json!({"name": "own", "kind": "openai_compatible", "endpoint": url, "model": "m"});
+    let made = call(&api, "POST", PROVIDERS, new, 201).await;
+    let path = format!("{PROVIDERS}/{}", made["id"].as_str().unwrap());
+    for key in ["sk-first", "sk-second"] {
+        call(&api, "PATCH", &path, json!({"api_key": key}), 200).await;
+        seen.lock().unwrap().clear();
+        assert_eq!(test(&api, &path).await["success"], true);
+        assert!(seen.lock().unwrap().contains(&format!("authorization: Bearer {key}")));
+    }
+}
+
+#[tokio::test]
 async fn providers_and_policies_are_validated_and_managed() {
     let home = tempfile::tempdir().unwrap();
     let mut start = Start::at(&home.path().join("data"));

@@ -66,7 +66,9 @@ fn rules_apply_to_new_and_existing_links() {
     let actors: Vec<_> = matches.iter().map(|event| text(&event["actor"]["type"])).collect();
     assert!(actors.starts_with(&["user", "link"]), "{matches:?}");
 
-    admin.call(200, "PATCH", &rule, json!({ "match_unreadable": true }));
+    admin.call(200, "PATCH", &rule, json!({ "case_sensitive": true }));
+    assert_eq!(archived(&admin, &to_share), ["disguised.jpg", "encrypted.bin", "note.txt"]);
+    admin.call(200, "PATCH", &rule, json!({ "case_sensitive": false, "match_unreadable": true }));
     assert_eq!(archived(&admin, &to_share), ["note.txt"]);
     admin.call(200, "PATCH", &rule, json!({ "enabled": false }));
     assert_eq!(visit(&admin, &to_file, "").0, 200);

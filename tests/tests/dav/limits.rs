@@ -26,6 +26,21 @@ fn a_save_that_does_not_fit_fails_and_leaves_the_document() {
 }
 
 #[test]
+fn a_copy_that_does_not_fit_fails_and_leaves_the_folder_that_it_would_replace() {
+    let home = tempfile::tempdir().expect("a folder");
+    let server = Start::at(home.path()).ready();
+    let ann = User::new(&server, "ann");
+    ann.cli.run(&["share", "create", "Small", "--quota", "1kB"]);
+    for (folder, content) in [("large", "x".repeat(600)), ("old", "kept".to_owned())] {
+        ann.call("MKCOL", &format!("/dav/Small/{folder}"), &[], "").expect(201);
+        ann.put(&format!("/dav/Small/{folder}/file"), &content).expect(201);
+    }
+    let destination = format!("{}/dav/Small/old", ann.url);
+    ann.call("COPY", "/dav/Small/large", &[("destination", &destination)], "").expect(507);
+    assert_eq!(ann.read("/dav/Small/old/file"), "kept");
+}
+
+#[test]
 fn parts_fit_the_free_space_and_abandoned_ones_make_room() {
     let home = tempfile::tempdir().expect("a folder");
     let server = Start::at(home.path()).ready();

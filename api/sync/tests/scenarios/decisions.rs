@@ -248,6 +248,23 @@ async fn an_unchecked_folder_frees_only_verified_files_and_stays_unchecked_when_
 }
 
 #[tokio::test]
+async fn unchecking_keeps_the_files_whose_content_the_server_has_lost() {
+    let mut folder = Driven::new(&["v/a", "v/b", "v/c", "x"]).await;
+    // Only the file that is checked first is intact.
+    let mut is_lost = false;
+    folder.share.proxy.rewrite(move |line, body| {
+        if line.ends_with("/manifest") {
+            let mut manifest: serde_json::Value = serde_json::from_slice(body).expect("JSON");
+            manifest["is_lost"] = std::mem::replace(&mut is_lost, true).into();
+            *body = manifest.to_string().into();
+        }
+    });
+    folder.uncheck(&["v"]);
+    folder.round().await;
+    assert_eq!(folder.local().iter().filter(|path| path.starts_with("v/")).count(), 2);
+}
+
+#[tokio::test]
 async fn unchecking_removes_nothing_that_was_never_synced_or_is_in_another_synced_folder() {
     let mut folder = Driven::new(&["outer/other/d/x"]).await;
     folder.share.write("v/same", b"same");

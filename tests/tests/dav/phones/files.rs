@@ -50,6 +50,9 @@ fn the_apps_show_thumbnails_and_stream_files() {
     let [of_ann, of_bob] = [ann, bob].map(|user| text(&direct(user, video).data()["url"]));
     let part = play(&of_bob).expect(206);
     assert_eq!((part.body.as_str(), part.header("content-type")), ("234", "video/mp4"));
+    // The URL is the credential.
+    assert_eq!(part.header("referrer-policy"), "no-referrer");
+    assert_eq!(part.header("cache-control"), "private, no-store");
     play(&format!("{of_bob}A")).expect(404);
     let id = text(&ann.cli.json(&["stat", "Team:/c.mp4"])["id"]);
     let as_editor = format!("/wopi/files/{id}?access_token=");
