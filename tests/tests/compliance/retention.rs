@@ -11,7 +11,10 @@ fn a_policy_acts_only_after_its_preview_and_spares_what_is_held_or_kept() {
     let [(due, _), (held, case), (kept, books)] =
         ["old", "case/a", "books/b"].map(|path| admin.upload(&team, path));
     admin.hold(json!({"scope_type": "folder", "scope_id": case}));
-    let keep = text(&admin.words("retention add Books Team:/books --keep-days 30")["id"]);
+    let books_policy = "retention add Books Team:/books --keep-days 30";
+    let dry_run = admin.cli.run(&Vec::from_iter(books_policy.split(' ').chain(["--dry-run"])));
+    assert!(dry_run.output.starts_with("would keep 1 files for at least 30 days"), "{dry_run:?}");
+    let keep = text(&admin.words(books_policy)["id"]);
     admin.overwrite(&team, &kept, "second");
     for path in [format!("/folders/{books}?permanent=true"), format!("/files/{kept}/versions/1")] {
         admin.assert_blocked(&path, "RETENTION_BLOCKED_DELETION");

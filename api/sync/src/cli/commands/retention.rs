@@ -56,10 +56,14 @@ async fn list(cli: &Cli, client: &Client) -> Result<(), Failure> {
     cli.output.table(&table, "No retention policies.")
 }
 
-fn describe(preview: &RetentionPreview, action: RetentionAction) -> Vec<String> {
+fn describe(preview: &RetentionPreview, policy: &CreateRetentionPolicy) -> Vec<String> {
     let RetentionPreview { files, due, held, kept_longer, .. } = preview;
+    if policy.retention_days.is_none() {
+        let days = policy.minimum_days;
+        return vec![format!("would keep {files} files for at least {days} days, with no action")];
+    }
     let mut lines: Vec<String> = preview.sample.iter().map(|file| file.path.clone()).collect();
-    let (action, bytes) = (variant_name(action), size(preview.due_bytes));
+    let (action, bytes) = (variant_name(policy.action), size(preview.due_bytes));
     lines.push(format!("would {action} {due} of {files} files now ({bytes})"));
     lines.push(format!("spared: {held} under a legal hold, {kept_longer} by a longer policy"));
     lines.extend(preview.confirmation.iter().map(|code| format!("confirmation code: {code}")));
@@ -124,7 +128,7 @@ async fn add(cli: &Cli, client: &Client, new: NewPolicy) -> Result<(), Failure> 
     let missing =
         preview.confirmation.as_ref().filter(|code| policy.confirmation.as_ref() != Some(*code));
     if new.dry_run || missing.is_some() {
-        cli.output.show(&preview, || describe(&preview, policy.action))?;
+        cli.output.show(&preview, || describe(&preview, &policy))?;
         return missing.filter(|_| !new.dry_run).map_or(Ok(()), |code| {
             let failure = Failure::usage("the policy was not added, because it needs confirmation");
             Err(failure.hint(format!("repeat the command with --confirm {code}")))
