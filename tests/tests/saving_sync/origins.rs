@@ -1,4 +1,4 @@
-//! Whatever comes from a restricted item is no more open than that item.
+//! The content of a restricted item keeps its restrictions, and the item's neighbours get none.
 
 use tests::sign_in;
 
@@ -21,8 +21,8 @@ async fn moves_conflicts_and_offline_edits_keep_restrictions() {
         "mv pay $OUT | mv $OUT/pay menu",
         "mv pay menu",
         "mv menu pay | echo secret >> pay",
-        "sed -i s/t/ts/ pay; mv pay menu",
-        "sed -i s/t/ts/ pay; mv pay wages",
+        "rm pay; sed -i s/open/open./ menu",
+        "rm pay; echo open > lunch",
         "mv menu menu.bak; mv pay menu",
         "| scaidrive put menu $AT/pay; echo secret >> pay",
         "| scaidrive rm -r $AT/board; echo secret >> board/a; echo secret > board/new",
@@ -35,15 +35,10 @@ async fn moves_conflicts_and_offline_edits_keep_restrictions() {
     prepare(&team, scripts.len());
     let messages = team.play(&scripts);
     let readable = team.assert_no_secret_is_readable().await;
-    for path in ["/0/menu", "/15/later"] {
+    for path in ["/0/menu", "/6/menu", "/7/lunch", "/15/later"] {
         assert!(readable.iter().any(|open| open == path), "{path}: {messages}");
     }
-    for expected in [
-        "11/board is private",
-        "12/pay is private",
-        "14/menu is private",
-        "7/wages gets the restrictions",
-    ] {
+    for expected in ["11/board is private", "12/pay is private", "14/menu is private"] {
         assert!(messages.contains(expected), "{messages}");
     }
     team.shell("0", "mkdir ~/copy; scaidrive sync ~/copy Team --once; diff -r ~/team ~/copy");

@@ -1,7 +1,6 @@
 //! Finds the restricted items that new content may come from.
 //!
-//! Weak evidence is enough here, unlike in `identity`: a wrong guess only restricts an item that
-//! could have been open.
+//! A wrong guess keeps an item from its readers, so being in the same folder is no evidence.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +20,7 @@ const PER_CLUE_MAX: usize = 12;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Predecessor {
     pub departure: Departure,
-    /// The only evidence is the place or time of the change.
+    /// The only evidence is its name or path, or its size and time.
     pub is_guess: bool,
 }
 
@@ -33,7 +32,6 @@ enum Clue<'a> {
     Stamp(u64, i64),
     Path(&'a str),
     Name(&'a str),
-    Folder(&'a str),
 }
 
 /// An index of restricted departures and restricted synced files.
@@ -61,10 +59,6 @@ impl<'a> Lineage<'a> {
         for (departure, stage) in departures {
             let Some(source) = departure.ids().find(|id| is_restricted(id)) else { continue };
             for clue in lineage.clues(departure, stage) {
-                // A move would not keep the folder's restrictions either, and a sibling has them.
-                if matches!(clue, Clue::Folder(_)) && source != departure.base.id() {
-                    continue;
-                }
                 let key = (clue, departure.base.is_folder());
                 if matches!(clue, Clue::Inode(_)) || seen.insert((key, source)) {
                     lineage.departures.entry(key).or_default().push(departure);
@@ -99,7 +93,6 @@ impl<'a> Lineage<'a> {
         let is_leftover = || is_temporary(name) || originals(name).iter().any(is_here);
         if departure.is_traced_by_name(stage) && !is_found && !is_leftover() {
             clues.push(Clue::Name(name));
-            clues.extend((stage == Stage::New).then_some(Clue::Folder(folder)));
         }
         clues
     }
@@ -139,10 +132,7 @@ impl<'a> Lineage<'a> {
         if let Local::File(file) = local {
             clues.extend(stamp_clue(file.stamp.size, file.stamp.modified));
         }
-        let sources = trees.moved_from.get(path).into_iter().flatten();
-        clues.extend(sources.map(|source| Clue::Folder(source)));
         clues.extend(is_creation.then_some(Clue::Name(name)));
-        clues.push(Clue::Folder(folder));
         let is_known = |inode: Inode| trees.before.get(path).is_some_and(|it| it.inode() == inode);
         for clue in clues.into_iter().filter(|_| !is_known(local.inode())) {
             found.extend(self.find(clue, local).map(|mut guess| {

@@ -59,17 +59,13 @@ async fn a_released_server_gets_no_content_that_it_cannot_restrict() {
     ann.rename("pay.txt", "pay.txt.bak");
     ann.write("pay.txt", b"second");
     ann.write("menu.txt", b"soup");
-    for held in [1, 2, 2] {
+    for _ in 0..2 {
         let (_, outcome) = ann.sync_with(|_| ()).await;
-        assert!(outcome.problems.len() >= held, "{outcome:?}");
+        assert!(!outcome.problems.is_empty(), "{outcome:?}");
         assert!(outcome.problems[0].line().contains("until all its nodes are upgraded"));
         let files = share.files();
         assert_eq!(Vec::from_iter(files.keys()), ["menu.txt", "pay.txt"]);
         assert_eq!((&files["pay.txt"][..], &share.find("pay.txt")), (&b"second"[..], &id));
-        if held == 1 {
-            ann.write("wages.txt", b"rewritten");
-            fs::remove_file(ann.path("pay.txt")).expect("removed");
-        }
     }
 }
 
@@ -127,4 +123,24 @@ async fn a_file_that_was_edited_here_and_deleted_there_comes_back_as_itself() {
     ann.sync().await;
     assert_eq!(share.files()["pay"][..], b"edited"[..]);
     assert!(share.is_restricted("pay"));
+}
+
+/// C8: nothing that happens to one item changes the permissions of another.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_deletion_of_a_restricted_file_restricts_only_its_own_content() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    ann.write("pay.txt", b"salaries");
+    ann.write("agenda.txt", b"Monday");
+    ann.sync().await;
+    share.restrict("pay.txt");
+    ann.write("pay.txt.bak", b"salaries");
+    ann.write("lunch.txt", b"soup");
+    ann.write("draft", b"Tuesday");
+    ann.rename("draft", "agenda.txt");
+    fs::remove_file(ann.path("pay.txt")).expect("removed");
+    ann.sync().await;
+    assert_synced(&ann, &share);
+    let restricted = share.files().into_keys().filter(|path| share.is_restricted(path));
+    assert_eq!(Vec::from_iter(restricted), ["pay.txt.bak"]);
 }

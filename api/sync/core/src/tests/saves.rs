@@ -74,13 +74,13 @@ fn new_content_names_its_restricted_origins() {
     for (script, path, expected) in [
         ("mv pay pay.bak; write pay", "pay.bak", "pay"),
         ("write pay.bak", "pay.bak", "pay"),
-        ("rm pay; write wages", "wages", "pay"),
         ("rm pay; write open/pay", "open/pay", "pay"),
-        ("rm pay; rm menu; write menu", "menu", "pay"),
         ("mv menu menu.bak; mv pay menu", "menu", "pay"),
         ("purge board; write board/a; mv board/a b", "b", "board/a"),
         ("purge board; mv board open/c", "open/c", "board"),
         ("rm pay; write menu", "menu", ""),
+        ("rm pay; write wages", "wages", ""),
+        ("rm pay; rm menu; write menu", "menu", ""),
         ("rm pay; write open/other", "open/other", ""),
         ("rm menu; write other", "other", ""),
         ("mv pay wages; write other", "other", ""),
@@ -109,7 +109,7 @@ fn a_name_is_a_clue_until_the_deletion_is_sent() {
     let trees = model.trees();
     let departure = crate::Departure::new(&trees.base, "pay", Cause::Missing);
     for (stage, expected) in
-        [(Stage::New, [1, 1]), (Stage::Lingering, [1, 0]), (Stage::Past, [0, 0])]
+        [(Stage::New, [1, 0]), (Stage::Lingering, [1, 0]), (Stage::Past, [0, 0])]
     {
         let lineage =
             Lineage::new(&trees, [(&departure, stage)].into_iter(), |id| id == restricted);

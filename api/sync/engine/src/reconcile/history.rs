@@ -83,7 +83,6 @@ impl History {
         records.any(|(_, it)| it.departure.path.is_empty())
     }
 
-    /// Only a new departure is suspected of having become any new item beside it.
     fn insert(&mut self, departure: Departure, drafts: Vec<Inode>, stage: Stage) {
         let key = key(&departure);
         let record = DepartureRecord { departure, drafts, at: self.now, stage };
