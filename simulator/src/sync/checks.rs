@@ -20,6 +20,7 @@ pub(super) const IDENTITY: &str = "C4 Identity";
 pub(super) const TRUE_STATUS: &str = "C5 True status";
 pub(super) const PROGRESS: &str = "C6 Progress";
 pub(super) const ONE_TREE: &str = "C7 One tree";
+pub(super) const NO_FALSE_ALARM: &str = "C8 No false alarm";
 
 /// How many findings a violation lists.
 const LISTED_MAX: usize = 8;

@@ -29,18 +29,14 @@ impl SyncFixture {
         let pattern = if is_nested { "/*.key" } else { "/keys/*.key" };
         let routes = Chance::new(seed, "ignore file routes");
         let pattern = match (routes.happens(0.5), routes.happens(0.5)) {
-            (false, false) => pattern.to_owned(),
+            (false, false) | (true, true) => pattern.to_owned(),
             (false, true) => format!(" \".{pattern}\" # private"),
             (true, false) => format!(".{}", pattern.replace('/', "\\")),
-            (true, true) => pattern.to_uppercase(),
         };
         let disk = |user: usize| self.users.devices[user].machine.user();
         disk(0).create_folders(absolute(FOLDER)).expect("all faults have ended");
         self.set_and_sync(0, &ignore_file(FOLDER), Some(pattern.as_str())).await?;
         self.set_file(0, &format!("{FOLDER}/{PRIVATE_NAME}"), Some("private"));
-        if routes.happens(0.5) {
-            self.set_file(0, &format!("{FOLDER}/{PRIVATE_NAME}.bak"), Some("private"));
-        }
         self.set_and_sync(0, &format!("{FOLDER}/before.txt"), Some("before")).await?;
         let folder = if chance.happens(0.5) { RENAMED_FOLDER } else { FOLDER };
         if folder != FOLDER {
@@ -58,7 +54,7 @@ impl SyncFixture {
     }
 
     /// Writes or deletes a file that the ledger does not know.
-    fn set_file(&self, user: usize, path: &str, content: Option<&str>) {
+    pub(super) fn set_file(&self, user: usize, path: &str, content: Option<&str>) {
         self.cluster.note(format_args!("user {} sets {path} to {content:?}", NAMES[user]));
         let disk = self.users.devices[user].machine.user();
         let result = match content {
@@ -69,22 +65,30 @@ impl SyncFixture {
     }
 
     /// Also waits until the other user has the change.
-    async fn set_and_sync(
+    pub(super) async fn set_and_sync(
         &self,
         user: usize,
         path: &str,
         content: Option<&str>,
     ) -> Result<(), Violation> {
         self.set_file(user, path, content);
-        let (other, start) = (&self.users.devices[1 - user], self.cluster.now());
-        while self.cluster.now() - start < SETTLES_WITHIN {
-            self.cluster.sleep(POLL_INTERVAL).await;
-            let found = other.machine.user().read(absolute(path)).ok();
-            if found.as_deref() == content.map(str::as_bytes) {
-                return Ok(());
-            }
+        if self.wait_for_file(1 - user, path, content).await {
+            return Ok(());
         }
         let finding = (path.to_owned(), "differs between two devices".to_owned());
         violation(CONVERGENCE, "a change has not arrived", &[finding]).map_or(Ok(()), Err)
+    }
+
+    /// Returns whether the user's file gets this content in time. `None` stands for no file.
+    pub(super) async fn wait_for_file(&self, user: usize, path: &str, text: Option<&str>) -> bool {
+        let (device, start) = (&self.users.devices[user], self.cluster.now());
+        while self.cluster.now() - start < SETTLES_WITHIN {
+            self.cluster.sleep(POLL_INTERVAL).await;
+            let found = device.machine.user().read(absolute(path)).ok();
+            if found.as_deref() == text.map(str::as_bytes) {
+                return true;
+            }
+        }
+        false
     }
 }

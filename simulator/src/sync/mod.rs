@@ -1,13 +1,14 @@
 //! The workload of sync seeds: three users, each with the real sync engine on a simulated machine,
 //! work in two shares. It checks guarantees C1 to C6: convergence, no lost or invented files,
-//! stable ids, a true status and progress. The seeds of [`account`] have one device instead, and
-//! also check C7: one share behaves like several.
+//! stable ids, a true status and progress. [`false_alarms`] checks C8. The seeds of [`account`]
+//! have one device instead, and also check C7: one share behaves like several.
 //!
 //! Paths start with the share's name, as in `team/home-ann/f0003.txt`.
 
 mod account;
 mod checks;
 mod device;
+mod false_alarms;
 mod files;
 mod ignore_file;
 mod ledger;
@@ -99,6 +100,9 @@ pub(crate) async fn run(cluster: &Cluster, run: &Run, options: SyncOptions) -> V
         violations.extend(Box::pin(fixture.check_progress(obstacle)).await);
     } else if violations.is_empty() {
         violations.extend(Box::pin(fixture.check_ignore_file(run.options.seed)).await.err());
+        if violations.is_empty() && !options.shares_folders() {
+            violations.extend(Box::pin(fixture.check_false_alarms(run.options.seed)).await.err());
+        }
     }
     fixture.users.devices.iter().for_each(|device| device.kill());
     violations

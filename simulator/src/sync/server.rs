@@ -105,14 +105,15 @@ impl Server {
         serde_json::from_slice(&reply.body).unwrap_or_default()
     }
 
-    /// Denies the last user access to a folder.
-    pub(super) async fn restrict(&self, folder: ItemId) {
+    /// Denies the last user access to an item.
+    pub(super) async fn restrict(&self, item: ItemId) {
         let entry = json!({
             "principal_type": "user", "principal_id": self.people[NAMES.len() - 1].user.to_string(),
             "ace_type": "deny", "permissions": ["READ"],
         });
-        self.post(format!("/permissions/acl/folder/{}", crate::check::id_text(&folder)), &entry)
-            .await;
+        let kind = if matches!(item, ItemId::Folder(_)) { "folder" } else { "file" };
+        let path = format!("/permissions/acl/{kind}/{}", crate::check::id_text(&item));
+        self.post(path, &entry).await;
     }
 
     /// Returns a user's listings of all shares, as text.

@@ -156,17 +156,16 @@ fn nested_folders_are_refused_only_if_they_would_copy_without_end() {
 
 /// C3: a device sends only what its user did.
 #[test]
-fn another_exclude_or_destination_does_not_publish_excluded_files() {
+fn new_excludes_replace_the_old_ones_only_for_their_own_destination() {
     let setup = Setup::shared();
     synced(&setup, "team", "Team");
     setup.share("Other");
     setup.write("team/x.private", "private");
-    for share in ["Other", "Team"] {
+    setup.write("team/x.iso", "image");
+    for (share, expected) in [("Other", None), ("Team", Some("x.private"))] {
         setup.client.run(&["sync", "team", share, "--once", "--exclude", "*.iso"]);
-        assert_eq!(remote_files(&setup, share), FILES);
+        assert_eq!(remote_files(&setup, share), Vec::from_iter(FILES.into_iter().chain(expected)));
     }
-    setup.client.run(&["sync", "team", "Team", "--once", "--reset-filters"]);
-    assert!(remote_files(&setup, "Team").contains(&"x.private".to_owned()));
 }
 
 /// C3: a device sends only what its user did.
@@ -230,11 +229,11 @@ fn put_and_the_sync_of_a_subfolder_obey_the_ignore_file() {
     for path in ["a/d/x", "a/d/x.key", "a/d/x.key~", "a/$RECYCLE.BIN/z", "b/y", "b/y.key"] {
         setup.write(path, "text");
     }
-    setup.write("a/d/old.key.bak", "private");
+    setup.write("a/d/talk.key.7z", "no pattern matches it");
     let errors = setup.client.run(&["put", "-r", "a", "Team:/"]).errors;
-    assert!(errors.contains("skipped: d/x.key") && errors.contains("d/old.key.bak"), "{errors}");
+    assert!(errors.contains("skipped: d/x.key"), "{errors}");
     setup.client.run(&["sync", "b", "Team:/a/d", "--once"]);
-    assert_eq!(remote_files(&setup, "Team"), ["a/d/x", "a/d/y"]);
+    assert_eq!(remote_files(&setup, "Team"), ["a/d/talk.key.7z", "a/d/x", "a/d/y"]);
 }
 
 /// C3: a device sends only what its user did.

@@ -214,29 +214,25 @@ async fn an_ignore_file_in_a_subfolder_applies_and_its_removal_publishes_nothing
     }
 }
 
+/// C8: an item that no pattern matches is synced.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn backups_links_and_loosely_named_items_stay_local() {
+async fn only_a_matching_pattern_leaves_an_item_out() {
     let share = Share::new().await;
-    let ann = Person::new(&share);
-    ann.write("OLD.KEY", b"old");
-    ann.sync().await;
-    let full = ann.path("d/full");
-    let patterns = format!(".env\n*.key\nnotes #mine\n!.env.new\n{}\n", full.display());
-    ann.write(".scaidriveignore", patterns.as_bytes());
-    let private = [".env", ".env.bak", ".env.orig", "a.key", "a.bak", "B.KEY", "notes", "d/full"];
-    for name in private.into_iter().chain([".env.example", ".env.new", "OLD.KEY", "x.bak"]) {
+    let mut ann = Person::new(&share);
+    ann.exclude = vec!["core".to_owned()];
+    ann.write(".scaidriveignore", b"*.s\nbuild/\n.env\n*.log\n* #*\nreport #1\n");
+    let ignored = [".env", "build/out", "core", "report #1", "sales.log", "start.s"];
+    let others =
+        [".env.e2e", "boot.S", "docs/Build/a", "link", "report", "sales.bak", "src/Core/a"];
+    for name in ignored.into_iter().chain(others).filter(|name| *name != "link") {
         ann.write(name, name.as_bytes());
     }
-    #[cfg(unix)]
-    fs::hard_link(ann.path(".env"), ann.path("d/link")).expect("linked");
+    fs::hard_link(ann.path("build/out"), ann.path("link")).expect("linked");
     let (_, outcome) = ann.sync_with(|_| ()).await;
-    assert!(outcome.warnings.iter().any(|it| it.contains(".env.bak")));
-    fs::remove_file(ann.path(".scaidriveignore")).expect("removed");
-    ann.rename("d", "e");
-    ann.sync().await;
-    assert_eq!(share.files()["OLD.KEY"], ann.files()["OLD.KEY"]);
-    let there = Vec::from_iter(share.files().into_keys());
-    assert_eq!(there, [".env.example", ".env.new", "OLD.KEY", "x.bak"]);
+    assert!(outcome.is_settled() && outcome.warnings.is_empty(), "{outcome:?}");
+    let there = share.files().into_keys().filter(|path| path != ".scaidriveignore");
+    assert_eq!(Vec::from_iter(there), others);
+    assert_eq!(ann.state().filters().expect("read").exclude, ["core"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -251,21 +247,6 @@ async fn the_conflict_copy_of_a_folder_keeps_its_excluded_files_local() {
     ann.sync().await;
     let there = Vec::from_iter(share.files().into_keys());
     assert!(there.len() == 2 && there[1].ends_with(")/x"), "{there:?}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn ordinary_files_are_no_lookalikes() {
-    let share = Share::new().await;
-    let ann = Person::new(&share);
-    ann.write(".scaidriveignore", b"node_modules/\n*.key\n* #*\nreport #1\n");
-    let names = ["index.js", "report", "talk.key.mp4"];
-    for name in names.into_iter().chain(["node_modules/x"]) {
-        ann.write(name, name.as_bytes());
-    }
-    #[cfg(unix)]
-    fs::hard_link(ann.path("index.js"), ann.path("node_modules/index.js")).expect("linked");
-    ann.sync().await;
-    assert_eq!(Vec::from_iter(share.files().into_keys().skip(1)), names);
 }
 
 /// C3 and C6: nothing is sent that the file may list, and nothing else waits for it.

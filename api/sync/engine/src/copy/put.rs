@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_sync_core::{Local, is_within};
+use api_sync_core::Local;
 use api_types::v1::folders::ROOT;
 use api_types::v1::{Item, files};
 use futures_util::future::LocalBoxFuture;
@@ -17,7 +17,6 @@ use crate::host::Host;
 use crate::local::disk::{self, Kind};
 use crate::local::filter::{FOLDER_ICON, IGNORE_FILE, Selection};
 use crate::local::ignore_files::{IgnoreFiles, RemoteIgnoreFile, read_in};
-use crate::local::lookalikes;
 use crate::local::scan::{self, Scan, SkippedItem};
 use crate::place::{Found, Place, create_folders};
 use crate::reconcile::ignore_file::{fetch_above, fetch_or_warn, waiting_failure};
@@ -356,9 +355,7 @@ fn scan_folder(
     let mut scan = if files == IgnoreFiles::default() {
         all
     } else {
-        let mut scan = scan::scan(host, root, policy, &selection).map_err(failed)?;
-        skip_lookalikes(host, root, &selection, &files, &mut scan);
-        scan
+        scan::scan(host, root, policy, &selection).map_err(failed)?
     };
     for (folder, reason) in errors {
         let path = scan::path_of(&folder, IGNORE_FILE);
@@ -379,28 +376,6 @@ fn scan_folder(
         scan.left_alone.push(SkippedItem { path, reason, cause: SkipCause::Unchecked });
     }
     Ok(scan)
-}
-
-fn skip_lookalikes(
-    host: &Host,
-    root: &Path,
-    selection: &Selection,
-    files: &IgnoreFiles,
-    scan: &mut Scan,
-) {
-    let loose = lookalikes::loose_selection(host, root, &[], "", files);
-    let links = if scan.linked.is_empty() {
-        BTreeSet::new()
-    } else {
-        lookalikes::ignored_links(host, root, selection)
-    };
-    let paths = lookalikes::find(scan, (selection, &loose), &links, |_| true);
-    scan.tree.retain(|path, _| !is_within(&paths, path));
-    for path in paths {
-        let reason = "it may hold ignored content; name it as an argument to upload it".to_owned();
-        let reason = reason.into();
-        scan.left_alone.push(SkippedItem { path, reason, cause: SkipCause::Unchecked });
-    }
 }
 
 /// Downloads the server's ignore files above `root`, and those in the folders that `scan` has too.

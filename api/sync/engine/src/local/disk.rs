@@ -60,8 +60,6 @@ pub struct Entry {
     pub name: Option<String>,
     pub shown: String,
     pub kind: io::Result<Kind>,
-    /// Its count of hard links is above one.
-    pub has_links: bool,
 }
 
 /// Returns the change time in milliseconds, or the modification time where there is none.
@@ -234,12 +232,8 @@ impl Host {
         self.files().list(folder, &mut |name, stat| {
             if !stat.as_ref().is_err_and(is_absence) {
                 let shown = name.to_string_lossy().into_owned();
-                entries.push(Entry {
-                    name: name.into_string().ok(),
-                    shown,
-                    has_links: stat.as_ref().is_ok_and(|it| it.links > 1),
-                    kind: stat.map(kind_of),
-                });
+                let kind = stat.map(kind_of);
+                entries.push(Entry { name: name.into_string().ok(), shown, kind });
             }
         })?;
         Ok(entries)

@@ -120,7 +120,7 @@ fn escape_brackets(pattern: &str) -> Option<String> {
 }
 
 /// Returns what precedes a comment that starts with `mark`. `Track # 1` and `Bill #*` have none.
-pub(super) fn before_comment<'a>(pattern: &'a str, mark: &str) -> Option<&'a str> {
+fn before_comment<'a>(pattern: &'a str, mark: &str) -> Option<&'a str> {
     let (start, rest) = pattern.split_once(mark)?;
     let is_name = rest.starts_with(|c: char| c.is_ascii_digit() || matches!(c, '*' | '?' | '['));
     (!is_name && has_name(start)).then_some(start)
@@ -133,7 +133,7 @@ fn has_name(pattern: &str) -> bool {
 /// Returns a pattern without what would keep it from matching: blanks or quotes around it, a
 /// trailing comment, `./`, doubled slashes, and backslashes as separators. Comments and exceptions
 /// have no such form, so that no respelling includes an item.
-pub(super) fn respell(pattern: &str) -> Option<String> {
+fn respell(pattern: &str) -> Option<String> {
     const BLANKS: [char; 4] = [' ', '\t', '\u{a0}', '\u{feff}'];
     const QUOTES: [(char, char); 4] =
         [('"', '"'), ('\'', '\''), ('\u{201c}', '\u{201d}'), ('\u{2018}', '\u{2019}')];
@@ -316,35 +316,6 @@ impl Selection {
                 && splits.chain([("", path)]).any(|(folder, rest)| {
                     self.rules_in(folder).iter().any(|rules| names(rules, rest))
                 })
-    }
-
-    /// Whether there is any exclude or ignore file.
-    pub(crate) fn has_patterns(&self) -> bool {
-        !self.excluded.is_empty()
-            || self.ignored.is_some()
-            || !self.ignored_within.is_empty()
-            || !self.ignored_above.is_empty()
-    }
-
-    /// Whether an exclude or an ignore file names `path`.
-    pub(super) fn is_ignored(&self, path: &str, is_folder: bool) -> bool {
-        let path = &*normalised(path);
-        self.excluded.is_match(path)
-            || self.is_ignored_by_others(path, is_folder)
-            || self.ignored.as_ref().is_some_and(|it| it.matched(path, is_folder).is_ignore())
-    }
-
-    /// Whether a `!` line of an ignore file within the root names `path`.
-    pub(super) fn is_exception(&self, path: &str, is_folder: bool) -> bool {
-        let path = &*normalised(path);
-        let names = |rules: Option<&Gitignore>, path: &str| {
-            rules.is_some_and(|it| it.matched(path, is_folder).is_whitelist())
-        };
-        let splits = path.match_indices('/').map(|(end, _)| (&path[..end], &path[end + 1..]));
-        names(self.ignored.as_ref(), path)
-            || splits
-                .chain([("", path)])
-                .any(|(at, rest)| self.rules_in(at).iter().any(|it| names(Some(it), rest)))
     }
 
     /// Also selects this folder, unless everything is selected. Returns whether that is a change.

@@ -6,7 +6,6 @@ pub mod filter;
 pub(crate) mod filter_backup;
 pub mod ignore_files;
 pub mod index;
-pub(crate) mod lookalikes;
 pub mod races;
 pub(crate) mod regenerated;
 pub(crate) mod renames;

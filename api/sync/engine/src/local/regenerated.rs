@@ -21,11 +21,6 @@ const PACKAGE_FOLDERS: [(&str, &[&str]); 6] = [
 const CHECKOUT_NANOS: i64 = 60_000_000_000;
 const GIT_FILE_MAX: usize = 4_096;
 
-/// Whether version control or a package manager fills folders of this name.
-pub(super) fn is_tool_folder(name: &str) -> bool {
-    matches!(name, ".git" | ".hg" | ".pnpm-store") || PACKAGE_FOLDERS.iter().any(|it| it.0 == name)
-}
-
 /// Returns the value for [`Trees::regenerated`].
 pub(crate) fn paths(host: &Host, root: &Path, scan: &Scan, trees: &Trees) -> BTreeSet<String> {
     let disk = |path: &str| root.join(scan.on_disk(path));

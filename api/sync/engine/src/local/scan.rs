@@ -83,8 +83,6 @@ pub struct Scan {
     pub parts: Vec<PathBuf>,
     /// The metadata of each file.
     pub seen: BTreeMap<String, FileStat>,
-    /// The files that have other hard links.
-    pub linked: Vec<String>,
     /// No folder gained or lost an entry during the scan.
     pub is_stable: bool,
     /// For one folder whose events arrive late: the latest change time in its previous listing.
@@ -115,7 +113,6 @@ impl Scan {
         self.excluded.extend(other.excluded);
         self.parts.extend(other.parts);
         self.seen.extend(other.seen);
-        self.linked.extend(other.linked);
     }
 }
 
@@ -255,7 +252,6 @@ impl Scan {
             }
             Kind::File { seen, executable } => {
                 self.seen.insert(path.clone(), seen);
-                self.linked.extend(entry.has_links.then(|| path.clone()));
                 let (stamp, same_as_base, same_as_remote) = (seen.stamp, None, None);
                 let file = LocalFile { stamp, executable, same_as_base, same_as_remote };
                 self.tree.insert(path, Local::File(file));

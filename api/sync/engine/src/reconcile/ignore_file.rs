@@ -1,4 +1,4 @@
-//! Keeps ignored local items private when the ignore file or the list of excludes changes.
+//! Keeps ignored local items private when the ignore file changes.
 //!
 //! Any member can replace or delete that file, and a Git checkout looks like the user's own edit.
 
@@ -13,14 +13,13 @@ use api_sync_core::{Base, Remote, RemoteFile, Step, join, split};
 use api_types::v1::Item;
 use api_types::v1::folders::FolderQuery;
 use node_base::NamePolicy;
-use node_world::World;
 
 use crate::failure::{Cause, Exit, Failure, is_outage};
 use crate::host::Host;
 use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns};
 use crate::local::ignore_files::{self, IgnoreFiles, RemoteIgnoreFile};
-use crate::local::{lookalikes, scan};
+use crate::local::scan;
 use crate::reconcile::folders::chain;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
@@ -84,36 +83,6 @@ pub(super) async fn adopt(
     }
     filters.ignore_file = Some(text.to_owned());
     *filters.other_ignore_files = others;
-    Ok(state.write(&[Edit::Filters(filters)])?)
-}
-
-/// Gives a pattern to each local item that the run's excludes would publish, if they both add and
-/// drop patterns. The user may have meant only to add.
-///
-/// # Errors
-/// The state or the folder cannot be read.
-pub async fn adopt_excludes(world: &World, pair: &Pair, state: &Arc<State>) -> Result<(), Failure> {
-    let Some(given) = &pair.filters.exclude else { return Ok(()) };
-    let mut filters = state.filters()?;
-    let new: Vec<String> = given.iter().chain(&filters.followed).cloned().collect();
-    if given.iter().all(|it| filters.exclude.contains(it))
-        || filters.exclude.iter().all(|it| new.contains(it))
-    {
-        return Ok(());
-    }
-    let search = Box::new(Search {
-        host: pair.host.clone(),
-        root: pair.root.clone(),
-        policy: pair.policy,
-        before: Selection::new(&filters.exclude, &[]).map_err(Cause::InvalidExclude)?,
-        after: Selection::new(&new, &[]).map_err(Cause::InvalidExclude)?,
-    });
-    let shared = Arc::clone(state);
-    filters.exclude = new;
-    for path in world.blocking(move || search.find_exposed(&shared)).await? {
-        filters.exclude.push(pattern_for(&path));
-        filters.followed.push(pattern_for(&path));
-    }
     Ok(state.write(&[Edit::Filters(filters)])?)
 }
 
@@ -182,76 +151,6 @@ fn find_unsynced(
         }
     }
     Ok(found)
-}
-
-/// Gives a pattern to each of a slice's [`lookalikes`] that was never synced. Returns whether the
-/// trees are outdated.
-pub(super) async fn exclude_lookalikes(
-    engine: &Engine,
-    pair: &Pair,
-    state: &Arc<State>,
-    round: &Round,
-) -> Result<bool, Failure> {
-    let trees = &round.trees;
-    if !round.selection.has_patterns() {
-        return Ok(false);
-    }
-    let synced = BTreeSet::from_iter(trees.base.values().map(Base::inode));
-    // A synced file that was both moved and saved has only its name left.
-    let mut missing = BTreeSet::new();
-    for path in trees.base.keys().filter(|path| !trees.local.contains_key(*path)) {
-        missing.insert(split(path).1);
-    }
-    let mut new = BTreeSet::new();
-    for (path, item) in &trees.local {
-        let is_known = trees.base.contains_key(path)
-            || trees.remote.contains_key(path)
-            || missing.contains(split(path).1)
-            || (item.inode().number != 0 && synced.contains(&item.inode()));
-        new.extend((!is_known).then_some(path.as_str()));
-    }
-    if new.is_empty() {
-        return Ok(false);
-    }
-    let mut links = BTreeSet::new();
-    if round.scan.linked.iter().any(|path| new.contains(path.as_str())) {
-        let (host, root) = (pair.host.clone(), pair.root.clone());
-        let selection = Box::new(round.selection.clone());
-        let search = move || lookalikes::ignored_links(&host, &root, &selection);
-        links = engine.world.blocking(search).await;
-    }
-    let mut filters = state.filters()?;
-    let mut generated = BTreeSet::from_iter(filters.followed.iter().cloned());
-    generated.extend(filters.unchecked.iter().map(|it| pattern_for(&it.path)));
-    let known = BTreeSet::from_iter(filters.exclude.iter().cloned());
-    let typed = Vec::from_iter(known.difference(&generated).cloned());
-    let text = filters.ignore_file.as_deref().unwrap_or_default();
-    let loose = lookalikes::loose_selection(
-        &pair.host,
-        &pair.root,
-        &typed,
-        text,
-        &filters.other_ignore_files,
-    );
-    let mut found =
-        lookalikes::find(&round.scan, (&round.selection, &loose), &links, |it| new.contains(it));
-    found.retain(|path| !known.contains(&pattern_for(path)));
-    if found.is_empty() {
-        return Ok(false);
-    }
-    for path in found.iter().take(WARNINGS_MAX) {
-        engine.warn_about(
-            WarningCause::Past,
-            message!(
-                "{path} stays excluded on this device, because it may hold ignored content",
-                path
-            ),
-        );
-    }
-    filters.exclude.extend(found.iter().map(|path| pattern_for(path)));
-    filters.followed.extend(found.iter().map(|path| pattern_for(path)));
-    state.write(&[Edit::Filters(filters)])?;
-    Ok(true)
 }
 
 /// Returns the new items of a plan that are below an ignore file whose version on the server has

@@ -12,7 +12,7 @@ mod folder_times;
 mod folders;
 mod guard;
 mod history;
-pub mod ignore_file;
+pub(crate) mod ignore_file;
 mod inclusion;
 mod intents;
 mod left_behind;

@@ -473,8 +473,7 @@ impl<'a> Run<'a> {
     /// Returns whether the slice has items that must stay local, so that its trees are outdated.
     async fn update_filters(&mut self, round: &Round) -> Result<bool, Failure> {
         let is_outdated = ignore_file::discover(self.engine, self.pair, self.state, round).await?
-            || filters::follow_local_moves(self.engine, self.state, round)?
-            || ignore_file::exclude_lookalikes(self.engine, self.pair, self.state, round).await?;
+            || filters::follow_local_moves(self.engine, self.state, round)?;
         if is_outdated && !round.is_first {
             // The pass is repeated, so it does not count.
             self.content_passes = self.content_passes.saturating_sub(1);

@@ -19,7 +19,7 @@ use crate::local::filter::{Selection, folder_path};
 use crate::native::host;
 use crate::place::{Found, Place};
 use crate::reconcile::pair::FilterChange;
-use crate::reconcile::{ignore_file, sync};
+use crate::reconcile::sync;
 use crate::state::{CACHE_BYTES, Edit, State};
 use crate::transfer::scope::Scope;
 
@@ -148,9 +148,6 @@ async fn open_target(
             filters.followed.clear();
             folder.state.write(&[Edit::Filters(filters)])?;
         }
-    }
-    if !arguments.reset_filters {
-        Box::pin(ignore_file::adopt_excludes(world, pair, &folder.state)).await?;
     }
     announce_filters(&folder.state, &pair.filters, output)?;
     Ok(folder)
