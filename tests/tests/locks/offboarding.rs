@@ -56,7 +56,9 @@ impl Scene {
     }
 
     fn url(&self, path: &str) -> String {
-        format!("{}/api/v1/{}", self.server.url, path.replace("ANN", &self.ann_id))
+        // An id can contain these letters too.
+        let ann = format!("users/{}", self.ann_id);
+        format!("{}/api/v1/{}", self.server.url, path.replace("users/ANN", &ann))
     }
 
     /// Sends `METHOD path`, in which `ANN` stands for Ann's id, and checks the status.
