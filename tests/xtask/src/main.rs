@@ -23,6 +23,7 @@ mod package;
 mod programs;
 mod project;
 mod python;
+mod replay;
 mod sign_in;
 mod soak;
 mod sources;
@@ -49,6 +50,10 @@ usage: cargo xtask TASK
   soak --minutes N          find all injected bugs, then run fresh seeds for N minutes
   sync-soak [--runs N] [--from SEED] [--parallel N]
                             run three real sync clients under random work and faults
+  replay REPOSITORY [--rounds N] [--commits N] [--restricted PERCENT] [--seed N]
+         [--binaries DIR]   check out a git history in a synced folder, and compare a colleague's
+                            files with git's; by default, all commits in 60 rounds with 5 % of
+                            the files restricted; --commits sets the commits per round
   stress [FILTER]...        run the Rust tests with more repetitions than in CI
   dist [server | desktop | windows]... [--profile NAME] [--binaries DIR]
        [--sign FILE.p12 --password-file FILE [--timestamp URL]] [--sign-command PROGRAM]
@@ -145,6 +150,7 @@ fn main() -> ExitCode {
         Some("wine") => Project::find().and_then(|project| wine::check(&project, rest)),
         Some("soak") => Project::find().and_then(|project| soak::simulate(&project, rest)),
         Some("sync-soak") => Project::find().and_then(|project| soak::sync(&project, rest)),
+        Some("replay") => Project::find().and_then(|project| replay::check(&project, rest)),
         Some("stress") => Project::find().and_then(|project| stress::check(&project, rest)),
         Some("upgrade") => Project::find().and_then(|project| upgrade::check(&project, rest)),
         Some("signing") if rest.is_empty() => {
