@@ -7,7 +7,7 @@ use node_base::plant::Bug;
 
 use crate::options::{Options, Seed, Workload};
 use crate::run::{Run, RunResult};
-use crate::sync::script::{Obstacle, Script, SyncOptions, Theme};
+use crate::sync::script::{Obstacle, Routine, Script, SyncOptions, Theme};
 
 /// Returns a bug's name on the command line, and its description.
 #[allow(clippy::too_many_lines, reason = "one arm for each bug")]
@@ -65,6 +65,10 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::ReplaceOpenFile => ("replace-open-file", "a download replaces an open file"),
         Bug::WaitForTransfers => ("wait-for-transfers", "a slow transfer blocks all others"),
         Bug::CopyAcrossFolders => ("copy-across-folders", "a dragged item is uploaded again"),
+        Bug::GuessNeighbour => ("guess-neighbour", "a deleted file restricts its neighbours"),
+        Bug::GuessNamesake => ("guess-namesake", "a deleted file restricts its namesakes"),
+        Bug::GuessLookalike => ("guess-lookalike", "a file restricts one with a similar name"),
+        Bug::IgnoreLockFile => ("ignore-lock-file", "a document is replaced during its save"),
         Bug::AnyoneSetsMailServer => ("open-mail-server", "any user can set the mail server"),
         Bug::SharedDomain => ("shared-domain", "two tenants can have the same mail domain"),
         Bug::DropRepliesWithComment => ("drop-replies", "deleting a comment loses its replies"),
@@ -96,7 +100,15 @@ const SYNC_BUGS: &[(Bug, SyncConditions)] = &[
     (Bug::ReplaceOpenFile, |it| (it.theme, it.contends) = (Some(Theme::OpenFiles), true)),
     (Bug::WaitForTransfers, |it| it.obstacle = Some(Obstacle::SlowUpload)),
     (Bug::CopyAcrossFolders, |it| it.script = Some(Script::Comparison)),
+    (Bug::GuessNeighbour, |it| with_routine(it, Routine::Neighbours)),
+    (Bug::GuessNamesake, |it| with_routine(it, Routine::Namesakes)),
+    (Bug::GuessLookalike, |it| with_routine(it, Routine::Neighbours)),
+    (Bug::IgnoreLockFile, |it| with_routine(it, Routine::OpenDocument)),
 ];
+
+fn with_routine(options: &mut SyncOptions, routine: Routine) {
+    (options.routine, options.obstacle, options.theme) = (Some(routine), None, Some(Theme::Saves));
+}
 
 /// A bug, and whether its runs use the seed's ordinary options instead of tailored ones.
 #[derive(Clone, Copy, Debug)]
@@ -181,6 +193,10 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         | Bug::ReplaceOpenFile
         | Bug::WaitForTransfers
         | Bug::CopyAcrossFolders
+        | Bug::GuessNeighbour
+        | Bug::GuessNamesake
+        | Bug::GuessLookalike
+        | Bug::IgnoreLockFile
         | Bug::CollectPinned
         | Bug::CountOnce
         | Bug::SkipChange

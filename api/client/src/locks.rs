@@ -42,6 +42,32 @@ impl Client {
         self.all_pages(call, |page: LockList| (page.locks, page.total)).await
     }
 
+    /// Lists who has which file of a share open in a synced folder.
+    ///
+    /// # Errors
+    /// As [`Client::ask`]. Servers up to release 0.5.0 respond with 404.
+    pub async fn open_files(&self, share: &str) -> Result<Vec<Lock>, CallError> {
+        let call = |page: PageQuery| Call::get(&["shares", share, "open-files"]).query(&page);
+        self.all_pages(call, |page: LockList| (page.locks, page.total)).await
+    }
+
+    /// Marks a file as open for 15 minutes. Returns the marks of other users.
+    ///
+    /// # Errors
+    /// As [`Client::open_files`].
+    pub async fn mark_open(&self, file: &str) -> Result<Vec<Lock>, CallError> {
+        let call = Call::put(&["files", file, "open"]).unkeyed().briefly();
+        Ok(self.ask::<LockList>(call).await?.locks)
+    }
+
+    /// Removes the caller's open mark.
+    ///
+    /// # Errors
+    /// As [`Client::open_files`].
+    pub async fn mark_closed(&self, file: &str) -> Result<(), CallError> {
+        self.remove(Call::delete(&["files", file, "open"]).unkeyed().briefly()).await
+    }
+
     /// Releases the caller's lock. With `force`, a share admin breaks anybody's.
     ///
     /// # Errors

@@ -1,11 +1,14 @@
 //! Access control lists, effective permissions and ownership.
 
+use api_types::v1::PageQuery;
 use api_types::v1::ResourceType;
 use api_types::v1::permissions::{
     Acl, AclEntry, AddAclEntry, Effective, EffectiveQuery, RemoveAclEntry, SetInheritance,
     TransferOwnership,
 };
-use api_types::v1::predecessors::RestrictionOrigin;
+use api_types::v1::predecessors::{
+    CarriedRestriction, CarriedRestrictionList, ReleaseRestrictions, RestrictionOrigin,
+};
 
 use crate::Client;
 use crate::call::Call;
@@ -38,6 +41,30 @@ impl Client {
         id: &str,
     ) -> Result<RestrictionOrigin, CallError> {
         self.ask(Call::get(&["permissions", "acl", segment(kind), id, "origin"])).await
+    }
+
+    /// Lists the items of a share whose restrictions the server carried over from another item.
+    ///
+    /// # Errors
+    /// As [`Client::ask`]. Servers up to release 0.5.0 respond with 404.
+    pub async fn carried_restrictions(
+        &self,
+        share: &str,
+    ) -> Result<Vec<CarriedRestriction>, CallError> {
+        let call =
+            |page: PageQuery| Call::get(&["shares", share, "carried-restrictions"]).query(&page);
+        self.all_pages(call, |page: CarriedRestrictionList| (page.items, page.total)).await
+    }
+
+    /// Gives up to 1,000 of those items the permissions of their folders.
+    ///
+    /// # Errors
+    /// As [`Client::carried_restrictions`].
+    pub async fn release_restrictions(&self, share: &str, ids: &[String]) -> Result<(), CallError> {
+        let mut body = ReleaseRestrictions::default();
+        body.ids = ids.to_vec();
+        let call = Call::post(&["shares", share, "carried-restrictions", "release"]);
+        self.remove(call.json(&body)?).await
     }
 
     /// Adds an entry, or replaces the permissions of the entry with the same principal, type and

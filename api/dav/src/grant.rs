@@ -24,5 +24,6 @@ pub(crate) fn call(parts: &Parts, grant: &EditorGrant, client: &str) -> Call {
         limit: None,
         delegation: None,
         exchange: None,
+        knows_only_paths: false,
     })
 }

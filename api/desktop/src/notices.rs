@@ -29,9 +29,11 @@ impl NoticeCause {
     /// The local item without which the notice is obsolete.
     pub(crate) fn item(&self) -> Option<&PathBuf> {
         match self {
-            Self::Item(path) | Self::Folder { cause: WarningCause::KeptFiles(_, path), .. } => {
-                Some(path)
-            }
+            Self::Item(path)
+            | Self::Folder {
+                cause: WarningCause::KeptFiles(_, path) | WarningCause::WhileExists(path),
+                ..
+            } => Some(path),
             _ => None,
         }
     }
@@ -45,7 +47,10 @@ impl NoticeCause {
             && match cause {
                 WarningCause::Conflict(path) => report.conflicts.iter().all(|it| it.path != *path),
                 WarningCause::KeptFiles(path, _) => !report.excluded.contains(path),
-                WarningCause::Unknown | WarningCause::Past | WarningCause::SyncedAt(_) => false,
+                WarningCause::Unknown
+                | WarningCause::Past
+                | WarningCause::SyncedAt(_)
+                | WarningCause::WhileExists(_) => false,
             }
     }
 }

@@ -4,7 +4,7 @@ mod account_folder;
 mod questions;
 
 use api_language::Message;
-use api_sync::folder::{KnownFolder, Report, SkipCause, SkipReason, SyncState, excluded_paths};
+use api_sync::folder::{KnownFolder, Report, SkipCause, SyncState, excluded_paths};
 use api_sync::preset;
 
 use crate::model::{
@@ -204,8 +204,7 @@ fn alerts(state: &State, folders: &[Folder]) -> Vec<Alert> {
             add(format!("{id}/conflict/{}", conflict.copy), &title, &text);
         }
         let mut skipped = state.reports.get(id).into_iter().flat_map(|report| &report.skipped);
-        let needs_action = |reason| !matches!(reason, SkipReason::Unsupported | SkipReason::Busy);
-        if let Some(item) = skipped.find(|item| needs_action(item.reason)) {
+        if let Some(item) = skipped.find(|item| item.cause.needs_decision()) {
             let text = format!("{}: {}", item.path, language.translate(&sentence(&item.message)));
             let title = language.tr_with("Some files in {name} are not synced", &[("name", name)]);
             add(format!("{id}/skipped"), &title, &text);

@@ -286,6 +286,7 @@ async fn delayed_attempt(desk: &Desk, key: &str) -> Outcome {
             limit: None,
             delegation: None,
             exchange: None,
+            knows_only_paths: false,
         }),
         idempotency_key: Some(IdempotencyKey::new(key.to_owned(), sha256(b"whatever it said"))),
         if_revision: None,

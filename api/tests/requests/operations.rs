@@ -29,6 +29,7 @@ pub(super) fn call(desk: &Desk, user: UserId) -> Call {
         limit: None,
         delegation: None,
         exchange: None,
+        knows_only_paths: false,
     })
 }
 

@@ -68,6 +68,7 @@ declare_fallbacks! {
     v1::locks::LockSource => Unknown,
     v1::notices::NoticeType => Changed,
     v1::permissions::Reason => Entry,
+    v1::predecessors::CarryReason => Unknown,
     v1::predecessors::PredecessorStatus => Rejected,
     v1::quotas::LimitType => Hard,
     v1::service::CheckStatus => Failed,

@@ -225,3 +225,8 @@ pub const EARLY_PURGE: u32 = 5;
 pub const KEPT_ORDERS: u32 = 5;
 /// Restoring a cluster from a backup also pauses links and purges.
 pub const RESTORE_PAUSES_LINKS: u32 = 5;
+
+/// A new item gets another's restrictions only on a fact, and the reason is stored.
+pub const RESTRICTION_FACTS: u32 = 6;
+/// A sync client can mark a document as open, which blocks no write.
+pub const OPEN_MARKS: u32 = 6;

@@ -14,6 +14,7 @@ pub mod layout;
 pub mod level;
 pub mod limits;
 pub mod name;
+pub mod name_forms;
 pub mod permission;
 pub mod plant;
 pub mod save_names;

@@ -112,10 +112,18 @@ pub enum Bug {
     IgnoreDepartures,
     /// Renaming a tenant removes its brand's colour.
     ForgetBrandColor,
+    /// The sync client restricts the new files beside a deleted restricted file.
+    GuessNeighbour,
+    /// The sync client restricts a new file that has the name of a deleted one in another folder.
+    GuessNamesake,
+    /// A file whose name starts with that of a restricted sibling gets its restrictions.
+    GuessLookalike,
+    /// The sync client does not look for the lock files of editors.
+    IgnoreLockFile,
 }
 
 impl Bug {
-    pub const ALL: [Self; 53] = [
+    pub const ALL: [Self; 57] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -169,6 +177,10 @@ impl Bug {
         Self::MoveRevealsHistory,
         Self::IgnoreDepartures,
         Self::ForgetBrandColor,
+        Self::GuessNeighbour,
+        Self::GuessNamesake,
+        Self::GuessLookalike,
+        Self::IgnoreLockFile,
     ];
 }
 

@@ -1,6 +1,7 @@
 //! The names that programs give to backups, temporary files and conflict copies.
 //!
-//! The server and the sync client use the same forms. Markers match regardless of ASCII case.
+//! The server and the sync client use them to recognize the steps of a save. Markers match
+//! regardless of ASCII case. Permissions follow the shorter list in [`crate::name_forms`].
 
 /// What programs append to a document's name when they set its previous content aside.
 const BACKUP_SUFFIXES: [&str; 7] =
@@ -117,7 +118,7 @@ fn strip_mark(name: &str) -> Option<String> {
     Some([&name[..start], &name[end + 1..]].concat())
 }
 
-fn strip_end<'a>(name: &'a str, suffix: &str) -> Option<&'a str> {
+pub(crate) fn strip_end<'a>(name: &'a str, suffix: &str) -> Option<&'a str> {
     let (rest, end) = name.split_at_checked(name.len().checked_sub(suffix.len())?)?;
     end.eq_ignore_ascii_case(suffix).then_some(rest)
 }

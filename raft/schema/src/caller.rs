@@ -82,6 +82,7 @@ impl Caller {
     fn level(&self) -> u32 {
         match self {
             Self::Node(_) => FIRST_LEVEL,
+            Self::User(user) if user.knows_only_paths => feature::RESTRICTION_FACTS,
             Self::User(user) if user.exchange.is_some() => feature::TOKEN_BINDINGS,
             Self::User(user) if user.is_narrowed() => feature::TOKEN_LIMITS,
             Self::User(user) if user.token.is_some() => feature::SESSIONS,
@@ -136,6 +137,10 @@ pub struct UserCaller {
     /// Set for a token from a token exchange. It is stored like `password_epoch`.
     #[serde(skip)]
     pub exchange: Option<Box<TokenExchange>>,
+    /// It is a WebDAV or Nextcloud client, which cannot say where a file comes from. This is stored
+    /// like `password_epoch`.
+    #[serde(skip)]
+    pub knows_only_paths: bool,
 }
 
 /// What ends an exchanged token, apart from its source.
@@ -175,6 +180,7 @@ impl UserCaller {
             limit: None,
             delegation: None,
             exchange: None,
+            knows_only_paths: false,
         }
     }
 
@@ -333,6 +339,8 @@ const WITH_VISITOR_NAME: u8 = 4;
 const WITH_LIMIT: u8 = 5;
 /// Version 6 is version 5 followed by a [`TokenExchange`].
 const WITH_EXCHANGE: u8 = 6;
+/// Version 7 is any earlier version with this byte before it. Its caller knows only paths.
+const WITH_ONLY_PATHS: u8 = 7;
 
 impl Proposal {
     pub fn of_node(node: NodeId, at: Timestamp, seed: IdSeed, command: Command) -> Self {
@@ -359,6 +367,7 @@ impl Proposal {
         }
         let Caller::User(user) = &self.caller else { return None };
         let older = match (user.token, user.password_epoch) {
+            _ if user.knows_only_paths => UserCaller { knows_only_paths: false, ..user.clone() },
             _ if user.exchange.is_some() => UserCaller { exchange: None, ..user.clone() },
             _ if user.is_narrowed() => return None,
             (Some(_), _) => UserCaller { token: None, ..user.clone() },
@@ -369,6 +378,14 @@ impl Proposal {
     }
 
     pub fn encode(&self) -> Vec<u8> {
+        let mut bytes = self.encode_up_to_version_6();
+        if matches!(&self.caller, Caller::User(user) if user.knows_only_paths) {
+            bytes.insert(0, WITH_ONLY_PATHS);
+        }
+        bytes
+    }
+
+    fn encode_up_to_version_6(&self) -> Vec<u8> {
         let mut bytes = ProposalFormat::encode(self).expect("a proposal is plain data").bytes;
         if let Caller::Link(LinkVisitor { name: Some(name), .. }) = &self.caller {
             bytes[0] = WITH_VISITOR_NAME;
@@ -402,6 +419,15 @@ impl Proposal {
     /// Decodes a proposal of this or an earlier release. Fails on corrupt bytes or an unknown
     /// version.
     pub fn decode(bytes: &[u8]) -> Result<Self, FormatError> {
+        let inner = bytes.strip_prefix(&[WITH_ONLY_PATHS]);
+        let mut proposal = Self::decode_up_to_version_6(inner.unwrap_or(bytes))?;
+        if let Caller::User(user) = &mut proposal.caller {
+            user.knows_only_paths = inner.is_some();
+        }
+        Ok(proposal)
+    }
+
+    fn decode_up_to_version_6(bytes: &[u8]) -> Result<Self, FormatError> {
         let (mut proposal, epoch, token): (Self, Option<u64>, _) = match bytes {
             [WITH_PASSWORD_EPOCH, body @ ..] => {
                 let (proposal, epoch) = postcard::from_bytes(body)?;

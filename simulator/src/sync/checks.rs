@@ -10,7 +10,7 @@ use simulator_machine::MachineOptions;
 use super::files::brief;
 use super::ledger::{Change, Item, Ledger, Role, item_of};
 use super::server::{ServerView, UNKNOWN_CONTENT};
-use super::{CONFLICT_MARK, Tree, split};
+use super::{CONFLICT_MARK, NAMES, Tree, share_of, split};
 use crate::check::Violation;
 
 pub(super) const CONVERGENCE: &str = "C1 Convergence";
@@ -144,7 +144,7 @@ pub(super) fn identity(
     for (number, item) in ledger.items.iter().enumerate() {
         let Some(path) = ledger.path(number) else { continue };
         let (Some(id), machine) = (server.ids.get(&path), &machines[item.owner]) else { continue };
-        // A restriction needs only weak evidence, such as the name.
+        // Without a birth time, nothing may identify a folder that was moved and changed.
         let is_traceable = !machine.lacks_birth_times || !item.changes.contains(&Change::Moved);
         if item.role == Role::Restricted
             && is_traceable
@@ -162,11 +162,29 @@ pub(super) fn identity(
     violation(IDENTITY, "an item lost its identity", &findings)
 }
 
+/// C8 for users who work on different items: only what has been in the restricted folder, or is
+/// now below such an item, may be hidden from the last user, who reads `shares`.
+pub(super) fn ordinary_items(
+    ledger: &Ledger,
+    server: &ServerView,
+    shares: &[&str],
+) -> Option<Violation> {
+    let all = || ledger.items.iter().enumerate();
+    let restricted = Vec::from_iter(all().filter(|it| it.1.was_restricted).map(|it| it.0));
+    let hidden = all().filter_map(|(number, item)| {
+        let path = ledger.path(number).filter(|it| server.denied[NAMES.len() - 1].contains(it))?;
+        let is_explained = restricted.iter().any(|top| ledger.is_within(number, *top));
+        (!is_explained && shares.contains(&share_of(&path)))
+            .then(|| (path, format!("is restricted after {:?}", item.changes)))
+    });
+    violation(NO_FALSE_ALARM, "an ordinary item lost a reader", &Vec::from_iter(hidden))
+}
+
 #[cfg(test)]
 mod tests {
     use simulator_machine::MachineOptions;
 
-    use super::{doubled_files, exact_result, no_loss, uncontended_files};
+    use super::{doubled_files, exact_result, no_loss, ordinary_items, uncontended_files};
     use crate::sync::ledger::{Change, Item, Ledger};
     use crate::sync::server::ServerView;
 
@@ -212,6 +230,16 @@ mod tests {
             let found = doubled_files(&ledger, &view, &[MachineOptions::default(); 2]);
             assert_eq!(found.is_some(), is_doubled, "{name}");
         }
+    }
+
+    #[test]
+    fn only_an_item_from_the_restricted_folder_may_be_hidden() {
+        let (mut ledger, mut view) = synced();
+        assert_eq!(ordinary_items(&ledger, &view, &["a.txt"]), None);
+        view.denied[2].insert("a.txt".to_owned());
+        assert!(ordinary_items(&ledger, &view, &["a.txt"]).is_some());
+        ledger.items[0].was_restricted = true;
+        assert_eq!(ordinary_items(&ledger, &view, &["a.txt"]), None);
     }
 
     #[test]

@@ -92,6 +92,10 @@ pub(super) struct DeviceState {
     /// It has warned that it made an item private, because the item's restrictions were unknown.
     pub(super) has_private_items: bool,
     pub(super) has_user_changes: bool,
+    /// The user answers each question about a move with no.
+    pub(super) declines: bool,
+    /// The items whose moves it has asked about.
+    pub(super) asked: Vec<String>,
     /// The first write that it sent before its user had changed anything.
     pub(super) idle_write: Option<String>,
 }
@@ -295,7 +299,7 @@ impl Device {
         process.kill();
     }
 
-    /// Agrees to what a folder asks. If a list has changed, the user sees the new one next time.
+    /// Answers what a folder asks. If a list has changed, the user sees the new one next time.
     async fn confirm(&self, folder: &Folder) {
         let (name, report) = (NAMES[self.index], folder.reports().borrow().clone());
         if let Some(held) = report.held {
@@ -303,13 +307,12 @@ impl Device {
             drop(folder.act(Action::ApplyDeletions { id: held.id }).await);
         }
         for question in report.questions {
-            self.cluster.note(format_args!("user {name} confirms moving {:?}", question.paths));
             // A move is contested if a colleague has moved the same items.
-            drop(
-                folder
-                    .act(Action::AnswerMove { id: question.id, allow: !question.is_contested })
-                    .await,
-            );
+            let allow = !question.is_contested && !self.state().declines;
+            let verb = if allow { "confirms" } else { "declines" };
+            self.cluster.note(format_args!("user {name} {verb} moving {:?}", question.paths));
+            self.state().asked.extend(question.paths);
+            drop(folder.act(Action::AnswerMove { id: question.id, allow }).await);
         }
     }
 

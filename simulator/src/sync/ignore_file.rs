@@ -1,10 +1,12 @@
-//! Checks C3 for an ignored file: it stays local when its folder is renamed, and when the ignore
-//! file vanishes or is replaced. It runs last and has its own random stream, so it does not affect
+//! Checks what becomes of an ignored file when its folder is renamed, and when the ignore file
+//! vanishes or is replaced. After its user's own change it is uploaded (C8). After a colleague's,
+//! it waits for a choice (C3). It runs last and has its own random stream, so it does not affect
 //! the rest of a seed.
 
+use api_sync_engine::folder::{Action, KeptChoice, SkipCause};
 use simulator_world::Chance;
 
-use super::checks::{CONVERGENCE, NO_INVENTION, violation};
+use super::checks::{CONVERGENCE, NO_FALSE_ALARM, NO_INVENTION, TRUE_STATUS, violation};
 use super::settle::{POLL_INTERVAL, SETTLES_WITHIN};
 use super::{NAMES, SyncFixture, absolute};
 use crate::check::Violation;
@@ -47,10 +49,28 @@ impl SyncFixture {
         self.set_and_sync(author, &ignore_file(folder), replacement).await?;
         // The private file would be uploaded no later than this one.
         self.set_and_sync(0, "team/public.txt", Some("public")).await?;
-        let view = Box::pin(self.view()).await;
-        let published = view.tree.keys().find(|path| path.contains(PRIVATE_NAME));
-        let found = published.map(|path| (path.clone(), "is uploaded".to_owned()));
-        violation(NO_INVENTION, "the ignore file changed", found.as_slice()).map_or(Ok(()), Err)
+        let private = format!("{folder}/{PRIVATE_NAME}");
+        let fail = |guarantee, what: &str| {
+            let finding = (private.clone(), what.to_owned());
+            violation(guarantee, "the ignore file changed", &[finding]).map_or(Ok(()), Err)
+        };
+        if author != 0 {
+            if Box::pin(self.view()).await.tree.contains_key(&private) {
+                return fail(NO_INVENTION, "is uploaded");
+            }
+            let (cause, synced) = (
+                Some(SkipCause::FormerlyIgnored),
+                self.users.devices[0].state().folders[&0].clone(),
+            );
+            let choice = KeptChoice { cause, upload: true, ..KeptChoice::default() };
+            if Box::pin(synced.act(Action::DecideKept(choice))).await.is_err() {
+                return fail(TRUE_STATUS, "offers no choice");
+            }
+        }
+        if !self.wait_for_file(1, &private, Some("private")).await {
+            return fail(NO_FALSE_ALARM, "matches no pattern, but is not synced");
+        }
+        Ok(())
     }
 
     /// Writes or deletes a file that the ledger does not know.

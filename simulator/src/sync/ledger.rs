@@ -42,6 +42,8 @@ pub(super) struct Item {
     pub(super) changes_by_user: BTreeMap<usize, BTreeSet<Change>>,
     /// A user has given one of its conflict copies an ordinary name.
     pub(super) has_kept_copy: bool,
+    /// It is the restricted folder, or has been in it.
+    pub(super) was_restricted: bool,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
@@ -126,6 +128,12 @@ impl Ledger {
         name.clone_into(&mut self.items[item].name);
         if self.items[item].content.is_none() {
             self.folders.insert(name.to_owned(), item);
+        }
+        let Some(top) = self.items.iter().position(|it| it.role == Role::Restricted) else {
+            return;
+        };
+        for number in 0..self.items.len() {
+            self.items[number].was_restricted |= self.is_within(number, top);
         }
     }
 

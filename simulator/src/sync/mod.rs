@@ -13,6 +13,7 @@ mod files;
 mod ignore_file;
 mod ledger;
 mod link;
+mod open_document;
 mod progress;
 pub(crate) mod script;
 mod server;
@@ -33,7 +34,7 @@ use crate::fault::{Fault, PlannedFault};
 use crate::run::{Run, wait_until_up, within};
 use device::{Device, Root};
 use files::Files;
-use ledger::Role;
+use ledger::{Change, Role};
 use script::SyncOptions;
 use server::{Server, ServerView};
 use user::{BUSY_EVERY, Users};
@@ -100,8 +101,10 @@ pub(crate) async fn run(cluster: &Cluster, run: &Run, options: SyncOptions) -> V
         violations.extend(Box::pin(fixture.check_progress(obstacle)).await);
     } else if violations.is_empty() {
         violations.extend(Box::pin(fixture.check_ignore_file(run.options.seed)).await.err());
-        if violations.is_empty() && !options.shares_folders() {
-            violations.extend(Box::pin(fixture.check_false_alarms(run.options.seed)).await.err());
+        let has_members = !options.shares_folders();
+        if let Some(routine) = options.routine.filter(|_| violations.is_empty() && has_members) {
+            violations
+                .extend(Box::pin(fixture.check_routine(routine, run.options.seed)).await.err());
         }
     }
     fixture.users.devices.iter().for_each(|device| device.kill());
@@ -162,11 +165,18 @@ impl SyncFixture {
             return vec![violation];
         }
         let (view, mut violations) = self.settle(QUIET).await;
-        violations.extend(self.check_result(&view, violations.is_empty()));
+        let shares = if options.shares_folders() { &[][..] } else { &SHARES };
+        violations.extend(self.check_result(&view, violations.is_empty(), shares));
         violations
     }
 
-    fn check_result(&self, view: &ServerView, has_settled: bool) -> Vec<Violation> {
+    /// The last user is a member of `shares`.
+    fn check_result(
+        &self,
+        view: &ServerView,
+        has_settled: bool,
+        shares: &[&str],
+    ) -> Vec<Violation> {
         let (devices, ledger) = (&self.users.devices, &self.users.state().ledger);
         let local = devices.iter().flat_map(|it| [it.tree(SYNCED), it.tree(LOCAL_TRASH)]);
         let mut violations = Vec::from_iter(checks::no_loss(ledger, view, &Vec::from_iter(local)));
@@ -185,6 +195,11 @@ impl SyncFixture {
         } else if has_settled {
             let inexact = checks::exact_result(ledger, view);
             violations.extend(inexact.or_else(|| checks::identity(ledger, view, &machines)));
+            violations.extend(checks::ordinary_items(ledger, view, shares));
+        }
+        let moves = [Change::Moved, Change::Crossed];
+        if !ledger.items.iter().any(|item| moves.iter().any(|it| item.changes.contains(it))) {
+            violations.extend(self.check_no_question().err());
         }
         violations
     }

@@ -21,6 +21,7 @@ pub(crate) struct SyncOptions {
     pub(crate) has_full_folder: bool,
     pub(crate) obstacle: Option<Obstacle>,
     pub(crate) theme: Option<Theme>,
+    pub(crate) routine: Option<Routine>,
     /// Whether the second share has one more reader, so that the client asks before a move there.
     pub(crate) has_extra_reader: bool,
     /// Present if one device runs batches of changes, instead of three that work at once.
@@ -115,6 +116,30 @@ pub(crate) enum Obstacle {
     BusyProgram,
 }
 
+/// The ordinary work with which a run ends.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Routine {
+    /// Files have names that resemble ignored ones.
+    Patterns,
+    /// A restricted file is deleted, and others are written beside it.
+    Neighbours,
+    /// A restricted file is deleted, and its name is used again.
+    Namesakes,
+    /// A user declines a move out of a restricted folder.
+    DeclinedMove,
+    /// A user saves a document that a colleague has changed since it was opened.
+    OpenDocument,
+}
+
+impl Routine {
+    fn draw(seed: Seed) -> Option<Self> {
+        use Routine::{DeclinedMove, Namesakes, Neighbours, OpenDocument, Patterns};
+        let all = [Patterns, Neighbours, Namesakes, DeclinedMove, OpenDocument, OpenDocument];
+        let chance = Chance::new(seed.0, "routine");
+        chance.happens(0.75).then(|| pick(&chance, &all))
+    }
+}
+
 impl SyncOptions {
     pub(crate) fn draw(seed: Seed) -> Self {
         let chance = Chance::new(seed.0, "sync options");
@@ -139,6 +164,7 @@ impl SyncOptions {
             obstacle: chance.happens(0.3).then(|| pick(&chance, &obstacles)),
             theme: chance.happens(0.3).then(|| pick(&chance, themes)),
             has_extra_reader: chance.happens(0.5),
+            routine: Routine::draw(seed),
             script: None,
         };
         let scripted = |script| Self { script: Some(script), theme: None, obstacle: None, ..drawn };

@@ -138,9 +138,9 @@ fn a_file_returns_to_the_source_only_after_a_decision() {
     }
 }
 
-/// P11, for content that returns under a new id.
+/// P11 and C8, for content under a new id.
 #[test]
-fn a_backup_or_replacement_of_a_private_file_is_kept_back() {
+fn only_the_backup_of_a_private_file_is_kept_back() {
     let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
     let server = node(home.path());
     let admin = Admin::new(&server);
@@ -154,8 +154,8 @@ fn a_backup_or_replacement_of_a_private_file_is_kept_back() {
         (None, "open.txt.orig", true),
         (Some("open.txt"), "renamed.txt", true),
         (None, "a.txt.orig", false),
-        (None, "a.bak", false),
-        (Some("a.txt"), "b.txt", false),
+        (None, "a.bak", true),
+        (Some("a.txt"), "b.txt", true),
     ] {
         if let Some(name) = deleted {
             admin.call(204, "DELETE", &admin.route(&connector, name), Value::Null);
@@ -167,9 +167,10 @@ fn a_backup_or_replacement_of_a_private_file_is_kept_back() {
     }
     let run = admin.sync(&connector);
     assert_run(&run, "partial", &[]);
-    assert_error(&run, "b.txt", "kept back");
-    assert_error(&run, "sub/a.txt", "kept back");
-    assert!(samba.path().join("docs/sub/open.txt").exists());
+    assert_error(&run, "a.txt.orig", "kept back");
+    assert!(
+        ["open.txt", "a.txt"].iter().all(|name| samba.path().join("docs/sub").join(name).exists())
+    );
 }
 
 #[test]

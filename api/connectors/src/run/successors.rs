@@ -1,18 +1,16 @@
-//! Finds new items that may have the content of one that is private at the source, such as its
-//! backup, or the same document renamed and edited on a device. Without `sync_permissions`, the
-//! share has no restriction to carry over to them.
+//! Finds the new items that are named as a backup or temporary file of one that is private at the
+//! source. Without `sync_permissions`, the share has no restriction to carry over to them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use api_connectors_source::{Acl, AclEntry, PrincipalKind, Rights};
 use api_ops::meta::table::item::ItemId;
 use api_sync_core::{Step, join, split};
-use node_base::save_names;
+use node_base::name_forms;
 
 use super::copies::original_names;
 use super::error::Stop;
 use super::pass::Pass;
-use crate::lock;
 
 fn read_entries(acl: &Acl, allow: bool) -> impl Iterator<Item = &AclEntry> {
     acl.entries.iter().filter(move |it| it.allow == allow && it.rights.0 & Rights::READ != 0)
@@ -37,20 +35,13 @@ fn is_narrower(item: &Acl, folder: &Acl) -> bool {
 }
 
 impl Pass<'_> {
-    /// Returns those of the items that `steps` create at the source which are named after a
-    /// private item, or have the folder or the name of one that has disappeared.
+    /// Returns those of the items that `steps` create at the source which have one of the exact
+    /// names of a private file's copies.
     pub(super) async fn find_successors(&self, steps: &[Step]) -> Result<BTreeSet<ItemId>, Stop> {
         let mut found = BTreeSet::new();
         if !self.run.planner.has_reviews || self.run.permissions.is_some() || steps.is_empty() {
             return Ok(found);
         }
-        let mut removed = self.removed_by_folder();
-        let mut removed_by_name: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for path in removed.values().flatten() {
-            removed_by_name.entry(split(path).1.to_owned()).or_default().push(path.clone());
-        }
-        let mut suspect_names: BTreeSet<&str> = BTreeSet::new();
-        let mut suspect_folders: BTreeSet<&str> = BTreeSet::new();
         for step in steps {
             let (Step::Download { path, over: None, .. } | Step::MakeLocalFolder { path, .. }) =
                 step
@@ -63,50 +54,12 @@ impl Pass<'_> {
                 continue;
             }
             let (folder, name) = split(path);
-            if let Some(paths) = removed.remove(folder)
-                && Box::pin(self.is_any_private(paths)).await?
-            {
-                suspect_folders.insert(folder);
-            }
-            if let Some(paths) = removed_by_name.remove(name)
-                && Box::pin(self.is_any_private(paths)).await?
-            {
-                suspect_names.insert(name);
-            }
-            if suspect_folders.contains(folder)
-                || suspect_names.contains(name)
-                || Box::pin(self.is_any_private(self.originals_by_name(path))).await?
-            {
+            let documents = name_forms::documents(name).into_iter().map(|it| join(folder, &it));
+            if Box::pin(self.is_any_private(documents.collect())).await? {
                 found.insert(item.id);
             }
         }
         Ok(found)
-    }
-
-    /// Returns the recorded paths whose items have left the target folder.
-    fn removed_by_folder(&self) -> BTreeMap<&str, Vec<String>> {
-        let present: BTreeSet<ItemId> = self.snapshot.items.values().map(|item| item.id).collect();
-        let mut removed: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-        for (path, (id, _)) in &self.snapshot.records {
-            if !present.contains(id) {
-                removed.entry(split(path).0).or_default().push(path.clone());
-            }
-        }
-        removed
-    }
-
-    fn originals_by_name(&self, path: &str) -> Vec<String> {
-        let (folder, name) = split(path);
-        let mut paths: Vec<String> =
-            save_names::originals(name).iter().map(|name| join(folder, name)).collect();
-        if let Some(stem) = save_names::original_stem(name) {
-            let prefix = format!("{}.", join(folder, stem));
-            let tree = lock(&self.run.tree);
-            let later = tree.entries.range(prefix.clone()..).map(|(path, _)| path);
-            let named = later.take_while(|path| path.starts_with(&prefix));
-            paths.extend(named.filter(|path| split(path).0 == folder).cloned());
-        }
-        paths
     }
 
     /// Permissions that cannot be read count as private.

@@ -95,7 +95,11 @@ async fn serve(State(state): State<IdentityState>, request: Request) -> Response
 
 /// Accepts an app password or a bearer token, and never a browser session.
 async fn authenticate(state: &IdentityState, parts: &Parts) -> Result<Call, DavError> {
-    Ok(Box::pin(api_identity::basic::authenticate(parts, state)).await?)
+    let mut call = Box::pin(api_identity::basic::authenticate(parts, state)).await?;
+    if let api_ops::meta::Actor::User(user) = &mut call.actor {
+        user.knows_only_paths = true;
+    }
+    Ok(call)
 }
 
 async fn dispatch(

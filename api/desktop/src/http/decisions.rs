@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use api_language::message;
 use api_sync::account::{ConflictSide, UndoRequest};
-use api_sync::folder::{Action, IgnorePatterns, SkipCause, find_in_local_trash};
+use api_sync::folder::{Action, IgnorePatterns, KeptChoice, SkipCause, find_in_local_trash};
 use api_sync::native::host;
 use axum::extract::Path;
 use axum::response::NoContent;
@@ -35,6 +35,7 @@ pub(super) fn routes() -> Router<Arc<App>> {
         .route("/api/folders/{id}/conflict-sides", get(conflict_sides))
         .route("/api/folders/{id}/open-file", post(open_file))
         .route("/api/folders/{id}/ignore-all", post(ignore_all))
+        .route("/api/folders/{id}/kept", post(decide_kept))
         .route("/api/folders/{id}/patterns", get(patterns).put(set_patterns))
 }
 
@@ -156,6 +157,11 @@ async fn open_file(app: AppState, id: Id, Body(body): Body<PathRequest>) -> Repl
 #[derive(Deserialize)]
 struct CauseRequest {
     cause: SkipCause,
+}
+
+async fn decide_kept(app: AppState, id: Id, Body(choice): Body<KeptChoice>) -> EmptyReply {
+    app.running_folder(&id).await?.act(Action::DecideKept(choice)).await?;
+    Ok(NoContent)
 }
 
 async fn ignore_all(app: AppState, id: Id, Body(body): Body<CauseRequest>) -> EmptyReply {

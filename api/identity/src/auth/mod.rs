@@ -102,6 +102,7 @@ impl VerifiedToken {
             limit: None,
             delegation: None,
             exchange: None,
+            knows_only_paths: false,
         }
     }
 }

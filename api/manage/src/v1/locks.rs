@@ -37,6 +37,8 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(lock_folder)))
         .routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list_share_locks)))
         .routes(Cost::BY_METHOD.for_narrowed_tokens().of_api(routes!(remove_lock)))
+        .routes(routes!(mark_open, mark_closed))
+        .routes(Cost::LIST.of_api(routes!(list_open_files)))
 }
 
 fn file(text: &str) -> Result<Target, ApiError> {
@@ -142,8 +144,19 @@ async fn list_share_locks(
 ) -> Result<Json<LockList>, ApiError> {
     let range = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let share: ShareId = path_id(&id, ResourceKind::Share)?;
+    let (target, selection) = select(&call, share, &query)?;
+    let mut views = state.ops.files(&call).locks(target, selection).await?;
+    views.retain(|view| view.lock.share == share);
+    Ok(page(views, range))
+}
+
+fn select(
+    call: &Call,
+    share: ShareId,
+    query: &ShareLocksQuery,
+) -> Result<(Target, LockSelection), ApiError> {
     let root = call.actor.limit().and_then(|limit| limit.root).unwrap_or(Target::Share(share));
-    let (target, selection) = match query.folder_id.as_deref() {
+    Ok(match query.folder_id.as_deref() {
         None => (root, LockSelection::WithDescendants),
         Some(ROOT) if query.recursive && matches!(root, Target::Item(_)) => {
             (root, LockSelection::WithDescendants)
@@ -157,10 +170,61 @@ async fn list_share_locks(
             };
             (Target::Item(folder), below)
         }
-    };
-    let mut views = state.ops.files(&call).locks(target, selection).await?;
+    })
+}
+
+/// List the open files in a share
+///
+/// Lists who has which document open in a synced folder. Each entry has the source `sync`, and
+/// blocks nothing. Omits items that the caller may not read.
+#[route(get, path = "/shares/{id}/open-files", tag = "locks", params(ShareLocksQuery),
+    responses((status = 200, description = "A page of open marks.", body = LockList)))]
+async fn list_open_files(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+    Query(query): Query<ShareLocksQuery>,
+) -> Result<Json<LockList>, ApiError> {
+    let range = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
+    let share: ShareId = path_id(&id, ResourceKind::Share)?;
+    let (target, selection) = select(&call, share, &query)?;
+    let mut views = state.ops.files(&call).open_marks(target, selection).await?;
     views.retain(|view| view.lock.share == share);
     Ok(page(views, range))
+}
+
+/// Mark a file as open
+///
+/// Requires WRITE. The mark shows other users that the caller is editing the file, and blocks
+/// nothing. It ends after 15 minutes unless this request is repeated.
+#[route(put, path = "/files/{id}/open", tag = "locks",
+    responses((status = 200, description = "The open marks of other users on the file.",
+        body = LockList)))]
+async fn mark_open(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Json<LockList>, ApiError> {
+    let files = state.ops.files(&call);
+    files.mark_open(path_id(&id, ResourceKind::File)?, true).await?;
+    let mut views = files.open_marks(file(&id)?, LockSelection::Covering).await?;
+    let user = call.actor.as_user().map(|caller| caller.user);
+    views.retain(|view| Some(view.lock.holder) != user);
+    Ok(page(views, (0, limits::PAGE_MAX)))
+}
+
+/// Mark a file as closed
+///
+/// Requires WRITE. Removes the caller's open mark, if there is one.
+#[route(delete, path = "/files/{id}/open", tag = "locks",
+    responses((status = 204, description = "The caller has no open mark on the file.")))]
+async fn mark_closed(
+    State(state): State<ApiState>,
+    Path(id): Path<String>,
+    Authenticated(call): Authenticated,
+) -> Result<Done, ApiError> {
+    state.ops.files(&call).mark_open(path_id(&id, ResourceKind::File)?, false).await?;
+    Ok(Done)
 }
 
 /// Remove a lock
@@ -203,6 +267,7 @@ fn present(view: LockView) -> Lock {
         LockOrigin::Manual => LockSource::Manual,
         LockOrigin::WebDav => LockSource::Webdav,
         LockOrigin::Editor(_) => LockSource::Editor,
+        LockOrigin::OpenMark => LockSource::Sync,
     };
     Lock {
         id: lock.id.to_string(),

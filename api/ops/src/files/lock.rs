@@ -2,9 +2,9 @@
 
 use node_base::{FileId, LockId, ShareId};
 use raft_meta::command::lock::{
-    Acquire, Break, EditorAction, EditorLock, NewLock, Refresh, Release,
+    Acquire, Break, EditorAction, EditorLock, MarkOpen, NewLock, Refresh, Release,
 };
-use raft_meta::query::lock::{self, LockSelection, LockView};
+use raft_meta::query::lock::{self, LockKind, LockSelection, LockView};
 use raft_meta::table::acl::Target;
 
 use super::{Files, Operation};
@@ -47,6 +47,24 @@ impl Files<'_> {
         let is_unlock = action == EditorAction::Unlock;
         let operation = if is_unlock { Operation::Unlock } else { Operation::Lock };
         self.run(operation, self.ops.propose(self.call, EditorLock { file, id, action })).await
+    }
+
+    /// Sets, renews or removes the caller's open mark on a file. Requires WRITE.
+    pub async fn mark_open(&self, file: FileId, is_open: bool) -> Result<(), OpError> {
+        let operation = if is_open { Operation::Lock } else { Operation::Unlock };
+        self.run(operation, self.ops.propose(self.call, MarkOpen { file, is_open })).await
+    }
+
+    /// Lists the open marks that concern a target. Requires READ.
+    pub async fn open_marks(
+        &self,
+        target: Target,
+        selection: LockSelection,
+    ) -> Result<Vec<LockView>, OpError> {
+        let list = self.ops.query(self.call, move |tables, viewer| {
+            lock::list_of(tables, viewer, (target, selection), LockKind::OpenMark)
+        });
+        self.run(Operation::ListLocks, list).await
     }
 
     /// Lists the unexpired locks that concern a target. Requires READ.

@@ -1,62 +1,59 @@
-//! Finds the local changes that are planned as no move, but may take content to other readers.
+//! Finds the moves on the server that would take unsent content to another folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::evidence::looks_unchanged;
 use crate::identity::Matching;
 use crate::layout::{LOCAL, Layout, REMOTE};
+use crate::moves::has_remote_moves;
 use crate::options::Options;
-use crate::tree::{Base, BaseFile, Local, Stamp, Trees, below, untouched};
+use crate::tree::{Base, BaseFile, Local, Stamp, Trees, below};
 
-/// Paths in the trees.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Ambiguities {
-    /// New and deleted files. A move and then a save leave nothing that connects the two.
-    pub new: Vec<String>,
-    pub deleted: Vec<String>,
-    /// The local path and the id of each item with unsent content that the two sides have moved to
-    /// different folders. That content follows the server, unless it is in [`Trees::insisted`].
-    pub contested: Vec<(String, String)>,
+/// An item with unsent content that the two sides have in different folders. That content follows
+/// the server, unless the item is in [`Trees::insisted`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Ambiguity {
+    pub id: String,
+    /// Its paths in the three trees.
+    pub local: String,
+    pub remote: String,
+    pub base: String,
+    /// The user has moved it too.
+    pub is_contested: bool,
 }
 
-pub fn ambiguities(trees: &Trees, options: &Options) -> Ambiguities {
-    let (matching, mut ambiguities) = (Matching::of(trees, options), Ambiguities::default());
-    for (path, base) in trees.base.iter().filter(|(path, _)| matching.is_missing(path)) {
-        let is_there = trees.remote.get(path).is_some_and(|it| it.id() == base.id());
-        if is_there && !base.is_folder() && matching.has_vanished(path) {
-            ambiguities.deleted.push(path.clone());
-        }
+pub fn ambiguities(trees: &Trees, options: &Options) -> Vec<Ambiguity> {
+    if !has_remote_moves(trees) {
+        return Vec::new();
     }
-    for (path, local) in trees.local.iter().take_while(|_| !ambiguities.deleted.is_empty()) {
-        if !local.is_folder()
-            && matching.base_of(path).is_none()
-            && !trees.remote.contains_key(path)
-        {
-            ambiguities.new.push(path.clone());
-        }
-    }
-    if !matching.has_moves() {
-        return ambiguities;
-    }
+    let matching = Matching::of(trees, options);
     let is_unsent = |(path, local): (&String, &Local)| match (
         local,
         matching.base_of(path).map(|it| &trees.base[it]),
     ) {
-        (Local::File(now), Some(Base::File(was))) => !untouched(now, was),
+        (Local::File(now), Some(Base::File(was))) => {
+            was.stamp.inode != now.stamp.inode || !looks_unchanged(was.stamp, now.stamp)
+        }
         (_, was) => was.is_none(),
     };
-    let moved = BTreeMap::from_iter(matching.pairs().map(|it| (it.1, it.0)));
+    let here = BTreeMap::from_iter(matching.pairs().map(|it| (it.1, it.0)));
+    let there = BTreeMap::from_iter(trees.remote.iter().map(|(path, it)| (it.id(), path)));
+    let mut found = Vec::new();
     for node in Layout::of(trees, &matching, &BTreeSet::new(), options).nodes {
-        if let [Some(here), Some(there)] = &node.at
-            && here.parent != there.parent
-            && node.has_left_folder(LOCAL)
+        let is_contested = node.has_left_folder(LOCAL);
+        if let ([Some(local), Some(remote)], Some(base)) = (&node.at, node.base)
+            && local.parent != remote.parent
             && node.was_moved(REMOTE)
-            && let Some(path) = node.base.and_then(|it| moved.get(it))
-            && below(&trees.local, path).any(is_unsent)
+            && !trees.insisted.contains(node.id)
+            && let Some(&remote) = there.get(node.id)
+            && let local = here.get(base).copied().unwrap_or(base)
+            && below(&trees.local, local).any(is_unsent)
         {
-            ambiguities.contested.push(((*path).to_owned(), node.id.to_owned()));
+            let [id, local, remote, base] = [node.id, local, remote, base].map(str::to_owned);
+            found.push(Ambiguity { id, local, remote, base, is_contested });
         }
     }
-    ambiguities
+    found
 }
 
 /// Returns new base entries for the files that were moved and then saved. With its new

@@ -27,8 +27,6 @@ pub struct Crossing {
     /// A move of the item, or a folder for it. `None` if only its base entries are misplaced.
     /// Before a folder is created again on the server, its old base entry must give up the inode.
     pub step: Option<(Step, StepSubject)>,
-    /// The item that has the wanted name, unless it leaves the mount.
-    pub occupant: Option<String>,
     pub base_move: Option<BaseMove>,
 }
 
@@ -217,7 +215,6 @@ impl Planner<'_> {
             item: ItemIdentity { id, inode: self.layout.nodes[at].inode },
             paths: paths.into_iter().flatten().collect(),
             step: None,
-            occupant: None,
             base_move: None,
         }
     }
@@ -274,10 +271,6 @@ impl Planner<'_> {
         let mut to = join(&folder, node.lost.as_ref().map_or(&node.target.name, |it| &it.0));
         self.filled.insert(folded(&to)).then_some(())?;
         if self.taken[side].contains(&folded(&to)) {
-            let leaves = |it: &usize| self.mount(*it, TARGET) != self.mount(at, TARGET);
-            let occupant =
-                self.trees.remote.get(&to).filter(|_| !self.by_base.get(&*to).is_some_and(leaves));
-            crossing.occupant = occupant.map(|it| it.id().to_owned());
             let number = node.inode.number.to_string();
             to = join(&folder, &parked_name(if node.id.is_empty() { &number } else { node.id }));
         }

@@ -24,7 +24,7 @@ pub enum Cause {
 /// How recent a departure is. Stored: append only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stage {
-    /// No round has ended since it was noticed, or an entry that may come from it still waits.
+    /// No round has ended since it was noticed.
     New,
     /// The trees still show it, as for a deletion that waits for confirmation.
     Lingering,
@@ -52,16 +52,6 @@ impl Departure {
     /// Returns its id and those of its folders, nearest first.
     pub fn ids(&self) -> impl Iterator<Item = &str> {
         std::iter::once(self.base.id()).chain(self.folders.iter().rev().map(String::as_str))
-    }
-
-    /// Returns whether a new entry with its name may come from it. While its deletion waits, it
-    /// may still return from another synced folder with a new inode.
-    pub fn is_traced_by_name(&self, stage: Stage) -> bool {
-        match stage {
-            Stage::New => self.cause != Cause::Superseded,
-            Stage::Lingering => self.cause == Cause::Missing,
-            Stage::Past => false,
-        }
     }
 
     /// Returns a record that this item's content is now in `local`.

@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::save_names::{is_backup_of, is_derived_from, is_temporary};
 
+use crate::evidence::{Evidence, evidence};
 use crate::names;
 use crate::options::Options;
-use crate::tree::{Base, Inode, Local, Stamp, Trees, below, is_within, join, split};
+use crate::tree::{Base, Inode, Local, Trees, below, is_within, join, split};
 
 /// How many missing files of the same size a new file is compared with, on each side of its path.
 const NEIGHBOURS: usize = 2;
@@ -344,35 +345,22 @@ impl<'a> Matching<'a> {
     }
 }
 
-/// Whether the base entry `from` is the local entry `to`, given that their inode numbers agree.
+/// Whether the base entry `from` is the local entry `to`.
 fn is_renamed(trees: &Trees, from: &str, to: &str) -> bool {
-    let (base, local) = (&trees.base[from], &trees.local[to]);
-    if base.is_folder() != local.is_folder() || !base.inode().may_be(local.inode()) {
-        return false;
-    }
-    if base.inode().born != 0 && local.inode().born != 0 {
-        return true;
-    }
-    // Without a birth time the number may have been reused, so something else must agree too.
-    let is_unchanged = match (base, local) {
-        (Base::File(base), Local::File(local)) => looks_unchanged(local.stamp, base.stamp),
-        (_, _) => below(&trees.base, from).any(|(path, base)| {
-            match (base, trees.local.get(&format!("{to}{}", &path[from.len()..]))) {
-                (Base::File(base), Some(Local::File(now))) => {
-                    base.stamp.inode.may_be(now.stamp.inode)
-                }
-                (_, _) => false,
-            }
-        }),
+    let has_child = || {
+        below(&trees.base, from).skip(1).any(|(path, was)| {
+            let now = trees.local.get(&format!("{to}{}", &path[from.len()..]));
+            !was.is_folder() && now.is_some_and(|it| was.inode().may_be(it.inode()))
+        })
     };
-    let (old, new) = (split(from), split(to));
-    let has_left = !trees.local.contains_key(from) && !trees.base.contains_key(to);
-    is_unchanged || has_left && (old.1 == new.1 || old.0 == new.0 && are_related(old.1, new.1))
-}
-
-/// A base stamp is one nanosecond late when the file's content has to be compared again.
-fn looks_unchanged(local: Stamp, base: Stamp) -> bool {
-    local.size == base.size && matches!(base.modified.checked_sub(local.modified), Some(0 | 1))
+    match evidence((from, &trees.base[from]), (to, &trees.local[to])) {
+        Some(Evidence::Inode | Evidence::Unchanged) => true,
+        Some(Evidence::Name) if !trees.local.contains_key(from) && !trees.base.contains_key(to) => {
+            true
+        }
+        Some(Evidence::Name | Evidence::Number) => has_child(),
+        Some(Evidence::Stamp) | None => false,
+    }
 }
 
 /// Returns whether a program would write the next content of `document` under this name.
@@ -393,15 +381,6 @@ fn is_scratch_name(name: &str, document: &str) -> bool {
 pub(crate) fn is_backup_path(path: &str, original: &str) -> bool {
     let (path, original) = (split(path), split(original));
     path.0 == original.0 && is_backup_of(path.1, original.1)
-}
-
-/// Returns whether two names have the same extension, and one stem contains the other.
-pub(crate) fn are_related(old: &str, new: &str) -> bool {
-    fn parts(name: &str) -> (&str, &str) {
-        name.rsplit_once('.').filter(|(stem, _)| !stem.is_empty()).unwrap_or((name, ""))
-    }
-    let ((old, old_extension), (new, new_extension)) = (parts(old), parts(new));
-    old_extension == new_extension && (old.contains(new) || new.contains(old))
 }
 
 fn common(a: impl Iterator<Item = u8>, b: impl Iterator<Item = u8>) -> usize {

@@ -17,6 +17,7 @@ mod ambiguities;
 mod carried;
 mod crossings;
 mod departures;
+mod evidence;
 mod identity;
 mod layout;
 mod losses;
@@ -34,17 +35,18 @@ mod visit;
 #[cfg(test)]
 mod tests;
 
-pub use ambiguities::{Ambiguities, ambiguities, moved_and_saved};
+pub use ambiguities::{Ambiguity, ambiguities, moved_and_saved};
 pub use carried::{CarriedChange, carried_changes};
 pub use crossings::{BaseMove, Crossing, Crossings, crossings, parked_name, split_mount};
 pub use departures::{Cause, Departure, Stage, departures};
+pub use evidence::{Evidence, evidence};
 pub use identity::{companions, is_draft_of, possible_copies};
 pub use losses::is_mass_deletion;
 pub use moves::{Arrangement, ItemIdentity, StepSubject, arrange};
 pub use names::{Folding, NameProblem, Skipped, folded, leave_out_names};
 pub use options::Options;
 pub use plan::{Plan, plan};
-pub use predecessors::{Lineage, Predecessor};
+pub use predecessors::Lineage;
 pub use questions::{Compare, Question, questions};
 pub use slices::{Deferred, Slices, fingerprint, select};
 pub use step::{Replaced, Step};

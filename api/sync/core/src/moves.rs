@@ -64,7 +64,7 @@ pub fn arrange(trees: &Trees, options: &Options) -> Arrangement {
     arrangement
 }
 
-fn has_remote_moves(trees: &Trees) -> bool {
+pub(crate) fn has_remote_moves(trees: &Trees) -> bool {
     let has_left = |path: &str, id: &str| trees.remote.get(path).is_none_or(|now| now.id() != id);
     let left = trees.base.iter().filter(|(path, base)| has_left(path, base.id()));
     let left: BTreeSet<&str> = left.map(|(_, base)| base.id()).collect();

@@ -162,8 +162,8 @@ pub struct Trees {
     /// exist locally and are left out. The root is the empty path. A bound that is too low only
     /// makes the deletion guard hold more.
     pub omitted: BTreeMap<String, usize>,
-    /// Missing paths that version control or a package manager removed, or folders above them. The
-    /// deletion guard does not count them.
+    /// Missing paths that a tool can restore or whose content the share has elsewhere, or folders
+    /// above them. The deletion guard does not count them.
     pub regenerated: BTreeSet<String>,
     /// Paths of items that are on their way to or from a place outside these trees. They are left
     /// as they are, like [`crate::Options::stuck`].

@@ -1,6 +1,7 @@
 //! Errors as users see them: a message, its causes, a hint and an exit code.
 
 mod cause;
+mod remedy;
 mod server_text;
 mod skip;
 mod state;

@@ -47,6 +47,28 @@ An existing entry with the same user or group, type and --applies-to is replaced
         /// E-mail address, full name or id of a user [default: you]
         who: Option<String>,
     },
+    /// List the items of a share that got the restrictions of another item, and why
+    #[command(after_help = "Example:\n  scaidrive acl carried Team")]
+    Carried {
+        /// Share, folder or file
+        #[arg(value_name = "SHARE[:/PATH]")]
+        place: String,
+    },
+    /// Give such items the permissions of their folders
+    #[command(after_help = "\
+Examples:
+  scaidrive acl release Team:/scan.pdf    releases one item
+  scaidrive acl release Team --guesses    releases all that release 0.5.0 or earlier restricted
+
+Unless it is named, an item that also has entries from elsewhere is left as it is.")]
+    Release {
+        /// Share, folder or file
+        #[arg(value_name = "SHARE[:/PATH]")]
+        place: String,
+        /// Release every item at or below the path whose reason is "guess"
+        #[arg(long)]
+        guesses: bool,
+    },
     /// Turn inheritance of permissions from the parent folder on or off
     #[command(after_help = "\
 Examples:

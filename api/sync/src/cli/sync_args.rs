@@ -36,6 +36,13 @@ pub(crate) struct SyncArguments {
     /// Forget the remembered --exclude, --select and --no-default-excludes
     #[arg(long)]
     pub(crate) reset_filters: bool,
+    /// Upload the items that are kept on this device, at or below a path relative to DIR; . means
+    /// all. Repeatable
+    #[arg(long, value_name = "PATH", requires = "once")]
+    pub(crate) upload: Vec<String>,
+    /// Confirm that such items stay on this device. Repeatable
+    #[arg(long, value_name = "PATH", requires = "once")]
+    pub(crate) keep_local: Vec<String>,
     /// Confirm the local deletions that are on hold, and delete those files on the server
     #[arg(long, requires = "once")]
     pub(crate) accept_deletions: bool,

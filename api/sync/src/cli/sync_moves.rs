@@ -47,6 +47,13 @@ pub(crate) fn describe(question: &MoveQuestion) -> String {
     effects.extend(change.changes_owner.then(|| "the destination has another owner".to_owned()));
     effects.extend((!change.is_complete).then(|| "other people's access may change".to_owned()));
     let items = list(paths, *count as u64);
+    if question.is_incoming {
+        return format!(
+            "held: a colleague moved {items} from {from} to {to}, and your changes would follow: \
+             {}. With --moves undo, they stay behind as new items",
+            effects.join("; ")
+        );
+    }
     format!("held: the move of {items} from {from} to {to}: {}", effects.join("; "))
 }
 

@@ -7,7 +7,7 @@ use api_sync_core::Step;
 
 use crate::cli::output::{Output, size};
 use crate::cli::sync_moves;
-use crate::failure::Failure;
+use crate::failure::{Failure, SkipCause};
 use crate::local::scan::SkippedItem;
 use crate::local::trash::KEPT_DAYS;
 use crate::reconcile::outcome::{Outcome, counted};
@@ -81,7 +81,10 @@ impl Reporter {
         let skipped = outcome.left_alone.iter().map(SkippedItem::to_string).collect();
         let errors = outcome.problems.iter().map(|it| format!("error: {}", it.line())).collect();
         let hints = outcome.problems.iter().filter_map(|problem| problem.hint.as_deref());
-        let hints = hints.chain(held_hint.as_deref());
+        let is_kept =
+            |it: &SkipCause| matches!(it, SkipCause::FormerlyIgnored | SkipCause::KeptLocal);
+        let remedies = outcome.left_alone.iter().map(|it| it.cause).filter(is_kept);
+        let hints = hints.chain(held_hint.as_deref()).chain(remedies.map(|it| it.remedy()));
         let hints: BTreeSet<&str> = hints.filter(|hint| Some(*hint) != last_hint).collect();
         let hints = hints.into_iter().map(|hint| format!("hint: {hint}")).collect();
         let before = std::mem::take(&mut self.printed);

@@ -447,30 +447,18 @@ async fn changes_in_an_excluded_folder_reach_their_items_when_it_is_included() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_file_that_is_dragged_over_a_restricted_one_keeps_its_id_and_is_never_open() {
-    for can_declare in [true, false] {
-        let two = TwoFolders::new().await;
-        two.archive.write("secret", b"secret");
-        two.archive.restrict("secret");
-        two.target.sync_with(|pair| pair.memory.is_continuous = true).await;
-        let (dragged, replaced) = (two.team.find("keep"), two.archive.find("secret"));
-        if !can_declare {
-            let route = format!("/sharing/file/{replaced}");
-            for share in [&two.team, &two.archive] {
-                share.proxy.refuse(route.clone(), ErrorCode::PermissionDenied);
-            }
-        }
-        two.drag("keep", "secret");
-        // The source's round leaves it under a temporary name.
-        two.source.sync().await;
-        let files = two.archive.list("file");
-        assert_eq!(files.len(), 1 + usize::from(can_declare));
-        assert!(files.keys().all(|path| two.archive.is_restricted(path)));
-        two.check(&["pay/a", "pay/old/b"], &["secret"]).await;
-        assert_eq!(two.archive.find("secret"), if can_declare { dragged } else { replaced });
-        assert_eq!(two.archive.files()["secret"], b"keep");
-        assert!(two.archive.is_restricted("secret"));
-    }
+async fn a_file_that_is_dragged_over_a_restricted_one_keeps_its_id_and_permissions() {
+    let two = TwoFolders::new().await;
+    two.archive.write("secret", b"secret");
+    two.archive.restrict("secret");
+    two.target.sync_with(|pair| pair.memory.is_continuous = true).await;
+    let dragged = two.team.find("keep");
+    two.drag("keep", "secret");
+    two.source.sync().await;
+    two.check(&["pay/a", "pay/old/b"], &["secret"]).await;
+    assert_eq!(two.archive.find("secret"), dragged);
+    assert_eq!(two.archive.files()["secret"], b"keep");
+    assert!(!two.archive.is_restricted("secret"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -591,14 +579,17 @@ async fn a_swap_with_a_file_in_a_renamed_folder_survives_a_postponed_joint_plan(
     assert_eq!(two.team.find("paid/a"), id);
 }
 
-/// C3: a device sends only what its user did.
+/// C8: an item that no pattern matches is synced.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_drag_does_not_publish_excluded_files() {
+async fn a_dragged_folder_gets_the_patterns_of_its_destination() {
     let mut two = TwoFolders::new().await;
-    two.source.exclude = vec!["*.key".to_owned()];
-    two.source.write("pay/old/x.key", b"private");
+    (two.source.exclude, two.target.exclude) =
+        (vec!["*.key".into(), "*.o".into()], vec!["*.o".into()]);
+    two.source.write("pay/old/x.key", b"key");
+    two.source.write("pay/old/x.o", b"object");
     two.source.sync().await;
     two.drag("pay", "paid");
     two.target.sync().await;
-    assert_eq!(Vec::from_iter(two.archive.files().into_keys()), ["paid/a", "paid/old/b"]);
+    let there = Vec::from_iter(two.archive.files().into_keys());
+    assert_eq!(there, ["paid/a", "paid/old/b", "paid/old/x.key"]);
 }

@@ -89,29 +89,6 @@ async fn a_rejected_step_is_reported_again_but_not_retried() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_only_copy_there_outlives_a_refusal_that_is_remembered() {
-    let share = Share::new().await;
-    let ann = Person::new(&share);
-    ann.write("inbox/report", b"first");
-    ann.write("archive/old", b"old");
-    ann.sync().await;
-    share.deny("archive", "CREATE");
-    fs::remove_file(ann.path("inbox/report")).expect("removed");
-    ann.write("archive/report", b"edited, and saved elsewhere");
-    let mut refused = std::collections::BTreeMap::new();
-    for _ in 0..3 {
-        let (_, outcome) = ann.sync_with(|pair| pair.memory.refused = refused).await;
-        assert!(outcome.failure().is_some());
-        assert!(share.files().contains_key("inbox/report"));
-        refused = outcome.refused;
-        assert_eq!(refused.len(), 1);
-    }
-    share.remove_denial("archive");
-    ann.sync().await;
-    assert_synced(&ann, &share);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_replaced_folder_is_still_detected_after_deferred_deletions() {
     let share = Share::new().await;
     let ann = Person::new(&share);

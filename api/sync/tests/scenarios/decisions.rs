@@ -237,9 +237,8 @@ async fn an_unchecked_folder_frees_only_verified_files_and_stays_unchecked_when_
     folder.share.rename("c/w", "c/z");
     folder.round().await;
     assert_eq!(folder.local(), ["c/v/edited", "c/v/new", "c/x"]);
-    // The never-synced file got a pattern of its own when Ann renamed the folder above it.
     let exclude = folder.ann.state().filters().expect("read").exclude;
-    assert_eq!(exclude, ["/c/v", "/films", "/c/z", "/c/v/new"]);
+    assert_eq!(exclude, ["/c/v", "/films", "/c/z"]);
     fs::remove_dir_all(folder.ann.path("c/v")).expect("removed");
     folder.uncheck(&[]);
     folder.round().await;

@@ -273,3 +273,22 @@ async fn a_round_stores_nothing_about_a_folder_that_takes_the_path_meanwhile() {
     assert_eq!(Vec::from_iter(ann.files().into_keys()), ["kept", "new"]);
     assert!(interrupted.is_err_and(|failure| failure.is_folder_missing()));
 }
+
+/// C8: only a mass deletion of content that the share has nowhere else raises a question.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn deleting_the_originals_of_synced_copies_needs_no_confirmation() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    let names = || (0..22).map(|number| format!("photo {number}"));
+    for (name, folder) in names().flat_map(|it| [(it.clone(), "import"), (it, "album")]) {
+        ann.write(&format!("{folder}/{name}"), name.as_bytes());
+    }
+    ann.sync().await;
+    for (folder, held) in [("import", 0), ("album", 22)] {
+        names().for_each(|name| {
+            fs::remove_file(ann.path(&format!("{folder}/{name}"))).expect("removed")
+        });
+        let (_, outcome) = ann.sync_with(|_| ()).await;
+        assert_eq!((outcome.held.files, share.list("file").len()), (held, 22), "{folder}");
+    }
+}

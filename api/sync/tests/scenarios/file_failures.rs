@@ -211,33 +211,18 @@ async fn a_name_taken_by_a_hidden_item_is_tried_twice_and_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_file_whose_new_name_is_taken_is_kept_under_the_old_one() {
-    let share = Share::new().await;
-    let ann = Person::new(&share);
-    ann.write("old/x", b"first");
-    share.write("new/x", b"theirs");
-    share.deny("new/x", "READ");
-    ann.sync().await;
-    std::fs::remove_file(ann.path("old/x")).expect("removed");
-    ann.write("new/x", b"mine, edited");
-    let (_, outcome) = ann.sync_with(|_| ()).await;
-    assert!(outcome.failure().is_some());
-    assert!(share.files().contains_key("old/x"), "others have no other copy");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_file_rejected_at_its_new_path_is_kept_at_the_old_one() {
+async fn a_deletion_does_not_wait_for_a_new_file_that_is_refused() {
     let share = Share::new().await;
     let ann = Person::new(&share);
     ann.write("inbox/report", b"first");
-    ann.write("archive/x", b"x");
+    ann.write("inbox/x", b"x");
     ann.sync().await;
     std::fs::remove_file(ann.path("inbox/report")).expect("removed");
-    ann.write("archive/report", &noise(25, 2_000));
+    ann.write("inbox/video", &noise(25, 2_000));
     share.set_room(Some(1_000));
     let (_, outcome) = ann.sync_with(|_| ()).await;
-    assert_eq!(outcome.problems.len(), 2, "{:?}", outcome.problems);
-    assert!(share.files().contains_key("inbox/report"), "others have no other copy");
+    assert_eq!(outcome.problems.len(), 1, "{:?}", outcome.problems);
+    assert_eq!(Vec::from_iter(share.files().into_keys()), ["inbox/x"]);
     share.set_room(None);
     ann.sync().await;
     assert_synced(&ann, &share);

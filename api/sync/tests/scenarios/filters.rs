@@ -4,11 +4,22 @@ use std::fs;
 use std::time::{Duration, UNIX_EPOCH};
 
 use api_sync_engine::failure::Exit;
+use api_sync_engine::folder::{KeptChoice, SkipCause};
 use api_sync_engine::reconcile::pair::{FilterChange, Pair};
-use api_sync_engine::state::Edit;
 use api_types::v1::error::ErrorCode;
 
 use super::{Person, Share, assert_synced};
+
+/// Syncs, and returns the items that are not synced.
+async fn waiting(person: &Person) -> Vec<(String, SkipCause)> {
+    let (_, outcome) = person.sync_with(|_| ()).await;
+    outcome.waiting(&person.root).into_iter().map(|it| (it.path, it.cause)).collect()
+}
+
+fn decide(person: &Person, upload: bool) {
+    let choice = KeptChoice { upload, ..KeptChoice::default() };
+    choice.store(&person.pair(), &person.state()).expect("an item is kept");
+}
 
 fn without_flags(pair: &mut Pair) {
     pair.filters = FilterChange::default();
@@ -102,25 +113,27 @@ async fn leftovers_keep_no_folder_from_being_deleted_on_either_side() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_rename_of_their_folder_publishes_excluded_files() {
+async fn a_colleagues_rename_keeps_excluded_files_local_and_an_own_one_does_not() {
     let share = Share::new().await;
     let mut ann = Person::new(&share);
-    ann.exclude = vec!["a/private".to_owned()];
-    ann.write("a/x", b"x");
-    ann.write("a/private/y", b"y");
+    ann.exclude = vec!["a/private".to_owned(), "o/build".to_owned()];
+    for path in ["a/x", "a/private/y", "o/build/z"] {
+        ann.write(path, b"x");
+    }
     ann.sync().await;
-    let renames = [("a", "m", true), ("m", "n", true), ("n", "b", false), ("b", "c", false)];
-    for (from, to, is_own) in renames {
+    for (from, to, is_own) in [("a", "b", false), ("b", "m", true), ("m", "c", false)] {
         if is_own {
             ann.rename(from, to);
         } else {
             share.rename(from, to);
         }
-        ann.sync().await;
+        assert_eq!(waiting(&ann).await, [(format!("{to}/private"), SkipCause::FormerlyIgnored)]);
         assert_eq!(Vec::from_iter(share.files().into_keys()), [format!("{to}/x")]);
     }
-    ann.sync_with(|pair| pair.filters.exclude = Some(Vec::new())).await;
-    assert_eq!(Vec::from_iter(share.files().into_keys()), ["c/private/y", "c/x"]);
+    ann.rename("o", "p");
+    decide(&ann, true);
+    assert_eq!(waiting(&ann).await, []);
+    assert_eq!(Vec::from_iter(share.files().into_keys()), ["c/private/y", "c/x", "p/build/z"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -136,11 +149,11 @@ async fn an_interrupted_eviction_deletes_nothing_on_the_server() {
     assert_eq!(Vec::from_iter(share.files().into_keys()), ["a/x", "a/y"]);
 }
 
-/// C3: a device sends only what its user did.
+/// C3 and C8: a device sends what its user's own change includes, and nothing else unasked.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_change_of_the_ignore_file_publishes_ignored_files() {
+async fn only_a_colleagues_change_of_the_ignore_file_waits_for_a_choice() {
     const FILE: &str = ".scaidriveignore";
-    for change in ["deleted", "replaced", "conflict", "missing", "truncated", "checkout"] {
+    for change in ["deleted", "replaced", "conflict", "missing", "checkout", "exception"] {
         let share = Share::new().await;
         let ann = Person::new(&share);
         ann.write("d/synced.key", b"old");
@@ -153,9 +166,9 @@ async fn no_change_of_the_ignore_file_publishes_ignored_files() {
             "deleted" => {
                 share.delete(FILE);
             }
-            "missing" => ann.rename(FILE, ".scaidriveignore~"),
+            "missing" => fs::remove_file(ann.path(FILE)).expect("removed"),
             "checkout" => ann.write(FILE, b"*.o\n"),
-            "truncated" => ann.write(FILE, b""),
+            "exception" => ann.write(FILE, b"*.key\n!/d/*.key\n"),
             _ => {
                 share.write(FILE, b"*.o\n");
             }
@@ -166,13 +179,17 @@ async fn no_change_of_the_ignore_file_publishes_ignored_files() {
         ann.write("d/synced.key", b"edited");
         ann.sync_with(|pair| pair.filters.exclude = Some(vec!["*.tmp".to_owned()])).await;
         // It passes empty lists, as a service with `--reset-filters` does.
-        ann.sync_with(|_| ()).await;
-        assert!(!share.files().contains_key("d/private.key"), "{change}");
+        let listed = waiting(&ann).await;
         assert_eq!(share.files()["d/synced.key"], ann.files()["d/synced.key"], "{change}");
-        let mut filters = ann.state().filters().expect("read");
-        assert_eq!(std::mem::take(&mut filters.followed), ["/d/private.key"], "{change}");
-        ann.state().write(&[Edit::Filters(filters)]).expect("written");
-        ann.sync_with(|_| ()).await;
+        assert_eq!(ann.state().filters().expect("read").exclude, [""; 0], "{change}");
+        if ["deleted", "replaced", "conflict"].contains(&change) {
+            assert_eq!(listed, [("d/private.key".into(), SkipCause::FormerlyIgnored)], "{change}");
+            decide(&ann, false);
+            assert_eq!(waiting(&ann).await, [("d/private.key".into(), SkipCause::KeptLocal)]);
+            assert!(!share.files().contains_key("d/private.key"), "{change}");
+            decide(&ann, true);
+        }
+        assert_eq!(waiting(&ann).await, [], "{change}");
         assert!(share.files().contains_key("d/private.key"), "{change}");
     }
 }
@@ -192,7 +209,7 @@ async fn an_older_file_replaces_newer_content_with_a_warning() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_ignore_file_in_a_subfolder_applies_and_its_removal_publishes_nothing() {
+async fn an_ignore_file_in_a_subfolder_applies_until_the_user_removes_it() {
     for is_own in [true, false] {
         let share = Share::new().await;
         let ann = Person::new(&share);
@@ -210,7 +227,7 @@ async fn an_ignore_file_in_a_subfolder_applies_and_its_removal_publishes_nothing
         assert_eq!(Vec::from_iter(share.files().into_keys()), ["e/.scaidriveignore", "e/x"]);
         fs::remove_file(ann.path("e/.scaidriveignore")).unwrap();
         ann.sync().await;
-        assert_eq!(Vec::from_iter(share.files().into_keys()), ["e/x"]);
+        assert_eq!(Vec::from_iter(share.files().into_keys()), ["e/a.key", "e/x"]);
     }
 }
 

@@ -144,3 +144,22 @@ async fn the_deletion_of_a_restricted_file_restricts_only_its_own_content() {
     let restricted = share.files().into_keys().filter(|path| share.is_restricted(path));
     assert_eq!(Vec::from_iter(restricted), ["pay.txt.bak"]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restricted_content_that_comes_back_as_a_copy_is_restricted_again() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    for name in ["pay", "scan", "keep"] {
+        ann.write(name, b"salaries");
+    }
+    ann.sync().await;
+    for name in ["pay", "scan"] {
+        share.restrict(name);
+        fs::remove_file(ann.path(name)).expect("removed");
+    }
+    ann.sync().await;
+    ann.write("pay", b"salaries");
+    ann.write("scan", b"a recipe");
+    ann.sync().await;
+    assert_eq!(["pay", "scan"].map(|path| share.is_restricted(path)), [true, false]);
+}

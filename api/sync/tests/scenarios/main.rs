@@ -14,6 +14,7 @@ mod first_snapshot;
 mod folder_times;
 mod identity;
 mod node;
+mod open_documents;
 mod overlap;
 mod parts;
 mod person;

@@ -95,7 +95,6 @@ async fn a_failure_in_one_queued_slice_is_reported_and_holds_up_no_other() {
     assert_eq!((figures.files, outcome.problems.len()), (3, 1), "{:?}", outcome.problems);
     let failed = outcome.problems[0].path.as_deref().expect("it names the file").to_owned();
     assert!(!share.files().contains_key(&failed));
-    assert_eq!(Vec::from_iter(ann.state().unsent().expect("read").paths), [failed]);
     assert_eq!(ann.sync().await.files, 1);
     assert_synced(&ann, &share);
 }

@@ -122,26 +122,20 @@ async fn an_older_server_causes_no_question_inside_a_share() {
 
 #[tokio::test]
 async fn a_dragged_file_stays_private_however_it_is_saved() {
-    for (is_asked_first, backup, name) in
-        [(false, None, "a.txt"), (true, Some("public/a.bak"), "a.txt"), (true, None, "b.txt")]
-    {
+    for backup in [None, Some("public/a.bak")] {
         let (share, ann) = scene(&["a.txt"]).await;
-        let (id, path) = (share.find("a.txt"), format!("public/{name}"));
+        let (id, path) = (share.find("a.txt"), "public/a.txt");
         ann.rename("a.txt", "public/a.txt");
-        if is_asked_first {
-            one_question(&ann, &["public/a.txt"]).await;
-        }
+        one_question(&ann, &[path]).await;
         ann.write("public/draft", b"secret");
         backup.iter().for_each(|backup| ann.rename("public/a.txt", backup));
         ann.rename("public/draft", "public/a.txt");
-        ann.rename("public/a.txt", &path);
-        let question = one_question(&ann, &[&path]).await;
+        let question = one_question(&ann, &[path]).await;
         assert_eq!(on_server(&share), ["a.txt"]);
         assert!(answer(&ann, &question, false));
         assert_eq!(ask(&ann).await, []);
         assert!(on_server(&share).iter().all(|it| !it.contains('/')));
-        assert_eq!(share.files()[name], b"secret");
-        assert_eq!(share.find(name) == id, name == "a.txt");
+        assert_eq!((share.find("a.txt"), &share.files()["a.txt"][..]), (id, &b"secret"[..]));
     }
 }
 
@@ -198,4 +192,45 @@ async fn changes_to_deleted_items_stay_in_their_dragged_folder() {
     assert_synced(&ann, &share);
     assert_eq!(on_server(&share), changed);
     assert_eq!(["public/d/a", "public/d/e/b", "public/d/f"].map(|path| share.find(path)), ids);
+}
+
+/// C8: only a real move raises a question.
+#[tokio::test]
+async fn a_namesake_of_a_deleted_file_is_a_new_file() {
+    let (share, ann) = scene(&["hr/notes.txt", "hr/keep"]).await;
+    share.restrict("hr/notes.txt");
+    ann.sync().await;
+    ann.write("public/notes.txt", b"leads");
+    fs::remove_file(ann.path("hr/notes.txt")).expect("removed");
+    assert_eq!(ask(&ann).await, []);
+    ann.write("hr/notes.txt", b"agenda");
+    assert_eq!(ask(&ann).await, []);
+    assert_eq!(on_server(&share), ["hr/keep", "hr/notes.txt", "public/notes.txt"]);
+    assert!(!share.is_restricted("public/notes.txt") && !share.is_restricted("hr/notes.txt"));
+}
+
+#[tokio::test]
+async fn an_unsent_edit_follows_a_colleagues_move_to_new_readers_only_if_allowed() {
+    for allow in [true, false] {
+        let (share, ann) = scene(&["hr/pay", "hr/unchanged", "hr/keep", "public/out"]).await;
+        for path in ["hr/pay", "public/out"] {
+            ann.write(path, b"edit");
+        }
+        for (from, to) in
+            [("hr/pay", "public/pay"), ("hr/unchanged", "public/u"), ("public/out", "out")]
+        {
+            share.rename(from, to);
+        }
+        let question = one_question(&ann, &["hr/pay"]).await;
+        assert!(question.is_incoming && question.change.gaining.has_links);
+        assert_eq!(
+            (&share.files()["public/pay"][..], &share.files()["out"][..]),
+            (&b"hr/pay"[..], &b"edit"[..])
+        );
+        assert!(answer(&ann, &question, allow));
+        assert_eq!(ask(&ann).await, []);
+        assert_synced(&ann, &share);
+        assert_eq!(share.files()["public/pay"] == b"edit", allow);
+        assert_eq!(share.files().get("hr/pay").is_some_and(|it| it == b"edit"), !allow);
+    }
 }

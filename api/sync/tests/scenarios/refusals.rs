@@ -48,27 +48,6 @@ async fn an_edit_in_a_folder_that_became_inaccessible_is_kept_and_the_cause_is_n
     assert!(lines.len() == 1 && lines[0].contains("cannot access"), "{lines:?}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_deletion_waits_for_its_possible_replacement_but_not_when_it_makes_room() {
-    let share = Share::new().await;
-    let ann = Person::new(&share);
-    for name in ["draft", "old", "z"] {
-        ann.write(name, name.as_bytes());
-    }
-    ann.sync().await;
-    share.set_room(Some(1_000));
-    ann.write("final", &noise(6, 2_000));
-    fs::remove_file(ann.path("draft")).expect("removed");
-    ann.sync_with(|_| ()).await;
-    fs::remove_file(ann.path("old")).expect("removed");
-    let (_, outcome) = ann.sync_with(|_| ()).await;
-    assert_eq!(share.files().into_keys().collect::<Vec<_>>(), ["draft", "z"]);
-    assert!(outcome.problems[1].line().contains("final may be its replacement"), "{outcome:?}");
-    share.set_room(None);
-    ann.sync().await;
-    assert_synced(&ann, &share);
-}
-
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_link_in_the_way_of_a_move_holds_up_that_item_only() {

@@ -32,7 +32,7 @@ pub struct Lock {
     pub expires_at: Time,
 }
 
-/// What took a lock: a user, a WebDAV client or an office editor.
+/// What took a lock: a user, a WebDAV client, an office editor or a sync client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -40,6 +40,9 @@ pub enum LockSource {
     Manual,
     Webdav,
     Editor,
+    /// A sync client whose user has the file open. It blocks nothing, and only the routes for open
+    /// files list it.
+    Sync,
     /// A value from a later server. No server sends or accepts this variant.
     #[serde(skip_deserializing)]
     Unknown,

@@ -58,3 +58,75 @@ pub struct RestrictionOrigin {
     /// The predecessor's current name.
     pub predecessor_name: Option<String>,
 }
+
+/// An item whose restrictions the server carried over from another item.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct CarriedRestriction {
+    pub resource_type: super::ResourceType,
+    pub resource_id: String,
+    /// The item's path in its share.
+    pub path: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
+    pub reason: CarryReason,
+    pub carried_over_at: crate::Time,
+    /// The current name of the other item. Null if it is unknown, purged, or hidden from the caller.
+    pub predecessor_name: Option<String>,
+    /// Whether the item may also have entries from elsewhere, which a release removes too.
+    pub has_other_entries: bool,
+    /// Whether the caller has MANAGE_PERMISSIONS on the item.
+    pub can_release: bool,
+}
+
+impl CarriedRestriction {
+    pub fn new(
+        (resource_type, resource_id): (super::ResourceType, String),
+        path: String,
+        reason: CarryReason,
+        carried_over_at: crate::Time,
+    ) -> Self {
+        Self {
+            resource_type,
+            resource_id,
+            path,
+            reason,
+            carried_over_at,
+            predecessor_name: None,
+            has_other_entries: false,
+            can_release: false,
+        }
+    }
+}
+
+/// `content`: it has the other item's content. `backup`: it is named as its backup, temporary file
+/// or conflict copy. `path`: a WebDAV client wrote it to the other item's path. `guess`: a release
+/// up to 0.5.0 restricted it, for which a similar name or a neighbour was enough.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum CarryReason {
+    Content,
+    Backup,
+    Path,
+    Guess,
+    /// A value from a later server. No server sends or accepts this variant.
+    #[serde(skip_deserializing)]
+    Unknown,
+}
+
+/// One page of the items whose restrictions were carried over, ordered by path.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct CarriedRestrictionList {
+    pub items: Vec<CarriedRestriction>,
+    pub total: u64,
+}
+
+/// The items that get the permissions of their folders.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ReleaseRestrictions {
+    /// The ids of files and folders.
+    #[schema(max_items = 1000)]
+    pub ids: Vec<String>,
+}

@@ -158,7 +158,11 @@ impl LinkBoundary {
 }
 
 /// Returns whether a folder is in a target into which a connector imports permissions, or did.
-fn is_imported(tables: &dyn Reader, tenant: TenantId, chain: &Chain) -> Result<bool, TableError> {
+pub fn is_imported(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    chain: &Chain,
+) -> Result<bool, TableError> {
     let root = Target::Share(chain.share_id);
     let folders: Vec<_> = chain.items.iter().map(|it| Target::Item(it.0)).chain([root]).collect();
     for (key, row) in table::all::<Connectors>(tables, &(tenant,))? {

@@ -47,6 +47,7 @@ pub use explain::{Explained, Reason, explain};
 pub use exposure::ExposureCheck;
 pub(crate) use exposure::link_visitor;
 pub use filter::{FilterCache, FolderFilter};
+pub use link_boundary::is_imported;
 
 use filter::AclReader;
 use overrides::Overrides;

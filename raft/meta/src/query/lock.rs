@@ -31,6 +31,13 @@ pub enum LockSelection {
     WithDescendants,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LockKind {
+    Blocking,
+    OpenMark,
+    Any,
+}
+
 /// Lists unexpired locks, nearest first. Requires READ on the target, and omits descendants that
 /// the viewer may not read.
 ///
@@ -42,6 +49,19 @@ pub fn list(
     target: Target,
     selection: LockSelection,
 ) -> Result<Vec<LockView>, Denied> {
+    list_of(tables, viewer, (target, selection), LockKind::Blocking)
+}
+
+/// Like [`list`], for the locks of one kind.
+///
+/// # Errors
+/// As [`list`].
+pub fn list_of(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (target, selection): (Target, LockSelection),
+    kind: LockKind,
+) -> Result<Vec<LockView>, Denied> {
     let chain = match target {
         Target::Share(share) => denied::readable_root(tables, viewer, share)?,
         Target::Item(id) => denied::live(tables, viewer, id)?,
@@ -50,6 +70,7 @@ pub fn list(
     else {
         return Ok(Vec::new());
     };
+    let locks = locks.of_kind(kind);
     let below = match selection {
         LockSelection::Covering => Vec::new(),
         LockSelection::WithChildren => locks.on_children(target)?,
@@ -133,6 +154,7 @@ pub struct ShareLocks<'a> {
     tenant: TenantId,
     share: ShareId,
     now: Timestamp,
+    kind: LockKind,
 }
 
 impl<'a> ShareLocks<'a> {
@@ -144,11 +166,22 @@ impl<'a> ShareLocks<'a> {
         now: Timestamp,
     ) -> Result<Option<Self>, TableError> {
         let is_empty = table::some::<Locks>(tables, &(tenant, share), 1)?.is_empty();
-        Ok((!is_empty).then_some(Self { tables, tenant, share, now }))
+        Ok((!is_empty).then_some(Self { tables, tenant, share, now, kind: LockKind::Blocking }))
+    }
+
+    /// Reads this kind instead of the blocking locks.
+    #[must_use]
+    pub const fn of_kind(self, kind: LockKind) -> Self {
+        Self { kind, ..self }
     }
 
     fn unexpired(&self, prefix: &impl table::Key) -> Result<Vec<FileLock>, TableError> {
-        let rows = table::all::<Locks>(self.tables, prefix)?;
+        let mut rows = table::all::<Locks>(self.tables, prefix)?;
+        rows.retain(|(_, lock)| match self.kind {
+            LockKind::Blocking => !lock.is_open_mark(),
+            LockKind::OpenMark => lock.is_open_mark(),
+            LockKind::Any => true,
+        });
         let has_tokens = !rows.is_empty()
             && !table::some::<TokenLocks>(self.tables, &(self.tenant, self.share), 1)?.is_empty();
         let mut locks = Vec::new();

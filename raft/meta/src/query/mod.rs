@@ -12,6 +12,7 @@ pub mod belonging;
 pub mod brand;
 pub mod budget;
 mod cache;
+pub mod carried;
 pub mod catalog;
 pub mod certificate;
 pub mod children;

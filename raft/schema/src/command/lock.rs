@@ -30,6 +30,10 @@ commands! {
         EditorLock { file: FileId, id: String, action: EditorAction } -> (), feature_level 2,
             by User, escalates_to Nothing, tenant_alive ViaCaller, guests IfPermitted,
             scoped_tokens Refused;
+        /// Sets, renews or removes the caller's open mark on a file. Requires WRITE.
+        MarkOpen { file: FileId, is_open: bool } -> (), feature_level 6, by User,
+            escalates_to Nothing, tenant_alive ViaCaller, guests IfPermitted,
+            scoped_tokens Refused;
     }
 }
 

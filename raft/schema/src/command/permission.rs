@@ -33,6 +33,10 @@ commands! {
         /// Writes audit events for reads in which an administrator bypassed the ACLs.
         RecordOverrides { overrides: Vec<AclOverride> } -> (), feature_level 1, by User,
             escalates_to Nothing, tenant_alive ViaCaller, guests Refused, scoped_tokens Refused;
+        /// Gives items whose restrictions were carried over the permissions of their folders.
+        ReleaseRestrictions { share: node_base::ShareId, items: Vec<crate::table::item::ItemId> }
+            -> (), feature_level 6, by User, escalates_to Nothing, tenant_alive ViaCaller,
+            guests Refused, scoped_tokens Refused;
     }
 }
 

@@ -88,6 +88,8 @@ pub enum LockOrigin {
     WebDav,
     /// An office editor, with the id that it chose for its session.
     Editor(String),
+    /// A sync client whose user has the file open. Such an *open mark* blocks nothing.
+    OpenMark,
 }
 
 impl FileLock {
@@ -104,6 +106,10 @@ impl FileLock {
         self.origin != LockOrigin::Manual
     }
 
+    pub fn is_open_mark(&self) -> bool {
+        self.origin == LockOrigin::OpenMark
+    }
+
     pub fn is_held_by(&self, user: UserId) -> bool {
         self.holder == user || self.co_editors.contains(&user)
     }
@@ -112,7 +118,7 @@ impl FileLock {
     pub fn editor_id(&self) -> Option<&str> {
         match &self.origin {
             LockOrigin::Editor(id) => Some(id),
-            LockOrigin::Manual | LockOrigin::WebDav => None,
+            LockOrigin::Manual | LockOrigin::WebDav | LockOrigin::OpenMark => None,
         }
     }
 }

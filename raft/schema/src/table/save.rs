@@ -1,7 +1,7 @@
 //! The recent history of file names. Programs save by deleting or renaming a document and creating
 //! another, which must keep the access restrictions of its *predecessor*. Needs feature level 3.
 
-use node_base::{ConnectorId, Duration, ShareId, TenantId, Timestamp, UserId};
+use node_base::{ConnectorId, Duration, ShareId, TenantId, Timestamp, UserId, feature};
 use serde::{Deserialize, Serialize};
 
 use super::acl::Target;
@@ -9,10 +9,12 @@ use super::connector::{SourceStamp, SyncRecord};
 use super::item::{ItemId, Items};
 use super::lock::FileLock;
 use super::tables;
+use crate::format::{Initial, Upgrade, Upgraded};
 
 tables! {
     /// By folder and case-folded name. The empty name lists the deleted folders that the folder
     /// itself has replaced or, in a share's root, the restricted files that were just deleted.
+    /// A name after a slash lists the items that WebDAV clients have just moved away from it.
     /// A row may outlive the items that it names until it is next due.
     NameHistories(190, "name_histories"): (TenantId, Target, String) => NameHistory,
         owner Tenant, tenant_archive Exported, on_item copy Nothing, move BuiltIn, restore Nothing;
@@ -24,6 +26,7 @@ tables! {
         on_item copy Nothing, move BuiltIn, restore Nothing;
     /// Kept until the item is purged or a user changes its ACL.
     RestrictionOrigins(192, "restriction_origins"): (TenantId, ItemId) => RestrictionOrigin,
+        in Upgraded<RestrictionOrigin>,
         owner Tenant, tenant_archive Exported, on_item copy Nothing, move Nothing, restore Nothing,
         where deleted_with Items[0, 1];
     /// The next item that was deleted below level 3 and still has to enter its name's history.
@@ -114,4 +117,40 @@ pub struct RestrictionOrigin {
     pub at: Timestamp,
     /// Whether the item has no restrictions of its own from anywhere else.
     pub is_only_source: bool,
+    /// `None` below [`feature::RESTRICTION_FACTS`], where a similar name was enough.
+    pub fact: Option<Fact>,
+}
+
+/// What ties an item to the restricted item whose restrictions it gets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Fact {
+    /// It has that item's content.
+    Content,
+    /// It has one of the [exact names](node_base::name_forms) of a copy of that item.
+    NameForm,
+    /// A client that knows only paths has written it to that item's path.
+    Path,
+}
+
+/// Version 1 of [`RestrictionOrigin`]. Frozen.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RestrictionOriginV1 {
+    predecessor: Option<ItemId>,
+    at: Timestamp,
+    is_only_source: bool,
+}
+
+impl Upgrade for RestrictionOrigin {
+    type Previous = Initial<RestrictionOriginV1>;
+    const LEVEL: u32 = feature::RESTRICTION_FACTS;
+
+    fn upgrade(old: RestrictionOriginV1) -> Self {
+        let RestrictionOriginV1 { predecessor, at, is_only_source } = old;
+        Self { predecessor, at, is_only_source, fact: None }
+    }
+
+    fn downgrade(&self) -> Option<RestrictionOriginV1> {
+        let Self { predecessor, at, is_only_source, fact } = *self;
+        fact.is_none().then_some(RestrictionOriginV1 { predecessor, at, is_only_source })
+    }
 }

@@ -217,5 +217,6 @@ impl SyncFixture {
         }
         lost.or_else(|| checks::exact_result(ledger, view))
             .or_else(|| outcome::check_kept(ledger, view, &device.options))
+            .or_else(|| checks::ordinary_items(ledger, view, &FOLDERS))
     }
 }

@@ -1,14 +1,14 @@
 //! Records the server's state after each batch of changes in a scripted sync test, so that a run in
 //! one share can be compared with a run in several.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use raft_meta::table::item::ItemId;
 use simulator_machine::MachineOptions;
 
 use crate::check::Violation;
 use crate::sync::checks::{IDENTITY, ONE_TREE, differences, violation};
-use crate::sync::ledger::{Ledger, Role, item_of};
+use crate::sync::ledger::{Ledger, Role};
 use crate::sync::server::ServerView;
 use crate::sync::{CONFLICT_MARK, NAMES, Tree};
 
@@ -17,39 +17,22 @@ use crate::sync::{CONFLICT_MARK, NAMES, Tree};
 pub(super) struct Outcome {
     /// Where and when each id was first seen.
     origins: BTreeMap<ItemId, String>,
-    /// The files that the last user could not read after the latest batch.
-    denied: BTreeSet<usize>,
-    states: Vec<BatchState>,
-}
-
-#[derive(Default)]
-struct BatchState {
-    /// Each item's origin and versions.
-    items: Tree,
-    /// Whether a denied file is still denied, for each that got a new id. Other new items may get
-    /// restrictions as a precaution, which need not be the same in both runs.
-    keeps_denial: BTreeMap<String, bool>,
+    /// Each item's origin, versions and readers.
+    states: Vec<Tree>,
 }
 
 impl Outcome {
     pub(super) fn record(&mut self, view: &ServerView) {
-        let (mut state, batch) = (BatchState::default(), self.states.len());
-        let denied_before = std::mem::take(&mut self.denied);
+        let (mut state, batch) = (Tree::new(), self.states.len());
         // A folder at the top has no id if it is a share.
         for (path, id) in view.ids.iter().filter(|(path, _)| path.contains('/')) {
             let is_denied = view.denied[NAMES.len() - 1].contains(path);
-            let item = view.tree[path].as_deref().and_then(item_of);
             let path = without_conflict_times(path);
-            self.denied.extend(item.filter(|_| is_denied));
-            if !self.origins.contains_key(id) && item.is_some_and(|it| denied_before.contains(&it))
-            {
-                state.keeps_denial.insert(path.clone(), is_denied);
-            }
             let origin = self.origins.entry(*id).or_insert(format!("{path} of batch {batch}"));
             let versions = view.versions.iter().filter(|it| it.0 == *id);
             let writes = Vec::from_iter(versions.filter_map(|it| it.1.lines().last())).join(" ");
-            let text = state.items.entry(path).or_default().get_or_insert_default();
-            text.push_str(&format!("{origin} {writes}"));
+            let text = state.entry(path).or_default().get_or_insert_default();
+            text.push_str(&format!("{origin} {writes}{}", if is_denied { " denied" } else { "" }));
         }
         self.states.push(state);
     }
@@ -60,17 +43,11 @@ fn without_conflict_times(path: &str) -> String {
     Vec::from_iter(parts).join(" (conflict)")
 }
 
-/// C7: both runs must have the same paths, ids and versions.
+/// C7: both runs must have the same paths, ids, versions and readers.
 pub(super) fn compare(one: &Outcome, several: &Outcome) -> Option<Violation> {
     one.states.iter().zip(&several.states).enumerate().find_map(|(batch, (one, several))| {
         let summary = format!("after batch {batch}, several shares differ from one");
-        let mut findings = differences(&one.items, &several.items);
-        for (path, _) in one.keeps_denial.iter().filter(|it| *it.1) {
-            if several.keeps_denial.get(path) == Some(&false) {
-                findings.push((path.clone(), "lost its denial".to_owned()));
-            }
-        }
-        violation(ONE_TREE, &summary, &findings)
+        violation(ONE_TREE, &summary, &differences(one, several))
     })
 }
 

@@ -74,7 +74,8 @@ fn new_content_names_its_restricted_origins() {
     for (script, path, expected) in [
         ("mv pay pay.bak; write pay", "pay.bak", "pay"),
         ("write pay.bak", "pay.bak", "pay"),
-        ("rm pay; write open/pay", "open/pay", "pay"),
+        ("rm pay; write open/pay", "open/pay", ""),
+        ("write pay.txt", "pay.txt", ""),
         ("mv menu menu.bak; mv pay menu", "menu", "pay"),
         ("purge board; write board/a; mv board/a b", "b", "board/a"),
         ("purge board; mv board open/c", "open/c", "board"),
@@ -95,25 +96,26 @@ fn new_content_names_its_restricted_origins() {
         let lineage =
             Lineage::new(&trees, departures.iter().map(|it| (it, Stage::New)), is_restricted);
         let found = lineage.of_write(path, !trees.remote.contains_key(path));
-        let found: BTreeSet<&str> = found.iter().map(|it| it.departure.path.as_str()).collect();
+        let found: BTreeSet<&str> = found.iter().map(|it| it.path.as_str()).collect();
         assert_eq!(Vec::from_iter(found).join(" "), expected, "{script}");
     }
 }
 
 #[test]
-fn a_name_is_a_clue_until_the_deletion_is_sent() {
+fn a_path_counts_only_while_an_edit_of_a_lost_item_is_unsent() {
     let mut model = Model::default();
-    model.create(&["pay", "open/"]);
-    let restricted = model.there["pay"].id().to_owned();
-    run(&mut model, "rm pay; write open/pay; write other");
+    model.create(&["pay"]);
+    let (restricted, base) = (model.there["pay"].id().to_owned(), model.trees().base);
+    run(&mut model, "rm pay; sync; write other; write pay");
     let trees = model.trees();
-    let departure = crate::Departure::new(&trees.base, "pay", Cause::Missing);
-    for (stage, expected) in
-        [(Stage::New, [1, 0]), (Stage::Lingering, [1, 0]), (Stage::Past, [0, 0])]
-    {
+    for (cause, stage, expected) in [
+        (Cause::Unlinked, Stage::Lingering, 1),
+        (Cause::Unlinked, Stage::Past, 0),
+        (Cause::Missing, Stage::New, 0),
+    ] {
+        let departure = crate::Departure::new(&base, "pay", cause);
         let lineage =
             Lineage::new(&trees, [(&departure, stage)].into_iter(), |id| id == restricted);
-        let found = ["open/pay", "other"].map(|path| lineage.of_write(path, true).len());
-        assert_eq!(found, expected, "{stage:?}");
+        assert_eq!(lineage.of_write("pay", true).len(), expected, "{cause:?} {stage:?}");
     }
 }

@@ -89,10 +89,6 @@ pub enum Cause {
     ItemGone(String),
 
     MovingTooFast,
-    ReplacementUnsent {
-        path: String,
-        unsent: String,
-    },
     DeletionDenied {
         path: String,
         detail: Message,
@@ -208,9 +204,6 @@ impl Cause {
                  for permission to edit"
             }
             Self::MovingTooFast | Self::RemoteChanged => "sync again",
-            Self::ReplacementUnsent { .. } => {
-                "to delete it anyway, run sync with --once --accept-deletions"
-            }
             Self::DeletionDenied { .. } => {
                 "to remove it from this device only, leave it out with --exclude and then delete it"
             }

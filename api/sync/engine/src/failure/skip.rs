@@ -6,6 +6,12 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SkipCause {
+    /// Its local deletion waits for confirmation.
+    HeldDeletion,
+    /// Its move waits for an answer.
+    HeldMove,
+    /// A colleague's change would upload it, although it was ignored here.
+    FormerlyIgnored,
     /// The user may not make this change.
     NotAllowed,
     Quota,
@@ -23,7 +29,9 @@ pub enum SkipCause {
     NameTaken,
     /// It was renamed to a name that is not synced, and stays on the server.
     Renamed,
-    /// It is locked, open in a program, or keeps changing.
+    /// A colleague's change waits until it is closed.
+    Open,
+    /// It is locked, or keeps changing.
     Busy,
     /// A line of the ignore file is not a valid pattern.
     InvalidPattern,
@@ -31,6 +39,8 @@ pub enum SkipCause {
     BesideSingleFile,
     /// It is at the path of a folder that the user has unchecked.
     Unchecked,
+    /// No pattern matches it, and the user keeps it on this device.
+    KeptLocal,
     /// It holds this program's settings or state.
     OwnFolder,
     /// A symbolic link or a special file.
@@ -65,7 +75,13 @@ impl SkipCause {
 
     /// Whether excluding the item ends the report, and is what a user may want.
     pub fn can_ignore(self) -> bool {
-        self != Self::InvalidPattern
+        self >= Self::NotAllowed
+            && !matches!(self, Self::InvalidPattern | Self::Open | Self::KeptLocal)
+    }
+
+    /// Whether the item waits for the user. The folder is not up to date then.
+    pub fn needs_decision(self) -> bool {
+        self <= Self::Open || self == Self::Unchecked
     }
 }
 

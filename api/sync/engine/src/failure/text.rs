@@ -125,12 +125,6 @@ impl Cause {
             Self::MovingTooFast => {
                 "files and folders are being moved faster than they can be synced".into()
             }
-            Self::ReplacementUnsent { path, unsent } => message!(
-                "{path} was not deleted on the server: {unsent} may be its replacement, and \
-                 could not be uploaded",
-                path,
-                unsent
-            ),
             Self::DeletionDenied { path, detail } => {
                 message!("{detail}; it was not deleted, and is downloaded again", detail)
                     .with_subject(path)

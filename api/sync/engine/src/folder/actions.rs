@@ -12,16 +12,15 @@ use node_base::{Name, NamePolicy, Timestamp};
 use crate::failure::{Cause, Failure, SkipCause};
 use crate::folder::ignore::{self, IgnorePatterns};
 use crate::host::Platform;
-use crate::local::disk::{Kind, Part, Reader};
+use crate::local::disk::{Kind, Part};
 use crate::local::index::CONFLICT_MARK;
 use crate::local::scan;
 use crate::local::trash::Trash;
+use crate::reconcile::kept::KeptChoice;
 use crate::reconcile::outcome::HeldDeletions;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::questions;
 use crate::state::{Edit, State};
-
-const COPY_BYTES: usize = 1 << 20;
 
 /// Ids and paths come from the folder's [`Report`](super::Report).
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,6 +39,8 @@ pub enum Action {
     Ignore { path: String },
     /// Excludes all items with this cause on this device, also those that the report does not list.
     IgnoreAll { cause: SkipCause },
+    /// Uploads items that are kept on this device, or confirms that they stay.
+    DecideKept(KeptChoice),
     /// Replaces the ignore patterns, unless they have changed since they were read.
     SetPatterns(IgnorePatterns),
 }
@@ -82,6 +83,7 @@ pub fn perform(
             let skipped = pair.memory.skipped.iter().filter(|item| item.1 == *cause);
             ignore::add_paths(state, skipped.map(|item| item.0.as_str()))?;
         }
+        Action::DecideKept(choice) => choice.store(pair, state)?,
         Action::SetPatterns(new) => ignore::replace(pair, state, new)?,
     }
     Ok(())
@@ -128,15 +130,8 @@ fn resolve(pair: &Pair, copy: &str, keep: Keep, now: Timestamp) -> Result<(), Fa
 fn overwrite(pair: &Pair, from: &Path, to: &Path, path: &str, trash: &Trash) -> io::Result<()> {
     // The next round removes a partial file that is left behind.
     let part = to.with_file_name(scan::part_name(path, "conflict"));
-    let (source, file) = (Reader::open(&pair.host, from)?, Part::claim(&pair.host, &part, true)?);
-    let (mut buffer, mut size) = (vec![0; COPY_BYTES], 0);
-    while let len @ 1.. = source.read_at(&mut buffer, size)? {
-        file.write_at(&buffer[..len], size)?;
-        size += len as u64;
-    }
     let executable = matches!(pair.host.lookup(to)?, Some(Kind::File { executable: true, .. }));
-    file.finish(size, None, executable, to)?;
-    drop(file);
+    Part::claim(&pair.host, &part, true)?.copy_from(from, executable, to)?;
     trash.put(to, path)?;
     pair.host.rename_no_replace(&part, to)
 }

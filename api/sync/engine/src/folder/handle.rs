@@ -101,6 +101,7 @@ fn is_offered(report: &Report, action: &Action) -> bool {
         }
         Action::ApplyDeletions { .. }
         | Action::RestoreDeletions { .. }
+        | Action::DecideKept(_)
         | Action::SetPatterns(_) => true,
     }
 }

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use api_sync_core::{Base, is_within, join};
 use node_base::NamePolicy;
 
-use crate::failure::{Cause, Failure};
+use crate::failure::{Cause, Failure, SkipCause};
 use crate::folder::known::KnownFolder;
 use crate::folder::open::SyncedFolder;
 use crate::folder::report::{Report, SyncState};
@@ -117,10 +117,10 @@ impl ItemStates {
         let slot = self.slot.lock();
         let open = slot.as_ref().and_then(|open| Some((open, open.state.upgrade()?)));
         let (mut exclude, mut has_defaults, mut stored) = (known.exclude.clone(), true, None);
-        let mut others = IgnoreFiles::default();
+        let (mut others, mut kept) = (IgnoreFiles::default(), BTreeMap::new());
         if let Some((open, state)) = &open {
             let filters = state.filters()?;
-            others = *filters.other_ignore_files;
+            (others, kept) = (*filters.other_ignore_files, filters.kept);
             (exclude, has_defaults) = (filters.exclude, !filters.no_default_excludes);
             if matches!(report.state, SyncState::Syncing | SyncState::UpToDate) {
                 let changed = open.is_scanned.then(|| state.changed_folders()).transpose()?;
@@ -133,6 +133,7 @@ impl ItemStates {
                 .for_single_file(known.file_name.as_deref())
                 .skipping_leftovers(has_defaults);
         selection.ignore_others(&others);
+        selection.kept = kept.into_iter().filter(|(_, is_decided)| *is_decided).collect();
         if let Ok(Some(bytes)) = ignored {
             selection.ignore(&decode_patterns(&bytes));
         }
@@ -151,7 +152,8 @@ impl ItemStates {
 fn problem_paths(report: &Report) -> BTreeSet<String> {
     let conflicts = report.conflicts.iter().flat_map(|it| [&it.path, &it.copy]);
     let held = report.held.iter().flat_map(|held| &held.paths);
-    conflicts.chain(held).chain(report.skipped.iter().map(|it| &it.path)).cloned().collect()
+    let skipped = report.skipped.iter().filter(|it| it.cause != SkipCause::KeptLocal);
+    conflicts.chain(held).chain(skipped.map(|it| &it.path)).cloned().collect()
 }
 
 /// Whether `paths` has the path itself or one below it.

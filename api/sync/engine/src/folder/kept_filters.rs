@@ -49,7 +49,8 @@ pub(super) fn discard(host: &Host, record: &Record) {
 
 /// Call this before the state of `record` is deleted.
 pub(super) fn keep(host: &Host, record: &Record, filters: Filters) -> Result<(), Failure> {
-    if filters.exclude.is_empty() && filters.select.is_empty() && filters.ignore_file.is_none() {
+    let has_lists = filters.exclude.len() + filters.select.len() + filters.kept.len() > 0;
+    if !has_lists && filters.ignore_file.is_none() {
         return Ok(());
     }
     let (home, file) = (home(host)?, file_of(host, record)?);
@@ -63,7 +64,12 @@ pub(super) fn keep(host: &Host, record: &Record, filters: Filters) -> Result<(),
 /// Returns the filters of the last round, which the folder's summary repeats.
 pub(super) fn read_summary(registry: &Registry, id: &str) -> Filters {
     let last = status::read(&registry.host, &registry.file(id, "json")).unwrap_or_default();
-    from_lists(FilterLists { exclude: last.exclude, select: last.select })
+    from_lists(lists_of(last))
+}
+
+fn lists_of(last: status::FolderStatus) -> FilterLists {
+    let kept = last.kept.iter().map(|path| pattern_for(path));
+    FilterLists { exclude: last.exclude.into_iter().chain(kept).collect(), select: last.select }
 }
 
 fn from_lists(lists: FilterLists) -> Filters {
@@ -166,6 +172,7 @@ fn restore(
             current.other_ignore_files.clone_from(&filters.other_ignore_files);
         }
         current.followed.extend_from_slice(&filters.followed);
+        current.kept.extend(filters.kept.clone());
         for pattern in patterns(host, root, policy, filters)? {
             if !current.exclude.contains(&pattern) {
                 current.exclude.push(pattern);
@@ -204,7 +211,7 @@ fn overlapping<'a>(
         let top = other.root().filter(|it| it.starts_with(root) || root.starts_with(it));
         if let Some(top) = top.filter(|_| other.is_in_place(host)) {
             let last = status::read(host, &registry.file(&other.id, "json")).unwrap_or_default();
-            found.push((top, FilterLists { exclude: last.exclude, select: last.select }));
+            found.push((top, lists_of(last)));
         }
     }
     for top in root.ancestors() {

@@ -9,7 +9,7 @@ use api_language::{Message, message};
 use node_base::Timestamp;
 use node_world::World;
 
-use crate::failure::Failure;
+use crate::failure::{Failure, SkipCause};
 use crate::folder::access::Access;
 use crate::folder::known::KnownFolder;
 use crate::folder::neighbours::{self, Containers};
@@ -17,13 +17,14 @@ use crate::folder::registry::{Record, Registry, identity, push_latest};
 use crate::folder::target::{self, Target};
 use crate::folder::{check, claim, kept_filters, stopped, wipe};
 use crate::host::Host;
+use crate::local::scan::SkippedItem;
 use crate::reconcile::arrivals::siblings;
 use crate::reconcile::outcome::Outcome;
 use crate::reconcile::pair::{Memory, MovePolicy, Pair, SLICE_ENTRIES};
 use crate::reconcile::sync;
 use crate::remote::device::Device;
 use crate::remote::feed::SingleFile;
-use crate::state::status::{FolderStatus, LISTED_MAX, Refused, StatusFile};
+use crate::state::status::{FolderStatus, LISTED_MAX, Refused, StatusFile, WaitingItem};
 use crate::state::{Edit, SMALL_CACHE_BYTES, State};
 use crate::transfer::engine::Engine;
 use crate::transfer::scope::Scope;
@@ -271,28 +272,44 @@ impl SyncedFolder {
         let refused = outcome.refusals.iter().take(LISTED_MAX);
         let refused =
             refused.map(|(path, why)| Refused { path: path.clone(), reason: why.clone() });
-        let waiting = outcome.problems.iter().filter_map(|problem| {
-            let path = problem.path.as_deref().filter(|it| !outcome.refusals.contains_key(*it))?;
-            Some(Refused { path: path.to_owned(), reason: problem.line() })
+        let all = outcome.waiting(&self.pair.root);
+        let groups = all.chunk_by(|a, b| a.cause == b.cause);
+        let items = Vec::from_iter(groups.flat_map(|it| it.iter().take(LISTED_MAX)).map(|it| {
+            let reason =
+                it.reason.without_subject(&it.path).unwrap_or(it.reason.clone()).to_string();
+            let remedy = it.cause.remedy().to_owned();
+            WaitingItem { path: it.path.clone(), cause: it.cause, reason, remedy }
+        }));
+        let paths =
+            |cause| items.iter().filter(|it| it.cause == cause).map(|it| it.path.clone()).collect();
+        let waiting = all.iter().filter(|it| {
+            (it.cause.needs_decision() || it.cause == SkipCause::Busy)
+                && it.cause > SkipCause::HeldMove
+                && !outcome.refusals.contains_key(&it.path)
         });
-        let misnamed = outcome.misnamed().map(|it| Refused {
-            path: it.path.clone(),
-            reason: format!("{}: {}", it.path, it.reason),
+        let waiting = waiting.map(|SkippedItem { path, reason, .. }| Refused {
+            path: path.clone(),
+            reason: if reason.contains(&**path) {
+                reason.to_string()
+            } else {
+                format!("{path}: {reason}")
+            },
         });
         let filters = self.state.filters()?;
-        let held_moves = outcome.questions.iter().flat_map(|question| &question.paths);
         let elsewhere = outcome.elsewhere.iter().take(LISTED_MAX);
         self.status_file.write(&FolderStatus {
             last_sync_ms: Some(now.millis()),
             pending: (outcome.problems.len() + outcome.transferring)
                 .max(outcome.is_unfinished.into()),
-            held_deletions: listed(&outcome.held.paths),
-            held_moves: held_moves.take(LISTED_MAX).cloned().collect(),
+            held_deletions: paths(SkipCause::HeldDeletion),
+            held_moves: paths(SkipCause::HeldMove),
             refused: refused.collect(),
-            waiting: waiting.chain(misnamed).take(LISTED_MAX).collect(),
+            waiting: waiting.take(LISTED_MAX).collect(),
+            items,
             conflicts: listed(&outcome.copies),
             select: filters.select.into_iter().map(|folder| folder.path).collect(),
             exclude: filters.exclude,
+            kept: filters.kept.into_keys().collect(),
             elsewhere: elsewhere.map(|(at, to)| (at.clone(), to.display().to_string())).collect(),
             ..names(&record)
         })

@@ -16,7 +16,7 @@ use crate::folder::item_states::StateSlot;
 use crate::folder::open::SyncedFolder;
 use crate::folder::rate::RateMeter;
 use crate::folder::read_only::ReadOnlyFiles;
-use crate::folder::report::{Event, Progress, Report, SyncState};
+use crate::folder::report::{Event, Progress, Report, Skipped, SyncState};
 use crate::folder::rounds::Frontend;
 use crate::folder::synced_change::SyncedChange;
 use crate::folder::{describe, selection};
@@ -228,11 +228,10 @@ impl Frontend for Publisher {
                 Action::AnswerMove { id, .. } => report.questions.retain(|it| it.id != *id),
                 Action::Resolve { copy, .. } => report.conflicts.retain(|it| it.copy != *copy),
                 Action::Rename { path, .. } | Action::Ignore { path } => {
-                    for item in report.skipped.extract_if(.., |it| it.path == *path) {
-                        let count = report.skipped_counts.entry(item.cause).or_default();
-                        *count = count.saturating_sub(1);
-                    }
-                    report.skipped_counts.retain(|_, count| *count > 0);
+                    remove_skipped(report, |it| it.path == *path);
+                }
+                Action::DecideKept(choice) => {
+                    remove_skipped(report, |it| choice.covers(&it.path, it.cause));
                 }
                 Action::IgnoreAll { cause } => {
                     report.skipped.retain(|it| it.cause != *cause);
@@ -244,4 +243,12 @@ impl Frontend for Publisher {
             describe::filters(report, &folder.state);
         });
     }
+}
+
+fn remove_skipped(report: &mut Report, is_settled: impl Fn(&Skipped) -> bool) {
+    for item in report.skipped.extract_if(.., |it| is_settled(it)) {
+        let count = report.skipped_counts.entry(item.cause).or_default();
+        *count = count.saturating_sub(1);
+    }
+    report.skipped_counts.retain(|_, count| *count > 0);
 }

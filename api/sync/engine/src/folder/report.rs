@@ -130,8 +130,8 @@ impl From<SkipCause> for SkipReason {
             SkipCause::Quota => Self::Quota,
             SkipCause::Refused => Self::Refused,
             SkipCause::Failed => Self::Failed,
-            SkipCause::Busy => Self::Busy,
-            SkipCause::Unchecked => Self::Name,
+            SkipCause::Busy | SkipCause::Open => Self::Busy,
+            SkipCause::Unchecked | SkipCause::FormerlyIgnored => Self::Name,
             _ if cause.is_about_name() => Self::Name,
             _ => Self::Unsupported,
         }

@@ -19,7 +19,7 @@ use crate::folder::known::known_folders;
 use crate::folder::open::SyncedFolder;
 use crate::folder::read_only::ReadOnlyFiles;
 use crate::folder::signals::{Inbox, Reply, Signal};
-use crate::folder::{describe, evict};
+use crate::folder::{evict, presence};
 use crate::local::watcher::Watcher;
 
 use crate::reconcile::outcome::{HeldDeletions, Outcome};
@@ -304,6 +304,7 @@ impl Rounds<'_> {
             if let Some(files) = &read_only {
                 files.update(engine, &folder.pair, &folder.state, &mut outcome).await;
             }
+            Box::pin(presence::update(engine, folder, &mut outcome)).await;
             Ok(outcome)
         });
         let on_tick = || {
@@ -367,8 +368,10 @@ impl Rounds<'_> {
             return self.next_pause();
         }
         self.pause = RETRY_FIRST;
+        let until_scan = session.next_scan.since(self.world.now());
         match &session.folder.pair.memory.watcher {
-            Some(watcher) if !watcher.is_full() => session.next_scan.since(self.world.now()),
+            Some(watcher) if !watcher.is_full() && outcome.open.is_empty() => until_scan,
+            Some(watcher) if !watcher.is_full() => until_scan.min(presence::RENEW_AFTER),
             _ => SCAN_OFTEN,
         }
     }
@@ -485,8 +488,8 @@ impl Session {
 
     fn remember(&mut self, outcome: Outcome) {
         let pair = &mut self.folder.pair;
-        let skipped = describe::all_skipped(pair, &outcome).into_iter();
-        pair.memory.skipped = skipped.map(|(path, cause, _)| (path, cause)).collect();
+        let waiting = outcome.waiting(&pair.root).into_iter();
+        pair.memory.skipped = waiting.map(|it| (it.path, it.cause)).collect();
         (pair.memory.refused, pair.memory.unsure_since) = (outcome.refused, None);
         pair.merge = false;
         if !outcome.is_unfinished && outcome.transferring == 0 {

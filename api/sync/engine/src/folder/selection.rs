@@ -32,12 +32,6 @@ pub fn store(
     if let Some(excluded) = excluded {
         filters.exclude.retain(|pattern| literal_path(pattern).is_none());
         filters.exclude.extend(excluded.iter().map(|path| pattern_for(path)));
-        // The selection may be older than the patterns that stand in for the ignore file.
-        for pattern in stored.followed.iter().filter(|_| stored.ignore_file.is_some()) {
-            if !filters.exclude.contains(pattern) {
-                filters.exclude.push(pattern.clone());
-            }
-        }
         filters.unchecked.retain(|folder| excluded.contains(&folder.path));
         let view = state.view()?;
         for path in excluded.iter().filter(|path| !stored.exclude.contains(&pattern_for(path))) {

@@ -10,7 +10,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_sync_core::{Folding, Inode, Stamp};
+use api_sync_core::{Folding, Inode, Local, LocalFile, Stamp};
 use node_base::Timestamp;
 
 pub(super) use self::displace::Displacement;
@@ -38,6 +38,18 @@ pub enum Kind {
 }
 
 impl Kind {
+    /// Returns it as an entry of the local tree.
+    pub(crate) fn local(self) -> Option<Local> {
+        match self {
+            Self::Folder { inode } => Some(Local::Folder(inode)),
+            Self::File { seen, executable } => {
+                let (stamp, same_as_base, same_as_remote) = (seen.stamp, None, None);
+                Some(Local::File(LocalFile { stamp, executable, same_as_base, same_as_remote }))
+            }
+            Self::Other => None,
+        }
+    }
+
     pub fn inode(self) -> Option<Inode> {
         match self {
             Self::Folder { inode } => Some(inode),

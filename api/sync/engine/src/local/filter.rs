@@ -202,6 +202,8 @@ pub(crate) fn globs_below(exclude: &[String], folder: &str) -> Vec<String> {
 pub struct Selection {
     /// The excluded paths at which an item that comes or goes starts a round.
     pub(crate) unchecked: Vec<String>,
+    /// See [`crate::state::records::Filters::kept`].
+    pub(crate) kept: BTreeMap<String, bool>,
     excluded: GlobSet,
     /// Everything is selected if this is empty.
     selected: Vec<String>,
@@ -340,6 +342,7 @@ impl Selection {
             || path == IGNORE_FILE && self.ignored.is_some();
         is_selected
             && !self.excluded.is_match(path)
+            && !self.kept.contains_key(path)
             && !self.is_ignored_by_others(path, is_folder)
             && !self.is_private_leftover(path)
             && match self.ignored.as_ref().map(|ignored| ignored.matched(path, is_folder)) {

@@ -333,8 +333,8 @@ impl Index {
     }
 
     /// Returns the topmost excluded items of all folders.
-    pub fn excluded(&self) -> Vec<Excluded> {
-        self.excluded.values().flatten().cloned().collect()
+    pub fn excluded(&self) -> impl Iterator<Item = &Excluded> + Clone {
+        self.excluded.values().flatten()
     }
 }
 

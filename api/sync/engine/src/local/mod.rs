@@ -2,6 +2,7 @@
 
 pub mod disk;
 pub(crate) mod durable;
+pub(crate) mod editors;
 pub mod filter;
 pub(crate) mod filter_backup;
 pub mod ignore_files;

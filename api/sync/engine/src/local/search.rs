@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
-use api_sync_core::{Base, Inode, join, split};
+use api_sync_core::{Base, Evidence, Inode, evidence, join, split};
 
 use crate::host::Host;
 use crate::local::disk::Kind;
@@ -44,7 +44,7 @@ pub(crate) fn excluded_items(
             continue;
         }
         if let Some(inode) = kind.inode()
-            && wanted.get(&inode.number).is_some_and(|(_, was)| is_same(was, inode, kind))
+            && wanted.get(&inode.number).is_some_and(|was| compare(*was, &path, kind).is_some())
         {
             wanted.remove(&inode.number);
             found.insert(inode, path.clone());
@@ -145,10 +145,10 @@ impl MissingItems {
 
     fn identify(&self, name: &str, kind: Kind, disk: &Path) -> Option<Sighting> {
         let inode = kind.inode()?;
-        let (path, is_certain) = match self.by_inode.get(&inode.number) {
-            Some((path, was)) if is_same(was, inode, kind) => {
-                (path, inode.born != 0 || split(path).1 == name)
-            }
+        let known = self.by_inode.get(&inode.number);
+        let found = known.and_then(|(path, was)| Some((path, compare((path, was), name, kind)?)));
+        let (path, is_certain) = match found {
+            Some((path, evidence)) => (path, evidence.is_same_inode()),
             _ if matches!(kind, Kind::File { .. }) => (self.by_name.get(name)?, false),
             _ => return None,
         };
@@ -173,14 +173,7 @@ fn missing<'a>(
     missing.map(|(path, was)| (was.inode().number, (path.as_str(), was))).collect()
 }
 
-/// Without a birth time, a build's output may have reused the inode of a deleted file.
-fn is_same(was: &Base, inode: Inode, kind: Kind) -> bool {
-    was.inode().may_be(inode)
-        && match (was, kind) {
-            (Base::Folder { .. }, Kind::Folder { .. }) => true,
-            (Base::File(was), Kind::File { seen, .. }) => {
-                was.stamp.inode.born != 0 || was.stamp.size == seen.stamp.size
-            }
-            (_, _) => false,
-        }
+/// A file that only has the inode number may be a build's output. A folder is kept in doubt.
+fn compare(was: (&str, &Base), path: &str, kind: Kind) -> Option<Evidence> {
+    evidence(was, (path, &kind.local()?)).filter(|it| it.is_same_inode() || was.1.is_folder())
 }

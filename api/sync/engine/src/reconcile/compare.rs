@@ -6,6 +6,7 @@ use std::sync::Arc;
 use api_sync_core::{Base, Deferred, Trees, fingerprint, select, split};
 
 use crate::failure::{Cause, Failure};
+use crate::local::editors::OpenDocuments;
 use crate::local::index::{Index, Listing};
 use crate::local::scan::Scan;
 use crate::local::{races, search};
@@ -28,6 +29,7 @@ const IMPORT_FOLDERS_DIVISOR: usize = 256;
 pub(super) struct Comparison {
     pub(super) reader: FolderReader,
     pub(super) index: Index,
+    pub(super) open: OpenDocuments,
     pub(super) keeps_marks: bool,
     pub(super) slice_entries: usize,
     /// The folders of the slices after the first.
@@ -85,7 +87,7 @@ impl Comparison {
             }
         }
         if slice.has_departures() {
-            slice.scan.excluded = self.index.excluded();
+            slice.scan.excluded = self.index.excluded().cloned().collect();
             slice.trees.left_here =
                 search::excluded_items(&self.reader.state.host, &slice.scan, &slice.trees.base);
         }

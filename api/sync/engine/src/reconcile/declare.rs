@@ -3,16 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use api_client::{CallError, Client};
 use api_language::message;
 use api_sync_core::split;
-use api_types::v1::ResourceType;
-use api_types::v1::folders::{ROOT, Target};
+use api_types::v1::folders::ROOT;
 use api_types::v1::predecessors::{
     DeclarePredecessors, PREDECESSORS_MAX, PredecessorDeclaration, PredecessorStatus,
 };
 
-use crate::failure::{Exit, Failure, is_outage, item_status};
+use crate::failure::{Exit, Failure, item_status};
 use crate::reconcile::execute::Executor;
 use crate::reconcile::protection::{Origin, Origins};
 use crate::remote::restrictions::is_unsupported;
@@ -62,7 +60,10 @@ pub(super) async fn send(
         };
         for (path, mut origin) in batch {
             match results.next() {
-                Some(PredecessorStatus::Restricted) => report(executor, &path, &origin),
+                Some(PredecessorStatus::Restricted) if origin.ids.is_empty() => {
+                    report_private(executor, &path);
+                }
+                Some(PredecessorStatus::Restricted) => {}
                 Some(PredecessorStatus::Open) if origin.may_be_open && origin.ids.len() == 1 => {}
                 Some(PredecessorStatus::Open | PredecessorStatus::Unknown)
                     if !origin.ids.is_empty() =>
@@ -77,56 +78,14 @@ pub(super) async fn send(
     Ok(refused)
 }
 
-/// Declares that the file which is about to come from another share replaces the file `replaced`.
-/// Returns whether the server will restrict it as part of the move.
-pub(super) async fn arrival(
-    client: &Client,
-    target: Target,
-    replaced: &str,
-) -> Result<bool, CallError> {
-    let declaration = PredecessorDeclaration {
-        parent_id: target.target_folder_id,
-        name: target.name.unwrap_or_default(),
-        predecessor_id: Some(replaced.to_owned()),
-    };
-    let share_id = target.target_share_id.unwrap_or_default();
-    let request = DeclarePredecessors { share_id, declarations: vec![declaration] };
-    let declare = async {
-        // This field shows feature level 5, below which a move ignores declarations.
-        if !client.sharing_details(ResourceType::File, replaced).await?.can_hide_history {
-            return Ok::<_, CallError>(false);
-        }
-        Ok(client.declare_predecessors(&request).await?.results == [PredecessorStatus::Restricted])
-    };
-    match Box::pin(declare).await {
-        Err(error) if !is_outage(&error) => Ok(false),
-        other => other,
-    }
-}
-
-/// Reports the restrictions that the user may not expect.
-fn report(executor: &Executor<'_>, path: &str, origin: &Origin) {
-    if origin.ids.is_empty() {
-        let warning = message!(
-            "{path} is private to you, because the server no longer has the restrictions that \
-             applied to it. Give others access in the web app",
-            path
-        );
-        executor.engine.warn(warning.in_terminal(format!(
-            "{path} is private to you, because the server no longer has the restrictions that \
-             applied to it. Give others access with `scaidrive acl`"
-        )));
-    } else if origin.is_guess {
-        let warning = message!(
-            "{path} gets the restrictions of the former {origin}, which it may replace. Review \
-             them in the web app",
-            path,
-            origin = origin.path
-        );
-        executor.engine.warn(warning.in_terminal(format!(
-            "{path} gets the restrictions of the former {}, which it may replace. Review them \
-             with `scaidrive acl`",
-            origin.path
-        )));
-    }
+fn report_private(executor: &Executor<'_>, path: &str) {
+    let warning = message!(
+        "{path} is private to you, because the server no longer has the restrictions that applied \
+         to it. Give others access in the web app",
+        path
+    );
+    executor.engine.warn(warning.in_terminal(format!(
+        "{path} is private to you, because the server no longer has the restrictions that applied \
+         to it. Give others access with `scaidrive acl`"
+    )));
 }

@@ -32,7 +32,7 @@ fn unsent_changes(disk: &Path) -> Message {
 }
 
 /// A base stamp is one nanosecond late when only its content has to be compared again.
-fn is_edited(was: Stamp, now: Stamp) -> bool {
+pub(super) fn is_edited(was: Stamp, now: Stamp) -> bool {
     (was.size, was.inode) != (now.size, now.inode) || was.modified.abs_diff(now.modified) > 1
 }
 

@@ -19,7 +19,7 @@ use crate::failure::{Cause, Exit, Failure};
 use crate::local::disk::{self, Kind};
 use crate::local::scan::template_name;
 use crate::local::trash::Trash;
-use crate::reconcile::deletions::{self, Replacements};
+use crate::reconcile::deletions;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
 use crate::reconcile::running::RunningTransfers;
@@ -116,7 +116,6 @@ pub(super) struct Executor<'a> {
     trash: Trash,
     /// What the index of the trash still lacks.
     unindexed: Vec<TrashedFile>,
-    pub(super) replacements: Replacements,
     pub(super) done: Done,
 }
 
@@ -124,7 +123,6 @@ pub(super) struct Executor<'a> {
 pub(super) struct QueuedPlan {
     pub(super) round: Round,
     pub(super) steps: Vec<Step>,
-    pub(super) replacements: Replacements,
     pub(super) done: Done,
 }
 
@@ -196,7 +194,6 @@ impl<'a> Executor<'a> {
         feed: &'a mut Feed,
         transfers: &'a mut RunningTransfers,
         round: Round,
-        replacements: Replacements,
     ) -> Self {
         let (edits, intent_keys, new_folders, done) = Default::default();
         let (state, trash) =
@@ -214,7 +211,6 @@ impl<'a> Executor<'a> {
             missed: BTreeSet::new(),
             trash,
             unindexed: Vec::new(),
-            replacements,
             done,
         }
     }
@@ -238,7 +234,6 @@ impl<'a> Executor<'a> {
                 }
                 None => Ok(()),
             };
-            self.edits.extend(self.replacements.changes());
             // The steps before a failed request must be recorded too.
             self.write().await?;
             ended?;
@@ -262,11 +257,6 @@ impl<'a> Executor<'a> {
             if matches!(step, Step::Upload { .. } | Step::Download { .. }) {
                 self.engine.count_ended();
             }
-            match &step {
-                Step::Upload { path, .. } => self.replacements.failed(path, false),
-                Step::MakeRemoteFolder { path } => self.replacements.failed(path, true),
-                _ => {}
-            }
         }
         Cow::Owned(steps)
     }
@@ -278,10 +268,9 @@ impl<'a> Executor<'a> {
         if started.is_ok() {
             started = Box::pin(self.start(folders, rest)).await;
         }
-        self.edits.extend(self.replacements.changes());
         let started = started.and(self.write().await);
-        let Self { round, replacements, done, .. } = self;
-        (QueuedPlan { round, steps, replacements, done }, started)
+        let Self { round, done, .. } = self;
+        (QueuedPlan { round, steps, done }, started)
     }
 
     /// Waits for the transfers of a queued plan. The `next` folders belong to the next plan.
@@ -291,17 +280,12 @@ impl<'a> Executor<'a> {
         next: &BTreeSet<String>,
     ) -> Result<Done, Failure> {
         self.transfers.wait_except(next).await?;
-        self.replacements.reload(self.state.unsent()?);
         let is_own = |path: &str| !next.contains(split(path).0);
         let completed = Vec::from_iter(self.transfers.completed.extract_if(.., |it| is_own(&it.0)));
         let failed = Vec::from_iter(self.transfers.failed.extract_if(.., |it| is_own(it.0.path())));
-        for (path, ..) in &completed {
-            self.replacements.sent(path);
-        }
         for (step, error) in failed {
-            self.fail_sending(&step, error);
+            self.done.fail_step(&step, error);
         }
-        self.edits.extend(self.replacements.changes());
         self.write().await?;
         if self.engine.world.is_stopping() {
             return Err(Cause::Interrupted.into());
@@ -361,10 +345,9 @@ impl<'a> Executor<'a> {
                     (_, Ok(item)) => {
                         let id = item.map(|item| item.id().to_owned()).unwrap_or_default();
                         let base = Base::Folder { id, inode: self.folder_inode(&path) };
-                        self.replacements.sent(&path);
                         self.edits.push(Edit::Base { path, base, chunks: None });
                     }
-                    (_, Err(error)) => self.fail_sending(step, error),
+                    (_, Err(error)) => self.done.fail_step(step, error),
                 }
             }
             self.close_intents();
@@ -452,15 +435,6 @@ impl<'a> Executor<'a> {
 
     pub(super) fn fail(&mut self, path: &str, error: TransferError) {
         self.done.fail(path, error);
-    }
-
-    /// Records that a local change did not reach the server.
-    pub(super) fn fail_sending(&mut self, step: &Step, error: TransferError) {
-        let path = step.path();
-        if matches!(step, Step::Upload { replaces: None, .. } | Step::MakeRemoteFolder { .. }) {
-            self.replacements.failed(path, matches!(step, Step::MakeRemoteFolder { .. }));
-        }
-        self.done.fail_step(step, error);
     }
 
     pub(super) fn fail_here(&mut self, doing: &'static str, path: &str, source: std::io::Error) {

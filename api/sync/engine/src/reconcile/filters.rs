@@ -5,33 +5,28 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use api_language::message;
-use api_sync_core::{Base, Inode, Step, Trees, is_within, join, rename, split};
+use api_sync_core::{Base, Inode, join};
 use node_base::sha256;
 
 use crate::failure::{Cause, Failure, SkipCause};
 use crate::host::Host;
-use crate::local::disk::Kind;
 use crate::local::filter::{IGNORE_FILE, Selection, folder_path, normalised};
 use crate::local::filter_backup::{FilterBackup, FilterLists};
-use crate::local::ignore_files::{self, IgnoreFiles};
 use crate::local::index::Index;
 use crate::local::scan::SkippedItem;
-
 use crate::reconcile::pair::Pair;
-use crate::reconcile::round::Round;
-use crate::reconcile::{ignore_file, unchecked};
+use crate::reconcile::{ignore_file, kept, unchecked};
 use crate::state::records::{Filters, SelectedFolder};
 use crate::state::view::View;
 use crate::state::{Edit, State, StateError};
-use crate::transfer::engine::{Engine, WarningCause};
+use crate::transfer::engine::Engine;
 
 pub(super) struct ActiveFilters {
     stored: Filters,
     current: Filters,
     backup: Box<FilterBackup>,
     pub(super) selection: Selection,
-    /// What is wrong with the ignore file, and the local items in unchecked folders.
+    /// What is wrong with the ignore file, and the local items that are kept or unchecked.
     pub(super) warnings: Vec<SkippedItem>,
     /// The other synced folders to which shared items are left, by the items' paths on the server.
     pub(super) elsewhere: BTreeMap<String, PathBuf>,
@@ -49,20 +44,15 @@ impl ActiveFilters {
         pair: &Pair,
         state: &Arc<State>,
     ) -> Result<Self, Failure> {
-        let ignored = ignore_files::read_in(&pair.host, &pair.root)?;
-        let known = *state.filters()?.other_ignore_files;
-        let mut others = IgnoreFiles::read(&pair.host, &pair.root, known.within.into_keys())?;
-        (others.on_server, others.unread) = (known.on_server, known.unread);
-        others.unsynced = known.unsynced;
-        let text = ignored.as_deref().unwrap_or_default();
-        ignore_file::adopt(engine, pair, state, text, others).await?;
+        let ignored = ignore_file::refresh(engine, pair, state).await?;
         Self::new(pair, state, ignored)
     }
 
     fn new(pair: &Pair, state: &State, ignored: Option<String>) -> Result<Self, Failure> {
         let stored = state.filters()?;
-        let mut current = changed(&stored, pair);
-        let (view, root) = (state.view()?, pair.root_id());
+        let (view, root, mut current) = (state.view()?, pair.root_id(), stored.clone());
+        kept::adopt_generated(&mut current, &view, pair)?;
+        let mut current = changed(&current, pair);
         current.select.iter_mut().try_for_each(|folder| locate(folder, &view, root))?;
         unchecked::follow(&mut current, &view, pair)?;
         state.write(&unchecked::release(&mut current, &view, pair)?)?;
@@ -109,6 +99,9 @@ impl ActiveFilters {
         };
         let mut warnings = unchecked::local_items(&current, pair);
         warnings.extend(errors.chain(selection.ignore_others(others)).map(warning));
+        warnings.extend(kept::review(&mut current.kept, &selection, &view, pair)?);
+        sources.extend(current.kept.iter().map(|item| format!("{item:?}")));
+        selection.kept.clone_from(&current.kept);
         let remote = (pair.device.share_id.as_str(), pair.folder_id.as_deref().unwrap_or_default());
         Ok(Self {
             stored,
@@ -152,7 +145,9 @@ impl ActiveFilters {
         }
         let exclude = self.current.exclude.iter().filter(|it| !absent.contains(*it));
         let select = self.current.select.iter().map(|folder| folder.path.clone()).collect();
-        self.backup.write(host, &FilterLists { exclude: exclude.cloned().collect(), select });
+        let kept = self.current.kept.keys().map(|path| unchecked::pattern_for(path));
+        let exclude = exclude.cloned().chain(kept).collect();
+        self.backup.write(host, &FilterLists { exclude, select });
     }
 
     /// Stores the filters, unless a newly selected folder exists on neither side.
@@ -176,105 +171,6 @@ impl ActiveFilters {
     }
 }
 
-/// Keeps local items excluded that these moves take out of the reach of their patterns. Otherwise a
-/// colleague's rename would publish them.
-pub(super) fn follow_moves(
-    engine: &Engine,
-    state: &State,
-    round: &Round,
-    steps: &[Step],
-) -> Result<(), StateError> {
-    let mut excluded = excluded_items(round);
-    for step in steps {
-        if let Step::MoveLocal { from, to, .. } | Step::KeepBeside { from, to } = step {
-            rename(&mut excluded, from, to);
-        }
-    }
-    keep_excluded(engine, state, round, excluded).map(drop)
-}
-
-/// Returns the topmost never-synced items that the user has moved out of the reach of their
-/// patterns, by moving a folder above them. `source` resolves a path of the base.
-pub(super) fn find_carried<'t, 's>(
-    trees: &'t Trees,
-    source: impl Fn(&'t str) -> (&'s Round, &'s State, &'t str),
-) -> Result<BTreeMap<String, bool>, StateError> {
-    let (mut moved, mut found, mut tops) = (BTreeMap::new(), BTreeMap::new(), BTreeSet::new());
-    for (path, was) in trees.base.iter().filter(|it| it.1.is_folder()) {
-        let has_left = trees.local.get(path).is_none_or(|now| now.inode() != was.inode());
-        if has_left && was.inode().number != 0 {
-            moved.insert(was.inode(), path.as_str());
-        }
-    }
-    if moved.is_empty() {
-        return Ok(found);
-    }
-    let synced: BTreeSet<Inode> = trees.base.values().map(Base::inode).collect();
-    for (path, item) in trees.local.iter().filter(|it| !synced.contains(&it.1.inode())) {
-        let carrier = path
-            .rmatch_indices('/')
-            .find_map(|(end, _)| Some((*moved.get(&trees.local.get(&path[..end])?.inode())?, end)));
-        let Some((folder, end)) = carrier else { continue };
-        let (round, state, folder) = source(folder);
-        let former = join(folder, &path[end + 1..]);
-        if !is_within(&tops, path)
-            && round.selection.takes_folder(folder)
-            && !is_taken(round, &former, item.is_folder())
-            && state.view()?.excluded(&former)?.is_none()
-        {
-            tops.insert(path.clone());
-            found.insert(path.clone(), item.is_folder());
-        }
-    }
-    Ok(found)
-}
-
-/// Like [`follow_moves`], for the user's own moves. Returns whether the trees are outdated.
-pub(super) fn follow_local_moves(
-    engine: &Engine,
-    state: &State,
-    round: &Round,
-) -> Result<bool, StateError> {
-    let carried = find_carried(&round.trees, |path| (round, state, path))?;
-    keep_excluded(engine, state, round, carried)
-}
-
-fn is_taken(round: &Round, path: &str, is_folder: bool) -> bool {
-    round.selection.takes(path, is_folder) && round.selection.takes_folder(split(path).0)
-}
-
-/// Returns the local items that the filters leave out, each with whether it is a folder.
-pub(super) fn excluded_items(round: &Round) -> BTreeMap<String, bool> {
-    let is_folder = |kind| matches!(kind, Kind::Folder { .. });
-    let all = round.scan.excluded.iter().map(|it| (it.path.clone(), is_folder(it.kind)));
-    all.filter(|(path, is_folder)| !is_taken(round, path, *is_folder)).collect()
-}
-
-/// Adds a pattern for each of these items that no filter covers. Returns whether it added any.
-pub(super) fn keep_excluded(
-    engine: &Engine,
-    state: &State,
-    round: &Round,
-    mut excluded: BTreeMap<String, bool>,
-) -> Result<bool, StateError> {
-    excluded.retain(|path, is_folder| is_taken(round, path, *is_folder));
-    if excluded.is_empty() {
-        return Ok(false);
-    }
-    let mut filters = state.filters()?;
-    excluded.retain(|path, _| !filters.exclude.contains(&unchecked::pattern_for(path)));
-    for path in excluded.keys() {
-        engine.warn_about(
-            WarningCause::Past,
-            message!("{path} stays excluded on this device after the move of its folder", path),
-        );
-        filters.exclude.push(unchecked::pattern_for(path));
-        filters.followed.push(unchecked::pattern_for(path));
-    }
-    state.write(&[Edit::Filters(filters)])?;
-    Ok(!excluded.is_empty())
-}
-
 fn changed(stored: &Filters, pair: &Pair) -> Filters {
     let change = &pair.filters;
     let selected = |given: String| {
@@ -288,10 +184,9 @@ fn changed(stored: &Filters, pair: &Pair) -> Filters {
     });
     let mut exclude = change.exclude.clone().unwrap_or_else(|| stored.exclude.clone());
     // A service keeps passing the old patterns. The added ones last until the user removes any.
-    // If they may stand in for an ignore file, only their own removal ends them.
     let kept: BTreeSet<&String> = exclude.iter().chain(&stored.followed).collect();
     let before: BTreeSet<&String> = stored.exclude.iter().collect();
-    let is_intact = stored.ignore_file.is_some() || before.is_subset(&kept);
+    let is_intact = before.is_subset(&kept);
     drop(kept);
     let mut followed = stored.followed.clone();
     followed.retain(|pattern| is_intact && before.contains(pattern));
@@ -304,6 +199,7 @@ fn changed(stored: &Filters, pair: &Pair) -> Filters {
         select: select.unwrap_or_else(|| stored.select.clone()),
         no_default_excludes: change.no_default_excludes.unwrap_or(stored.no_default_excludes),
         unchecked: stored.unchecked.clone(),
+        kept: stored.kept.clone(),
         elsewhere: BTreeSet::new(),
         ignore_file: stored.ignore_file.clone(),
         other_ignore_files: stored.other_ignore_files.clone(),

@@ -7,11 +7,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use api_sync_core::{Base, Inode, Options, Plan, Trees, is_mass_deletion, is_within, split};
+use api_sync_core::{
+    Base, Inode, Options, Plan, Remote, Trees, is_mass_deletion, is_within, split,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::host::Host;
 use crate::reconcile::deletions;
+use crate::reconcile::folders::chain;
 use crate::reconcile::pair::Pair;
 use crate::state::{State, StateError};
 use crate::transfer::engine::Engine;
@@ -68,7 +71,7 @@ impl DeletionSeries {
     }
 }
 
-/// Plans a slice, and holds its deletions if they complete a mass deletion.
+/// Plans a slice. Holds a mass deletion of content that the share has nowhere else.
 pub(super) async fn plan(
     engine: &Engine,
     pair: &Pair,
@@ -76,6 +79,67 @@ pub(super) async fn plan(
     trees: &mut Trees,
     options: &Options,
 ) -> Result<Plan, StateError> {
+    let (mut plan, mut is_late) = plan_series(engine, pair, state, trees, options).await?;
+    if !plan.held.is_empty() && !options.other_folder {
+        let (copies, mut options) = (find_copies(pair, state, trees, &plan)?, options.clone());
+        if !copies.is_empty() {
+            // The folders of the other files are held again with them.
+            let free = trees.base.iter().filter(|it| copies.contains(it.0) || it.1.is_folder());
+            free.for_each(|(_, base)| drop(options.held.take(base.id())));
+            trees.regenerated.extend(copies);
+            (plan, is_late) = plan_series(engine, pair, state, trees, &options).await?;
+        }
+    }
+    if is_late {
+        engine.warn(ALREADY_SENT.into());
+    }
+    Ok(plan)
+}
+
+/// Returns the held files whose content is in another file on the server, which stays. A folder
+/// that was replaced may be a missing disk, so its files do not count.
+fn find_copies(
+    pair: &Pair,
+    state: &State,
+    trees: &Trees,
+    plan: &Plan,
+) -> Result<BTreeSet<String>, StateError> {
+    let is_replaced = |folder: &str| {
+        let was = trees.base.get(folder).map(Base::inode);
+        trees.local.get(folder).is_some_and(|now| Some(now.inode()) != was)
+    };
+    let (mut held, mut leaving) = (BTreeMap::<_, Vec<_>>::new(), BTreeSet::new());
+    for (path, remote) in trees.remote.iter().filter(|it| !trees.local.contains_key(it.0)) {
+        let Remote::File(file) = remote else { continue };
+        leaving.extend(trees.base.contains_key(path).then_some(file.id.as_str()));
+        if plan.held_ids.contains(&file.id) && !chain(split(path).0).any(is_replaced) {
+            held.entry(file.checksum).or_default().push(path.clone());
+        }
+    }
+    held.remove(&None);
+    let (nodes, mut found) = (state.view()?.nodes, BTreeSet::new());
+    let mut open = vec![pair.root_id().to_owned()];
+    while let Some(folder) = open.pop().filter(|_| !held.is_empty()) {
+        for (_, child) in nodes.children(&folder)? {
+            match child {
+                Remote::Folder(id) => open.push(id),
+                Remote::File(file) if leaving.contains(&*file.id) => {}
+                Remote::File(file) => found.extend(held.remove(&file.checksum).unwrap_or_default()),
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Holds the deletions if they complete a mass deletion. Also returns whether a part of that has
+/// reached the server.
+async fn plan_series(
+    engine: &Engine,
+    pair: &Pair,
+    state: &State,
+    trees: &mut Trees,
+    options: &Options,
+) -> Result<(Plan, bool), StateError> {
     let is_continuous = pair.memory.watcher.is_some();
     if is_continuous && !options.other_folder {
         allow_only_file(trees);
@@ -89,26 +153,23 @@ pub(super) async fn plan(
     let plan = deletions::plan(engine, pair, trees, &options).await;
     let is_confirmed = options.accept_deletions || !pair.memory.confirmed.is_empty();
     if !is_confirmed && (!is_continuous || plan.lost_files.is_empty()) {
-        return Ok(plan);
+        return Ok((plan, false));
     }
     let stored: DeletionSeries = state.ledger().load(RECORD)?.unwrap_or_default();
     let mut series = if is_confirmed { DeletionSeries::default() } else { stored.clone() };
     // What waits for confirmation has not been deleted, and must not hold up other deletions.
-    series.files.retain(|id, _| !options.held.contains(id));
+    series.files.retain(|id, at| !options.held.contains(id) && !trees.regenerated.contains(at));
     let now_ms = engine.world.wall().millis();
     let is_mass = !is_confirmed && extend(&mut series, state, trees, &plan.lost_files, now_ms)?;
     if series != stored {
         series.store(state);
     }
     if !is_mass {
-        return Ok(plan);
-    }
-    if series.has_reached_server(state)? {
-        engine.warn(ALREADY_SENT.into());
+        return Ok((plan, false));
     }
     let lost = plan.lost_files.iter().filter_map(|path| trees.base.get(path));
     options.held.extend(lost.map(|base| base.id().to_owned()));
-    Ok(deletions::plan(engine, pair, trees, &options).await)
+    Ok((deletions::plan(engine, pair, trees, &options).await, series.has_reached_server(state)?))
 }
 
 /// Records the new local folders that are mount points.

@@ -3,15 +3,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_client::{CallError, Client};
 use api_sync_core::{Base, Cause, Departure, Inode, Lineage, Options, Stage, Trees, departures};
-use api_sync_core::{is_draft_of, join, split};
+use api_sync_core::{Local, is_draft_of, join, split};
 use node_base::save_names::{is_backup_of, originals};
 
+use crate::failure::Failure;
+use crate::reconcile::answers::consists_of;
+use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
 use crate::remote::restrictions::Restrictions;
 use crate::state::records::DepartureRecord;
 use crate::state::{Edit, State, StateError};
+use crate::transfer::engine::Engine;
 
 /// The longest time between the steps of one save.
 const SAVE_MS: i64 = 5 * 60_000;
@@ -26,9 +29,6 @@ pub(super) struct History {
     records: BTreeMap<String, DepartureRecord>,
     /// The keys of the departures that the latest pass saw.
     seen: BTreeSet<String>,
-    /// For each unsent entry of the latest pass: the key of a departure that it may come from, and
-    /// the key under which that guess is recorded once its write is planned.
-    guesses: Vec<(String, String)>,
     edits: Vec<Edit>,
     /// When the round began, in milliseconds.
     now: i64,
@@ -52,8 +52,7 @@ fn backed_up(trees: &Trees) -> impl Iterator<Item = &str> {
 impl History {
     pub(super) fn load(state: &State, now: i64) -> Result<Self, StateError> {
         let (restrictions, records) = (Restrictions::load(state)?, state.departures()?);
-        let (seen, guesses) = (BTreeSet::new(), Vec::new());
-        Ok(Self { restrictions, records, seen, guesses, edits: Vec::new(), now })
+        Ok(Self { restrictions, records, seen: BTreeSet::new(), edits: Vec::new(), now })
     }
 
     pub(super) fn take_edits(&mut self) -> Vec<Edit> {
@@ -84,8 +83,11 @@ impl History {
     }
 
     fn insert(&mut self, departure: Departure, drafts: Vec<Inode>, stage: Stage) {
-        let key = key(&departure);
-        let record = DepartureRecord { departure, drafts, at: self.now, stage };
+        self.store(DepartureRecord { departure, drafts, at: self.now, stage, chunks: Vec::new() });
+    }
+
+    fn store(&mut self, record: DepartureRecord) {
+        let key = key(&record.departure);
         self.edits.push(Edit::Departure { key: key.clone(), record: Some(record.clone()) });
         self.records.insert(key, record);
     }
@@ -112,15 +114,14 @@ impl History {
     /// Records the departures of a slice.
     pub(super) async fn observe(
         &mut self,
-        client: &Client,
+        (engine, pair, state): (&Engine, &Pair, &State),
         is_on_server: impl Fn(&str) -> bool,
         round: &Round,
         options: &Options,
-    ) -> Result<(), CallError> {
+    ) -> Result<(), Failure> {
         let (mut unknown, mut candidates) = (BTreeMap::new(), None);
         if round.is_first {
             self.seen.clear();
-            self.guesses.clear();
         }
         for departure in departures(&round.trees, options) {
             let key = key(&departure);
@@ -135,35 +136,53 @@ impl History {
             {
                 unknown.insert(id.to_owned(), !is_file || id != item);
             }
-            let mut drafts = Vec::new();
+            let (mut drafts, mut chunks) = (Vec::new(), Vec::new());
             if is_file && departure.cause == Cause::Missing && is_on_server(item) {
                 let (folder, name) = split(&departure.path);
                 let beside = candidates.get_or_insert_with(|| self.recent_files(round)).get(folder);
                 let beside = beside.into_iter().flatten().take(DRAFTS_MAX);
                 drafts.extend(beside.filter(|it| is_draft_of(it.0, name)).map(|it| it.1));
+                if departure.ids().any(|id| self.restrictions.contains(id)) {
+                    chunks = state.chunks(&departure.path)?.unwrap_or_default();
+                }
             }
             // If the user has removed it too, that is a departure of its own.
             let is_remote = departure.cause == Cause::Unlinked;
-            self.insert(departure, drafts, if is_remote { Stage::Lingering } else { Stage::New });
+            let stage = if is_remote { Stage::Lingering } else { Stage::New };
+            self.store(DepartureRecord { departure, drafts, at: self.now, stage, chunks });
         }
+        self.find_unsent(engine, pair, round).await;
         if round.is_first {
             self.forget_freed_inodes();
         }
         if self.restrictions.is_unlisted() {
             unknown.extend(backed_up(&round.trees).map(|id| (id.to_owned(), false)));
         }
-        self.restrictions.look_up(client, unknown).await?;
-        self.note_guesses(&round.trees, options);
-        Ok(())
+        Ok(self.restrictions.look_up(&engine.client, unknown).await?)
     }
 
-    fn note_guesses(&mut self, trees: &Trees, options: &Options) {
-        let gone = self.records.values().filter(|it| it.departure.is_traced_by_name(it.stage));
-        if gone.flat_map(|it| it.departure.ids()).any(|id| self.restrictions.contains(id)) {
-            let found = self.lineage(trees).of_unsent(options).into_iter();
-            let keys = Vec::from_iter(found.map(|(local, it)| (key(&it), key(&it.held_by(local)))));
-            self.guesses.extend(keys);
+    /// Looks at the new entries that have the path of a departure. One whose item the server has
+    /// lost keeps that departure current. One with the content of a deleted file has come back.
+    async fn find_unsent(&mut self, engine: &Engine, pair: &Pair, round: &Round) {
+        let (Trees { local, base, .. }, mut returned) = (&round.trees, Vec::new());
+        for (known, DepartureRecord { departure, stage, chunks, .. }) in &self.records {
+            let path = &departure.path;
+            let Some(now) = local.get(path).filter(|_| !base.contains_key(path)) else { continue };
+            if departure.cause == Cause::Unlinked && *stage != Stage::Past {
+                self.seen.insert(known.clone());
+            }
+            let held = departure.clone().held_by(now);
+            if let (Base::File(was), Local::File(now)) = (&departure.base, now)
+                && was.stamp.size == now.stamp.size
+                && chunks.iter().any(|it| it.size > 0)
+                && !self.records.contains_key(&key(&held))
+                && consists_of(engine, pair.root.join(round.scan.on_disk(path)), chunks.clone())
+                    .await
+            {
+                returned.push(held);
+            }
         }
+        returned.into_iter().for_each(|departure| self.add(departure, Vec::new()));
     }
 
     /// Without birth times, the next folder to get the inode of a removed one would pass for it.
@@ -245,9 +264,6 @@ impl History {
         let mut times: Vec<i64> = self.records.values().map(|record| record.at).collect();
         times.sort_unstable();
         let cut = times.iter().rev().nth(RECORDS_MAX).filter(|_| !has_failures);
-        // A write that waits, as for an answer or a move, needs the same clues in a later round.
-        let unplanned = self.guesses.iter().filter(|it| !self.records.contains_key(&it.1));
-        let awaited = BTreeSet::from_iter(unplanned.map(|it| &it.0));
         self.records.retain(|key, record| {
             let is_restricted = record.departure.ids().any(|id| self.restrictions.contains(id));
             let lifetime = match record.departure.cause {
@@ -256,13 +272,7 @@ impl History {
                 _ if !record.drafts.is_empty() => SAVE_MS,
                 _ => 0,
             };
-            let stage = match record.stage {
-                stage if awaited.contains(key) && record.departure.is_traced_by_name(stage) => {
-                    stage
-                }
-                _ if self.seen.contains(key) => Stage::Lingering,
-                _ => Stage::Past,
-            };
+            let stage = if self.seen.contains(key) { Stage::Lingering } else { Stage::Past };
             let is_kept = stage != Stage::Past
                 || self.now - record.at < lifetime && cut.is_none_or(|cut| record.at >= *cut);
             if std::mem::replace(&mut record.stage, stage) != stage || !is_kept {

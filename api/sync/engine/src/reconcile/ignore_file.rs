@@ -1,6 +1,6 @@
-//! Keeps ignored local items private when the ignore file changes.
+//! Follows the changes of the ignore files.
 //!
-//! Any member can replace or delete that file, and a Git checkout looks like the user's own edit.
+//! The user's own change applies as written. What a colleague's change would upload is kept local.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
@@ -12,77 +12,147 @@ use api_language::message;
 use api_sync_core::{Base, Remote, RemoteFile, Step, join, split};
 use api_types::v1::Item;
 use api_types::v1::folders::FolderQuery;
-use node_base::NamePolicy;
+use node_base::{Duration, NamePolicy};
 
 use crate::failure::{Cause, Exit, Failure, is_outage};
 use crate::host::Host;
 use crate::local::disk::Kind;
-use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns};
+use crate::local::filter::{IGNORE_FILE, Selection, decode_patterns, folder_path, normalised};
 use crate::local::ignore_files::{self, IgnoreFiles, RemoteIgnoreFile};
 use crate::local::scan;
+use crate::reconcile::exclusion::is_edited;
 use crate::reconcile::folders::chain;
 use crate::reconcile::pair::Pair;
 use crate::reconcile::round::Round;
-use crate::reconcile::unchecked::{literal_path, pattern_for};
-use crate::state::{Edit, State};
-use crate::transfer::engine::{Engine, WarningCause};
+use crate::state::records::Filters;
+use crate::state::view::View;
+use crate::state::{Edit, State, StateError};
+use crate::transfer::engine::Engine;
 
-/// The most items that one change of the file warns about. The device's patterns list all.
-const WARNINGS_MAX: usize = 20;
+/// How long a file that ignores less must stay the same. An editor empties it before it writes.
+const SETTLE_TIME: Duration = Duration::from_millis(500);
+const SETTLE_ATTEMPTS: usize = 4;
 
-/// Records the root's ignore file and the others as in effect. Each local item that they would
-/// publish gets a pattern of this device.
-pub(super) async fn adopt(
+/// The text of the root's ignore file, and the other ones.
+type Texts = (Option<String>, IgnoreFiles);
+
+/// Reads the known ignore files from the disk again.
+fn read(pair: &Pair, stored: &Filters) -> Result<Texts, Failure> {
+    let known = IgnoreFiles::clone(&stored.other_ignore_files);
+    let on_disk = IgnoreFiles::read(&pair.host, &pair.root, known.within.keys().cloned())?;
+    let others = IgnoreFiles { within: on_disk.within, above: on_disk.above, ..known };
+    Ok((ignore_files::read_in(&pair.host, &pair.root)?, others))
+}
+
+fn is_stored((text, others): &Texts, stored: &Filters) -> bool {
+    text.as_deref().unwrap_or_default() == stored.ignore_file.as_deref().unwrap_or_default()
+        && *others == *stored.other_ignore_files
+}
+
+fn may_ignore_less((text, others): &Texts, old: (&Option<String>, &IgnoreFiles)) -> bool {
+    let [was, now] = [old.0, text].map(|it| it.as_deref().unwrap_or_default());
+    let lines = BTreeSet::from_iter(now.lines());
+    was != now && (now.contains('!') || was.lines().any(|line| !lines.contains(line)))
+        || !others.includes(old.1)
+}
+
+/// Puts the ignore files on the disk into effect. Returns the text of the root's.
+pub(super) async fn refresh(
     engine: &Engine,
     pair: &Pair,
     state: &Arc<State>,
-    text: &str,
-    others: IgnoreFiles,
-) -> Result<(), Failure> {
+) -> Result<Option<String>, Failure> {
     let stored = state.filters()?;
-    let old = stored.ignore_file.as_deref().unwrap_or_default();
-    if old == text && *stored.other_ignore_files == others {
+    let (mut texts, mut is_settled) = (read(pair, &stored)?, false);
+    for _ in 0..SETTLE_ATTEMPTS {
+        if is_settled || !may_ignore_less(&texts, (&stored.ignore_file, &stored.other_ignore_files))
+        {
+            break;
+        }
+        engine.world.sleep(SETTLE_TIME).await;
+        let earlier = std::mem::replace(&mut texts, read(pair, &stored)?);
+        is_settled = earlier == texts;
+    }
+    let text = texts.0.clone();
+    adopt(engine, pair, state, texts, is_settled).await?;
+    Ok(text)
+}
+
+/// Returns whether the ignore file in a folder differs from the last sync only on this side.
+fn is_own_change(pair: &Pair, view: &View, folder: &str) -> Result<bool, StateError> {
+    let mut disk = pair.root.join(folder).join(IGNORE_FILE);
+    if matches!(pair.host.lookup(&disk), Ok(Some(Kind::Other))) {
+        disk = pair.host.absolute(&disk).unwrap_or(disk);
+    }
+    let Ok(path) = disk.strip_prefix(&pair.root) else { return Ok(true) };
+    let (path, now) = (folder_path(&path.to_string_lossy()), pair.host.seen(&disk));
+    Ok(match (view.base(&path)?, view.nodes.find(pair.root_id(), &path)?) {
+        (Some(Base::File(was)), Some(Remote::File(file))) if was.version_id == file.version_id => {
+            now.is_none_or(|it| is_edited(was.stamp, it.stamp))
+        }
+        (None, None) => now.is_some(),
+        (_, _) => false,
+    })
+}
+
+/// Returns the stored ignore files with the user's own changes.
+fn with_own_changes(
+    pair: &Pair,
+    view: &View,
+    stored: &Filters,
+    new: &Texts,
+) -> Result<Texts, StateError> {
+    let mut others = IgnoreFiles::clone(&stored.other_ignore_files);
+    others.above.clone_from(&new.1.above);
+    for folder in stored.other_ignore_files.within.keys() {
+        if is_own_change(pair, view, folder)? {
+            others.within.remove(folder);
+            others.within.extend(new.1.within.get(folder).map(|it| (folder.clone(), it.clone())));
+        }
+    }
+    let text = if is_own_change(pair, view, "")? { &new.0 } else { &stored.ignore_file };
+    Ok((text.clone(), others))
+}
+
+/// Records the ignore files as in effect. Only a change that `is_settled` can be the user's own.
+async fn adopt(
+    engine: &Engine,
+    pair: &Pair,
+    state: &Arc<State>,
+    new: Texts,
+    is_settled: bool,
+) -> Result<(), Failure> {
+    let (stored, view) = (state.filters()?, state.view()?);
+    if is_stored(&new, &stored) {
         return Ok(());
     }
-    let mut exposed = Vec::new();
-    let is_first_sync = stored.ignore_file.is_none() && state.view()?.has_no_base()?;
-    let is_wider = old != text && may_include_more(old, text);
-    if !is_first_sync && (is_wider || !others.includes(&stored.other_ignore_files)) {
-        let mut before = Selection::new(&stored.exclude, &[])
+    let old = match is_settled {
+        true => with_own_changes(pair, &view, &stored, &new)?,
+        false => (stored.ignore_file.clone(), IgnoreFiles::clone(&stored.other_ignore_files)),
+    };
+    let (is_first_sync, mut exposed) =
+        (stored.ignore_file.is_none() && view.has_no_base()?, Vec::new());
+    drop(view);
+    if !is_first_sync && may_ignore_less(&new, (&old.0, &old.1)) {
+        let device = Selection::new(&stored.exclude, &[])
             .map_err(Cause::InvalidExclude)?
             .skipping_leftovers(!stored.no_default_excludes);
-        let mut after = before.clone();
-        before.ignore(old);
-        before.ignore_others(&stored.other_ignore_files);
-        after.ignore(text);
-        after.ignore_others(&others);
+        let [before, after] = [&old, &new].map(|(text, others)| {
+            let mut selection = device.clone();
+            selection.ignore(text.as_deref().unwrap_or_default());
+            selection.ignore_others(others);
+            selection
+        });
         let (host, root, state) = (pair.host.clone(), pair.root.clone(), Arc::clone(state));
         let search = Box::new(Search { host, root, policy: pair.policy, before, after });
         exposed = engine.world.blocking(move || search.find_exposed(&state)).await?;
     }
-    let (mut filters, mut ignored) = (state.filters()?, Selection::default());
-    ignored.ignore(text);
-    ignored.ignore_others(&others);
-    let is_ignored_again = |pattern: &mut String| {
-        literal_path(pattern).is_some_and(|path| {
-            let kind = pair.host.lookup(&pair.root.join(&path));
-            !ignored.takes(&path, matches!(kind, Ok(Some(Kind::Folder { .. }))))
-        })
-    };
-    let needless: BTreeSet<String> = filters.followed.extract_if(.., is_ignored_again).collect();
-    filters.exclude.retain(|pattern| !needless.contains(pattern));
-    for path in &exposed {
-        filters.exclude.push(pattern_for(path));
-        filters.followed.push(pattern_for(path));
+    let mut filters = state.filters()?;
+    for path in exposed {
+        filters.kept.entry(normalised(&path).into_owned()).or_default();
     }
-    for path in exposed.iter().take(WARNINGS_MAX) {
-        engine.warn_about(
-            WarningCause::Past,
-            message!("{path} stays excluded on this device after the ignore file changed", path),
-        );
-    }
-    filters.ignore_file = Some(text.to_owned());
-    *filters.other_ignore_files = others;
+    filters.ignore_file = Some(new.0.unwrap_or_default());
+    *filters.other_ignore_files = new.1;
     Ok(state.write(&[Edit::Filters(filters)])?)
 }
 
@@ -95,6 +165,11 @@ pub(super) async fn discover(
     round: &Round,
 ) -> Result<bool, Failure> {
     let (stored, trees) = (state.filters()?, &round.trees);
+    let has_new_items = trees.local.keys().any(|it| !trees.base.contains_key(it));
+    // A checkout may have changed them together with the items that the scan has found.
+    if has_new_items && !is_stored(&read(pair, &stored)?, &stored) {
+        return Ok(true);
+    }
     let mut others = IgnoreFiles::clone(&stored.other_ignore_files);
     let parents: BTreeSet<&str> = trees.local.keys().map(|path| split(path).0).collect();
     let mut folders = BTreeSet::new();
@@ -107,7 +182,7 @@ pub(super) async fn discover(
         others = engine.world.blocking(read).await?;
     }
     if let Some(id) = &pair.folder_id
-        && (others.unread.is_some() || trees.local.keys().any(|it| !trees.base.contains_key(it)))
+        && (others.unread.is_some() || has_new_items)
     {
         fetch_above(engine, id, &mut others).await?;
     }
@@ -125,7 +200,7 @@ pub(super) async fn discover(
     if others == *stored.other_ignore_files {
         return Ok(false);
     }
-    adopt(engine, pair, state, stored.ignore_file.as_deref().unwrap_or_default(), others).await?;
+    adopt(engine, pair, state, (stored.ignore_file, others), false).await?;
     Ok(true)
 }
 
@@ -267,11 +342,6 @@ fn if_visible<T>(result: Result<T, CallError>) -> Result<Option<T>, Failure> {
         Err(error) if matches!(error.status(), Some(400 | 403 | 404 | 422)) => Ok(None),
         other => Ok(Some(other?)),
     }
-}
-
-fn may_include_more(old: &str, new: &str) -> bool {
-    let lines: BTreeSet<&str> = new.lines().collect();
-    new.contains('!') || old.lines().any(|line| !lines.contains(line))
 }
 
 struct Search {

@@ -14,7 +14,7 @@ use crate::local::filter::IGNORE_FILE;
 use crate::local::ignore_files::{BYTES_MAX, TOO_LARGE};
 use crate::reconcile::execute::Executor;
 use crate::reconcile::outcome::Outcome;
-use crate::reconcile::{declare, server_steps};
+use crate::reconcile::server_steps;
 use crate::state::Edit;
 use crate::state::intents::{Intent, LocalEffect};
 use crate::transfer::engine::TransferError;
@@ -50,16 +50,7 @@ pub(super) async fn run(
 }
 
 async fn on_server(executor: &mut Executor<'_>, steps: &[Step]) -> Result<Failed, Failure> {
-    let origins = std::mem::take(&mut executor.round.protection.existing);
     let mut failed = Vec::new();
-    for (path, error) in declare::send(executor, origins).await? {
-        let moved = executor.round.trees.remote[&path].id();
-        let is_move = |step: &Step| matches!(step, Step::MoveRemote { id, .. } if id == moved);
-        failed.extend(steps.iter().position(is_move).map(|at| (at, error)));
-    }
-    if !failed.is_empty() {
-        return Ok(failed);
-    }
     // A folder is created only after the moves that free its name are known to have succeeded:
     // the server answers the creation of an existing folder with that folder.
     let kind = |step: &Step| match step {

@@ -10,7 +10,8 @@ use node_base::Duration;
 use node_world::Instant;
 
 pub use crate::failure::counted;
-use crate::failure::{Cause, Exit, Failure, SkipCause};
+use crate::failure::{Cause, Exit, Failure};
+use crate::local::editors::OpenDocuments;
 use crate::local::scan::SkippedItem;
 
 #[derive(Debug, Default)]
@@ -42,6 +43,7 @@ pub struct Outcome {
     pub copies: Vec<String>,
     /// The other synced folders that hold shared items of this one, by the items' paths.
     pub elsewhere: BTreeMap<String, PathBuf>,
+    pub(crate) open: OpenDocuments,
     /// How many files went to the local trash, by its folder.
     pub trashed: BTreeMap<PathBuf, usize>,
     /// How long it took to find that nothing more can be started.
@@ -65,6 +67,9 @@ pub struct MoveQuestion {
     pub change: ReaderComparison,
     /// A colleague has moved the items too. Moving them back follows that move.
     pub is_contested: bool,
+    /// Only a colleague has moved them, and they have unsent changes. If allowed, the changes
+    /// follow. Otherwise they stay behind as new items.
+    pub is_incoming: bool,
 }
 
 /// Local deletions that wait for confirmation.
@@ -112,22 +117,6 @@ impl Outcome {
         self.held.paths.is_empty() && self.problems.is_empty()
     }
 
-    /// Returns the items whose content is left out because of their names. An item that was renamed
-    /// to an excluded name is left out on purpose.
-    pub fn misnamed(&self) -> impl Iterator<Item = &SkippedItem> {
-        self.left_alone
-            .iter()
-            .filter(|it| it.cause.is_about_name() && it.cause != SkipCause::Renamed)
-    }
-
-    /// The error for [`Self::misnamed`]: a script must not take such a folder for fully synced.
-    pub fn name_failure(&self) -> Option<Failure> {
-        let changes = self.misnamed().count();
-        let failure = || Failure::from(Cause::Unsynced { changes, exit: Exit::Failed });
-        (changes > 0)
-            .then(|| failure().hint("rename the skipped items, or leave them out with --exclude"))
-    }
-
     /// The error that a single round ends with, if any.
     pub fn failure(&self) -> Option<Failure> {
         self.held.failure().or_else(|| {
@@ -152,11 +141,13 @@ pub(super) struct Drag {
     pub(super) kind: DragKind,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize,
+)]
 pub(super) enum DragKind {
     Plain,
-    /// A new file may be that item. If allowed, it is uploaded as a new one.
-    Guessed,
+    /// Only the server has moved it, and the user's unsent content would follow it there.
+    Incoming,
     /// The server has moved it too, and the user's unsent content would follow it there.
     Contested,
 }
@@ -186,6 +177,8 @@ pub struct Review {
     pub(super) drags: Vec<Drag>,
     /// Their answers could not be acted on yet.
     pub(super) answered: Vec<Drag>,
+    /// They wait until a document in them is closed.
+    pub(super) open: BTreeSet<String>,
     pub(super) problems: Vec<Failure>,
     /// The plan could not be made.
     pub(super) is_postponed: bool,

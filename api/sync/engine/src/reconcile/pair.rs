@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use api_sync_core::Step;
+use api_sync_core::{Stamp, Step};
 use node_base::NamePolicy;
 use node_world::Instant;
 
 use crate::failure::{Failure, SkipCause};
 use crate::host::Host;
+use crate::local::editors::LastSeen;
 use crate::local::index::Index;
 use crate::local::watcher::Watcher;
 use crate::reconcile::outcome::Review;
@@ -82,6 +83,7 @@ pub struct Memory {
     /// The user has stopped syncing this borrowed folder, and may have tidied it.
     pub is_stopped: bool,
     pub review: Mutex<Arc<Review>>,
+    pub editors: Mutex<EditorMemory>,
     /// Since when a single file has been missing locally.
     pub missing_since: Mutex<Option<Instant>>,
     /// The other synced folders that hold a shared item, by the item's id.
@@ -94,7 +96,21 @@ pub struct Memory {
     pub unsure_since: Option<i64>,
 }
 
+/// What is known about the documents that are open here.
+#[derive(Default)]
+pub struct EditorMemory {
+    pub(crate) last_seen: LastSeen,
+    /// The conflict copy that has the last save of each document, by the document's path.
+    pub(crate) copies: BTreeMap<String, Stamp>,
+    /// When each file was last marked as open on the server, by its id.
+    pub(crate) marked: BTreeMap<String, Instant>,
+}
+
 impl Memory {
+    pub(crate) fn editors(&self) -> MutexGuard<'_, EditorMemory> {
+        self.editors.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(crate) fn review(&self) -> MutexGuard<'_, Arc<Review>> {
         self.review.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use api_sync_core::{Base, Options, Predecessor, Remote, Step, Trees, rebased, split};
+use api_sync_core::{Base, Departure, Remote, Step, Trees, rebased, split};
 
 use crate::reconcile::history::History;
 use crate::remote::restrictions::Restrictions;
@@ -11,13 +11,11 @@ use crate::state::records::Mark;
 /// A restricted item that a write comes from.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Origin {
-    pub(super) path: String,
     /// The ids to declare, until the server knows one as restricted: the item, then the folder
     /// that restricted it. If none is left, the result is private.
     pub(super) ids: Vec<String>,
-    /// The version that the content is based on, if that is certain.
+    /// The version that the content is based on.
     pub(super) version_id: Option<String>,
-    pub(super) is_guess: bool,
     /// It only went out of sight, so the server may know that it is not restricted.
     pub(super) may_be_open: bool,
 }
@@ -29,7 +27,7 @@ pub(super) type Origins = BTreeMap<String, Vec<Origin>>;
 pub(super) struct Protection {
     /// For uploads and new folders.
     pub(super) writes: Origins,
-    /// For files on the server that are about to be moved or deleted.
+    /// For files on the server that are about to be deleted.
     pub(super) existing: Origins,
 }
 
@@ -38,7 +36,6 @@ pub(super) fn plan(
     history: &mut History,
     trees: &Trees,
     steps: &[Step],
-    options: &Options,
     root: Option<&str>,
 ) -> Protection {
     let mut protection = Protection::default();
@@ -61,26 +58,16 @@ pub(super) fn plan(
         let local = rebased(&aside, path).and_then(|at| trees.local.get_key_value(&at));
         let mut found = lineage.of_write(local.map_or(path, |(at, _)| at), own.is_none());
         let origins = cover.origins(path, own, &mut found);
-        // The evidence for a guess is gone in the next round, and the write may fail in this one.
+        // Only an inode is still evidence in the next round, and the write may fail in this one.
         if let Some((_, local)) = local {
-            found.retain(|it| it.departure.base.inode() != local.inode());
-            traced.extend(found.into_iter().map(|it| it.departure.held_by(local)));
+            found.retain(|it| it.base.inode() != local.inode());
+            traced.extend(found.into_iter().map(|it| it.held_by(local)));
         }
         protection.writes.extend((!origins.is_empty()).then(|| (path.clone(), origins)));
     }
-    let mut existing: Vec<(&str, Vec<Predecessor>)> = Vec::new();
-    if matches!(steps.last(), Some(Step::Rebase { .. })) {
-        let mut moves = lineage.of_moves(steps, options);
-        let remote = trees.remote.iter();
-        existing.extend(remote.filter_map(|(at, it)| Some((at.as_str(), moves.remove(it.id())?))));
-    } else {
-        existing.extend(lineage.drafts().into_iter().map(|(at, it)| (at, vec![it])));
-    }
-    for (path, mut found) in existing.into_iter().filter(|(_, found)| !found.is_empty()) {
-        let id = trees.remote[path].id();
-        let is_move = |step: &&Step| matches!(step, Step::MoveRemote { id: it, .. } if it == id);
-        let target = steps.iter().rfind(is_move).map_or(path, Step::path);
-        let origins = cover.origins(target, Some(id), &mut found);
+    let has_moves = matches!(steps.last(), Some(Step::Rebase { .. }));
+    for (path, document) in if has_moves { Vec::new() } else { lineage.drafts() } {
+        let origins = cover.origins(path, Some(trees.remote[path].id()), &mut vec![document]);
         protection.existing.extend((!origins.is_empty()).then(|| (path.to_owned(), origins)));
     }
     traced.into_iter().for_each(|departure| history.add(departure, Vec::new()));
@@ -103,7 +90,7 @@ impl Cover<'_> {
         &mut self,
         path: &str,
         own: Option<&str>,
-        predecessors: &mut Vec<Predecessor>,
+        predecessors: &mut Vec<Departure>,
     ) -> Vec<Origin> {
         let restrictions = self.restrictions;
         let folders = std::iter::successors(Some(split(path).0), |at| Some(split(at).0));
@@ -116,9 +103,8 @@ impl Cover<'_> {
         let lost = place.iter().filter(|id| restrictions.is_lost(id) && !is_carried(id));
         let mut taken: BTreeSet<String> = lost.map(|id| (*id).to_owned()).collect();
         let mut origins = Vec::from_iter((!taken.is_empty()).then(Origin::default));
-        predecessors.retain(|Predecessor { departure, is_guess }| {
-            let counts = |mark: &Mark| !is_guess || *mark != Mark::Unreadable;
-            let sources = departure.ids().filter(|id| restrictions.get(id).is_some_and(counts));
+        predecessors.retain(|departure| {
+            let sources = departure.ids().filter(|id| restrictions.contains(id));
             let is_new = |id: &&str| !place.contains(id) && !is_carried(id) && !taken.contains(*id);
             let sources: Vec<String> = sources.filter(is_new).map(str::to_owned).collect();
             let Some(nearest) = sources.first() else { return false };
@@ -126,12 +112,11 @@ impl Cover<'_> {
             ids.dedup();
             ids.retain(|_| !sources.iter().any(|id| restrictions.is_lost(id)));
             let version_id = match &departure.base {
-                Base::File(file) if !is_guess => Some(file.version_id.clone()),
-                _ => None,
+                Base::File(file) => Some(file.version_id.clone()),
+                Base::Folder { .. } => None,
             };
-            let (path, is_guess) = (departure.path.clone(), *is_guess);
             let may_be_open = sources.iter().all(|id| restrictions.get(id) == Some(&Mark::Hidden));
-            origins.push(Origin { path, ids, version_id, is_guess, may_be_open });
+            origins.push(Origin { ids, version_id, may_be_open });
             taken.extend(sources);
             true
         });

@@ -11,7 +11,6 @@ use std::path::Path;
 use api_sync_core::split;
 use api_types::v1::access::ReaderComparison;
 
-pub(super) use self::ambiguities::find_ambiguities;
 use self::store::QuestionRecord;
 pub(crate) use self::store::answer;
 pub(super) use self::store::saved_since;
@@ -51,8 +50,8 @@ pub(super) struct Questions {
     verdicts: BTreeMap<String, (Drag, Verdict)>,
     /// The ids of the items that cannot be moved back yet.
     blocked: BTreeSet<String>,
-    /// An undo has changed the disk, so the trees are outdated.
-    pub(super) has_moved_files: bool,
+    /// The base paths of the items whose changes are not to follow a colleague's move.
+    pub(super) kept_back: BTreeSet<String>,
 }
 
 impl Questions {
@@ -66,6 +65,13 @@ impl Questions {
         self.verdicts.remove(&drag.id);
         self.blocked.remove(&drag.id);
         if pair.moves == MovePolicy::Allow || !self.differ(engine, &drag.from, &drag.to).await? {
+            return Ok(Verdict::Allow);
+        }
+        let change = self.changes.get(&ends(&drag.from, &drag.to)).and_then(Option::as_ref);
+        let has_no_new_reader = |it: &ReaderComparison| {
+            it.is_complete && !it.gaining.has_users && !it.gaining.has_links
+        };
+        if drag.kind == DragKind::Incoming && change.is_some_and(has_no_new_reader) {
             return Ok(Verdict::Allow);
         }
         let verdict = if pair.moves == MovePolicy::Undo {
@@ -135,16 +141,16 @@ impl Questions {
         let mut groups: BTreeMap<_, Vec<&Drag>> = BTreeMap::new();
         for (drag, verdict) in self.verdicts.values() {
             if *verdict == Verdict::Wait {
-                groups
-                    .entry((ends(&drag.from, &drag.to), drag.kind == DragKind::Contested))
-                    .or_default()
-                    .push(drag);
-            } else if *verdict == Verdict::Undo && !self.blocked.contains(&drag.id) {
+                groups.entry((ends(&drag.from, &drag.to), drag.kind)).or_default().push(drag);
+            } else if *verdict == Verdict::Undo
+                && drag.kind != DragKind::Incoming
+                && !self.blocked.contains(&drag.id)
+            {
                 outcome.undone_moves.push(drag.path.clone());
             }
         }
         let mut open = Vec::new();
-        for ((key, is_contested), mut drags) in groups {
+        for ((key, kind), mut drags) in groups {
             let id = digest(key.iter().chain(drags.iter().map(|it| &it.id)).map(String::as_str));
             open.push(QuestionRecord::new(pair, &id, &drags));
             drags.sort_by(|a, b| a.path.cmp(&b.path));
@@ -156,7 +162,8 @@ impl Questions {
                 id,
                 paths: listed.iter().map(|drag| drag.path.clone()).collect(),
                 count: drags.len(),
-                is_contested,
+                is_contested: kind == DragKind::Contested,
+                is_incoming: kind == DragKind::Incoming,
                 from: with_plain_paths(drags[0].from.disk.clone()),
                 to: with_plain_paths(drags[0].to.disk.clone()),
                 disk_paths: listed.iter().flat_map(on_disk).collect(),

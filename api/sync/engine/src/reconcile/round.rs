@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use api_language::message;
-use api_sync_core::{Remote, Trees, is_within};
+use api_sync_core::{Remote, Trees, is_within, split};
 use node_base::Timestamp;
 
 use crate::failure::{Failure, SkipCause};
 use crate::local::disk::FsCapabilities;
+use crate::local::editors::{self, OpenDocuments};
 use crate::local::filter::Selection;
 use crate::local::index::Index;
 use crate::local::scan::{Scan, SkippedItem, template_name};
@@ -43,6 +44,10 @@ pub(super) struct Round {
     /// The paths of the server's items that are left to other synced folders.
     pub(super) left_elsewhere: BTreeSet<String>,
     pub(super) selection: Selection,
+    /// The documents that have a lock file, in all folders.
+    pub(super) open: OpenDocuments,
+    /// The local paths of the folders that `trees` shows as if the server had not moved them.
+    pub(super) waiting_moves: BTreeSet<String>,
     /// The chunks of local files that turned out to have the server's content.
     pub(super) known: BTreeMap<String, Vec<Chunk>>,
     /// The parts with the permissions for downloads, by their paths: see [`template_name`].
@@ -74,13 +79,14 @@ pub(super) async fn first(
         let (root, state) = (pair.root.clone(), Arc::clone(state));
         engine.world.blocking(move || record_synced_mounts(&root, &state)).await?;
     }
-    let (slice, comparison) = loop {
+    let (slice, mut comparison) = loop {
         let mut comparison = Comparison {
             index: index(pair, state, &filters, capabilities)?,
             reader: reader(pair, state, &filters, window.clone()),
             keeps_marks: capabilities.keeps_marks,
             slice_entries,
             later: VecDeque::new(),
+            open: OpenDocuments::new(),
             may_import,
             unread: None,
             has_skipped_folders: false,
@@ -95,6 +101,7 @@ pub(super) async fn first(
             break (slice, comparison);
         }
     };
+    comparison.open = find_open(engine, pair, state, &comparison.index);
     let mut round = Round::new(engine, &comparison, slice, capabilities);
     (round.is_first, round.is_sliced) = (true, comparison.has_more());
     for path in &filters.newly_elsewhere {
@@ -118,6 +125,16 @@ pub(super) async fn first(
     }
     round.find_templates(&pair.root);
     Ok((round, comparison))
+}
+
+fn find_open(engine: &Engine, pair: &Pair, state: &State, index: &Index) -> OpenDocuments {
+    // A document may be off its name while it is saved, so the base has the names.
+    let siblings = |folder: &str| {
+        let children = state.view().and_then(|it| it.base_children(folder)).unwrap_or_default();
+        children.keys().map(|path| split(path).1.to_owned()).collect()
+    };
+    let (last_seen, now) = (&mut pair.memory.editors().last_seen, engine.world.wall().millis());
+    editors::find(&pair.host, index.excluded(), siblings, (last_seen, now))
 }
 
 /// Returns the next slice of the pass.
@@ -192,6 +209,8 @@ impl Round {
             neighbours: BTreeMap::new(),
             left_elsewhere: comparison.reader.elsewhere.clone(),
             selection: comparison.reader.selection.clone(),
+            open: comparison.open.clone(),
+            waiting_moves: BTreeSet::new(),
             known: BTreeMap::new(),
             templates: BTreeMap::new(),
             protection: Protection::default(),

@@ -7,6 +7,7 @@
 
 mod content;
 mod joint;
+mod open_documents;
 mod overlap;
 mod pull;
 mod review;
@@ -24,6 +25,7 @@ use api_types::v1::conflicts::Strategy;
 use futures_util::future::BoxFuture;
 use node_base::{Duration, Timestamp};
 
+use self::open_documents::OpenMoves;
 use self::review::Reviews;
 use crate::failure::{Cause, Failure, skip_message};
 use crate::host::{Host, Platform};
@@ -34,7 +36,6 @@ use crate::local::trash::{Trash, time_in_name};
 use crate::local::{index, regenerated};
 
 use crate::reconcile::compare::{Comparison, moving_too_fast};
-use crate::reconcile::deletions::Replacements;
 use crate::reconcile::execute::{Done, Executor, QueuedPlan};
 use crate::reconcile::history::History;
 use crate::reconcile::moves::{self, MoveFailures};
@@ -44,7 +45,7 @@ use crate::reconcile::pair::Pair;
 use crate::reconcile::questions::Questions;
 use crate::reconcile::round::{self, Round};
 use crate::reconcile::running::RunningTransfers;
-use crate::reconcile::{answers, filters, guard, ignore_file, protection, restore};
+use crate::reconcile::{answers, guard, ignore_file, kept, left_behind, protection, restore};
 use crate::remote::feed::{Feed, FetchedPage};
 use crate::remote::items;
 use crate::state::{Edit, State};
@@ -237,6 +238,7 @@ struct Run<'a> {
     failures: Failures,
     move_failures: MoveFailures,
     questions: Questions,
+    open_moves: OpenMoves,
     /// When the scan of the last content pass began, in milliseconds.
     since: Option<i64>,
     /// The base from before the server was restored from a backup.
@@ -284,6 +286,7 @@ impl<'a> Run<'a> {
             failures: Failures::default(),
             move_failures: MoveFailures::default(),
             questions: Questions::default(),
+            open_moves: OpenMoves::default(),
             since,
             restored_over: BTreeMap::new(),
             restores: BTreeSet::new(),
@@ -409,7 +412,8 @@ impl<'a> Run<'a> {
             return Box::pin(self.single_file(round, scanned, &options, &file.name)).await;
         }
         let mut skipped = leave_out_names(&mut round.trees, &options);
-        if self.transfers.cancel_outdated(&round).await?
+        if self.postpone_folder_moves(&mut round)
+            || self.transfers.cancel_outdated(&round).await?
             || Box::pin(self.update_filters(&round)).await?
             || self.resume_saves(&mut round).await?
             || Box::pin(self.check_siblings(&mut round)).await?
@@ -423,25 +427,13 @@ impl<'a> Run<'a> {
         let mut arrangement =
             self.questions.arrange(engine, (pair, state), &mut round, &mut options, held).await?;
         answers::keep_folder_times(pair, state, &round, &arrangement.frozen)?;
-        if std::mem::take(&mut self.questions.has_moved_files) && self.move_passes < MOVE_PASSES_MAX
-        {
-            self.move_passes += 1;
+        let kept_back = std::mem::take(&mut self.questions.kept_back);
+        if !kept_back.is_empty() {
+            left_behind::detach(state, &mut self.history, &round.trees, &kept_back)?;
             return Ok(Progress::Restart);
         }
         if !arrangement.steps.is_empty() {
-            if self.drain().await? {
-                return Ok(Progress::Stop);
-            }
-            if self.transfers.make_way(&arrangement.steps).await?
-                || self.restore_destinations(&round.trees, &arrangement).await?
-                || Box::pin(self.restore_carried(&round, &options, &arrangement.steps)).await?
-            {
-                return Ok(Progress::Restart);
-            }
-            self.note_moves(&round.trees, &arrangement.steps)?;
-            filters::follow_moves(engine, state, &round, &arrangement.steps)?;
-            self.protect(&mut round, &arrangement.steps, &options)?;
-            return self.make_moves(round, &arrangement).await;
+            return Box::pin(self.begin_moves(round, &arrangement, &options)).await;
         }
         self.since = Some(scanned - TICK_MS);
         self.content_passes += usize::from(round.is_first);
@@ -459,21 +451,46 @@ impl<'a> Run<'a> {
             && plan.held.is_empty()
             && options.stuck.is_empty()
             && round.trees.waiting.is_empty()
+            && round.waiting_moves.is_empty()
             && (self.transfers.is_empty() || self.queued.is_some());
         round.complete_since = self.since.filter(|_| is_complete);
         skipped.append(&mut plan.skipped);
         self.report(&round, &plan, skipped);
         self.outcome.left_alone.extend(namesakes);
+        self.report_open_moves(&round);
         if self.transfers.is_empty() {
             clear_parts(&pair.host, &round.scan.parts, &plan);
         }
         Box::pin(self.execute(round, plan, &options)).await
     }
 
+    /// Makes the moves, unless something has to happen first.
+    async fn begin_moves(
+        &mut self,
+        mut round: Round,
+        moves: &Arrangement,
+        options: &Options,
+    ) -> Result<Progress, Failure> {
+        if self.drain().await? {
+            return Ok(Progress::Stop);
+        }
+        if self.hold_open_moves(&round, moves)
+            || self.transfers.make_way(&moves.steps).await?
+            || self.restore_destinations(&round.trees, moves).await?
+            || Box::pin(self.restore_carried(&round, options, &moves.steps)).await?
+        {
+            return Ok(Progress::Restart);
+        }
+        self.note_moves(&round.trees, &moves.steps)?;
+        kept::follow_moves(self.state, &round, &moves.steps)?;
+        self.protect(&mut round, &moves.steps)?;
+        self.make_moves(round, moves).await
+    }
+
     /// Returns whether the slice has items that must stay local, so that its trees are outdated.
     async fn update_filters(&mut self, round: &Round) -> Result<bool, Failure> {
         let is_outdated = ignore_file::discover(self.engine, self.pair, self.state, round).await?
-            || filters::follow_local_moves(self.engine, self.state, round)?;
+            || kept::follow_local_moves(self.state, round)?;
         if is_outdated && !round.is_first {
             // The pass is repeated, so it does not count.
             self.content_passes = self.content_passes.saturating_sub(1);
@@ -497,9 +514,9 @@ impl<'a> Run<'a> {
         round.leave_out(&held);
     }
 
-    fn executor(&mut self, round: Round, replacements: Replacements) -> Executor<'_> {
+    fn executor(&mut self, round: Round) -> Executor<'_> {
         let (engine, pair, state) = (self.engine, self.pair, self.state);
-        Executor::new(engine, pair, state, &mut self.feed, self.transfers, round, replacements)
+        Executor::new(engine, pair, state, &mut self.feed, self.transfers, round)
     }
 
     /// Records the result of a plan. Returns whether the round has to stop.
@@ -528,18 +545,14 @@ impl<'a> Run<'a> {
 
     async fn observe(&mut self, round: &Round, options: &Options) -> Result<(), Failure> {
         let is_on_server = is_on_server(self.pair, self.state)?;
-        Ok(self.history.observe(&self.engine.client, is_on_server, round, options).await?)
+        let folder = (self.engine, self.pair, &**self.state);
+        Box::pin(self.history.observe(folder, is_on_server, round, options)).await
     }
 
     /// Finds the origins of what the steps write, and stores the evidence before they change it.
-    fn protect(
-        &mut self,
-        round: &mut Round,
-        steps: &[Step],
-        options: &Options,
-    ) -> Result<(), Failure> {
+    fn protect(&mut self, round: &mut Round, steps: &[Step]) -> Result<(), Failure> {
         let root = self.pair.folder_id.as_deref();
-        round.protection = protection::plan(&mut self.history, &round.trees, steps, options, root);
+        round.protection = protection::plan(&mut self.history, &round.trees, steps, root);
         Ok(self.state.write(&self.history.take_edits())?)
     }
 
@@ -567,7 +580,7 @@ impl<'a> Run<'a> {
             self.outcome.problems.push(moving_too_fast());
             return Ok(Progress::Stop);
         }
-        let executor = self.executor(round, Replacements::default());
+        let executor = self.executor(round);
         let failed = moves::run(executor, moves).await?;
         for (at, error) in failed {
             self.move_failures.take(&moves.steps[at], &moves.owners[at], error, &mut self.outcome);
@@ -583,6 +596,7 @@ impl<'a> Run<'a> {
             outcome.left_alone.clone_from(&round.scan.left_alone);
             outcome.copies.clone_from(&round.copies);
             outcome.elsewhere.clone_from(&round.neighbours);
+            outcome.open.clone_from(&round.open);
             self.unread.clear();
         }
         self.unread.extend_from_slice(&round.scan.problems);

@@ -117,7 +117,6 @@ impl Executor<'_> {
         let singles: Vec<&Step> =
             waiting.extract_if(.., |it| matches!(it, Step::Download { .. })).collect();
         let downloads: Vec<JobContext> = singles.iter().map(|step| self.context(&[step])).collect();
-        self.edits.extend(self.replacements.changes());
         self.store_intents(self.local_intents(waiting.iter().copied())).await?;
         self.write().await?;
         let refused = self.declare(steps).await?;
@@ -158,7 +157,7 @@ impl Executor<'_> {
         let paths = refused.keys().cloned().collect();
         for step in uploads() {
             if let Some(error) = refused.remove(step.path()) {
-                self.fail_sending(step, error);
+                self.done.fail_step(step, error);
             }
         }
         Ok(paths)
@@ -168,13 +167,9 @@ impl Executor<'_> {
     async fn finish(&mut self, first_job: u64) -> Result<(), Failure> {
         self.stage();
         while self.transfers.wait_for_plan(first_job).await? {}
-        for (path, ..) in &self.transfers.completed {
-            self.replacements.sent(path);
-        }
         for (step, error) in std::mem::take(&mut self.transfers.failed) {
-            self.fail_sending(&step, error);
+            self.done.fail_step(&step, error);
         }
-        self.transfers.steps().for_each(|step| self.replacements.pending(step));
         Ok(())
     }
 
@@ -319,7 +314,7 @@ impl Executor<'_> {
     fn small(&mut self, step: &Step) -> Option<Small> {
         let Step::Upload { path, stamp, executable, replaces } = step else { return None };
         let Some(folder) = self.above(path) else {
-            self.fail_sending(step, TransferError::NoFolder(path.clone()));
+            self.done.fail_step(step, TransferError::NoFolder(path.clone()));
             return None;
         };
         let name = path.rsplit_once('/').map_or(path.as_str(), |(_, name)| name);
@@ -339,7 +334,7 @@ impl Executor<'_> {
     ) -> Option<impl FnOnce(Engine) -> Job + use<>> {
         let Step::Upload { path, stamp, executable, replaces } = step else { return None };
         let Some(folder) = self.above(path) else {
-            self.fail_sending(step, TransferError::NoFolder(path.clone()));
+            self.done.fail_step(step, TransferError::NoFolder(path.clone()));
             return None;
         };
         let name = path.rsplit_once('/').map_or(path.as_str(), |(_, name)| name).to_owned();

@@ -36,7 +36,7 @@ use crate::host::Host;
 use crate::local::disk::FsCapabilities;
 use crate::state::changes::{CHANGED, CHANGED_IDS, SUMMARIES, Summary};
 use crate::state::nodes::CHILDREN;
-use crate::state::records::{DepartureRecord, Filters, Marks, Unsent};
+use crate::state::records::{DepartureRecord, Filters, Marks};
 
 /// The size of the page cache. The operating system caches the file too.
 pub const CACHE_BYTES: usize = 32 << 20;
@@ -121,7 +121,6 @@ pub enum Edit {
     Filters(Filters),
     /// The ids whose deletion waits for confirmation.
     Held(BTreeSet<String>),
-    Unsent(Unsent),
     /// The topmost new folders whose modification times are still to be set.
     Undated(BTreeSet<String>),
     WriteAccess(write_access::WriteAccess),
@@ -318,10 +317,6 @@ impl State {
         self.record("undated")
     }
 
-    pub fn unsent(&self) -> Result<Unsent, StateError> {
-        self.record("unsent")
-    }
-
     /// Returns the marks, and the cursor at which they were current.
     pub fn marks(&self) -> Result<(Marks, Option<String>), StateError> {
         Ok((self.record("restrictions")?, self.meta("restrictions_cursor")?))
@@ -441,7 +436,6 @@ fn apply(write: &WriteTransaction, edit: &Edit) -> Result<(), StateError> {
         Edit::ForgetIntents => intents::clear(write),
         Edit::Exclude { path } => exclude(write, path),
         Edit::Held(ids) => set_meta(write, "held", &serde_json::to_string(ids)?),
-        Edit::Unsent(unsent) => set_meta(write, "unsent", &serde_json::to_string(unsent)?),
         Edit::Undated(paths) => set_meta(write, "undated", &serde_json::to_string(paths)?),
         Edit::WriteAccess(it) => set_meta(write, "write_access", &serde_json::to_string(it)?),
         Edit::Marks(marks) => set_meta(write, "restrictions", &serde_json::to_string(marks)?),

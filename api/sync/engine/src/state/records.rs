@@ -14,9 +14,13 @@ pub struct Filters {
     pub no_default_excludes: bool,
     #[serde(default)]
     pub unchecked: Vec<UncheckedFolder>,
-    /// The patterns in `exclude` that sync added when a folder moved or the ignore file changed.
+    /// The patterns in `exclude` that come from a lost state or from an overlapping synced folder.
     #[serde(default)]
     pub followed: Vec<String>,
+    /// The local items that a colleague's change took out of the reach of their patterns, each with
+    /// whether the user has chosen to keep it local.
+    #[serde(default)]
+    pub kept: BTreeMap<String, bool>,
     /// The ids of the shared items that are left to other synced folders.
     #[serde(default)]
     pub elsewhere: BTreeSet<String>,
@@ -57,14 +61,6 @@ pub struct SelectedFolder {
     pub id: Option<String>,
 }
 
-/// New local items that could not be sent, and the deletions that wait for them.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Unsent {
-    pub paths: BTreeSet<String>,
-    /// Ids of items that vanished from a folder when one of `paths` appeared in it.
-    pub predecessors: BTreeSet<String>,
-}
-
 /// The items that have restrictions of their own.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Marks {
@@ -95,6 +91,8 @@ pub struct DepartureRecord {
     /// When it was noticed, in milliseconds.
     pub at: i64,
     pub stage: Stage,
+    /// The content of a restricted file that the user has deleted. Otherwise it is empty.
+    pub chunks: Vec<super::Chunk>,
 }
 
 /// The version that a download is about to put in place.

@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::failure::Failure;
+use crate::failure::{Failure, SkipCause};
 use crate::host::{Host, OpenFile};
 
 /// Entries of each list in a summary.
 pub const LISTED_MAX: usize = 100;
-/// Four full lists of the longest paths fit.
-const FILE_MAX: usize = 4 << 20;
+/// Full lists of the longest paths fit.
+const FILE_MAX: usize = 64 << 20;
 
 /// The state of a synced folder at the end of its last round.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +30,9 @@ pub struct FolderStatus {
     pub running: bool,
     /// Changes that the last round could not sync.
     pub pending: usize,
+    /// Everything that is not synced, up to [`LISTED_MAX`] items of each cause. The four lists
+    /// below repeat parts of it.
+    pub items: Vec<WaitingItem>,
     pub held_deletions: Vec<String>,
     /// The items whose moves wait for a decision.
     pub held_moves: Vec<String>,
@@ -42,12 +45,22 @@ pub struct FolderStatus {
     pub conflicts: Vec<String>,
     pub select: Vec<String>,
     pub exclude: Vec<String>,
+    /// The paths that stay on this device, although no pattern matches them.
+    pub kept: Vec<String>,
     /// The shared item is not accessible any more. Local files and changes are kept.
     pub is_access_lost: bool,
     /// The place of another shared item with its name, which may have replaced it.
     pub namesake: Option<String>,
     /// The other synced folders that hold shared items of this one, by the items' paths.
     pub elsewhere: BTreeMap<String, String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WaitingItem {
+    pub path: String,
+    pub cause: SkipCause,
+    pub reason: String,
+    pub remedy: String,
 }
 
 /// A local change that the server refused.

@@ -6,6 +6,7 @@
 //! | 2 | an inode has a birth time; filters and unfinished work are stored |
 //! | 3 | the server's items have an index by folder; changed folders are tracked |
 //! | 4 | intents replace the list of downloads; excluded items keep their base |
+//! | 5 | a departure has chunks; items that stay local are stored apart from the patterns |
 
 use std::collections::BTreeSet;
 
@@ -18,13 +19,13 @@ use super::changes::{self, CHANGED, CHANGED_IDS};
 use super::decode;
 use super::intents::{self, Intent, IntentBatch, LocalEffect, LocalPlace};
 use super::nodes::{OpenNodes, index_key};
-use super::records::PlannedDownload;
-use super::{BASE, META, Node, Resume, StateError, UPLOADS, failed, put, set_meta};
+use super::records::{DepartureRecord, PlannedDownload};
+use super::{BASE, DEPARTURES, META, Node, Resume, StateError, UPLOADS, failed, put, set_meta};
 
 type Upgrade = fn(&WriteTransaction) -> Result<(), StateError>;
 
 /// The function at index `n` upgrades version `n + 1` to the next.
-const UPGRADES: [Upgrade; 3] = [from_version_1, from_version_2, from_version_3];
+const UPGRADES: [Upgrade; 4] = [from_version_1, from_version_2, from_version_3, from_version_4];
 
 /// The version that this client writes.
 pub(super) const VERSION: usize = UPGRADES.len() + 1;
@@ -136,4 +137,16 @@ fn from_version_3(write: &WriteTransaction) -> Result<(), StateError> {
         Intent::Local { place, effect: LocalEffect::Download(download) }
     });
     intents::store(write, 0, &IntentBatch { at: 0, intents: intents.collect() })
+}
+
+/// The patterns that sync generated become kept items in the next pass, which can see the disk.
+fn from_version_4(write: &WriteTransaction) -> Result<(), StateError> {
+    write.open_table(META).map_err(failed)?.remove("unsent").map_err(failed)?;
+    convert(write, DEPARTURES, |(departure, drafts, at, stage)| DepartureRecord {
+        departure,
+        drafts,
+        at,
+        stage,
+        chunks: Vec::new(),
+    })
 }

@@ -119,6 +119,8 @@ pub enum WarningCause {
     KeptFiles(String, PathBuf),
     /// Another synced folder is at this place.
     SyncedAt(PathBuf),
+    /// This local file exists.
+    WhileExists(PathBuf),
 }
 
 /// The client, host and counters of one run. Clones share the counters.

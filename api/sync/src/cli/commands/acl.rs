@@ -130,6 +130,10 @@ pub(crate) async fn run(cli: &Cli, command: AclCommand) -> Result<(), Failure> {
             remove(cli, &client, &place, &who, only).await
         }
         AclCommand::Explain { place, who } => explain(cli, &client, &place, who.as_deref()).await,
+        AclCommand::Carried { place } => super::carried::list(cli, &client, &place).await,
+        AclCommand::Release { place, guesses } => {
+            super::carried::release(cli, &client, &place, guesses).await
+        }
         AclCommand::Inherit { place, state, copy } => {
             inherit(cli, &client, &place, state == Switch::On, copy).await
         }

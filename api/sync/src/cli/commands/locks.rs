@@ -66,6 +66,10 @@ pub(super) async fn list(cli: &Cli, text: &str) -> Result<(), Failure> {
         Some(Item::Folder(folder)) => client.locks_below(&place.share.id, &folder.id).await?,
         Some(file) => client.item_locks(file).await?,
     };
+    // A script that reads the locks must not take an open file for a locked one.
+    if !cli.output.json && place.start_item().is_none() {
+        locks.extend(client.open_files(&place.share.id).await.unwrap_or_default());
+    }
     // Keeps the locks on the path, below it, and the recursive ones above it.
     locks.retain_mut(|lock| {
         let Some(path) = place.written_path(&lock.path) else { return true };
@@ -83,6 +87,7 @@ pub(super) async fn list(cli: &Cli, text: &str) -> Result<(), Failure> {
         let source = match lock.source {
             LockSource::Webdav => "WebDAV",
             LockSource::Editor => "editor",
+            LockSource::Sync => "open, not locked",
             _ => "manual",
         };
         let (until, note) = (cli.output.time(lock.expires_at), lock.note.as_deref());

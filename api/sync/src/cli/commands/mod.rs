@@ -6,6 +6,7 @@ mod app_passwords;
 mod audit;
 mod belongings;
 mod browse;
+mod carried;
 mod change;
 mod conflicts;
 mod connectors;

@@ -11,7 +11,7 @@ use crate::cli::commands::desktop::{self, AppFolder, AppStatus};
 use crate::cli::commands::{Cli, login, quota};
 use crate::cli::output::Output;
 use crate::cli::session;
-use crate::failure::Failure;
+use crate::failure::{Failure, SkipCause};
 use crate::native::host;
 use crate::state::status::{self, FolderStatus};
 
@@ -121,12 +121,21 @@ fn folder_lines(output: Output, status: &FolderStatus, is_paused: bool) -> Vec<S
         format!("another item of this name is shared as {place}; sync it with a new folder")
     });
     let elsewhere = status.elsewhere.iter().map(|(path, at)| format!("{path} is synced at {at}"));
+    let kept = status.items.iter().filter(|it| it.cause == SkipCause::KeptLocal);
+    let remedies = status.items.chunk_by(|a, b| a.remedy == b.remedy).filter_map(|group| {
+        let first = &group[0];
+        let more = if group.len() > 1 { " and others" } else { "" };
+        (first.cause.needs_decision() || first.cause == SkipCause::KeptLocal)
+            .then(|| format!("for {}{more}: {}", first.path, first.remedy))
+    });
     let lists = [
         ("problem", Vec::from_iter(problem.into_iter().chain(namesake))),
         ("held", status.held_deletions.iter().map(|path| format!("deletion of {path}")).collect()),
         ("held", status.held_moves.iter().map(|path| format!("move of {path}")).collect()),
         ("not synced", refused.collect()),
         ("waiting", status.waiting.iter().map(|one| one.reason.clone()).collect()),
+        ("kept local", kept.map(|it| it.path.clone()).collect()),
+        ("remedy", remedies.collect()),
         ("conflict", status.conflicts.clone()),
         ("selected", status.select.clone()),
         ("excluded", status.exclude.clone()),

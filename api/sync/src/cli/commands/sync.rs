@@ -14,7 +14,7 @@ use crate::cli::{input, session, sync_moves};
 use crate::failure::{Exit, Failure};
 use crate::folder::registry::{Record, Registry};
 use crate::folder::target::Target;
-use crate::folder::{SyncedFolder, check, claim};
+use crate::folder::{KeptChoice, SyncedFolder, check, claim};
 use crate::local::filter::{Selection, folder_path};
 use crate::native::host;
 use crate::place::{Found, Place};
@@ -58,8 +58,8 @@ async fn sync_once(cli: &Cli, client: Client, folder: &SyncedFolder) -> Result<(
     let outcome = folder.checking_access(&engine.client, round).await;
     engine.progress.finish_and_clear();
     let outcome = outcome?;
-    let failure = outcome.failure().or_else(|| outcome.name_failure());
-    let failure = failure.or_else(|| sync_moves::failure(&outcome));
+    let failure = outcome.failure().or_else(|| sync_moves::failure(&outcome));
+    let failure = failure.or_else(|| outcome.decision_failure(&folder.pair.root));
     let last_hint = failure.as_ref().and_then(|failure| failure.hint.as_deref());
     Reporter::default().report(cli.output, &outcome, last_hint);
     folder.record(&outcome, cli.world.wall())?;
@@ -144,12 +144,24 @@ async fn open_target(
     // A continuous sync repeats its flags, so they are no decision on the patterns that it added.
     if arguments.once && arguments.reset_filters {
         let mut filters = folder.state.filters()?;
-        if !filters.followed.is_empty() {
-            filters.followed.clear();
+        if !filters.followed.is_empty() || !filters.kept.is_empty() {
+            (filters.followed, filters.kept) = Default::default();
             folder.state.write(&[Edit::Filters(filters)])?;
         }
     }
-    announce_filters(&folder.state, &pair.filters, output)?;
+    for (paths, upload) in [(&arguments.upload, true), (&arguments.keep_local, false)] {
+        for typed in paths {
+            let choice = KeptChoice { path: folder_path(typed), cause: None, upload };
+            choice.store(&folder.pair, &folder.state).map_err(|failure| match failure.exit {
+                Exit::NotFound => Failure::not_found(format!("no item is kept local at {typed}"))
+                    .hint(
+                        "give a path relative to the synced folder, as `scaidrive status` lists it",
+                    ),
+                _ => failure,
+            })?;
+        }
+    }
+    announce_filters(&folder.state, &folder.pair.filters, output)?;
     Ok(folder)
 }
 

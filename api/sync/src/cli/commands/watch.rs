@@ -157,7 +157,7 @@ impl Frontend for Terminal<'_> {
 
     fn finished(
         &mut self,
-        _folder: &SyncedFolder,
+        folder: &SyncedFolder,
         engine: &Engine,
         outcome: &Outcome,
     ) -> Result<(), Failure> {
@@ -168,7 +168,8 @@ impl Frontend for Terminal<'_> {
             output.failure(&failure);
         }
         self.held.clone_from(&outcome.held);
-        let is_settled = outcome.is_settled() && outcome.questions.is_empty();
+        let is_settled =
+            outcome.is_settled() && outcome.decision_failure(&folder.pair.root).is_none();
         if outcome.transferring > 0 {
             self.is_settled &= is_settled;
             return Ok(());

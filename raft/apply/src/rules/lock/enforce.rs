@@ -3,7 +3,7 @@
 use node_base::plant::{self, Bug};
 use node_base::{Permission, ShareId, TenantId};
 use raft_meta::access::Viewer;
-use raft_meta::query::lock::{self as query, ShareLocks};
+use raft_meta::query::lock::{self as query, LockKind, ShareLocks};
 use raft_schema::chain::Chain;
 use raft_schema::table::acl::Target;
 use raft_schema::table::item::ItemId;
@@ -96,6 +96,7 @@ fn release_where(
     let Some(locks) = ShareLocks::open(txn.reader(), tenant, share, txn.now)? else {
         return Ok(());
     };
+    let locks = locks.of_kind(LockKind::Any);
     let found = [locks.on(top)?, locks.below(top)?].concat();
     for lock in found.iter().filter(|lock| ends(lock)) {
         remove(txn, tenant, lock)?;

@@ -4,6 +4,7 @@
 //! that also separates the programs of one user, such as WebDAV, checks its tokens itself.
 
 mod enforce;
+mod open_mark;
 #[cfg(test)]
 mod tests;
 
@@ -72,6 +73,9 @@ pub(super) fn run(txn: &mut Txn<'_>, command: &LockCommand) -> Result<CommandOut
         }
         LockCommand::EditorLock { file, id, action } => {
             editor(txn, *file, id, action).map(|()| CommandOutput::Done)
+        }
+        LockCommand::MarkOpen { file, is_open } => {
+            open_mark::set(txn, *file, *is_open).map(|()| CommandOutput::Done)
         }
     }
 }
@@ -154,8 +158,11 @@ fn check_conflicts(
     if let Some(old) = overlapping.into_iter().find(is_replaced) {
         return Ok(Some(old));
     }
-    let all = locks.all()?;
-    let own = all.iter().filter(|lock| lock.holder == new.holder).count();
+    require_room(&locks.all()?, new.holder).map(|()| None)
+}
+
+fn require_room(all: &[FileLock], holder: UserId) -> Result<(), Abort> {
+    let own = all.iter().filter(|lock| lock.holder == holder).count();
     if all.len() >= SHARE_LOCKS_MAX || own >= USER_LOCKS_MAX {
         let rule = format!(
             "a share can have {SHARE_LOCKS_MAX} locks, and {USER_LOCKS_MAX} per user; release \
@@ -163,7 +170,7 @@ fn check_conflicts(
         );
         return Err(Refusal::invalid("lock", Invalid::Rule(rule)).into());
     }
-    Ok(None)
+    Ok(())
 }
 
 /// A manual lock does not keep its holder from opening the file in a program that locks it too.
@@ -228,7 +235,8 @@ pub(super) fn release_for(
     let (tenant, _) = txn.author()?;
     lock.co_editors.retain(|other| *other != user);
     if lock.holder == user {
-        let Some(next) = lock.co_editors.pop() else { return end(txn, &lock, "lock.broken") };
+        let action = if lock.is_open_mark() { open_mark::CLOSED } else { "lock.broken" };
+        let Some(next) = lock.co_editors.pop() else { return end(txn, &lock, action) };
         lock.holder = next;
     }
     Ok(insert(txn, tenant, &lock)?)

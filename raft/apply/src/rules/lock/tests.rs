@@ -3,7 +3,7 @@
 use node_base::{Duration, FileId, PermissionSet, UserId};
 use raft_meta::query::lock::{LockSelection, list, write_refusal};
 use raft_schema::command::lock::{
-    Acquire, Break, EditorAction, EditorLock, NewLock, Refresh, Release,
+    Acquire, Break, EditorAction, EditorLock, MarkOpen, NewLock, Refresh, Release,
 };
 use raft_schema::command::{
     Command, FileDestination, ItemCommand, MaintenanceCommand, TypedCommand,
@@ -210,4 +210,20 @@ fn an_editor_lock_is_shared_by_those_who_know_its_id() {
     assert_eq!(act(&mut tree, ann, "b", EditorAction::Unlock), Ok(CommandOutput::Done));
     take(&mut tree, bob, ItemId::File(file), manual()).expect("it is free");
     assert!(is_locked(&act(&mut tree, ann, "c", EditorAction::Lock)));
+}
+
+#[test]
+fn an_open_mark_blocks_nothing_and_ends_with_its_file() {
+    let mut tree = Tree::new();
+    let (ann, bob, file) = (tree.fixture.ann, tree.fixture.bob, tree.file(None, "plan", 1));
+    let mark = |tree: &mut Tree, user, is_open| {
+        tree.fixture.run(user, MarkOpen { file, is_open }.into_command()).expect("both may write");
+        rows(tree)
+    };
+    assert_eq!([bob, bob, ann].map(|user| mark(&mut tree, user, true)), [(1, 1), (1, 1), (2, 2)]);
+    assert_eq!([ann, ann].map(|user| mark(&mut tree, user, false)), [(1, 1); 2]);
+    assert!(write(&mut tree, ann, file).is_ok());
+    take(&mut tree, ann, ItemId::File(file), manual()).expect("a mark is no lock");
+    tree.run(ann, ItemCommand::Delete { item: ItemId::File(file) }).expect("ann holds the lock");
+    assert_eq!(rows(&tree), (0, 0));
 }

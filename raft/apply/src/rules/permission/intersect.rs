@@ -183,6 +183,34 @@ pub(super) fn acl(txn: &Txn<'_>, source: &Chain, item: &Chain) -> Result<Option<
         .then_some(result))
 }
 
+/// Returns whether some user can read an item's folder and not the item, or they are too many to
+/// compare.
+pub(super) fn excludes_reader(txn: &Txn<'_>, item: &Chain) -> Result<bool, Abort> {
+    let (tenant, folder) = (txn.author()?.0, item.parent());
+    let own = EffectiveAcl::of(txn, item, item)?.entries;
+    let above = EffectiveAcl::of(txn, &folder, &folder)?.entries;
+    let named = |entries: &[Entry], effect| -> Vec<Trustee> {
+        let reads = |it: &&Entry| {
+            it.effect == effect
+                && it.permissions.contains(Permission::Read)
+                && it.applies_to != AppliesTo::ChildrenOnly
+        };
+        entries.iter().filter(reads).map(|entry| entry.trustee).collect()
+    };
+    let (allowed, mut doubtful) = (named(&own, Effect::Allow), named(&above, Effect::Allow));
+    doubtful.retain(|trustee| !allowed.contains(trustee));
+    doubtful.extend(named(&own, Effect::Deny));
+    let Some(users) = users_of(txn, tenant, &doubtful)? else { return Ok(true) };
+    for user in users {
+        let viewer = Viewer::of_user(txn.reader(), txn.now, tenant, user)?;
+        let reads = |chain| viewer.verdict(txn.reader(), chain).map(|it| it.listed);
+        if (reads(&folder)? & !reads(item)?).contains(Permission::Read) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 fn allowed_at(entries: &[Entry], viewer: &Viewer, at: Timestamp) -> [PermissionSet; 2] {
     if entries.iter().all(|entry| entry.is_live(at)) {
         return allowed_by(entries, viewer);

@@ -67,6 +67,9 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &PermissionCommand) -> Result<Comm
             owner::transfer(txn, *target, *new_owner)
         }
         PermissionCommand::RecordOverrides { overrides } => audit_overrides(txn, overrides),
+        PermissionCommand::ReleaseRestrictions { share, items } => {
+            restrict::release(txn, *share, items).map(|()| CommandOutput::Done)
+        }
     }
 }
 

@@ -1,5 +1,5 @@
-//! Records which items with their own ACL recently had each name in a folder, so that a file
-//! recreated under that name gets their restrictions. A row also holds a save in progress (a
+//! Records which items with their own ACL had each name in a folder, so that a file which a WebDAV
+//! client writes under that name gets their restrictions. A row also holds a save in progress (a
 //! *vacancy*) and the source items that clients have declared. All of these expire.
 
 use node_base::{Duration, Name, NamePolicy, ShareId, TenantId, feature, save_names};
@@ -8,17 +8,17 @@ use raft_schema::table;
 use raft_schema::table::acl::{ItemsWithAcl, Target};
 use raft_schema::table::item::{Item, ItemId, Items, Trash};
 use raft_schema::table::save::{
-    FormerItem, NameHistories, NameHistoriesDue, NameHistory, RestrictionOrigins, TrashBackfills,
+    DeclaredPredecessor, FormerItem, NameHistories, NameHistoriesDue, NameHistory,
+    RestrictionOrigins, SAVE_WINDOW, TrashBackfills,
 };
 use raft_schema::tables::TableError;
 
-use super::{folder_of, folder_target};
+use super::guesses::RENAME_KEPT;
+use super::{folder_of, folder_target, knows_only_paths};
 use crate::rules::Txn;
 
-/// How long the old name of a renamed item counts. A device that was offline may still write to it.
-const RENAME_KEPT: Duration = Duration::from_secs(30 * 24 * 3_600);
 const PRUNE_INTERVAL: Duration = Duration::from_secs(24 * 3_600);
-/// The most former items of one name. Each new one carries the restrictions of those before it.
+/// The most former items of one name.
 const FORMER_MAX: usize = 8;
 
 pub(super) type NameKey = (TenantId, Target, String);
@@ -117,8 +117,40 @@ pub(crate) fn note_leaving(
     {
         return Ok(());
     }
-    let until = Some(txn.now.after(RENAME_KEPT));
-    add_former(txn, &key_of(tenant, item), FormerItem { item: id, until })
+    if txn.level()? < feature::RESTRICTION_FACTS {
+        let until = Some(txn.now.after(RENAME_KEPT));
+        return add_former(txn, &key_of(tenant, item), FormerItem { item: id, until });
+    }
+    let Some(caller) = txn.user().ok().filter(|_| knows_only_paths(txn)) else { return Ok(()) };
+    let (user, until) = (caller.user, txn.now.after(SAVE_WINDOW));
+    let key = moves_key(&key_of(tenant, item));
+    let declared = vec![DeclaredPredecessor { user, item: Some(id), until }];
+    let row = NameHistory { declared, ..read(txn, &key)? };
+    write(txn, &key, row)
+}
+
+/// No name contains a slash, so this is the key of no other row.
+fn moves_key((tenant, folder, name): &NameKey) -> NameKey {
+    (*tenant, *folder, format!("/{name}"))
+}
+
+/// Returns the item that the caller has just moved away from a name over WebDAV.
+pub(super) fn moved_away(
+    txn: &Txn<'_>,
+    folder: Target,
+    name: &Name,
+) -> Result<Option<ItemId>, TableError> {
+    let Ok((tenant, user)) = txn.author() else { return Ok(None) };
+    let moves = read(txn, &moves_key(&key(tenant, folder, name)))?.declared;
+    Ok(moves.into_iter().find(|it| it.user == user).and_then(|it| it.item))
+}
+
+pub(super) fn forget_moves(txn: &mut Txn<'_>, key: &NameKey) -> Result<(), TableError> {
+    let key = moves_key(key);
+    match table::get::<NameHistories>(txn.reader(), &key)? {
+        Some(row) => write(txn, &key, NameHistory { declared: Vec::new(), ..row }),
+        None => Ok(()),
+    }
 }
 
 fn has_acls(txn: &Txn<'_>, tenant: TenantId, share: ShareId) -> Result<bool, TableError> {

@@ -2,14 +2,15 @@
 //!
 //! 1. A recognized save keeps the document, or fails ([`document`]). That needs strong evidence,
 //!    because a mistake would make an external link serve an unrelated file.
-//! 2. Anything else that comes from a restricted item is no more open than it ([`successor`]). Weak
-//!    evidence is enough, because a mistake only adds a restriction that can be removed.
+//! 2. A new item has its folder's permissions, unless a fact ties it to a restricted item
+//!    ([`successor`]). A mistake would keep the item from its readers.
 //!
 //! Both are decided in the commit of the write, and need feature level 3.
 
 mod declare;
 pub(crate) mod departure;
 pub(crate) mod document;
+mod guesses;
 pub(crate) mod history;
 pub(crate) mod scratch;
 pub(crate) mod split_move;
@@ -48,6 +49,11 @@ pub(super) fn run(txn: &mut Txn<'_>, command: &SaveCommand) -> Result<CommandOut
 
 fn tenant(txn: &Txn<'_>) -> Result<TenantId, Refusal> {
     Ok(txn.author()?.0)
+}
+
+/// Returns whether the caller is a WebDAV or Nextcloud client. It is false below feature level 6.
+fn knows_only_paths(txn: &Txn<'_>) -> bool {
+    txn.user().is_ok_and(|caller| caller.knows_only_paths)
 }
 
 fn chain_of(txn: &Txn<'_>, id: ItemId) -> Result<Chain, Abort> {

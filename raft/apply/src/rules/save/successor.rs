@@ -1,33 +1,31 @@
-//! Carries ACL restrictions over to an item from its *predecessors*: earlier holders of its name,
-//! the document that it is a backup of, and sources that the client has declared. Saving or
-//! recreating a restricted file must not expose its content.
+//! Carries ACL restrictions over to an item from its *predecessors*. A new item has its folder's
+//! permissions, unless a [`Fact`] ties it to a restricted one.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::plant::{self, Bug};
-use node_base::{Name, TenantId, feature, save_names};
+use node_base::{Name, feature, name_forms, save_names};
 use raft_meta::query::tree::holder;
-use raft_schema::chain::{Chain, parent_of, policy};
+use raft_schema::chain::{Chain, policy};
 use raft_schema::outcome::Refusal;
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::connector::Connectors;
-use raft_schema::table::item::{Children, ItemId};
-use raft_schema::table::save::{FormerItem, NameHistories};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::save::{Fact, FormerItem, NameHistories};
 
-use super::{chain_of, history, readable, tenant};
+use super::{chain_of, guesses, history, knows_only_paths, readable, tenant};
 use crate::rules::item::tree::leaf;
 use crate::rules::permission::restrict::{self, Age};
 use crate::rules::{Abort, Txn, token_limit};
 
-/// The most siblings that are compared with a name such as `plan.bak`.
-const STEM_SIBLINGS_MAX: usize = 16;
-
 /// `None` stands for a restricted item whose permissions are unknown.
-type Predecessors = BTreeSet<Option<ItemId>>;
+pub(super) type Predecessors = BTreeSet<Option<ItemId>>;
+/// The predecessors with the fact about each.
+type Facts = BTreeMap<Option<ItemId>, Fact>;
 
 /// Restricts an item that has just taken a name in a folder. Returns whether its row may have
-/// changed. An ordinary name in a folder without history costs one lookup.
+/// changed. An ordinary name in a folder without history costs two lookups.
 pub(crate) fn inherit(
     txn: &mut Txn<'_>,
     id: ItemId,
@@ -37,20 +35,55 @@ pub(crate) fn inherit(
     if !applies(txn)? {
         return Ok(false);
     }
-    let has_history = has_history(txn, folder)?;
-    let mut found = of_originals(txn, folder, name, has_history)?;
+    let (has_history, level) = (has_history(txn, folder)?, txn.level()?);
+    let mut found = of_documents(txn, folder, name, has_history)?;
     if has_history {
-        found.extend(former_items(txn, folder, name)?.into_iter().map(Some));
-        found.extend(declared(txn, folder, name)?);
+        found.extend(at_path(txn, folder, name)?);
         mark_filled(txn, folder, name)?;
     }
-    if found.is_empty() || txn.level()? < feature::SAVES {
+    if found.is_empty() || level < feature::SAVES {
         return Ok(false);
     }
-    for predecessor in found {
-        restrict_to(txn, id, predecessor, age)?;
+    for (predecessor, fact) in found {
+        restrict_for(txn, id, predecessor, (age, fact))?;
     }
     Ok(true)
+}
+
+/// Returns the documents of which the name is a backup, a temporary file or a conflict copy.
+fn of_documents(
+    txn: &Txn<'_>,
+    folder: &Chain,
+    name: &Name,
+    has_history: bool,
+) -> Result<Facts, Abort> {
+    if txn.level()? < feature::RESTRICTION_FACTS || plant::on(Bug::GuessLookalike) {
+        let guessed = guesses::of_originals(txn, folder, name, has_history)?;
+        return Ok(guessed.into_iter().map(|it| (it, Fact::NameForm)).collect());
+    }
+    let mut found = Facts::new();
+    for text in name_forms::documents(name.as_str()) {
+        let Ok(document) = Name::new(&text, policy(folder)) else { continue };
+        match holder(txn.reader(), tenant(txn)?, folder, &document, None)? {
+            Some(file @ ItemId::File(_)) => found.extend([(Some(file), Fact::NameForm)]),
+            None if has_history => found.extend(at_path(txn, folder, &document)?),
+            _ => {}
+        }
+    }
+    Ok(found)
+}
+
+/// Returns what the caller has declared for a name. If it knows only paths, this includes what is
+/// in the trash under that name, and what it has just moved away.
+fn at_path(txn: &Txn<'_>, folder: &Chain, name: &Name) -> Result<Facts, Abort> {
+    let mut former = Vec::new();
+    if knows_only_paths(txn) || txn.level()? < feature::RESTRICTION_FACTS {
+        former = former_items(txn, folder, name)?;
+        former.extend(history::moved_away(txn, folder.target(), name)?);
+    }
+    let former = former.into_iter().map(|item| (Some(item), Fact::Path));
+    let declared = declared(txn, folder, name)?.into_iter().map(|item| (item, Fact::Content));
+    Ok(former.chain(declared).collect())
 }
 
 /// Returns whether any name in the folder has a history. Unlike the lookup of a new name, this is
@@ -95,19 +128,29 @@ pub(crate) fn inherit_after_overwrite(txn: &mut Txn<'_>, file: &Chain) -> Result
     let name = item.name.as_str();
     let is_backup = save_names::originals(name).iter().any(|it| save_names::is_backup_of(name, it));
     if is_backup && applies(txn)? && txn.level()? >= feature::SAVES {
-        for original in of_originals(txn, &file.parent(), &item.name, false)? {
-            restrict_to(txn, *id, original, Age::Existing)?;
+        for (original, fact) in of_documents(txn, &file.parent(), &item.name, false)? {
+            restrict_for(txn, *id, original, (Age::Existing, fact))?;
         }
     }
     Ok(())
 }
 
-/// Makes an item no more open than a predecessor, if the caller may read that.
+/// Like [`restrict_for`], for an item that has the predecessor's content.
 pub(crate) fn restrict_to(
     txn: &mut Txn<'_>,
     id: ItemId,
     predecessor: Option<ItemId>,
     age: Age,
+) -> Result<(), Abort> {
+    restrict_for(txn, id, predecessor, (age, Fact::Content))
+}
+
+/// Makes an item no more open than a predecessor, if the caller may read that.
+pub(super) fn restrict_for(
+    txn: &mut Txn<'_>,
+    id: ItemId,
+    predecessor: Option<ItemId>,
+    (age, fact): (Age, Fact),
 ) -> Result<(), Abort> {
     if predecessor == Some(id) || plant::on(Bug::OpenBackup) {
         return Ok(());
@@ -130,7 +173,7 @@ pub(crate) fn restrict_to(
         let key = history::folder_key(tenant(txn)?, Target::Item(id));
         history::add_former(txn, &key, FormerItem { item: predecessor, until: None })?;
     }
-    restrict::carry_over(txn, &source, &chain, age)
+    restrict::carry_over(txn, &source, &chain, (age, fact))
 }
 
 /// Link visitors bring content from outside, and a sync with a file server may import its ACLs.
@@ -140,59 +183,17 @@ fn applies(txn: &Txn<'_>) -> Result<bool, Abort> {
     Ok(row.is_some_and(|row| !row.rules.permissions) && txn.level()? >= feature::SAVES)
 }
 
-/// Returns the items that the name is a backup, temporary or conflict form of.
-fn of_originals(
+/// Returns what had the name in this folder, or in a deleted folder that it has replaced.
+pub(super) fn former_items(
     txn: &Txn<'_>,
-    folder: &Chain,
-    name: &Name,
-    has_history: bool,
-) -> Result<Predecessors, Abort> {
-    let tenant = tenant(txn)?;
-    let mut found = Predecessors::new();
-    for text in save_names::originals(name.as_str()) {
-        let Ok(original) = Name::new(&text, policy(folder)) else { continue };
-        match holder(txn.reader(), tenant, folder, &original, None)? {
-            Some(sibling) => found.extend([Some(sibling)]),
-            None if has_history => {
-                found.extend(former_items(txn, folder, &original)?.into_iter().map(Some));
-            }
-            None => {}
-        }
-        if has_history {
-            found.extend(declared(txn, folder, &original)?);
-        }
-    }
-    if !found.iter().any(|it| matches!(it, Some(ItemId::File(_)))) {
-        found.extend(with_same_stem(txn, tenant, folder, name)?.into_iter().map(Some));
-    }
-    Ok(found)
-}
-
-fn with_same_stem(
-    txn: &Txn<'_>,
-    tenant: TenantId,
     folder: &Chain,
     name: &Name,
 ) -> Result<Vec<ItemId>, Abort> {
-    let stem = save_names::original_stem(name.as_str());
-    let Some(Ok(stem)) = stem.map(|stem| Name::new(stem, policy(folder))) else {
-        return Ok(Vec::new());
-    };
-    let start = history::key(tenant, folder.target(), &stem).2 + ".";
-    let prefix = (tenant, folder.share_id, parent_of(folder));
-    let first = (prefix.0, prefix.1, prefix.2, start.clone());
-    let (tables, limit) = (txn.reader(), STEM_SIBLINGS_MAX);
-    let mut rows = table::range::read::<Children>(tables, &prefix, Some(&first), false, limit)?;
-    rows.retain(|(key, child)| child.own_permissions && key.3.starts_with(&start));
-    Ok(rows.into_iter().map(|(_, child)| child.item).collect())
-}
-
-/// Returns what had the name in this folder, or in a deleted folder that it has replaced.
-fn former_items(txn: &Txn<'_>, folder: &Chain, name: &Name) -> Result<Vec<ItemId>, Abort> {
-    let tenant = tenant(txn)?;
+    let (tenant, counts_renames) = (tenant(txn)?, txn.level()? < feature::RESTRICTION_FACTS);
     let former_in = |folder: Target| {
         let row = history::read(txn, &history::key(tenant, folder, name));
-        row.map(|row| row.former.into_iter().map(|former| former.item))
+        let counts = move |former: &FormerItem| counts_renames || former.until.is_none();
+        row.map(|row| row.former.into_iter().filter(counts).map(|former| former.item))
     };
     let mut found: Vec<ItemId> = former_in(folder.target())?.collect();
     for replaced in history::read(txn, &history::folder_key(tenant, folder.target()))?.former {
@@ -205,7 +206,7 @@ fn former_items(txn: &Txn<'_>, folder: &Chain, name: &Name) -> Result<Vec<ItemId
 
 /// Returns what the caller has declared for the name. A predecessor that they could read then, and
 /// that has since been purged or hidden from them, counts as unknown.
-fn declared(txn: &Txn<'_>, folder: &Chain, name: &Name) -> Result<Predecessors, Abort> {
+pub(super) fn declared(txn: &Txn<'_>, folder: &Chain, name: &Name) -> Result<Predecessors, Abort> {
     let (tenant, user) = txn.author()?;
     let mut found = Predecessors::new();
     let row = history::read(txn, &history::key(tenant, folder.target(), name))?;
@@ -216,14 +217,19 @@ fn declared(txn: &Txn<'_>, folder: &Chain, name: &Name) -> Result<Predecessors, 
     Ok(found)
 }
 
-/// Ends any save in progress at this name, and the caller's declarations for it.
+/// Ends any save in progress at this name, and the caller's declarations for it. The name's former
+/// items have counted once, and count no more.
 pub(super) fn mark_filled(txn: &mut Txn<'_>, folder: &Chain, name: &Name) -> Result<(), Abort> {
     let (tenant, user) = txn.author()?;
     let key = history::key(tenant, folder.target(), name);
     let mut row = history::read(txn, &key)?;
-    let declarations = row.declared.len();
+    let entries = row.declared.len() + row.former.len();
     row.declared.retain(|declared| declared.user != user);
-    if row.vacancy.take().is_some() || row.declared.len() < declarations {
+    if txn.level()? >= feature::RESTRICTION_FACTS {
+        row.former.clear();
+        history::forget_moves(txn, &key)?;
+    }
+    if row.vacancy.take().is_some() || row.declared.len() + row.former.len() < entries {
         history::write(txn, &key, row)?;
     }
     Ok(())

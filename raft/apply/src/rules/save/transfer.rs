@@ -8,7 +8,7 @@ use raft_schema::chain::Chain;
 use raft_schema::command::save::NameTransfer;
 use raft_schema::outcome::{ItemView, Refusal};
 use raft_schema::table::item::ItemId;
-use raft_schema::table::save::{SAVE_WINDOW, Vacancy};
+use raft_schema::table::save::{Fact, SAVE_WINDOW, Vacancy};
 
 use super::{chain_of, document, folder_chain, scratch, successor, tenant};
 use crate::rules::dav::{copy_properties, overwrite};
@@ -206,11 +206,11 @@ impl ResolvedTransfer<'_> {
         document::move_to(txn, item, &self.folder, &self.name)?;
         successor::inherit_after_move(txn, &self.source)?;
         if replaces.is_some() {
-            successor::restrict_to(txn, item, replaces, Age::Existing)?;
+            successor::restrict_for(txn, item, replaces, (Age::Existing, Fact::Path))?;
             // It must not lose what the folder that it comes from denied.
             let moved = chain_of(txn, item)?;
             if moved.parent().target() != self.source.parent().target() {
-                restrict::carry_over(txn, &self.source, &moved, Age::Existing)?;
+                restrict::carry_over(txn, &self.source, &moved, (Age::Existing, Fact::Content))?;
             }
         }
         Ok(item)

@@ -178,6 +178,7 @@ impl Model {
             limit: None,
             delegation: None,
             exchange: None,
+            knows_only_paths: false,
         };
         Viewer::of(tables, NOW, &caller).expect("memory")
     }

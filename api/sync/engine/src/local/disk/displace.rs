@@ -16,6 +16,7 @@ use node_base::{Name, NamePolicy, Timestamp, sha256};
 
 use super::{FileStat, Kind, fill, is_absence};
 use crate::host::{FileType, Host, OpenFile, OpenMode, Stat};
+use crate::local::editors;
 use crate::local::index::CONFLICT_MARK;
 use crate::local::scan::{PART_PREFIX, PART_SUFFIX};
 use crate::local::trash::time_in_name;
@@ -69,6 +70,7 @@ impl<'a> Displacement<'a> {
         successor: &str,
     ) -> io::Result<Option<Self>> {
         host.check_no_known_writer(file)?;
+        fail_if_busy(editors::has_swap_writer(host, file))?;
         // In this order, the fingerprint is that of the expected content.
         let own = match host.fingerprint(file) {
             Err(error) if is_absence(&error) => None,

@@ -16,6 +16,9 @@ use super::{
 };
 use crate::host::{FileType, Host, LockMode, OpenFile, OpenMode, Platform, RenameMode};
 use crate::local::durable::GroupSync;
+use crate::state::Chunk;
+
+const COPY_BYTES: usize = 1 << 20;
 
 pub struct Part {
     host: Host,
@@ -131,6 +134,23 @@ impl Part {
     /// Returns `true` if the free space is unknown.
     pub fn has_room(&self, bytes: u64) -> bool {
         self.host.files().room(&self.path).is_none_or(|room| bytes <= room)
+    }
+
+    /// Fills it with the content of `source`, and finishes it. Returns its stamp and that content.
+    pub(crate) fn copy_from(
+        &self,
+        source: &Path,
+        executable: bool,
+        like: &Path,
+    ) -> io::Result<(Stamp, Vec<Chunk>)> {
+        let (source, mut buffer) = (Reader::open(&self.host, source)?, vec![0; COPY_BYTES]);
+        let (mut size, mut chunks) = (0, Vec::new());
+        while let len @ 1.. = source.read_at(&mut buffer, size)? {
+            self.write_at(&buffer[..len], size)?;
+            chunks.push(Chunk { hash: node_base::sha256(&buffer[..len]), size: len as u32 });
+            size += len as u64;
+        }
+        Ok((self.finish(size, None, executable, like)?, chunks))
     }
 
     /// Sets the size, time and executable bit, copies the permissions of `like`, and syncs.

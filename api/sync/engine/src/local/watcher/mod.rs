@@ -25,6 +25,7 @@ use self::immediate::FolderWatches;
 use self::late::TreeWatch;
 use crate::host::{EventSource, Host, WatchEvent, WatchEventKind};
 use crate::local::disk::Kind;
+use crate::local::editors;
 use crate::local::filter::Selection;
 
 /// What has happened since the last poll.
@@ -39,6 +40,11 @@ pub struct News {
 fn is_loss(event: &WatchEvent) -> bool {
     use WatchEventKind::{Ended, Overflow, Removed};
     matches!(event.kind, Removed | Overflow | Ended)
+}
+
+fn opens_or_closes_document(event: &WatchEvent) -> bool {
+    matches!(event.kind, WatchEventKind::Created | WatchEventKind::Removed)
+        && event.name.file_name().is_some_and(|it| editors::is_lock_file(&it.to_string_lossy()))
 }
 
 /// The bookkeeping that depends on the kind of source. See [`Watcher`] for the methods.
@@ -126,6 +132,7 @@ impl Watcher {
                 known.activity.record(&event, known.watches.path_of(&event).filter(|_| is_named));
             } else {
                 known.activity.record_unsynced(&event);
+                news.is_change |= opens_or_closes_document(&event);
             }
         }
         if news.is_change {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use api_sync_core::{Local, LocalFile, Stamp, split};
 
-use super::trace::{Evidence, NewItem, Search, Trace};
+use super::trace::{Link, NewItem, Search, Trace};
 use crate::host::{FileType, Host, Stat};
 use crate::state::ledger::Ledger;
 
@@ -32,13 +32,7 @@ pub(crate) fn find_origin(
         };
         Some(NewItem { path: key(disk), disk: disk.clone(), local })
     });
-    let search = Search {
-        own,
-        root: root.to_owned(),
-        items: items.collect(),
-        names_since: None,
-        has_excluded: false,
-    };
+    let search = Search { own, root: root.to_owned(), items: items.collect(), names_since: None };
     let ((traces, _), host) = (search.run()?, &search.own.host);
     Ok(search.items.iter().find_map(|item| {
         let trace = traces.get(&item.path)?.iter().find(|trace| is_taken(host, item, trace))?;
@@ -52,12 +46,10 @@ fn former_path(trace: &Trace) -> PathBuf {
 
 fn is_taken(host: &Host, item: &NewItem, trace: &Trace) -> bool {
     let has_name = split(&trace.row.path).1 == split(&item.path).1;
-    match trace.evidence {
-        Evidence::Moved => true,
-        // Without a birth time, the number may have been reused.
-        Evidence::Inode => has_name || item.local.inode().born != 0,
+    match trace.link {
+        Link::Moved | Link::Inode => true,
         // From another disk, this may also be a copy whose original is still in place.
-        Evidence::Content => has_name && host.files().stat(&former_path(trace)).is_err(),
-        Evidence::Name | Evidence::Returned => false,
+        Link::Content => has_name && host.files().stat(&former_path(trace)).is_err(),
+        Link::Suspected | Link::Returned => false,
     }
 }

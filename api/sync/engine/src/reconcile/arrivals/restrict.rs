@@ -9,12 +9,11 @@ use api_types::v1::folders::FolderQuery;
 use node_base::limits::DEPTH_MAX;
 
 use super::suspects::Findings;
-use super::trace::{Evidence, Trace};
+use super::trace::{Link, Trace};
 use super::verdict;
 use crate::reconcile::history::History;
 use crate::remote::restrictions;
 use crate::state::ledger::Owner;
-use crate::state::records::Mark;
 use crate::transfer::engine::Engine;
 
 /// What the server says about another synced folder, whose own knowledge may be outdated.
@@ -57,9 +56,9 @@ fn origins<'f>(trees: &Trees, found: &'f Findings) -> Vec<(&'f str, &'f Trace)> 
     let present = base.filter(|(path, _)| trees.local.contains_key(*path));
     let synced = BTreeSet::from_iter(present.map(|it| it.1.id()));
     let is_origin = |(path, trace): &(&str, &Trace)| {
-        // A copy of an item that is synced here, or an ordinary save, comes from nowhere.
-        let is_unrelated = (synced.contains(trace.id()) && trace.evidence > Evidence::Inode)
-            || (trace.evidence == Evidence::Name && trees.base.contains_key(*path));
+        // A copy of an item that is synced here comes from nowhere.
+        let is_unrelated = trace.link == Link::Suspected
+            || synced.contains(trace.id()) && trace.link > Link::Inode;
         !(trace.is_own || is_unrelated || is_within(&trees.waiting, path))
             && (trees.remote.get(*path).is_none_or(|it| it.id() != trace.id())
                 || may_conflict(trees, path, trace))
@@ -96,8 +95,7 @@ pub(in crate::reconcile) async fn inherit(
             marks.assume(id);
         }
         sources.insert(key, source);
-        let counts = |mark: &Mark| trace.evidence != Evidence::Name || *mark != Mark::Unreadable;
-        if !ids.iter().any(|id| marks.get(id).is_some_and(counts)) {
+        if !ids.iter().any(|id| marks.contains(id)) {
             continue;
         }
         let (base, folders) = (row.base.clone(), ids.into_iter().skip(1).rev().collect());

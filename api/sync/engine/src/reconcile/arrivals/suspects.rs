@@ -12,7 +12,7 @@ use futures_util::future::try_join_all;
 use node_base::plant::{self, Bug};
 
 use super::siblings::Sibling;
-use super::trace::{Evidence, NewItem, Search, Trace, Traces};
+use super::trace::{Link, NewItem, Search, Trace, Traces};
 use super::{IN_FLIGHT, handover};
 use crate::failure::Failure;
 use crate::local::scan::Scan;
@@ -52,7 +52,7 @@ impl Findings {
     /// Returns the traces of the new items that have the inode of a synced or former one.
     pub(in crate::reconcile) fn moved(&self) -> impl Iterator<Item = (&String, &Trace)> {
         let all = self.traces.iter().flat_map(|(path, all)| all.iter().map(move |it| (path, it)));
-        all.filter(|(_, it)| it.evidence <= Evidence::Inode && it.has_left)
+        all.filter(|(_, it)| it.link <= Link::Inode && it.has_left)
     }
 
     /// Returns those of them that no folder syncs any more.
@@ -63,7 +63,7 @@ impl Findings {
 
     /// Returns the paths of the new items that have gone back to another folder since the scan.
     pub(in crate::reconcile) fn returned(&self) -> impl Iterator<Item = &String> {
-        let has_returned = |all: &[Trace]| all.iter().any(|it| it.evidence == Evidence::Returned);
+        let has_returned = |all: &[Trace]| all.iter().any(|it| it.link == Link::Returned);
         self.traces.iter().filter(move |it| has_returned(it.1)).map(|it| it.0)
     }
 }
@@ -140,8 +140,7 @@ impl Inquiry<'_> {
         }
         let by_name = round.is_first || round.is_import;
         let names_since = self.state.seen()?.filter(|_| by_name).map(|at| at - LEFT_WITHIN_MS);
-        let (own, has_excluded) = (self.state.ledger().clone(), view.has_excluded()?);
-        let search = Search { own, root, items, names_since, has_excluded };
+        let search = Search { own: self.state.ledger().clone(), root, items, names_since };
         let (traces, sent) = self.engine.world.blocking(move || search.run()).await?;
         found.traces = traces;
         found.suspects.extend(sent);
@@ -153,14 +152,14 @@ impl Inquiry<'_> {
             for trace in all.iter_mut().filter(|it| it.has_left) {
                 // An excluded item is outside this folder's trees, like that of another folder.
                 trace.is_own &= !excluded.contains(trace.id());
-                let is_suspect = match trace.evidence {
-                    Evidence::Moved if trace.is_own => {
+                let is_suspect = match trace.link {
+                    Link::Moved if trace.is_own => {
                         !is_save && view.nodes.get(trace.id())?.is_none()
                     }
-                    Evidence::Moved => true,
-                    Evidence::Inode => !trace.row.is_removed || excluded.contains(trace.id()),
-                    Evidence::Content | Evidence::Name => !is_save && !trace.row.is_removed,
-                    Evidence::Returned => false,
+                    Link::Moved => true,
+                    Link::Inode => !trace.row.is_removed || excluded.contains(trace.id()),
+                    Link::Content | Link::Suspected => !is_save && !trace.row.is_removed,
+                    Link::Returned => false,
                 };
                 // A save changes the inode, which the next joint plan records.
                 let clue = || format!("{} {}", trace.id(), local[path].inode().number);

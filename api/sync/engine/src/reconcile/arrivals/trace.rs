@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use api_sync_core::{Base, Inode, Local, split};
+use api_sync_core::{Base, Evidence, Inode, Local, evidence, split};
 
 use crate::local::disk;
 use crate::reconcile::folders::chain;
@@ -31,13 +31,14 @@ pub(super) struct NewItem {
 
 /// What connects a new item with a row, strongest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Evidence {
+pub(super) enum Link {
     /// It has the inode, the birth time and no other link.
     Moved,
     /// It has the inode, without proof of a move.
     Inode,
     Content,
-    Name,
+    /// Only a joint plan can tell whether it was moved. Nothing else follows from it.
+    Suspected,
     /// It has gone back to its old path since the scan.
     Returned,
 }
@@ -45,7 +46,7 @@ pub(super) enum Evidence {
 /// A synced item that a new local item is, or may come from.
 #[derive(Clone)]
 pub(in crate::reconcile) struct Trace {
-    pub(super) evidence: Evidence,
+    pub(super) link: Link,
     pub(in crate::reconcile) row: Row,
     /// The row is its item's latest, and that item is no longer at the row's path.
     pub(super) has_left: bool,
@@ -60,7 +61,7 @@ pub(in crate::reconcile) struct Trace {
 
 impl Trace {
     pub(in crate::reconcile) fn is_certain(&self) -> bool {
-        self.evidence == Evidence::Moved
+        self.link == Link::Moved
     }
 
     pub(in crate::reconcile) fn id(&self) -> &str {
@@ -80,10 +81,8 @@ pub(super) struct Search {
     pub(super) own: Ledger,
     pub(super) root: PathBuf,
     pub(super) items: Vec<NewItem>,
-    /// A name counts as evidence if its item was removed after this time, in milliseconds.
+    /// A name raises a suspicion if its item was removed after this time, in milliseconds.
     pub(super) names_since: Option<i64>,
-    /// The folder has set base entries aside.
-    pub(super) has_excluded: bool,
 }
 
 /// The rows of one ledger that concern the new items.
@@ -105,7 +104,7 @@ impl Search {
             self.search(ledger, &mut traces, &mut sent)?;
         }
         for found in traces.values_mut() {
-            found.sort_by_key(|it| (it.evidence, it.row.is_removed, -it.row.written_at));
+            found.sort_by_key(|it| (it.link, it.row.is_removed, -it.row.written_at));
         }
         Ok((traces, sent))
     }
@@ -116,8 +115,8 @@ impl Search {
         };
         let is_own = ledger.path == self.own.path;
         let by_name = self.names_since.is_some()
-            && (!is_own && size < NAME_SEARCH_BYTES_MAX || !owner.restricted.is_empty())
-            && (!is_own || self.has_excluded);
+            && !is_own
+            && (size < NAME_SEARCH_BYTES_MAX || !owner.restricted.is_empty());
         let keys_of = |item| keys(item, written, is_own, by_name);
         let mut hits = ledger.search(&Vec::from_iter(self.items.iter().flat_map(keys_of)))?;
         if !is_own {
@@ -188,7 +187,7 @@ impl Search {
         let latest = source.rows(key).filter(|row| ids.insert(row.base.id()));
         let trace = |row| Some(source.trace(self.classify_match(source, item, key, row)?, row));
         let mut found = Vec::from_iter(latest.take(ROWS_PER_KEY_MAX).filter_map(trace));
-        found.sort_by_key(|it| (it.evidence, !it.ids().any(|id| it.owner.restricted.contains(id))));
+        found.sort_by_key(|it| (it.link, !it.ids().any(|id| it.owner.restricted.contains(id))));
         found.truncate(TRACES_PER_KEY_MAX);
         for Trace { owner, row, has_left, .. } in &mut found {
             let now = self.own.host.inode_and_mtime(&Path::new(&owner.root).join(&row.path));
@@ -206,9 +205,9 @@ impl Search {
         item: &NewItem,
         key: Key<'_>,
         row: &Row,
-    ) -> Option<Evidence> {
+    ) -> Option<Link> {
         let (files, root) = (self.own.host.files(), Path::new(&source.owner.root));
-        let (old_path, was, now) = (root.join(&row.path), row.base.inode(), item.local.inode());
+        let (old_path, now) = (root.join(&row.path), item.local.inode());
         // Two states may describe the same local files.
         let inner = if root.starts_with(&self.root) { root } else { &self.root };
         let is_shared = old_path.starts_with(inner) && item.disk.starts_with(inner);
@@ -218,39 +217,30 @@ impl Search {
         }
         let is_latest = source.rows(Key::Id(row.base.id())).next() == Some(row);
         let occupant = || files.stat(&old_path).ok().filter(|_| !row.is_removed).map(|it| it.inode);
-        let has_name = split(&row.path).1 == split(&item.path).1;
-        match (key, &row.base, item.local) {
-            (Key::Inode(_), _, _) if was.may_be(now) && occupant() != Some(now) => {
+        match (key, evidence((&row.path, &row.base), (&item.path, &item.local))) {
+            (Key::Inode(_), None | Some(Evidence::Stamp)) => None,
+            (Key::Inode(_), _) if occupant() == Some(now) => {
+                let is_here = files.stat(&item.disk).is_ok_and(|it| it.inode == now);
+                (!is_here || occupant() != Some(now)).then_some(Link::Returned)
+            }
+            (Key::Inode(_), Some(Evidence::Inode)) if source.is_present => {
                 let is_linked =
                     !item.local.is_folder() && files.stat(&item.disk).is_ok_and(|it| it.links > 1);
-                Some(if was.born == 0 || now.born == 0 || is_linked || !source.is_present {
-                    Evidence::Inode
-                } else {
-                    Evidence::Moved
-                })
+                Some(if is_linked { Link::Inode } else { Link::Moved })
             }
-            (Key::Inode(_), _, _) if was.may_be(now) => {
-                let is_here = files.stat(&item.disk).is_ok_and(|it| it.inode == now);
-                (!is_here || occupant() != Some(now)).then_some(Evidence::Returned)
+            (Key::Inode(_), Some(found)) => {
+                Some(if found.is_same_inode() { Link::Inode } else { Link::Suspected })
             }
-            (Key::Content(..), Base::File(was), Local::File(now)) => {
-                let is_alike = has_name || was.stamp.modified.abs_diff(now.stamp.modified) <= 1;
-                // A move to another file system removes the original last.
-                (is_alike && (!source.is_same_volume || is_latest && occupant().is_none()))
-                    .then_some(Evidence::Content)
-            }
-            // A restricted item that was saved in an excluded folder, and then taken out of it.
-            (Key::Name(_), _, _) if source.is_own => (is_latest
-                && source.owner.restricted.contains(row.base.id())
-                && files.stat(&old_path).is_err()
-                && files.stat(old_path.parent()?).is_ok())
-            .then_some(Evidence::Name),
-            (Key::Name(_), _, _) => {
+            // A move to another file system removes the original last.
+            (Key::Content(..), Some(Evidence::Stamp)) => (!source.is_same_volume
+                || is_latest && occupant().is_none())
+            .then_some(Link::Content),
+            (Key::Name(_), _) => {
                 let is_recent = !row.is_removed || row.written_at >= self.names_since?;
                 (is_latest && is_recent && source.is_present && occupant().is_none())
-                    .then_some(Evidence::Name)
+                    .then_some(Link::Suspected)
             }
-            (_, _, _) => None,
+            (_, _) => None,
         }
     }
 }
@@ -289,9 +279,9 @@ impl<'a> Source<'a> {
         })
     }
 
-    fn trace(&self, evidence: Evidence, row: &'a Row) -> Trace {
+    fn trace(&self, link: Link, row: &'a Row) -> Trace {
         Trace {
-            evidence,
+            link,
             row: row.clone(),
             has_left: false,
             source: self.name.clone(),

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_sync_core::{
-    Arrangement, Options, Step, arrange, is_draft_of, is_within, moved_and_saved, split,
+    Arrangement, Options, Step, ambiguities, arrange, is_draft_of, is_within, moved_and_saved,
+    split,
 };
 use node_base::save_names::{is_backup_of, is_temporary_folder};
 
-use super::{Drag, DragEnd, DragKind, Questions, Verdict, find_ambiguities, prepare_undo, store};
+use super::{Drag, DragEnd, DragKind, Questions, Verdict, prepare_undo, store};
 use crate::failure::Failure;
 use crate::reconcile::folders::chain;
 use crate::reconcile::moves::MoveFailures;
@@ -65,21 +66,13 @@ impl Questions {
         round: &mut Round,
         options: &Options,
     ) -> Result<(), Failure> {
-        let disk = |path: &str| pair.root.join(round.scan.on_disk(path));
-        for ambiguity in find_ambiguities(&pair.host, &round.trees, options, disk) {
+        for ambiguity in ambiguities(&round.trees, options) {
             let (source, parent) = (split(&ambiguity.remote).0, split(&ambiguity.local).0);
             if !is_save(&ambiguity.remote, &ambiguity.local)
                 && !is_in_work_tree(pair, round, source, parent)
             {
-                let [from, to] =
-                    [source, parent].map(|it| end(pair, round.nearest_folder_id(it), it));
-                let drag = Drag {
-                    id: ambiguity.id.clone(),
-                    path: ambiguity.local.clone(),
-                    from,
-                    to,
-                    kind: ambiguity.kind,
-                };
+                let end = |it: &str| end(pair, round.nearest_folder_id(split(it).0), split(it).0);
+                let drag = Drag::of(&ambiguity, &ambiguity.local, end);
                 self.settle(engine, pair, &mut round.trees, (ambiguity, &drag)).await?;
             }
         }

@@ -44,7 +44,7 @@ impl QuestionRecord {
             items: drags.iter().map(|drag| drag.id.clone()).collect(),
             places: drags
                 .iter()
-                .filter(|it| it.kind != DragKind::Guessed)
+                .filter(|it| it.kind != DragKind::Incoming)
                 .map(|it| {
                     (place_key(&Path::new(&it.to.disk).join(split(&it.path).1)), it.id.clone())
                 })

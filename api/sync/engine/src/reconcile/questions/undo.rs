@@ -28,7 +28,7 @@ pub(in crate::reconcile) fn prepare_undo(
 }
 
 /// Moves a file that is not synced to the folder that a drag came from, under a free name.
-pub(super) fn take_back(host: &Host, file: &Path, drag: &Drag) -> Result<(), Failure> {
+fn take_back(host: &Host, file: &Path, drag: &Drag) -> Result<(), Failure> {
     let (folder, name) = (Path::new(&drag.from.disk), file.file_name().unwrap_or_default());
     let numbered = (2..).map(|number: u64| folder.join(format!("{} ({number})", name.display())));
     let to = std::iter::once(folder.join(name))

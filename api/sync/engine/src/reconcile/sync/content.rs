@@ -8,12 +8,11 @@ use node_base::Duration;
 use super::{CONTENT_PASSES_MAX, MIXED, Progress, Run};
 use crate::failure::Failure;
 use crate::local::filter::IGNORE_FILE;
-use crate::reconcile::deletions::Replacements;
 use crate::reconcile::execute::can_queue;
 use crate::reconcile::folders::chain;
 use crate::reconcile::omit::drop_deletions;
 use crate::reconcile::round::Round;
-use crate::reconcile::{filters, ignore_file, transfers};
+use crate::reconcile::{ignore_file, kept, transfers};
 use crate::state::Edit;
 
 impl Run<'_> {
@@ -32,9 +31,8 @@ impl Run<'_> {
         if !overlaps && self.drain().await? {
             return Ok(Progress::Stop);
         }
-        let mut replacements = Replacements::new(state.unsent()?, &round, &plan.steps);
-        if !overlaps {
-            self.transfers.steps().for_each(|step| replacements.pending(step));
+        if Box::pin(self.hold_open_documents(&round, &mut plan.steps)).await? {
+            return Ok(Progress::Restart);
         }
         self.omit(&round, &mut plan, options)?;
         let changes_filters = self.content_passes < CONTENT_PASSES_MAX
@@ -48,11 +46,11 @@ impl Run<'_> {
         }
         if !plan.steps.is_empty() && pair.file.is_none() {
             if plan.steps.iter().any(|step| matches!(step, Step::KeepBeside { .. })) {
-                filters::follow_moves(engine, state, &round, &plan.steps)?;
+                kept::follow_moves(state, &round, &plan.steps)?;
             }
-            self.protect(&mut round, &plan.steps, options)?;
+            self.protect(&mut round, &plan.steps)?;
         }
-        self.hold_back(&waiting, &mut plan.steps, &mut replacements);
+        self.hold_back(&waiting, &mut plan.steps);
         let busy = pair
             .memory
             .watcher
@@ -61,13 +59,8 @@ impl Run<'_> {
             .unwrap_or_default();
         let is_busy =
             |step: &mut Step| matches!(step, Step::Upload { path, .. } if busy.contains(path));
-        for step in plan.steps.extract_if(.., is_busy) {
-            self.has_postponed = true;
-            replacements.pending(&step);
-        }
-        replacements.postpone(&round, &mut plan.steps);
+        self.has_postponed |= plan.steps.extract_if(.., is_busy).count() > 0;
         if plan.steps.is_empty() {
-            state.write(&replacements.changes())?;
             return Ok(if plan.is_paused { Progress::Stop } else { Progress::Idle });
         }
         round.complete_since.take_if(|_| plan.steps.len() < planned);
@@ -77,9 +70,9 @@ impl Run<'_> {
         }
         transfers::announce(engine, &plan.steps);
         if overlaps && !changes_filters {
-            return Box::pin(self.queue(round, plan.steps, replacements)).await;
+            return Box::pin(self.queue(round, plan.steps)).await;
         }
-        let done = self.executor(round, replacements).run(&plan.steps).await?;
+        let done = self.executor(round).run(&plan.steps).await?;
         Ok(match (self.record(&plan.steps, done), changes_filters) {
             (true, _) => Progress::Stop,
             (false, true) => Progress::Restart,
@@ -89,19 +82,13 @@ impl Run<'_> {
 
     /// Removes the steps that send the items that wait for an ignore file, or that free their names
     /// on the server. Reports the topmost items.
-    fn hold_back(
-        &mut self,
-        waiting: &BTreeMap<String, String>,
-        steps: &mut Vec<Step>,
-        replacements: &mut Replacements,
-    ) {
+    fn hold_back(&mut self, waiting: &BTreeMap<String, String>, steps: &mut Vec<Step>) {
         steps.retain(|step| {
             let path = step.path();
             let Some(file) = waiting.get(path) else { return true };
             if !ignore_file::sends_new_item(step) {
                 return !matches!(step, Step::DeleteRemote { .. });
             }
-            replacements.failed(path, matches!(step, Step::MakeRemoteFolder { .. }));
             if !waiting.contains_key(split(path).0) {
                 self.unread.push(ignore_file::waiting_failure(path, file));
             }

@@ -83,7 +83,8 @@ impl Run<'_> {
         let mut review = review.unwrap_or_else(|| Review::postponed(decisions.suspects));
         let (now, mut last) = (world.now(), self.pair.memory.review());
         review.since = if last.suspects == review.suspects { last.since } else { now };
-        let pause = (now.since(review.since) / 2).clamp(RETRY_MIN, RETRY_MAX);
+        let longest = if review.open.is_empty() { RETRY_MAX } else { RETRY_MIN };
+        let pause = (now.since(review.since) / 2).clamp(RETRY_MIN, longest);
         review.retry = review.retry.map(|_| now.after(pause));
         *last = Arc::new(review);
         self.history = History::load(self.state, world.wall().millis())?;

@@ -9,7 +9,6 @@ use api_sync_core::Step;
 
 use super::{Progress, Run};
 use crate::failure::Failure;
-use crate::reconcile::deletions::Replacements;
 use crate::reconcile::execute::QueuedPlan;
 use crate::reconcile::round::Round;
 
@@ -19,12 +18,11 @@ impl Run<'_> {
         &mut self,
         round: Round,
         steps: Vec<Step>,
-        replacements: Replacements,
     ) -> Result<Progress, Failure> {
         if self.queued.is_none() {
             self.transfers.begin_plan(steps.len());
         }
-        let (plan, started) = Box::pin(self.executor(round, replacements).queue(steps)).await;
+        let (plan, started) = Box::pin(self.executor(round).queue(steps)).await;
         let has_stopped = Box::pin(self.complete_queued(&plan.round.folders)).await;
         let is_stopped = plan.done.stopped;
         self.queued = Some(Box::new(plan));
@@ -53,8 +51,8 @@ impl Run<'_> {
     /// `next` has the folders of the plan that is queued behind it.
     async fn complete_queued(&mut self, next: &BTreeSet<String>) -> Result<bool, Failure> {
         let Some(plan) = self.queued.take() else { return Ok(false) };
-        let QueuedPlan { round, steps, replacements, done } = *plan;
-        let mut executor = self.executor(round, replacements);
+        let QueuedPlan { round, steps, done } = *plan;
+        let mut executor = self.executor(round);
         executor.done = done;
         let done = executor.complete(&steps, next).await?;
         Ok(self.record(&steps, done))

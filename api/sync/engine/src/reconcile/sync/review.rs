@@ -129,6 +129,9 @@ impl Run<'_> {
                 waiting.insert(path.clone());
             }
         }
+        for path in review.open.iter().filter(|it| explained.insert(it)) {
+            note(path, SkipCause::Open, super::open_documents::MOVE_WAITS.into());
+        }
         for path in waiting.iter().filter(|it| !explained.contains(it.as_str())) {
             if !is_within(&waiting, split(path).0) {
                 note(path, SkipCause::Busy, WAITS.into());

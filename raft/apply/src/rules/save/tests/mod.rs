@@ -1,5 +1,6 @@
-//! Saves as scripts of steps by name. Ann owns the share, and Bob is denied `pay.txt`.
+//! Saves as scripts of steps over WebDAV. Ann owns the share, and Bob is denied `pay.txt`.
 
+mod facts;
 mod random_acls;
 
 use node_base::{Duration, Permission, PermissionSet, Role, UserId};
@@ -34,7 +35,7 @@ impl Script {
         let mut tree = Tree::new();
         tree.fixture.join(tree.fixture.share, tree.fixture.cleo, Role::Contributor);
         let mut script = Self { caller: tree.fixture.caller(tree.fixture.ann), tree, contents: 0 };
-        script.run("put pay.txt; deny pay.txt");
+        script.run("put pay.txt; deny pay.txt; over dav");
         script
     }
 
@@ -76,8 +77,8 @@ impl Script {
         let ((place, name), occupant) = (self.place(last), self.find(last).map(|(id, _)| id));
         let (bob, cleo) = (self.tree.fixture.bob, self.tree.fixture.cleo);
         match (words[0], occupant) {
-            ("put", _) => {
-                self.contents += 1;
+            ("put" | "put-again", _) => {
+                self.contents += u8::from(words[0] == "put");
                 let destination = match occupant {
                     Some(ItemId::File(file)) => FileDestination::Replace { file, base: None },
                     _ => FileDestination::New { place, name },
@@ -121,6 +122,11 @@ impl Script {
     fn run(&mut self, steps: &str) {
         for step in steps.split("; ") {
             match *step.split(' ').collect::<Vec<_>>() {
+                ["over", surface] => self.caller.knows_only_paths = surface == "dav",
+                ["level", level] => {
+                    let tables = &mut self.tree.fixture.tables;
+                    table::put::<ActiveLevels>(tables, &(), &level.parse().unwrap()).unwrap();
+                }
                 ["as", "cleo"] => self.caller.user = self.tree.fixture.cleo,
                 ["as", "bob"] => self.caller.user = self.tree.fixture.bob,
                 ["as", device] => self.caller.service_account = Some(device.to_owned()),
@@ -255,43 +261,6 @@ fn the_steps_of_a_save_let_an_editor_remove_no_document() {
 }
 
 #[test]
-fn weak_evidence_carries_restrictions_but_not_identity() {
-    for steps in [
-        "rm pay.txt; put pay.txt",
-        "rm pay.txt; put draft; mv draft pay.txt",
-        "put draft; rm pay.txt; wait 31; mv draft pay.txt",
-        "put draft; rm pay.txt; as phone; mv draft pay.txt",
-        "put other; put other; rm pay.txt; mv other pay.txt",
-        "put other; put other; mv pay.txt swap.tmp; mv other pay.txt; mv swap.tmp other",
-        "mv pay.txt pay.txt~; wait 601; put pay.txt",
-        "mv pay.txt pay.txt~; as cleo; put pay.txt",
-        "mv-by-id pay.txt pay.txt~; put pay.txt",
-        "mv pay.txt final.txt; wait 900000; put pay.txt",
-        "rm pay.txt; wait 900000; put pay_(conflicted_copy_1).txt",
-        "mkdir a; mkdir a/b; mv pay.txt a/b/x; rm a; mkdir a; mkdir a/b; put a/b/x",
-    ] {
-        check(steps, 0, "");
-    }
-    check("put pay.txt~; put .pay.txt.swp; put pay.bak; put pay.pdf", 1, "pay.pdf");
-    check("put a.txt; put a.txt.bak; deny a.txt; put a.txt.bak", 1, "");
-    check("mkdir hr; deny hr; rm hr; mkdir hr; put hr/new", 1, "");
-}
-
-#[test]
-fn a_move_that_arrives_as_a_deletion_and_an_upload_stays_restricted() {
-    for upload in ["put pay-final.txt", "put other/pay.txt"] {
-        check(&format!("as laptop; mkdir other; rm pay.txt; {upload}; put a.txt"), 0, "a.txt");
-        check(&format!("as laptop; mkdir other; {upload}; put a.txt; rm pay.txt"), 0, "a.txt");
-    }
-    check(
-        "as laptop; put pay-1.txt; wait 61; rm pay.txt; wait 601; put pay-2.txt",
-        0,
-        "pay-1.txt pay-2.txt",
-    );
-    check("as laptop; rm pay.txt; as cleo; put pay-final.txt", 0, "pay-final.txt");
-}
-
-#[test]
 fn a_restricted_file_that_is_moved_over_an_open_one_replaces_it() {
     for steps in ["mv pay.txt open.txt", "rm open.txt; mv pay.txt open.txt", "mv hr/x open.txt"] {
         let mut script = Script::new();
@@ -375,8 +344,7 @@ fn the_history_of_names_ends_with_the_trash() {
 #[test]
 fn level_2_carries_nothing_over_and_its_trash_counts_afterwards() {
     let mut script = Script::new();
-    table::put::<ActiveLevels>(&mut script.tree.fixture.tables, &(), &2).unwrap();
-    script.run("put pay.txt~; rm-by-id pay.txt");
+    script.run("over rest; level 2; put pay.txt~; rm-by-id pay.txt");
     assert_eq!(script.count::<NameHistories>(), 0);
     let tables = &mut script.tree.fixture.tables;
     let first = table::some::<Trash>(tables, &(), 1).unwrap()[0];

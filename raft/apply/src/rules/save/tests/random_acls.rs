@@ -61,6 +61,10 @@ fn check(changes: &[AclChange], source: &str, target: &str) {
     let masks =
         |script: &Script, path| users.map(|it| script.tree.fixture.mask(it, Some(script.id(path))));
     let (of_source, before) = (masks(&script, source), masks(&script, target));
+    let folder = source.rsplit_once('/').map(|it| script.id(it.0));
+    let reads = |user, item| script.tree.fixture.mask(user, item).contains(Permission::Read);
+    let is_hidden =
+        users.iter().any(|&it| reads(it, folder) && !reads(it, Some(script.id(source))));
     let status = script.declare(target, Some(script.id(source)));
     script.tree.check();
     let fixture = &script.tree.fixture;
@@ -68,7 +72,10 @@ fn check(changes: &[AclChange], source: &str, target: &str) {
     assert!(lists.iter().flat_map(|it| &it.1).all(|it| it.layer > 0 || it.membership.is_none()));
     for (user, after) in masks(&script, target).into_iter().enumerate() {
         assert!((after & !before[user]).is_empty(), "user {user} gains access");
-        if status == DeclarationStatus::Restricted {
+        // An ACL that hides the source from no reader of its folder need not carry over.
+        if status == DeclarationStatus::Restricted
+            && (is_hidden || masks(&script, target) != before)
+        {
             assert!((after & !of_source[user]).is_empty(), "user {user} keeps {after:?}");
         } else {
             assert_eq!(after, before[user]);

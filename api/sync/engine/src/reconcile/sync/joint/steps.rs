@@ -8,7 +8,7 @@ use api_client::CallError;
 use api_language::message;
 use api_sync_core::{
     Arrangement, Base, BaseMove, Crossing, Crossings, Inode, ItemIdentity, Options, Step,
-    StepSubject, Trees, crossings, is_within, moved_and_saved, split, split_mount,
+    StepSubject, Trees, ambiguities, crossings, is_within, moved_and_saved, split, split_mount,
 };
 use api_types::v1::ItemType;
 use api_types::v1::error::ErrorCode;
@@ -20,10 +20,9 @@ use crate::failure::{Exit, Failure, TransferError, call_message};
 use crate::reconcile::arrivals::handover::{self, Effect, Handover};
 use crate::reconcile::arrivals::{IN_FLIGHT, is_final};
 use crate::reconcile::exclusion::{changed_locally, moved_to_unsynced};
-use crate::reconcile::{declare, filters};
-
+use crate::reconcile::kept;
 use crate::reconcile::outcome::{Drag, DragEnd, DragKind, Review, Suspects};
-use crate::reconcile::questions::{Questions, Verdict, find_ambiguities, prepare_undo};
+use crate::reconcile::questions::{Questions, Verdict, prepare_undo};
 use crate::reconcile::sync::Run;
 use crate::state::{Edit, StateError};
 
@@ -42,6 +41,8 @@ pub(super) struct Decisions {
     raced: BTreeSet<String>,
     failed: BTreeSet<String>,
     answered: BTreeMap<String, Drag>,
+    /// The first member's paths whose moves wait for an open document.
+    open: BTreeSet<String>,
     problems: Vec<Failure>,
 }
 
@@ -93,7 +94,7 @@ impl JointTree<'_> {
         }
         let unseen = self.trees.waiting.clone();
         let mut drags = self.hold_doubts(questions, decisions).await?;
-        if std::mem::take(&mut questions.has_moved_files) {
+        if self.detach(&std::mem::take(&mut questions.kept_back))? {
             return Ok(None);
         }
         let (plan, waiting) = self.decide(questions, decisions, &mut drags).await?;
@@ -117,17 +118,17 @@ impl JointTree<'_> {
         Ok(None)
     }
 
-    /// Keeps the excluded items of dragged folders local. Returns whether the trees are outdated.
+    /// Keeps the kept items of dragged folders local. Returns whether the trees are outdated.
     fn keep_carried_excluded(&self) -> Result<bool, StateError> {
-        let carried = filters::find_carried(&self.trees, |path| {
+        let carried = kept::find_carried(&self.trees, |path| {
             let (at, below) = locate(path);
-            (&self.members[at].round, &**self.members[at].run.state, below)
-        })?;
-        let (engine, mut has_added) = (self.members[0].run.engine, false);
+            (&self.members[at].round, below)
+        });
+        let mut has_added = false;
         for (at, Member { run, round, .. }) in self.members.iter().enumerate() {
             let own = carried.iter().filter(|it| locate(it.0).0 == at);
-            let own = own.map(|(path, is_folder)| (locate(path).1.to_owned(), *is_folder));
-            has_added |= filters::keep_excluded(engine, run.state, round, own.collect())?;
+            let own = own.map(|(path, item)| (locate(path).1.to_owned(), *item));
+            has_added |= kept::add(run.state, round, own.collect())?;
         }
         Ok(has_added)
     }
@@ -167,6 +168,12 @@ impl JointTree<'_> {
                     has_changed = true;
                     continue;
                 }
+                if self.moves_open_document(crossing) {
+                    let path = own_path(crossing).map(str::to_owned);
+                    decisions.open.extend(path);
+                    has_changed |= waiting.insert(id);
+                    continue;
+                }
                 let (drag, is_own) = (self.drag(crossing)?, own_path(crossing).is_some());
                 let questions = if is_own { &mut *questions } else { &mut unasked };
                 let verdict = match &drag {
@@ -176,13 +183,7 @@ impl JointTree<'_> {
                 let answered = drag.clone().filter(|_| is_own && verdict != Verdict::Wait);
                 decisions.answered.extend(answered.map(|it| (id.clone(), it)));
                 has_changed |= match verdict {
-                    Verdict::Allow => {
-                        let is_copy = match self.restricted_occupant(crossing) {
-                            Some((to, old)) => !declare::arrival(&engine.client, to, old).await?,
-                            None => self.is_copy(crossing),
-                        };
-                        is_copy && decisions.copied.insert(id)
-                    }
+                    Verdict::Allow => self.is_copy(crossing) && decisions.copied.insert(id),
                     Verdict::Undo => {
                         drag.iter().try_for_each(|it| self.prepare_undo(&crossing.paths[0], it))?;
                         decisions.undone.insert(id)
@@ -224,12 +225,12 @@ impl JointTree<'_> {
     ) -> Result<Vec<Drag>, Failure> {
         let (Run { engine, pair, .. }, mut drags) = (&self.members[0].run, Vec::new());
         let (options, mut unasked) = (&self.members[0].options, Questions::default());
-        for ambiguity in find_ambiguities(&pair.host, &self.trees, options, |it| self.disk(it)) {
+        for ambiguity in ambiguities(&self.trees, options) {
             let ((to, path), (from, former)) =
                 (locate(&ambiguity.local), locate(&ambiguity.remote));
-            let is_dormant =
-                self.is_dormant(&ambiguity.remote) || self.is_dormant(&ambiguity.local);
-            if ambiguity.kind == DragKind::Guessed && (to == from || is_dormant) {
+            // Its changes cannot follow it to another folder that is not synced.
+            let has_left = locate(&ambiguity.base).0 != from;
+            if !ambiguity.is_contested && has_left && self.is_dormant(&ambiguity.remote) {
                 continue;
             }
             let end = |path: &str| {
@@ -237,10 +238,8 @@ impl JointTree<'_> {
                 let id = round.nearest_folder_id(split(locate(path).1).0);
                 self.end(path, id.map(str::to_owned).or_else(|| run.pair.folder_id.clone()))
             };
-            let (path, is_own) =
-                (if to == 0 { path } else { former }.to_owned(), to == 0 || from == 0);
-            let (from, to) = (end(&ambiguity.remote), end(&ambiguity.local));
-            let drag = Drag { id: ambiguity.id.clone(), path, from, to, kind: ambiguity.kind };
+            let is_own = to == 0 || from == 0;
+            let drag = Drag::of(&ambiguity, if to == 0 { path } else { former }, end);
             let questions = if is_own { &mut *questions } else { &mut unasked };
             match questions.settle(engine, pair, &mut self.trees, (ambiguity, &drag)).await? {
                 Some(Verdict::Allow) if is_own => {
@@ -306,11 +305,8 @@ impl JointTree<'_> {
         let may_succeed = waits_for_others && !waiting.is_empty()
             || found.strays.keys().any(|path| !is_within(&waiting, path))
             || !handover::load(run.state)?.is_empty();
-        let is_open = |it: &&Drag| {
-            it.kind == DragKind::Guessed
-                || is_within(&waiting, &it.path)
-                || decisions.copied.contains(&it.id)
-        };
+        let is_open =
+            |it: &&Drag| is_within(&waiting, &it.path) || decisions.copied.contains(&it.id);
         let answered = decisions.answered.values().filter(is_open).cloned().collect();
         Ok(Review {
             suspects: found.suspects.clone(),
@@ -322,6 +318,7 @@ impl JointTree<'_> {
                 .filter_map(|(at, to)| Some((at.strip_prefix("0/")?.to_owned(), to.clone())))
                 .collect(),
             answered,
+            open: decisions.open.clone(),
             problems: decisions.problems.clone(),
             retry: may_succeed.then(|| run.engine.world.now()),
             ..Review::default()
@@ -347,37 +344,18 @@ impl JointTree<'_> {
         .then(|| self.disk(split(to).0))
     }
 
-    /// Returns where a file enters another share, and the restricted item that it replaces there.
-    fn restricted_occupant<'c>(&self, crossing: &'c Crossing) -> Option<(Target, &'c str)> {
-        let (kind, _, target) = self.request(crossing)?;
-        let (id, to) = (crossing.occupant.as_deref()?, crossing.step.as_ref()?.0.path());
-        let marks = &self.members[locate(to).0].run.history.restrictions;
-        let is_known = marks.contains(id) && !marks.is_lost(id);
-        let share = |path: &str| &self.members[locate(path).0].run.pair.device.share_id;
-        let Some((Step::MoveRemote { from, .. }, _)) = &crossing.step else { return None };
-        (matches!(kind, ItemType::File)
-            && is_known
-            && crossing.base_move.is_some()
-            && share(from) != share(to))
-        .then_some((target, id))
+    /// Returns whether the server no longer has an item, and the user takes it from an old copy.
+    fn is_copy(&self, crossing: &Crossing) -> bool {
+        let (None, [_local, base]) = (&crossing.step, &crossing.paths[..]) else { return false };
+        !self.members[locate(base).0].run.pair.memory.is_continuous
     }
 
-    /// Returns whether an item is better uploaded than moved.
-    fn is_copy(&self, crossing: &Crossing) -> bool {
-        let run = |path: &str| &self.members[locate(path).0].run;
-        match (&crossing.step, &crossing.paths[..]) {
-            // Under a temporary name, it would lack the restrictions of the file that it replaces.
-            (Some((Step::MoveRemote { to, is_folder: false, .. }, _)), _) => {
-                crossing
-                    .occupant
-                    .as_ref()
-                    .is_some_and(|id| run(to).history.restrictions.contains(id))
-                    && crossing.base_move.is_some()
-            }
-            // The server no longer has it, and the user takes it from an old copy.
-            (None, [_local, base]) => !run(base).pair.memory.is_continuous,
-            (_, _) => false,
-        }
+    /// Returns whether a step would move a document that is open here.
+    fn moves_open_document(&self, crossing: &Crossing) -> bool {
+        let Some((Step::MoveLocal { from, .. }, _)) = &crossing.step else { return false };
+        let (at, path) = locate(from);
+        let Member { run, round, .. } = &self.members[at];
+        !run.open_within(round, path).is_empty()
     }
 
     /// Returns the id that the server has for the folder of a step; `None` for a share's root.
@@ -430,8 +408,8 @@ impl JointTree<'_> {
             if has_restored {
                 continue;
             }
-            filters::follow_moves(run.engine, run.state, &round, &moves.steps)?;
-            run.protect(&mut round, &moves.steps, &options)?;
+            kept::follow_moves(run.state, &round, &moves.steps)?;
+            run.protect(&mut round, &moves.steps)?;
             run.state.write(&detach_recreated(&round.trees, &moves))?;
             run.move_failures.raced = std::mem::take(&mut decisions.raced);
             run.make_moves(round, &moves).await?;
@@ -541,11 +519,11 @@ impl JointTree<'_> {
         if !has(from, item) || !has(split(to).0, folder) {
             return Err(TransferError::ChangedLocally(old.to_owned()));
         }
-        let below = |(path, is_folder): (String, bool)| {
-            Some((format!("{new}/{}", path.strip_prefix(old)?.strip_prefix('/')?), is_folder))
+        let below = |(path, item): (String, _)| {
+            Some((format!("{new}/{}", path.strip_prefix(old)?.strip_prefix('/')?), item))
         };
-        let excluded = filters::excluded_items(source).into_iter().filter_map(below);
-        filters::keep_excluded(run.engine, run.state, round, excluded.collect())?;
+        let excluded = kept::excluded_items(source).into_iter().filter_map(below);
+        kept::add(run.state, round, excluded.collect())?;
         let (from, to) = (self.disk(from), self.disk(to));
         let moved = host.check_no_alias(&to, new).and_then(|()| host.rename_no_replace(&from, &to));
         let path = format!("{} to {}", from.display(), to.display());

@@ -233,9 +233,17 @@ impl<'a> JointTree<'a> {
 
     /// The same as [`Run::detach_left_behind`], for the items that are in another member.
     pub(super) fn detach_left_behind(&mut self) -> Result<bool, StateError> {
+        let found = self.members.iter().map(|it| left_behind::find(it.run.state, &self.trees));
+        let found = found.collect::<Result<Vec<_>, _>>()?.into_iter().enumerate();
+        let own = found.flat_map(|(at, all)| all.into_iter().filter(move |it| locate(it).0 == at));
+        self.detach(&own.collect())
+    }
+
+    /// Lets the changes at these base paths become new items. Returns whether there were any.
+    pub(super) fn detach(&mut self, found: &BTreeSet<String>) -> Result<bool, StateError> {
         let mut has_detached = false;
         for (at, Member { run, round, .. }) in self.members.iter_mut().enumerate() {
-            let (found, mount) = (left_behind::find(run.state, &self.trees)?, format!("{at}/"));
+            let mount = format!("{at}/");
             let own = found.iter().filter_map(|path| path.strip_prefix(&mount));
             let paths = BTreeSet::from_iter(own.map(str::to_owned));
             if !paths.is_empty() {
