@@ -25,6 +25,7 @@ import {
   type HeldDeletions,
   isSignedIn,
   isStopped,
+  needsAttention,
   type Snapshot,
 } from './model';
 import { MoveQuestionCard } from './MoveQuestionCard';
@@ -124,7 +125,12 @@ function Skipped(props: FolderProps) {
   const { name, skipped_groups: groups } = props.folder;
   const count = groups.reduce((sum, group) => sum + group.count, 0);
   return (
-    <Issue icon={FileX} title={text.skipped(count, name)} hint={text.skippedHint}>
+    <Issue
+      icon={FileX}
+      title={text.skipped(count, name)}
+      hint={groups.some((group) => group.can_ignore) ? text.skippedHint : null}
+      isNeutral={!groups.some(needsAttention)}
+    >
       <SkippedList {...props} />
     </Issue>
   );
@@ -164,7 +170,9 @@ function FolderIssues(props: FolderProps) {
 export function AttentionPage({ state }: { state: Snapshot }) {
   // Held here, so that a dialog stays open while a retry hides its issue for a moment.
   const dialogs = useDialogs();
-  const folders = state.folders.filter(countIssues);
+  const folders = state.folders.filter(
+    (folder) => countIssues(folder) > 0 || folder.skipped_groups.length > 0,
+  );
   if (!isSignedIn(state)) {
     return (
       <Page title={text.title}>

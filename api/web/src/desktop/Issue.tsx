@@ -5,14 +5,16 @@ interface IssueProps {
   icon: LucideIcon;
   title: string;
   hint?: string | null;
+  /** The card only informs, so its icon has no warning colour. */
+  isNeutral?: boolean;
   children: ReactNode;
 }
 
 /** A card on the page "Needs attention". */
-export function Issue({ icon: Icon, title, hint, children }: IssueProps) {
+export function Issue({ icon: Icon, title, hint, isNeutral, children }: IssueProps) {
   return (
     <section className="card issue">
-      <span className="issue-icon notice-warning hide-on-phone">
+      <span className={`issue-icon hide-on-phone ${isNeutral ? 'muted' : 'notice-warning'}`}>
         <Icon size={18} aria-hidden />
       </span>
       <div className="section grow">

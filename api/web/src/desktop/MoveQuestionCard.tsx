@@ -27,15 +27,20 @@ function Readers(props: { title: string; readers: AffectedReaders; folder: strin
   );
 }
 
-/** Asks about a drag that changes who can see its items. */
+/**
+ * Asks about a drag that changes who can see its items, or about unsent changes that a colleague's
+ * move would bring to new readers.
+ */
 export function MoveQuestionCard({ folder, question }: { folder: Folder; question: MoveQuestion }) {
-  const { id, paths, count, change } = question;
+  const { id, paths, count, change, is_incoming: isIncoming } = question;
+  const wording = isIncoming ? desktopText.incomingMove : text;
   const from = useShortPath(question.from);
   const to = useShortPath(question.to);
-  const title = count === 1 ? text.one(lastName(paths[0] ?? ''), to) : text.several(count, to);
+  const title =
+    count === 1 ? wording.one(lastName(paths[0] ?? ''), to) : wording.several(count, to);
   const answer = (allow: boolean) => actOn(folder, 'questions', { id, allow });
   return (
-    <Issue icon={Users} title={title} hint={text.hint(from)}>
+    <Issue icon={Users} title={title} hint={wording.hint(from)}>
       {count > 1 && (
         <div className="notice small">
           <ul className="plain-list">
@@ -46,15 +51,18 @@ export function MoveQuestionCard({ folder, question }: { folder: Folder; questio
           </ul>
         </div>
       )}
-      <Readers title={text.gaining} readers={change.gaining} folder={lastName(to)} />
-      <Readers title={text.losing} readers={change.losing} folder={lastName(from)} />
-      {change.changes_owner && <p>{text.owner(lastName(to))}</p>}
-      {!change.is_complete && <p>{text.uncertain}</p>}
+      <Readers title={wording.gaining} readers={change.gaining} folder={lastName(to)} />
+      {/* No answer undoes a colleague's move, so none decides who loses access. */}
+      {!isIncoming && (
+        <Readers title={text.losing} readers={change.losing} folder={lastName(from)} />
+      )}
+      {change.changes_owner && <p>{wording.owner(lastName(to))}</p>}
+      {!change.is_complete && <p>{wording.uncertain}</p>}
       <div className="row wrap">
         <ActionButton variant="primary" action={() => answer(false)}>
-          {text.undo}
+          {wording.undo}
         </ActionButton>
-        <ActionButton action={() => answer(true)}>{text.allow}</ActionButton>
+        <ActionButton action={() => answer(true)}>{wording.allow}</ActionButton>
       </div>
     </Issue>
   );

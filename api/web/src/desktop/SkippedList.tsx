@@ -6,6 +6,7 @@ import { formText, TextField } from '../components/Field';
 import { splitPath } from '../files/items';
 import type { Dialogs } from '../forms/Forms';
 import { commonText, decisionsText, desktopText } from '../messages';
+import { isKept, KeptButtons } from './KeptButtons';
 import type { Folder, SkipCause, Skipped, SkippedGroup } from './model';
 import { proposeName } from './names';
 import { ActionButton, FileLabel, LongList } from './parts';
@@ -17,7 +18,14 @@ const { attention } = desktopText;
 /** Larger groups start collapsed. */
 const OPEN_ROWS_MAX = 3;
 /** All items of these causes have the same message, which the group already gives. */
-const WITHOUT_DETAIL: SkipCause[] = ['link', 'own_folder', 'beside_single_file', 'unchecked'];
+const WITHOUT_DETAIL: SkipCause[] = [
+  'formerly_ignored',
+  'kept_local',
+  'link',
+  'own_folder',
+  'beside_single_file',
+  'unchecked',
+];
 
 interface FolderProps {
   folder: Folder;
@@ -61,6 +69,7 @@ function Row({
     <li>
       <FileLabel name={path}>{!WITHOUT_DETAIL.includes(cause) && sentence(reason)}</FileLabel>
       <div className="row wrap" role="group" aria-label={path}>
+        {isKept(cause) && <KeptButtons {...{ folder, cause, path }} />}
         {item.can_rename && <Button onClick={rename}>{attention.rename}</Button>}
         {canIgnore && (
           <ActionButton action={() => actOn(folder, 'ignore', { path })}>
@@ -91,6 +100,7 @@ function Group({ folder, dialogs, group }: FolderProps & { group: SkippedGroup }
     </>
   );
   const canIgnoreAll = canIgnore && count > 1;
+  const canChooseAll = isKept(cause) && count > 1;
   return (
     <li aria-label={text.causes[cause]}>
       <div className="skipped-heading">
@@ -98,9 +108,10 @@ function Group({ folder, dialogs, group }: FolderProps & { group: SkippedGroup }
           <h3>{text.causes[cause]}</h3>
           <p className="small muted">{text.advice[cause]}</p>
         </div>
-        {(canRetry || canIgnoreAll) && (
+        {(canRetry || canIgnoreAll || canChooseAll) && (
           <div className="row wrap">
             {canRetry && <Retry folder={folder} />}
+            {canChooseAll && <KeptButtons {...{ folder, cause }} />}
             {canIgnoreAll && (
               <ActionButton
                 action={() => actOn(folder, 'ignore-all', { cause })}

@@ -98,7 +98,9 @@ export interface ConflictSide {
   can_open: boolean;
 }
 
+/** Held deletions and moves have causes too, but the process lists them elsewhere. */
 export type SkipCause =
+  | 'formerly_ignored'
   | 'not_allowed'
   | 'quota'
   | 'refused'
@@ -108,10 +110,12 @@ export type SkipCause =
   | 'name_clash'
   | 'name_taken'
   | 'renamed'
+  | 'open'
   | 'busy'
   | 'invalid_pattern'
   | 'beside_single_file'
   | 'unchecked'
+  | 'kept_local'
   | 'own_folder'
   | 'link';
 
@@ -156,6 +160,8 @@ export interface MoveQuestion {
     changes_owner: boolean;
     is_complete: boolean;
   };
+  /** A colleague moved the items, and they have unsent changes here. */
+  is_incoming: boolean;
 }
 
 export interface AffectedReaders {
@@ -253,9 +259,13 @@ export const isSignedIn = ({ account }: Snapshot): boolean => !!account && !acco
 export const isStopped = ({ status, error }: Folder): boolean =>
   status === 'missing' || status === 'failed' || (status === 'signed_out' && !!error);
 
+/** Items that the user keeps local are listed, but need nothing. */
+export const needsAttention = ({ cause }: SkippedGroup): boolean => cause !== 'kept_local';
+
 /** Counts the decisions that wait for the user. */
 export function countIssues(folder: Folder): number {
   if (folder.status === 'missing') return 1;
-  const lists = folder.conflicts.length + folder.questions.length + folder.skipped_groups.length;
+  const groups = folder.skipped_groups.filter(needsAttention);
+  const lists = folder.conflicts.length + folder.questions.length + groups.length;
   return lists + Number(isStopped(folder)) + Number(!!folder.held_deletions);
 }

@@ -39,6 +39,10 @@ export const decisionsText = {
     undone: 'Rückgängig gemacht',
   },
   skipped: {
+    upload: 'Hochladen',
+    uploadAll: 'Alle hochladen',
+    keepLocal: 'Lokal behalten',
+    keepAllLocal: 'Alle lokal behalten',
     ignoreAll: 'Alle ignorieren',
     ignored: (count: number) =>
       `${plural(count, 'Element', 'Elemente')} auf diesem Computer ignoriert.`,
@@ -54,7 +58,10 @@ export const decisionsText = {
       name_clash: 'Zu ähnliche Namen',
       name_taken: 'Bereits vergebene Namen',
       renamed: 'In einen nicht synchronisierten Namen umbenannt',
-      busy: 'In Verwendung oder gesperrt',
+      formerly_ignored: 'Nicht mehr ignoriert',
+      kept_local: 'Auf diesem Computer behalten',
+      open: 'Warten auf geöffnete Dokumente',
+      busy: 'Gesperrt oder noch in Änderung',
       invalid_pattern: 'Ungültige Ignoriermuster',
       beside_single_file: 'Neben einer freigegebenen Datei',
       unchecked: 'Abgewählte Ordner',
@@ -73,7 +80,12 @@ export const decisionsText = {
         'Ein anderer Name unterscheidet sich nur in der Großschreibung oder der Kodierung von Akzenten. Benennen Sie einen von beiden um.',
       name_taken: 'Ein anderes Element auf dem Server hat denselben Namen. Benennen Sie Ihres um.',
       renamed: 'Sie bleiben unter ihrem früheren Namen auf dem Server.',
-      busy: 'Sie werden synchronisiert, sobald sie geschlossen oder entsperrt sind.',
+      formerly_ignored:
+        'Dieser Computer hat sie ignoriert, bis jemand anderes die Ignorierdatei geändert oder etwas verschoben hat. Wählen Sie, ob sie hochgeladen werden.',
+      kept_local:
+        'Kein Muster passt auf sie, aber sie bleiben auf diesem Computer, bis Sie sie hochladen. Sie müssen nichts tun.',
+      open: 'Eine Änderung, Verschiebung oder Löschung durch andere wartet, bis Sie das Dokument auf diesem Computer schließen.',
+      busy: 'Sie werden synchronisiert, sobald sie entsperrt sind oder sich nicht mehr ändern.',
       invalid_pattern: 'Diese Zeilen wirken erst, wenn Sie sie korrigieren.',
       beside_single_file:
         'Dieser Ordner synchronisiert nur eine Datei. Verschieben Sie die anderen in einen anderen synchronisierten Ordner.',

@@ -174,6 +174,20 @@ export const desktopText = {
       deleted_on_server: 'In den Papierkorb verschoben',
     },
   },
+  incomingMove: {
+    one: (name: string, to: string) =>
+      `„${name}“ wurde nach „${to}“ verschoben. Ihre Änderungen dorthin senden?`,
+    several: (count: number, to: string) =>
+      `${plural(count, 'Element', 'Elemente')} wurden nach „${to}“ verschoben. Ihre Änderungen dorthin senden?`,
+    hint: (from: string) =>
+      `Jemand anderes hat das verschoben, bevor Ihre Änderungen gesendet wurden, und sie würden jetzt weitere Personen erreichen. Sie können sie stattdessen als neue Elemente in „${from}“ behalten. Die Verschiebung bleibt in beiden Fällen bestehen.`,
+    gaining: 'Würden Ihre Änderungen sehen',
+    owner: (to: string) =>
+      `„${to}“ hat einen anderen Eigentümer, der dann über Ihre Änderungen bestimmt.`,
+    uncertain: 'Andere Personen könnten Ihre Änderungen sehen.',
+    allow: 'Meine Änderungen senden',
+    undo: 'Im alten Ordner behalten',
+  },
   moveQuestion: {
     one: (name: string, to: string) => `„${name}“ nach „${to}“ verschieben?`,
     several: (count: number, to: string) =>

@@ -38,6 +38,10 @@ export const decisionsText = {
     undone: 'Undone',
   },
   skipped: {
+    upload: 'Upload',
+    uploadAll: 'Upload all',
+    keepLocal: 'Keep local',
+    keepAllLocal: 'Keep all local',
     ignoreAll: 'Ignore all',
     ignored: (count: number) => `${plural(count, 'item')} ignored on this computer.`,
     items: (count: number) => `Show ${plural(count, 'item')}`,
@@ -52,7 +56,10 @@ export const decisionsText = {
       name_clash: 'Names that are too similar',
       name_taken: 'Names that are taken',
       renamed: 'Renamed to a name that is not synced',
-      busy: 'In use or locked',
+      formerly_ignored: 'No longer ignored',
+      kept_local: 'Kept on this computer',
+      open: 'Waiting for open documents',
+      busy: 'Locked or still changing',
       invalid_pattern: 'Invalid ignore patterns',
       beside_single_file: 'Beside a shared file',
       unchecked: 'Unchecked folders',
@@ -70,7 +77,12 @@ export const decisionsText = {
         'Another name differs only in capitals or in how accents are encoded. Rename one of the two.',
       name_taken: 'Another item on the server has the same name. Rename yours.',
       renamed: 'They stay on the server under their former names.',
-      busy: 'They are synced as soon as they are closed or unlocked.',
+      formerly_ignored:
+        'This computer ignored them until a colleague changed the ignore file or moved something. Choose whether to upload them.',
+      kept_local:
+        'No pattern matches them, but they stay on this computer until you upload them. You do not need to do anything.',
+      open: 'A colleague’s change, move or deletion waits until you close the document on this computer.',
+      busy: 'They are synced as soon as they are unlocked or stop changing.',
       invalid_pattern: 'These lines have no effect until you correct them.',
       beside_single_file:
         'This folder syncs only one file. Move the others to another synced folder.',

@@ -169,6 +169,18 @@ export const desktopText = {
     },
   },
 
+  incomingMove: {
+    one: (name: string, to: string) => `“${name}” was moved to “${to}”. Send your changes there?`,
+    several: (count: number, to: string) =>
+      `${plural(count, 'item')} were moved to “${to}”. Send your changes there?`,
+    hint: (from: string) =>
+      `A colleague made this move before your changes were sent, and they would now reach new readers. You can keep them in “${from}” as new items instead. The colleague’s move stays either way.`,
+    gaining: 'Would see your changes',
+    owner: (to: string) => `“${to}” has another owner, who would control your changes.`,
+    uncertain: 'Other people may see your changes.',
+    allow: 'Send my changes',
+    undo: 'Keep them in the old folder',
+  },
   moveQuestion: {
     one: (name: string, to: string) => `Move “${name}” to “${to}”?`,
     several: (count: number, to: string) => `Move ${plural(count, 'item')} to “${to}”?`,

@@ -39,6 +39,10 @@ export const decisionsText = {
     undone: 'Deshecho',
   },
   skipped: {
+    upload: 'Subir',
+    uploadAll: 'Subir todo',
+    keepLocal: 'Mantener en local',
+    keepAllLocal: 'Mantener todo en local',
     ignoreAll: 'Ignorar todo',
     ignored: (count: number) =>
       `${plural(count, 'elemento ignorado', 'elementos ignorados')} en este equipo.`,
@@ -54,7 +58,10 @@ export const decisionsText = {
       name_clash: 'Nombres demasiado parecidos',
       name_taken: 'Nombres ya en uso',
       renamed: 'Con un nombre nuevo que no se sincroniza',
-      busy: 'En uso o bloqueados',
+      formerly_ignored: 'Ya no se ignoran',
+      kept_local: 'Conservados en este equipo',
+      open: 'A la espera de documentos abiertos',
+      busy: 'Bloqueados o aún cambiando',
       invalid_pattern: 'Patrones no válidos',
       beside_single_file: 'Junto a un archivo compartido',
       unchecked: 'Carpetas desmarcadas',
@@ -73,7 +80,12 @@ export const decisionsText = {
         'Otro nombre solo difiere en las mayúsculas o en la codificación de los acentos. Cambia uno de los dos.',
       name_taken: 'Otro elemento del servidor tiene el mismo nombre. Cambia el del tuyo.',
       renamed: 'Siguen en el servidor con su nombre anterior.',
-      busy: 'Se sincronizan en cuanto se cierren o se desbloqueen.',
+      formerly_ignored:
+        'Este equipo los ignoraba hasta que otra persona cambió el archivo de patrones o movió algo. Elige si quieres subirlos.',
+      kept_local:
+        'Ningún patrón coincide con ellos, pero se quedan en este equipo hasta que los subas. No tienes que hacer nada.',
+      open: 'Un cambio, traslado o eliminación de otra persona espera a que cierres el documento en este equipo.',
+      busy: 'Se sincronizan en cuanto se desbloqueen o dejen de cambiar.',
       invalid_pattern: 'Estas líneas no tienen efecto hasta que las corrijas.',
       beside_single_file:
         'Esta carpeta solo sincroniza un archivo. Mueve los demás a otra carpeta sincronizada.',

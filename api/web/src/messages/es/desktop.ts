@@ -177,6 +177,18 @@ export const desktopText = {
     },
   },
 
+  incomingMove: {
+    one: (name: string, to: string) => `«${name}» se movió a «${to}». ¿Enviar allí tus cambios?`,
+    several: (count: number, to: string) =>
+      `Se movieron ${plural(count, 'elemento', 'elementos')} a «${to}». ¿Enviar allí tus cambios?`,
+    hint: (from: string) =>
+      `Otra persona hizo el traslado antes de que se enviaran tus cambios, y ahora llegarían a nuevos lectores. También puedes conservarlos en «${from}» como elementos nuevos. El traslado se mantiene en ambos casos.`,
+    gaining: 'Verían tus cambios',
+    owner: (to: string) => `«${to}» tiene otro propietario, que controlaría tus cambios.`,
+    uncertain: 'Otras personas podrían ver tus cambios.',
+    allow: 'Enviar mis cambios',
+    undo: 'Conservarlos en la carpeta anterior',
+  },
   moveQuestion: {
     one: (name: string, to: string) => `¿Mover «${name}» a «${to}»?`,
     several: (count: number, to: string) =>

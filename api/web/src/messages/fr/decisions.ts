@@ -40,6 +40,10 @@ export const decisionsText = {
     undone: 'Annulé',
   },
   skipped: {
+    upload: 'Envoyer',
+    uploadAll: 'Tout envoyer',
+    keepLocal: 'Garder en local',
+    keepAllLocal: 'Tout garder en local',
     ignoreAll: 'Tout ignorer',
     ignored: (count: number) =>
       `${plural(count, 'élément ignoré', 'éléments ignorés')} sur cet ordinateur.`,
@@ -55,7 +59,10 @@ export const decisionsText = {
       name_clash: 'Noms trop proches',
       name_taken: 'Noms déjà pris',
       renamed: 'Nouveau nom non synchronisé',
-      busy: 'Utilisés ou verrouillés',
+      formerly_ignored: 'Éléments qui ne sont plus ignorés',
+      kept_local: 'Gardés sur cet ordinateur',
+      open: 'En attente de documents ouverts',
+      busy: 'Verrouillés ou en cours de modification',
       invalid_pattern: 'Motifs non valides',
       beside_single_file: 'À côté d’un fichier partagé',
       unchecked: 'Dossiers décochés',
@@ -75,7 +82,12 @@ export const decisionsText = {
         'Un autre nom ne diffère que par les majuscules ou le codage des accents. Renommez l’un des deux.',
       name_taken: 'Un autre élément du serveur porte le même nom. Renommez le vôtre.',
       renamed: 'Ils restent sur le serveur sous leur ancien nom.',
-      busy: 'Ils seront synchronisés dès leur fermeture ou leur déverrouillage.',
+      formerly_ignored:
+        'Cet ordinateur les ignorait jusqu’à ce qu’un collègue modifie le fichier de motifs ou déplace un élément. Choisissez de les envoyer ou non.',
+      kept_local:
+        'Aucun motif ne leur correspond, mais ils restent sur cet ordinateur tant que vous ne les envoyez pas. Vous n’avez rien à faire.',
+      open: 'La modification, le déplacement ou la suppression d’un collègue attend que vous fermiez le document sur cet ordinateur.',
+      busy: 'Ils seront synchronisés dès qu’ils seront déverrouillés ou ne changeront plus.',
       invalid_pattern: 'Ces lignes sont sans effet tant qu’elles ne sont pas corrigées.',
       beside_single_file:
         'Ce dossier ne synchronise qu’un fichier. Déplacez les autres dans un autre dossier synchronisé.',

@@ -185,6 +185,20 @@ export const desktopText = {
     },
   },
 
+  incomingMove: {
+    one: (name: string, to: string) =>
+      `«\u00a0${name}\u00a0» a été déplacé vers «\u00a0${to}\u00a0». Y envoyer vos modifications\u00a0?`,
+    several: (count: number, to: string) =>
+      `${plural(count, 'élément', 'éléments')} ont été déplacés vers «\u00a0${to}\u00a0». Y envoyer vos modifications\u00a0?`,
+    hint: (from: string) =>
+      `Un collègue a fait ce déplacement avant l’envoi de vos modifications, qui atteindraient désormais de nouveaux lecteurs. Vous pouvez aussi les garder dans «\u00a0${from}\u00a0» comme nouveaux éléments. Le déplacement est maintenu dans les deux cas.`,
+    gaining: 'Verraient vos modifications',
+    owner: (to: string) =>
+      `«\u00a0${to}\u00a0» a un autre propriétaire, qui contrôlerait vos modifications.`,
+    uncertain: 'D’autres personnes pourraient voir vos modifications.',
+    allow: 'Envoyer mes modifications',
+    undo: 'Les garder dans l’ancien dossier',
+  },
   moveQuestion: {
     one: (name: string, to: string) =>
       `Déplacer «\u00a0${name}\u00a0» vers «\u00a0${to}\u00a0»\u00a0?`,

@@ -39,6 +39,10 @@ export const decisionsText = {
     undone: 'Ongedaan gemaakt',
   },
   skipped: {
+    upload: 'Uploaden',
+    uploadAll: 'Alles uploaden',
+    keepLocal: 'Lokaal houden',
+    keepAllLocal: 'Alles lokaal houden',
     ignoreAll: 'Alles negeren',
     ignored: (count: number) => `${plural(count, 'item', 'items')} genegeerd op deze computer.`,
     items: (count: number) => `${plural(count, 'item', 'items')} tonen`,
@@ -53,7 +57,10 @@ export const decisionsText = {
       name_clash: 'Namen die te veel op elkaar lijken',
       name_taken: 'Namen die al bezet zijn',
       renamed: 'Hernoemd naar een naam die niet wordt gesynchroniseerd',
-      busy: 'In gebruik of vergrendeld',
+      formerly_ignored: 'Niet meer genegeerd',
+      kept_local: 'Op deze computer gehouden',
+      open: 'Wachten op geopende documenten',
+      busy: 'Vergrendeld of nog in wijziging',
       invalid_pattern: 'Ongeldige negeerpatronen',
       beside_single_file: 'Naast een gedeeld bestand',
       unchecked: 'Uitgevinkte mappen',
@@ -71,7 +78,12 @@ export const decisionsText = {
         'Een andere naam verschilt alleen in hoofdletters of in de codering van accenten. Hernoem een van beide.',
       name_taken: 'Een ander item op de server heeft dezelfde naam. Hernoem dat van jou.',
       renamed: 'Ze blijven onder hun vorige naam op de server.',
-      busy: 'Ze worden gesynchroniseerd zodra ze gesloten of ontgrendeld zijn.',
+      formerly_ignored:
+        'Deze computer negeerde ze totdat een collega het negeerbestand wijzigde of iets verplaatste. Kies of je ze wilt uploaden.',
+      kept_local:
+        'Geen patroon past erop, maar ze blijven op deze computer totdat je ze uploadt. Je hoeft niets te doen.',
+      open: 'Een wijziging, verplaatsing of verwijdering door een collega wacht totdat je het document op deze computer sluit.',
+      busy: 'Ze worden gesynchroniseerd zodra ze ontgrendeld zijn of niet meer veranderen.',
       invalid_pattern: 'Deze regels werken pas als je ze verbetert.',
       beside_single_file:
         'Deze map synchroniseert maar één bestand. Verplaats de andere naar een andere gesynchroniseerde map.',

@@ -167,6 +167,20 @@ export const desktopText = {
       deleted_on_server: 'Naar de prullenbak verplaatst',
     },
   },
+  incomingMove: {
+    one: (name: string, to: string) =>
+      `‘${name}’ is naar ‘${to}’ verplaatst. Je wijzigingen daarheen sturen?`,
+    several: (count: number, to: string) =>
+      `${plural(count, 'item', 'items')} zijn naar ‘${to}’ verplaatst. Je wijzigingen daarheen sturen?`,
+    hint: (from: string) =>
+      `Een collega deed dit voordat je wijzigingen waren verstuurd, en die zouden nu nieuwe lezers bereiken. Je kunt ze ook als nieuwe items in ‘${from}’ houden. De verplaatsing blijft in beide gevallen staan.`,
+    gaining: 'Zouden je wijzigingen zien',
+    owner: (to: string) =>
+      `‘${to}’ heeft een andere eigenaar, die dan over je wijzigingen beslist.`,
+    uncertain: 'Anderen kunnen je wijzigingen misschien zien.',
+    allow: 'Mijn wijzigingen sturen',
+    undo: 'In de oude map houden',
+  },
   moveQuestion: {
     one: (name: string, to: string) => `‘${name}’ naar ‘${to}’ verplaatsen?`,
     several: (count: number, to: string) =>
