@@ -13,6 +13,7 @@ import type { ItemColumn } from './columns';
 import { ItemList, type Sorting } from './ItemList';
 import { isFile, type Place } from './items';
 import { FolderLocks } from './locks';
+import { FolderOpenMarks, useFolderOpenMarks } from './openFiles';
 import { layoutPreference } from './preferences';
 import { useSelection } from './selection';
 import type { ItemSource } from './source';
@@ -62,6 +63,7 @@ export function Browser({ folder, trail = [], children, ...list }: BrowserProps)
   const layout = useStore(layoutPreference);
   const selection = useSelection(source);
   const actions = useItemActions({ selection, total: source.total ?? 0, folder, trail });
+  const openMarks = useFolderOpenMarks(source.total ? folder : undefined);
   const panel = params.get('panel');
   const preview = params.get('preview');
 
@@ -86,51 +88,53 @@ export function Browser({ folder, trail = [], children, ...list }: BrowserProps)
 
   return (
     <FolderLocks value={actions.locks}>
-      <Toolbar
-        selection={selection}
-        buttons={actions.toolbar}
-        menu={actions.menu}
-        end={
-          <>
-            {!!source.total && (
-              <span className="small muted hide-on-phone">{filesText.items(source.total)}</span>
-            )}
-            {sorting && <SortMenu {...sorting} />}
-            <IconButton
-              icon={layout === 'list' ? LayoutGrid : List}
-              label={layout === 'list' ? filesText.showGrid : filesText.showList}
-              onClick={() => layoutPreference.set(layout === 'list' ? 'grid' : 'list')}
-            />
-            <IconButton
-              className={folder && selection.items.length === 0 ? undefined : 'hide-on-phone'}
-              icon={Info}
-              label={filesText.details}
-              aria-pressed={!!panel}
-              onClick={() => setParams({ panel: panel ? '' : 'details' })}
-            />
-          </>
-        }
-      >
-        {children}
-      </Toolbar>
-      <div className="browser">
-        <ItemList
-          {...list}
+      <FolderOpenMarks value={openMarks}>
+        <Toolbar
           selection={selection}
-          layout={layout}
-          favorites={actions.favorites}
+          buttons={actions.toolbar}
           menu={actions.menu}
-          onOpen={actions.open}
-          onKey={actions.onKey}
-        />
+          end={
+            <>
+              {!!source.total && (
+                <span className="small muted hide-on-phone">{filesText.items(source.total)}</span>
+              )}
+              {sorting && <SortMenu {...sorting} />}
+              <IconButton
+                icon={layout === 'list' ? LayoutGrid : List}
+                label={layout === 'list' ? filesText.showGrid : filesText.showList}
+                onClick={() => layoutPreference.set(layout === 'list' ? 'grid' : 'list')}
+              />
+              <IconButton
+                className={folder && selection.items.length === 0 ? undefined : 'hide-on-phone'}
+                icon={Info}
+                label={filesText.details}
+                aria-pressed={!!panel}
+                onClick={() => setParams({ panel: panel ? '' : 'details' })}
+              />
+            </>
+          }
+        >
+          {children}
+        </Toolbar>
+        <div className="browser">
+          <ItemList
+            {...list}
+            selection={selection}
+            layout={layout}
+            favorites={actions.favorites}
+            menu={actions.menu}
+            onOpen={actions.open}
+            onKey={actions.onKey}
+          />
+          <Suspense>
+            {panel && <DetailsPanel tab={panel} items={selection.items} folder={trail.at(-1)} />}
+          </Suspense>
+        </div>
         <Suspense>
-          {panel && <DetailsPanel tab={panel} items={selection.items} folder={trail.at(-1)} />}
+          {preview && <Preview id={preview} siblings={source.loaded.filter(isFile)} />}
         </Suspense>
-      </div>
-      <Suspense>
-        {preview && <Preview id={preview} siblings={source.loaded.filter(isFile)} />}
-      </Suspense>
-      {actions.dialogs}
+        {actions.dialogs}
+      </FolderOpenMarks>
     </FolderLocks>
   );
 }

@@ -24,6 +24,7 @@ import { useFolderSize } from './FolderSize';
 import { isFile, type Item } from './items';
 import { kindOf } from './kinds';
 import { LockNotices } from './LockMarks';
+import { OpenNotice } from './OpenMarks';
 import { itemUrl } from './paths';
 import { permissionsQuery, resourceOf } from './queries';
 import { ShareDialog, shareTarget } from './useItemActions';
@@ -52,6 +53,7 @@ function Facts({ item }: { item: Item }) {
     <div className="stack">
       <Thumbnail item={item} />
       <LockNotices item={item} />
+      <OpenNotice item={item} />
       <dl className="facts">
         {fact(
           detailsText.type,

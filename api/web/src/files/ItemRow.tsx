@@ -12,6 +12,7 @@ import { FileIcon, Thumbnail } from './FileIcon';
 import { type Item, placeOf, shownName } from './items';
 import { ItemTags } from './ItemTags';
 import { LockMark } from './LockMarks';
+import { OpenMark } from './OpenMarks';
 import { openUrl } from './paths';
 import type { Selection } from './selection';
 
@@ -111,6 +112,7 @@ function Name({ item, isFavorite, onOpen, note }: ItemProps & { note?: ReactNode
       )}
       {onOpen && <SharingMarks id={item.id} />}
       <LockMark item={item} />
+      <OpenMark item={item} />
       {isFavorite && (
         <Star size={14} className="item-star" role="img" aria-label={filesText.favorite} />
       )}

@@ -8,7 +8,7 @@ import type { Item, Place } from './items';
 export type Lock = Schemas['Lock'];
 
 /** Locks are not in the change feed, so an open folder asks for them at this interval. */
-const REFETCH_MS = 30_000;
+export const REFETCH_MS = 30_000;
 const NONE: Lock[] = [];
 
 /** The locks that concern the items of the open folder. */

@@ -26,6 +26,7 @@ export const locksText = {
     webdav: (name: string) => `Von ${name} in einem Programm geöffnet und gesperrt`,
     editor: (name: string) => `Von ${name} im Editor geöffnet und gesperrt`,
   },
+  hasOpen: (name: string) => `Von ${name} geöffnet`,
   onFolder: (path: string) => `Die Sperre gilt für den Ordner ${path}.`,
   quoted: (note: string) => `„${note}“`,
 };

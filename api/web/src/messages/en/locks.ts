@@ -22,6 +22,7 @@ export const locksText = {
     webdav: (name: string) => `Locked by ${name}, who has it open in a program`,
     editor: (name: string) => `Locked by ${name}, who has it open in the editor`,
   } as Record<'manual' | 'webdav' | 'editor', (name: string, until: string) => string>,
+  hasOpen: (name: string) => `${name} has it open`,
   onFolder: (path: string) => `The lock is on the folder ${path}.`,
   quoted: (note: string) => `“${note}”`,
 };

@@ -23,6 +23,7 @@ export const locksText = {
     webdav: (name: string) => `Bloqueado por ${name}, que lo tiene abierto en un programa`,
     editor: (name: string) => `Bloqueado por ${name}, que lo tiene abierto en el editor`,
   },
+  hasOpen: (name: string) => `${name} lo tiene abierto`,
   onFolder: (path: string) => `El bloqueo está en la carpeta ${path}.`,
   quoted: (note: string) => `«${note}»`,
 };

@@ -24,6 +24,7 @@ export const locksText = {
     webdav: (name: string) => `Verrouillé par ${name}, qui l’a ouvert dans un programme`,
     editor: (name: string) => `Verrouillé par ${name}, qui l’a ouvert dans l’éditeur`,
   },
+  hasOpen: (name: string) => `Ouvert par ${name}`,
   onFolder: (path: string) => `Le verrou porte sur le dossier ${path}.`,
   quoted: (note: string) => `«\u00a0${note}\u00a0»`,
 };

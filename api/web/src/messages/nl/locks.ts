@@ -26,6 +26,7 @@ export const locksText = {
     webdav: (name: string) => `Vergrendeld door ${name}, die het in een programma open heeft`,
     editor: (name: string) => `Vergrendeld door ${name}, die het in de editor open heeft`,
   },
+  hasOpen: (name: string) => `${name} heeft het open`,
   onFolder: (path: string) => `De vergrendeling geldt voor de map ${path}.`,
   quoted: (note: string) => `‘${note}’`,
 };
