@@ -34,6 +34,7 @@ import {
   sharingText as text,
 } from '../messages';
 import { AddPeople } from './AddPeople';
+import { CarriedRestrictions } from './CarriedRestrictions';
 import { describeAccess } from './entries';
 import { type Grant, grantsOf, nameOf, SHARING_PATH, sharingQuery } from './grants';
 import { InnerGrants, offerToRemoveInner } from './InnerGrants';
@@ -357,6 +358,7 @@ export function People({ target, mine, children }: PeopleProps) {
             (one) => one.has_guests && grantRoleOf(one) === 'uploader',
           ) && <p className="notice small">{outsideText.guestsUpload}</p>}
           {mine.can_manage_permissions && target.type !== 'file' && <InnerGrants target={target} />}
+          {mine.can_read && target.type === 'share' && <CarriedRestrictions shareId={target.id} />}
           {managesShare && <ShareInvitations shareId={target.id} />}
           {managesShare && share?.is_public && <p className="notice small">{text.isPublic}</p>}
           {children}

@@ -11,6 +11,7 @@ export { backupsText } from './backups';
 export { bellText } from './bell';
 export { brandText } from './brand';
 export { browsingText } from './browsing';
+export { carriedText } from './carried';
 export { checklistText } from './checklist';
 export { clusterText, joinTokensText, layoutText, mailServerText } from './cluster';
 export { commentsText } from './comments';
