@@ -92,7 +92,7 @@ fn strip_generated(name: &str) -> Option<&str> {
     rest.strip_prefix('.').filter(|inner| is_random && inner.contains('.'))
 }
 
-/// Handles the copies of ScaiDrive and Nextcloud, as in `pay (conflicted copy 2026-05-01 1200).txt`.
+/// Handles copies of ScaiDrive and Nextcloud, as in `pay (conflicted copy 2026-05-01 1200).txt`.
 fn strip_conflict_mark(name: &str) -> Option<String> {
     CONFLICT_MARKS.iter().find_map(|(opening, closing)| {
         let start = name.rfind(opening)?;

@@ -547,6 +547,17 @@ mod tests {
         }
 
         #[test]
+        fn a_caller_that_knows_only_paths_needs_level_6(which: Index, epoch: Option<u64>) {
+            let mut older = Proposal::decode(which.get::<Vec<u8>>(&ALL)).unwrap();
+            let Caller::User(user) = &mut older.caller else { unreachable!() };
+            user.password_epoch = epoch;
+            let caller = Caller::User(super::UserCaller { knows_only_paths: true, ..user.clone() });
+            let proposal = Proposal { caller, ..older.clone() };
+            prop_assert_eq!((proposal.level(), proposal.with_older_caller()), (6, Some(older)));
+            prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
+        }
+
+        #[test]
         fn a_password_epoch_is_stored_and_needs_level_3(which: Index, epoch: u64) {
             let old = which.get(&ALL);
             let mut proposal = Proposal::decode(old).unwrap();

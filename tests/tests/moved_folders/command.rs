@@ -156,16 +156,13 @@ fn nested_folders_are_refused_only_if_they_would_copy_without_end() {
 
 /// C3: a device sends only what its user did.
 #[test]
-fn new_excludes_replace_the_old_ones_only_for_their_own_destination() {
+fn new_excludes_replace_the_old_ones() {
     let setup = Setup::shared();
     synced(&setup, "team", "Team");
-    setup.share("Other");
     setup.write("team/x.private", "private");
     setup.write("team/x.iso", "image");
-    for (share, expected) in [("Other", None), ("Team", Some("x.private"))] {
-        setup.client.run(&["sync", "team", share, "--once", "--exclude", "*.iso"]);
-        assert_eq!(remote_files(&setup, share), Vec::from_iter(FILES.into_iter().chain(expected)));
-    }
+    setup.client.run(&["sync", "team", "Team", "--once", "--exclude", "*.iso"]);
+    assert_eq!(remote_files(&setup, "Team"), [&FILES[..], &["x.private"]].concat());
 }
 
 /// C3: a device sends only what its user did.
@@ -238,29 +235,6 @@ fn put_and_the_sync_of_a_subfolder_obey_the_ignore_file() {
 
 /// C3: a device sends only what its user did.
 #[test]
-fn a_second_sync_inherits_excludes_for_later_items() {
-    for (folder, expected) in [("up", "team/sub/x"), ("up/team", "sub/x"), ("up/team/sub", "x")] {
-        let setup = Setup::shared();
-        setup.share("Team");
-        setup.share("Other");
-        setup.write("up/team/sub/x", "text");
-        setup.client.run(&[
-            "sync",
-            "up/team",
-            "Team",
-            "--once",
-            "--exclude=*.key",
-            "--exclude=s*/pay",
-        ]);
-        setup.client.run(&["sync", folder, "Other", "--once"]);
-        shell(&setup, "touch up/team/sub/a.key up/team/sub/pay");
-        setup.client.run(&["sync", folder, "Other", "--once"]);
-        assert_eq!(remote_files(&setup, "Other"), [expected]);
-    }
-}
-
-/// C3: a device sends only what its user did.
-#[test]
 fn the_servers_ignore_files_apply_without_a_local_copy() {
     let setup = Setup::shared();
     setup.share("Team");
@@ -305,11 +279,11 @@ fn after_a_lost_state_each_sync_keeps_its_own_filters() {
     assert_eq!(files_after(&steps), "a/x a/y b/new b/x");
 }
 
-/// C3: a device sends only what its user did.
+/// C8: only its own patterns and the ignore files apply to a sync.
 #[test]
-fn after_a_lost_state_a_new_sync_inherits_excludes() {
-    assert_eq!(files_after(&["d Team --exclude=x", "lose", "d Other"]), "a/y b/new");
-    assert_eq!(files_after(&["d Team --exclude=x", "lose", "d/a Other"]), "y");
+fn a_second_sync_does_not_get_the_excludes_of_the_first() {
+    assert_eq!(files_after(&["d Team --exclude=x", "d Other"]), "a/x a/y b/x");
+    assert_eq!(files_after(&["d Team --exclude=x", "lose", "d/a Other"]), "x y");
 }
 
 /// Linux limits an attribute to 64 KiB.
@@ -317,16 +291,9 @@ fn after_a_lost_state_a_new_sync_inherits_excludes() {
 #[test]
 fn lost_filters_exclude_everything_until_others_are_given() {
     let long = Vec::from_iter((0..330).map(|number| format!("--exclude=/{number:0200}"))).join(" ");
-    let [team, other] = ["Team", "Other"].map(|share| format!("d {share} --exclude=x {long}"));
-    assert_eq!(files_after(&[&team, "lose", "d/a Other"]), "");
+    let other = format!("d Other --exclude=x {long}");
+    assert_eq!(files_after(&[&other, "lose", "d Other"]), "a/y");
     assert_eq!(files_after(&[&other, "lose", "d Other", "d Other --exclude=x"]), "a/y b/new");
-}
-
-#[test]
-fn a_folder_whose_contents_are_excluded_can_have_its_own_sync() {
-    for outer in ["d Team --exclude=a/**", "d Team --exclude=a/*"] {
-        assert_eq!(files_after(&[outer, "d/a Other"]), "x y");
-    }
 }
 
 #[test]

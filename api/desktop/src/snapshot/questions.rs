@@ -20,15 +20,20 @@ pub(super) fn keep_answerable(folders: &mut [Folder]) {
 }
 
 pub(super) fn alerts(folders: &[Folder], language: Language) -> Vec<Alert> {
-    let alert = |MoveQuestion { from, to, .. }: &MoveQuestion| {
+    let alert = |MoveQuestion { from, to, is_incoming, .. }: &MoveQuestion| {
         let name = paths::name(Path::new(to));
-        let text = language.tr("It may change who has access. Choose whether to move anyway.");
-        Alert {
-            // The id changes with each further item, which needs no new notification.
-            key: format!("move/{from}/{to}"),
-            title: language.tr_with("Confirm the move to {name}", &[("name", &name)]),
-            text: text.to_owned(),
-        }
+        let (title, text) = match is_incoming {
+            true => (
+                language.tr_with("A colleague moved items to {name}", &[("name", &name)]),
+                language.tr("Other users can read that folder. Choose whether to send your changes."),
+            ),
+            false => (
+                language.tr_with("Confirm the move to {name}", &[("name", &name)]),
+                language.tr("It may change who has access. Choose whether to move anyway."),
+            ),
+        };
+        // The id changes with each further item, which needs no new notification.
+        Alert { key: format!("move/{from}/{to}"), title, text: text.to_owned() }
     };
     folders.iter().flat_map(|folder| &folder.questions).map(alert).collect()
 }

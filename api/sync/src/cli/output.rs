@@ -93,6 +93,16 @@ impl Output {
         let _ = writeln!(io::stderr().lock(), "{}", with_plain_paths(sanitize(message)));
     }
 
+    /// Asks whether to continue. Without a terminal, the answer is yes.
+    pub(crate) fn confirm(self) -> bool {
+        if self.json || !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+            return true;
+        }
+        self.message("Continue? [y/N]");
+        let reply = io::stdin().lines().next().and_then(Result::ok).unwrap_or_default();
+        matches!(reply.trim().to_lowercase().as_str(), "y" | "yes")
+    }
+
     /// Prints the first few messages, and the number of the others.
     pub(crate) fn first_messages(self, lines: impl ExactSizeIterator<Item = String>) {
         let more = lines.len().saturating_sub(MESSAGES_MAX);

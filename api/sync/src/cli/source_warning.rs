@@ -1,7 +1,5 @@
 //! Warns before a deletion reaches a connector's file server or SharePoint library.
 
-use std::io::{self, IsTerminal};
-
 use api_client::Client;
 use api_types::v1::connectors::{AffectedSource, AffectedSourceQuery, ConnectorType};
 
@@ -40,12 +38,7 @@ pub(crate) async fn confirm_removal(
         Some(_) => format!("warning: this move deletes {shown} {sources}"),
         None => format!("warning: this also deletes {shown} {sources}"),
     });
-    if is_confirmed || output.json || !io::stdin().is_terminal() || !io::stderr().is_terminal() {
-        return Ok(());
-    }
-    output.message("Continue? [y/N]");
-    let reply = io::stdin().lines().next().and_then(Result::ok).unwrap_or_default();
-    if matches!(reply.trim().to_lowercase().as_str(), "y" | "yes") {
+    if is_confirmed || output.confirm() {
         return Ok(());
     }
     Err(Failure::new(Exit::Failed, format!("cancelled; {shown} is unchanged")))

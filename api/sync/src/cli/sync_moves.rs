@@ -33,8 +33,8 @@ pub(crate) fn failure(outcome: &Outcome) -> Option<Failure> {
         let items = counted(count, "item");
         let text = format!("the move of {items} waits for your decision. Other changes still sync");
         Failure::new(Exit::Failed, text).hint(
-            "stop any running sync of this folder, then run it with --once --moves allow to move \
-             on the server too, or with --once --moves undo to move back",
+            "stop any running sync of this folder, then run it with --once --moves allow to \
+             accept the move, or with --once --moves undo to decline it",
         )
     })
 }

@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use api_sync_engine::failure::{Exit, Failure};
 use api_sync_engine::folder::{
-    Action, IgnorePatterns, Keep, Report, SkipReason, SyncState, actions, describe, evict,
-    selection,
+    Action, IgnorePatterns, Keep, Report, SkipCause, SyncState, actions, describe, evict, selection,
 };
 use api_sync_engine::reconcile::outcome::HeldDeletions;
 use api_sync_engine::reconcile::pair::{FilterChange, Pair};
@@ -172,12 +171,12 @@ async fn skipped_items_have_a_reason_and_can_be_renamed_or_ignored() {
     }
     std::os::unix::fs::symlink("..", folder.ann.path("link")).expect("linked");
     let report = folder.round().await;
-    let found = report.skipped.iter().map(|it| (&*it.path, it.reason, it.can_rename));
+    let found = report.skipped.iter().map(|it| (&*it.path, it.cause, it.can_rename));
     let expected = [
-        ("closed/new", SkipReason::NotAllowed, false),
-        ("*", SkipReason::Name, true),
-        ("what?", SkipReason::Name, true),
-        ("link", SkipReason::Unsupported, false),
+        ("closed/new", SkipCause::NotAllowed, false),
+        ("*", SkipCause::NameNotAllowed, true),
+        ("what?", SkipCause::NameNotAllowed, true),
+        ("link", SkipCause::Link, false),
     ];
     assert_eq!((report.state, found.collect()), (SyncState::UpToDate, expected.to_vec()));
     for (path, name, expected) in [

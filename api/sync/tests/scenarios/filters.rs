@@ -6,6 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use api_sync_engine::failure::Exit;
 use api_sync_engine::folder::{KeptChoice, SkipCause};
 use api_sync_engine::reconcile::pair::{FilterChange, Pair};
+use api_sync_engine::state::Edit;
 use api_types::v1::error::ErrorCode;
 
 use super::{Person, Share, assert_synced};
@@ -180,16 +181,18 @@ async fn only_a_colleagues_change_of_the_ignore_file_waits_for_a_choice() {
         ann.sync_with(|pair| pair.filters.exclude = Some(vec!["*.tmp".to_owned()])).await;
         // It passes empty lists, as a service with `--reset-filters` does.
         let listed = waiting(&ann).await;
-        assert_eq!(share.files()["d/synced.key"], ann.files()["d/synced.key"], "{change}");
         assert_eq!(ann.state().filters().expect("read").exclude, [""; 0], "{change}");
         if ["deleted", "replaced", "conflict"].contains(&change) {
-            assert_eq!(listed, [("d/private.key".into(), SkipCause::FormerlyIgnored)], "{change}");
+            let both = |cause| ["d/private.key", "d/synced.key"].map(|it| (it.to_owned(), cause));
+            assert_eq!(listed, both(SkipCause::FormerlyIgnored), "{change}");
             decide(&ann, false);
-            assert_eq!(waiting(&ann).await, [("d/private.key".into(), SkipCause::KeptLocal)]);
+            assert_eq!(waiting(&ann).await, both(SkipCause::KeptLocal));
+            assert_eq!(share.files()["d/synced.key"], b"old", "{change}");
             assert!(!share.files().contains_key("d/private.key"), "{change}");
             decide(&ann, true);
         }
         assert_eq!(waiting(&ann).await, [], "{change}");
+        assert_eq!(share.files()["d/synced.key"], b"edited", "{change}");
         assert!(share.files().contains_key("d/private.key"), "{change}");
     }
 }
@@ -312,4 +315,47 @@ async fn new_items_wait_for_an_ignore_file_that_cannot_be_downloaded() {
         let there = share.list("file");
         assert!(there.contains_key("d/new/x") && !there.contains_key("d/a.key"), "{case}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_excludes_that_release_0_5_generated_are_listed_and_can_be_released() {
+    let share = Share::new().await;
+    let mut ann = Person::new(&share);
+    ann.write("x", b"x");
+    ann.sync().await;
+    ann.write("a [1].psd", b"a");
+    let stored = r#"{"exclude": ["*.tmp", "/a [[]1[]].psd"], "followed": ["/a [[]1[]].psd"],
+        "select": [], "no_default_excludes": false, "ignore_file": ""}"#;
+    let filters = serde_json::from_str(stored).expect("the form of that release");
+    ann.state().write(&[Edit::Filters(filters)]).expect("written");
+    ann.exclude = vec!["*.log".to_owned()];
+    assert_eq!(waiting(&ann).await, [("a [1].psd".to_owned(), SkipCause::KeptLocal)]);
+    assert_eq!(
+        (share.files().len(), ann.state().filters().expect("read").exclude),
+        (1, ann.exclude.clone())
+    );
+    decide(&ann, true);
+    ann.sync().await;
+    assert_synced(&ann, &share);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_kept_item_outlasts_the_users_next_edit_of_the_ignore_file_and_its_own_absence() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    let (file, decomposed, composed) = ("p/.scaidriveignore", "p/cle\u{301}.key", "p/cl\u{e9}.key");
+    ann.write(file, b"*.key\n");
+    ann.write(decomposed, b"private");
+    ann.sync().await;
+    share.write(file, b"*.o\n");
+    share.write(composed, b"theirs");
+    ann.sync().await;
+    ann.write(file, b"*.o\n*.tmp\n");
+    assert_eq!(waiting(&ann).await, [(composed.to_owned(), SkipCause::FormerlyIgnored)]);
+    decide(&ann, false);
+    fs::remove_file(ann.path(decomposed)).expect("removed");
+    assert_eq!(waiting(&ann).await, [(composed.to_owned(), SkipCause::KeptLocal)]);
+    ann.write(decomposed, b"private");
+    ann.sync().await;
+    assert!(share.files().values().all(|content| content != b"private"));
 }

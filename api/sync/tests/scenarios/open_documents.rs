@@ -5,6 +5,7 @@ use std::time::{Duration, SystemTime};
 
 use api_sync_engine::failure::Exit;
 use api_sync_engine::folder::SkipCause;
+use api_sync_engine::reconcile::sync;
 
 use super::{Person, Share, assert_synced};
 
@@ -118,4 +119,40 @@ async fn a_lock_file_without_its_editor_blocks_nothing() {
         assert_eq!(reason(&ann).await, None);
         assert_eq!(ann.files()[DOCUMENT], b"by bob");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_owner_file_holds_only_the_open_one_of_two_names_also_if_it_is_synced() {
+    let share = Share::new().await;
+    let names = ["01 Minutes.docx", "02 Minutes.docx"];
+    names.iter().for_each(|name| share.write(name, b"first"));
+    let ann = Person::new(&share);
+    ann.sync().await;
+    let file = fs::File::options().write(true).open(ann.path(names[0])).expect("opened");
+    ann.write("~$ Minutes.docx", b"ann");
+    names.iter().for_each(|name| share.write(name, b"by bob"));
+    let (engine, state, mut pair) = (ann.engine(), ann.state(), ann.pair());
+    pair.filters.no_default_excludes = Some(true);
+    // The editor has closed the document for its save in the second round.
+    for file in [Some(file), None] {
+        sync::once(&engine, &pair, &state).await.expect("it runs");
+        assert_eq!(names.map(|name| ann.files()[name].clone()), [&b"first"[..], b"by bob"]);
+        drop(file);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn further_saves_go_to_the_same_copy_until_the_user_renames_it() {
+    let (share, ann) = scene(LOCKS[0]).await;
+    share.write(DOCUMENT, b"by bob");
+    let (engine, state, pair) = (ann.engine(), ann.state(), ann.pair());
+    for content in ["one", "two", "three"] {
+        save(&ann, content.as_bytes());
+        let outcome = sync::once(&engine, &pair, &state).await.expect("it runs");
+        assert_eq!(outcome.copies.len(), 1, "{content}");
+        if content == "two" {
+            ann.rename(&outcome.copies[0], "plans/variant.docx");
+        }
+    }
+    assert_eq!((&share.files()["plans/variant.docx"][..], share.files().len()), (&b"two"[..], 5));
 }

@@ -4,7 +4,7 @@ use std::fs;
 
 use api_sync_engine::failure::Exit;
 
-use super::{Person, Share, assert_synced, noise};
+use super::{Person, Share, assert_synced};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_readers_rename_and_deletion_are_undone_and_updates_arrive() {

@@ -70,7 +70,7 @@ pub struct CarriedRestriction {
     #[serde(deserialize_with = "crate::unknown::fallback")]
     pub reason: CarryReason,
     pub carried_over_at: crate::Time,
-    /// The current name of the other item. Null if it is unknown, purged, or hidden from the caller.
+    /// The other item's current name. Null if it is unknown, purged, or hidden from the caller.
     pub predecessor_name: Option<String>,
     /// Whether the item may also have entries from elsewhere, which a release removes too.
     pub has_other_entries: bool,

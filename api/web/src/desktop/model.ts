@@ -110,6 +110,7 @@ export type SkipCause =
   | 'name_clash'
   | 'name_taken'
   | 'renamed'
+  | 'unsynced'
   | 'open'
   | 'busy'
   | 'invalid_pattern'

@@ -2,12 +2,13 @@
 
 use node_base::{Name, Permission, ShareId, name_forms};
 use raft_schema::chain::Chain;
+use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table;
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::table::save::{Fact, RestrictionOrigin, RestrictionOrigins};
 use raft_schema::tables::{Reader, TableError};
 
-use super::denied::{self, Denied};
+use super::denied::Denied;
 use super::item;
 use crate::access::Viewer;
 
@@ -26,13 +27,13 @@ pub struct CarriedRestriction {
 /// Returns those that the viewer may read or manage, by path. Items in the trash are left out.
 ///
 /// # Errors
-/// If the share is not readable.
+/// If the viewer cannot see the share.
 pub fn list(
     tables: &dyn Reader,
     viewer: &Viewer,
     share: ShareId,
 ) -> Result<Vec<CarriedRestriction>, Denied> {
-    denied::readable_root(tables, viewer, share)?;
+    super::share::share(tables, viewer, share)?.ok_or(Refusal::NotFound(ResourceKind::Share))?;
     let mut found = Vec::new();
     for (key, origin) in table::all::<RestrictionOrigins>(tables, &(viewer.tenant(),))? {
         if table::get::<Items>(tables, &key)?.is_some_and(|item| item.share == share) {

@@ -6,7 +6,12 @@ use crate::NameProblem;
 /// Syncs `before`, applies `change`, and syncs again. `expected` lists the server's items, each
 /// with the path that its id had before, or `new`. It must hold without birth times too.
 pub(super) fn check(before: &[&str], change: impl Fn(&mut Model), expected: &str) {
-    for lacks_birth_times in [false, true] {
+    check_each(before, change, [expected; 2]);
+}
+
+/// `expected` has the result on a disk with birth times, and on one without them.
+fn check_each(before: &[&str], change: impl Fn(&mut Model), expected: [&str; 2]) {
+    for (lacks_birth_times, expected) in [false, true].into_iter().zip(expected) {
         let mut model = Model { lacks_birth_times, ..Model::default() };
         model.create(before);
         let old = model.there.clone();
@@ -30,7 +35,9 @@ fn an_item_that_is_also_edited_or_empty_or_has_a_renamed_child() {
         model.move_here("d", "e");
         model.move_here("e/a", "e/b");
     };
-    check(&["x", "empty/", "d/", "d/a"], change, "e<d e/b<d/a empty2<empty x2<x");
+    // An inode number alone may have been reused, and a similar name is no evidence.
+    let expected = ["e<d e/b<d/a empty2<empty x2<x", "e<d e/b<d/a empty2<new x2<new"];
+    check_each(&["x", "empty/", "d/", "d/a"], change, expected);
 }
 
 #[test]

@@ -15,7 +15,7 @@ use super::{clashes, gather};
 use crate::failure::{Exit, Failure, SkipCause};
 use crate::host::Host;
 use crate::local::disk::{self, Kind};
-use crate::local::filter::{FOLDER_ICON, IGNORE_FILE, Selection};
+use crate::local::filter::{FOLDER_ICON, IGNORE_FILE, Selection, is_wastebasket};
 use crate::local::ignore_files::{IgnoreFiles, RemoteIgnoreFile, read_in};
 use crate::local::scan::{self, Scan, SkippedItem};
 use crate::place::{Found, Place, create_folders};
@@ -343,7 +343,7 @@ fn scan_folder(
     remote: IgnoreFiles,
 ) -> Result<Scan, Failure> {
     let failed = |error: std::io::Error| Failure::file("scanning", root, &error);
-    selection.skips_private_leftovers = true;
+    selection.skips_wastebaskets = true;
     let all = scan::scan(host, root, policy, &selection).map_err(failed)?;
     let paths = all.tree.keys().chain(&all.blocked).filter(|path| split(path).1 == IGNORE_FILE);
     let folders = paths.map(|path| all.on_disk(split(path).0).to_string_lossy().into_owned());
@@ -367,8 +367,8 @@ fn scan_folder(
             format!("{IGNORE_FILE} lists it")
         } else if selection.is_ignored_by_others(&item.path, is_folder) {
             format!("the server's version of {IGNORE_FILE} lists it")
-        } else if selection.is_private_leftover(&item.path) {
-            "it holds deleted or ignored content; name it as an argument to upload it".to_owned()
+        } else if is_wastebasket(split(&item.path).1) {
+            "it holds deleted content; name it as an argument to upload it".to_owned()
         } else {
             continue;
         };

@@ -20,7 +20,7 @@ impl SkipCause {
             Self::NameNotAllowed | Self::NameNotSupported | Self::NameClash | Self::NameTaken => {
                 "rename the skipped items, or leave them out with --exclude"
             }
-            Self::Renamed => "move it back, or sync the place where it is now",
+            Self::Renamed | Self::Unsynced => "move it back, or sync the place where it is now",
             Self::Open => "close the document",
             Self::Busy => "none is needed; sync tries again",
             Self::InvalidPattern => "correct the line in the ignore file",

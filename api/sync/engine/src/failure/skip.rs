@@ -29,6 +29,8 @@ pub enum SkipCause {
     NameTaken,
     /// It was renamed to a name that is not synced, and stays on the server.
     Renamed,
+    /// It was moved to or from a folder that is not synced here, and has unsent changes.
+    Unsynced,
     /// A colleague's change waits until it is closed.
     Open,
     /// It is locked, or keeps changing.

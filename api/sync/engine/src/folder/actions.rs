@@ -155,7 +155,7 @@ fn gone(path: &str) -> Failure {
 
 /// Finds an item, which the disk may spell in another Unicode form. It follows no link, and only
 /// names that a listing has, so the result is inside the synced folder.
-pub(super) fn find(pair: &Pair, path: &str) -> Result<Option<(PathBuf, Kind)>, Failure> {
+pub(crate) fn find(pair: &Pair, path: &str) -> Result<Option<(PathBuf, Kind)>, Failure> {
     let (mut at, mut kind) = (pair.root.clone(), None);
     for wanted in path.split('/') {
         if !matches!(kind, None | Some(Kind::Folder { .. })) {

@@ -78,7 +78,6 @@ fn skipped(report: &mut Report, pair: &Pair, outcome: &Outcome) {
             can_rename: cause.is_about_name()
                 && matches!(pair.host.lookup(&pair.root.join(&path)), Ok(Some(_))),
             path,
-            reason: cause.into(),
             cause,
         });
     }

@@ -14,9 +14,7 @@ use crate::folder::registry::{Record, Registry};
 use crate::folder::target::Target;
 use crate::host::Host;
 use crate::local::disk::Kind;
-use crate::local::filter::{
-    IGNORE_FILE, Selection, decode_patterns, folder_path, globs, globs_below, normalised,
-};
+use crate::local::filter::{IGNORE_FILE, Selection, folder_path, normalised};
 use crate::local::filter_backup::{FilterBackup, FilterLists, PLACEHOLDER};
 use crate::local::scan;
 use crate::reconcile::unchecked::pattern_for;
@@ -64,12 +62,9 @@ pub(super) fn keep(host: &Host, record: &Record, filters: Filters) -> Result<(),
 /// Returns the filters of the last round, which the folder's summary repeats.
 pub(super) fn read_summary(registry: &Registry, id: &str) -> Filters {
     let last = status::read(&registry.host, &registry.file(id, "json")).unwrap_or_default();
-    from_lists(lists_of(last))
-}
-
-fn lists_of(last: status::FolderStatus) -> FilterLists {
     let kept = last.kept.iter().map(|path| pattern_for(path));
-    FilterLists { exclude: last.exclude.into_iter().chain(kept).collect(), select: last.select }
+    let exclude = last.exclude.into_iter().chain(kept).collect();
+    from_lists(FilterLists { exclude, select: last.select })
 }
 
 fn from_lists(lists: FilterLists) -> Filters {
@@ -78,8 +73,7 @@ fn from_lists(lists: FilterLists) -> Filters {
     Filters { exclude: lists.exclude, select, ..Filters::default() }
 }
 
-/// Gives a state that has not synced yet the filters that its folder last had. Returns whether it
-/// continues a sync whose state was lost.
+/// Gives a state that has not synced yet the filters that its folder last had.
 pub(super) fn recover(
     registry: &Registry,
     id: &str,
@@ -87,7 +81,7 @@ pub(super) fn recover(
     remote: (&str, &str),
     policy: NamePolicy,
     state: &State,
-) -> Result<bool, Failure> {
+) -> Result<(), Failure> {
     let host = &registry.host;
     let adopt = |last: Filters| -> Result<(), Failure> {
         if last != Filters::default() && state.filters()? == Filters::default() {
@@ -97,17 +91,10 @@ pub(super) fn recover(
         Ok(())
     };
     adopt(read_summary(registry, id))?;
-    let backup = FilterBackup::new(root, remote);
     if restore(host, root, remote, policy, state)? || check::is_empty(host, root) {
-        return Ok(false);
+        return Ok(());
     }
-    adopt(from_lists(backup.read(host)))?;
-    Ok(backup.exists(host) || has_synced(registry, id))
-}
-
-fn has_synced(registry: &Registry, id: &str) -> bool {
-    let last = status::read(&registry.host, &registry.file(id, "json"));
-    last.is_some_and(|it| it.last_sync_ms.is_some())
+    adopt(from_lists(FilterBackup::new(root, remote).read(host)))
 }
 
 /// Replaces lost filters with those that the user gives. Returns a notice if none are given.
@@ -185,118 +172,6 @@ fn restore(
         }
     }
     Ok(is_found)
-}
-
-/// Rewrites the excludes of the folder `top` for `root`, which is in it or above it.
-fn translate(exclude: &[String], top: &Path, root: &Path) -> Vec<String> {
-    let relative = |path: &Path| folder_path(&path.to_string_lossy());
-    match (top.strip_prefix(root).map(relative), root.strip_prefix(top).map(relative)) {
-        (Ok(path), Err(_)) => {
-            globs(exclude).iter().map(|glob| format!("{}/{glob}", pattern_for(&path))).collect()
-        }
-        (Err(_), Ok(path)) => globs_below(exclude, &path),
-        _ => exclude.to_vec(),
-    }
-}
-
-/// Returns the folders and filters of the other syncs that overlap `root`. Those without a state
-/// are found only at `root` and above it.
-fn overlapping<'a>(
-    registry: &'a Registry,
-    record: &Record,
-    root: &'a Path,
-) -> Vec<(&'a Path, FilterLists)> {
-    let (host, mut found) = (&registry.host, Vec::new());
-    for other in registry.active().filter(|it| it.id != record.id) {
-        let top = other.root().filter(|it| it.starts_with(root) || root.starts_with(it));
-        if let Some(top) = top.filter(|_| other.is_in_place(host)) {
-            let last = status::read(host, &registry.file(&other.id, "json")).unwrap_or_default();
-            found.push((top, lists_of(last)));
-        }
-    }
-    for top in root.ancestors() {
-        for backup in FilterBackup::list(host, top) {
-            let owns = |it: &Record| {
-                (it.syncs_with(&backup.id, "") || it.syncs_with("", &backup.id))
-                    && it.is_at(host, top)
-            };
-            let has_state =
-                registry.records.iter().any(|it| owns(it) && has_synced(registry, &it.id));
-            if !has_state && !owns(record) && !check::is_empty(host, top) {
-                found.push((top, backup.read(host)));
-            }
-        }
-    }
-    found
-}
-
-/// Makes a state that has not synced yet leave out what overlapping folders do, except for the
-/// folders that the user selects. An empty `select` resets the filters.
-pub(super) fn inherit(
-    registry: &Registry,
-    record: &Record,
-    select: Option<&[String]>,
-    policy: NamePolicy,
-    state: &State,
-) -> Result<(), Failure> {
-    let is_reset = select.is_some_and(<[String]>::is_empty);
-    let Some(root) = record.root().filter(|_| !is_reset) else { return Ok(()) };
-    let selected = Vec::from_iter(select.unwrap_or_default().iter().map(|it| folder_path(it)));
-    let (host, stored) = (&registry.host, state.filters()?);
-    let overlaps = |path: &Path| path.starts_with(root) || root.starts_with(path);
-    let mut filters = stored.clone();
-    for (top, last) in overlapping(registry, record, root) {
-        if root.starts_with(top) && last.exclude.iter().any(|it| it == PLACEHOLDER) {
-            filters.exclude.push(PLACEHOLDER.to_owned());
-            filters.followed.push(PLACEHOLDER.to_owned());
-            continue;
-        }
-        let mut selection = Selection::new(&last.exclude, &last.select).unwrap_or_default();
-        if let Ok(Some(bytes)) = host.read_small(&top.join(IGNORE_FILE), FILE_MAX) {
-            selection.ignore(&decode_patterns(&bytes));
-        }
-        let between = root.strip_prefix(top).unwrap_or(Path::new(""));
-        let translated = translate(&last.exclude, top, root);
-        // `a/**` and `a/*` leave the folder to its own sync, as `a` does.
-        let is_emptied = root != top
-            && translated.iter().any(|it| matches!(it.trim_start_matches("/**"), "" | "/*"));
-        if is_emptied || !selection.takes_folder(&folder_path(&between.to_string_lossy())) {
-            continue;
-        }
-        for pattern in translated {
-            let fits = Selection::new(std::slice::from_ref(&pattern), &[])
-                .is_ok_and(|it| selected.iter().all(|folder| it.takes_folder(folder)));
-            if fits && !filters.exclude.contains(&pattern) {
-                filters.exclude.push(pattern.clone());
-                filters.followed.push(pattern);
-            }
-        }
-        if select.is_some() {
-            continue;
-        }
-        let own = Selection::new(&filters.exclude, &[]).unwrap_or_default();
-        let mut open = vec![(top.to_owned(), String::new())];
-        while let Some((folder, parent)) = open.pop() {
-            for entry in host.list(&folder).unwrap_or_default() {
-                let path = scan::path_of(&parent, &scan::normalize_name(&entry.shown, policy));
-                let disk = folder.join(&entry.shown);
-                let is_folder = matches!(entry.kind, Ok(Kind::Folder { .. }));
-                if selection.takes(&path, is_folder) {
-                    open.extend((is_folder && overlaps(&disk)).then_some((disk, path)));
-                } else if let Ok(below) = disk.strip_prefix(root) {
-                    let below = folder_path(&below.to_string_lossy());
-                    if disk != root && own.takes(&below, is_folder) {
-                        filters.exclude.push(pattern_for(&below));
-                        filters.followed.push(pattern_for(&below));
-                    }
-                }
-            }
-        }
-    }
-    if filters != stored {
-        state.write(&[Edit::Filters(filters)])?;
-    }
-    Ok(())
 }
 
 /// Returns the user's patterns, and one for each local item that the selection left out. The rest

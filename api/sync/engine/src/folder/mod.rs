@@ -44,7 +44,7 @@ pub use self::local_file::{LocalFileFacts, local_file_facts};
 pub use self::local_trash::find_in_local_trash;
 pub use self::open::{RemoteFolder, SyncedFolder};
 pub use self::publisher::Config;
-pub use self::report::{Conflict, Event, Held, Progress, Report, SkipReason, Skipped, SyncState};
+pub use self::report::{Conflict, Event, Held, Progress, Report, Skipped, SyncState};
 pub use self::selection::excluded_paths;
 pub use self::stopped::{forget_if_damaged, prune_stopped, stop_syncing, stopped_folders};
 pub use self::synced_change::{Author, ChangeKind, SyncedChange, Undo};

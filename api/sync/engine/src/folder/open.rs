@@ -139,10 +139,7 @@ impl SyncedFolder {
         let state = Arc::new(registry.open_state(&record, cache_bytes)?);
         if state.cursor()?.is_none() && state.folder()?.is_none() {
             let remote = (target.share_id.as_str(), target.folder_id.as_str());
-            let (policy, select) = (target.policy, target.filters.select.as_deref());
-            if !kept_filters::recover(registry, &id, &root, remote, policy, &state)? {
-                kept_filters::inherit(registry, &record, select, policy, &state)?;
-            }
+            kept_filters::recover(registry, &id, &root, remote, target.policy, &state)?;
         }
         notices.extend(kept_filters::replace_placeholder(&root, &target, &state)?);
         if record.is_stopped {

@@ -99,43 +99,10 @@ pub struct Held {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Skipped {
     pub path: String,
-    /// The class of `cause`.
-    pub reason: SkipReason,
     pub cause: SkipCause,
     pub message: Message,
     /// Another local name would let it sync.
     pub can_rename: bool,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SkipReason {
-    /// One side does not allow the name, or the name is taken.
-    Name,
-    /// For example a symbolic link. It needs no action.
-    Unsupported,
-    NotAllowed,
-    Quota,
-    /// The server refused it for another reason.
-    Refused,
-    /// It is locked or keeps changing. It needs no action.
-    Busy,
-    /// For example a file that cannot be read or written.
-    Failed,
-}
-
-impl From<SkipCause> for SkipReason {
-    fn from(cause: SkipCause) -> Self {
-        match cause {
-            SkipCause::NotAllowed => Self::NotAllowed,
-            SkipCause::Quota => Self::Quota,
-            SkipCause::Refused => Self::Refused,
-            SkipCause::Failed => Self::Failed,
-            SkipCause::Busy | SkipCause::Open => Self::Busy,
-            SkipCause::Unchecked | SkipCause::FormerlyIgnored => Self::Name,
-            _ if cause.is_about_name() => Self::Name,
-            _ => Self::Unsupported,
-        }
-    }
 }
 
 /// Something that happened once.

@@ -10,6 +10,7 @@ use node_base::plant::{self, Bug};
 
 use crate::host::Host;
 use crate::local::disk::Kind;
+use crate::local::filter::Selection;
 use crate::local::scan::Excluded;
 
 /// A lock file is stale after this time without a sign of its editor, in milliseconds.
@@ -78,7 +79,7 @@ fn modified_ms(item: &Excluded) -> Option<i64> {
 /// synced items.
 pub(crate) fn find<'a>(
     host: &Host,
-    excluded: impl Iterator<Item = &'a Excluded> + Clone,
+    (excluded, selection): (impl Iterator<Item = &'a Excluded> + Clone, &Selection),
     siblings: impl Fn(&str) -> Vec<String>,
     (last_seen, now): (&mut LastSeen, i64),
 ) -> OpenDocuments {
@@ -91,9 +92,12 @@ pub(crate) fn find<'a>(
     let (earlier, mut open) = (std::mem::take(last_seen), OpenDocuments::new());
     for (lock, written, Excluded { path, disk, .. }) in locks.into_iter().take(LOCKS_MAX) {
         let folder = split(path).0;
-        let names = lock.documents(|| siblings(folder));
-        let files = names.iter().map(|name| disk.with_file_name(name));
-        let is_active = files.chain([disk.clone()]).any(|it| host.files().has_known_writer(&it));
+        let mut names = lock.documents(|| siblings(folder));
+        let has_writer = |name: &String| host.files().has_known_writer(&disk.with_file_name(name));
+        let is_written = names.iter().any(has_writer);
+        // `01 Minutes.docx` and `02 Minutes.docx` have the same owner file.
+        names.retain(|name| !is_written || has_writer(name));
+        let is_active = is_written || host.files().has_known_writer(disk);
         let seen = is_active.then_some(now).or_else(|| earlier.get(disk).copied());
         last_seen.extend(seen.map(|at| (disk.clone(), at)));
         let is_draft = |it: &Excluded| {
@@ -101,9 +105,13 @@ pub(crate) fn find<'a>(
                 && split(&it.path).0 == folder
                 && modified_ms(it).is_some_and(is_recent)
         };
-        let may_be_saving =
-            || is_recent(written) || seen.is_some_and(is_recent) || excluded.clone().any(is_draft);
-        if is_active || !matches!(lock, LockFile::Swap(_)) && may_be_saving() {
+        // A lock file that is synced may be a colleague's.
+        let is_fresh = || {
+            !selection.takes(path, false) && (is_recent(written) || excluded.clone().any(is_draft))
+        };
+        if is_active
+            || !matches!(lock, LockFile::Swap(_)) && (seen.is_some_and(is_recent) || is_fresh())
+        {
             open.extend(names.iter().map(|name| (join(folder, name), disk.clone())));
         }
     }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use api_language::{Message, message};
-use api_sync_core::{join, split};
+use api_sync_core::split;
 use globset::{GlobBuilder, GlobSet, GlobSetBuilder};
 use ignore::Match;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
@@ -165,7 +165,7 @@ fn respell_exclude(pattern: &str) -> Option<String> {
 }
 
 /// Returns the globs that excludes stand for. Each matches entire paths.
-pub(crate) fn globs(exclude: &[String]) -> Vec<String> {
+fn globs(exclude: &[String]) -> Vec<String> {
     let respelled: Vec<String> = exclude.iter().filter_map(|it| respell_exclude(it)).collect();
     let patterns = exclude.iter().chain(&respelled);
     let literals: Vec<String> = patterns.clone().filter_map(|it| escape_brackets(it)).collect();
@@ -179,22 +179,6 @@ pub(crate) fn globs(exclude: &[String]) -> Vec<String> {
         }
     }
     all
-}
-
-/// Returns excludes that match the same items from within `folder`.
-pub(crate) fn globs_below(exclude: &[String], folder: &str) -> Vec<String> {
-    let mut below = Vec::new();
-    for glob in globs(exclude) {
-        for (end, _) in glob.match_indices('/') {
-            let (start, rest) = glob.split_at(end);
-            let built = GlobBuilder::new(start).literal_separator(true).build();
-            if built.is_ok_and(|it| it.compile_matcher().is_match(folder)) {
-                let depth = if split(start).1 == "**" { "/**" } else { "" };
-                below.push(format!("{depth}{rest}"));
-            }
-        }
-    }
-    below
 }
 
 /// The paths that are synced. The default takes everything.
@@ -212,8 +196,8 @@ pub struct Selection {
     ignored_within: BTreeMap<String, Vec<Gitignore>>,
     ignored_above: Vec<(String, Gitignore)>,
     skips_leftovers: bool,
-    /// Whether to leave out what [`Self::is_private_leftover`] matches.
-    pub(crate) skips_private_leftovers: bool,
+    /// Whether to leave out a desktop's trash, even without the other built-in excludes.
+    pub(crate) skips_wastebaskets: bool,
     /// The name of the only file that is synced. The files beside it are scanned, to be reported.
     single_file: Option<String>,
     /// This program's own folders, as absolute paths.
@@ -340,31 +324,17 @@ impl Selection {
         let is_selected = self.selected.is_empty()
             || self.selected.iter().any(|folder| within(folder, path) || within(path, folder))
             || path == IGNORE_FILE && self.ignored.is_some();
+        let is_left_out = self.excluded.is_match(path)
+            || self.kept.contains_key(path)
+            || self.is_ignored_by_others(path, is_folder)
+            || self.skips_wastebaskets && is_wastebasket(split(path).1);
         is_selected
-            && !self.excluded.is_match(path)
-            && !self.kept.contains_key(path)
-            && !self.is_ignored_by_others(path, is_folder)
-            && !self.is_private_leftover(path)
+            && !is_left_out
             && match self.ignored.as_ref().map(|ignored| ignored.matched(path, is_folder)) {
                 Some(Match::Ignore(_)) => false,
                 Some(Match::Whitelist(_)) => true,
                 Some(Match::None) | None => !self.is_leftover(path),
             }
-    }
-
-    /// Whether `path` is left out as a desktop's trash, or as an editor's copy of an ignored file.
-    pub(crate) fn is_private_leftover(&self, path: &str) -> bool {
-        if !self.skips_private_leftovers {
-            return false;
-        }
-        let (folder, name) = split(path);
-        let is_ignored = |name: &str| self.is_ignored_by_others(&join(folder, name), false);
-        is_wastebasket(name)
-            || AFFIXES.iter().any(|&(start, end)| {
-                let Some(stem) = name.strip_suffix(end) else { return false };
-                // Vim adds no second dot to the name of a hidden file.
-                stem.strip_prefix(start).is_some_and(|it| is_ignored(it) || is_ignored(stem))
-            })
     }
 
     /// Whether a built-in exclude matches the path's last name.
@@ -436,12 +406,9 @@ mod tests {
     }
 
     #[test]
-    fn the_trash_and_the_copies_of_ignored_files_are_private() {
-        let mut files = IgnoreFiles::default();
-        files.within.insert(String::new(), "pay\n.env".to_owned());
-        let mut all = Selection { skips_private_leftovers: true, ..Selection::default() };
-        assert!(all.ignore_others(&files).is_empty());
-        check(&all, &["x~", ".x.swp"], &["d/pay~", ".pay.swp", ".env.swp", ".Trash-1000/x"]);
+    fn the_trash_can_be_left_out_alone() {
+        let all = Selection { skips_wastebaskets: true, ..Selection::default() };
+        check(&all, &["x~", ".x.swp"], &[".Trash-1000/x"]);
     }
 
     #[test]

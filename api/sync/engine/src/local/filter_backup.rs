@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::host::Host;
 
-/// The attribute that lists the remote ids of a folder's syncs, with or without filters.
-const INDEX: &str = "user.scaidrive.filters";
+/// The name of the attribute continues with the id of the share or the remote folder.
+const PREFIX: &str = "user.scaidrive.filters";
 /// The exclude that stands in for lost filters.
 pub(crate) const PLACEHOLDER: &str = "/**";
 
@@ -26,7 +26,7 @@ impl FilterLists {
 
 pub(crate) struct FilterBackup {
     pub(crate) root: PathBuf,
-    pub(crate) id: String,
+    id: String,
 }
 
 impl FilterBackup {
@@ -36,18 +36,8 @@ impl FilterBackup {
         Self { root: root.to_owned(), id: id.to_owned() }
     }
 
-    /// Returns the backup of each sync that the folder has had.
-    pub(crate) fn list(host: &Host, root: &Path) -> Vec<Self> {
-        let index = host.files().attribute(root, INDEX).unwrap_or_default();
-        String::from_utf8_lossy(&index).lines().map(|id| Self::new(root, (id, ""))).collect()
-    }
-
-    pub(crate) fn exists(&self, host: &Host) -> bool {
-        Self::list(host, &self.root).iter().any(|it| it.id == self.id)
-    }
-
     fn name(&self) -> String {
-        format!("{INDEX}.{}", self.id)
+        format!("{PREFIX}.{}", self.id)
     }
 
     pub(crate) fn read(&self, host: &Host) -> FilterLists {
@@ -59,11 +49,6 @@ impl FilterBackup {
 
     /// Does nothing on a disk without attributes.
     pub(crate) fn write(&self, host: &Host, lists: &FilterLists) {
-        let mut ids = Vec::from_iter(Self::list(host, &self.root).into_iter().map(|it| it.id));
-        if !ids.contains(&self.id) {
-            ids.push(self.id.clone());
-            drop(host.files().set_attribute(&self.root, INDEX, ids.join("\n").as_bytes()));
-        }
         let stored = self.read(host);
         let set = |lists: &FilterLists| -> std::io::Result<()> {
             if *lists != stored {

@@ -12,7 +12,7 @@ use crate::failure::{Failure, SkipCause, skip_message};
 use crate::host::Host;
 use crate::local::disk::{Entry, FileStat, Kind};
 use crate::local::filter::Selection;
-use crate::local::trash;
+use crate::local::{editors, trash};
 
 /// Partial downloads have such names, and are never synced.
 pub(super) const PART_PREFIX: &str = ".scaidrive-";
@@ -77,7 +77,7 @@ pub struct Scan {
     pub blocked: BTreeSet<String>,
     /// The names on disk that differ from their normalized form, by path.
     pub spellings: BTreeMap<String, String>,
-    /// The topmost items that are excluded, or whose name is not UTF-8.
+    /// The topmost items that are excluded or whose name is not UTF-8, and all lock files.
     pub excluded: Vec<Excluded>,
     /// Partial downloads of earlier runs.
     pub parts: Vec<PathBuf>,
@@ -195,8 +195,7 @@ impl Scan {
         let Some(on_disk) = entry.name else {
             let path = path_of(parent, &entry.shown);
             let disk = folder.join(&entry.shown);
-            let excluded = entry.kind.map(|kind| Excluded { path: path.clone(), disk, kind });
-            self.excluded.extend(excluded);
+            self.excluded.extend(entry.kind.map(|kind| Excluded { path: path.clone(), disk, kind }));
             if selection.takes(&path, is_folder) {
                 self.skip(path, SkipCause::NameNotSupported, "its name is not UTF-8");
             }
@@ -221,6 +220,9 @@ impl Scan {
             self.excluded.extend(entry.kind.map(|kind| Excluded { path, disk, kind }));
             return;
         }
+        if let Some(&kind) = entry.kind.as_ref().ok().filter(|_| editors::is_lock_file(&name)) {
+            self.excluded.push(Excluded { path: path.clone(), disk: folder.join(&on_disk), kind });
+        }
         if self.tree.contains_key(&path) || self.blocked.contains(&path) {
             // Either of the two could be the synced item, so both are skipped.
             self.block(&path);
@@ -234,8 +236,7 @@ impl Scan {
             Ok(kind) => kind,
             Err(error) => {
                 self.block(&path);
-                self.problems.push(Failure::file("reading", &folder.join(on_disk), &error));
-                return;
+                return self.problems.push(Failure::file("reading", &folder.join(on_disk), &error));
             }
         };
         let is_own = is_folder && selection.own.contains(&folder.join(&on_disk));

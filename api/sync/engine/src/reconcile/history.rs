@@ -152,9 +152,6 @@ impl History {
             self.store(DepartureRecord { departure, drafts, at: self.now, stage, chunks });
         }
         self.find_unsent(engine, pair, round).await;
-        if round.is_first {
-            self.forget_freed_inodes();
-        }
         if self.restrictions.is_unlisted() {
             unknown.extend(backed_up(&round.trees).map(|id| (id.to_owned(), false)));
         }
@@ -183,21 +180,6 @@ impl History {
             }
         }
         returned.into_iter().for_each(|departure| self.add(departure, Vec::new()));
-    }
-
-    /// Without birth times, the next folder to get the inode of a removed one would pass for it.
-    fn forget_freed_inodes(&mut self) {
-        for (key, record) in &mut self.records {
-            if let Base::Folder { inode: Inode { number: number @ 1.., born: 0 }, .. } =
-                &mut record.departure.base
-                && record.departure.cause == Cause::Unlinked
-                && record.stage == Stage::Lingering
-                && !self.seen.contains(key)
-            {
-                *number = 0;
-                self.edits.push(Edit::Departure { key: key.clone(), record: Some(record.clone()) });
-            }
-        }
     }
 
     /// Returns the names and inodes of the entries that were created just now, by folder.

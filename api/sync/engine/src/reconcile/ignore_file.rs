@@ -353,7 +353,7 @@ struct Search {
 }
 
 impl Search {
-    /// Returns the topmost local items that only `after` takes, and that were never synced.
+    /// Returns the topmost local items that only `after` takes, and that are new or edited.
     fn find_exposed(&self, state: &State) -> Result<Vec<String>, Failure> {
         let (view, mut exposed) = (state.view()?, Vec::new());
         let mut open = vec![(self.root.clone(), String::new(), true)];
@@ -377,7 +377,16 @@ impl Search {
                     continue;
                 }
                 let was_taken = was_parent_taken && self.before.takes(&path, is_folder);
-                if !was_taken && view.excluded(&path)?.is_none() && view.base(&path)?.is_none() {
+                let is_unsent = |was: Base| match (was, &entry.kind) {
+                    (Base::File(was), Ok(Kind::File { seen, .. })) => {
+                        is_edited(was.stamp, seen.stamp)
+                    }
+                    (was, _) => !(is_folder && was.is_folder()),
+                };
+                if !was_taken
+                    && view.excluded(&path)?.is_none_or(is_unsent)
+                    && view.base(&path)?.is_none()
+                {
                     exposed.push(path);
                 } else if is_folder {
                     open.push((folder.join(&entry.shown), path, was_taken));

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_sync_core::{Base, Inode, Step, Trees, join, rename, split};
 
 use crate::failure::{Cause, Failure, SkipCause};
+use crate::folder::actions;
 use crate::local::disk::Kind;
 use crate::local::filter::{Selection, normalised};
 use crate::local::scan::SkippedItem;
@@ -88,12 +89,15 @@ pub(super) fn adopt_generated(
     Ok(())
 }
 
+/// The disk may spell a name in another Unicode form. What cannot be read counts as present.
 fn lookup(pair: &Pair, path: &str) -> Option<Kind> {
-    pair.host.lookup(&pair.root.join(path)).unwrap_or(Some(Kind::Other))
+    let respelled = || actions::find(pair, path).map_or(Some(Kind::Other), |it| Some(it?.1));
+    let found = pair.host.lookup(&pair.root.join(path)).unwrap_or(Some(Kind::Other));
+    if found.is_some() || path.is_ascii() { found } else { respelled() }
 }
 
-/// Drops the items that `patterns` cover again, and those that only the server has. An item that
-/// is missing on both sides stays, because it may be in the middle of a save. Lists the others.
+/// Drops the items that `patterns` cover again, and the undecided ones that only the server has.
+/// Any other missing item may be in the middle of a save. Lists those that either side has.
 pub(super) fn review(
     kept: &mut BTreeMap<String, bool>,
     patterns: &Selection,
@@ -102,8 +106,10 @@ pub(super) fn review(
 ) -> Result<Vec<SkippedItem>, StateError> {
     let mut listed = Vec::new();
     for (path, is_decided) in std::mem::take(kept) {
-        if let Some(kind) = lookup(pair, &path) {
-            if !is_taken(patterns, &path, matches!(kind, Kind::Folder { .. })) {
+        let here = lookup(pair, &path).map(|kind| matches!(kind, Kind::Folder { .. }));
+        let there = view.nodes.find(pair.root_id(), &path)?.map(|it| it.is_folder());
+        if let Some(is_folder) = here.or(there) {
+            if !is_taken(patterns, &path, is_folder) || here.is_none() && !is_decided {
                 continue;
             }
             let reason = match is_decided {
@@ -112,8 +118,6 @@ pub(super) fn review(
             };
             let (path, cause) = (path.clone(), cause(is_decided));
             listed.push(SkippedItem { path, reason: reason.into(), cause });
-        } else if view.nodes.find(pair.root_id(), &path)?.is_some() {
-            continue;
         }
         kept.insert(path, is_decided);
     }

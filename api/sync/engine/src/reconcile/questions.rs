@@ -2,7 +2,7 @@
 
 mod ambiguities;
 mod in_share;
-pub(super) mod store;
+mod store;
 mod undo;
 
 use std::collections::{BTreeMap, BTreeSet};

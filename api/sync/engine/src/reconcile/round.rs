@@ -101,7 +101,7 @@ pub(super) async fn first(
             break (slice, comparison);
         }
     };
-    comparison.open = find_open(engine, pair, state, &comparison.index);
+    comparison.open = find_open(engine, pair, state, &comparison);
     let mut round = Round::new(engine, &comparison, slice, capabilities);
     (round.is_first, round.is_sliced) = (true, comparison.has_more());
     for path in &filters.newly_elsewhere {
@@ -127,14 +127,19 @@ pub(super) async fn first(
     Ok((round, comparison))
 }
 
-fn find_open(engine: &Engine, pair: &Pair, state: &State, index: &Index) -> OpenDocuments {
+fn find_open(engine: &Engine, pair: &Pair, state: &State, scan: &Comparison) -> OpenDocuments {
     // A document may be off its name while it is saved, so the base has the names.
     let siblings = |folder: &str| {
         let children = state.view().and_then(|it| it.base_children(folder)).unwrap_or_default();
         children.keys().map(|path| split(path).1.to_owned()).collect()
     };
     let (last_seen, now) = (&mut pair.memory.editors().last_seen, engine.world.wall().millis());
-    editors::find(&pair.host, index.excluded(), siblings, (last_seen, now))
+    editors::find(
+        &pair.host,
+        (scan.index.excluded(), &scan.reader.selection),
+        siblings,
+        (last_seen, now),
+    )
 }
 
 /// Returns the next slice of the pass.

@@ -223,6 +223,9 @@ struct Run<'a> {
     queued: Option<Box<QueuedPlan>>,
     /// The latest pass needs no further scan, if all its folders are settled.
     is_conclusive: bool,
+    /// The latest pass has touched an ignore file. Unless another pass reads it, a colleague's
+    /// change could later pass for a part of the user's own.
+    has_new_patterns: bool,
     /// The cursor that need not be reported.
     acknowledged: Option<String>,
     /// The latest pass left files to a later round.
@@ -272,6 +275,7 @@ impl<'a> Run<'a> {
             transfers,
             queued: None,
             is_conclusive: false,
+            has_new_patterns: false,
             acknowledged: state.cursor()?,
             has_postponed: false,
             feed: Feed::new(share_id, pair.folder_id.clone())
@@ -308,7 +312,7 @@ impl<'a> Run<'a> {
         if is_conclusive && state.changed_folders()?.is_empty() {
             return Ok(false);
         }
-        self.has_postponed = false;
+        (self.has_postponed, self.has_new_patterns) = (false, false);
         let (began, now) = (engine.world.now(), engine.world.wall().millis());
         let window = self.since.map(|since| since..=now);
         // Once the base is discarded, restricted content can only be traced in complete trees.
@@ -329,7 +333,7 @@ impl<'a> Run<'a> {
             Box::pin(self.slices(round, comparison, now, is_other_folder)).await?;
         let has_skipped = comparison.has_skipped_folders || comparison.has_skipped_items;
         self.is_conclusive = matches!(progress, Ok(Progress::Idle | Progress::Executed))
-            && !(is_idle || has_skipped || is_other_folder)
+            && !(is_idle || has_skipped || is_other_folder || self.has_new_patterns)
             && self.needs_no_scan(&comparison)?;
         pair.memory.replace_index(Some(comparison.index));
         if !self.transfers.is_empty() {

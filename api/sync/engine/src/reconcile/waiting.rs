@@ -64,10 +64,10 @@ impl Outcome {
     }
 
     /// The error for the items that wait for the user. A script must not take such a folder for
-    /// fully synced.
+    /// fully synced. An item that was renamed to an excluded name is left out on purpose.
     pub fn decision_failure(&self, root: &Path) -> Option<Failure> {
         let mut all = self.waiting(root);
-        all.retain(|it| it.cause.needs_decision());
+        all.retain(|it| it.cause.needs_decision() && it.cause != SkipCause::Renamed);
         let cause = all.first()?.cause;
         let exit = if cause == SkipCause::Open { Exit::Conflict } else { Exit::Failed };
         Some(Failure::from(Cause::Unsynced { changes: all.len(), exit }).hint(cause.remedy()))

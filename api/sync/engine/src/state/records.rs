@@ -14,7 +14,7 @@ pub struct Filters {
     pub no_default_excludes: bool,
     #[serde(default)]
     pub unchecked: Vec<UncheckedFolder>,
-    /// The patterns in `exclude` that come from a lost state or from an overlapping synced folder.
+    /// The patterns in `exclude` that come from a lost state, or that an earlier release added.
     #[serde(default)]
     pub followed: Vec<String>,
     /// The local items that a colleague's change took out of the reach of their patterns, each with

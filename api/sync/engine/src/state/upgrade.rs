@@ -150,3 +150,27 @@ fn from_version_4(write: &WriteTransaction) -> Result<(), StateError> {
         chunks: Vec::new(),
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use api_sync_core::{Base, Cause, Departure, Inode, Stage};
+    use redb::backends::InMemoryBackend;
+
+    use super::{DEPARTURES, DepartureRecord, decode, put, run, set_meta};
+
+    #[test]
+    fn a_departure_of_version_4_is_kept() {
+        let database =
+            redb::Database::builder().create_with_backend(InMemoryBackend::new()).unwrap();
+        let write = database.begin_write().unwrap();
+        let (drafts, inode) = (vec![Inode { number: 3, born: 4 }], Inode { number: 1, born: 2 });
+        let (base, path) = (Base::Folder { id: "fld_1".into(), inode }, "hr".to_owned());
+        let departure = Departure { cause: Cause::Missing, path, base, folders: Vec::new() };
+        set_meta(&write, "format", "4").unwrap();
+        put(&write, DEPARTURES, "key", &(&departure, &drafts, 7_i64, Stage::Past)).unwrap();
+        run(&write).unwrap();
+        let expected =
+            DepartureRecord { departure, drafts, at: 7, stage: Stage::Past, chunks: Vec::new() };
+        assert_eq!(decode(&write.open_table(DEPARTURES).unwrap(), "key").unwrap(), Some(expected));
+    }
+}

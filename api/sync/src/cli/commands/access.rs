@@ -7,14 +7,12 @@ use api_types::v1::access::{
     AccessPreviewRequest, AccessReportQuery, AccessRoleChange, AccessUser,
 };
 use api_types::v1::folders::Target;
-use api_types::v1::permissions::{
-    AceType, AddAclEntry, AppliesTo, PermissionName, RemoveAclEntry, SetInheritance,
-};
+use api_types::v1::permissions::{AceType, PermissionName, RemoveAclEntry, SetInheritance};
 use api_types::v1::shares::{AddMember, MemberType, RoleName};
 
-use super::acl::{ALL, MEMBERSHIP, Resource, Trustee, includes, permission_list};
+use super::acl::{ALL, MEMBERSHIP, Resource, Trustee, new_entry, permission_list};
 use crate::cli::access_args::{AccessArguments, AccessCommand, PreviewCommand};
-use crate::cli::acl_args::{AppliesToArgument, NewEntry, Switch};
+use crate::cli::acl_args::Switch;
 use crate::cli::args::RoleArgument;
 use crate::cli::commands::Cli;
 use crate::cli::principal::Principal;
@@ -165,7 +163,10 @@ async fn changes(client: &Client, command: PreviewCommand) -> Result<Vec<AccessC
     let change = match command {
         PreviewCommand::Set(new) => {
             let change = change_of(client, &new.place).await?;
-            AccessChange { add_entry: Some(entry(client, &new).await?), ..change }
+            AccessChange {
+                add_entry: Some(new_entry(&Trustee::find(client, &new.who).await?, &new)),
+                ..change
+            }
         }
         PreviewCommand::Remove { place, who, allow, deny } => {
             let only = allow.then_some(AceType::Allow).or(deny.then_some(AceType::Deny));
@@ -196,23 +197,6 @@ async fn changes(client: &Client, command: PreviewCommand) -> Result<Vec<AccessC
         }
     };
     Ok(vec![change])
-}
-
-async fn entry(client: &Client, new: &NewEntry) -> Result<AddAclEntry, Failure> {
-    let trustee = Trustee::find(client, &new.who).await?;
-    let is_named = |name: &PermissionName| new.permissions.iter().any(|one| includes(*one, *name));
-    Ok(AddAclEntry {
-        principal_type: trustee.kind,
-        principal_id: trustee.id,
-        permissions: ALL.into_iter().filter(is_named).collect(),
-        ace_type: if new.deny { AceType::Deny } else { AceType::Allow },
-        applies_to: Some(match new.applies_to {
-            AppliesToArgument::ThisAndChildren => AppliesTo::ThisAndChildren,
-            AppliesToArgument::ThisOnly => AppliesTo::ThisOnly,
-            AppliesToArgument::ChildrenOnly => AppliesTo::ChildrenOnly,
-        }),
-        inherit_to_children: None,
-    })
 }
 
 async fn removals(

@@ -180,13 +180,11 @@ async fn list(cli: &Cli, client: &Client, text: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn set(cli: &Cli, client: &Client, new: NewEntry) -> Result<(), Failure> {
-    let resource = Resource::find(client, &new.place).await?;
-    let trustee = Trustee::find(client, &new.who).await?;
+pub(super) fn new_entry(trustee: &Trustee, new: &NewEntry) -> AddAclEntry {
     let is_named = |name: &PermissionName| new.permissions.iter().any(|one| includes(*one, *name));
-    let entry = AddAclEntry {
+    AddAclEntry {
         principal_type: trustee.kind,
-        principal_id: trustee.id,
+        principal_id: trustee.id.clone(),
         permissions: ALL.into_iter().filter(is_named).collect(),
         ace_type: if new.deny { AceType::Deny } else { AceType::Allow },
         applies_to: Some(match new.applies_to {
@@ -195,8 +193,14 @@ async fn set(cli: &Cli, client: &Client, new: NewEntry) -> Result<(), Failure> {
             AppliesToArgument::ChildrenOnly => AppliesTo::ChildrenOnly,
         }),
         inherit_to_children: None,
-    };
-    let entry = client.add_acl_entry(resource.kind, &resource.id, &entry).await?;
+    }
+}
+
+async fn set(cli: &Cli, client: &Client, new: NewEntry) -> Result<(), Failure> {
+    let resource = Resource::find(client, &new.place).await?;
+    let trustee = Trustee::find(client, &new.who).await?;
+    let entry =
+        client.add_acl_entry(resource.kind, &resource.id, &new_entry(&trustee, &new)).await?;
     cli.output.show(&entry, || {
         let verb = if new.deny { "denied" } else { "allowed" };
         let permissions = permission_list(&entry.permissions);

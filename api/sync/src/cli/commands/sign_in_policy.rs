@@ -1,7 +1,5 @@
 //! `scaidrive sign-in-policy`.
 
-use std::io::{self, IsTerminal};
-
 use api_types::v1::sign_in::{SignInPolicy, UnlinkedAccounts};
 
 use crate::cli::commands::Cli;
@@ -55,12 +53,7 @@ fn confirm_lockout(
         unlinked.emails.join(", ")
     ));
     output.message("Link them under Users in the console, or with 'scaidrived user link'.");
-    if is_confirmed || output.json || !io::stdin().is_terminal() || !io::stderr().is_terminal() {
-        return Ok(());
-    }
-    output.message("Continue? [y/N]");
-    let reply = io::stdin().lines().next().and_then(Result::ok).unwrap_or_default();
-    if matches!(reply.trim().to_lowercase().as_str(), "y" | "yes") {
+    if is_confirmed || output.confirm() {
         return Ok(());
     }
     Err(Failure::new(Exit::Failed, "cancelled; nothing was changed"))

@@ -144,8 +144,7 @@ async fn open_target(
     // A continuous sync repeats its flags, so they are no decision on the patterns that it added.
     if arguments.once && arguments.reset_filters {
         let mut filters = folder.state.filters()?;
-        if !filters.followed.is_empty() || !filters.kept.is_empty() {
-            (filters.followed, filters.kept) = Default::default();
+        if !std::mem::take(&mut filters.followed).is_empty() {
             folder.state.write(&[Edit::Filters(filters)])?;
         }
     }
@@ -267,19 +266,13 @@ fn filter_change(arguments: &SyncArguments) -> FilterChange {
 fn announce_filters(state: &State, change: &FilterChange, output: Output) -> Result<(), Failure> {
     let stored = state.filters()?;
     let select = stored.select.iter().filter(|_| change.select.is_none());
-    let exclude = stored.exclude.iter().filter(|_| change.exclude.is_none());
+    let exclude =
+        stored.exclude.iter().filter(|it| change.exclude.is_none() || stored.followed.contains(it));
     let mut flags: Vec<String> = select.map(|it| format!("--select '{}'", it.path)).collect();
     flags.extend(exclude.map(|pattern| format!("--exclude '{pattern}'")));
     if !flags.is_empty() {
         let flags = flags.join(" ");
         output.message(&format!("Using remembered filters (--reset-filters clears them): {flags}"));
-    }
-    if !stored.followed.is_empty() {
-        output.first_messages(stored.followed.iter().map(|it| format!("still excluded: {it}")));
-        output.message(
-            "To upload these items, run sync with --once --reset-filters and the filters that you \
-             want to keep.",
-        );
     }
     Ok(())
 }

@@ -58,6 +58,7 @@ export const decisionsText = {
       name_clash: 'Zu ähnliche Namen',
       name_taken: 'Bereits vergebene Namen',
       renamed: 'In einen nicht synchronisierten Namen umbenannt',
+      unsynced: 'In oder aus einem nicht synchronisierten Ordner verschoben',
       formerly_ignored: 'Nicht mehr ignoriert',
       kept_local: 'Auf diesem Computer behalten',
       open: 'Warten auf geöffnete Dokumente',
@@ -80,6 +81,8 @@ export const decisionsText = {
         'Ein anderer Name unterscheidet sich nur in der Großschreibung oder der Kodierung von Akzenten. Benennen Sie einen von beiden um.',
       name_taken: 'Ein anderes Element auf dem Server hat denselben Namen. Benennen Sie Ihres um.',
       renamed: 'Sie bleiben unter ihrem früheren Namen auf dem Server.',
+      unsynced:
+        'Sie enthalten nicht gesendete Änderungen. Verschieben Sie sie zurück oder synchronisieren Sie auch diesen Ordner.',
       formerly_ignored:
         'Dieser Computer hat sie ignoriert, bis jemand anderes die Ignorierdatei geändert oder etwas verschoben hat. Wählen Sie, ob sie hochgeladen werden.',
       kept_local:

@@ -56,6 +56,7 @@ export const decisionsText = {
       name_clash: 'Names that are too similar',
       name_taken: 'Names that are taken',
       renamed: 'Renamed to a name that is not synced',
+      unsynced: 'Moved to or from a folder that is not synced',
       formerly_ignored: 'No longer ignored',
       kept_local: 'Kept on this computer',
       open: 'Waiting for open documents',
@@ -77,6 +78,7 @@ export const decisionsText = {
         'Another name differs only in capitals or in how accents are encoded. Rename one of the two.',
       name_taken: 'Another item on the server has the same name. Rename yours.',
       renamed: 'They stay on the server under their former names.',
+      unsynced: 'They have unsent changes. Move them back, or sync that folder too.',
       formerly_ignored:
         'This computer ignored them until a colleague changed the ignore file or moved something. Choose whether to upload them.',
       kept_local:

@@ -58,6 +58,7 @@ export const decisionsText = {
       name_clash: 'Nombres demasiado parecidos',
       name_taken: 'Nombres ya en uso',
       renamed: 'Con un nombre nuevo que no se sincroniza',
+      unsynced: 'Movidos a una carpeta que no se sincroniza, o desde ella',
       formerly_ignored: 'Ya no se ignoran',
       kept_local: 'Conservados en este equipo',
       open: 'A la espera de documentos abiertos',
@@ -80,6 +81,8 @@ export const decisionsText = {
         'Otro nombre solo difiere en las mayúsculas o en la codificación de los acentos. Cambia uno de los dos.',
       name_taken: 'Otro elemento del servidor tiene el mismo nombre. Cambia el del tuyo.',
       renamed: 'Siguen en el servidor con su nombre anterior.',
+      unsynced:
+        'Tienen cambios sin enviar. Devuélvelos a su sitio o sincroniza también esa carpeta.',
       formerly_ignored:
         'Este equipo los ignoraba hasta que otra persona cambió el archivo de patrones o movió algo. Elige si quieres subirlos.',
       kept_local:

@@ -59,6 +59,7 @@ export const decisionsText = {
       name_clash: 'Noms trop proches',
       name_taken: 'Noms déjà pris',
       renamed: 'Nouveau nom non synchronisé',
+      unsynced: 'Déplacés vers ou depuis un dossier non synchronisé',
       formerly_ignored: 'Éléments qui ne sont plus ignorés',
       kept_local: 'Gardés sur cet ordinateur',
       open: 'En attente de documents ouverts',
@@ -82,6 +83,8 @@ export const decisionsText = {
         'Un autre nom ne diffère que par les majuscules ou le codage des accents. Renommez l’un des deux.',
       name_taken: 'Un autre élément du serveur porte le même nom. Renommez le vôtre.',
       renamed: 'Ils restent sur le serveur sous leur ancien nom.',
+      unsynced:
+        'Ils contiennent des modifications non envoyées. Remettez-les en place ou synchronisez aussi ce dossier.',
       formerly_ignored:
         'Cet ordinateur les ignorait jusqu’à ce qu’un collègue modifie le fichier de motifs ou déplace un élément. Choisissez de les envoyer ou non.',
       kept_local:

@@ -57,6 +57,7 @@ export const decisionsText = {
       name_clash: 'Namen die te veel op elkaar lijken',
       name_taken: 'Namen die al bezet zijn',
       renamed: 'Hernoemd naar een naam die niet wordt gesynchroniseerd',
+      unsynced: 'Verplaatst naar of uit een map die niet wordt gesynchroniseerd',
       formerly_ignored: 'Niet meer genegeerd',
       kept_local: 'Op deze computer gehouden',
       open: 'Wachten op geopende documenten',
@@ -78,6 +79,8 @@ export const decisionsText = {
         'Een andere naam verschilt alleen in hoofdletters of in de codering van accenten. Hernoem een van beide.',
       name_taken: 'Een ander item op de server heeft dezelfde naam. Hernoem dat van jou.',
       renamed: 'Ze blijven onder hun vorige naam op de server.',
+      unsynced:
+        'Ze bevatten niet-verzonden wijzigingen. Zet ze terug of synchroniseer die map ook.',
       formerly_ignored:
         'Deze computer negeerde ze totdat een collega het negeerbestand wijzigde of iets verplaatste. Kies of je ze wilt uploaden.',
       kept_local:

@@ -20,7 +20,6 @@ use crate::local::search;
 use crate::reconcile::exclusion::{self, changed_locally};
 use crate::reconcile::outcome::Suspects;
 use crate::reconcile::pair::Pair;
-use crate::reconcile::questions::store;
 use crate::reconcile::round::Round;
 use crate::remote::items;
 use crate::state::ledger::SEARCHING_SINCE;
@@ -111,7 +110,6 @@ impl Inquiry<'_> {
         near.retain(|it| it.owner.is_continuous || is_beside(it));
         near.retain(|it| own.can_join(it).unwrap_or(false));
         if !near.is_empty() {
-            self.asked_about(&near, &mut found).map_err(StateError::from)?;
             self.new_there(&near, &mut found).await?;
             self.missing_there(&near, &mut found).await?;
         }
@@ -227,32 +225,6 @@ impl Inquiry<'_> {
         }
         if has_found != stored.is_some() {
             ledger.store(SEARCHING_SINCE, &has_found.then_some(since))?;
-        }
-        Ok(())
-    }
-
-    /// Follows a file that was saved and renamed while the user was asked about its drag.
-    fn asked_about(&self, others: &[&Sibling], found: &mut Findings) -> std::io::Result<()> {
-        let (Round { trees, scan, .. }, records) = (self.round, store::read(&self.pair.host));
-        for Sibling { ledger, owner } in others.iter().take_while(|_| !records.is_empty()) {
-            for (path, was) in trees.base.iter().filter(|it| !trees.local.contains_key(it.0)) {
-                if !was.is_folder()
-                    && store::destination_of(&records, was.id()) == Some(&owner.share_id)
-                {
-                    found.suspects.insert((ledger.name(), String::new(), path.clone()));
-                }
-            }
-            let ids = ledger.synced(records.iter().flat_map(|it| &it.items).map(String::as_str))?;
-            let synced = BTreeSet::from_iter(trees.base.values().map(Base::inode));
-            let new = trees.local.iter().filter(|it| !synced.contains(&it.1.inode()));
-            for (path, _) in new.filter(|it| !trees.base.contains_key(it.0)) {
-                let folder = self.pair.root.join(scan.on_disk(split(path).0));
-                if store::dragged_to(&records, &folder)
-                    .any(|id| ids.get(id).is_some_and(|it| !it.base.is_folder()))
-                {
-                    found.suspects.insert((ledger.name(), String::new(), path.clone()));
-                }
-            }
         }
         Ok(())
     }

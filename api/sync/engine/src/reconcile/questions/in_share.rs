@@ -146,7 +146,7 @@ fn drags(pair: &Pair, round: &Round, moves: &Arrangement) -> Vec<Drag> {
             if from.id() != to.id()
                 && (*is_folder || !is_save(old, path))
                 && (!is_in_work_tree(pair, round, source, parent)
-                    || store::destination_of(&records, id).is_some())
+                    || records.iter().any(|it| it.items.contains(id)))
             {
                 drags.push(Drag {
                     id: id.clone(),

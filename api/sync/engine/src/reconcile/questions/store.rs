@@ -19,11 +19,11 @@ const FILE: &str = "move-questions.json";
 const FILE_BYTES_MAX: usize = 16 << 20;
 
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
-pub(in crate::reconcile) struct QuestionRecord {
+pub(super) struct QuestionRecord {
     id: String,
     /// The synced folder that asked, or that last used the answer. Its rounds remove the record.
     pub(super) folder: String,
-    pub(in crate::reconcile) items: BTreeSet<String>,
+    pub(super) items: BTreeSet<String>,
     /// The ids again, by the digests of the paths that the items were dragged to.
     places: BTreeMap<String, String>,
     from: String,
@@ -64,26 +64,6 @@ impl QuestionRecord {
     }
 }
 
-/// Returns the ids of the items that were dragged into a local folder and asked about.
-pub(in crate::reconcile) fn dragged_to<'r>(
-    records: &'r [QuestionRecord],
-    folder: &Path,
-) -> impl Iterator<Item = &'r str> + use<'r> {
-    let folder = records.first().map(|_| digest([&*PathBuf::from_iter(folder).to_string_lossy()]));
-    let leads_there = move |it: &&QuestionRecord| {
-        it.destinations.iter().any(|end| Some(&end.disk) == folder.as_ref())
-    };
-    records.iter().filter(leads_there).flat_map(|it| &it.items).map(String::as_str)
-}
-
-/// Returns the share that an item was dragged to, if it was asked about.
-pub(in crate::reconcile) fn destination_of<'r>(
-    records: &'r [QuestionRecord],
-    id: &str,
-) -> Option<&'r str> {
-    Some(&records.iter().rfind(|it| it.items.contains(id))?.destinations.first()?.share_id)
-}
-
 fn place_key(path: &Path) -> String {
     digest([&*normalised(&path.to_string_lossy())])
 }
@@ -111,7 +91,7 @@ pub(super) fn folder_key(pair: &Pair) -> String {
 }
 
 /// A damaged file counts as empty, so the user is asked again.
-pub(in crate::reconcile) fn read(host: &Host) -> Vec<QuestionRecord> {
+pub(super) fn read(host: &Host) -> Vec<QuestionRecord> {
     let file = host.directories().ok().map(|it| it.state.join(FILE));
     let bytes = file.and_then(|file| host.read_small(&file, FILE_BYTES_MAX).ok().flatten());
     bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default()

@@ -68,6 +68,7 @@ impl Run<'_> {
             // Nothing else may be planned before it has arrived.
             self.transfers.limit_waiting(Duration::from_secs(86_400));
         }
+        self.has_new_patterns |= plan.steps.iter().any(|it| split(it.path()).1 == IGNORE_FILE);
         transfers::announce(engine, &plan.steps);
         if overlaps && !changes_filters {
             return Box::pin(self.queue(round, plan.steps)).await;

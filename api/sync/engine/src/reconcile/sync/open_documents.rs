@@ -12,6 +12,7 @@ use node_base::plant::{self, Bug};
 
 use super::{CONTENT_PASSES_MAX, Run, review};
 use crate::failure::{Failure, SkipCause};
+use crate::folder::actions::parse_copy;
 use crate::local::disk::Part;
 use crate::local::scan::{self, SkippedItem};
 use crate::reconcile::folders::chain;
@@ -90,11 +91,8 @@ impl Run<'_> {
     }
 
     pub(super) fn report_open_moves(&mut self, round: &Round) {
-        for path in std::mem::take(&mut self.open_moves) {
-            if round.is_first {
-                self.report_open(&path, MOVE_WAITS);
-            }
-            self.open_moves.insert(path);
+        for path in self.open_moves.clone().iter().filter(|_| round.is_first) {
+            self.report_open(path, MOVE_WAITS);
         }
     }
 
@@ -157,9 +155,10 @@ impl Run<'_> {
         ) else {
             return Ok(false);
         };
-        // Each further save is a new version of that copy, unless the user has changed it.
+        // Each further save updates that copy, unless the user has changed or renamed it.
         let last = pair.memory.editors().copies.get(path).copied();
-        let earlier = scan.seen.iter().find(|it| Some(it.1.stamp) == last);
+        let is_copy = |at: &str| parse_copy(at).is_some_and(|it| it.0 == path);
+        let earlier = scan.seen.iter().find(|it| Some(it.1.stamp) == last && is_copy(it.0));
         let (to, over) = earlier.map_or((to, None), |(path, seen)| (path.as_str(), Some(*seen)));
         let [source, target] = [path, to].map(|it| pair.root.join(scan.on_disk(it)));
         let (host, part) =

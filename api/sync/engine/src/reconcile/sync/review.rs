@@ -125,7 +125,7 @@ impl Run<'_> {
         };
         for (path, reason) in review.out_of_sight.iter().chain(&found.out_of_sight) {
             if !is_within(&waiting, split(path).0) && explained.insert(path) {
-                note(path, SkipCause::Renamed, reason.clone());
+                note(path, SkipCause::Unsynced, reason.clone());
                 waiting.insert(path.clone());
             }
         }

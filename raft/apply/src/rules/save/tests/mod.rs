@@ -83,8 +83,9 @@ impl Script {
                     Some(ItemId::File(file)) => FileDestination::Replace { file, base: None },
                     _ => FileDestination::New { place, name },
                 };
-                let file = NewFile { destination, content: self.tree.content(self.contents) };
-                Command::Item(ItemCommand::CommitFile { file })
+                let mut content = self.tree.content(self.contents);
+                content.checksum = Some(content.chunks[0].hash);
+                Command::Item(ItemCommand::CommitFile { file: NewFile { destination, content } })
             }
             ("mv" | "cp", replaces) => {
                 let (item, is_move) = (self.id(words[1]), words[0] == "mv");
@@ -336,7 +337,7 @@ fn a_declared_predecessor_restricts_the_callers_next_write() {
 fn the_history_of_names_ends_with_the_trash() {
     let mut script = Script::new();
     script.run("mv pay.txt pay.txt~; put pay.txt; rm pay.txt~; rm pay.txt");
-    assert_eq!((script.count::<NameHistories>(), script.count::<RestrictionOrigins>()), (2, 1));
+    assert_eq!((script.count::<NameHistories>(), script.count::<RestrictionOrigins>()), (4, 1));
     script.run("wait 40000000; wait 90000");
     assert_eq!((script.count::<NameHistories>(), script.count::<RestrictionOrigins>()), (0, 0));
 }
