@@ -25,7 +25,8 @@ pub(super) fn alerts(folders: &[Folder], language: Language) -> Vec<Alert> {
         let (title, text) = match is_incoming {
             true => (
                 language.tr_with("A colleague moved items to {name}", &[("name", &name)]),
-                language.tr("Other users can read that folder. Choose whether to send your changes."),
+                language
+                    .tr("Other users can read that folder. Choose whether to send your changes."),
             ),
             false => (
                 language.tr_with("Confirm the move to {name}", &[("name", &name)]),

@@ -78,7 +78,10 @@ impl Reporter {
         );
         let held = outcome.questions.iter().map(sync_moves::describe).collect();
         let held_hint = sync_moves::failure(outcome).and_then(|failure| failure.hint);
-        let skipped = outcome.left_alone.iter().map(SkippedItem::to_string).collect();
+        // Another synced folder is about to make such a move.
+        let is_passing = |it: &SkippedItem| outcome.is_unfinished && it.cause == SkipCause::Busy;
+        let skipped = outcome.left_alone.iter().filter(|it| !is_passing(it));
+        let skipped = skipped.map(SkippedItem::to_string).collect();
         let errors = outcome.problems.iter().map(|it| format!("error: {}", it.line())).collect();
         let hints = outcome.problems.iter().filter_map(|problem| problem.hint.as_deref());
         let is_kept =

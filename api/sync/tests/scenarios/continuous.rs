@@ -103,3 +103,23 @@ async fn a_replaced_folder_is_still_detected_after_deferred_deletions() {
     assert!(outcome.held.files > 0);
     assert!(share.files().contains_key("a"));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn deleted_duplicates_do_not_add_up_with_later_deletions() {
+    let share = Share::new().await;
+    let mut ann = Person::new(&share);
+    for (number, folder) in (0..30).flat_map(|it| [(it, "import"), (it, "album")]) {
+        ann.write(&format!("{folder}/{number}"), format!("photo {number}").as_bytes());
+    }
+    ann.watch();
+    ann.sync().await;
+    for (folder, numbers, held) in
+        [("import", 0..15, 0), ("import", 15..30, 0), ("album", 0..3, 0), ("album", 3..28, 25)]
+    {
+        for number in numbers {
+            fs::remove_file(ann.path(&format!("{folder}/{number}"))).expect("removed");
+        }
+        ann.wait(NEVER).await;
+        assert_eq!(ann.sync_with(|_| ()).await.1.held.files, held, "{folder}");
+    }
+}

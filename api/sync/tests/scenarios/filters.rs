@@ -359,3 +359,18 @@ async fn a_kept_item_outlasts_the_users_next_edit_of_the_ignore_file_and_its_own
     ann.sync().await;
     assert!(share.files().values().all(|content| content != b"private"));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_ignored_content_of_a_deleted_project_needs_no_decision() {
+    let share = Share::new().await;
+    share.write("app/.scaidriveignore", b"target/\n");
+    share.write("other", b"x");
+    let ann = Person::new(&share);
+    ann.sync().await;
+    ann.write("app/target/main.o", b"x");
+    ann.sync().await;
+    share.delete("app");
+    ann.sync().await;
+    assert_eq!(waiting(&ann).await, [("app/target".to_owned(), SkipCause::KeptLocal)]);
+    assert_eq!(Vec::from_iter(share.files().into_keys()), ["other"]);
+}

@@ -90,6 +90,23 @@ async fn the_move_of_its_folder_waits_and_all_else_in_it_syncs() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn its_rename_waits_and_its_saves_do_not() {
+    const RENAMED: &str = "plans/Final.docx";
+    let (share, ann) = scene(LOCKS[0]).await;
+    share.rename(DOCUMENT, RENAMED);
+    let id = share.find(RENAMED);
+    save(&ann, b"by ann");
+    assert!(reason(&ann).await.is_some_and(|it| it.ends_with("complete the move")));
+    assert_eq!((share.find(RENAMED), &share.files()[RENAMED][..]), (id, &b"by ann"[..]));
+    share.write(RENAMED, b"by bob");
+    save(&ann, b"again");
+    assert!(reason(&ann).await.is_some());
+    assert!(share.files().values().any(|it| it == b"again"), "it is sent as a conflict copy");
+    close(&ann, &share, LOCKS[0]).await;
+    assert_eq!((&ann.files()[RENAMED][..], ann.files().len()), (&b"by bob"[..], 4));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn its_move_and_its_deletion_wait_and_a_save_keeps_its_id() {
     for to in [Some("moved.docx"), None] {
         let (share, ann) = scene(LOCKS[1]).await;

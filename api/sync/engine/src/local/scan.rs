@@ -183,6 +183,20 @@ impl Scan {
         self.left_alone.push(SkippedItem { path, reason: reason.into(), cause });
     }
 
+    fn add_undecodable(
+        &mut self,
+        parent: &str,
+        folder: &Path,
+        entry: Entry,
+        selection: &Selection,
+    ) {
+        let (path, disk) = (path_of(parent, &entry.shown), folder.join(&entry.shown));
+        if selection.takes(&path, matches!(entry.kind, Ok(Kind::Folder { .. }))) {
+            self.skip(path.clone(), SkipCause::NameNotSupported, "its name is not UTF-8");
+        }
+        self.excluded.extend(entry.kind.map(|kind| Excluded { path, disk, kind }));
+    }
+
     fn add_entry(
         &mut self,
         parent: &str,
@@ -193,13 +207,7 @@ impl Scan {
     ) {
         let is_folder = matches!(entry.kind, Ok(Kind::Folder { .. }));
         let Some(on_disk) = entry.name else {
-            let path = path_of(parent, &entry.shown);
-            let disk = folder.join(&entry.shown);
-            self.excluded.extend(entry.kind.map(|kind| Excluded { path: path.clone(), disk, kind }));
-            if selection.takes(&path, is_folder) {
-                self.skip(path, SkipCause::NameNotSupported, "its name is not UTF-8");
-            }
-            return;
+            return self.add_undecodable(parent, folder, entry, selection);
         };
         if is_part(&on_disk) {
             self.parts.push(folder.join(&on_disk));
@@ -236,7 +244,8 @@ impl Scan {
             Ok(kind) => kind,
             Err(error) => {
                 self.block(&path);
-                return self.problems.push(Failure::file("reading", &folder.join(on_disk), &error));
+                self.problems.push(Failure::file("reading", &folder.join(on_disk), &error));
+                return;
             }
         };
         let is_own = is_folder && selection.own.contains(&folder.join(&on_disk));

@@ -80,12 +80,12 @@ pub(super) async fn send(
 
 fn report_private(executor: &Executor<'_>, path: &str) {
     let warning = message!(
-        "{path} is private to you, because the server no longer has the restrictions that applied \
-         to it. Give others access in the web app",
+        "{path} is private to you once it is uploaded, because its restrictions are no longer \
+         known. Give others access in the web app",
         path
     );
     executor.engine.warn(warning.in_terminal(format!(
-        "{path} is private to you, because the server no longer has the restrictions that applied \
-         to it. Give others access with `scaidrive acl`"
+        "{path} is private to you once it is uploaded, because its restrictions are no longer \
+         known. Give others access with `scaidrive acl`"
     )));
 }

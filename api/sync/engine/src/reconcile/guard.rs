@@ -10,6 +10,7 @@ use std::path::Path;
 use api_sync_core::{
     Base, Inode, Options, Plan, Remote, Trees, is_mass_deletion, is_within, split,
 };
+use node_base::Sha256;
 use serde::{Deserialize, Serialize};
 
 use crate::host::Host;
@@ -37,6 +38,9 @@ struct DeletionSeries {
     latest_ms: i64,
     /// The files' paths by their ids.
     files: BTreeMap<String, String>,
+    /// The checksums of those files, by their ids.
+    #[serde(default)]
+    checksums: BTreeMap<String, Sha256>,
     /// How many deleted files were created after it began.
     newer_files: usize,
 }
@@ -81,8 +85,13 @@ pub(super) async fn plan(
 ) -> Result<Plan, StateError> {
     let (mut plan, mut is_late) = plan_series(engine, pair, state, trees, options).await?;
     if !plan.held.is_empty() && !options.other_folder {
-        let (copies, mut options) = (find_copies(pair, state, trees, &plan)?, options.clone());
-        if !copies.is_empty() {
+        let mut series: DeletionSeries = state.ledger().load(RECORD)?.unwrap_or_default();
+        let (count, mut options) = (series.files.len(), options.clone());
+        let copies = find_copies(pair, state, trees, &plan, &mut series)?;
+        if series.files.len() < count {
+            series.store(state);
+        }
+        if !copies.is_empty() || series.files.len() < count {
             // The folders of the other files are held again with them.
             let free = trees.base.iter().filter(|it| copies.contains(it.0) || it.1.is_folder());
             free.for_each(|(_, base)| drop(options.held.take(base.id())));
@@ -97,12 +106,14 @@ pub(super) async fn plan(
 }
 
 /// Returns the held files whose content is in another file on the server, which stays. A folder
-/// that was replaced may be a missing disk, so its files do not count.
+/// that was replaced may be a missing disk, so its files do not count. Takes such files out of the
+/// `series` too.
 fn find_copies(
     pair: &Pair,
     state: &State,
     trees: &Trees,
     plan: &Plan,
+    series: &mut DeletionSeries,
 ) -> Result<BTreeSet<String>, StateError> {
     let is_replaced = |folder: &str| {
         let was = trees.base.get(folder).map(Base::inode);
@@ -117,6 +128,9 @@ fn find_copies(
         }
     }
     held.remove(&None);
+    for checksum in series.checksums.values() {
+        held.entry(Some(*checksum)).or_default();
+    }
     let (nodes, mut found) = (state.view()?.nodes, BTreeSet::new());
     let mut open = vec![pair.root_id().to_owned()];
     while let Some(folder) = open.pop().filter(|_| !held.is_empty()) {
@@ -128,6 +142,8 @@ fn find_copies(
             }
         }
     }
+    let DeletionSeries { files, checksums, .. } = series;
+    files.retain(|id, _| checksums.get(id).is_none_or(|it| held.contains_key(&Some(*it))));
     Ok(found)
 }
 
@@ -242,7 +258,11 @@ fn extend(
         let born = file.stamp.inode.born;
         let created = if born == 0 { file.stamp.modified } else { born };
         has_grown |= series.add(&file.id, path, created / 1_000_000, now_ms);
+        if let Some(Remote::File(there)) = trees.remote.get(path) {
+            series.checksums.extend(there.checksum.map(|it| (file.id.clone(), it)));
+        }
     }
+    series.checksums.retain(|id, _| series.files.contains_key(id));
     let mut kept = 0;
     view.find_base("", |path, base| {
         kept += usize::from(!base.is_folder() && !is_gone(path));

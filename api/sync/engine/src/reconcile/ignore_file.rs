@@ -147,9 +147,12 @@ async fn adopt(
         let search = Box::new(Search { host, root, policy: pair.policy, before, after });
         exposed = engine.world.blocking(move || search.find_exposed(&state)).await?;
     }
-    let mut filters = state.filters()?;
+    let (mut filters, nodes) = (state.filters()?, state.view()?.nodes);
     for path in exposed {
-        filters.kept.entry(normalised(&path).into_owned()).or_default();
+        // What is left of a folder that a colleague has deleted needs no decision.
+        let folder = split(&path).0;
+        let is_left_over = !folder.is_empty() && nodes.find(pair.root_id(), folder)?.is_none();
+        filters.kept.entry(normalised(&path).into_owned()).or_insert(is_left_over);
     }
     filters.ignore_file = Some(new.0.unwrap_or_default());
     *filters.other_ignore_files = new.1;

@@ -416,7 +416,7 @@ impl<'a> Run<'a> {
             return Box::pin(self.single_file(round, scanned, &options, &file.name)).await;
         }
         let mut skipped = leave_out_names(&mut round.trees, &options);
-        if self.postpone_folder_moves(&mut round)
+        if self.postpone_open_moves(&mut round)
             || self.transfers.cancel_outdated(&round).await?
             || Box::pin(self.update_filters(&round)).await?
             || self.resume_saves(&mut round).await?

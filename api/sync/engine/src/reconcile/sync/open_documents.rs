@@ -21,10 +21,12 @@ use crate::state::Edit;
 
 const CHANGE_WAITS: &str = "a colleague has changed it, but it is open for writing here. Close it \
     to get their version. If you save it, both versions are kept";
-const DELETION_WAITS: &str = "a colleague has deleted it, but it is open for writing here. If you \
-    save it, it is restored";
+const DELETION_WAITS: &str = "it was deleted, or you no longer have access, but it is open for \
+    writing here. If you save it, your version is kept";
+const RENAME_WAITS: &str = "it or its folder was moved, but a document is open for writing here. \
+    Close it to complete the move";
 pub(super) const MOVE_WAITS: &str = "it or its folder was moved, but a document is open for \
-    writing here. Close it to complete the move";
+    writing here. Close it to complete the move and to send your changes";
 
 /// The open documents that the moves of this round have run into.
 pub(super) type OpenMoves = BTreeSet<String>;
@@ -68,31 +70,31 @@ impl Run<'_> {
         self.open_moves.len() > known.len() || self.move_failures.stuck.len() > count
     }
 
-    /// Shows the folders above those documents as if the server had not moved them, so that their
+    /// Shows those documents and their folders as if the server had not moved them, so that their
     /// contents keep syncing. Returns whether a pass with whole trees is needed for that.
-    pub(super) fn postpone_folder_moves(&mut self, round: &mut Round) -> bool {
+    pub(super) fn postpone_open_moves(&mut self, round: &mut Round) -> bool {
         if self.open_moves.is_empty() {
             return false;
         }
         if !std::mem::replace(&mut self.reviews.needs_whole_trees, true) && round.is_sliced {
             return true;
         }
-        let folders = BTreeSet::from_iter(self.open_moves.iter().flat_map(|it| chain(split(it).0)));
-        for folder in folders {
-            let Some(from) = moved_to(&round.trees, folder) else { continue };
+        for path in BTreeSet::from_iter(self.open_moves.iter().flat_map(|it| chain(it))) {
+            let Some(from) = moved_to(&round.trees, path) else { continue };
             let Trees { remote, left_there, .. } = &mut round.trees;
             let mut left = BTreeMap::from_iter(std::mem::take(left_there).into_iter().zip(0..));
-            rename(remote, &from, folder);
-            rename(&mut left, &from, folder);
+            rename(remote, &from, path);
+            rename(&mut left, &from, path);
             *left_there = left.into_keys().chain([from]).collect();
-            round.waiting_moves.insert(folder.to_owned());
+            round.waiting_moves.insert(path.to_owned());
         }
         false
     }
 
     pub(super) fn report_open_moves(&mut self, round: &Round) {
         for path in self.open_moves.clone().iter().filter(|_| round.is_first) {
-            self.report_open(path, MOVE_WAITS);
+            let is_syncing = is_within(&round.waiting_moves, path);
+            self.report_open(path, if is_syncing { RENAME_WAITS } else { MOVE_WAITS });
         }
     }
 
@@ -200,13 +202,15 @@ fn is_set_aside(step: &Step, path: &str) -> bool {
     matches!(step, Step::KeepBeside { from, .. } if from == path)
 }
 
-/// Returns where the server has moved a folder, if the trees can show it in its local place.
-fn moved_to(Trees { local, remote, base, .. }: &Trees, folder: &str) -> Option<String> {
-    let (was, parent) = (base.get(folder)?, split(folder).0);
+/// Returns where the server has moved an item, if the trees can show it in its local place. A file
+/// must have stayed in its folder, or its saves and conflict copies could get other readers.
+fn moved_to(Trees { local, remote, base, .. }: &Trees, path: &str) -> Option<String> {
+    let (was, here, parent) = (base.get(path)?, local.get(path)?, split(path).0);
     let now = remote.iter().find(|it| it.1.id() == was.id())?.0;
-    let is_taken = |path: &String| path != folder && folded(path) == folded(now);
-    (!remote.contains_key(folder)
-        && local.get(folder)?.inode() == was.inode()
+    let is_taken = |other: &String| other != path && folded(other) == folded(now);
+    let is_file_in_place = !here.is_folder() && split(now).0 == parent;
+    (!remote.contains_key(path)
+        && if was.is_folder() { here.inode() == was.inode() } else { is_file_in_place }
         && base.get(parent).map(Base::id) == remote.get(parent).map(|it| it.id())
         && !local.keys().chain(base.keys()).any(is_taken))
     .then(|| now.clone())
