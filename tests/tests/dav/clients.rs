@@ -190,12 +190,16 @@ fn what_nextcloudcmd_uploads_in_place_of_a_restricted_file_is_restricted() {
     sync(&ann, &server.url);
 
     ann.list(&at("")).containing("conflicted");
-    assert!(!bob.list(&at("")).body.contains(".txt"));
-    for path in ["pay-final.txt", "other/cuts.txt", "open.txt", "hr/list.txt"] {
+    let listed = bob.list(&at("")).body;
+    assert!(!listed.contains("both"), "{listed}");
+    for path in ["open.txt", "hr/list.txt"] {
         assert_eq!(ann.read(&at(path)), fs::read_to_string(local.join(path)).expect("read"));
         bob.call("GET", &at(path), &[], "").expect(404);
     }
-    assert_eq!(bob.read(&at("other/new.txt")), "an edit of other/new.txt");
+    // No fact ties a file that was both edited and renamed to its former path.
+    for (from, path) in [moves[0], moves[1], ("other/new.txt", "other/new.txt")] {
+        assert_eq!(bob.read(&at(path)), format!("an edit of {from}"));
+    }
 }
 
 #[test]

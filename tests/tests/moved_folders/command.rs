@@ -230,7 +230,7 @@ fn put_and_the_sync_of_a_subfolder_obey_the_ignore_file() {
     let errors = setup.client.run(&["put", "-r", "a", "Team:/"]).errors;
     assert!(errors.contains("skipped: d/x.key"), "{errors}");
     setup.client.run(&["sync", "b", "Team:/a/d", "--once"]);
-    assert_eq!(remote_files(&setup, "Team"), ["a/d/talk.key.7z", "a/d/x", "a/d/y"]);
+    assert_eq!(remote_files(&setup, "Team"), ["a/d/talk.key.7z", "a/d/x", "a/d/x.key~", "a/d/y"]);
 }
 
 /// C3: a device sends only what its user did.

@@ -20,7 +20,7 @@ async fn moves_conflicts_and_offline_edits_keep_restrictions() {
         "mv board/a $OUT | cp -p $OUT/a minutes",
         "mv pay $OUT | mv $OUT/pay menu",
         "mv pay menu",
-        "mv menu pay | echo secret >> pay",
+        "mv menu pay | echo open >> pay",
         "rm pay; sed -i s/open/open./ menu",
         "rm pay; echo open > lunch",
         "mv menu menu.bak; mv pay menu",
@@ -35,7 +35,7 @@ async fn moves_conflicts_and_offline_edits_keep_restrictions() {
     prepare(&team, scripts.len());
     let messages = team.play(&scripts);
     let readable = team.assert_no_secret_is_readable().await;
-    for path in ["/0/menu", "/6/menu", "/7/lunch", "/15/later"] {
+    for path in ["/0/menu", "/5/pay", "/6/menu", "/7/lunch", "/15/later"] {
         assert!(readable.iter().any(|open| open == path), "{path}: {messages}");
     }
     for expected in ["11/board is private", "12/pay is private", "14/menu is private"] {

@@ -62,7 +62,11 @@ fn check_drag_with_single_syncs(commands: [[&str; 4]; 2]) {
     check_drag(|ann| {
         ann.shell("mv wages ../other");
         for command in commands {
-            ann.device.note(&ann.device.client.run(&command).errors);
+            let ran = ann.device.client.try_run(&command);
+            ann.device.note(&ran.errors);
+            // If the source is first, the folder waits there until the target has taken it.
+            let waits = command == SYNC_TEAM && commands[0] == SYNC_TEAM;
+            assert_eq!(ran.code, Some(i32::from(waits)), "{ran:?}");
         }
     });
 }

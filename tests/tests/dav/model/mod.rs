@@ -1,7 +1,8 @@
 //! Random saves, renames, deletions, conflicts and restores, over WebDAV and the sync client.
 //!
 //! Every content names its document. After each action Bob must be unable to read that of a
-//! restricted one, in any version or in the trash, and each link must serve its own or nothing.
+//! restricted one, in any version or in the trash. He must be able to read the other documents.
+//! Each link must serve its own document or nothing.
 
 mod surface;
 
@@ -166,9 +167,11 @@ impl<'a> Model<'a> {
                 // Another document takes the name. The links of the first must not serve it.
                 self.perform(surface, &Step::Remove(path.clone()));
                 self.sync();
-                let label = self.label(label.starts_with(MARKER));
+                let is_tied = surface != Surface::SyncedFolder || path.starts_with("hr/");
+                let label = self.label(is_tied && label.starts_with(MARKER));
                 let write = Step::Write(path.clone(), self.content(&label));
                 self.perform(surface, &write);
+                self.confirm_restriction(surface, &path, &label);
                 self.documents[index].label = label;
             }
             7 => {
@@ -188,9 +191,23 @@ impl<'a> Model<'a> {
                 let restore = format!("/files/{}/versions/1/restore", text(&file["id"]));
                 self.ann.user.rest("POST", &restore, &Value::Null).expect(200);
             }
-            _ => self.edit_offline(surface, &path, content),
+            _ => {
+                self.edit_offline(surface, &path, content);
+                self.confirm_restriction(surface, &path, &label);
+            }
         }
         self.sync();
+    }
+
+    /// A path restricts its next item only once, so Ann makes that restriction the item's own.
+    fn confirm_restriction(&self, surface: Surface, path: &str, label: &str) {
+        if surface == Surface::SyncedFolder || !label.starts_with(MARKER) {
+            return;
+        }
+        self.bob.call("GET", &self.ann.url(path), &[], "").expect(404);
+        let item = if path.starts_with("hr/") { "hr" } else { path };
+        let place = format!("{}:/{item}", self.ann.share);
+        self.ann.user.cli.run(&["acl", "set", &place, &self.bob.email, "read,write", "--deny"]);
     }
 
     /// The document, or its folder, is deleted while a device has an edit of it.
@@ -261,6 +278,11 @@ impl<'a> Model<'a> {
         }
         let open = self.files.iter().filter(|(file, is_marked)| self.check_file(file, **is_marked));
         assert!(open.count() > 0, "Bob reads the open document");
+        for Document { path, label } in &self.documents {
+            if !label.starts_with(MARKER) {
+                assert!(self.bob.read(&self.ann.url(path)).starts_with(label), "{path}");
+            }
+        }
         for (url, label) in &self.links {
             let reply = send("GET", url, &[], "");
             let is_own = reply.status == 200 && reply.body.starts_with(label);
