@@ -312,6 +312,11 @@ impl<'a> Run<'a> {
         if is_conclusive && state.changed_folders()?.is_empty() {
             return Ok(false);
         }
+        if self.content_passes == CONTENT_PASSES_MAX - 2 {
+            // Every pass within a tick of a change compares the file again. On a fast disk, that
+            // could use up the passes.
+            engine.world.sleep(Duration::from_millis(TICK_MS.unsigned_abs() + 1)).await;
+        }
         (self.has_postponed, self.has_new_patterns) = (false, false);
         let (began, now) = (engine.world.now(), engine.world.wall().millis());
         let window = self.since.map(|since| since..=now);
