@@ -35,13 +35,13 @@ pub(crate) fn inherit(
     if !applies(txn)? {
         return Ok(false);
     }
-    let (has_history, level) = (has_history(txn, folder)?, txn.level()?);
+    let has_history = has_history(txn, folder)?;
     let mut found = of_documents(txn, folder, name, has_history)?;
     if has_history {
         found.extend(at_path(txn, folder, name)?);
         mark_filled(txn, folder, name)?;
     }
-    if found.is_empty() || level < feature::SAVES {
+    if found.is_empty() || txn.level()? < feature::SAVES {
         return Ok(false);
     }
     for (predecessor, fact) in found {
