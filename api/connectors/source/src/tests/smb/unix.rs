@@ -24,7 +24,6 @@ fn links_are_reported_and_their_targets_are_kept() {
     let share = connect(&samba, |config| config.base_path = "entrance".to_owned());
     let is_included = |entry: &Entry| !entry.path.ends_with("skip");
     let scan = || share.run(share.source.scan(&is_included)).unwrap();
-    let real_id = share.entry("hr").id;
     let links = [
         ("a-empty", "empty"),
         ("a-excluded", "skip"),
@@ -42,7 +41,9 @@ fn links_are_reported_and_their_targets_are_kept() {
     let listing = scan();
     let paths = Vec::from_iter(listing.entries.iter().map(|entry| entry.path.as_str()));
     assert_eq!(paths, ["a-skip", "common", "empty", "far", "hr", "hr/pay", "skip"]);
-    assert_eq!(listing.entries[4].id, real_id);
+    // The rest of the id is a creation time, which Samba derives from times that a listing changes.
+    let inode = fs::metadata(base.join("hr")).unwrap().ino();
+    assert!(listing.entries[4].id.starts_with(&format!("{inode:x}:")), "{listing:#?}");
     let reported = Vec::from_iter(listing.problems.iter().map(|problem| problem.path.as_str()));
     assert_eq!(reported, links.map(|link| link.0));
 
