@@ -75,3 +75,27 @@ test(
     await checkScreen(page, 'connect');
   },
 );
+
+test('a document that a colleague has open is marked', async ({ page, createUser }) => {
+  const owner = await createUser({ name: 'Plan Owner' });
+  const writer = await createUser({ name: 'Plan Writer' });
+  const share = await owner.createShare('Plans');
+  await owner.api('POST', `/shares/${share.id}/members`, {
+    principal_type: 'user',
+    principal_id: writer.id,
+    role: 'contributor',
+  });
+  await owner.putFiles({ 'plan.odt': 'a', 'closed.odt': 'b' }, share.id);
+  const route = `/files/${(await owner.item('/plan.odt', share.id)).id}/open`;
+  await writer.fetch('PUT', route);
+  await owner.signIn(page, `/files/${share.id}`);
+  const mark = { name: 'Plan Writer has it open' };
+  await expect(item(page, 'plan.odt').getByRole('img', mark)).toBeVisible();
+  await expect(page.getByRole('img', mark)).toHaveCount(1);
+  await checkScreen(page, 'open-document');
+
+  await writer.fetch('DELETE', route);
+  await page.reload();
+  await expect(item(page, 'plan.odt')).toBeVisible();
+  await expect(page.getByRole('img', mark)).toHaveCount(0);
+});

@@ -1,5 +1,6 @@
 import type { Page } from '@playwright/test';
 
+import { act } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
 import { button, choose, dialog, fill, openSharing, pick, row, submit } from './support/forms';
 import type { Schemas } from './support/user';
@@ -255,21 +256,36 @@ test(
   },
 );
 
-test('a restriction that was carried over names its origin', async ({ page, createUser }) => {
+test('a restriction that was carried over is explained and released', async ({
+  page,
+  createUser,
+}) => {
   const owner = await createUser({ name: 'Board Secretary' });
   const share = await owner.createShare('Board');
-  await owner.putFiles({ 'Minutes/may.txt': 'first' }, share.id);
-  const deleted = await owner.item('/Minutes', share.id);
-  await owner.api('PUT', `/permissions/acl/folder/${deleted.id}/inheritance`, {
+  await owner.putFiles({ 'may.txt': 'first' }, share.id);
+  const original = await owner.item('/may.txt', share.id);
+  await owner.api('PUT', `/permissions/acl/file/${original.id}/inheritance`, {
     inherit_from_parent: false,
   });
-  await owner.fetch('DELETE', `/folders/${deleted.id}`);
-  await owner.putFiles({ 'Minutes/may.txt': 'second' }, share.id);
-  const folder = await owner.item('/Minutes', share.id);
-  await owner.signIn(page, `/files/${share.id}/${folder.id}`);
-  const sharing = await openSharing(page, 'Permissions');
-  await expect(sharing).toContainText('Restrictions were carried over from “Minutes”');
+  await owner.putFiles({ 'may.txt.bak': 'a', 'may.txt~': 'b', 'may 2.txt': 'c' }, share.id);
+  await owner.signIn(page, `/files/${share.id}`);
+
+  const sharing = await openSharing(page);
+  const carried = sharing.getByRole('table', { name: 'Restrictions that were carried over' });
+  await expect(carried.getByRole('checkbox')).toHaveCount(2);
+  await checkScreen(page, 'carried-restrictions');
+  await carried.getByRole('checkbox', { name: 'may.txt~' }).check();
+  await button(sharing, 'Release…').click();
+  await submit(dialog(page, 'Release 1 item?'), 'Release');
+  await expect(carried.getByRole('checkbox')).toHaveCount(1);
+  await page.keyboard.press('Escape');
+
+  await act(page, 'may.txt.bak', 'Share');
+  const file = dialog(page, /^Share “may.txt.bak/);
+  await button(file, 'Advanced').click();
+  await file.getByRole('tab', { name: 'Permissions' }).click();
+  await expect(file).toContainText('Restrictions were carried over from “may.txt”');
   await checkScreen(page, 'permissions-origin');
-  await button(sharing, 'Remove restriction').click();
-  await expect(sharing).not.toContainText('carried over');
+  await button(file, 'Remove restriction').click();
+  await expect(file).not.toContainText('carried over');
 });

@@ -248,7 +248,7 @@ fn saves_in_sharepoint_keep_the_document() {
 }
 
 #[test]
-fn backups_and_namesakes_of_a_restricted_document_are_restricted() {
+fn backups_of_a_restricted_document_are_restricted_and_a_reused_name_is_not() {
     let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
     let server = node(home.path());
     let (admin, user) = (Admin::new(&server), samba.user(Samba::ADMIN));
@@ -277,7 +277,7 @@ fn backups_and_namesakes_of_a_restricted_document_are_restricted() {
     write("open.txt", "open");
     write("pay.txt", "unrelated");
     let readable = ["~WRL1.tmp", "pay.txt.bak", "pay.txt", "open.txt"].map(can_read);
-    assert_eq!(readable, [false, false, false, true]);
+    assert_eq!(readable, [false, false, true, true]);
 }
 
 #[test]
