@@ -54,7 +54,7 @@ impl Checkout {
 
         let allowed = allowed_paths(&tracked);
         let ignored = self.check_ignore(self.git(&[]), allowed.iter().copied())?;
-        let mut tree = Tree { renames: self.exact_renames(commit)?, ..Tree::default() };
+        let mut tree = Tree { renames: self.renames(commit)?, ..Tree::default() };
         tree.tracked = tracked.into_iter().map(str::to_owned).collect();
         // The content is read before the sync, which might change the author's files too.
         for path in allowed.into_iter().filter(|path| !ignored.contains(*path)) {
@@ -95,9 +95,9 @@ impl Checkout {
         Ok(())
     }
 
-    fn exact_renames(&self, commit: &str) -> Result<BTreeMap<String, String>, Failure> {
+    fn renames(&self, commit: &str) -> Result<BTreeMap<String, String>, Failure> {
         let Some(before) = &self.commit else { return Ok(BTreeMap::new()) };
-        let mut diff = self.git(&["diff-tree", "-r", "-z", "-M100%", "--diff-filter=R"]);
+        let mut diff = self.git(&["diff-tree", "-r", "-z", "-M", "-l0", "--diff-filter=R"]);
         let printed = output(diff.args([before, commit]))?;
         let fields: Vec<String> = printed.split('\0').map(str::to_owned).collect();
         Ok(fields.as_chunks().0.iter().cloned().map(|[_, from, to]| (to, from)).collect())

@@ -17,7 +17,7 @@ pub(super) struct Tree {
     pub(super) files: BTreeMap<String, Vec<u8>>,
     /// The files that one `.gitignore` ignores and another includes again, which sync cannot do.
     pub(super) reincluded: BTreeSet<String>,
-    /// The former paths of the files that were renamed without a change, by their new paths.
+    /// The former paths of the files that git reports as renamed, by their new paths.
     pub(super) renames: BTreeMap<String, String>,
 }
 
