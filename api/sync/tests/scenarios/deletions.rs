@@ -176,6 +176,8 @@ async fn a_restored_local_backup_overwrites_nothing_newer() {
     let hours_ago = SystemTime::UNIX_EPOCH + Duration::from_secs(1_000_000_000);
     let old = fs::File::options().write(true).open(ann.path("x")).expect("opened");
     old.set_modified(hours_ago).expect("dated");
+    // An open file would not follow the name that the server gives its conflict copy.
+    drop(old);
     ann.sync_with(|_| ()).await;
     assert_synced(&ann, &share);
     let files = ann.files();
