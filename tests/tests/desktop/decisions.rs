@@ -16,7 +16,7 @@ fn keeping_my_version_of_a_conflict_adds_a_version_to_the_original() {
     setup.write("Team/a.txt", "mine");
     let app = Desktop::start(&setup.client.path(""));
     let route = format!("POST /api/folders/{}/conflicts", app.add_folder("Team", &share));
-    let state = app.wait_for("/folders/0/conflicts/0/path", "a.txt");
+    let state = app.wait_for_conflict(0, "a.txt");
     let body = json!({"copy": state["folders"][0]["conflicts"][0]["copy"], "keep": "copy"});
     app.call(&route, body.clone());
     setup.wait_for_remote("Team:/a.txt", "mine");

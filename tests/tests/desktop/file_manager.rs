@@ -43,7 +43,7 @@ fn badges_follow_the_state_of_each_item() {
         json!({"both": both, "docs": rest, accented: rest, patterns: rest})
     };
     wait_for_badges(&app, "Team", &top("problem", "synced"));
-    let copy = text(&app.state()["folders"][0]["conflicts"][0]["copy"]);
+    let copy = text(&app.wait_for_conflict(0, "both/a.txt")["folders"][0]["conflicts"][0]["copy"]);
     let both = json!({"a.txt": "problem", copy.trim_start_matches("both/"): "problem"});
     wait_for_badges(&app, "Team/both", &both);
     wait_for_badges(&app, "", &json!({"Team": "problem"}));

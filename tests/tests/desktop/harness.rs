@@ -207,6 +207,15 @@ impl Desktop {
         self.wait_until(&what, |state| state.pointer(pointer) == Some(&expected))
     }
 
+    /// Waits until the first folder lists a conflict and is up to date. The server may rename a
+    /// conflict copy until it is uploaded.
+    pub(crate) fn wait_for_conflict(&self, index: usize, path: &str) -> Value {
+        self.wait_until(&format!("the conflict of {path} is uploaded"), |state| {
+            let folder = &state["folders"][0];
+            folder["conflicts"][index]["path"] == path && folder["status"] == "up_to_date"
+        })
+    }
+
     pub(crate) fn wait_until(&self, what: &str, condition: impl Fn(&Value) -> bool) -> Value {
         let started = Instant::now();
         loop {

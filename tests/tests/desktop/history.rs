@@ -108,7 +108,7 @@ fn a_conflict_on_a_shared_file_names_its_authors_and_its_message_ends_with_it() 
     team.put("memo.txt", "theirs");
     team.owner.run(&["mv", "Team:/memo.txt", "Team:/renamed.txt"]);
     app.call("POST /api/resume", Null);
-    let state = app.wait_for("/folders/0/conflicts/0/path", "memo.txt");
+    let state = app.wait_for_conflict(0, "memo.txt");
     assert!(state["notices"].to_string().contains("both sides"), "{state}");
     team.setup.wait_for_local("Team/memo.txt", "theirs");
     let copy = text(&state["folders"][0]["conflicts"][0]["copy"]);

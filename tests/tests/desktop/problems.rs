@@ -92,7 +92,7 @@ fn put(client: &Client, path: &str, content: &str) {
 fn a_conflict_describes_both_sides_and_opens_only_documents() {
     let team = Team::new(&["d/plan.txt", "run.sh"], &["d/plan.txt", "run.sh"]);
     let (Team { app, setup, route, .. }, home) = (&team, team.setup.client.home());
-    let state = app.wait_for("/folders/0/conflicts/1/path", "run.sh");
+    let state = app.wait_for_conflict(1, "run.sh");
     let copy = text(&state["folders"][0]["conflicts"][0]["copy"]);
     let sides = app.call(&format!("GET {route}/conflict-sides"), Null);
     let facts = |side: &Value| json!([side["is_own"], side["bytes"], side["can_open"]]);
