@@ -41,9 +41,15 @@ impl Oracle {
     pub(super) fn advance(&mut self, tree: Tree) {
         let sources = &self.restricted | &self.tied;
         let forms: BTreeSet<String> = sources.iter().flat_map(|path| name_forms(path)).collect();
+        // Git pairs renamed files of equal content in any order.
+        let moved = sources.iter().filter(|path| !tree.tracked.contains(*path));
+        let moved: BTreeSet<&Vec<u8>> = moved.filter_map(|it| self.tree.files.get(it)).collect();
+        let is_source = |former: &String| {
+            sources.contains(former)
+                || self.tree.files.get(former).is_some_and(|content| moved.contains(content))
+        };
         let is_tied = |path: &&String| {
-            forms.contains(&path.to_lowercase())
-                || tree.renames.get(*path).is_some_and(|former| sources.contains(former))
+            forms.contains(&path.to_lowercase()) || tree.renames.get(*path).is_some_and(is_source)
         };
         self.restricted.retain(|path| tree.tracked.contains(path));
         self.tied = tree.tracked.difference(&self.restricted).filter(is_tied).cloned().collect();
