@@ -28,6 +28,19 @@ pub(crate) fn start_at(data: &Path, time: &str) -> Server {
     server
 }
 
+/// Starts a node whose clock follows the setting of libfaketime in a file, while it runs.
+pub(crate) fn start_with_clock_file(start: Start, file: &Path) -> Server {
+    let mut start = with_clock(start.without_search(), "");
+    start.environment.retain(|(name, _)| name != "FAKETIME");
+    start.environment.extend([
+        ("FAKETIME_TIMESTAMP_FILE".to_owned(), file.display().to_string()),
+        ("FAKETIME_CACHE_DURATION".to_owned(), "1".to_owned()),
+    ]);
+    let server = start.ready();
+    remove_faketime_files(server.pid());
+    server
+}
+
 /// libfaketime cannot remove these when the server is killed.
 fn remove_faketime_files(pid: u32) {
     for name in ["faketime_shm", "sem.faketime_sem"] {

@@ -3,9 +3,11 @@
 use std::process::Command;
 
 use serde_json::{Value, json};
-use tests::smtp::Smtp;
+use tests::smtp::{Message, Smtp};
 use tests::{Api, Bench, Ran, Server, Start, TIMEOUT, binary, wait};
 use tokio::runtime::Runtime;
+
+use crate::identity::{call, text};
 
 /// Runs `scaidrived mail test` with the server's settings and these changes.
 fn mail_test(smtp: &Smtp, to: &str, changes: &[(&str, &str)]) -> Ran {
@@ -367,4 +369,40 @@ fn every_node_uses_a_stored_server_until_one_has_settings() {
     assert_eq!(as_operator(bench.server(1), "PUT", "/cluster/mail", Some(&body)).0, 422);
     assert_eq!(owner.invite("cleo@example.org").0, 201);
     own.wait_for("cleo@example.org");
+}
+
+#[test]
+fn administrators_get_mail_when_a_suspension_or_a_demotion_pauses_an_integration() {
+    let (home, smtp) = (tempfile::tempdir().expect("a directory"), Smtp::start());
+    let server = Start { environment: smtp.environment(), ..Start::at(home.path()) }.ready();
+    let owner = Owner::new(&server);
+    let add_administrator = |email: &str| {
+        let new = json!({"email": email, "display_name": "Admin", "admin_role": "tenant_admin"});
+        format!("/admin/users/{}", text(&owner.send("POST", "/admin/users", Some(new)).1["id"]))
+    };
+    let [idle, ann] = ["idle@example.org", "ann@example.org"].map(add_administrator);
+    let token = server.token("ann@example.org");
+    let new = json!({"name": "Scanner", "scopes": ["files:read"]});
+    let account = call(&server, &token, "POST /admin/service-accounts", &new, 201);
+    let keys = format!("POST /admin/service-accounts/{}/keys", text(&account["id"]));
+    call(&server, &token, &keys, &json!({"name": "Nightly"}), 201);
+
+    let change = |method, path: &str, body| assert_eq!(owner.send(method, path, body).0, 200);
+    let check_warning = || {
+        let Message { subject, body, .. } = smtp.wait_for(Owner::EMAIL);
+        assert_eq!(subject, "ScaiDrive has paused integrations");
+        assert!(
+            body.contains("ann@example.org is no longer") && body.contains("Nightly"),
+            "{body}"
+        );
+    };
+    change("POST", &format!("{idle}/suspend"), None);
+    change("POST", &format!("{ann}/suspend"), None);
+    check_warning();
+    change("POST", &format!("{ann}/activate"), None);
+    change("PATCH", &ann, Some(json!({"admin_role": null})));
+    check_warning();
+    owner.wait_until_queued(0);
+    // Only the node's first administrator has messages left.
+    assert!(smtp.messages().iter().all(|message| !message.to.ends_with("@example.org")));
 }

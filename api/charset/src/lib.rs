@@ -4,6 +4,7 @@
 //!
 //! Never here: I/O or document formats.
 
+mod names;
 mod short;
 #[cfg(test)]
 mod tests;
@@ -13,6 +14,8 @@ use std::collections::BTreeSet;
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::{Encoding, ISO_2022_JP, UTF_8, UTF_16BE, UTF_16LE};
+
+pub use self::names::{DecodedNames, decode_names};
 
 /// The prefix that decides whether content is UTF-16 or binary.
 const SAMPLE_BYTES: usize = 8 << 10;

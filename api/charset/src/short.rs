@@ -76,7 +76,7 @@ fn text_cost(bytes: &[u8], encoding: &'static Encoding) -> u32 {
     pairs.map(|(before, c)| character_cost(c, encoding) + pair_cost(before, c)).sum()
 }
 
-fn is_latin(c: char) -> bool {
+pub(crate) fn is_latin(c: char) -> bool {
     c.is_alphabetic() && c < '\u{250}'
 }
 

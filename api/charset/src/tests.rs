@@ -4,7 +4,7 @@ use encoding_rs::Encoding;
 use proptest::prelude::{ProptestConfig, any, proptest};
 use proptest::test_runner::RngSeed;
 
-use crate::decode;
+use crate::{decode, decode_names};
 
 const TEXTS: [(&str, &str); 15] = [
     ("windows-1251", "Отчёт|Привет|Счёт № 5|ИТОГО|Звіт за рік|да"),
@@ -43,6 +43,57 @@ fn a_few_words_are_enough() {
         }
     }
     assert_eq!(wrong, []);
+}
+
+/// Returns `None` if the encoding is reported as unclear.
+fn read_names(label: &str, names: &str) -> Option<String> {
+    let encoding = Encoding::for_label(label.as_bytes()).unwrap();
+    let text = format!("name\r\n{names}\r\n");
+    let (content, _, is_lossy) = encoding.encode(&text);
+    assert!(!is_lossy, "{names}");
+    let decoded = decode_names(&content).unwrap();
+    (!decoded.is_ambiguous).then(|| decoded.text["name".len()..].trim().to_owned())
+}
+
+#[test]
+fn names_from_a_mac_and_from_windows_are_distinguished() {
+    const WESTERN: &str = "Jürgen Müller|José García|Zoë Lee|Björn Ek|Søren Holm|François Côté|\
+        Ana Muñoz|Émile Roy|Uwe Strauß|João Gonçalves|Åsa Berg|Léa Petit|Jörg Schäfer|Ramón López";
+    let mut wrong = Vec::new();
+    for (label, lists) in [
+        ("macintosh", WESTERN),
+        ("windows-1252", WESTERN),
+        ("windows-1252", "Sean O’Brien|Sales – EMEA|Anna “Annie” Lee|MUÑOZ"),
+        ("windows-1252", "Miloš Pešek"),
+        ("windows-1250", "Jiří Dvořák, Tomáš Černý|Łukasz Wiśniewski, Bożena Dąbrowska"),
+        ("windows-1251", "Иван Петров"),
+        ("windows-1254", "Ayşe Yılmaz, Çağla Öztürk"),
+        ("shift_jis", "田中 太郎, 鈴木 花子"),
+        ("utf-8", "MŸller|JosŽ"),
+    ] {
+        for names in lists.split('|').chain([lists]) {
+            let found = read_names(label, names);
+            if found.as_deref() != Some(names) {
+                wrong.push((label, names, found));
+            }
+        }
+    }
+    assert_eq!(wrong, []);
+}
+
+#[test]
+fn names_that_fit_two_encodings_are_read_correctly_or_reported() {
+    let mut wrong = Vec::new();
+    for (label, lists) in [
+        ("macintosh", "Luís|Díaz|Noël|Schröder|Ángel|Raúl|équipe|Óscar|Benoît|Jérôme|Mårten|Anaïs"),
+        ("windows-1252", "Women’s|Hawai‘i|Šimon|Krška|Çelik|équipe|Mª Luz|Acme®|nord–sud|JOSÉ"),
+    ] {
+        for names in lists.split('|') {
+            wrong.extend(read_names(label, names).filter(|found| found != names));
+        }
+    }
+    assert_eq!(wrong, [""; 0]);
+    assert_eq!(read_names("macintosh", "Luís"), None);
 }
 
 proptest! {

@@ -12,6 +12,7 @@ mod membership;
 mod plan;
 mod preview;
 mod read;
+mod recheck;
 mod reconcile;
 mod relink;
 mod schema;
@@ -42,6 +43,7 @@ pub struct DirectorySync {
     client: EgressClient,
     private_client: EgressClient,
     sign_ins: Arc<sign_in::SignInLimits>,
+    rechecks: Arc<recheck::WaitingRechecks>,
 }
 
 impl DirectorySync {
@@ -51,7 +53,14 @@ impl DirectorySync {
             private.allow.push(network.parse().expect("the constant is a network"));
         }
         let (client, private_client) = (EgressClient::new(policy), EgressClient::new(private));
-        Self { ops, secrets, client, private_client, sign_ins: Arc::default() }
+        Self {
+            ops,
+            secrets,
+            client,
+            private_client,
+            sign_ins: Arc::default(),
+            rechecks: Arc::default(),
+        }
     }
 
     fn client(&self, is_private: bool) -> &EgressClient {

@@ -57,14 +57,16 @@ impl SyncRun<'_> {
         mut linked: LinkedEntries,
     ) -> Result<ReadSummary, OpError> {
         let Self { ops, tenant, mode, held_before, links_existing_groups, .. } = *self;
-        let has_lists = ops.read_linearizable(level::active).await? >= feature::DIRECTORY_REVIEWS;
+        let level = ops.read_linearizable(level::active).await?;
+        let has_lists = level >= feature::DIRECTORY_REVIEWS;
         let confirmed =
             ops.read_local(move |tables| directory_sync::confirmed(tables, tenant)).await?;
         let mut model = None;
         if mode == SyncMode::DryRun {
             let names =
                 ops.read_local(move |tables| directory_sync::taken_names(tables, tenant)).await?;
-            model = Some(TenantModel { names, links_existing_groups });
+            let reports_guests = level >= feature::GUEST_ADDRESS_REPORTS;
+            model = Some(TenantModel { names, links_existing_groups, reports_guests });
         } else if !confirmed.is_empty() {
             (source, linked) = Box::pin(self.relink(source, linked, confirmed.clone())).await?;
         }

@@ -28,7 +28,7 @@ const LDAP: Schema = Schema {
     user_filter: "(|(objectClass=inetOrgPerson)(objectClass=nsPerson))",
     user_attributes: "entryUUID nsUniqueId ipaUniqueID sambaSID mail displayName cn uid gidNumber \
         nsAccountLock pwdAccountLockedTime pwdStartTime pwdEndTime krbPrincipalExpiration \
-        pwdChangedTime krbLastPwdChange pwdUpdateTime pwdReset",
+        pwdChangedTime krbLastPwdChange pwdUpdateTime pwdReset krbPasswordExpiration",
     group_filter: "(|(objectClass=groupOfNames)(objectClass=groupOfUniqueNames)\
         (objectClass=posixGroup))",
     group_attributes: "entryUUID nsUniqueId ipaUniqueID sambaSID cn gidNumber member \
@@ -139,8 +139,17 @@ pub(crate) fn password_stamp(entry: &Entry) -> Option<PasswordStamp> {
         return Some(PasswordStamp { changed_at, is_reset: at == 0 });
     }
     let times = PASSWORD_TIMES.iter().filter_map(|name| parse_time(entry.text(name)?));
-    let is_reset = entry.texts("pwdReset").any(|flag| flag.eq_ignore_ascii_case("true"));
-    Some(PasswordStamp { changed_at: times.max()?, is_reset })
+    Some(PasswordStamp { changed_at: times.max()?, is_reset: has_temporary_password(entry) })
+}
+
+/// An administrator has set the password, and the user must change it (slapo-ppolicy).
+pub(crate) fn has_temporary_password(entry: &Entry) -> bool {
+    entry.texts("pwdReset").any(|flag| flag.eq_ignore_ascii_case("true"))
+}
+
+/// FreeIPA accepts binds after this time. A password that an administrator sets expires at once.
+pub(crate) fn has_expired_kerberos_password(entry: &Entry, now: Timestamp) -> bool {
+    entry.text("krbPasswordExpiration").and_then(parse_time).is_some_and(|end| end <= now)
 }
 
 /// Parses a generalized time (RFC 4517, 3.3.13), without the fraction of its last unit.

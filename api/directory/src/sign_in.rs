@@ -71,14 +71,24 @@ impl DirectorySync {
             return Ok(PasswordVerdict::Wrong);
         }
         let view = self.ops.read_local(move |tables| directory_sync::find(tables, tenant)).await?;
-        let check = Box::pin(self.bind_as_user(tenant, &view, guid, password));
+        Ok(self.check_at(tenant, &view, guid, password).await)
+    }
+
+    pub(crate) async fn check_at(
+        &self,
+        tenant: TenantId,
+        view: &DirectoryView,
+        guid: &[u8],
+        password: &str,
+    ) -> PasswordVerdict {
+        let check = Box::pin(self.bind_as_user(tenant, view, guid, password));
         let result = self.ops.world.within(TIMEOUT, check).await.unwrap_or(Err(ReadError::Timeout));
-        Ok(result.unwrap_or_else(|error| {
+        result.unwrap_or_else(|error| {
             if self.ops.audit().is_first_this_minute(&("directory sign-in", tenant)) {
                 tracing::warn!(%tenant, %error, "cannot check a password at a tenant's directory");
             }
             PasswordVerdict::Unavailable
-        }))
+        })
     }
 
     async fn bind_as_user(
@@ -106,18 +116,34 @@ impl DirectorySync {
         let Some(entry) = find_entry(&mut session, &row.settings, guid, now).await? else {
             return Ok(PasswordVerdict::Wrong);
         };
-        Ok(match session.bind(&entry.dn, password).await {
-            Ok(()) => PasswordVerdict::Right(schema::password_stamp(&entry)),
-            Err(ReadError::PasswordExpired(_)) => PasswordVerdict::Expired,
-            Err(ReadError::PasswordRejected(_) | ReadError::AccountRestricted(_)) => {
-                PasswordVerdict::Wrong
-            }
-            Err(ReadError::Rejected { code, .. }) if REFUSALS.contains(&code) => {
-                PasswordVerdict::Wrong
-            }
-            Err(error) => return Err(error),
-        })
+        bind_entry(&mut session, &entry, password, now).await
     }
+}
+
+pub(crate) async fn bind_entry(
+    session: &mut Session,
+    entry: &Entry,
+    password: &str,
+    now: Timestamp,
+) -> Result<PasswordVerdict, ReadError> {
+    let (result, must_change) = session.bind_user(&entry.dn, password).await?;
+    let is_expired = schema::has_expired_kerberos_password(entry, now);
+    Ok(match result {
+        Ok(()) if must_change || is_expired || schema::has_temporary_password(entry) => {
+            PasswordVerdict::Expired
+        }
+        Ok(()) => PasswordVerdict::Right(schema::password_stamp(entry)),
+        // FreeIPA checks its grace limit before the password, so it answers any guess this way.
+        Err(ReadError::PasswordRejected(_)) if must_change && !is_expired => {
+            PasswordVerdict::Expired
+        }
+        Err(ReadError::PasswordExpired(_)) => PasswordVerdict::Expired,
+        Err(ReadError::PasswordRejected(_) | ReadError::AccountRestricted(_)) => {
+            PasswordVerdict::Wrong
+        }
+        Err(ReadError::Rejected { code, .. }) if REFUSALS.contains(&code) => PasswordVerdict::Wrong,
+        Err(error) => return Err(error),
+    })
 }
 
 /// Returns the only entry with this id, unless it is disabled or filtered out by now.

@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 use std::io::Cursor;
 
-use api_ops::meta::command::directory_sync::Change;
+use api_ops::meta::command::directory_sync::{Change, PasswordStamp};
 use api_ops::meta::query::directory_sync::{
     LinkedEntries, LinkedGroup, LinkedUser, NameHolder, TakenNames,
 };
@@ -20,7 +20,7 @@ use crate::preview::{Describer, TenantModel};
 use crate::read::SearchResults;
 use crate::relink::Relinks;
 use crate::snapshot::{Snapshot, SourceUser};
-use crate::{plan, schema, settings};
+use crate::{PasswordVerdict, plan, recheck, schema, settings, sign_in};
 
 fn entry(dn: &str, values: &[(&str, impl AsRef<[u8]>)]) -> Entry {
     let mut entry = Entry { dn: dn.to_owned(), ..Entry::default() };
@@ -196,6 +196,47 @@ fn a_rejected_bind_gives_its_cause() {
     }
 }
 
+#[tokio::test]
+async fn a_bind_with_an_expired_or_temporary_password_is_no_sign_in() {
+    use PasswordVerdict::{Expired, Right, Wrong};
+    let control = |name: &[u8], value: &[u8]| ber(0x30, &[&ber(4, &[name]), &ber(4, &[value])]);
+    let policy = |fields: &[u8]| control(b"1.3.6.1.4.1.42.2.27.8.5.1", &ber(0x30, &[fields]));
+    let (past, future) = ("20290101000000Z", "20310101000000Z");
+    for (code, control, expiry, expected) in [
+        (0, Vec::new(), future, Right(None)),
+        (0, policy(&[]), "", Right(None)),
+        // The password expires in nine seconds.
+        (0, policy(&[0xa0, 3, 0x80, 1, 9]), "", Right(None)),
+        (0, policy(&[0xa0, 3, 0x80, 1, 0, 0x81, 1, 2]), "", Expired),
+        (0, policy(&[0xa0, 3, 0x81, 1, 9]), "", Expired),
+        (0, control(b"2.16.840.1.113730.3.4.4", b"0"), "", Expired),
+        (0, Vec::new(), past, Expired),
+        (49, policy(&[0x81, 1, 0]), "", Expired),
+        (49, policy(&[0x81, 1, 0]), past, Wrong),
+        // The account is locked.
+        (49, policy(&[0x81, 1, 1]), "", Wrong),
+    ] {
+        let result = ber(0x61, &[&[10, 1, code, 4, 0, 4, 0]]);
+        let bytes = ber(0x30, &[&[2, 1, 1], &result, &ber(0xa0, &[&control])]);
+        let mut session = Session::new(tokio::io::join(Cursor::new(bytes), tokio::io::sink()));
+        let user = entry("cn=a", &[("krbPasswordExpiration", expiry)]);
+        let now = "2030-06-01T12:00:00Z".parse().unwrap();
+        let verdict = sign_in::bind_entry(&mut session, &user, "secret", now).await;
+        assert_eq!(verdict, Ok(expected), "{code} {control:?} {expiry}");
+    }
+}
+
+#[test]
+fn the_previous_password_may_work_for_65_minutes() {
+    let minute = |number: i64| Timestamp::from_millis(number * 60_000);
+    for (changed, is_reset, end) in
+        [(35, false, None), (36, false, Some(101)), (900, false, Some(165)), (0, true, Some(165))]
+    {
+        let stamp = PasswordStamp { changed_at: minute(changed), is_reset };
+        assert_eq!(recheck::period_end(stamp, minute(100)), end.map(minute), "{changed}");
+    }
+}
+
 #[test]
 fn a_global_catalog_is_refused() {
     for url in ["ldap://dc.test:3268", "ldaps://dc.test:3269"] {
@@ -324,7 +365,7 @@ fn a_dry_run_shows_what_happens_to_the_holder_of_an_address() {
         let names = TakenNames { users: [("a@x".into(), holder)].into(), ..Default::default() };
         let (ids, email, name) = (EntryIds::default(), "A@x".into(), "a".into());
         let changes = &mut [Change::AddUser { ids, email, name, is_active }];
-        let tenant = TenantModel { names, links_existing_groups: false };
+        let tenant = TenantModel { names, links_existing_groups: false, reports_guests: true };
         let listed = Describer::new(&source, &linked).dry_run(changes, tenant);
         assert_eq!(listed.iter().map(|line| line.action).collect::<Vec<_>>(), expected);
     }

@@ -29,6 +29,12 @@ fn exports_of_other_programs_are_read() {
     let cases: &[(&[u8], &str)] = &[
         (b"email,name,groups\na@x.org,Ann,\"Sales, Legal\"", "2 a@x.org|Ann|Sales+Legal"),
         (b"email,group,groups\na@x.org,-,N/A; #N/A; (none); NA; C#", "2 a@x.org||NA+C#"),
+        (b"email,groups\na@x.org,\"E=mc2, Level=2\"", "2 a@x.org||E=mc2+Level=2"),
+        (
+            b"email,name,groups\rj@x.org,J\x9frgen,B\x9fro\rg@x.org,Jos\x8e Garc\x92a,",
+            "2 j@x.org|Jürgen|Büro\n3 g@x.org|José García|",
+        ),
+        (b"email,name,note\na@x.org,Ann,Lu\x92s", "2 a@x.org|Ann|"),
         (b"email,groups\na@x.org,\"Sales, EMEA; Legal\"", "2 a@x.org||Sales, EMEA+Legal"),
         (
             b"sep=;\r\nName;Vorname;E-Mail-Adresse\r\nM\xfcller;J\xfcrgen;j@x.org\r\n;;\r\n",
@@ -87,6 +93,12 @@ fn what_is_unclear_is_reported_with_its_line() {
         (b"email\nb5@example", "2 invalid: \"b5@example\" lacks the end of its domain"),
         (b"email,mail\na@x.org,b@x.org", "2 invalid: two columns of one kind"),
         (b"email,admin_role\na@x.org,super_admin", "2 invalid: admin_role is \"super_admin\""),
+        (b"email,name\na@x.org,Lu\x92s", "2 invalid: \"Lu\u{2019}s\" may be misread"),
+        (
+            b"email,groups\na@x.org,\"CN=Sales,OU=Groups,DC=x,DC=org\"",
+            "2 invalid: \"CN=Sales,OU=Groups,DC=x,DC=org\" is a directory's distinguished name",
+        ),
+        (b"email,groups\na@x.org,\"Legal; cn=a, o=x\"", "2 invalid: \"Legal; cn=a, o=x\" is a"),
         (b"email,enabled\na@x.org,maybe", "2 invalid: \"maybe\" must be true or false"),
     ];
     for (content, expected) in cases {

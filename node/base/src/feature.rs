@@ -230,3 +230,19 @@ pub const RESTORE_PAUSES_LINKS: u32 = 5;
 pub const RESTRICTION_FACTS: u32 = 6;
 /// A sync client can mark a document as open, which blocks no write.
 pub const OPEN_MARKS: u32 = 6;
+/// Each drive records how far the metadata has advanced, which exposes an older copy.
+pub const DRIVE_POSITIONS: u32 = 6;
+/// A connector remembers who could read an item at its source, and republishes an open one.
+pub const CONNECTOR_READERS: u32 = 6;
+/// A connector remembers since when files are locked. Only a lasting lock is a problem.
+pub const CONNECTOR_LOCKS: u32 = 6;
+/// A retention policy's entry can be removed from a file with imported permissions.
+pub const MIRRORED_RETENTION: u32 = 6;
+/// A directory password that was accepted soon after a change is checked again.
+pub const PASSWORD_RECHECKS: u32 = 6;
+/// Users get mail when a new password revokes their app passwords.
+pub const REVOCATION_MAIL: u32 = 6;
+/// A directory sync reports that a guest has a user's new address.
+pub const GUEST_ADDRESS_REPORTS: u32 = 6;
+/// Administrators get mail when a user's departure pauses integrations.
+pub const PAUSE_MAIL: u32 = 6;

@@ -501,3 +501,39 @@ fn a_dry_run_lists_what_the_next_sync_changes() {
     check(&["suspend_user|u0", "update_user|u1|u1 <one>", "remove_member|bob|unix"]);
     assert_eq!(site.user("robert"), Value::Null);
 }
+
+#[test]
+fn a_guest_or_a_leaver_with_a_wanted_address_is_reported_with_a_remedy_that_works() {
+    let site = Site::start();
+    let Site { admin, slapd, server } = &site;
+    site.configure(json!({}));
+    let share = admin.call(201, "POST", "/shares", json!({ "name": "Plans" }));
+    let grant = json!({"recipients": [{"email": "lee@example.org"}], "role": "reader"});
+    admin.call(200, "POST", &format!("/sharing/share/{}/grants", text(&share["id"])), grant);
+    let problem = |mode: &str, name: &str| {
+        let run = site.sync(mode);
+        let found = list(&run["problems"]).iter().find(|problem| problem["name"] == name);
+        found.map(|problem| text(&problem["message"]).to_owned()).unwrap_or_default()
+    };
+    let ann = site.user("ann")["id"].clone();
+    slapd.replace("Ann", "mail", Some("lee@example.org"));
+    for mode in ["dry_run", "normal"] {
+        let message = problem(mode, "lee@example.org");
+        assert!(message.contains("a guest has this one"), "{message}");
+    }
+    server.command(&["guest", "remove", "lee@example.org"]);
+    assert_eq!(problem("normal", "lee@example.org"), "");
+    assert_eq!(site.user("lee")["id"], ann);
+
+    let (leaver, path) = (site.user("bob")["id"].clone(), site.user_path("bob"));
+    let offboard = ["offboard", "bob@example.org", "--to", "lee@example.org", "--yes"];
+    assert_eq!(Client::new(server, super::ADMIN).run(&offboard).code, Some(0));
+    slapd.modify("dn: cn=Bob,dc=test\nchangetype: delete\n");
+    slapd.modify(&format!("dn: cn=Newcomer,dc=test\n{PERSON}\nmail: bob@example.org\n"));
+    let message = problem("normal", "bob@example.org");
+    assert!(message.contains("delete that user") && !message.contains("guest"), "{message}");
+    admin.call(204, "DELETE", &path, Value::Null);
+    assert_eq!(problem("normal", "bob@example.org"), "");
+    let newcomer = site.user("bob");
+    assert!(newcomer["status"] == "active" && newcomer["id"] != leaver, "{newcomer}");
+}

@@ -1,23 +1,30 @@
 //! Sign-in with the password of a real OpenLDAP server.
 
+use std::fs;
+use std::time::SystemTime;
+
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use tests::smtp::Smtp;
 use tests::{Server, Start, wait};
 
 use super::pages::{Page, authorize_path, sign_in_for_tokens};
 use super::second_factor::{PASSWORD as LOCAL, enroll};
-use super::{call, get, text};
+use super::{call, get, send, text};
+use crate::clock::start_with_clock_file;
 use crate::connectors::directory::Slapd;
 
 const PASSWORD: &str = "directory password";
 const ANN: &str = "ann@example.org";
 const BOB: &str = "bob@example.org";
 const ZOE: &str = "zoe@example.org";
+const ZOE_CN: &str = r"Zoë\, *)(uid\=* \\";
 const OPERATOR: &str = "operator@example.org";
 const CONNECT: &str = "PUT /admin/directory?private_network=true";
 const SWITCH: &str = "PUT /admin/directory/sign-in";
 const SIGNED_IN: &str = "A device requests access";
 const WRONG: &str = "Wrong e-mail or password";
+const MUST_CHANGE: &str = "is temporary or has expired";
 
 struct Site {
     server: Server,
@@ -41,11 +48,15 @@ impl Site {
     fn start(slapd: &Slapd, url: usize) -> Self {
         let home = tempfile::tempdir().expect("a folder");
         let server = Start::at(home.path()).ready();
+        Self::connect(server, home, &settings(slapd, url))
+    }
+
+    fn connect(server: Server, home: TempDir, settings: &Value) -> Self {
         server.command(&["user", "add", OPERATOR, "--role", "super_admin"]);
         let site = Self { operator: server.token(OPERATOR), server, _home: home };
         let bob = json!({"email": BOB, "display_name": "Bob", "admin_role": "tenant_admin"});
         site.call("POST /admin/users", &bob, 201);
-        site.call(CONNECT, &settings(slapd, url), 200);
+        site.call(CONNECT, settings, 200);
         wait("the sync ends", || site.get("/admin/directory")["status"] == "idle");
         site.call(SWITCH, &json!({"enabled": true}), 200);
         site
@@ -80,6 +91,13 @@ impl Site {
 
     fn token(&self, email: &str, password: &str) -> String {
         text(&sign_in_for_tokens(&self.server, email, password)["access_token"])
+    }
+
+    /// Signs in, and returns a new app password named "Phone".
+    fn app_password(&self, email: &str, password: &str) -> String {
+        let new = json!({"name": "Phone", "scopes": ["files:read"]});
+        let token = self.token(email, password);
+        text(&call(&self.server, &token, "POST /users/me/app-passwords", &new, 201)["secret"])
     }
 }
 
@@ -142,7 +160,7 @@ fn a_new_directory_password_ends_older_sessions_at_the_next_sign_in_or_sync() {
     check(&phone, 401);
 
     for (name, value) in [("userPassword", "a new password"), ("pwdReset", "TRUE")] {
-        slapd.replace(r"Zoë\, *)(uid\=* \\", name, Some(value));
+        slapd.replace(ZOE_CN, name, Some(value));
     }
     for (mode, status) in [("dry_run", 200), ("normal", 401)] {
         sync(mode);
@@ -183,7 +201,7 @@ fn a_sync_ends_the_app_passwords_of_a_user_who_never_used_the_directory_password
         text(&call(&site.server, &token, "POST /users/me/app-passwords", &new, 201)["secret"])
     });
     site.enter(ZOE, "a guess").shows(401, WRONG);
-    for (name, app) in ["Ann", r"Zoë\, *)(uid\=* \\"].into_iter().zip(apps) {
+    for (name, app) in ["Ann", ZOE_CN].into_iter().zip(apps) {
         get(&site.server, &app, "/users/me", 200);
         slapd.replace(name, "userPassword", Some("a new password"));
         site.call("POST /admin/directory/sync", &json!({"mode": "normal"}), 202);
@@ -253,4 +271,104 @@ fn a_password_goes_only_to_the_linked_entry_of_the_right_tenant() {
         site.enter(ZOE, PASSWORD).shows(503, "directory is not available");
     }
     assert_eq!(binds(&slapd), before + 1, "the bind account is tried once");
+}
+
+#[test]
+fn a_temporary_or_expired_password_is_refused_until_it_is_changed() {
+    let slapd = Slapd::start();
+    let site = Site::start(&slapd, 0);
+    let check_refusal = || {
+        site.enter(ANN, PASSWORD).shows(401, MUST_CHANGE);
+        site.enter(ZOE, PASSWORD).shows(200, SIGNED_IN);
+    };
+    for (name, value) in [("pwdReset", "TRUE"), ("krbPasswordExpiration", "20000101000000Z")] {
+        slapd.replace("Ann", name, Some(value));
+        check_refusal();
+        site.enter(ANN, "a guess").shows(401, WRONG);
+        slapd.replace("Ann", name, None);
+        site.enter(ANN, PASSWORD).shows(200, SIGNED_IN);
+    }
+
+    // From here on, only the response to the bind shows the password's state.
+    slapd.modify(
+        "dn: cn=policy,dc=test\nobjectClass: device\nobjectClass: pwdPolicy\n\
+         pwdAttribute: userPassword\npwdMustChange: TRUE\npwdGraceAuthNLimit: 1\n",
+    );
+    slapd.replace("Ann", "pwdPolicySubentry", Some("cn=policy,dc=test"));
+    slapd.replace("Ann", "description", Some("hidden-reset"));
+    slapd.replace("Ann", "pwdReset", Some("TRUE"));
+    check_refusal();
+    slapd.replace("Ann", "userPassword", Some(PASSWORD));
+    slapd.replace("Ann", "pwdReset", None);
+    site.enter(ANN, PASSWORD).shows(200, SIGNED_IN);
+
+    slapd.replace("policy", "pwdMaxAge", Some("1"));
+    wait("the password expires", || site.enter(ANN, PASSWORD).status != 200);
+    assert!(slapd.read("log").matches("err=49").count() <= 2, "the grace login must be refused");
+    check_refusal();
+    site.enter(ANN, "a guess").shows(401, WRONG);
+
+    slapd.replace("policy", "pwdMaxAge", Some("86400"));
+    slapd.replace("policy", "pwdExpireWarning", Some("86400"));
+    site.enter(ANN, PASSWORD).shows(200, SIGNED_IN);
+}
+
+/// P12. OpenLDAP poses as a domain controller, which accepts the previous password for an hour.
+#[test]
+fn what_the_previous_active_directory_password_obtained_ends_after_an_hour() {
+    const NEW: &str = "a new password";
+    let (slapd, smtp) = (Slapd::start(), Smtp::start());
+    let seconds = SystemTime::UNIX_EPOCH.elapsed().expect("a time after 1970").as_secs();
+    let changed = (seconds - 50 * 60 + 11_644_473_600) * 10_000_000;
+    for (name, guid) in [("Ann", "ann"), (ZOE_CN, "zoe")] {
+        slapd.modify(&format!(
+            "dn: cn={name},dc=test\nchangetype: modify\nadd: objectClass\nobjectClass: user\n"
+        ));
+        slapd.replace(name, "objectGUID", Some(guid));
+        slapd.replace(name, "objectCategory", Some("person"));
+        slapd.replace(name, "userAccountControl", Some("512"));
+        slapd.replace(name, "pwdLastSet", Some(&changed.to_string()));
+    }
+    let home = tempfile::tempdir().expect("a folder");
+    let clock = home.path().join("clock");
+    let set_clock = |offset: &str| {
+        fs::write(clock.with_extension("new"), offset).expect("a file");
+        fs::rename(clock.with_extension("new"), &clock).expect("a file");
+    };
+    set_clock("+0");
+    let start = Start { environment: smtp.environment(), ..Start::at(&home.path().join("data")) };
+    let mut settings = settings(&slapd, 0);
+    settings["type"] = "active_directory".into();
+    let mut site = Site::connect(start_with_clock_file(start, &clock), home, &settings);
+
+    slapd.replace(ZOE_CN, "userPassword", Some(NEW));
+    let with_old = site.app_password(ANN, PASSWORD);
+    let with_new = site.app_password(ZOE, NEW);
+    slapd.replace("Ann", "userPassword", Some(NEW));
+    get(&site.server, &with_old, "/users/me", 200);
+    // The rechecks are due after 16 minutes, and overdue after 26.
+    let before = binds(&slapd);
+    set_clock("+20m");
+    let mail = smtp.wait_for(ANN);
+    assert!(mail.subject.contains("app passwords") && mail.body.contains("Phone"), "{}", mail.body);
+    get(&site.server, &with_old, "/users/me", 401);
+    wait("both passwords are checked again", || binds(&slapd) >= before + 4);
+    let afterwards = site.app_password(ANN, NEW);
+
+    // A node that restarts no longer has the password that it must check.
+    let changed = changed + 60 * 60 * 10_000_000;
+    slapd.replace("Ann", "pwdLastSet", Some(&changed.to_string()));
+    get(&site.server, &afterwards, "/users/me", 200);
+    let unconfirmed = site.app_password(ANN, NEW);
+    smtp.wait_for(ANN);
+    let start = Start { environment: smtp.environment(), ..site.server.kill() };
+    set_clock("+90m");
+    site.server = start_with_clock_file(start, &clock);
+    wait("the recheck is overdue", || {
+        let bearer = format!("Bearer {unconfirmed}");
+        let url = format!("{}/api/v1/users/me", site.server.url);
+        send("GET", &url, &[("authorization", bearer.as_str())], "").0 == 401
+    });
+    get(&site.server, &with_new, "/users/me", 200);
+    assert!(smtp.messages().iter().all(|message| message.to != ZOE));
 }

@@ -10,7 +10,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use self::request::Request;
 pub(crate) use self::request::Search;
 pub(crate) use self::response::Entry;
-use self::response::Response;
+use self::response::{Completion, Response};
 use crate::error::ReadError;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -69,6 +69,23 @@ async fn within<T>(
     tokio::time::timeout(limit, work).await.map_err(|_| ReadError::Timeout)?
 }
 
+/// Returns the cookie of an operation that has succeeded.
+fn check(operation: &str, completion: Completion) -> Result<Option<Vec<u8>>, ReadError> {
+    match completion {
+        Completion { code: 0, cookie, .. } => Ok(cookie),
+        Completion { code, text, .. } => {
+            Err(ReadError::Rejected { operation: operation.into(), code, text })
+        }
+    }
+}
+
+fn check_bind(completion: Completion) -> Result<(), ReadError> {
+    if completion.code == INVALID_CREDENTIALS {
+        return Err(ReadError::from_rejected_bind(completion.text));
+    }
+    check("The bind", completion).map(drop)
+}
+
 impl Session {
     pub(crate) fn new(stream: impl Stream + 'static) -> Self {
         Self { stream: Box::new(stream), last_id: 0, received_bytes: 0, has_references: false }
@@ -88,12 +105,19 @@ impl Session {
     }
 
     pub(crate) async fn bind(&mut self, dn: &str, password: &str) -> Result<(), ReadError> {
-        match self.call("The bind", request::bind(dn, password), &mut Vec::new()).await {
-            Err(ReadError::Rejected { code: INVALID_CREDENTIALS, text, .. }) => {
-                Err(ReadError::from_rejected_bind(text))
-            }
-            result => result.map(drop),
-        }
+        check_bind(self.exchange(request::bind(dn, password), &mut Vec::new()).await?)
+    }
+
+    /// Returns the result of a user's bind, and whether the server demands a new password.
+    pub(crate) async fn bind_user(
+        &mut self,
+        dn: &str,
+        password: &str,
+    ) -> Result<(Result<(), ReadError>, bool), ReadError> {
+        let request = request::bind_with_policy(dn, password);
+        let completion = self.exchange(request, &mut Vec::new()).await?;
+        let must_change = completion.must_change_password;
+        Ok((check_bind(completion), must_change))
     }
 
     /// Returns the entries of all pages, or an error. It never returns only some.
@@ -117,6 +141,14 @@ impl Session {
         request: Request,
         entries: &mut Vec<Entry>,
     ) -> Result<Option<Vec<u8>>, ReadError> {
+        check(operation, self.exchange(request, entries).await?)
+    }
+
+    async fn exchange(
+        &mut self,
+        request: Request,
+        entries: &mut Vec<Entry>,
+    ) -> Result<Completion, ReadError> {
         self.last_id += 1;
         let bytes = request::encode(self.last_id, request);
         self.stream.write_all(&bytes).await.map_err(|_| ReadError::Closed)?;
@@ -131,10 +163,7 @@ impl Session {
                     entries.push(entry);
                 }
                 Response::Reference => self.has_references = true,
-                Response::Result { code: 0, cookie, .. } => return Ok(cookie),
-                Response::Result { code, text, .. } => {
-                    return Err(ReadError::Rejected { operation: operation.into(), code, text });
-                }
+                Response::Result(completion) => return Ok(completion),
             }
         }
     }

@@ -5,6 +5,7 @@ use ldap3::Scope;
 use ldap3::asn1::{ASNTag, Boolean, Enumerated, Integer, PL, StructureTag, TagClass, Types, write};
 use ldap3::controls::{PagedResults, RawControl};
 
+use super::response::PASSWORD_POLICY;
 use crate::error::ReadError;
 
 const START_TLS: &str = "1.3.6.1.4.1.1466.20037";
@@ -48,6 +49,14 @@ pub(super) fn start_tls() -> Request {
 pub(super) fn bind(dn: &str, password: &str) -> Request {
     let parts = vec![integer(3), octets(dn), primitive(TagClass::Context, 0, password)];
     vec![constructed(TagClass::Application, 0, parts)]
+}
+
+/// Also asks for the state of the password. A server without a password policy ignores that.
+pub(super) fn bind_with_policy(dn: &str, password: &str) -> Request {
+    let control = sequence(vec![octets(PASSWORD_POLICY)]);
+    let mut request = bind(dn, password);
+    request.push(constructed(TagClass::Context, 0, vec![control]));
+    request
 }
 
 /// Asks for one page, without following aliases and without limits of its own.

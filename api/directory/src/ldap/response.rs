@@ -11,6 +11,16 @@ const REFERENCE: u8 = 0x73;
 const RESULTS: [u8; 3] = [0x61, 0x65, 0x78];
 /// RFC 2696.
 const PAGED_RESULTS: &[u8] = b"1.2.840.113556.1.4.319";
+/// The control of draft-behera-ldap-password-policy.
+pub(super) const PASSWORD_POLICY: &[u8] = b"1.3.6.1.4.1.42.2.27.8.5.1";
+/// The control of draft-vchu-ldap-pwd-policy, which 389 Directory Server sends unasked.
+const PASSWORD_EXPIRED: &[u8] = b"2.16.840.1.113730.3.4.4";
+/// Tags in the value of [`PASSWORD_POLICY`]. `GRACE_LOGINS` is inside a warning.
+const POLICY_WARNING: u8 = 0xa0;
+const POLICY_ERROR: u8 = 0x81;
+const GRACE_LOGINS: u8 = 0x81;
+/// The errors `passwordExpired` and `changeAfterReset`.
+const CHANGE_ERRORS: [u32; 2] = [0, 2];
 const ATTRIBUTES_MAX: usize = 64;
 const VALUES_MAX: usize = 200_000;
 
@@ -50,11 +60,18 @@ pub(crate) enum Response {
     Entry(Entry),
     /// Part of the tree is on another server.
     Reference,
-    Result {
-        code: u32,
-        text: String,
-        cookie: Option<Vec<u8>>,
-    },
+    Result(Completion),
+}
+
+/// The last response to a request.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct Completion {
+    pub(crate) code: u32,
+    pub(crate) text: String,
+    /// For the next page of a search.
+    pub(crate) cookie: Option<Vec<u8>>,
+    /// The password of a bind is expired or temporary. The bind may have succeeded all the same.
+    pub(crate) must_change_password: bool,
 }
 
 /// A series of BER elements.
@@ -109,7 +126,8 @@ pub(crate) fn decode(message: &[u8]) -> Option<(u32, Response)> {
         _ if RESULTS.contains(&tag) => {
             let (code, _matched) = (unsigned(body.content()?)?, body.content()?);
             let text = body.text()?.replace(char::is_control, " ");
-            Response::Result { code, text, cookie: cookie(message)? }
+            let completion = Completion { code, text, ..Completion::default() };
+            Response::Result(with_controls(completion, message)?)
         }
         _ => return None,
     };
@@ -134,15 +152,32 @@ fn entry(mut body: Elements<'_>) -> Option<Entry> {
     Some(entry)
 }
 
-/// Returns `None` if the controls are malformed, and `Some(None)` if none is for paging.
-fn cookie(mut rest: Elements<'_>) -> Option<Option<Vec<u8>>> {
+/// Returns `None` if the controls are malformed.
+fn with_controls(mut completion: Completion, mut rest: Elements<'_>) -> Option<Completion> {
     let controls = if rest.0.is_empty() { Vec::new() } else { rest.list(ATTRIBUTES_MAX)? };
     for mut control in controls.into_iter().map(Elements) {
-        if control.content()? == PAGED_RESULTS {
-            // The value follows an optional criticality.
-            let value = std::iter::from_fn(|| control.content()).last()?;
-            return Some(Some(Elements(value).list(2)?.get(1)?.to_vec()));
+        let name = control.content()?;
+        // The value follows an optional criticality.
+        let value = std::iter::from_fn(|| control.content()).last();
+        match name {
+            PAGED_RESULTS => completion.cookie = Some(Elements(value?).list(2)?.get(1)?.to_vec()),
+            PASSWORD_EXPIRED => completion.must_change_password = true,
+            PASSWORD_POLICY => {
+                completion.must_change_password |= value.is_some_and(demands_change);
+            }
+            _ => {}
         }
     }
-    Some(None)
+    Some(completion)
+}
+
+/// Returns whether a password policy's response says that the password is expired or temporary.
+fn demands_change(value: &[u8]) -> bool {
+    let mut fields = Elements(Elements(value).content().unwrap_or_default());
+    std::iter::from_fn(|| fields.tagged()).any(|(tag, content)| match tag {
+        // Grace logins exist so that an expired password can be changed.
+        POLICY_WARNING => content.first() == Some(&GRACE_LOGINS),
+        POLICY_ERROR => unsigned(content).is_some_and(|error| CHANGE_ERRORS.contains(&error)),
+        _ => false,
+    })
 }

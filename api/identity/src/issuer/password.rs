@@ -40,7 +40,7 @@ pub enum SignInError {
     ProviderRequired,
     #[error("cannot be checked, because your organization's directory is not available")]
     DirectoryUnavailable,
-    #[error("has expired; change it in your organization's directory")]
+    #[error("is temporary or has expired; change it in your organization's directory")]
     DirectoryPasswordExpired,
     #[error(transparent)]
     Op(#[from] OpError),
@@ -286,15 +286,17 @@ impl OwnIssuer {
             };
             let user = (tenant, user);
             match verdict {
-                PasswordVerdict::Right(stamp) => match Box::pin(accept(ops, user, &status, client))
-                    .await?
-                {
-                    None if entry.is_some() => {
-                        return Ok((Box::pin(note_stamp(ops, user, row, stamp)).await?, status));
+                PasswordVerdict::Right(stamp) => {
+                    if let Some(why) = Box::pin(accept(ops, user, &status, client)).await? {
+                        (refused, has_match) = (why, true);
+                    } else if let Some(entry) = &entry {
+                        let known = Box::pin(note_stamp(ops, user, row, stamp)).await?;
+                        Box::pin(self.schedule_recheck(user, entry, password, stamp)).await?;
+                        return Ok((known, status));
+                    } else {
+                        return Ok((KnownPassword { user, phc: row.phc }, status));
                     }
-                    None => return Ok((KnownPassword { user, phc: row.phc }, status)),
-                    Some(why) => (refused, has_match) = (why, true),
-                },
+                }
                 PasswordVerdict::Wrong => wrong.push(user),
                 PasswordVerdict::Expired => refused = SignInError::DirectoryPasswordExpired,
                 PasswordVerdict::Unavailable => refused = SignInError::DirectoryUnavailable,
@@ -308,6 +310,18 @@ impl OwnIssuer {
             self.attempts.record_failure(&email, ops.world.wall());
         }
         Err(refused)
+    }
+
+    /// Must follow [`note_stamp`], because a new stamp cancels the user's rechecks.
+    async fn schedule_recheck(
+        &self,
+        user: (TenantId, UserId),
+        entry: &[u8],
+        password: &str,
+        stamp: Option<PasswordStamp>,
+    ) -> Result<(), OpError> {
+        let (Some(directory), Some(stamp)) = (&self.directory, stamp) else { return Ok(()) };
+        directory.schedule_recheck(user, entry, password, stamp).await
     }
 
     /// `typed_email` is the address of a user who is not signed in to this tenant yet.

@@ -180,7 +180,9 @@ fn reject_password(error: SignInError, form: &Submission) -> Result<Progress, Op
             (StatusCode::SERVICE_UNAVAILABLE, message.to_owned())
         }
         SignInError::DirectoryPasswordExpired => {
-            let message = tr("Your work password has expired. Change it, then sign in again.");
+            let message = tr(
+                "Your work password is temporary or has expired. Change it, then sign in again.",
+            );
             (StatusCode::UNAUTHORIZED, message.to_owned())
         }
         SignInError::SourceInactive => {

@@ -74,7 +74,13 @@ fn problem((name, problem): (String, Problem)) -> DirectorySyncProblem {
     let message = match problem {
         Problem::NoEmail => "The entry has no e-mail address. Add one, or filter the entry out.",
         Problem::EmailTaken => {
-            "Another entry or account has this e-mail address. Change one of the two."
+            "Another entry or account has this e-mail address. Change one of the two. If the \
+             account is a former user's, off-board and delete that user."
+        }
+        Problem::EmailOfGuest => {
+            "The user keeps their old address, because a guest has this one. Remove the guest \
+             under Guests in the console, and sync again. What was shared with the guest must \
+             then be shared with the user."
         }
         Problem::NameTaken => {
             "Another group has this name. Rename one of the two, or link existing groups."

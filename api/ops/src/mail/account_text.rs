@@ -1,4 +1,4 @@
-//! The messages that carry an account's code or link.
+//! The messages about an account: its codes, links and revoked app passwords.
 
 use api_language::fill;
 use raft_meta::table::account_code::{AccountMail, CODE_LIFETIME};
@@ -28,6 +28,11 @@ pub(super) fn render(context: &MailContext, mail: &AccountMail) -> Letter {
             language.tr("Welcome to ScaiDrive"),
             language.tr("You have an account at {name}, for storing and sharing files."),
             language.tr("You have an account for storing and sharing files."),
+        ),
+        AccountMail::AppPasswordsRevoked { .. } => (
+            language.tr("Your ScaiDrive app passwords no longer work"),
+            language.tr("These app passwords were revoked after your password at {name} changed:"),
+            language.tr("These app passwords were revoked after your password changed:"),
         ),
     };
     let reason = Block::Text(match &context.company {
@@ -59,6 +64,29 @@ pub(super) fn render(context: &MailContext, mail: &AccountMail) -> Letter {
                 context.url("/"),
             ),
         ],
+        AccountMail::AppPasswordsRevoked { names, total, .. } => {
+            [reason].into_iter().chain(revocation_blocks(context, names, *total)).collect()
+        }
     };
     Letter { subject: subject.to_owned(), blocks }
+}
+
+fn revocation_blocks(context: &MailContext, names: &[String], total: u32) -> [Block; 4] {
+    let language = context.language;
+    let mut list: Vec<_> = names.iter().map(|name| quoted(language, name)).collect();
+    let omitted = (total as usize).saturating_sub(names.len());
+    if omitted > 0 {
+        list.push(language.tr_with("and {count} more", &[("count", &omitted)]));
+    }
+    let advice = language.tr(
+        "The apps that used them can no longer reach your files. Sign in again in each app, or \
+         create a new app password for it.",
+    );
+    let warning = language.tr("If you did not expect this, contact your administrator.");
+    [
+        Block::List(list),
+        Block::Text(advice.to_owned()),
+        Block::Button(language.tr("Open ScaiDrive"), context.url("/account")),
+        Block::Note(warning.to_owned()),
+    ]
 }

@@ -5,6 +5,7 @@ use node_base::{Role, TenantId, Timestamp, UserId};
 use raft_meta::outcome::QuotaLevel;
 use raft_meta::query::brand::{self, Brand};
 use raft_meta::query::grant::{self, Invitee};
+use raft_meta::query::source::{has_left, undecided_in};
 use raft_meta::query::{mail_details, notice, people};
 use raft_meta::table::budget::{BudgetKind, Period};
 use raft_meta::table::mail::{MailContent, QueuedMail, UsageWarning};
@@ -15,6 +16,9 @@ use super::{OutgoingMail, account_text, html, link_text, notice_text};
 use crate::accounts::guest_sign_in_path;
 use crate::call::Ops;
 use crate::error::OpError;
+
+/// The paused integrations that a message names. It counts the rest.
+const PAUSED_NAMES_MAX: usize = 20;
 
 /// All of a message except its letter.
 struct Envelope {
@@ -107,7 +111,7 @@ pub(super) fn compose(
     } else {
         let recipient = (tenant, row.mail.to.as_str());
         let envelope = Envelope::read(tables, recipient, sender, language, public_url)?;
-        (write_letter(tables, recipient, &envelope.context, content)?, envelope)
+        (write_letter(tables, now, recipient, &envelope.context, content)?, envelope)
     };
     Ok(letter.map(|letter| envelope.into_mail(letter, row.message_id, row.created_at)))
 }
@@ -136,6 +140,7 @@ pub(super) async fn test_mail(
 
 fn write_letter(
     tables: &dyn Reader,
+    now: Timestamp,
     (tenant, to): (TenantId, &str),
     context: &MailContext,
     content: &MailContent,
@@ -174,6 +179,9 @@ fn write_letter(
             blocks.push(Block::Note(end));
             Some(Letter { subject: fill(subject, &[("who", &who), ("share", &share)]), blocks })
         }
+        MailContent::IntegrationsPaused { source } => {
+            pause_warning(tables, now, (tenant, to), context, source)?
+        }
         MailContent::QuotaWarning(warning) => Some(quota_warning(context, warning)),
         MailContent::BudgetWarning { warning, kind, period, resets_at } => {
             Some(budget_warning(context, warning, (*kind, *period, *resets_at)))
@@ -206,6 +214,47 @@ fn describe_role(language: Language, role: Role) -> &'static str {
         Role::Contributor => language.tr("You will be able to view, add and change its files."),
         _ => language.tr("You will be able to manage its files and members."),
     }
+}
+
+/// Returns `None` if nothing is paused any more, or the recipient has lost the role.
+fn pause_warning(
+    tables: &dyn Reader,
+    now: Timestamp,
+    (tenant, to): (TenantId, &str),
+    context: &MailContext,
+    source: &String,
+) -> Result<Option<Letter>, TableError> {
+    let recipient = people::user_by_email(tables, tenant, to)?;
+    let mut paused = undecided_in(tables, now, tenant, false)?;
+    paused.retain(|it| it.is_paused && it.belonging.is_unattended() && it.sources.contains(source));
+    if paused.is_empty()
+        || recipient.is_none_or(|(_, row)| row.admin_role.is_none() || has_left(&row))
+    {
+        return Ok(None);
+    }
+    let language = context.language;
+    let named = paused.iter().take(PAUSED_NAMES_MAX);
+    let mut list: Vec<_> = named.map(|it| quoted(language, &it.summary.name)).collect();
+    let omitted = paused.len() - list.len();
+    if omitted > 0 {
+        list.push(language.tr_with("and {count} more", &[("count", &omitted)]));
+    }
+    let cause = language.tr_with(
+        "{who} is no longer active, or no longer an administrator. These connectors, keys or other \
+         integrations depend on that account, and have stopped:",
+        &[("who", &line(source))],
+    );
+    let advice = language.tr("To resume them, check where they send data, and adopt them.");
+    let blocks = vec![
+        Block::Text(cause),
+        Block::List(list),
+        Block::Text(advice.to_owned()),
+        Block::Button(language.tr("Open ScaiDrive"), context.url("/admin/offboarding")),
+    ];
+    Ok(Some(Letter {
+        subject: language.tr("ScaiDrive has paused integrations").to_owned(),
+        blocks,
+    }))
 }
 
 fn quota_warning(context: &MailContext, warning: &UsageWarning) -> Letter {

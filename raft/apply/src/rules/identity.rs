@@ -7,7 +7,6 @@ use node_base::{CredentialId, Duration, Sha256, TenantId, UserId, feature};
 use raft_meta::query::{self, directory_sign_in};
 use raft_schema::command::IdentityCommand;
 use raft_schema::command::audit::Origin;
-use raft_schema::command::directory_sync::PasswordStamp;
 use raft_schema::outcome::{CommandOutput, Expired, Refusal, ResourceKind};
 use raft_schema::table::audit::Category;
 use raft_schema::table::belonging::Belonging;
@@ -119,47 +118,7 @@ pub(super) fn accepted_password(
     Ok(Password { failures: 0, failed_at: None, ..row })
 }
 
-/// A change ends the sessions, the app passwords and a disabled local password. Any change may be a
-/// reset after a theft: a directory marks a reset at most until the user chooses a password.
-pub(super) fn note_password_stamp(
-    txn: &mut Txn<'_>,
-    key: (TenantId, UserId),
-    old_phc: &str,
-    stamp: Option<PasswordStamp>,
-) -> Result<(), Abort> {
-    let phc = directory_sign_in::stamped_phc(old_phc, stamp);
-    let Some(row) = directory_sign_in::usable_password(txn.reader(), key)? else { return Ok(()) };
-    let stored = if row.is_in_directory() { row.phc.as_str() } else { DIRECTORY_PHC };
-    if stored != old_phc || phc == old_phc || !directory_sign_in::applies_to(txn.reader(), key)? {
-        return Ok(());
-    }
-    let is_first = old_phc == DIRECTORY_PHC;
-    let is_changed = if is_first {
-        directory_sign_in::enabled_at(txn.reader(), key.0)?
-            .is_some_and(|time| directory_sign_in::is_changed_since(stamp, time))
-    } else {
-        // A first stamp may only have become readable. The row has the time of the first sign-in.
-        old_phc != directory_sign_in::stamped_phc(DIRECTORY_PHC, None)
-            || directory_sign_in::is_changed_since(stamp, row.changed_at)
-    };
-    if is_changed {
-        credential::revoke_app_passwords(txn, key.0, key.1)?;
-    }
-    // A new row would count as a use of the directory's password, which outlasts a promotion.
-    if !table::has::<Passwords>(txn.reader(), &key)? {
-        return Ok(());
-    }
-    if row.is_in_directory() && (is_first || !is_changed) {
-        let row = Password { phc, changed_at: txn.now, ..row };
-        return Ok(table::put::<Passwords>(txn.tables, &key, &row)?);
-    }
-    if !is_changed {
-        return Ok(());
-    }
-    store_password(txn, key, &phc).map(drop)
-}
-
-fn store_password(
+pub(super) fn store_password(
     txn: &mut Txn<'_>,
     (tenant, id): (TenantId, UserId),
     phc: &str,

@@ -7,7 +7,7 @@ use raft_schema::table;
 use raft_schema::table::account_code::AccountKey;
 use raft_schema::table::account_link::AccountLinks;
 use raft_schema::table::credential::{CredentialKind, Credentials};
-use raft_schema::table::directory_sync::{DirectorySignIns, DirectoryUsers};
+use raft_schema::table::directory_sync::{DirectorySignIns, DirectoryUsers, PasswordRechecks};
 use raft_schema::table::identity::{DIRECTORY_PHC, Password, Passwords};
 use raft_schema::table::offboarding::Offboardings;
 use raft_schema::table::people::{AdminRole, ProvisioningSource, UserStatus, Users};
@@ -15,7 +15,9 @@ use raft_schema::table::provisioning::UserProfiles;
 use raft_schema::tables::{Reader, TableError};
 
 /// How far a directory's clock may be behind. Kerberos allows as much.
-const SKEW_MAX: Duration = Duration::from_secs(300);
+pub const SKEW_MAX: Duration = Duration::from_secs(300);
+/// No recheck waits this long, unless the clock was ahead when it began.
+pub const RECHECK_WAIT_MAX: Duration = Duration::from_secs(2 * 3_600);
 /// Why such a user gets no password here.
 pub const MANAGED_RULE: &str = "signs in with the directory's password; change it in the directory";
 
@@ -83,10 +85,32 @@ pub fn usable_password(
 /// bind account may not read, so a stamp that disappears is no change.
 pub fn stamped_phc(old_phc: &str, stamp: Option<PasswordStamp>) -> String {
     match stamp {
-        Some(stamp) => format!("{DIRECTORY_PHC}${}", stamp.changed_at.millis()),
+        Some(stamp) => {
+            let phc = format!("{DIRECTORY_PHC}${}", stamp.changed_at.millis());
+            if without_recheck(old_phc) == phc { old_phc.to_owned() } else { phc }
+        }
         None if old_phc == DIRECTORY_PHC => format!("{DIRECTORY_PHC}$"),
         None => old_phc.to_owned(),
     }
+}
+
+/// Returns what replaces `old_phc` when a recheck fails at this log index.
+pub fn rechecked_phc(old_phc: &str, index: u64) -> String {
+    format!("{}#{index}", without_recheck(old_phc))
+}
+
+fn without_recheck(phc: &str) -> &str {
+    phc.split_once('#').map_or(phc, |(stamped, _)| stamped)
+}
+
+/// Returns the rechecks that no node has finished in time, each with its user.
+pub fn overdue_rechecks(
+    tables: &dyn Reader,
+    now: Timestamp,
+) -> Result<Vec<(AccountKey, u64)>, TableError> {
+    let mut rows = table::all::<PasswordRechecks>(tables, &())?;
+    rows.retain(|(_, deadline)| *deadline <= now || deadline.since(now) > RECHECK_WAIT_MAX);
+    Ok(rows.into_iter().map(|((tenant, user, id), _)| ((tenant, user), id)).collect())
 }
 
 /// Returns whether the directory's password may have been set after this time.

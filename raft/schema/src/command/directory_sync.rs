@@ -66,6 +66,12 @@ commands! {
             old_phc: String,
             stamp: Option<PasswordStamp>,
         } -> (), feature_level 5, by Node, escalates_to Nothing, tenant_alive ViaRows;
+        /// Records that the directory has accepted a password that may be the previous one.
+        BeginRecheck { user: (TenantId, UserId), id: u64, deadline: Timestamp }
+            -> (), feature_level 6, by Node, escalates_to Nothing, tenant_alive ViaRows;
+        /// Unless the password is confirmed, ends the user's sessions and app passwords.
+        FinishRecheck { user: (TenantId, UserId), id: u64, is_confirmed: bool }
+            -> (), feature_level 6, by Node, escalates_to Nothing, tenant_alive ViaRows;
     }
 }
 

@@ -87,6 +87,13 @@ pub enum AccountMail {
         has_password: bool,
         expires_at: Timestamp,
     },
+    /// Needs `feature::REVOCATION_MAIL`.
+    AppPasswordsRevoked {
+        user: UserId,
+        /// Only the first few.
+        names: Vec<String>,
+        total: u32,
+    },
 }
 
 impl AccountMail {
@@ -95,6 +102,7 @@ impl AccountMail {
         match self {
             Self::Code { .. } => 0,
             Self::Welcome { .. } => 4,
+            Self::AppPasswordsRevoked { .. } => 5,
         }
     }
 
@@ -102,6 +110,7 @@ impl AccountMail {
         match self {
             Self::Code { .. } => now.after(CODE_LIFETIME),
             Self::Welcome { expires_at, .. } => *expires_at,
+            Self::AppPasswordsRevoked { .. } => Timestamp::MAX,
         }
     }
 }

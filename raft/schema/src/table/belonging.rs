@@ -103,6 +103,17 @@ pub enum Belonging {
 }
 
 impl Belonging {
+    /// Returns whether it can pause and runs unattended, so that no user would notice that.
+    pub const fn is_unattended(self) -> bool {
+        matches!(
+            self,
+            Self::Credential(..)
+                | Self::Webhook(_)
+                | Self::Connector(_)
+                | Self::EmbeddingProvider(_)
+        )
+    }
+
     /// Returns whether it stops while a sponsor is inactive. Stopping the others would lock users
     /// out, keep leavers in, or leave the data unprotected.
     pub const fn can_pause(self) -> bool {

@@ -5,7 +5,7 @@
 use node_base::{GroupId, Sha256, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
-use super::people::Groups;
+use super::people::{Groups, Users};
 use super::tables;
 use crate::secret::SealedSecret;
 
@@ -43,6 +43,10 @@ tables! {
     /// The directories whose URL a super administrator has allowed to be on a private network.
     PrivateDirectories(941, "private_directories"): (TenantId,) => (),
         owner Tenant, tenant_archive Omitted, where child_of Directories[0];
+    /// The accepted passwords that may be a user's previous one, by a random id. The row is the
+    /// time at which the user is signed out, unless the directory has confirmed the password.
+    PasswordRechecks(942, "password_rechecks"): (TenantId, UserId, u64) => Timestamp,
+        owner Tenant, tenant_archive Exported, where deleted_with Users[0, 1];
 }
 
 /// The changes in one list. It counts the rest.
@@ -160,6 +164,8 @@ pub enum Problem {
     NewId,
     /// An ACL has no room for the deny entries that a user keeps from a group. From level 5.
     AclFull,
+    /// A guest has a user's new address. From `feature::GUEST_ADDRESS_REPORTS`.
+    EmailOfGuest,
 }
 
 /// What identifies an entry of the directory. Only the GUID never changes.

@@ -25,7 +25,8 @@ tables! {
 }
 
 /// Takes the place of the hash when a directory checks the password. It matches no password.
-/// From the first sign-in on, `$` and the directory's stamp of that password follow.
+/// From the first sign-in on, `$` and the directory's stamp of that password follow. A failed
+/// recheck appends `#` and its log index, which ends the sign-ins that are in progress.
 pub const DIRECTORY_PHC: &str = "$directory";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -88,6 +88,11 @@ pub enum MailContent {
     },
     /// Needs `feature::MAIL_DETAILS`.
     LinkSummary(LinkSummary),
+    /// What a user has set up is paused. Needs `feature::PAUSE_MAIL`.
+    IntegrationsPaused {
+        /// The user's address.
+        source: String,
+    },
 }
 
 /// The uploads or downloads that followed a notification too closely to get their own.
@@ -136,7 +141,9 @@ impl MailContent {
             Self::LinkActivity { .. } | Self::LinkSummary(_) => 1,
             Self::Invitation { .. } => 2,
             Self::Notice(mail) => mail.notices.mail_class(),
-            Self::QuotaWarning(_) | Self::BudgetWarning { .. } => 3,
+            Self::QuotaWarning(_)
+            | Self::BudgetWarning { .. }
+            | Self::IntegrationsPaused { .. } => 3,
         }
     }
 
@@ -161,7 +168,8 @@ impl MailContent {
             | Self::LinkedItem { .. }
             | Self::LinkSummary(_)
             | Self::QuotaWarning(_)
-            | Self::BudgetWarning { .. } => latest,
+            | Self::BudgetWarning { .. }
+            | Self::IntegrationsPaused { .. } => latest,
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::Read;
 
+use api_charset::DecodedNames;
 use api_ops::meta::command::account::{ImportRow, ROW_GROUPS_MAX};
 use node_base::limits;
 
@@ -65,8 +66,9 @@ impl Record {
 pub fn parse(content: &[u8]) -> Result<UserFile, String> {
     let is_workbook =
         content.starts_with(b"PK\x03\x04") || content.starts_with(b"\xd0\xcf\x11\xe0");
-    let text = api_charset::decode(content, None).filter(|_| !is_workbook);
-    let text = text.ok_or("The file is not text. In your spreadsheet, save it as CSV.")?;
+    let decoded = api_charset::decode_names(content).filter(|_| !is_workbook);
+    let DecodedNames { text, is_ambiguous } =
+        decoded.ok_or("The file is not text. In your spreadsheet, save it as CSV.")?;
     let text = text.trim_start_matches('\u{feff}').trim_end_matches(['\0', '\x1a']);
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     // Of equally good separators, the last one wins.
@@ -97,7 +99,7 @@ pub fn parse(content: &[u8]) -> Result<UserFile, String> {
         if rows.len() == ROWS_MAX {
             return Err(format!("The file has more than {ROWS_MAX} rows. Import it in parts."));
         }
-        let row = Cells { columns: &columns, record: &record }.read();
+        let row = Cells { columns: &columns, record: &record, is_ambiguous }.read();
         push(&mut rows, &mut by_address, row);
     }
     if rows.is_empty() {
@@ -210,6 +212,14 @@ fn is_placeholder(text: &str) -> bool {
     WORDS.iter().any(|other| word.eq_ignore_ascii_case(other))
 }
 
+/// The first part of a distinguished name cannot stand in for it: groups in different parts of a
+/// directory can have the same one.
+fn has_distinguished_name(list: &str) -> bool {
+    const TYPES: [&str; 8] = ["cn", "ou", "dc", "o", "c", "l", "st", "uid"];
+    let mut parts = list.split(',').skip(1).filter_map(|part| part.split_once('='));
+    parts.any(|(name, _)| TYPES.iter().any(|known| name.trim().eq_ignore_ascii_case(known)))
+}
+
 /// Keeps one group beyond the limit, so that the row is refused and not cut short.
 fn add_groups<'a>(groups: &mut Vec<String>, names: impl Iterator<Item = &'a str>) {
     for name in names.map(one_line).filter(|name| !is_placeholder(name)) {
@@ -224,6 +234,8 @@ fn add_groups<'a>(groups: &mut Vec<String>, names: impl Iterator<Item = &'a str>
 struct Cells<'a> {
     columns: &'a [Option<Column>],
     record: &'a Record,
+    /// Whether the file's encoding is in doubt.
+    is_ambiguous: bool,
 }
 
 impl Cells<'_> {
@@ -276,6 +288,13 @@ impl Cells<'_> {
         };
         add_groups(&mut row.groups, self.all(Column::Group));
         for list in self.all(Column::Groups) {
+            if has_distinguished_name(list) {
+                return Err(format!(
+                    "\"{}\" is a directory's distinguished name; write only the group's name, such \
+                     as Sales for CN=Sales,OU=Groups",
+                    shorten(list)
+                ));
+            }
             // A list with another separator keeps the commas in its names.
             let signs: &[char] =
                 if list.contains([';', '|', '\n']) { &[';', '|', '\n'] } else { &[','] };
@@ -290,6 +309,13 @@ impl Cells<'_> {
             if text.contains(char::REPLACEMENT_CHARACTER) {
                 let text = shorten(text);
                 return Err(format!("\"{text}\" has a damaged character; save the file as UTF-8"));
+            }
+            if self.is_ambiguous && !text.is_ascii() {
+                return Err(format!(
+                    "\"{}\" may be misread, because the file's encoding is unclear; save the file \
+                     as UTF-8",
+                    shorten(text)
+                ));
             }
             if text.len() > limits::DISPLAY_NAME_MAX {
                 let (text, max) = (shorten(text), limits::DISPLAY_NAME_MAX);

@@ -17,13 +17,14 @@ use raft_schema::table::belonging::{
     Belonging, ClusterSponsors, Disposition, InactiveSources, Sponsors, former_staff,
 };
 use raft_schema::table::directory_sync::DirectoryStates;
+use raft_schema::table::mail::MailContent;
 use raft_schema::table::people::{AdminRole, Tenant, Tenants, User, UserStatus, Users};
 use raft_schema::tables::TableError;
 use raft_schema::{field, table};
 
 use super::{ALL, LISTED_MAX, PASSWORDS_MAX, disable, payload, replace_sponsor, sponsor};
 use crate::rules::audit::{self, Draft};
-use crate::rules::{Abort, Txn, authorize, connector, vectorization, webhook};
+use crate::rules::{Abort, Txn, authorize, connector, mail, vectorization, webhook};
 
 /// Stores a user whose status or role may have changed, which pauses or resumes their belongings.
 pub(in crate::rules) fn put_user(
@@ -47,8 +48,14 @@ pub(in crate::rules) fn put_user(
         require_own_password(txn, key.1)?;
     }
     set_inactive(txn, key, has_left.then_some(&new.email))?;
-    if !has_left && old.admin_role.is_some() && new.admin_role.is_none() {
+    let is_demoted = old.admin_role.is_some() && new.admin_role.is_none();
+    if !has_left && is_demoted {
         end_role(txn, key, &new.email)?;
+    }
+    // An off-boarding suspends and demotes at once. Its preview has shown what it pauses.
+    let is_offboarded = is_demoted && new.status == UserStatus::Suspended;
+    if !query::has_left(&old) && (has_left || is_demoted) && !is_offboarded {
+        announce_pause(txn, key, &new.email)?;
     }
     // Only administrators set anything up in other tenants, and only a higher role reaches them.
     let partner = Some(AdminRole::PartnerAdmin);
@@ -62,6 +69,22 @@ pub(in crate::rules) fn put_user(
         && !transfer::is_suspended(txn.reader(), key.0)?
     {
         resume_everywhere(txn, key.1)?;
+    }
+    Ok(())
+}
+
+fn announce_pause(
+    txn: &mut Txn<'_>,
+    (tenant, user): (TenantId, UserId),
+    address: &str,
+) -> Result<(), TableError> {
+    if txn.level()? < feature::PAUSE_MAIL {
+        return Ok(());
+    }
+    let rows = table::all::<Sponsors>(txn.reader(), &(tenant,))?;
+    if rows.iter().any(|(key, sponsors)| key.1.is_unattended() && sponsors.contains(&user)) {
+        let content = MailContent::IntegrationsPaused { source: address.to_owned() };
+        mail::notify_administrators(txn, tenant, &content)?;
     }
     Ok(())
 }

@@ -15,23 +15,28 @@ use raft_meta::query::credential::{check_root, require_sign_in};
 use raft_schema::caller::{Scope, Scopes, TokenLimit};
 use raft_schema::command::credential::{CredentialCommand, NewCredential};
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
+use raft_schema::table::account_code::AccountMail;
 use raft_schema::table::audit::Category;
 use raft_schema::table::belonging::Belonging;
 use raft_schema::table::credential::{
     Credential, CredentialKey, CredentialKind, CredentialUserNames, CredentialUses, Credentials,
     CredentialsByDigest,
 };
+use raft_schema::table::mail::{Mail, MailContent};
+use raft_schema::table::people::Users;
 use raft_schema::tables::TableError;
 use raft_schema::{field, table};
 
 use super::audit::{self, Draft};
 use super::people::user;
-use super::{Abort, Txn, belonging, session};
+use super::{Abort, Txn, belonging, mail, session};
 
 pub(super) use account::replace_tenant_key;
 
 /// The credentials of one user or service account.
 const CREDENTIALS_MAX: usize = 200;
+/// The revoked app passwords that a message names. It counts the rest.
+const MAILED_NAMES_MAX: usize = 20;
 
 pub(crate) fn run(txn: &mut Txn<'_>, command: &CredentialCommand) -> Result<CommandOutput, Abort> {
     match command {
@@ -216,16 +221,31 @@ fn scope_list(scopes: Scopes) -> String {
     scopes.iter().map(Scope::name).collect::<Vec<_>>().join(" ")
 }
 
-/// Revokes a user's app passwords, which anyone with the old password could have created.
+/// Revokes a user's app passwords, which anyone with the old password could have created. The user
+/// gets a list by mail, because the apps that used them often stop without a message.
 pub(crate) fn revoke_app_passwords(
     txn: &mut Txn<'_>,
     tenant: TenantId,
     user: UserId,
 ) -> Result<(), Abort> {
+    let mut names = Vec::new();
     for (key, row) in table::all::<Credentials>(txn.reader(), &(tenant, user))? {
         if row.kind == CredentialKind::AppPassword {
+            if row.expires_at.is_none_or(|end| txn.now < end) {
+                names.push(row.name.clone());
+            }
             remove(txn, key, row)?;
         }
+    }
+    if names.is_empty() || txn.level()? < feature::REVOCATION_MAIL {
+        return Ok(());
+    }
+    let owner = table::get::<Users>(txn.reader(), &(tenant, user))?;
+    if let Some(owner) = owner.filter(mail::is_reachable) {
+        let total = names.len() as u32;
+        names.truncate(MAILED_NAMES_MAX);
+        let content = MailContent::Account(AccountMail::AppPasswordsRevoked { user, names, total });
+        mail::enqueue(txn, tenant, None, Mail { to: owner.email, content })?;
     }
     Ok(())
 }

@@ -228,6 +228,21 @@ pub(crate) fn warn(
     Ok(())
 }
 
+/// Queues a message for each of the tenant's administrators.
+pub(crate) fn notify_administrators(
+    txn: &mut Txn<'_>,
+    tenant: TenantId,
+    content: &MailContent,
+) -> Result<(), TableError> {
+    if !query::mail::is_configured(txn.reader())? {
+        return Ok(());
+    }
+    for (_, to) in administrators(txn.reader(), &[tenant], AdminRole::TenantAdmin)? {
+        enqueue(txn, tenant, None, Mail { to, content: content.clone() })?;
+    }
+    Ok(())
+}
+
 /// A user's own limit and a share's go to that user or owner; all others go to administrators.
 fn recipients(
     tables: &dyn Reader,
@@ -255,7 +270,7 @@ fn recipients(
     }
 }
 
-fn is_reachable(user: &User) -> bool {
+pub(super) fn is_reachable(user: &User) -> bool {
     matches!(user.status, UserStatus::Active | UserStatus::Pending)
 }
 

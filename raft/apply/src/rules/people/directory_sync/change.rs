@@ -1,7 +1,7 @@
 //! Applies one user or group change from an LDAP sync, with the rules of SCIM provisioning.
 
 use node_base::plant::{self, Bug};
-use node_base::{GroupId, TenantId, UserId, limits};
+use node_base::{GroupId, TenantId, UserId, feature, limits};
 use raft_schema::command::directory_sync::Change;
 use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table::audit::Category;
@@ -36,6 +36,9 @@ pub(super) fn apply(
             // An administrator has deleted it since the sync read it.
             Err(Refusal::NotFound(_)) => return Ok(()),
             Err(Refusal::RoleMissing) => Problem::ProtectedAccount,
+            Err(Refusal::AlreadyExists) if is_blocked_by_guest(txn, tenant, change)? => {
+                Problem::EmailOfGuest
+            }
             Err(Refusal::AlreadyExists) => Problem::EmailTaken,
             Err(Refusal::NameConflict { .. }) => Problem::NameTaken,
             Err(_) if matches!(change, Change::SetMember { .. }) => Problem::TooManyGroups,
@@ -60,6 +63,18 @@ pub(super) fn apply(
         }
     }
     Ok(())
+}
+
+/// A new user takes a guest's place, but an existing one cannot.
+fn is_blocked_by_guest(
+    txn: &Txn<'_>,
+    tenant: TenantId,
+    change: &Change,
+) -> Result<bool, TableError> {
+    let Change::UpdateUser { email, .. } = change else { return Ok(false) };
+    let holder = raft_meta::query::people::user_by_email(txn.reader(), tenant, email)?;
+    Ok(txn.level()? >= feature::GUEST_ADDRESS_REPORTS
+        && holder.is_some_and(|(_, row)| row.is_guest()))
 }
 
 fn make(

@@ -5,6 +5,9 @@ mod access;
 mod change;
 mod links;
 mod lists;
+#[cfg(test)]
+mod password_tests;
+mod passwords;
 mod review;
 #[cfg(test)]
 mod tests;
@@ -18,14 +21,14 @@ use raft_schema::secret::SealedSecret;
 use raft_schema::table::audit::Category;
 use raft_schema::table::directory_sync::{
     ChangeList, Directories, Directory, DirectoryListPages, DirectorySettings, DirectoryStates,
-    ListKind, ReadSummary, RefusedRelinks, SyncMode, SyncReport, SyncState,
+    ListKind, PasswordRechecks, ReadSummary, RefusedRelinks, SyncMode, SyncReport, SyncState,
 };
 use raft_schema::table::people::AdminRole;
 use raft_schema::table::restore::Integration;
 use raft_schema::{field, table};
 
 use crate::rules::audit::{self, Draft};
-use crate::rules::{Abort, Txn, authorize, identity};
+use crate::rules::{Abort, Txn, authorize};
 
 const SETTING_BYTES_MAX: usize = 2_048;
 const CERTIFICATE_BYTES_MAX: usize = 32 << 10;
@@ -52,7 +55,14 @@ pub(crate) fn run(
             access::set_sign_in(txn, *is_enabled)?;
         }
         DirectorySyncCommand::NotePasswordStamp { user, old_phc, stamp } => {
-            identity::note_password_stamp(txn, *user, old_phc, *stamp)?;
+            passwords::note_password_stamp(txn, *user, old_phc, *stamp)?;
+        }
+        DirectorySyncCommand::BeginRecheck { user: (tenant, user), id, deadline } => {
+            super::user::load(txn, *tenant, *user)?;
+            table::put::<PasswordRechecks>(txn.tables, &(*tenant, *user, *id), deadline)?;
+        }
+        DirectorySyncCommand::FinishRecheck { user, id, is_confirmed } => {
+            passwords::finish_recheck(txn, *user, *id, *is_confirmed)?;
         }
         DirectorySyncCommand::Remove {} => remove(txn)?,
         DirectorySyncCommand::Request { mode } => {

@@ -19,7 +19,7 @@ use raft_schema::table::people::{AdminRole, GroupMembers};
 
 use crate::fixture::Fixture;
 
-fn configure(fixture: &mut Fixture, has_password: bool) {
+pub(super) fn configure(fixture: &mut Fixture, has_password: bool) {
     let [url, bind_dn, base_dn] = ["ldaps://dc.test", "cn=sync", "dc=test"].map(String::from);
     let settings =
         DirectorySettings { url, bind_dn, base_dn, interval_minutes: 60, ..Default::default() };
@@ -30,12 +30,12 @@ fn configure(fixture: &mut Fixture, has_password: bool) {
     fixture.run(fixture.root, command.into_command()).unwrap();
 }
 
-fn begin(fixture: &mut Fixture) -> u64 {
+pub(super) fn begin(fixture: &mut Fixture) -> u64 {
     fixture.run_node(Begin { tenant: fixture.tenant }.into_command()).unwrap();
     fixture.index
 }
 
-fn apply(fixture: &mut Fixture, run: u64, changes: Vec<Change>) -> Outcome {
+pub(super) fn apply(fixture: &mut Fixture, run: u64, changes: Vec<Change>) -> Outcome {
     fixture.run_node(Apply { tenant: fixture.tenant, run, changes }.into_command())
 }
 
