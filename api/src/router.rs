@@ -76,6 +76,7 @@ async fn openapi_json() -> impl axum::response::IntoResponse {
 }
 
 fn response_style(path: &str, route: Option<&str>) -> ResponseStyle {
+    const NEXTCLOUD_PREFIXES: [&str; 3] = ["/remote.php/", "/index.php/", "/ocs/"];
     let cors = cors_scope(route.unwrap_or(path));
     let plain = ResponseStyle { cors, ..ResponseStyle::default() };
     if link_page::is_page_path(path) || path.starts_with(unsubscribe_page::PREFIX) {
@@ -86,7 +87,9 @@ fn response_style(path: &str, route: Option<&str>) -> ResponseStyle {
         let is_url_secret = route.is_some_and(|route| route.starts_with("/api/v1/external/{"))
             || path.starts_with("/remote.php/direct/");
         let is_sign_in_page = route.is_some_and(|route| SIGN_IN_PAGES.contains(&route));
-        ResponseStyle { is_url_secret, is_sign_in_page, ..plain }
+        let is_nextcloud = NEXTCLOUD_PREFIXES.iter().any(|prefix| path.starts_with(prefix));
+        let adapt_status = if is_nextcloud { Some(dav::adapt_status as _) } else { None };
+        ResponseStyle { adapt_status, is_url_secret, is_sign_in_page, ..plain }
     }
 }
 

@@ -45,6 +45,8 @@ pub type ErrorRenderer = fn(Response) -> Response;
 pub struct ResponseStyle {
     /// Replaces the JSON errors of the API.
     pub render_error: Option<ErrorRenderer>,
+    /// Changes an error's status for the given user agent. Metrics and logs keep the real status.
+    pub adapt_status: Option<fn(&HeaderValue, &mut Response)>,
     /// The URL contains a link's token.
     pub is_url_secret: bool,
     /// The page shows the brand that anyone may see.
@@ -156,6 +158,7 @@ async fn run<F: Future<Output = Response>>(
     let if_none_match = request.headers().get(header::IF_NONE_MATCH).cloned();
     let if_match = request.headers().get(header::IF_MATCH).cloned();
     let style = (layer.style)(request.uri().path(), path);
+    let agent = style.adapt_status.and_then(|_| request.headers().get(header::USER_AGENT).cloned());
     if style.is_sign_in_page {
         Box::pin(brand::show(&state.ops, api_ops::meta::query::brand::public)).await;
     }
@@ -199,6 +202,9 @@ async fn run<F: Future<Output = Response>>(
         state.metrics.request(&method, path, response.status(), took);
     }
     tracing::debug!(%method, path, status = response.status().as_u16(), request_id = %id, ?took);
+    if let Some((adapt_status, agent)) = style.adapt_status.zip(agent) {
+        adapt_status(&agent, &mut response);
+    }
     response
 }
 

@@ -8,14 +8,8 @@ use super::error::DavError;
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// The Android app finds a path in a link by its own encoding of the user's name.
-const ENCODED_IN_USER: &AsciiSet = &ENCODED
-    .remove(b'@')
-    .remove(b'+')
-    .remove(b'!')
-    .remove(b'\'')
-    .remove(b'(')
-    .remove(b')')
-    .remove(b'*');
+const ENCODED_IN_USER: &AsciiSet =
+    &ENCODED.remove(b'@').remove(b'+').remove(b'!').remove(b'(').remove(b')').remove(b'*');
 
 /// What a URL names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

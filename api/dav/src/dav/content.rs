@@ -18,10 +18,11 @@ use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, StatusCode};
 use http_body_util::BodyExt;
 
+use super::app::App;
 use super::checksum::{self, Verifier};
 use super::conditions::{Conditions, Effect};
 use super::error::DavError;
-use super::properties::{etag, full_id, http_date};
+use super::properties::{etag, http_date};
 use super::proppatch::parse_time;
 use super::request::{DavRequest, Resource, header};
 
@@ -41,9 +42,10 @@ pub(super) async fn get(request: &DavRequest) -> Result<Response, DavError> {
         api_http::download::serve(state, &open, &parts.method, &parts.headers, download).await?;
     let version = &open.numbered.version;
     set_header(&mut response, "oc-etag", &format!("\"{}\"", version.id));
-    set_header(&mut response, "oc-fileid", &full_id(entry.target));
+    set_header(&mut response, "oc-fileid", &request.app().full_id(entry.target));
     if version.id == file.version_id {
-        set_header(&mut response, "last-modified", &http_date(entry.modified_at));
+        let modified_at = request.app().modified_at(entry.modified_at);
+        set_header(&mut response, "last-modified", &http_date(modified_at));
         if let Some(checksums) = checksum::of_entry(entry) {
             let first = checksums.split(' ').next().unwrap_or_default();
             set_header(&mut response, "oc-checksum", first);
@@ -190,7 +192,7 @@ impl Upload {
             let patch = PropertyPatch { checksum, ..PropertyPatch::default() };
             let _ = request.files().set_properties(Target::Item(view.id), patch).await;
         }
-        let mut response = item_response(status, &view);
+        let mut response = item_response(request.app(), status, &view);
         if request.header("x-oc-mtime").is_some() {
             set_header(&mut response, "x-oc-mtime", "accepted");
         }
@@ -242,9 +244,9 @@ pub(super) fn file_of(view: &ItemView) -> Option<&File> {
 }
 
 /// Returns an empty response with the headers that identify an item.
-pub(super) fn item_response(status: StatusCode, view: &ItemView) -> Response {
+pub(super) fn item_response(app: App, status: StatusCode, view: &ItemView) -> Response {
     let mut response = status.into_response();
-    set_header(&mut response, "oc-fileid", &full_id(Some(Target::Item(view.id))));
+    set_header(&mut response, "oc-fileid", &app.full_id(Some(Target::Item(view.id))));
     if let Some(file) = file_of(view) {
         let tag = format!("\"{}\"", file.version_id);
         set_header(&mut response, "etag", &tag);

@@ -8,12 +8,12 @@ use api_ops::meta::query::lock::LockView;
 use api_ops::meta::table::acl::Target;
 use api_ops::{Call, Consistency, OpError, Ops};
 
+use super::app::App;
 use super::request::DavRequest;
 
 #[derive(Debug, Default)]
 pub(super) struct Details {
-    pub(super) is_for_phone: bool,
-    pub(super) is_for_sync_client: bool,
+    pub(super) app: App,
     pub(super) badges: Badges,
     /// Bytes of the readable files below a folder. Absent while they are not counted yet.
     pub(super) sizes: BTreeMap<Target, u64>,
@@ -34,8 +34,7 @@ pub(super) struct ShownLock {
 pub(super) struct DetailReader {
     pub(super) ops: Ops,
     pub(super) call: Call,
-    is_for_phone: bool,
-    is_for_sync_client: bool,
+    app: App,
     with_badges: bool,
     with_sizes: bool,
     /// For the next page that has folders.
@@ -45,12 +44,11 @@ pub(super) struct DetailReader {
 impl DetailReader {
     pub(super) fn new(request: &DavRequest, with_sizes: bool) -> Self {
         // A sync client asks for sizes in every listing, but acts only on that of a single folder.
-        let needs_sizes = request.is_from_phone() || request.header("depth") == Some("0");
+        let needs_sizes = request.app().is_phone() || request.header("depth") == Some("0");
         Self {
             ops: request.state.ops.clone(),
             call: Call { consistency: Consistency::Stale, ..request.call.clone() },
-            is_for_phone: request.is_from_phone(),
-            is_for_sync_client: request.is_from_sync_client(),
+            app: request.app(),
             with_badges: request.is_nextcloud(),
             with_sizes,
             effort: if needs_sizes { SizeEffort::Thorough } else { SizeEffort::Brief },
@@ -59,11 +57,7 @@ impl DetailReader {
 
     pub(super) async fn read(&mut self, entries: Vec<&Entry>) -> Result<Details, OpError> {
         let files = self.ops.files(&self.call);
-        let mut details = Details {
-            is_for_phone: self.is_for_phone,
-            is_for_sync_client: self.is_for_sync_client,
-            ..Details::default()
-        };
+        let mut details = Details { app: self.app, ..Details::default() };
         let folders: Vec<Target> =
             entries.iter().filter(|it| it.file.is_none()).filter_map(|it| it.target).collect();
         if self.with_sizes && !folders.is_empty() {

@@ -121,6 +121,9 @@ impl IntoResponse for DavError {
             xml::escaped(&self.message),
         );
         let mut response = xml::response(self.status, body);
+        if let Some(source) = &self.source {
+            response.extensions_mut().insert(source.code);
+        }
         let headers = response.headers_mut();
         if let Some(source) = self.source {
             headers.extend((*source).into_response().into_parts().0.headers);

@@ -4,6 +4,7 @@
 //! no rules of its own about permissions, quotas, names or versions.
 
 mod address;
+mod app;
 mod checksum;
 mod conditions;
 mod content;
@@ -37,6 +38,7 @@ use http::request::Parts;
 use http::{Method, StatusCode};
 
 use address::Area;
+pub use app::adapt_status;
 use error::DavError;
 use request::DavRequest;
 

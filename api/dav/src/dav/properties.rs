@@ -7,12 +7,13 @@ use std::fmt::Write;
 use std::time::{Duration, UNIX_EPOCH};
 
 use api_http::present::item::media_type;
-use api_ops::meta::query::dav::{Entry, EntryKind, Space, id_bits, item_number};
+use api_ops::meta::query::dav::{Entry, EntryKind, Space};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::dav::PropertyName;
 use api_search::preview::ThumbnailKind;
 use node_base::{Permission, Timestamp};
 
+use super::app::App;
 use super::details::{Details, ShownLock};
 use super::error::DavError;
 use super::xml::{self, DAV, Element};
@@ -37,8 +38,8 @@ pub(super) const MAY_SHARE: u32 = 16;
 /// The id of the folder of shared items. A root without a share has 0.
 const SHARED_FOLDER_ID: u128 = 1;
 /// Ends the tags of folders for sync clients, which keep permission letters until a tag changes.
-/// Change it together with the rules for those letters.
-const PERMISSIONS_REVISION: &str = "-2";
+/// Change it together with the rules for those letters, or for the free space.
+const PERMISSIONS_REVISION: &str = "-3";
 /// Bytes of the property names in a request. They are repeated for every entry of the response.
 const NAME_BYTES_MAX: usize = 16 << 10;
 const SUPPORTED_LOCKS: &str = "<d:lockentry><d:lockscope><d:exclusive/></d:lockscope><d:locktype>\
@@ -245,6 +246,8 @@ pub(super) struct Subject<'a> {
     pub(super) incarnation: Option<u64>,
     /// Whether it is in a share that appears as a folder.
     pub(super) is_mounted: bool,
+    /// Whether it is the top folder of the caller's tree.
+    pub(super) is_top: bool,
     pub(super) is_nextcloud: bool,
 }
 
@@ -258,6 +261,7 @@ impl<'a> Subject<'a> {
             space: None,
             incarnation: None,
             is_mounted: false,
+            is_top: false,
             is_nextcloud: true,
         }
     }
@@ -268,12 +272,10 @@ impl<'a> Subject<'a> {
         entries.filter_map(|entry| Some((entry.target?, entry)))
     }
 
-    /// Phones request files by this number. Other programs may have stored the random one.
     fn file_id(&self) -> u128 {
         match self.entry.target {
             None if self.entry.kind == EntryKind::SharedFolder => SHARED_FOLDER_ID,
-            Some(target) if self.details.is_for_phone => item_number(target).into(),
-            target => random_number(target),
+            target => self.details.app.file_number(target),
         }
     }
 
@@ -292,7 +294,7 @@ impl<'a> Subject<'a> {
         let is_locked = self.lock().is_some_and(|lock| !lock.is_own);
         // In a folder without `CK`, desktop client 3.16 deletes every file that the server lacks
         // (nextcloud/desktop#10099). It keeps a file whose upload is refused.
-        let offers_create = may(Permission::Create) || self.details.is_for_sync_client;
+        let offers_create = may(Permission::Create) || self.details.app == App::Desktop;
         let letters = [
             ("S", self.is_mounted),
             ("R", may(Permission::Share)),
@@ -314,7 +316,7 @@ impl<'a> Subject<'a> {
         let stamps = self.roots().filter_map(|(it, _)| self.details.badges.lock_stamps.get(&it));
         // One root may be below another, so equal stamps must not cancel out.
         let stamp = stamps.copied().fold(0, u64::wrapping_add);
-        let revision = if self.details.is_for_sync_client { PERMISSIONS_REVISION } else { "" };
+        let revision = if self.details.app == App::Desktop { PERMISSIONS_REVISION } else { "" };
         format!("{}-{stamp:x}{revision}", etag(self.entry))
     }
 
@@ -329,6 +331,7 @@ impl<'a> Subject<'a> {
     /// Appends a property's value. Returns `None` if the entry does not have the property.
     fn write_value(&self, out: &mut String, property: Live) -> Option<()> {
         let entry = self.entry;
+        let app = self.details.app;
         let file = entry.file.as_ref();
         let space = self.space.filter(|_| file.is_none());
         let badges = self.is_nextcloud.then_some(&self.details.badges);
@@ -339,7 +342,7 @@ impl<'a> Subject<'a> {
             Live::ContentLength => write!(out, "{}", file?.size).ok()?,
             Live::ContentType => xml::push_escaped(out, media_type(&file?.mime_type, &entry.name)),
             Live::Etag => write!(out, "\"{}\"", self.etag()).ok()?,
-            Live::LastModified => out.push_str(&http_date(entry.modified_at)),
+            Live::LastModified => out.push_str(&http_date(app.modified_at(entry.modified_at))),
             Live::CreationDate => {
                 let text = entry.created_at.to_string();
                 out.extend([text.split('.').next()?, "Z"]);
@@ -348,14 +351,16 @@ impl<'a> Subject<'a> {
             Live::LockDiscovery => out.push_str(self.locks),
             Live::QuotaUsed => write!(out, "{}", space?.used_bytes).ok()?,
             Live::QuotaAvailable => match space?.free_bytes {
-                Some(bytes) => write!(out, "{bytes}").ok()?,
-                None if self.is_nextcloud => write!(out, "{UNLIMITED}").ok()?,
-                None => return None,
+                // The desktop client would keep the figure until the folder changes, and refuse
+                // larger files after space is freed. It reads the top folder's in every sync.
+                Some(bytes) if app != App::Desktop || self.is_top => write!(out, "{bytes}").ok()?,
+                _ if self.is_nextcloud => write!(out, "{UNLIMITED}").ok()?,
+                _ => return None,
             },
             Live::Id if entry.kind == EntryKind::SharedFolder => {
                 write!(out, "{SHARED_FOLDER_ID:08}oc{SHARED_FOLDER_ID:032x}").ok()?;
             }
-            Live::Id => out.push_str(&full_id(entry.target)),
+            Live::Id => out.push_str(&app.full_id(entry.target)),
             Live::FileId => write!(out, "{}", self.file_id()).ok()?,
             Live::Permissions => out.push_str(&self.permissions()),
             Live::Size => write!(out, "{}", self.size()?).ok()?,
@@ -434,15 +439,4 @@ pub(super) fn etag(entry: &Entry) -> String {
 pub(super) fn http_date(at: Timestamp) -> String {
     let millis = at.millis().clamp(0, Timestamp::MAX.millis()).unsigned_abs();
     httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_millis(millis))
-}
-
-/// Returns the id by which Nextcloud clients recognize a moved item. They store it, and expect it
-/// to start with a number.
-pub(super) fn full_id(target: Option<Target>) -> String {
-    format!("{:08}oc{:032x}", random_number(target), target.map_or(0, id_bits))
-}
-
-/// Returns the lowest 63 bits of an id, which are random.
-fn random_number(target: Option<Target>) -> u128 {
-    target.map_or(0, id_bits) & u128::from(u64::MAX >> 1)
 }

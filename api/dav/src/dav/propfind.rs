@@ -119,6 +119,7 @@ impl Multistatus {
             incarnation: location.incarnation,
             mounts: [&location.mounts, &location.shared_items],
             is_mounted: location.mount.is_some(),
+            is_top: self.resource.address.segments.is_empty(),
             ..self.subject(entry, &locks)
         };
         self.selection.write(out, &self.href, &subject);

@@ -11,6 +11,7 @@ use http::{HeaderMap, StatusCode};
 use node_base::{Name, NamePolicy};
 
 use super::address::{Address, Area, split_url};
+use super::app::App;
 use super::error::DavError;
 
 /// Parts of the user agents of Windows, Office and macOS, whose programs ignore case in names.
@@ -37,24 +38,15 @@ impl DavRequest {
         Self { state, parts, address, call, local_call }
     }
 
-    pub(super) fn is_from_ios(&self) -> bool {
-        self.header("user-agent").is_some_and(|agent| agent.contains("(iOS)"))
-    }
-
-    pub(super) fn is_from_phone(&self) -> bool {
-        is_from_phone(&self.parts.headers)
-    }
-
-    /// Returns whether the sender is Nextcloud's desktop client or `nextcloudcmd`.
-    pub(super) fn is_from_sync_client(&self) -> bool {
-        self.header("user-agent").is_some_and(|agent| agent.contains("mirall/"))
+    pub(super) fn app(&self) -> App {
+        App::of(&self.parts.headers)
     }
 
     /// Returns whether an upload creates its missing folders. The iOS app relies on that, but its
     /// chunked uploads lack the header.
     pub(super) fn creates_parents(&self) -> bool {
         self.header("x-nc-webdav-auto-mkcol") == Some("1")
-            || self.address.area == Area::Uploads && self.is_from_ios()
+            || self.address.area == Area::Uploads && self.app() == App::Ios
     }
 
     pub(super) fn header(&self, name: &str) -> Option<&str> {
@@ -152,10 +144,6 @@ impl DavRequest {
 /// Returns a header's value. Some clients send names as raw UTF-8.
 pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     std::str::from_utf8(headers.get(name)?.as_bytes()).ok().map(str::trim)
-}
-
-pub(super) fn is_from_phone(headers: &HeaderMap) -> bool {
-    header(headers, "user-agent").is_some_and(|it| it.contains("(iOS)") || it.contains("(Android)"))
 }
 
 fn is_spelled(entry: &Entry, name: &str) -> bool {

@@ -15,6 +15,7 @@ use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 
+use super::app::App;
 use super::conditions::{Conditions, Effect};
 use super::content::{item_response, next_bytes};
 use super::error::DavError;
@@ -34,7 +35,7 @@ pub(super) async fn mkcol(request: &DavRequest, body: &mut Body) -> Result<Respo
     Conditions::check(request, &resource, None).await?.require_tokens(&resource, Effect::Write)?;
     let name = resource.address.name().to_owned();
     match request.files().create_folder(resource.parent()?, name).await {
-        Ok(view) => Ok(item_response(StatusCode::CREATED, &view)),
+        Ok(view) => Ok(item_response(request.app(), StatusCode::CREATED, &view)),
         // Clients create the folders of parallel uploads concurrently.
         Err(error) => match request.resolve(LockSelection::Covering).await?.entry() {
             Some(_) => Err(exists()),
@@ -103,7 +104,7 @@ pub(super) async fn transfer(request: &DavRequest, is_move: bool) -> Result<Resp
     let view = match Box::pin(transfer.apply(request.local_files(), replaced)).await {
         // The client has already moved its own copy, and does not fall back to an upload.
         Err(OpError::Refused(Refusal::MoveOutOfShare))
-            if replaced.is_none() && request.is_from_sync_client() =>
+            if replaced.is_none() && request.app() == App::Desktop =>
         {
             let copy = Transfer { files: request.local_files(), is_move: false, ..transfer };
             Box::pin(copy.copy_and_delete()).await?
@@ -111,7 +112,7 @@ pub(super) async fn transfer(request: &DavRequest, is_move: bool) -> Result<Resp
         result => result?,
     };
     let status = if replaced.is_some() { StatusCode::NO_CONTENT } else { StatusCode::CREATED };
-    Ok(item_response(status, &view))
+    Ok(item_response(request.app(), status, &view))
 }
 
 fn is_deep(request: &DavRequest) -> bool {

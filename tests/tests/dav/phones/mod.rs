@@ -4,6 +4,7 @@
 //! android (36277a10), android-library (5a9da0c5), NextcloudKit (6d21f12), ios and desktop.
 
 mod files;
+mod quirks;
 mod search;
 mod sharing;
 

@@ -23,7 +23,6 @@ use crate::dav::checksum::Verifier;
 use crate::dav::conditions::Conditions;
 use crate::dav::content::{Upload, check_length, file_of};
 use crate::dav::error::DavError;
-use crate::dav::properties::full_id;
 use crate::dav::request::{self, DavRequest};
 
 type Batches = BTreeMap<ShareId, FileBatch>;
@@ -150,7 +149,7 @@ fn reply(request: &DavRequest, status: BatchStatus) -> Value {
             return failure(&error);
         }
     };
-    let id = full_id(Some(Target::Item(view.id)));
+    let id = request.app().full_id(Some(Target::Item(view.id)));
     json!({
         "error": false,
         "etag": file_of(&view).map(|file| file.version_id.to_string()),

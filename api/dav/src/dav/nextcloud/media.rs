@@ -8,7 +8,7 @@ use api_ops::editor::EditorGrant;
 use api_ops::meta::UserCaller;
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
-use api_search::{Rendered, SearchSlot};
+use api_search::{Rendered, SearchError, SearchSlot};
 use api_types::v1::download::Disposition;
 use axum::Extension;
 use axum::extract::{Path, State};
@@ -19,6 +19,7 @@ use node_base::{Duration, FileId};
 use serde_json::json;
 
 use super::ocs::{AppRequest, OcsResult};
+use crate::dav::app::App;
 use crate::dav::error::DavError;
 
 /// The sizes that are rendered and stored, in pixels. A request gets the next larger one.
@@ -60,7 +61,14 @@ async fn render(
     pixels: i64,
 ) -> Result<Response, DavError> {
     let size = SIZES.into_iter().find(|size| i64::from(*size) >= pixels).unwrap_or(SIZE_MAX);
-    let Rendered { version, thumbnail } = search.thumbnail(&request.call, file, size, 1).await?;
+    let Rendered { version, thumbnail } = match search.thumbnail(&request.call, file, size, 1).await
+    {
+        // The app shows an icon for 404, and takes other errors for a problem of the account.
+        Err(SearchError::Unavailable(_)) if request.app() == App::Ios => {
+            return Err(DavError::new(StatusCode::NOT_FOUND, "The thumbnail is not ready yet."));
+        }
+        rendered => rendered?,
+    };
     let headers = [
         ("content-type", thumbnail.media_type),
         ("etag", format!("\"{version}-{size}\"")),

@@ -17,6 +17,7 @@ use http::{StatusCode, header};
 use node_base::FileId;
 use serde_json::{Map, Value, json};
 
+use crate::dav::app::App;
 use crate::dav::error::DavError;
 use crate::dav::{authenticate, request, xml};
 
@@ -62,6 +63,10 @@ fn parse_parameters(query: &str, body: &[u8]) -> Option<BTreeMap<String, String>
 impl AppRequest {
     pub(super) fn files(&self) -> Files<'_> {
         self.state.ops.files(&self.call)
+    }
+
+    pub(super) fn app(&self) -> App {
+        App::of(&self.parts.headers)
     }
 
     pub(super) fn text(&self, name: &str) -> Option<&str> {

@@ -16,7 +16,7 @@ use http::request::Parts;
 use serde_json::{Value, json};
 
 use super::login::read_token;
-use crate::dav::request::is_from_phone;
+use crate::dav::app::App;
 
 pub(super) fn routes() -> Router<IdentityState> {
     Router::new()
@@ -39,7 +39,7 @@ async fn check(
         return Ok((StatusCode::OK, Json(json!({"wipe": true}))));
     }
     // The desktop client does not name itself in this request.
-    if !is_from_phone(&parts.headers) {
+    if !App::of(&parts.headers).is_phone() {
         state.identity.note_missed_wipe(&token).await?;
     }
     Ok((StatusCode::NOT_FOUND, Json(json!([]))))

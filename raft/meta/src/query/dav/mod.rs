@@ -158,7 +158,7 @@ pub fn check_space(
 /// The viewer's own account.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Account {
-    /// The e-mail address, or the user's id if there is none.
+    /// The e-mail address, or the user's id if there is none or it has special characters.
     pub id: String,
     pub email: String,
     pub display_name: String,
@@ -171,7 +171,10 @@ pub fn account(tables: &dyn Reader, viewer: &Viewer) -> Result<Account, Denied> 
     let user = user.ok_or(Refusal::NotFound(ResourceKind::User))?;
     let space = user.personal_share.map(|share| space(tables, viewer, share)).transpose()?;
     let display_name = if user.display_name.is_empty() { user.name } else { user.display_name };
-    let id = if user.email.is_empty() { viewer.user().to_string() } else { user.email.clone() };
+    // The Android app uses the id as a regular expression, which must match its own text.
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"@._-".contains(&byte);
+    let is_usable = !user.email.is_empty() && user.email.bytes().all(is_plain);
+    let id = if is_usable { user.email.clone() } else { viewer.user().to_string() };
     Ok(Account { id, email: user.email, display_name, space: space.flatten() })
 }
 
