@@ -117,7 +117,7 @@ impl IdentityMap {
             let AclEntry { allow, rights, this, children, .. } = *entry;
             entries.push(AclEntry { principal, allow, rights, this, children });
         }
-        Acl { entries, protected: acl.protected }
+        Acl { entries, protected: acl.protected, unix_owner: None }
     }
 }
 
@@ -240,7 +240,7 @@ pub(crate) mod tests {
         };
         let entries =
             vec![entry("former", false), entry("x", false), entry("y", true), entry("ann", true)];
-        let acl = map.translate(&Acl { entries, protected: true });
+        let acl = map.translate(&Acl { entries, protected: true, unix_owner: None });
         let acl = to_imported(&acl.relative_to(None, true));
         let found: Vec<_> = acl.entries.iter().map(|entry| (entry.effect, entry.trustee)).collect();
         assert_eq!(found, [(Effect::Deny, Trustee::Everyone), (Effect::Allow, user(1).into())]);

@@ -173,10 +173,14 @@ pub(crate) fn resolve(
     for MappingRow { number, source, target: text } in rows {
         let source = source.trim();
         let Some(target) = find_target(text.trim(), directory) else {
-            problems.push(format!(
-                "row {number}: '{}' is not an e-mail address, a group, `everyone` or `nobody`",
-                &text[..text.floor_char_boundary(100)]
-            ));
+            let cause = match text.contains('@') {
+                true => {
+                    "is no user's address; check its spelling, or add the user (not as a guest)"
+                }
+                false => "is not a user's e-mail address, a group's name, `everyone` or `nobody`",
+            };
+            let shown = &text[..text.floor_char_boundary(100)];
+            problems.push(format!("row {number}: '{shown}' {cause}"));
             continue;
         };
         match seen.insert(folded(source), (number, target)) {
@@ -254,6 +258,8 @@ mod tests {
         };
         assert!(error("").contains("header row") && error("a,ann@example.org").contains("header"));
         assert!(error("source,target\n\na,who@example.org").starts_with("row 3: 'who@"));
+        assert!(error("source,target\na,ann@exmaple.org").contains("is no user's address"));
+        assert!(error("source,target\na,Slaes").contains("a group's name"));
         assert!(error("source,target\na,nobody\nA,everyone").starts_with("row 3: row 2 maps"));
         assert!(error("source,target\n\"a,nobody\nb,nobody\n").contains("not closed"));
         assert!(error("source,target\n,nobody").contains("source is empty"));

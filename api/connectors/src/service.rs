@@ -133,7 +133,7 @@ impl Connectors {
         for view in self.0.ops.read_local(connector::all).await? {
             let state = &view.state;
             let is_held = state.held_deletions > 0;
-            let is_failing = state.failure.is_some() || (state.error_count > 0 && !is_held);
+            let is_failing = state.failure.is_some() || (view.has_lasting_errors && !is_held);
             let causes = [view.is_paused(), is_failing, is_held];
             counts[causes.iter().position(|applies| *applies).unwrap_or(causes.len())].1 += 1;
         }

@@ -486,7 +486,8 @@ const fn code_and_message(refusal: &Refusal) -> (ErrorCode, &'static str) {
         Refusal::MoveChangesMirroredPermissions => (
             Code::PermissionDenied,
             "The destination has other permissions, and a connector would restore the item's old \
-             ones from the file server or SharePoint. Copy the item and delete the original.",
+             ones from the file server or SharePoint. Copy the item, and delete the original once \
+             the copy has synced.",
         ),
         Refusal::MoveOutOfShare => (
             Code::PermissionDenied,

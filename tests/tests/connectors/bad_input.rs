@@ -7,7 +7,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 use tests::Server;
-use tests_remote::Samba;
+use tests_remote::{Ace, Samba};
 
 use super::{Admin, SMB, assert_error, assert_run, local_tree, merged, node, put, text};
 
@@ -22,6 +22,31 @@ fn bad_input_is_reported_and_deletes_nothing() {
     emptied_sides(&admin, &samba, &server);
     failing_server(&admin, &mut samba, &server);
     assert!(!server.log().contains("panicked"), "{}", server.log());
+}
+
+#[test]
+fn a_file_that_is_open_on_the_server_is_no_problem_of_the_cluster() {
+    let (home, samba) = (tempfile::tempdir().unwrap(), Samba::start());
+    let server = node(home.path());
+    let admin = Admin::new(&server);
+    put(&samba.path(), "open.docx", "first");
+    let connector = admin.connect(SMB, samba.connector(), json!({}));
+    admin.sync(&connector);
+    let _open = samba.user(Samba::ADMIN).lock("open.docx").unwrap();
+    admin.write(&connector, "open.docx", "second");
+    assert_error(&admin.sync(&connector), "open.docx", "locked");
+    let is_reported = || server.try_command(&["status"]).output.contains("cannot sync some files");
+    assert_eq!(admin.metric(&server, "connectors{state=\"failing\"}"), 0);
+    assert!(!is_reported());
+
+    admin.write(&connector, "Thumbs.db", "reserved");
+    admin.sync(&connector);
+    assert_eq!(admin.metric(&server, "connectors{state=\"failing\"}"), 1);
+    tests::wait("another error is reported", is_reported);
+
+    admin.call(204, "DELETE", &admin.route(&connector, "Thumbs.db"), Value::Null);
+    admin.sync(&connector);
+    tests::wait("the problem ends while the file is still open", || !is_reported());
 }
 
 fn invalid_settings(admin: &Admin, samba: &Samba) {
@@ -94,7 +119,7 @@ fn limits(admin: &Admin, samba: &Samba, server: &Server) {
     admin.call(200, "PUT", &quota, json!({ "limit_bytes": 1_000 }));
     let run = admin.sync(&connector);
     assert_run(&run, "partial", &[("pulled", 1)]);
-    assert_error(&run, "large", "quota");
+    assert_error(&run, "large", "quota of the target share");
     admin.call(204, "DELETE", &quota, Value::Null);
 
     let budget = format!("/budgets/tenant/{}", text(&admin.get("/users/me")["tenant_id"]));
@@ -131,6 +156,9 @@ fn emptied_sides(admin: &Admin, samba: &Samba, server: &Server) {
     assert_run(&admin.sync(&connector), "partial", &[]);
     assert_run(&decide(json!({ "decision": "reject" })), "succeeded", &[("moved", 3)]);
 
+    let private = [Ace::allow("alice", Ace::MODIFY, 0)];
+    samba.user(Samba::ADMIN).set_acl("emptied/a", true, &private).expect("a file");
+    admin.sync(&connector);
     empty();
     assert_run(&admin.sync(&connector), "partial", &[]);
     assert_run(&decide(json!({ "decision": "confirm", "files": 2 })), "partial", &[]);

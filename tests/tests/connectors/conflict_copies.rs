@@ -145,7 +145,11 @@ fn only_the_backup_of_a_private_file_is_kept_back() {
     let server = node(home.path());
     let admin = Admin::new(&server);
     let connector = connect_private_file(&admin, &samba, "docs");
-    samba.user(Samba::ADMIN).create_folder("docs/sub").unwrap();
+    for folder in ["docs/sub", "docs/board"] {
+        samba.user(Samba::ADMIN).create_folder(folder).unwrap();
+    }
+    let private = [Ace::allow(READER, Ace::MODIFY, Ace::BOTH)];
+    samba.user(Samba::ADMIN).set_acl("docs/board", true, &private).unwrap();
     admin.sync(&connector);
     admin.write(&connector, "open.txt", "open");
     admin.write(&connector, "stays.txt", "stays");
@@ -155,6 +159,7 @@ fn only_the_backup_of_a_private_file_is_kept_back() {
         (Some("open.txt"), "renamed.txt", true),
         (None, "a.txt.orig", false),
         (None, "a.bak", true),
+        (None, "board.bak", true),
         (Some("a.txt"), "b.txt", true),
     ] {
         if let Some(name) = deleted {
@@ -180,6 +185,8 @@ fn a_move_into_a_folder_that_is_kept_back_is_reported() {
     let admin = Admin::new(&server);
     let connector = connect_private_file(&admin, &samba, "docs");
     samba.user(Samba::ADMIN).create_folder("docs/old").unwrap();
+    let private = [Ace::allow(READER, Ace::MODIFY, Ace::BOTH)];
+    samba.user(Samba::ADMIN).set_acl("docs/old", true, &private).unwrap();
     admin.sync(&connector);
     let id = text(&admin.items(&connector)["old"]["id"]).to_owned();
     admin.call(204, "DELETE", &format!("/folders/{id}"), Value::Null);
@@ -212,6 +219,10 @@ fn every_connector_of_a_folder_keeps_a_restored_file_back() {
     let backups = backups.to_str().unwrap();
     server.command(&["backup", "--to", backups]);
     sync();
+    for path in ["first/trash.txt", "second/trash.txt"] {
+        let private = [Ace::allow(READER, Ace::MODIFY, 0)];
+        samba.user(Samba::ADMIN).set_acl(path, true, &private).unwrap();
+    }
     let files = names.map(|name| admin.route(&first, name));
     for file in &files {
         admin.call(204, "DELETE", file, Value::Null);

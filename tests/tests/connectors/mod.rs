@@ -6,6 +6,7 @@ pub(crate) mod directory;
 mod permissions;
 pub(crate) mod previews;
 mod restore;
+mod returns;
 mod rules;
 mod sharepoint;
 mod speed;
@@ -14,10 +15,12 @@ mod two_way;
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::fs::{PermissionsExt, chown};
 use std::path::Path;
 
 use serde_json::{Value, json};
 use tests::{Api, Sent, Server, Start, TIMEOUT, wait};
+use tests_remote::Samba;
 use tokio::runtime::Runtime;
 
 const ADMIN: &str = "root@example.org";
@@ -63,6 +66,23 @@ fn put(root: &Path, path: &str, content: impl AsRef<[u8]>) {
     let path = root.join(path);
     fs::create_dir_all(path.parent().expect("a folder")).expect("a writable folder");
     fs::write(path, content).expect("a writable file");
+}
+
+/// Starts a server whose kernel enforces Unix modes.
+fn unix_server() -> Samba {
+    let samba = Samba::with_unix_accounts("vfs objects =");
+    samba.expect("run this as root, who can give files to other users")
+}
+
+/// Creates a file, or a folder if the name has no dot, for a user and the group `eng`.
+fn put_unix(samba: &Samba, path: &str, owner: &str, mode: u32) {
+    let full = samba.path().join(path);
+    match path.contains('.') {
+        true => put(&samba.path(), path, path),
+        false => fs::create_dir_all(&full).expect("a writable folder"),
+    }
+    chown(&full, Some(Samba::unix_id(owner)), Some(Samba::unix_id("eng"))).expect("an item");
+    fs::set_permissions(&full, fs::Permissions::from_mode(mode)).expect("an item");
 }
 
 /// Reads a directory. What disappears meanwhile is left out.

@@ -5,6 +5,7 @@ mod cases;
 mod links;
 mod random;
 mod share_acl;
+mod unix;
 
 use std::collections::BTreeMap;
 

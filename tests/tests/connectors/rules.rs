@@ -93,15 +93,9 @@ fn one_way(admin: &Admin, samba: &Samba) {
     fs::remove_file(root.join("a.txt")).expect("a file");
     admin.write(&export, "ours.txt", "ours");
     let before = admin.tree(&export);
-    let run = admin.sync(&export);
-    assert_run(&run, "partial", &[("pushed", 1)]);
-    assert_error(&run, "a.txt", "kept back");
-    let run = admin.run(&export, "deletions", json!({ "decision": "reject" }));
-    assert_run(&run, "succeeded", &[("pushed", 1)]);
+    assert_run(&admin.sync(&export), "succeeded", &[("pushed", 2)]);
     fs::remove_file(root.join("ours.txt")).expect("a file");
-    assert_error(&admin.sync(&export), "ours.txt", "kept back");
-    let run = admin.run(&export, "deletions", json!({ "decision": "reject" }));
-    assert_run(&run, "succeeded", &[("pushed", 1)]);
+    assert_run(&admin.sync(&export), "succeeded", &[("pushed", 1)]);
     assert_eq!((admin.tree(&export), local_tree(&root).len()), (before, 3));
 }
 

@@ -62,6 +62,8 @@ pub struct Acl<P = Principal> {
     pub entries: Vec<AclEntry<P>>,
     /// Inheritance is switched off at the source.
     pub protected: bool,
+    /// The owner, as in [`Principal::id`], if the entries stand for a Unix mode or a POSIX ACL.
+    pub unix_owner: Option<String>,
 }
 
 /// What an item's owner may do because it is the owner, and another user who had created the item
@@ -99,7 +101,7 @@ pub struct ItemAcl<P = Principal> {
 
 impl<P> Default for Acl<P> {
     fn default() -> Self {
-        Self { entries: Vec::new(), protected: false }
+        Self { entries: Vec::new(), protected: false, unix_owner: None }
     }
 }
 
@@ -237,7 +239,7 @@ mod tests {
                 (0..3).filter(|bit| (digit >> bit) & 1 == 1).map(|bit| bits[bit]).sum()
             };
             let entries = [2, 0, 1].map(|class| entry((class, true, rights(class), 1))).to_vec();
-            let mut acl = Acl { entries, protected: true };
+            let mut acl = Acl { entries, protected: true, unix_owner: None };
             acl.entries[0].principal.kind = PrincipalKind::Everyone;
             acl.apply_unix_precedence("0");
             for (token, class) in [("012", 0), ("02", 0), ("12", 1), ("2", 2)] {
@@ -259,7 +261,7 @@ mod tests {
                 let above = parent.iter().flat_map(|parent| &parent.entries);
                 let above = above.filter(|entry| inherits && entry.children);
                 entries.extend(above.map(|entry| AclEntry { this: true, ..entry.clone() }));
-                let acl = Acl { entries, protected: false };
+                let acl = Acl { entries, ..Acl::default() };
                 chain.push(acl.relative_to(parent.as_ref(), depth < 3));
                 for (outsider, right) in [("0", 1), ("1", 2), ("2", 1), ("", 2)] {
                     let applies = |who: &Principal, rights: Rights| {

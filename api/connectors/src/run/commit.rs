@@ -111,6 +111,10 @@ impl Run {
         match failure {
             Failure::Stop(stop) => Err(stop),
             Failure::Path(message) => Ok(message),
+            Failure::Locked(message) => {
+                lock(&self.lock_messages).insert(message.clone());
+                Ok(message)
+            }
             Failure::Outdated(message) => {
                 self.is_outdated.store(true, std::sync::atomic::Ordering::Relaxed);
                 Ok(message)
@@ -196,7 +200,7 @@ impl Pass<'_> {
             match result {
                 Ok(applied) if is_new_folder => self.note_folder(step.path(), applied.item),
                 Ok(_) => {}
-                Err(refusal) => self.run.note_failure(step, Failure::Path(describe(&refusal)))?,
+                Err(refusal) => self.run.note_failure(step, Failure::refused(&refusal))?,
             }
         }
         Ok(())

@@ -3,6 +3,7 @@
 use api_connectors_source::{ErrorKind, SourceError};
 use api_ops::OpError;
 use api_ops::meta::Refusal;
+use api_ops::meta::outcome::QuotaLevel;
 use api_ops::meta::query::connector::SPONSOR_INACTIVE;
 
 /// Why a run cannot continue.
@@ -21,7 +22,18 @@ pub(super) enum Failure {
     Path(String),
     /// The source is no longer as it was scanned.
     Outdated(String),
+    /// A user has the file open, on either side.
+    Locked(String),
     Stop(Stop),
+}
+
+impl Failure {
+    pub(super) fn refused(refusal: &Refusal) -> Self {
+        match refusal {
+            Refusal::FileLocked { .. } => Self::Locked(describe(refusal)),
+            _ => Self::Path(describe(refusal)),
+        }
+    }
 }
 
 impl From<SourceError> for Stop {
@@ -60,6 +72,7 @@ impl From<SourceError> for Failure {
             ErrorKind::Changed | ErrorKind::NotFound | ErrorKind::AlreadyExists => {
                 Self::Outdated(error.message)
             }
+            ErrorKind::Locked => Self::Locked(error.message),
             _ => Self::Path(error.message),
         }
     }
@@ -71,7 +84,7 @@ impl From<OpError> for Failure {
             OpError::Refused(refusal)
                 if !matches!(refusal, Refusal::LeaseLost | Refusal::SourceInactive) =>
             {
-                Self::Path(describe(&refusal))
+                Self::refused(&refusal)
             }
             error => Self::Stop(error.into()),
         }
@@ -81,10 +94,20 @@ impl From<OpError> for Failure {
 /// Returns the message for a change that ScaiDrive has refused.
 pub(super) fn describe(refusal: &Refusal) -> String {
     match refusal {
-        Refusal::QuotaExceeded { level, .. } => format!(
-            "The {} quota is reached. Raise it or free space.",
-            format!("{level:?}").to_lowercase()
-        ),
+        Refusal::QuotaExceeded { level, .. } => {
+            let holder = match level {
+                QuotaLevel::User => {
+                    "the file's owner (for an imported file, the service account with the \
+                     connector's name)"
+                }
+                QuotaLevel::Sponsor => "the sponsor of the guest who owns the file",
+                QuotaLevel::Share => "the target share",
+                QuotaLevel::Group => "the group that owns the target share",
+                QuotaLevel::Tenant => "the tenant",
+                QuotaLevel::Partner => "the tenant's partner",
+            };
+            format!("The quota of {holder} is reached. Raise it or free space.")
+        }
         Refusal::FileTooLarge { limit } => {
             format!("The file exceeds the tenant's maximum file size of {limit} bytes.")
         }

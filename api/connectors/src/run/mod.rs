@@ -18,6 +18,7 @@ mod permissions;
 mod planning;
 mod pull;
 mod push;
+mod readers;
 mod records;
 mod review;
 mod rollback;
@@ -73,6 +74,8 @@ struct Run {
     failed: Mutex<BTreeMap<Step, String>>,
     /// Errors of moves and permissions, by path.
     errors: Mutex<BTreeMap<String, String>>,
+    /// The error messages that mean that a user has a file open.
+    lock_messages: Mutex<BTreeSet<String>>,
 }
 
 /// What the passes of a run carry forward.
@@ -142,7 +145,11 @@ impl Run {
         Box::pin(pass.find_originals(&steps)).await?;
         let has_steps = !steps.is_empty();
         self.announce(&pass, &steps, progress).await?;
+        Box::pin(pass.note_readers_of_deleted(&steps)).await?;
         Box::pin(pass.execute(steps)).await?;
+        if !has_steps {
+            Box::pin(pass.refresh_readers()).await?;
+        }
         if self.is_outdated.swap(false, Ordering::Relaxed) && progress.scans < SCANS_MAX {
             self.scan(progress).await?;
             return Ok(true);

@@ -60,6 +60,8 @@ struct State {
     verified: BTreeMap<String, Arc<Acl<Trustee>>>,
     /// By folder, the users who reach its contents at the source.
     gates: BTreeMap<String, Arc<Gate>>,
+    /// By folder, the ACL that its gate was made from.
+    folder_acls: BTreeMap<String, Acl<Trustee>>,
     /// The items whose ACL this run has replaced.
     replaced: BTreeSet<ItemId>,
     principals: BTreeMap<String, SourcePrincipal>,
@@ -83,6 +85,7 @@ impl Permissions {
         state.checked.clear();
         state.verified.clear();
         state.gates.clear();
+        state.folder_acls.clear();
         state.authors.clear();
     }
 
@@ -365,7 +368,7 @@ impl Pass<'_> {
 }
 
 /// Returns a path and the folders above it, without the base folder.
-fn upwards(path: &str) -> impl Iterator<Item = &str> {
+pub(super) fn upwards(path: &str) -> impl Iterator<Item = &str> {
     std::iter::successors(Some(path), |at| Some(split(at).0)).take_while(|at| !at.is_empty())
 }
 

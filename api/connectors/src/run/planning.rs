@@ -41,6 +41,8 @@ pub(super) struct Planner {
     pub(super) reviewed: ReviewedDeletions,
     /// Whether the cluster's feature level has digests of held deletions, and restores.
     pub(super) has_reviews: bool,
+    /// Whether the source is an SMB share, and the feature level can store its items' readers.
+    pub(super) has_readers: bool,
     /// The records are from a backup.
     pub(super) is_merging: bool,
     /// Goes before the extension of a conflict copy at the source.

@@ -9,11 +9,11 @@ use api_ops::connector::ConnectorSession;
 use api_ops::jobs::{HeldJob, Worker};
 use api_ops::meta::command::LeaseStatus;
 use api_ops::meta::command::connector::{
-    CONNECTOR_JOB, ReportRun, ReportRunPaths, RunEnd, RunLease,
+    CONNECTOR_JOB, ReportLocks, ReportRun, ReportRunPaths, RunEnd, RunLease,
 };
 use api_ops::meta::query::connector::{self, ConnectorView};
 use api_ops::meta::query::directory_sync;
-use api_ops::meta::table::connector::{RunMode, RunReport};
+use api_ops::meta::table::connector::{ConnectorKind, RunMode, RunReport};
 use api_ops::meta::table::share::Shares;
 use api_ops::meta::{Reader, Refusal, TableError, table};
 use futures_util::future::BoxFuture;
@@ -24,9 +24,11 @@ use super::error::Stop;
 use super::permissions::Permissions;
 use super::planning::Planner;
 use super::review::ReviewedDeletions;
+use super::source_tree::hash;
 use super::{Progress, Run, shortened};
 use crate::filter::Filter;
 use crate::identity::{Directory, IdentityMap};
+use crate::lock;
 use crate::service::Connectors;
 
 /// The wait before a run starts over while the cluster is unavailable.
@@ -76,7 +78,8 @@ struct Setup {
     policy: NamePolicy,
     identities: Option<IdentityMap>,
     reviewed: ReviewedDeletions,
-    has_reviews: bool,
+    /// The cluster's feature level.
+    level: u32,
 }
 
 fn read_setup(
@@ -96,7 +99,7 @@ fn read_setup(
     let share = table::get::<Shares>(tables, &(tenant, view.row.share))?;
     Ok(Some(Box::new(Setup {
         reviewed: ReviewedDeletions::new(connector::reviewed_lists(tables, &view, run.mode)?),
-        has_reviews: table::level::active(tables)? >= feature::CONNECTOR_REVIEWS,
+        level: table::level::active(tables)?,
         view,
         mode: run.mode,
         started_at: run.started_at,
@@ -150,8 +153,7 @@ impl RunWorker {
         if !matches!(setup.mode, RunMode::Scheduled | RunMode::Change) {
             source.allow_sign_in().await;
         }
-        let Setup { view, mode, started_at, policy, identities, reviewed, has_reviews, .. } =
-            *setup;
+        let Setup { view, mode, started_at, policy, identities, reviewed, level, .. } = *setup;
         let names: Arc<dyn Source> = Arc::clone(&source);
         let planner = Planner {
             filter: Filter::new(&view.row.rules).map_err(Stop::Failed)?,
@@ -159,7 +161,9 @@ impl RunWorker {
             mode,
             has_held_deletions: view.state.held_deletions > 0,
             reviewed,
-            has_reviews,
+            has_reviews: level >= feature::CONNECTOR_REVIEWS,
+            has_readers: level >= feature::CONNECTOR_READERS
+                && view.row.source.kind() == ConnectorKind::Smb,
             is_merging: view.is_merging,
             mark: aside_mark(started_at),
             check_name: Box::new(move |path: &str| {
@@ -179,6 +183,7 @@ impl RunWorker {
             is_outdated: AtomicBool::new(false),
             failed: Mutex::default(),
             errors: Mutex::default(),
+            lock_messages: Mutex::default(),
         }))
     }
 }
@@ -216,9 +221,26 @@ impl Run {
                 result => {
                     end.planned = result?;
                     end.principals = self.permissions.as_ref().and_then(Permissions::principals);
+                    Box::pin(self.store_locks(progress)).await?;
                     return Box::pin(self.store_lists(progress, end)).await;
                 }
             }
+        }
+    }
+
+    async fn store_locks(&self, progress: &Progress) -> Result<(), Stop> {
+        let RunReport { errors, error_count, .. } = self.report(progress);
+        if error_count == 0 || self.planner.mode == RunMode::DryRun {
+            return Ok(());
+        }
+        let is_only_locks = errors.len() as u64 == error_count
+            && errors.iter().all(|error| lock(&self.lock_messages).contains(&error.message));
+        let paths =
+            errors.iter().filter(|_| is_only_locks).map(|error| hash(&error.path)).collect();
+        match self.ops().propose_as_node(ReportLocks { run: self.lease, paths }).await {
+            // Until all nodes are upgraded, a lock is a problem like any other error.
+            Err(OpError::Refused(Refusal::LevelTooLow { .. })) => Ok(()),
+            result => Ok(result?),
         }
     }
 

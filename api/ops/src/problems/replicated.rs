@@ -250,7 +250,7 @@ fn connectors(tables: &dyn Reader) -> Problems {
         } else if view.state.held_deletions > 0 {
             let message = format!("{subject} holds back deletions");
             found.push(Problem::new(ProblemKind::ConfirmationNeeded, message));
-        } else if view.state.error_count > 0 {
+        } else if view.has_lasting_errors {
             found.push(failing("cannot sync some files").because(path_error(tables, view)?));
         }
     }

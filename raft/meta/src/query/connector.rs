@@ -19,9 +19,9 @@ use raft_schema::table::change::ShareFeeds;
 use raft_schema::table::conflict::Conflicts;
 use raft_schema::table::connector::{
     AuthoredItems, Connector, ConnectorKind, ConnectorRuns, ConnectorState, ConnectorStates,
-    Connectors, DeletedFiles, IdentityMapping, IdentityMappings, PathList, RecentDeletions,
-    RetentionDeletions, Run, RunMode, RunPaths, RunStatus, SourcePrincipal, SourcePrincipals,
-    StaleRecords, SyncRecord, SyncRecords,
+    Connectors, DeletedFiles, IdentityMapping, IdentityMappings, LOCK_PERIOD, LockedPaths,
+    PathList, RecentDeletions, RetentionDeletions, Run, RunMode, RunPaths, RunStatus,
+    SourcePrincipal, SourcePrincipals, StaleRecords, SyncRecord, SyncRecords,
 };
 use raft_schema::table::item::{Body, Children, File, Item, ItemId, Items, Parent};
 use raft_schema::table::job::ActiveJobs;
@@ -58,6 +58,8 @@ pub struct ConnectorView {
     pub is_merging: bool,
     /// A user who set it up is no longer active, and no administrator has adopted it.
     pub is_paused_by_sponsor: bool,
+    /// Its last run had errors, other than locks that are younger than [`LOCK_PERIOD`].
+    pub has_lasting_errors: bool,
 }
 
 impl ConnectorView {
@@ -104,6 +106,7 @@ pub fn find(
     let (mark, is_running) = (table::etag::<Connectors>(&row)?, is_running(tables, &state)?);
     let is_paused_by_restore = super::restore::is_paused(tables, Integration::Connectors)?;
     let is_merging = super::restore::is_merging(tables, (tenant, id))?;
+    let has_lasting_errors = has_lasting_errors(tables, (tenant, id), &state)?;
     Ok(Some(ConnectorView {
         tenant,
         id,
@@ -114,7 +117,20 @@ pub fn find(
         is_paused_by_restore,
         is_merging,
         is_paused_by_sponsor: is_paused_by_sponsor(tables, (tenant, id))?,
+        has_lasting_errors,
     }))
+}
+
+fn has_lasting_errors(
+    tables: &dyn Reader,
+    key: (TenantId, ConnectorId),
+    state: &ConnectorState,
+) -> Result<bool, TableError> {
+    if state.error_count == 0 {
+        return Ok(false);
+    }
+    let locks = table::get::<LockedPaths>(tables, &key)?.zip(state.last_sync_at);
+    Ok(locks.is_none_or(|(locks, at)| locks.iter().any(|lock| lock.since.after(LOCK_PERIOD) <= at)))
 }
 
 fn with_prefix(

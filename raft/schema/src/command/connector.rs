@@ -13,7 +13,7 @@ use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
 use crate::table::belonging::Belonging;
 use crate::table::connector::{
     Connector, IdentityMapping, PathList, RunCounts, RunMode, RunReport, SourcePrincipal,
-    SyncRecord,
+    SourceReaders, SyncRecord,
 };
 use crate::table::item::ItemId;
 use crate::table::save::SaveSign;
@@ -66,6 +66,10 @@ commands! {
             tenant_alive ViaCaller, guests IfPermitted, scoped_tokens Refused;
         /// Records whether the SMB share has restrictions of its own.
         SetSourceRestricted { run: RunLease, is_restricted: bool } -> (), feature_level 5, by Node,
+            escalates_to Nothing, tenant_alive ViaRows;
+        /// Stores hashes of a run's locked paths before it reports its end. The list is empty if
+        /// the run has other errors too.
+        ReportLocks { run: RunLease, paths: Vec<u64> } -> (), feature_level 6, by Node,
             escalates_to Nothing, tenant_alive ViaRows;
     }
 }
@@ -148,6 +152,8 @@ pub enum ChangeAction {
     Restore(ItemId),
     /// Like `Keep`, and records that the source may have had the item. Needs level 5.
     MarkPublished(ItemId),
+    /// Like `Keep`, and records or forgets who can read the item at the source. Needs level 6.
+    NoteReaders(ItemId, Option<Box<SourceReaders>>),
 }
 
 /// The complete ACL of an item.

@@ -70,6 +70,48 @@ tables! {
     /// The connectors whose SMB share had restrictions of its own when a run could last read them.
     RestrictedSources(898, "connector_restricted_sources"): (TenantId, ConnectorId) => (),
         owner Tenant, tenant_archive Exported, where deleted_with Connectors[0, 1];
+    /// Who could read an item at each source, for connectors that do not import permissions. A row
+    /// outlasts the item's record, and decides whether the item may return there.
+    ItemReaders(899, "connector_item_readers"):
+        (TenantId, ItemId) => Vec<(ConnectorId, SourceReaders)>,
+        owner Tenant, tenant_archive Exported, on_item copy Nothing, move Nothing, restore Nothing,
+        where deleted_with Items[0, 1];
+    /// The paths that the last run found locked, if it had no other errors.
+    LockedPaths(889, "connector_locked_paths"): (TenantId, ConnectorId) => Vec<LockedPath>,
+        owner Tenant, tenant_archive Exported, where deleted_with Connectors[0, 1];
+}
+
+/// How long a file can stay locked before that is a problem. Documents stay open for a working day.
+pub const LOCK_PERIOD: Duration = Duration::from_secs(24 * 3_600);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LockedPath {
+    /// A hash of the path.
+    pub path: u64,
+    /// The first of the consecutive runs that found it locked.
+    pub since: Timestamp,
+}
+
+/// An item's permissions at the source, when a run last read them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SourceReaders {
+    /// As in [`ConnectorState::generation`].
+    pub generation: u32,
+    /// The item's folder then. That folder may have kept out users whom the item admits.
+    pub parent: Parent,
+    /// A hash of the source's id and content tag.
+    pub content: u64,
+    /// `None` if they could not be read, or name too many principals.
+    pub readers: Option<Readers>,
+}
+
+/// The principals that an ACL names for reading, as sorted hashes of their ids. 0 is everyone.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Readers {
+    pub allowed: Vec<u64>,
+    pub denied: Vec<u64>,
+    /// Inheritance is switched off at the source.
+    pub is_protected: bool,
 }
 
 /// How long the deletion guard counts a deletion.

@@ -54,7 +54,7 @@ pub(super) fn to_acl(permissions: &[Permission], now_ms: i64) -> Acl {
             entries.insert(key, entry);
         }
     }
-    Acl { entries: entries.into_values().collect(), protected: false }
+    Acl { entries: entries.into_values().collect(), ..Acl::default() }
 }
 
 /// Returns the time until the next grant expires, which the feed need not report.

@@ -38,7 +38,7 @@ impl Accounts {
         share: &Arc<Share>,
         descriptor: &Descriptor,
     ) -> Result<Acl, SourceError> {
-        let mut acl = Acl { entries: Vec::new(), protected: descriptor.protected };
+        let mut acl = Acl { protected: descriptor.protected, ..Acl::default() };
         for Rule { sid, allow, rights, this, children } in descriptor.rules()? {
             let principal = self.resolve(share, &sid).await?;
             acl.entries.push(AclEntry { principal, allow, rights, this, children });
@@ -46,6 +46,7 @@ impl Accounts {
         if let Some(owner) = descriptor.unix_owner() {
             acl.apply_unix_precedence(&owner.to_string());
             acl.entries.retain(|entry| entry.rights.0 != 0);
+            acl.unix_owner = Some(owner.to_string());
         }
         Ok(acl)
     }

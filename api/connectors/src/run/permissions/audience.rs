@@ -66,6 +66,10 @@ impl Memberships {
         own.rev().fold(0, |sum, it| if it.allow { sum | it.rights.0 } else { sum & !it.rights.0 })
     }
 
+    pub(super) fn may_create(&self, folder: &Acl<Trustee>, user: UserId) -> bool {
+        self.rights(folder, Some(user)) & Rights::CREATE != 0
+    }
+
     /// Returns whether `new` gives any user one of `rights` that `old` does not.
     pub(super) fn gains(&self, new: &Acl<Trustee>, old: &Acl<Trustee>, rights: u8) -> bool {
         let gained = |user: User| self.rights(new, user) & !self.rights(old, user);
@@ -152,7 +156,8 @@ impl Gate {
             for (position, entry) in acl.entries.iter().enumerate() {
                 entries.extend(self.replace(entry, &acl.entries[..position], all));
             }
-            Arc::new(Acl { entries: self.cap(entries, all), protected: acl.protected })
+            let entries = self.cap(entries, all);
+            Arc::new(Acl { entries, protected: acl.protected, unix_owner: None })
         }))
     }
 
@@ -230,7 +235,7 @@ mod tests {
             AclEntry { principal, allow: effect > 0, rights, this: scope > 0, children: scope != 1 }
         };
         vec((0..10_u128, 0..4_u8, 0..32_u8, 0..6_u8).prop_map(entry), 1..6)
-            .prop_map(|entries| Acl { entries, protected: false })
+            .prop_map(|entries| Acl { entries, ..Acl::default() })
     }
 
     proptest! {

@@ -80,8 +80,8 @@ impl Pass<'_> {
     }
 
     /// Fails if the item at a path must not be created with its folder's permissions. Without
-    /// `sync_permissions`, nothing says who could read an item that the source had, so an
-    /// administrator decides.
+    /// `sync_permissions`, an administrator decides on an item that the source had, unless it is
+    /// known to have been open there.
     pub(in crate::run) async fn check_creatable(&self, path: &str) -> Result<(), Failure> {
         Box::pin(self.check_publishable(path, None)).await?;
         let planner = &self.run.planner;
@@ -94,6 +94,7 @@ impl Pass<'_> {
             && self.run.permissions.is_none()
             && !is_sharepoint_copy
             && self.was_at_source(path).await?
+            && !Box::pin(self.was_open(path)).await?
         {
             return Err(Failure::Path(UNKNOWN.to_owned()));
         }

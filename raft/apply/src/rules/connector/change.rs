@@ -183,6 +183,11 @@ fn act(
             published::mark(txn, (scope.lease.tenant, scope.lease.connector), item)?;
             return Ok((item, None, Vec::new()));
         }
+        ChangeAction::NoteReaders(item, readers) => {
+            let key = (scope.lease.tenant, scope.lease.connector);
+            published::note_readers(txn, key, item, readers.map(|boxed| *boxed))?;
+            return Ok((item, None, Vec::new()));
+        }
         ChangeAction::Forget(item) => {
             if txn.level()? >= feature::CONNECTOR_REVIEWS {
                 table::delete::<RetentionDeletions>(txn.tables, &scope.key(item))?;

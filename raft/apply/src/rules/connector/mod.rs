@@ -56,6 +56,7 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &ConnectorCommand) -> Result<Comma
             runs::report(txn, *run, report, end.as_ref())?;
         }
         ConnectorCommand::ReportRunPaths { run, lists } => runs::report_paths(txn, *run, lists)?,
+        ConnectorCommand::ReportLocks { run, paths } => runs::report_locks(txn, *run, paths)?,
         ConnectorCommand::SetSourceRestricted { run, is_restricted } => {
             runs::held(txn, *run)?;
             let key = (run.tenant, run.connector);

@@ -1,9 +1,9 @@
-//! Remembers which items a connector's source (an external file server) may have had. The source
-//! may have restricted such an item, so it does not return there without a decision.
+//! Remembers which items a connector's source (an external file server) may have had, and who could
+//! read them there. Only an item that was open returns there without a decision.
 
 use node_base::{TenantId, feature};
 use raft_schema::table;
-use raft_schema::table::connector::{ConnectorStates, PublishedItems};
+use raft_schema::table::connector::{ConnectorStates, ItemReaders, PublishedItems, SourceReaders};
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::tables::TableError;
 
@@ -23,6 +23,29 @@ pub(super) fn mark(txn: &mut Txn<'_>, (tenant, id): Key, item: ItemId) -> Result
         }
     }
     table::put::<PublishedItems>(txn.tables, &key, &connectors)
+}
+
+/// An item that was purged during the run gets no row.
+pub(super) fn note_readers(
+    txn: &mut Txn<'_>,
+    (tenant, id): Key,
+    item: ItemId,
+    readers: Option<SourceReaders>,
+) -> Result<(), TableError> {
+    let key = (tenant, item);
+    if txn.level()? < feature::CONNECTOR_READERS || !table::has::<Items>(txn.reader(), &key)? {
+        return Ok(());
+    }
+    let mut row = Vec::from_iter(readers.map(|readers| (id, readers)));
+    for (other, readers) in table::get::<ItemReaders>(txn.reader(), &key)?.unwrap_or_default() {
+        if other != id && table::has::<ConnectorStates>(txn.reader(), &(tenant, other))? {
+            row.push((other, readers));
+        }
+    }
+    if row.is_empty() {
+        return table::delete::<ItemReaders>(txn.tables, &key);
+    }
+    table::put::<ItemReaders>(txn.tables, &key, &row)
 }
 
 /// A backup does not say where an item was published later, so every connector counts.

@@ -8,8 +8,8 @@ use raft_schema::command::connector::{CONNECTOR_JOB, PRINCIPALS_MAX, RunEnd, Run
 use raft_schema::command::{JobCommand, JobReport};
 use raft_schema::outcome::{Invalid, Refusal, ResourceKind};
 use raft_schema::table::connector::{
-    Connector, ConnectorRuns, ConnectorState, ConnectorStates, PathError, PathList, Run, RunCounts,
-    RunMode, RunPaths, RunReport, RunStatus, SourcePrincipals,
+    Connector, ConnectorRuns, ConnectorState, ConnectorStates, LockedPath, LockedPaths, PathError,
+    PathList, Run, RunCounts, RunMode, RunPaths, RunReport, RunStatus, SourcePrincipals,
 };
 use raft_schema::table::restore::{Integration, MergingConnectors};
 use raft_schema::tables::TableError;
@@ -185,6 +185,9 @@ pub(super) fn report(
         if end.failure.is_none() {
             table::delete::<MergingConnectors>(txn.tables, &key)?;
         }
+        if run.status == RunStatus::Succeeded && txn.level()? >= feature::CONNECTOR_LOCKS {
+            table::delete::<LockedPaths>(txn.tables, &key)?;
+        }
     }
     if is_uneventful(txn, run_key, &run)? {
         delete_run(txn, key, state.last_run)?;
@@ -208,6 +211,25 @@ pub(super) fn report_paths(
     }
     let key = (lease.tenant, lease.connector, state.last_run);
     Ok(table::put::<RunPaths>(txn.tables, &key, &lists.to_vec())?)
+}
+
+/// A path that the previous run has reported keeps its time.
+pub(super) fn report_locks(txn: &mut Txn<'_>, lease: RunLease, paths: &[u64]) -> Result<(), Abort> {
+    held(txn, lease)?;
+    if paths.len() > RunReport::LISTED_MAX {
+        let too_many = Invalid::TooMany { max: RunReport::LISTED_MAX as u64 };
+        return Err(Refusal::invalid("paths", too_many).into());
+    }
+    let key = (lease.tenant, lease.connector);
+    if paths.is_empty() {
+        return Ok(table::delete::<LockedPaths>(txn.tables, &key)?);
+    }
+    let earlier = table::get::<LockedPaths>(txn.reader(), &key)?.unwrap_or_default();
+    let locks = Vec::from_iter(paths.iter().map(|&path| {
+        let known = earlier.iter().find(|lock| lock.path == path);
+        known.copied().unwrap_or(LockedPath { path, since: txn.now })
+    }));
+    Ok(table::put::<LockedPaths>(txn.tables, &key, &locks)?)
 }
 
 fn delete_run(txn: &mut Txn<'_>, (tenant, id): Key, number: u64) -> Result<(), TableError> {

@@ -1,5 +1,6 @@
 mod deletions;
 mod former;
+mod locks;
 mod restrictions;
 
 use node_base::{ConnectorId, JobId, feature};

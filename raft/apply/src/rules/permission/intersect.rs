@@ -199,6 +199,10 @@ pub(super) fn excludes_reader(txn: &Txn<'_>, item: &Chain) -> Result<bool, Abort
     };
     let (allowed, mut doubtful) = (named(&own, Effect::Allow), named(&above, Effect::Allow));
     doubtful.retain(|trustee| !allowed.contains(trustee));
+    if allowed.contains(&Trustee::Everyone) {
+        let guests = guest::among(txn.reader(), tenant, &above)?;
+        doubtful.retain(|trustee| guests.contains(trustee));
+    }
     doubtful.extend(named(&own, Effect::Deny));
     let Some(users) = users_of(txn, tenant, &doubtful)? else { return Ok(true) };
     for user in users {

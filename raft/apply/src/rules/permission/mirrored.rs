@@ -81,14 +81,38 @@ fn depth_below(
     Ok(Some(items.len()))
 }
 
+/// Returns whether a connector's runs replace the ACL of a resource.
+fn is_mirrored(txn: &Txn<'_>, chain: &Chain) -> Result<bool, Abort> {
+    let Some((id, item)) = chain.items.first() else { return Ok(false) };
+    let Some(mirror) = Mirror::find(txn, chain)? else { return Ok(false) };
+    Ok(mirror.depth == 0 || mirror.manages(txn.reader(), *id, item)?)
+}
+
 /// Checks a change of the ACL of a resource.
 pub(super) fn check_edit(txn: &Txn<'_>, chain: &Chain) -> Result<(), Abort> {
-    let Some((id, item)) = chain.items.first() else { return Ok(()) };
-    let Some(mirror) = Mirror::find(txn, chain)? else { return Ok(()) };
-    if mirror.depth == 0 || mirror.manages(txn.reader(), *id, item)? {
-        return Err(Refusal::PermissionsMirrored.into());
+    if is_mirrored(txn, chain)? { Err(Refusal::PermissionsMirrored.into()) } else { Ok(()) }
+}
+
+/// Takes the selected entries out of a resource's ACL. A mirrored ACL gives up only the entry of a
+/// retention policy, which has a form that no import produces.
+pub(super) fn take_entries(
+    txn: &Txn<'_>,
+    chain: &Chain,
+    entries: &mut Vec<Entry>,
+    is_selected: impl Fn(&Entry) -> bool,
+) -> Result<Vec<Entry>, Abort> {
+    if !is_mirrored(txn, chain)? {
+        return Ok(entries.extract_if(.., |entry| is_selected(entry)).collect());
     }
-    Ok(())
+    let may_lift = matches!(chain.target(), Target::Item(ItemId::File(_)))
+        && txn.level()? >= feature::MIRRORED_RETENTION;
+    let retention = (0, Effect::Deny, Trustee::Everyone, AppliesTo::ThisOnly);
+    let position = entries.iter().position(|entry| {
+        (entry.layer, entry.effect, entry.trustee, entry.applies_to) == retention
+            && is_selected(entry)
+    });
+    let position = position.filter(|_| may_lift).ok_or(Refusal::PermissionsMirrored)?;
+    Ok(vec![entries.remove(position)])
 }
 
 /// Returns the folders above a connector's target folder that exist, from the share's root down.

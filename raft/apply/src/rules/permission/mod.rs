@@ -291,14 +291,13 @@ fn remove_entries(
     which: EntryFilter,
 ) -> Result<CommandOutput, Abort> {
     let chain = manageable_for(txn, target, matches!(which, EntryFilter::Of(_, Effect::Allow)))?;
-    mirrored::check_edit(txn, &chain)?;
     let (tenant, _) = txn.author()?;
     let mut acl = load_acl(txn.reader(), tenant, &chain)?;
     let is_selected = |entry: &Entry| match which {
         EntryFilter::Id(id) => entry.id == id,
         EntryFilter::Of(trustee, effect) => (entry.trustee, entry.effect) == (trustee, effect),
     };
-    let removed: Vec<Entry> = acl.entries.extract_if(.., |entry| is_selected(entry)).collect();
+    let removed = mirrored::take_entries(txn, &chain, &mut acl.entries, is_selected)?;
     if removed.is_empty() {
         return Err(Refusal::NotFound(ResourceKind::Entry).into());
     }

@@ -4,17 +4,19 @@ use node_base::{Duration, GroupId, Permission, PermissionSet, Role};
 use raft_meta::access::explain;
 use raft_meta::query::feed::{self, Since, Stream};
 use raft_schema::chain::Chain;
-use raft_schema::command::connector::{ImportedAcl, ImportedEntry};
+use raft_schema::command::connector::{ChangeAction, ConnectorChange, ImportedAcl, ImportedEntry};
 use raft_schema::command::item::CreateFolder;
+use raft_schema::command::save::{Declaration, DeclarePredecessors};
 use raft_schema::command::{
     Command, DirectoryCommand, MaintenanceCommand, ParentRef, PermissionCommand, ShareCommand,
     TypedCommand, TypedOutput,
 };
 use raft_schema::outcome::{ItemView, Refusal};
+use raft_schema::table;
 use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
 use raft_schema::table::connector::RunMode;
 use raft_schema::table::item::{ItemId, Parent};
-use raft_schema::table::people::Principal;
+use raft_schema::table::people::{GroupMembers, Principal};
 
 use super::{apply, at_level, connect, new_folder, settings, start_run};
 use crate::fixture::Fixture;
@@ -198,5 +200,46 @@ fn a_restriction_that_would_not_reach_the_target_folder_is_refused() {
         assert_eq!(fixture.run(fixture.ann, Command::Permission(private)).map(drop), refused);
         (row.name, row.target_path) = ("Below a deny".to_owned(), "b/in".to_owned());
         assert_eq!(connect(&mut fixture, row).is_err(), level == 4);
+    }
+}
+
+/// C8, in a folder with too many readers to compare one by one.
+#[test]
+fn an_imported_item_that_everyone_may_read_restricts_no_copy() {
+    for (is_open, name) in [(true, "open"), (false, "private")] {
+        let mut fixture = Fixture::new();
+        let (row, group, share) = (settings(&fixture), add_group(&mut fixture), fixture.share);
+        for user in 1..=1_001_u128 {
+            let key = (fixture.tenant, group, user.into());
+            table::put::<GroupMembers>(&mut fixture.tables, &key, &()).unwrap();
+        }
+        let id = connect(&mut fixture, row).unwrap();
+        let run = start_run(&mut fixture, id, RunMode::Manual);
+        let acl = |trustees: &[Trustee]| {
+            let (effect, applies_to) = (Effect::Allow, AppliesTo::ThisAndChildren);
+            let entry = |&trustee| ImportedEntry {
+                layer: 0,
+                effect,
+                trustee,
+                applies_to,
+                permissions: editing(),
+            };
+            Some(ImportedAcl { inherits: false, entries: trustees.iter().map(entry).collect() })
+        };
+        let ann = Trustee::User(fixture.ann);
+        let change = new_folder(&fixture, "top", acl(&[ann, Trustee::Group(group)]));
+        let Ok(ItemId::Folder(top)) = apply(&mut fixture, run, change) else { panic!("no folder") };
+        let parent = ParentRef { share, parent: Some(top) };
+        let action = ChangeAction::CreateFolder { parent, name: name.to_owned() };
+        let acl = acl(&[if is_open { Trustee::Everyone } else { ann }]);
+        let original = apply(&mut fixture, run, ConnectorChange { acl, ..action.into() }).unwrap();
+
+        let (name, predecessor) = ("copy".to_owned(), Some(original));
+        let declarations = vec![Declaration { parent: Some(top), name, predecessor }];
+        let declare = DeclarePredecessors { share, declarations };
+        fixture.run(fixture.ann, declare.into_command()).unwrap();
+        let copy = create_folder(&mut fixture, Some(top), "copy");
+        let chain = Chain::of_target(&fixture.tables, fixture.tenant, copy).unwrap().unwrap();
+        assert_eq!(chain.item().unwrap().has_own_acl(), !is_open);
     }
 }

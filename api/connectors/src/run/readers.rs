@@ -1,0 +1,292 @@
+//! Remembers who could read each item on an SMB server, for a connector that does not import
+//! permissions. An item that was open there can then return after a restore.
+//!
+//! A run reads an item's ACL before it deletes the item there. An item can also vanish without
+//! notice, so each run ends by reading the ACLs that may have changed.
+
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+
+use api_connectors_source::{Acl, AclEntry, Entry, ErrorKind, PrincipalKind, Rights};
+use api_ops::meta::command::connector::ChangeAction;
+use api_ops::meta::table::connector::{
+    Direction, ItemReaders, Readers, RunMode, SourceReaders, SyncRecord,
+};
+use api_ops::meta::table::item::ItemId;
+use api_ops::meta::{TableError, table};
+use api_sync_core::{Step, split};
+
+use super::commit::for_each;
+use super::error::Stop;
+use super::pass::{Pass, WIDTH};
+use super::permissions::upwards;
+use super::source_tree::{hash, stamp};
+use crate::lock;
+
+/// About how many unchanged files have their ACL read again in one run. Each costs a request.
+const SAMPLE_FILES: usize = 5_000;
+/// Items whose rows are read and committed together.
+const BATCH_ITEMS: usize = 2_000;
+/// The most readers that are stored for an item. One with more counts as private.
+const PRINCIPALS_MAX: usize = 100;
+const EVERYONE: u64 = 0;
+
+/// An item with its path and its record.
+type Recorded<'a> = (&'a String, &'a (ItemId, SyncRecord));
+
+fn principal_hash(entry: &AclEntry) -> u64 {
+    match entry.principal.kind {
+        PrincipalKind::Everyone => EVERYONE,
+        _ => hash(&entry.principal.id),
+    }
+}
+
+fn entries(acl: &Acl, allow: bool, rights: u8) -> impl Iterator<Item = &AclEntry> {
+    acl.entries.iter().filter(move |entry| entry.allow == allow && entry.rights.0 & rights != 0)
+}
+
+fn readers_of(acl: &Acl) -> Option<Readers> {
+    let named = |allow: bool| {
+        let named = entries(acl, allow, Rights::READ).filter(|entry| entry.this || !allow);
+        Vec::from_iter(named.map(principal_hash).collect::<BTreeSet<u64>>())
+    };
+    let readers =
+        Readers { allowed: named(true), denied: named(false), is_protected: acl.protected };
+    (readers.allowed.len() + readers.denied.len() <= PRINCIPALS_MAX).then_some(readers)
+}
+
+/// Returns whether an item may exclude a user who could read a new item in the folder.
+fn is_narrower(item: &Readers, folder: &Acl) -> bool {
+    let expected: Vec<&AclEntry> = if let Some(owner) = &folder.unix_owner {
+        // The server's creation mode is unknown, so all who pass the folder count. Its owner is not
+        // named on other users' files.
+        let passing = || entries(folder, true, Rights::READ | Rights::TRAVERSE);
+        let is_shared = passing().any(|entry| entry.principal.id != *owner);
+        passing().filter(|entry| !is_shared || entry.principal.id != *owner).collect()
+    } else {
+        let readers = || entries(folder, true, Rights::READ);
+        let inherits = !item.is_protected && readers().any(|entry| entry.children);
+        readers().filter(|entry| entry.children || !inherits).collect()
+    };
+    let is_admitted = |entry: &&AclEntry| {
+        item.allowed.contains(&EVERYONE) || item.allowed.contains(&principal_hash(entry))
+    };
+    let is_inherited = |denied: &u64| {
+        let mut denials = entries(folder, false, Rights::READ);
+        denials.any(|entry| entry.children && principal_hash(entry) == *denied)
+    };
+    !(expected.iter().all(is_admitted) && item.denied.iter().all(is_inherited))
+}
+
+fn content_hash(record: &SyncRecord) -> u64 {
+    record.source.id ^ record.source.tag
+}
+
+impl Pass<'_> {
+    /// Returns whether the item that the source has at a path is hidden from a reader of its
+    /// folder. Permissions that cannot be read count as private.
+    pub(super) async fn is_private(&self, path: &str, entry: &Entry) -> Result<bool, Stop> {
+        match self.source_acl(entry).await?.as_ref().and_then(readers_of) {
+            Some(readers) => self.would_gain_readers(path, &readers).await,
+            None => Ok(true),
+        }
+    }
+
+    /// Returns whether the item at a path was in the same folder at the source, and would get no
+    /// new readers by returning there.
+    pub(super) async fn was_open(&self, path: &str) -> Result<bool, Stop> {
+        let (Some(item), Ok(folder)) = (self.snapshot.items.get(path), self.parent(path)) else {
+            return Ok(false);
+        };
+        let place = (self.run.view.state.generation, folder.parent);
+        let known = self.stored_readers(vec![item.id]).await?.pop().flatten();
+        let known = known.filter(|known| (known.generation, known.parent) == place);
+        let Some(readers) = known.and_then(|known| known.readers) else { return Ok(false) };
+        Ok(!self.would_gain_readers(path, &readers).await?)
+    }
+
+    async fn would_gain_readers(&self, path: &str, readers: &Readers) -> Result<bool, Stop> {
+        for folder in upwards(split(path).0).chain([""]) {
+            // In a dry run, its own folder may not exist yet.
+            let Ok(entry) = self.entry(folder) else { continue };
+            let Some(acl) = self.source_acl(&entry).await? else { break };
+            if !is_narrower(readers, &acl) {
+                return Ok(false);
+            }
+            // A Unix server checks every folder on a path, so one above may keep the others out.
+            if acl.unix_owner.is_none() {
+                break;
+            }
+        }
+        Ok(true)
+    }
+
+    async fn source_acl(&self, entry: &Entry) -> Result<Option<Acl>, Stop> {
+        match self.run.source.permissions(entry).await {
+            Err(error) if error.ends_run() => Err(error.into()),
+            result => Ok(result.ok()),
+        }
+    }
+
+    async fn stored_readers(&self, items: Vec<ItemId>) -> Result<Vec<Option<SourceReaders>>, Stop> {
+        let (tenant, connector) = (self.run.view.tenant, self.run.view.id);
+        let read = self.run.ops().read_local(move |tables| {
+            let own = items.into_iter().map(|item| {
+                let row = table::get::<ItemReaders>(tables, &(tenant, item))?.unwrap_or_default();
+                Ok(row.into_iter().find(|(id, _)| *id == connector).map(|(_, readers)| readers))
+            });
+            own.collect::<Result<Vec<_>, TableError>>()
+        });
+        Ok(read.await?)
+    }
+
+    fn tracks_readers(&self) -> bool {
+        let planner = &self.run.planner;
+        planner.has_readers
+            && planner.direction != Direction::Import
+            && self.run.permissions.is_none()
+    }
+
+    /// Stores the readers of the items that `steps` are about to delete at the source.
+    pub(super) async fn note_readers_of_deleted(&self, steps: &[Step]) -> Result<(), Stop> {
+        if !self.tracks_readers() {
+            return Ok(());
+        }
+        let deleted = steps.iter().filter(|step| {
+            matches!(step, Step::DeleteLocalFile { .. } | Step::DeleteLocalFolder { .. })
+        });
+        let items = deleted.filter_map(|step| self.snapshot.records.get_key_value(step.path()));
+        let items: Vec<Recorded<'_>> = items.collect();
+        self.note_readers(&items, 1).await
+    }
+
+    /// Stores the readers of new, moved and changed items. A scheduled or requested run adds all
+    /// folders and a sample of the other files. A connector that no longer tracks readers forgets
+    /// them, because they would become outdated.
+    pub(super) async fn refresh_readers(&self) -> Result<(), Stop> {
+        let planner = &self.run.planner;
+        let is_partial = planner.mode == RunMode::Change;
+        if !planner.has_readers || (is_partial && !self.tracks_readers()) {
+            return Ok(());
+        }
+        let items: Vec<Recorded<'_>> = self.snapshot.records.iter().collect();
+        let one_in = if is_partial { 0 } else { items.len().div_ceil(SAMPLE_FILES) as u64 };
+        self.note_readers(&items, one_in).await
+    }
+
+    /// Also reads `one_in` so many unchanged files, and all folders, unless that is 0.
+    async fn note_readers(&self, items: &[Recorded<'_>], one_in: u64) -> Result<(), Stop> {
+        // The mark has the time of the run, so each run takes another sample.
+        let offset = hash(&self.run.planner.mark);
+        for batch in items.chunks(BATCH_ITEMS) {
+            let ids = batch.iter().map(|(_, (id, _))| *id).collect();
+            let (mut due, changes) = (Vec::new(), Mutex::new(Vec::new()));
+            for (&(path, (id, record)), known) in batch.iter().zip(self.stored_readers(ids).await?)
+            {
+                if !self.tracks_readers() {
+                    lock(&changes).extend(known.map(|_| ChangeAction::NoteReaders(*id, None)));
+                    continue;
+                }
+                let (generation, content) = (self.run.view.state.generation, content_hash(record));
+                let row =
+                    SourceReaders { generation, parent: record.parent, content, readers: None };
+                let is_current = known.as_ref().is_some_and(|known| {
+                    (known.generation, known.parent, known.content)
+                        == (generation, row.parent, content)
+                });
+                let is_sampled = one_in > 0
+                    && (matches!(id, ItemId::Folder(_)) || content % one_in == offset % one_in);
+                if (!is_current || is_sampled)
+                    && let Ok(entry) = self.entry(path)
+                    && stamp(&entry).id == record.source.id
+                {
+                    due.push(Reading { item: *id, entry, row, known });
+                }
+            }
+            for_each(due, WIDTH, |reading: Reading| self.read_readers(reading, &changes)).await?;
+            let changes = std::mem::take(&mut *lock(&changes));
+            self.run.commit_all(changes.into_iter().map(Into::into).collect()).await?;
+        }
+        Ok(())
+    }
+
+    async fn read_readers(
+        &self,
+        reading: Reading,
+        changes: &Mutex<Vec<ChangeAction>>,
+    ) -> Result<(), Stop> {
+        let Reading { item, entry, mut row, known } = reading;
+        row.readers = match self.run.source.permissions(&entry).await {
+            Err(error) if error.ends_run() => return Err(error.into()),
+            // It was deleted since the scan, and keeps its last readers.
+            Err(error) if error.kind == ErrorKind::NotFound => return Ok(()),
+            result => result.ok().as_ref().and_then(readers_of),
+        };
+        if known.as_ref() != Some(&row) {
+            lock(changes).push(ChangeAction::NoteReaders(item, Some(Box::new(row))));
+        }
+        Ok(())
+    }
+}
+
+/// An item whose ACL is to be read.
+struct Reading {
+    item: ItemId,
+    entry: Entry,
+    /// The new row, still without readers.
+    row: SourceReaders,
+    known: Option<SourceReaders>,
+}
+
+#[cfg(test)]
+mod tests {
+    use api_connectors_source::{Acl, AclEntry, Principal, PrincipalKind, Rights};
+
+    use super::{PRINCIPALS_MAX, is_narrower, readers_of};
+
+    /// Each word is a reader. `-` denies, `*` is inheritable, `@` marks the owner of a Unix mode,
+    /// and `!` turns inheritance off.
+    fn acl(text: &str) -> Acl {
+        let mut acl = Acl { protected: text.contains('!'), ..Acl::default() };
+        for word in text.split(' ') {
+            let id = word.trim_matches(['-', '*', '@', '!']).to_owned();
+            if word.starts_with('@') {
+                acl.unix_owner = Some(id.clone());
+            }
+            let kind = if id == "all" { PrincipalKind::Everyone } else { PrincipalKind::Group };
+            let principal = Principal { id, kind, account: None, display_name: None, email: None };
+            let (allow, children) = (!word.starts_with('-'), word.ends_with('*'));
+            let rights = Rights(Rights::READ);
+            acl.entries.push(AclEntry { principal, allow, rights, this: true, children });
+        }
+        acl
+    }
+
+    #[test]
+    fn an_item_is_compared_with_what_a_new_one_would_get() {
+        for (item, folder, expected) in [
+            ("team", "team* staff", false),
+            ("!team", "team* staff", true),
+            ("team", "team* staff*", true),
+            ("team", "team staff", true),
+            ("all", "team* staff*", false),
+            ("-temps team", "-temps* team*", false),
+            ("-temps team", "-temps team*", true),
+            ("@ann team", "@root team", false),
+            ("@ann team", "@root team all", true),
+            ("@ann", "@ann", false),
+            ("@root", "@ann", true),
+        ] {
+            let readers = readers_of(&acl(item)).unwrap();
+            assert_eq!(is_narrower(&readers, &acl(folder)), expected, "{item} in {folder}");
+        }
+    }
+
+    #[test]
+    fn the_stored_readers_are_limited() {
+        for (count, is_stored) in [(PRINCIPALS_MAX, true), (PRINCIPALS_MAX + 1, false)] {
+            let names = Vec::from_iter((0..count).map(|number| number.to_string()));
+            assert_eq!(readers_of(&acl(&names.join(" "))).is_some(), is_stored);
+        }
+    }
+}
