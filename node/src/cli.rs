@@ -271,6 +271,9 @@ struct NodeFlags {
     /// Private key for HTTPS, in PEM
     #[arg(long, value_name = "FILE", requires = "tls_cert", help_heading = NODE_OPTIONS)]
     tls_key: Option<PathBuf>,
+    /// Serve plain HTTP, although the settings have a certificate or enable ACME
+    #[arg(long, conflicts_with_all = ["tls_cert", "tls_key"], help_heading = NODE_OPTIONS)]
+    no_tls: bool,
     /// Address for traffic between nodes, TCP and UDP [default: 127.0.0.1:8001]
     #[arg(long, value_name = "HOST:PORT", help_heading = NODE_OPTIONS)]
     #[arg(value_parser = input::listen_address)]
@@ -326,6 +329,9 @@ impl NodeFlags {
             layers.flag("data_dirs", folders.collect::<Vec<_>>())?;
         }
         self.given().try_for_each(|(key, value)| layers.flag(key, value))?;
+        if self.no_tls {
+            layers.disable_tls()?;
+        }
         Ok(layers)
     }
 
@@ -340,7 +346,8 @@ impl NodeFlags {
         let flag = |(key, value): (&str, String)| {
             format!(" --{} {}", key.replace('_', "-"), crate::output::shell_word(&value))
         };
-        folders.chain(config).chain(self.given()).map(flag).collect()
+        let no_tls = self.no_tls.then(|| " --no-tls".to_owned());
+        folders.chain(config).chain(self.given()).map(flag).chain(no_tls).collect()
     }
 }
 

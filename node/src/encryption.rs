@@ -37,7 +37,7 @@ cannot be turned off again.
 Example:
   scaidrived encryption enable --recovery-key-file /mnt/usb/recovery.key --wait")]
     Enable {
-        /// Where to save the recovery key; if the file holds a key, that key is used
+        /// Where to save the new recovery key; a key in the file is used, except that of backups
         #[arg(long, value_name = "FILE", value_parser = path_parser())]
         recovery_key_file: PathBuf,
         #[command(flatten)]
@@ -225,7 +225,8 @@ fn set_root(
     endpoint: endpoints::JsonEndpoint<KeyRequest, ()>,
     file: &Path,
 ) -> Result<(), Failure> {
-    let previous = status(admin)?.recovery_key_fingerprint;
+    let before = status(admin)?;
+    let previous = before.recovery_key_fingerprint;
     if let Some(schedule) = admin.call(endpoints::BACKUP_STATUS, &())?.schedule {
         key_file::check_outside_target(file, &schedule.target.location)?;
     }
@@ -233,7 +234,13 @@ fn set_root(
     let key = key_file::create(file, &checked.data_dirs, key_file::RECOVERY)?;
     if previous == Some(key.fingerprint().to_string()) {
         let message = format!("{} holds the current recovery key", file.display());
-        return Err(Failure::new(Exit::Conflict, message).hint("keep it, and name a new file"));
+        let hint = if before.state == EncryptionState::Off {
+            "keep it, and name a new file: the metadata alone reveals the key of backups, so that \
+             key cannot protect content"
+        } else {
+            "keep it, and name a new file"
+        };
+        return Err(Failure::new(Exit::Conflict, message).hint(hint));
     }
     let request = KeyRequest { recovery_key: Some(key.to_text()), ..KeyRequest::default() };
     admin.call(endpoint, &request).map_err(|failure| match failure.is_retryable() {

@@ -85,7 +85,7 @@ pub(crate) fn check_outside_target(path: &Path, location: &str) -> Result<(), Fa
 }
 
 /// Resolves the links in as much of a path as exists.
-fn resolve(path: &Path) -> PathBuf {
+pub(crate) fn resolve(path: &Path) -> PathBuf {
     let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let resolved = path
         .ancestors()

@@ -435,6 +435,10 @@ pub(crate) fn start_failure(error: &StartError) -> Failure {
         StartError::JoinKey(_) => Failure::because("cannot join the cluster", error)
             .exit(Exit::Usage)
             .hint("use the [encryption] settings and key of the other nodes; the token is unused"),
+        StartError::OldMetadata { .. } => failure.hint(
+            "mount the current first data directory; if it is lost, accept the older copy with \
+             `scaidrived recover --survivor --accept-loss --rolled-back`",
+        ),
         StartError::Identity(_) | StartError::Acme(_) => failure.exit(Exit::Usage),
         _ => failure,
     }

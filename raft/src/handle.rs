@@ -278,6 +278,11 @@ impl Raft {
         self.group.machine.progress().borrow().command
     }
 
+    /// Returns the id of the Raft group, once the node is in one. A recovery replaces it.
+    pub fn group_id(&self) -> Option<u128> {
+        *self.group.cluster.borrow()
+    }
+
     /// Returns a counter that changes whenever a user, tenant, partner (reseller) or signing key
     /// changes. Cached authentication results are valid while it stays the same.
     pub fn auth_epoch(&self) -> u64 {

@@ -12,7 +12,7 @@ use simulator_world::Chance;
 use crate::fault::Plan;
 use crate::sync::script::SyncOptions;
 
-pub(crate) const VERSION: u32 = 21;
+pub(crate) const VERSION: u32 = 22;
 
 /// The share of seeds that start below the newest format version.
 const OLD_LEVEL_SHARE: f64 = 0.3;
@@ -102,6 +102,8 @@ pub(crate) struct Options {
     pub(crate) expires: bool,
     /// After all other checks, nodes restart without the files that hold their shards.
     pub(crate) loses_packs: bool,
+    /// What happens to a drive after the checks of the clients' history.
+    pub(crate) drive_trial: Option<DriveTrial>,
     /// Present if sync clients run instead of `workload`.
     pub(crate) sync: Option<SyncOptions>,
 }
@@ -238,6 +240,36 @@ pub(crate) struct Workload {
     pub(crate) file_bytes_max: u64,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum DriveTrial {
+    /// The only node is started on an older copy of its metadata.
+    OldMetadata,
+    Drain(DriveDefect),
+}
+
+/// Why a drive accepts no writes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum DriveDefect {
+    Full,
+    ReadOnly,
+    Dead,
+}
+
+impl DriveDefect {
+    pub(crate) const ALL: [Self; 3] = [Self::Full, Self::ReadOnly, Self::Dead];
+}
+
+impl DriveTrial {
+    fn draw(options: &Options) -> Option<Self> {
+        let chance = Chance::new(options.seed, "drive trial");
+        if options.nodes == 1 {
+            return chance.happens(0.5).then_some(Self::OldMetadata);
+        }
+        let is_left_alone = !options.loses_packs && !options.workload.layout;
+        (options.drives > 1 && is_left_alone).then(|| Self::Drain(pick(&chance, &DriveDefect::ALL)))
+    }
+}
+
 impl Options {
     pub(crate) fn draw(seed: Seed) -> Self {
         if seed.is_sync() {
@@ -248,6 +280,7 @@ impl Options {
         options.loses_packs = Chance::new(seed.0, "lost packs").happens(0.2);
         let operator = Chance::new(seed.0, "operator");
         options.workload.layout = options.nodes >= 3 && operator.happens(0.3);
+        options.drive_trial = DriveTrial::draw(&options);
         if options.workload.backups && operator.happens(0.5) {
             // A loss, a key change, a prune and a repair take several jobs in a row.
             (options.workload.encryption, options.tuning.round_ms) = (true, 200);
@@ -282,6 +315,7 @@ impl Options {
             workload: Workload::draw(&chance, &Chance::new(seed, "jobs")),
             expires: chance.happens(0.3),
             loses_packs: false,
+            drive_trial: None,
             sync: None,
         }
     }

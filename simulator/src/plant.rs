@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use node_base::plant::Bug;
 
-use crate::options::{Options, Seed, Workload};
+use crate::options::{DriveTrial, Options, Seed, Workload};
 use crate::run::{Run, RunResult};
 use crate::sync::script::{Obstacle, Routine, Script, SyncOptions, Theme};
 
@@ -22,6 +22,7 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::AssumeTolerance => ("assume-tolerance", "status ignores where the shards are"),
         Bug::PruneLastCopy => ("prune-last-copy", "pruning deletes a lost chunk's last copy"),
         Bug::ForgetDrainedDrive => ("forget-drained-drive", "a layout change ends a drive's drain"),
+        Bug::CollectNewerShards => ("collect-newer-shards", "a node runs on older metadata"),
         Bug::CountOnce => ("count-once", "a chunk of two versions is counted once"),
         Bug::ForgetOutcome => ("forget-outcome", "an idempotent result is not stored"),
         Bug::SkipChange => ("skip-change", "the feed returns only one change of a commit"),
@@ -177,6 +178,11 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         | Bug::IgnoreDirectoryStatus => options.workload.accounts = true,
         Bug::IgnoreLostChunk => {
             options = Options { loses_packs: true, length_ms: 5_000, ..quiet(options) };
+            options.workload.uploaders = 1;
+        }
+        Bug::CollectNewerShards => {
+            let drive_trial = Some(DriveTrial::OldMetadata);
+            options = Options { drives: 2, drive_trial, length_ms: 5_000, ..quiet(options) };
             options.workload.uploaders = 1;
         }
         Bug::StackShards => options = with_full_drives(options, 3),

@@ -124,6 +124,9 @@ impl Run {
         let checked = check::after(&cluster, &history, &self.options, &self.plan);
         let mut checked = Box::pin(checked).await;
         if checked.violations.is_empty() {
+            checked.violations.extend(Box::pin(check::try_drives(&cluster, &self.options)).await);
+        }
+        if checked.violations.is_empty() {
             checked
                 .violations
                 .extend(Box::pin(check::check_verdict(&cluster, &self.options)).await);

@@ -209,6 +209,8 @@ fn the_newest_recovery_key_restores_a_backup_that_began_before_it() {
     let fingerprint = succeeded(&backup(&copy, schedule))["recovery_key_fingerprint"].clone();
     assert_eq!(fingerprint, status(&server)["recovery_key_fingerprint"]);
 
+    let ran = server.try_command(&["encryption", "enable", "--recovery-key-file", &second]);
+    assert!(ran.code == Some(5) && ran.errors.contains("cannot protect content"), "{ran:?}");
     server.command(&["encryption", "enable", "--recovery-key-file", &third]);
     assert_fails(&server, "--to HOME/new/../target --keep 1", 5, "holds the scheduled backups");
     assert_eq!(stored(&server), [1]);

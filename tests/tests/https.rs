@@ -83,3 +83,25 @@ fn a_renewed_certificate_is_served_after_sighup() {
     assert_eq!(server.problem("certificate_failing"), None);
     assert_eq!(server.stop(), Some(0));
 }
+
+/// The runbook's test of a backup, with the settings of the installation guide and with ACME.
+#[test]
+fn a_restored_test_copy_serves_plain_http() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let path = |name: &str| home.path().join(name).display().to_string();
+    let live = Start::at(&home.path().join("live")).without_search().ready();
+    live.command(&["backup", "--to", &path("backups")]);
+    live.kill();
+    fs::write(path("tls.crt"), OLD.cert).expect("writable");
+    fs::write(path("tls.key"), OLD.key).expect("writable");
+    let files = format!("tls_cert = '{}'\ntls_key = '{}'", path("tls.crt"), path("tls.key"));
+    let acme = "[acme]\nenabled = true\ndirectory_url = 'https://127.0.0.1:1/directory'";
+    for (number, settings) in [(1, files.as_str()), (2, acme)] {
+        fs::write(path("settings.toml"), settings).expect("writable");
+        let mut start = crate::cluster::node(home.path(), number).without_search();
+        start.flags.extend(["--config".to_owned(), path("settings.toml"), "--no-tls".to_owned()]);
+        crate::cluster::succeeded(&start.form(&["restore", "--from", &path("backups")]));
+        let copy = start.ready();
+        assert!(copy.url.starts_with("http://") && serves(&copy, &OLD), "{}", copy.url);
+    }
+}

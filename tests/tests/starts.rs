@@ -238,10 +238,16 @@ fn drives_that_are_unmounted_are_neither_counted_nor_replaced() {
     assert!(replace.code == Some(5) && !mark.exists(), "{replace:?}");
     server.command(&["drive", "replace", &path, "--force"]);
     assert!(mark.exists());
+    let folder = empty.path().join("new/data");
+    server.command(&["drive", "replace", &folder.to_string_lossy(), "--force"]);
+    assert!(folder.join("replace-drive").exists());
     unmount(1);
     let health = &server.status()["health"];
     assert!(health["tolerated_drive_failures"] == 0 && health["is_settled"] == false, "{health}");
     server.kill();
+    let mut replace = std::process::Command::new(tests::binary("scaidrived"));
+    let used = tests::Ran::of(replace.args(["drive", "replace"]).arg(home.path().join("1")));
+    assert!(used.code == Some(5) && used.errors.contains("already used"), "{used:?}");
 
     std::fs::rename(home.path().join("1"), &start.data_dirs[1]).expect("movable");
     unmount(0);

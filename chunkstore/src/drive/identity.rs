@@ -15,7 +15,8 @@ const MAGIC: [u8; 4] = *b"SDdr";
 const VERSION: u32 = 2;
 const LEN: usize = 48;
 
-const KNOWN_ENTRIES: [&str; 6] = ["lock", "drive", "drive.new", "packs", "scrub", "scrub.new"];
+const KNOWN_ENTRIES: [&str; 8] =
+    ["lock", "drive", "drive.new", "packs", "position", "position.new", "scrub", "scrub.new"];
 
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {

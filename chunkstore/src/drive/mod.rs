@@ -5,6 +5,7 @@
 //! <folder>/lock             excludes other processes
 //! <folder>/packs/N.pack     shards and deletion markers; only the last pack grows
 //! <folder>/packs/N.hint     the pack's record list, for a fast start; may be deleted
+//! <folder>/position         how far the metadata had advanced
 //! <folder>/scrub            progress of the periodic verification
 //! ```
 //!
@@ -21,6 +22,7 @@ pub(crate) mod identity;
 pub(crate) mod index;
 mod load;
 mod missing;
+pub(crate) mod position;
 pub(crate) mod record;
 mod unreadable;
 pub(crate) mod wipe;

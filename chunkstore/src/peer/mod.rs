@@ -63,6 +63,10 @@ impl Peers {
     pub(crate) fn support_reports(&self) -> bool {
         self.level.load(Ordering::Relaxed) >= feature::STORAGE_REPORTS
     }
+
+    pub(crate) fn support_positions(&self) -> bool {
+        self.level.load(Ordering::Relaxed) >= feature::DRIVE_POSITIONS
+    }
 }
 
 #[derive(Debug, thiserror::Error)]

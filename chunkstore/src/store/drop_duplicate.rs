@@ -3,6 +3,9 @@
 //! The other drive's node must first confirm that its copy is intact, durable and not being
 //! dropped. A node registers its intent to drop *before* it asks, and stops confirming that shard.
 //! If nodes disagree on placement and rely on each other in a cycle, at least one is refused.
+//!
+//! A drain does not depend on writing to the drained drive. If that is full, read-only or broken,
+//! the confirmed duplicates stay on it.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -81,24 +84,17 @@ impl Inner {
         if !self.is_confirmed_by(key, index, keeper).await {
             return Ok(false);
         }
-        if self.drives[position].is_hung() {
-            // A drive that is being removed from the cluster needs no tombstone.
+        let holder = &self.drives[position];
+        if holder.is_hung() {
             return Ok(!self.layout().is_active(drive));
         }
-        let write_tombstone = move |drive: &Drive| {
-            let is_unmoved =
-                drive.with_index(|index| index.get(shard.shard_id)) == Some(shard.slot);
-            let marker =
-                is_unmoved.then(|| drive.append_markers(&[shard.shard_id], Marker::Tombstone));
-            // Released only now that the shard has left the index and cannot be confirmed.
-            drop(guard);
-            marker.transpose()
-        };
-        let dropped =
-            self.drives[position].write(write_tombstone).await.map_err(AppendError::Io)?;
-        let Some(ticket) = dropped? else { return Ok(false) };
-        self.drives[position].commit(ticket).await?;
-        Ok(true)
+        match write_tombstone(holder, shard, guard).await {
+            Err(error) if !self.layout().is_active(drive) => {
+                tracing::debug!(%drive, %error, "a duplicate stays on a drained drive");
+                Ok(true)
+            }
+            result => result,
+        }
     }
 
     async fn is_confirmed_by(self: &Arc<Self>, key: &ChunkKey, index: u8, keeper: DriveId) -> bool {
@@ -126,4 +122,24 @@ impl Inner {
         let local = self.drives[position].find(key).into_iter();
         Some((position, local.into_iter().find(|local| local.shard_id.index() == index)?))
     }
+}
+
+/// Purges a shard durably. Returns false if it has moved since it was confirmed elsewhere.
+async fn write_tombstone(
+    drive: &Arc<Drive>,
+    shard: LocalShard,
+    guard: DropGuard,
+) -> Result<bool, RepairError> {
+    let append = move |drive: &Drive| {
+        let is_unmoved = drive.with_index(|index| index.get(shard.shard_id)) == Some(shard.slot);
+        let marker = is_unmoved.then(|| drive.append_markers(&[shard.shard_id], Marker::Tombstone));
+        // Released only now that the shard has left the index and cannot be confirmed.
+        drop(guard);
+        marker.transpose()
+    };
+    let Some(ticket) = drive.write(append).await.map_err(AppendError::Io)?? else {
+        return Ok(false);
+    };
+    drive.commit(ticket).await?;
+    Ok(true)
 }

@@ -93,7 +93,7 @@ pub(crate) struct Inner {
     evidence: evidence::Evidence,
     weak_chunks: Mutex<weak_chunks::WeakChunks>,
     reencoding: Mutex<Option<reencode::Reencoding>>,
-    missing_drives: Mutex<Vec<(PathBuf, Option<DriveId>)>>,
+    missing_drives: Mutex<Vec<report::MissingDrive>>,
     pub(crate) counts: stats::Counters,
 }
 

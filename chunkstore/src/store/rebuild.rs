@@ -64,7 +64,7 @@ pub(crate) enum RepairError {
     Unconfirmed,
     #[error("another node must first rebuild one of its shards")]
     AwaitsRebuild,
-    #[error("a shard stays on a spare drive until its target drive accepts it")]
+    #[error("a shard stays on a spare drive until that drive and its target accept writes")]
     Misplaced,
     #[error("the chunk is about to be re-encoded")]
     Reencoding,
@@ -175,10 +175,11 @@ impl Inner {
             work = now;
         }
         let outcome = match self.execute(&work).await {
-            Err(RepairError::TargetUnwritable | RepairError::AwaitsRebuild)
-                if work.located.unresponsive.is_empty()
-                    && !self.must_evacuate(&work.located)
-                    && self.is_complete_in_layout(&work.located, &[]) =>
+            Err(
+                RepairError::TargetUnwritable | RepairError::AwaitsRebuild | RepairError::Append(_),
+            ) if work.located.unresponsive.is_empty()
+                && !self.must_evacuate(&work.located)
+                && self.is_complete_in_layout(&work.located, &[]) =>
             {
                 Err(RepairError::Misplaced)
             }

@@ -51,15 +51,29 @@ pub struct NodeReport {
     pub has_unchecked_content: bool,
 }
 
+/// A data directory that is configured but not open.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct MissingDrive {
+    pub path: PathBuf,
+    /// The drive that the directory held before.
+    pub id: Option<DriveId>,
+    /// The other node whose drive it holds now.
+    pub owner: Option<NodeId>,
+}
+
 impl Store {
-    /// Sets the data directories that are configured but not open, and the drives that they held.
-    pub fn set_missing_drives(&self, drives: Vec<(PathBuf, Option<DriveId>)>) {
+    pub fn set_missing_drives(&self, drives: Vec<MissingDrive>) {
         *lock(&self.0.missing_drives) = drives;
     }
 
     /// Returns the data directories that are configured but not open.
     pub fn missing_drives(&self) -> Vec<PathBuf> {
-        lock(&self.0.missing_drives).iter().map(|(path, _)| path.clone()).collect()
+        lock(&self.0.missing_drives).iter().map(|drive| drive.path.clone()).collect()
+    }
+
+    /// Returns the other node whose drive is in this data directory.
+    pub fn owner_of(&self, path: &Path) -> Option<NodeId> {
+        lock(&self.0.missing_drives).iter().find(|drive| drive.path == path)?.owner
     }
 
     /// Describes this node's drives, in the order of their paths.
@@ -79,7 +93,7 @@ impl Store {
             }
         });
         let mut drives: Vec<_> = open.collect();
-        for (path, id) in lock(&self.0.missing_drives).iter() {
+        for MissingDrive { path, id, .. } in lock(&self.0.missing_drives).iter() {
             drives.push(DriveReport { id: *id, path: text(path), ..DriveReport::default() });
         }
         drives.sort_by(|a, b| a.path.cmp(&b.path));

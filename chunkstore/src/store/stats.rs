@@ -115,6 +115,8 @@ impl Store {
         let drives = self.0.drives.iter().map(|drive| {
             let space = drive.space().ok();
             let progress = self.0.progress(drive.id);
+            // No chunk needs the shards that stay on a drained drive.
+            let is_used = self.0.layout().node_of(drive.id).is_some();
             let condition = match space {
                 None => DriveCondition::Missing,
                 _ if drive.is_hung() => DriveCondition::Hung,
@@ -134,7 +136,7 @@ impl Store {
                 live_bytes: index.live_bytes(),
                 pack_bytes: index.pack_bytes(),
                 trashed_shards: index.trashed_count(),
-                corrupt_shards: index.unrepaired_count(),
+                corrupt_shards: if is_used { index.unrepaired_count() } else { 0 },
                 is_suspect: drive.is_suspect() || drive.has_failed_sync(),
                 is_avoided: drive.is_suspect(),
                 scrubbed_bytes: progress.done_bytes,

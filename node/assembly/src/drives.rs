@@ -2,20 +2,22 @@
 //!
 //! The mount point of an unmounted drive looks like a new drive. Shards written there would fill
 //! the root file system, and disappear under the next mount. So a directory that has lost its drive
-//! stays unused until the operator marks it as a replacement.
+//! stays unused until the operator marks it as a replacement. A drive that another node has
+//! registered is never used.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
 use api_ops::{Ops, returned_drive};
-use chunkstore::{Store, drive_in, replace_file};
+use chunkstore::{MissingDrive, Store, drive_in, replace_file};
 use node_base::{DriveId, Duration, NodeId};
 use node_world::{OpenMode, World};
 use raft::{Consistency, Raft};
-use raft_meta::table;
-use raft_meta::table::cluster::{Cluster, Nodes};
+use raft_meta::table::cluster::{Cluster, DesiredRole, Layouts, Nodes};
+use raft_meta::{Reader, TableError, table};
 
-use crate::{Settings, StartError};
+use crate::{Settings, StartError, position};
 
 /// A file of this name lets its data directory take the place of a known drive.
 pub const REPLACEMENT_MARK: &str = "replace-drive";
@@ -28,6 +30,47 @@ const RETURN_MARK: &str = "returned-drive";
 const STALL_MAX: Duration = Duration::from_secs(60);
 
 type DriveList = Vec<(DriveId, PathBuf)>;
+
+/// The owners of drives, according to the metadata.
+#[derive(Default)]
+struct DriveOwners {
+    /// The drives that this node has registered.
+    own: Vec<DriveId>,
+    /// The drives that other nodes have registered.
+    foreign: BTreeMap<DriveId, NodeId>,
+    /// The drives of other nodes in the active layouts. A node that starts without a drive
+    /// releases it, but the layouts still show whose it was.
+    placed: BTreeMap<DriveId, NodeId>,
+}
+
+impl DriveOwners {
+    fn read(tables: &dyn Reader, node: NodeId) -> Result<Self, TableError> {
+        let (mut owners, mut peers) = (Self::default(), Vec::new());
+        for (_, row) in table::all::<Nodes>(tables, &())? {
+            if row.id == node {
+                owners.own.extend(row.drives.iter().map(|drive| drive.id));
+            } else if row.desired_role != DesiredRole::Removed {
+                owners.foreign.extend(row.drives.iter().map(|drive| (drive.id, row.id)));
+                peers.push(row.id);
+            }
+        }
+        for (_, layout) in table::all::<Layouts>(tables, &())? {
+            let drives = layout.drives.iter().filter(|drive| peers.contains(&drive.node));
+            owners.placed.extend(drives.map(|drive| (drive.id, drive.node)));
+        }
+        Ok(owners)
+    }
+}
+
+/// What a node finds in its data directories.
+struct Inspection {
+    /// The drives that the directories should hold.
+    known: DriveList,
+    /// The store folders to open.
+    usable: Vec<PathBuf>,
+    /// The directories that stay unused because they hold the drive of this other node.
+    foreign: BTreeMap<PathBuf, NodeId>,
+}
 
 /// Refuses a first data directory without metadata if another one shows that the node is not new.
 pub(crate) async fn check_order(
@@ -62,7 +105,7 @@ pub(crate) async fn open_store(
     cluster: u128,
     secret: &[u8; 32],
 ) -> Result<Store, StartError> {
-    open(world, settings, node, (cluster, secret), Vec::new()).await
+    open(world, settings, node, (cluster, secret), DriveOwners::default()).await
 }
 
 /// Opens the drives of a node that starts, and records them for its next start. Also returns
@@ -74,9 +117,8 @@ pub(crate) async fn open_and_remember(
     node: NodeId,
     cluster: &Cluster,
 ) -> Result<(Store, bool), StartError> {
-    let row = raft.query(Consistency::Stale, move |tables| table::get::<Nodes>(tables, &(node.0,)));
-    let registered = row.await?.iter().flat_map(|row| &row.drives).map(|it| it.id).collect();
-    let store = open(world, settings, node, (cluster.id, &cluster.cursor_key), registered).await?;
+    let owners = raft.query(Consistency::Stale, move |it| DriveOwners::read(it, node)).await?;
+    let store = open(world, settings, node, (cluster.id, &cluster.cursor_key), owners).await?;
     let drives = store.drive_reports().into_iter();
     let list = drives.filter_map(|drive| Some((drive.id?, drive.path.into()))).collect();
     let (inner, folders) = (world.clone(), settings.data_dirs.clone());
@@ -106,9 +148,16 @@ pub(crate) async fn record_return(ops: &Ops, first_dir: &Path) -> Result<bool, S
     Ok(is_back)
 }
 
-/// Runs repair, scrub and compaction, once a drive that is back has caught up on deletions.
-/// `marked_dir` is the first data directory if there is such a drive.
+/// Runs the background work on the drives. `marked_dir` is the first data directory if a drive is
+/// back.
 pub(crate) async fn maintain(ops: Ops, marked_dir: Option<PathBuf>, trash_seconds: u64) {
+    let recording = Box::pin(position::record_periodically(&ops));
+    let repairing = Box::pin(repair(ops.clone(), marked_dir, trash_seconds));
+    futures_util::future::join(recording, repairing).await;
+}
+
+/// Runs repair, scrub and compaction, once a drive that is back has caught up on deletions.
+async fn repair(ops: Ops, marked_dir: Option<PathBuf>, trash_seconds: u64) {
     let Some(folder) = marked_dir else { return Box::pin(ops.store().run_maintenance()).await };
     let (progress, mut pages) = tokio::sync::mpsc::channel(1);
     let clearing = async {
@@ -129,11 +178,15 @@ async fn open(
     settings: &Settings,
     node: NodeId,
     (cluster, secret): (u128, &[u8; 32]),
-    registered: Vec<DriveId>,
+    owners: DriveOwners,
 ) -> Result<Store, StartError> {
     let (inner, folders) = (world.clone(), settings.data_dirs.clone());
-    let inspect = move || inspect(&inner, &folders, cluster, &registered);
-    let (known, usable) = world.blocking(inspect).await;
+    let inspect = move || inspect(&inner, &folders, cluster, &owners);
+    let Inspection { known, usable, foreign } = world.blocking(inspect).await;
+    if let Some((path, owner)) = settings.data_dirs.first().and_then(|it| foreign.get_key_value(it))
+    {
+        return Err(StartError::ForeignDrive { path: path.clone(), owner: *owner });
+    }
     let chunks = &settings.chunks;
     let store_settings = chunkstore::Settings {
         cluster,
@@ -149,7 +202,12 @@ async fn open(
     let open = store.stats().drives;
     let is_missing = |it: &&PathBuf| open.iter().all(|drive| drive.folder != it.join("chunks"));
     let missing = settings.data_dirs.iter().filter(is_missing);
-    store.set_missing_drives(missing.map(|it| (it.clone(), id_at(&known, it))).collect());
+    let describe = |path: &PathBuf| MissingDrive {
+        path: path.clone(),
+        id: id_at(&known, path),
+        owner: foreign.get(path).copied(),
+    };
+    store.set_missing_drives(missing.map(describe).collect());
     Ok(store)
 }
 
@@ -157,13 +215,9 @@ fn id_at(list: &DriveList, folder: &Path) -> Option<DriveId> {
     list.iter().find(|(_, path)| path == folder).map(|(id, _)| *id)
 }
 
-/// Returns the drives that the directories should hold, and the store folders to open. Blocks.
-fn inspect(
-    world: &World,
-    folders: &[PathBuf],
-    cluster: u128,
-    registered: &[DriveId],
-) -> (DriveList, Vec<PathBuf>) {
+/// Blocks.
+fn inspect(world: &World, folders: &[PathBuf], cluster: u128, owners: &DriveOwners) -> Inspection {
+    let registered = &owners.own;
     let found: Vec<_> =
         folders.iter().map(|it| drive_in(world, &it.join("chunks"), cluster)).collect();
     let is_present = |id: DriveId| found.iter().flatten().any(|it| *it == Some(id));
@@ -180,9 +234,10 @@ fn inspect(
             known[to].0 = *id;
         }
     }
-    let mut absent = registered.to_vec();
+    let mut absent = registered.clone();
     absent.retain(|id| !is_present(*id) && known.iter().all(|(other, _)| other != id));
     let (mut usable, mut absent) = (Vec::new(), absent.iter().cycle());
+    let mut foreign = BTreeMap::new();
     for (at, (folder, held)) in folders.iter().zip(&found).enumerate() {
         if at > 0 && matches!(held, Ok(None)) && id_at(&known, folder).is_none() {
             known.extend(absent.next().map(|id| (*id, folder.clone())));
@@ -195,7 +250,20 @@ fn inspect(
             Err(_) => false,
         };
         // The first directory holds the metadata, so it is mounted.
-        if at > 0 && is_other && id_at(&known, folder).is_some() && !is_marked(world, folder) {
+        let is_refused =
+            at > 0 && is_other && id_at(&known, folder).is_some() && !is_marked(world, folder);
+        let owner = held.as_ref().ok().copied().flatten().and_then(|id| {
+            owners.foreign.get(&id).or_else(|| owners.placed.get(&id).filter(|_| is_refused))
+        });
+        if let Some(owner) = owner {
+            tracing::error!(
+                path = %folder.display(),
+                %owner,
+                "a data directory holds another node's drive, which this node does not use; mount \
+                 its own drive there, and restart the node"
+            );
+            foreign.insert(folder.clone(), *owner);
+        } else if is_refused {
             tracing::error!(
                 path = %folder.display(),
                 "a known drive is not in its data directory, and the node runs without it; mount \
@@ -205,7 +273,7 @@ fn inspect(
             usable.push(folder.join("chunks"));
         }
     }
-    (known, usable)
+    Inspection { known, usable, foreign }
 }
 
 fn is_marked(world: &World, folder: &Path) -> bool {

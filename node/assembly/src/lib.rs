@@ -15,6 +15,7 @@ mod drives;
 mod first_start;
 mod layout;
 mod mail;
+mod position;
 pub mod recover;
 mod settings;
 #[cfg(test)]
@@ -98,6 +99,18 @@ pub enum StartError {
         first.display()
     )]
     NoMetadata { first: PathBuf, drive: PathBuf },
+    #[error(
+        "the drive {} is newer than the metadata in {}, which is an older copy; running on it \
+         would delete the newer files",
+        drive.display(),
+        first.display()
+    )]
+    OldMetadata { first: PathBuf, drive: PathBuf },
+    #[error(
+        "the drive {} belongs to node {owner}; mount this node's own drive there",
+        path.display()
+    )]
+    ForeignDrive { path: PathBuf, owner: NodeId },
     #[error("the data directory {} cannot be used", path.display())]
     Folder { path: PathBuf, source: io::Error },
     #[error(transparent)]
@@ -248,12 +261,14 @@ impl Node {
         let fatal = raft.fatal_error();
         let duplicate = Box::pin(raft.advertise(addresses.cluster.clone())).await?;
         // `assemble` would wait forever if Raft stopped.
-        tokio::select! {
+        let node = tokio::select! {
             biased;
-            fatal = fatal => Err(fatal.into()),
-            duplicate = duplicate => Err(duplicate.into()),
-            node = Self::assemble(world, settings, addresses, release, identity, raft) => node,
-        }
+            fatal = fatal => return Err(fatal.into()),
+            duplicate = duplicate => return Err(duplicate.into()),
+            node = Self::assemble(world, settings, addresses, release, identity, raft) => node?,
+        };
+        position::record(&node.ops).await;
+        Ok(node)
     }
 
     async fn assemble(
@@ -419,6 +434,7 @@ impl Node {
         background.stop();
         layout.stop();
         repair.abort();
+        position::record(&ops).await;
         ops.store().close().await;
         drop((ops, state, acme, router));
         // Aborted requests may briefly still hold a reference.
@@ -551,7 +567,7 @@ async fn first_sign_in(
 
 /// Registers this start, and returns the node's write lease, which protects its uncommitted shards
 /// from garbage collection. A retry is safe: it closes the earlier lease, under which nothing was
-/// written.
+/// written. Refuses metadata that is older than a drive.
 async fn register(
     world: &World,
     raft: &Raft,
@@ -559,6 +575,7 @@ async fn register(
     settings: &Settings,
     addresses: &Addresses,
 ) -> Result<u64, StartError> {
+    position::check(world, settings, raft).await?;
     let (address, zone) = (addresses.cluster.clone(), settings.zone.clone());
     let start = Command::Maintenance(MaintenanceCommand::StartNode { node, address, zone });
     match commit(world, raft, node, start).await? {

@@ -120,10 +120,12 @@ pub enum Bug {
     GuessLookalike,
     /// The sync client does not look for the lock files of editors.
     IgnoreLockFile,
+    /// A node runs on an older copy of its metadata, and so collects the newer shards as orphans.
+    CollectNewerShards,
 }
 
 impl Bug {
-    pub const ALL: [Self; 57] = [
+    pub const ALL: [Self; 58] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -181,6 +183,7 @@ impl Bug {
         Self::GuessNamesake,
         Self::GuessLookalike,
         Self::IgnoreLockFile,
+        Self::CollectNewerShards,
     ];
 }
 

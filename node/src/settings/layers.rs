@@ -133,6 +133,14 @@ impl Layers {
         self.set(key, &value.into(), Source::Flag).map_err(|reason| invalid(&reason))
     }
 
+    /// Overrides every setting that turns on HTTPS.
+    pub(crate) fn disable_tls(&mut self) -> Result<(), Failure> {
+        for key in ["tls_cert", "tls_key"] {
+            self.values.remove(key);
+        }
+        self.flag("acme.enabled", false)
+    }
+
     /// The keys of all settings, with or without a default.
     pub(super) fn keys(&self) -> Vec<String> {
         let optional = catalog::optional_keys().map(str::to_owned);

@@ -262,3 +262,38 @@ fn one_of_two_nodes_cannot_know_what_the_other_stored_alone() {
     let summary = assess(&status(2, "1+1", edits), "").summary;
     assert!(summary.contains("Files are readable, except"), "{summary}");
 }
+
+#[test]
+fn a_staged_zone_lowers_no_tolerance() {
+    let health = |layout_zone: &str| {
+        let mut status = status(5, "3+2", r#"nodes/0/zone="b""#);
+        status.cluster.storage.is_staged = true;
+        status.cluster.nodes[0].layout_zone = Some(layout_zone.to_owned());
+        assess(&status, "")
+    };
+    let (staged, applied) = (health("a"), health("b"));
+    assert_eq!((staged.tolerated_node_failures, applied.tolerated_node_failures), (2, 0));
+    assert!(staged.next_steps[0].starts_with("First set `zone` on the other nodes"));
+    assert!(applied.next_steps[0].starts_with("Review the changes"));
+}
+
+#[test]
+fn a_check_of_no_more_nodes_than_the_parity_raises_no_alarm() {
+    let recounting = json!({"tolerance_limit": null, "is_counted": false});
+    let counted = json!({"tolerance_limit": null, "is_counted": true});
+    for (unchecked, placement, files) in [
+        (&[2][..], Value::Null, "the check has not finished."),
+        (&[2], recounting, "the check has not finished."),
+        (&[2], counted, "Some files may be unreadable."),
+        (&[2, 3], Value::Null, "Some files may be unreadable."),
+    ] {
+        let problem =
+            |node: &u64| json!({"kind": "content_unchecked", "node": node, "message": ""});
+        let mut document = cluster(3, "2+1");
+        document["reported_problems"] = unchecked.iter().map(problem).collect();
+        document["cluster"]["placement"] = placement;
+        let health = assess(&parse(document).expect("a complete status"), "");
+        assert!(health.summary.ends_with(files), "{unchecked:?}: {}", health.summary);
+        assert!(health.tolerated_node_failures == 0 && !health.is_settled);
+    }
+}

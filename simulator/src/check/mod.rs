@@ -4,6 +4,7 @@
 //! |---|---|
 //! | P1 [`durability`] | acknowledged versions are downloaded and compared |
 //! | P1 [`reupload`] | a lost version is readable after its content is uploaded again |
+//! | P1 [`drives`] | no node runs on old metadata, and an unwritable drive can be drained |
 //! | P2 [`change_feed`] | a tree built from the feed, from any cursor, matches the metadata |
 //! | P3 [`lost_update`] | one edit per base version wins, and conflicts keep the others |
 //! | P4 [`counters`] | counters match a recount, and no quota is exceeded |
@@ -41,6 +42,7 @@ mod change_feed;
 mod clock;
 mod comments;
 mod counters;
+mod drives;
 pub(crate) mod dump;
 mod durability;
 mod encryption;
@@ -77,6 +79,7 @@ use crate::options::Options;
 use crate::workload::GRACE_PERIOD;
 use dump::MetadataDump;
 
+pub(crate) use drives::check as try_drives;
 pub(crate) use raft::RaftChecker;
 pub(crate) use redundancy::{DESTROYED_CHUNK_BYTES, watch as watch_redundancy};
 pub(crate) use verdict::check as check_verdict;

@@ -1,14 +1,22 @@
 //! Injects drive faults into the simulated cluster: drives differ in size, fail, are unmounted and
 //! are replaced. A replacement never takes away a node's Raft log, which is on drive 0.
 
-use std::path::PathBuf;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
 
 use node_assembly::REPLACEMENT_MARK;
-use node_base::NodeId;
-use node_world::{OpenMode, World};
+use node_base::{Duration, NodeId};
+use node_world::{Disk, OpenMode, World};
 use simulator_world::{Chance, DiskFaults};
 
-use super::{Cluster, folder, lock};
+use super::{Cluster, RESTART_PAUSE, folder, lock};
+use crate::options::DriveDefect;
+use crate::run::within;
+
+const COPIED_METADATA: &str = "copied-metadata";
+const CURRENT_METADATA: &str = "current-metadata";
+/// A node that still runs after this time has accepted its metadata.
+const REFUSED_WITHIN: Duration = Duration::from_secs(30);
 
 /// Where a drive's files are while it is not mounted.
 fn unmounted_path(drive: u64) -> PathBuf {
@@ -115,8 +123,59 @@ impl Cluster {
     pub(crate) fn break_drive(&self, node: NodeId, drive: u64) {
         self.change_data_faults(node, drive, |faults| {
             (faults.read_error, faults.sync_error) = (1.0, true);
-            faults.write_error = Some(std::io::ErrorKind::Other);
+            faults.write_error = Some(ErrorKind::Other);
         });
+    }
+
+    pub(crate) fn make_unwritable(&self, node: NodeId, drive: u64, defect: DriveDefect) {
+        match defect {
+            DriveDefect::Full => self.change_data_faults(node, drive, |faults| {
+                (faults.free, faults.write_error) = (Some(0), Some(ErrorKind::StorageFull));
+            }),
+            DriveDefect::ReadOnly => self.change_data_faults(node, drive, |faults| {
+                faults.write_error = Some(ErrorKind::ReadOnlyFilesystem);
+            }),
+            DriveDefect::Dead => self.break_drive(node, drive),
+        }
+    }
+
+    /// Restarts a node without a faulty drive, whose mount point stays.
+    pub(crate) fn take_out_drive(&self, node: NodeId, drive: u64) {
+        self.unmount_drive(node, drive);
+        self.change_data_faults(node, drive, |faults| *faults = DiskFaults::default());
+    }
+
+    /// Cuts a node's power, and waits until its supervisor has noticed.
+    async fn power_off(&self, node: NodeId) {
+        self.keep_down(node);
+        self.crash(node);
+        self.sleep(RESTART_PAUSE * 2).await;
+    }
+
+    /// Stops a node, copies its Raft log and metadata store, and lets it restart.
+    pub(crate) async fn copy_metadata(&self, node: NodeId) {
+        self.power_off(node).await;
+        let (world, raft) = (self.0.sim.world(node), folder(node, 0).join("raft"));
+        copy_folder(world.disk(), &raft, Path::new(COPIED_METADATA)).expect("the faults are over");
+        self.crash(node);
+        self.allow_restart(node);
+    }
+
+    /// Starts a node once on that copy, and returns why it did not start. It then restarts on its
+    /// current metadata.
+    pub(crate) async fn start_on_copied_metadata(&self, node: NodeId) -> Option<String> {
+        self.power_off(node).await;
+        let raft = folder(node, 0).join("raft");
+        let relocate = |from: &Path, to: &Path| {
+            self.0.sim.relocate(node, from, to).expect("valid paths");
+        };
+        relocate(&raft, Path::new(CURRENT_METADATA));
+        relocate(Path::new(COPIED_METADATA), &raft);
+        let ended = within(self, REFUSED_WITHIN, Box::pin(self.start(node))).await;
+        self.crash(node);
+        relocate(Path::new(CURRENT_METADATA), &raft);
+        self.allow_restart(node);
+        ended?.err()
     }
 
     /// Restarts a node with an empty drive in place of a broken one.
@@ -136,4 +195,22 @@ impl Cluster {
         lock(&self.0.unmounted).remove(&(node, drive));
         lock(&self.0.replaced).insert((node, drive));
     }
+}
+
+/// Copies a folder durably.
+fn copy_folder(disk: &dyn Disk, from: &Path, to: &Path) -> io::Result<()> {
+    disk.create_folder(to)?;
+    for entry in disk.list(from)? {
+        let (source, target) = (from.join(&entry.name), to.join(&entry.name));
+        if entry.is_folder {
+            copy_folder(disk, &source, &target)?;
+            continue;
+        }
+        let mut bytes = vec![0; entry.len as usize];
+        disk.open(&source, OpenMode::Read)?.read_at(&mut bytes, 0)?;
+        let copy = disk.open(&target, OpenMode::Create)?;
+        copy.write_at(&bytes, 0)?;
+        copy.sync_data()?;
+    }
+    to.ancestors().take(2).try_for_each(|folder| disk.sync_folder(folder))
 }

@@ -4,7 +4,9 @@ use node_base::NodeId;
 
 use super::{fault_free, files_only};
 use crate::fault::{Plan, PlannedFault, victim};
-use crate::options::{DamageLimit, Options, Rates, Seed, Tuning, Workload};
+use crate::options::{
+    DamageLimit, DriveDefect, DriveTrial, Options, Rates, Seed, Tuning, Workload,
+};
 use crate::run::Run;
 
 /// Found by seed 1.1208: a node held a copy in place of a node that was down. It moved that copy to
@@ -66,4 +68,18 @@ pub(super) fn late_return() -> Vec<Run> {
         Run { plan, ..Run::of(options) }
     };
     [(true, 4_000), (false, 6_000)].into_iter().map(run).collect()
+}
+
+pub(super) fn unwritable_drains() -> Vec<Run> {
+    let run = |defect| {
+        let drive_trial = Some(DriveTrial::Drain(defect));
+        Run::of(Options { drives: 2, drive_trial, ..files_only(Seed(1), 3, 5_000) })
+    };
+    DriveDefect::ALL.map(run).into()
+}
+
+pub(super) fn old_metadata() -> Vec<Run> {
+    let drive_trial = Some(DriveTrial::OldMetadata);
+    let faults = Rates { crash_ms: Some(1_500), ..Rates::default() };
+    vec![Run::of(Options { drives: 3, drive_trial, faults, ..files_only(Seed(1), 1, 10_000) })]
 }

@@ -39,6 +39,16 @@ pub(crate) const ALL: &[Scenario] = &[
         runs: damage::late_return,
     },
     Scenario {
+        name: "an-unwritable-drive",
+        title: "a drive of three nodes is full, read-only or dead: its drain ends",
+        runs: damage::unwritable_drains,
+    },
+    Scenario {
+        name: "an-old-first-directory",
+        title: "one node gets an older copy of its metadata: it refuses that, but no power loss",
+        runs: damage::old_metadata,
+    },
+    Scenario {
         name: "leases-of-a-restart",
         title: "one of three nodes crashes repeatedly: unreferenced shards are deleted",
         runs: leases::after_restart,

@@ -31,6 +31,10 @@ pub struct NodeLine {
     /// It has less free space than `upkeep.free_percent`, so re-encoding waits.
     #[serde(default)]
     pub is_too_full: bool,
+    /// The zone under which its shards are placed. It differs from the node's setting while that
+    /// change is staged.
+    #[serde(default)]
+    pub layout_zone: Option<String>,
     #[serde(flatten)]
     pub shown: Node,
 }
@@ -79,10 +83,15 @@ pub struct PlacementLine {
 pub(super) async fn overview(state: &ApiState) -> Result<ClusterLine, ApiError> {
     let status = state.ops.cluster().cluster_status().await?;
     let last = state.ops.raft_status().last_entry;
+    let layout_zone = |node: NodeId| {
+        let mut drives = status.layouts.iter().rev().flat_map(|layout| &layout.drives);
+        drives.find(|drive| drive.node == node).map(|drive| drive.zone.clone())
+    };
     let nodes = present::cluster::members(&status).map(|node| NodeLine {
         node: node.row.id.0,
         is_new: status.is_new(node.row.id),
         is_too_full: node.is_too_full,
+        layout_zone: layout_zone(node.row.id),
         shown: present::cluster::node(node, last),
     });
     let nodes = nodes.collect();

@@ -14,7 +14,7 @@ use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat
 pub use api_types::v1::console::{HealthProblem, HealthReport};
 
 use self::steps::next_step;
-use super::cluster::{ClusterLine, NodeLine};
+use super::cluster::{ClusterLine, NodeLine, PlacementLine};
 use super::status::Status;
 
 /// A node is nearly full when less than one part in this many is free.
@@ -24,6 +24,9 @@ const RESERVE_PARTS: u64 = 50;
 const RESERVE_BYTES: u64 = 1 << 30;
 /// The problems that the summary names. It counts the rest.
 const SUMMARY_PROBLEMS_MAX: usize = 5;
+const UNFINISHED_CHECK: &str = "No file is known to be unreadable, but the check has not finished.";
+const PARTIAL_ZONES_STEP: &str = "First set `zone` on the other nodes, and restart them one at a \
+    time: applying only some zones can lower the tolerance. ";
 
 fn count(number: u64, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
@@ -171,15 +174,33 @@ pub fn weak_chunks(cluster: &ClusterLine) -> u64 {
 ///
 /// The profiles give the figure for chunks whose shards are in place. The nodes count the others.
 fn spare_domains(cluster: &ClusterLine) -> Option<u64> {
-    let holders: Vec<&Node> = nodes(cluster).filter(|node| node.is_needed).collect();
-    let by_zone = holders.iter().any(|node| node.zone != holders[0].zone);
+    let spare = spare_by_profiles(cluster);
+    let spare = cluster.placement.map_or(spare, |placement| spare.min(placement.tolerance_limit));
+    spare.filter(|_| cluster.lost_chunks == 0)
+}
+
+/// Returns the nodes that hold needed shards, each with its zone in the layout.
+fn holders(cluster: &ClusterLine) -> Vec<(&Node, &String)> {
+    let lines = cluster.nodes.iter().filter(|line| line.shown.is_needed);
+    lines.map(|line| (&line.shown, line.layout_zone.as_ref().unwrap_or(&line.shown.zone))).collect()
+}
+
+/// Returns the profiles of the stored chunks, and that of new ones.
+fn profiles(cluster: &ClusterLine) -> impl Iterator<Item = Profile> {
+    let stored = cluster.chunks.iter().filter(|(_, chunks)| **chunks > 0).map(|(name, _)| name);
+    stored.chain(&cluster.profile).filter_map(|name| Profile::parse(name))
+}
+
+fn spare_by_profiles(cluster: &ClusterLine) -> Option<u64> {
+    let holders = holders(cluster);
+    let by_zone = holders.iter().any(|(_, zone)| *zone != holders[0].1);
     let domains = |counts: fn(&Node) -> bool| {
-        let nodes = holders.iter().filter(|node| counts(node));
-        let domains = nodes.map(|node| (&node.zone, if by_zone { 0 } else { node.id }));
+        let nodes = holders.iter().filter(|(node, _)| counts(node));
+        let domains = nodes.map(|(node, zone)| (zone, if by_zone { 0 } else { node.id }));
         domains.collect::<BTreeSet<_>>().len() as u64
     };
     let all = match holders[..] {
-        [only] => only.drives.as_ref().map_or(1, |drives| drives.drives),
+        [(only, _)] => only.drives.as_ref().map_or(1, |drives| drives.drives),
         _ => domains(|_| true),
     };
     let lacks = |shards: &usize| {
@@ -195,19 +216,40 @@ fn spare_domains(cluster: &ClusterLine) -> Option<u64> {
     };
     let is_corrupt = sum(cluster, |drives| drives.rotten_shards) > 0;
     let missing = missing.saturating_sub(counted).max(u64::from(is_corrupt));
-    let stored = cluster.chunks.iter().filter(|(_, chunks)| **chunks > 0).map(|(name, _)| name);
-    let profiles = stored.chain(&cluster.profile).filter_map(|name| Profile::parse(name));
-    let tolerated = profiles.map(|profile| profile.survives(all, missing)).min().unwrap_or(0);
-    let spare = tolerated.checked_sub(domains(|node| node.drives.is_none()));
-    let spare = cluster.placement.map_or(spare, |placement| spare.min(placement.tolerance_limit));
-    spare.filter(|_| cluster.lost_chunks == 0)
+    let tolerated = profiles(cluster).map(|it| it.survives(all, missing)).min().unwrap_or(0);
+    tolerated.checked_sub(domains(|node| node.drives.is_none()))
+}
+
+/// Whether an unfinished check is the only reason to doubt that all files are readable: it concerns
+/// no more nodes than every profile tolerates.
+fn awaits_only_checks(cluster: &ClusterLine, problems: &[HealthProblem]) -> bool {
+    let unchecked = problems.iter().filter(|it| kind_of(it) == ProblemKind::ContentUnchecked);
+    let absent = nodes(cluster).filter(|node| is_absent_holder(node)).map(|node| node.id);
+    let missing = cluster.storage.drives.iter().filter(|drive| drive.state == "missing");
+    let unavailable = absent.chain(missing.map(|drive| drive.node_id)).map(Some);
+    // `None` stands for the check of the entire cluster, which follows a sign of loss.
+    let affected: BTreeSet<_> = unchecked.map(|problem| problem.node).chain(unavailable).collect();
+    // A node that has just started has counted shards before it could reach its peers.
+    let is_recounting = |it: PlacementLine| !it.is_counted && !nodes(cluster).any(is_absent_holder);
+    cluster.nodes.len() > 1
+        && !affected.contains(&None)
+        && profiles(cluster).all(|profile| profile.parity >= affected.len() as u64)
+        && spare_by_profiles(cluster).is_some()
+        && cluster.placement.is_none_or(|it| it.tolerance_limit.is_some() || is_recounting(it))
+}
+
+/// Whether some nodes wait with a new zone, while others still have the layout's only one.
+fn has_partial_zones(cluster: &ClusterLine) -> bool {
+    let holders = holders(cluster);
+    let changed = holders.iter().filter(|(node, zone)| node.zone != **zone).count();
+    holders.iter().all(|(_, zone)| *zone == holders[0].1) && (1..holders.len()).contains(&changed)
 }
 
 /// With two failure domains, a write that one could not store is acknowledged without redundancy,
 /// and only the other one knows.
 fn has_one_domain_left(cluster: &ClusterLine) -> bool {
-    let holders: Vec<&Node> = nodes(cluster).filter(|node| node.is_needed).collect();
-    let zones = holders.iter().map(|node| &node.zone).collect::<BTreeSet<_>>().len();
+    let holders = holders(cluster);
+    let zones = holders.iter().map(|(_, zone)| zone).collect::<BTreeSet<_>>().len();
     (zones == 2 || holders.len() == 2) && nodes(cluster).any(is_absent_holder)
 }
 
@@ -345,7 +387,11 @@ impl Findings<'_> {
             self.add(ProblemKind::RedundancyReduced, None, message);
         }
         if cluster.storage.is_staged {
-            self.add(ProblemKind::LayoutStaged, None, "layout changes are staged".to_owned());
+            let added =
+                self.add(ProblemKind::LayoutStaged, None, "layout changes are staged".to_owned());
+            if has_partial_zones(cluster) {
+                added.next_step.insert_str(0, PARTIAL_ZONES_STEP);
+            }
         }
     }
 
@@ -513,10 +559,9 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
             (Some(_), _) if has_one_domain_left(cluster) => {
                 "Files are readable, except any that only the unreachable side could store."
             }
-            (Some(_), _) if !is_counted && nodes(cluster).any(is_absent_holder) => {
-                "No file is known to be unreadable, but the check has not finished."
-            }
+            (Some(_), _) if !is_counted && nodes(cluster).any(is_absent_holder) => UNFINISHED_CHECK,
             (Some(_), _) => "All files are readable.",
+            (None, 0) if awaits_only_checks(cluster, &found.problems) => UNFINISHED_CHECK,
             (None, 0) => "Some files may be unreadable.",
             (None, _) => "Some files are unreadable.",
         };

@@ -180,7 +180,10 @@ impl<'a> ProblemOps<'a> {
             found.push(Problem::new(ProblemKind::MetadataDeleted, message));
         }
         for path in self.ops.store.missing_drives() {
-            let message = format!("the drive {} could not be opened", path.display());
+            let message = match self.ops.store.owner_of(&path) {
+                Some(node) => format!("the drive {} belongs to node {node}", path.display()),
+                None => format!("the drive {} could not be opened", path.display()),
+            };
             found.push(Problem::new(ProblemKind::DriveMissing, message));
         }
         if !self.ops.store.searched_nodes().contains(&self.ops.node) {

@@ -27,7 +27,11 @@ fn limit(sim: &Sim, node: u64, folder: &str, bytes: u64) {
 }
 
 impl Cluster {
-    async fn restart_on(&mut self, number: usize, folders: &[&str]) -> Result<(), StartError> {
+    pub(super) async fn restart_on(
+        &mut self,
+        number: usize,
+        folders: &[&str],
+    ) -> Result<(), StartError> {
         self.crash(number);
         let data_dirs = folders.iter().map(PathBuf::from).collect();
         let (pack_bytes, reserve_bytes) = (1 << 16, 1 << 16);
@@ -63,7 +67,7 @@ impl Cluster {
     }
 
     /// Starts a cluster whose nodes have these data directories, and uploads files.
-    async fn filled(sim: &Sim, nodes: usize, folders: &[&str]) -> (Self, Vec<String>) {
+    pub(super) async fn filled(sim: &Sim, nodes: usize, folders: &[&str]) -> (Self, Vec<String>) {
         let mut cluster = Self::of(sim.clone(), nodes as u64).await;
         for number in 1..=nodes {
             cluster.restart_on(number, folders).await.unwrap();
@@ -76,7 +80,7 @@ impl Cluster {
         (cluster, files)
     }
 
-    async fn until(&self, path: &str, expected: &str) -> String {
+    pub(super) async fn until(&self, path: &str, expected: &str) -> String {
         let mut response = String::new();
         for _ in 0..100 {
             response = self.fetch(1, "GET", path, "").await;
@@ -88,11 +92,11 @@ impl Cluster {
         panic!("no {expected} in {response}")
     }
 
-    async fn share_of(&self, file: &str) -> String {
+    pub(super) async fn share_of(&self, file: &str) -> String {
         text(&self.fetch(1, "GET", &format!("/files/{file}"), "").await, "share_id").to_owned()
     }
 
-    async fn assert_readable(&self, files: &[String]) {
+    pub(super) async fn assert_readable(&self, files: &[String]) {
         for (n, file) in (0..).zip(files) {
             assert!(self.content(1, file).await == noise(FILE_BYTES, n));
         }

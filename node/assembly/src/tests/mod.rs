@@ -2,6 +2,7 @@
 
 mod backups;
 mod conversion;
+mod drive_faults;
 mod drives;
 mod first_starts;
 mod levels;

@@ -35,8 +35,8 @@ const STEPS: &[(&[Kind], &str)] = &[
     (&[Kind::DriveFailing], "Check the log of {node}, and replace the drive."),
     (
         &[Kind::DriveMissing],
-        "Mount the drive, remove it from the data directories, or accept an empty one with \
-         `scaidrived drive replace DIR`. Then restart {node}.",
+        "Mount the node's own drive, remove it from the data directories, or accept an empty one \
+         with `scaidrived drive replace DIR`. Then restart {node}.",
     ),
     (
         &[Kind::DriveFull],
