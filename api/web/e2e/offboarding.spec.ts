@@ -109,3 +109,31 @@ test('deciding about what a suspended administrator set up', async ({
   await expect(colleague.getByRole('link', { name: 'Trash' })).toBeVisible();
   await colleague.close();
 });
+
+test('a suspension or demotion lists what it pauses', async ({ page, startNode, createUser }) => {
+  const node = await startNode();
+  const admin = await createUser({ name: 'Site Admin', role: 'tenant_admin' }, node);
+  for (const name of ['Ann', 'Bob']) {
+    const other = await createUser({ name: `${name} Admin`, role: 'tenant_admin' }, node);
+    const account = { name: `Robot of ${name}`, scopes: ['files:read'] };
+    const robot = await admin.api('POST', '/admin/service-accounts', account);
+    await other.api('POST', `/admin/service-accounts/${robot.id}/keys`, { name: 'Export' });
+  }
+  await admin.signIn(page, '/admin/users');
+
+  await choose(page, 'Ann Admin', 'Suspend');
+  const suspension = dialog(page, 'Ann Admin');
+  await expect(suspension.getByRole('listitem')).toHaveText(['Export (Robot of Ann) (API key)']);
+  await checkScreen(page, 'pause-warning');
+  await submit(suspension, 'Suspend', { 'Adopt them, so that they keep working': true });
+  await expect(row(page, 'Ann Admin')).toContainText('Suspended');
+  expect(await admin.api('GET', '/admin/belongings')).toMatchObject({ items: [] });
+
+  await choose(page, 'Bob Admin', 'Edit');
+  await fill(dialog(page, 'Edit user'), { Role: 'User' });
+  await button(dialog(page, 'Edit user'), 'Save').click();
+  await submit(dialog(page, 'Bob Admin'), 'Save');
+  expect(await admin.api('GET', '/admin/belongings')).toMatchObject({
+    items: [{ name: 'Export (Robot of Bob)', is_paused: true }],
+  });
+});

@@ -49,6 +49,7 @@ import {
 import { LinkAllButton, useLinkItem } from './AccountLinks';
 import { offboardingItem } from './Offboarding';
 import { AddButton, filterOptions, NoMatch, showCredentials, StatusBadge } from './parts';
+import { applyOrWarn } from './PauseWarning';
 import { useDefaultQuotaText } from './Quotas';
 import { rankOf } from './roles';
 import { PausedBadge, useUndecided } from './undecided';
@@ -78,7 +79,8 @@ async function setPassword(dialogs: Dialogs, user: User, chosen?: string): Promi
 function UserDialog(props: { user?: User; dialogs: Dialogs; onClose: () => void }) {
   const withoutQuota = useDefaultQuotaText();
   const { user, dialogs, onClose } = props;
-  const isSelf = useMe().id === user?.id;
+  const me = useMe();
+  const isSelf = me.id === user?.id;
   const hasPasswords = useHasPasswords();
   const isHigher = rankOf(user?.admin_role) > 1;
   const roles = optionsOf(text.roles).slice(0, isHigher ? undefined : 2);
@@ -92,7 +94,12 @@ function UserDialog(props: { user?: User; dialogs: Dialogs; onClose: () => void 
       }),
     };
     if (user) {
-      await api.PATCH(PATH, { params: { path: { id: user.id } }, body: changedFields(user, body) });
+      const request = { params: { path: { id: user.id } }, body: changedFields(user, body) };
+      const apply = () => api.PATCH(PATH, request);
+      const isDemoted = user.admin_role && form.has('admin_role') && !body.admin_role;
+      const change = { userId: user.id, successorId: me.id, refreshes, apply };
+      const labels = { title: nameOf(user), submitLabel: commonText.save };
+      await (isDemoted ? applyOrWarn(dialogs, { ...change, ...labels }) : apply());
       return;
     }
     const created = await unwrap(api.POST('/api/v1/admin/users', { body }));
@@ -160,9 +167,16 @@ function UserMenu({ user, dialogs }: { user: User; dialogs: Dialogs }) {
   const params = { path: { id: user.id } };
   const edit = () => dialogs.open((onClose) => <UserDialog {...{ user, dialogs, onClose }} />);
   const activate = () => void runAction(refreshes, api.POST(`${PATH}/activate`, { params }));
+  const apply = async () => {
+    await api.POST(`${PATH}/suspend`, { params });
+    toast(adminText.suspended(name), { action: { label: commonText.undo, onSelect: activate } });
+  };
+  const change = { userId: user.id, successorId: me.id, refreshes, apply };
+  const labels = { title: name, submitLabel: adminText.suspend };
   const suspend = () =>
-    void runAction(refreshes, api.POST(`${PATH}/suspend`, { params }), () =>
-      toast(adminText.suspended(name), { action: { label: commonText.undo, onSelect: activate } }),
+    void runAction(
+      refreshes,
+      user.is_guest ? apply() : applyOrWarn(dialogs, { ...change, ...labels }),
     );
   const reset = () =>
     dialogs.open((onClose) => (

@@ -126,6 +126,8 @@ export const leaversText = {
   working: 'Noch aktiv',
   pausedBadge: 'Bis zur Übernahme pausiert',
   adopt: 'Übernehmen',
+  willPause: 'Diese Person hat Folgendes eingerichtet, das pausiert wird:',
+  adoptFirst: 'Übernehmen, damit es weiterläuft',
   adoptAll: 'Alle übernehmen',
   adoptTitle: (name: string) => `„${name}“ übernehmen?`,
   adoptWarning:

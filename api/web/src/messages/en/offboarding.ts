@@ -119,6 +119,8 @@ export const leaversText = {
   working: 'Still working',
   pausedBadge: 'Paused until adopted',
   adopt: 'Adopt',
+  willPause: 'This user has set up the following, which will be paused:',
+  adoptFirst: 'Adopt them, so that they keep working',
   adoptAll: 'Adopt all',
   adoptTitle: (name: string) => `Adopt “${name}”?`,
   adoptWarning:

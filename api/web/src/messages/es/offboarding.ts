@@ -121,6 +121,8 @@ export const leaversText = {
   working: 'Aún funciona',
   pausedBadge: 'En pausa hasta que se asuma',
   adopt: 'Asumir',
+  willPause: 'Esta persona configuró lo siguiente, que se pausará:',
+  adoptFirst: 'Asumirlo para que siga funcionando',
   adoptAll: 'Asumir todo',
   adoptTitle: (name: string) => `¿Asumir «${name}»?`,
   adoptWarning:

@@ -123,6 +123,8 @@ export const leaversText = {
   working: 'Fonctionne encore',
   pausedBadge: 'Suspendu jusqu’à la reprise',
   adopt: 'Reprendre',
+  willPause: 'Cette personne a configuré les éléments suivants, qui seront suspendus :',
+  adoptFirst: 'Les reprendre pour qu’ils continuent de fonctionner',
   adoptAll: 'Tout reprendre',
   adoptTitle: (name: string) => `Reprendre «\u00a0${name}\u00a0»\u00a0?`,
   adoptWarning:

@@ -124,6 +124,8 @@ export const leaversText = {
   working: 'Werkt nog',
   pausedBadge: 'Gepauzeerd tot overname',
   adopt: 'Overnemen',
+  willPause: 'Deze gebruiker heeft het volgende ingesteld, dat wordt gepauzeerd:',
+  adoptFirst: 'Overnemen, zodat het blijft werken',
   adoptAll: 'Alles overnemen',
   adoptTitle: (name: string) => `‘${name}’ overnemen?`,
   adoptWarning:
