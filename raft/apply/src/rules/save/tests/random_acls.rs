@@ -19,6 +19,7 @@ type AclChange = (usize, usize, u8, u8, usize);
 fn check(changes: &[AclChange], source: &str, target: &str) {
     let mut script = Script::new();
     script.run("mkdir a; mkdir a/b; mkdir a/c; put a/b/x; put a/b/y; put a/c/z");
+    script.run("put o; put a/o; put a/b/o; put a/c/o");
     let fixture = &mut script.tree.fixture;
     let users = [fixture.bob, fixture.cleo, fixture.user("outsider", None)];
     let mut trustees = vec![Trustee::Everyone, Trustee::CreatorOwner, Trustee::User(fixture.ann)];
@@ -61,10 +62,12 @@ fn check(changes: &[AclChange], source: &str, target: &str) {
     let masks =
         |script: &Script, path| users.map(|it| script.tree.fixture.mask(it, Some(script.id(path))));
     let (of_source, before) = (masks(&script, source), masks(&script, target));
-    let folder = source.rsplit_once('/').map(|it| script.id(it.0));
-    let reads = |user, item| script.tree.fixture.mask(user, item).contains(Permission::Read);
-    let is_hidden =
-        users.iter().any(|&it| reads(it, folder) && !reads(it, Some(script.id(source))));
+    // An entry for a folder alone opens none of its items, so an ordinary sibling is compared.
+    let sibling = source.rsplit_once('/').map_or("o".to_owned(), |it| format!("{}/o", it.0));
+    let reads = |user, path| {
+        script.tree.fixture.mask(user, Some(script.id(path))).contains(Permission::Read)
+    };
+    let is_hidden = users.iter().any(|&it| reads(it, &sibling) && !reads(it, source));
     let status = script.declare(target, Some(script.id(source)));
     script.tree.check();
     let fixture = &script.tree.fixture;
