@@ -141,10 +141,7 @@ async fn run<F: Future<Output = Response>>(
     let route = request.extensions().get::<MatchedPath>().cloned();
     let path = route.as_ref().map(MatchedPath::as_str);
     let is_admin_call = request.extensions().get::<crate::request::AdminCall>().is_some();
-    if let Some(peer) = request.extensions().get::<PeerAddress>() {
-        let client = state.trusted_proxies.client(peer.ip(), request.headers());
-        request.extensions_mut().insert(ClientAddress(Some(client)));
-    }
+    add_client_address(state, &mut request);
     // A route that reads its body without naming a limit fails at the first byte.
     DefaultBodyLimit::max(0).apply(&mut request);
     let request_tenant = RequestTenant::default();
@@ -206,6 +203,13 @@ async fn run<F: Future<Output = Response>>(
         adapt_status(&agent, &mut response);
     }
     response
+}
+
+fn add_client_address(state: &HttpState, request: &mut Request) {
+    if let Some(peer) = request.extensions().get::<PeerAddress>() {
+        let client = state.trusted_proxies.client(peer.ip(), request.headers());
+        request.extensions_mut().insert(ClientAddress(Some(client)));
+    }
 }
 
 fn report_panic(id: &str) -> Response {
