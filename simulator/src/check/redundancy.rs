@@ -60,7 +60,13 @@ async fn check(cluster: &Cluster, run: &Run, node: NodeId) -> Option<String> {
         let (needed, mut shards) = locate(cluster, key, row, run.options.nodes == 1, true);
         shards.retain(|(_, domain)| victim.is_none_or(|node| *domain != u128::from(node.0)));
         let failures = u64::from(victim.is_none());
-        if can_check && row.profile.shards() > 2 && !survives(needed, &shards, failures) {
+        // While one of two nodes is marked out, the other's drives are the failure domains.
+        let is_spread_over_drives = || {
+            let (needed, shards) = locate(cluster, key, row, true, true);
+            run.options.nodes == 2 && survives(needed, &shards, 1)
+        };
+        let is_exposed = !survives(needed, &shards, failures) && !is_spread_over_drives();
+        if can_check && row.profile.shards() > 2 && is_exposed {
             faults.push((*key, format!("one failure would lose {key:?}: {shards:?}")));
         }
     }
