@@ -41,6 +41,9 @@ pub(crate) struct UserImportArgs {
     /// Show what would change, and change nothing
     #[arg(long)]
     dry_run: bool,
+    /// The encoding of a file that is not Unicode, such as windows-1252 [default: a guess]
+    #[arg(long, value_name = "NAME")]
+    encoding: Option<String>,
     /// Mail or print a welcome link for each user who has no way to sign in yet
     #[arg(long, value_parser = variant_parser::<WelcomeDelivery>(&DELIVERIES))]
     welcome: Option<WelcomeDelivery>,
@@ -97,15 +100,20 @@ pub(crate) fn import(args: &UserImportArgs) -> Result<(), Failure> {
     };
     let content = read(&args.file).map_err(unreadable)?;
     let tenant = args.within.tenant.clone();
-    let options = ImportOptions { tenant, dry_run: args.dry_run, welcome: args.welcome };
-    let report =
+    let encoding = args.encoding.clone();
+    let options = ImportOptions { tenant, dry_run: args.dry_run, welcome: args.welcome, encoding };
+    let response =
         args.admin.call(endpoints::IMPORT_USERS, &ImportRequest(options, content.into()))?;
+    let report = &response.import;
     if args.admin.json {
-        print_json(&report)?;
+        print_json(&response)?;
     } else {
         let rows: Vec<_> = report.rows.iter().map(cells).collect();
         print_rows(&["LINE", "RESULT", "E-MAIL", "NAME", "DETAILS"], &rows)?;
-        summarize(&report);
+        summarize(report);
+        if let Some(warning) = &response.warning {
+            note(warning);
+        }
     }
     if report.failed > 0 {
         let failure = Failure::new(Exit::Failed, format!("{} failed", count(report.failed, "row")));

@@ -4,8 +4,8 @@
 use clap::{Args, Subcommand};
 use node_assembly::socket::{
     AddUserRequest, AdminRole, BrandLevel, InTenant, NamedUser, NewPartner, NewPassword, NewRole,
-    NewTenant, Partners, Rotation, Tenants, TokenRequest, UserLine, Users, WelcomeRequest,
-    endpoints,
+    NewTenant, Partners, RoleChange, Rotation, Tenants, TokenRequest, UserLine, Users,
+    WelcomeRequest, endpoints,
 };
 use serde::Serialize;
 
@@ -14,7 +14,7 @@ use crate::accounts::{self, UserImportArgs, WelcomeArgs};
 use crate::brand::{self, BrandArgs};
 use crate::failure::{Exit, Failure};
 use crate::input::{duration, variant_parser};
-use crate::output::{is_terminal, json_name, note, print_json, print_line, print_rows};
+use crate::output::{is_terminal, json_name, note, print_json, print_line, print_rows, printable};
 use crate::socket::AdminClient;
 
 const ROLES: [&str; 3] = ["tenant_admin", "partner_admin", "super_admin"];
@@ -238,12 +238,7 @@ pub(crate) fn user(command: &UserCommand) -> Result<(), Failure> {
         UserCommand::Role { email, role, within, admin } => {
             let request =
                 NewRole { tenant: within.tenant.clone(), user: email.clone(), admin_role: *role };
-            let user = admin.call(endpoints::SET_ROLE, &request)?;
-            let role = role.as_ref().map(json_name);
-            let done = if role.is_some() { "Set the role." } else { "Removed the role." };
-            let fields =
-                [("Id", Some(&user.id)), ("E-mail", Some(&user.email)), ("Role", role.as_ref())];
-            report(admin, &user, done, &fields)
+            set_role(&request, admin)
         }
         UserCommand::ResetSecondFactor { email, within, admin } => {
             let request = NamedUser { tenant: within.tenant.clone(), user: email.clone() };
@@ -264,6 +259,26 @@ pub(crate) fn user(command: &UserCommand) -> Result<(), Failure> {
             report(admin, &set, &done, &[("Password", set.password.as_ref())])
         }
     }
+}
+
+fn set_role(request: &NewRole, admin: &AdminClient) -> Result<(), Failure> {
+    let change = admin.call(endpoints::SET_ROLE, request)?;
+    let RoleChange { user, paused } = &change;
+    let role = request.admin_role.as_ref().map(json_name);
+    let done = if role.is_some() { "Set the role." } else { "Removed the role." };
+    let fields = [("Id", Some(&user.id)), ("E-mail", Some(&user.email)), ("Role", role.as_ref())];
+    report(admin, &change, done, &fields)?;
+    if !admin.json && !paused.is_empty() {
+        note("These integrations depended on the role, and are now paused:");
+        for label in paused {
+            note(&format!("  {}", printable(label)));
+        }
+        note(
+            "To resume them, an administrator adopts them under Off-boarding in the console, or \
+             with `scaidrive belongings adopt`.",
+        );
+    }
+    Ok(())
 }
 
 fn list_users(within: &TenantFlag, admin: &AdminClient) -> Result<(), Failure> {

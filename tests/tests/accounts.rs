@@ -43,3 +43,25 @@ fn new_and_imported_users_get_one_welcome_mail_each() {
     assert!(server.command(&["user", "welcome", "ann@example.org", "--link"]).starts_with(&link));
     assert!(smtp.messages().is_empty());
 }
+
+#[test]
+fn an_import_says_which_encoding_it_guessed_and_takes_another() {
+    let home = tempfile::tempdir().expect("a directory");
+    let server = Start::at(&home.path().join("data")).without_search().ready();
+    let file = home.path().join("users.csv");
+    std::fs::write(&file, b"email,name\r\nana@example.org,ANA MU\xd1OZ\r\n").expect("writable");
+    let import = |options: &[&str]| {
+        let import = ["user", "import", file.to_str().expect("UTF-8")];
+        server.try_command(&[&import[..], options].concat())
+    };
+    for options in [&["--dry-run"][..], &[]] {
+        let errors = import(options).errors;
+        let parts = ["was guessed: windows-125", "--encoding", "UTF-8"];
+        assert!(parts.iter().all(|part| errors.contains(part)), "{errors}");
+    }
+    for (encoding, name) in [("windows-1250", "ANA MUŃOZ"), ("windows-1252", "ANA MUÑOZ")] {
+        let named = import(&["--encoding", encoding]);
+        assert!(named.output.contains(name), "{}", named.output);
+        assert!(!named.errors.contains("guessed"), "{}", named.errors);
+    }
+}

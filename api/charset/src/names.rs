@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use encoding_rs::{ISO_2022_JP, MACINTOSH, UTF_8};
+use encoding_rs::{Encoding, ISO_2022_JP, MACINTOSH, UTF_8};
 
 use crate::short::is_latin;
 use crate::{decode, decode_utf32, encoding_of};
@@ -19,27 +19,32 @@ const ODDITY_RATIO_MIN: usize = 3;
 #[derive(Debug, PartialEq, Eq)]
 pub struct DecodedNames<'a> {
     pub text: Cow<'a, str>,
+    /// The encoding, if it is a guess.
+    pub assumed: Option<&'static Encoding>,
     /// Another encoding fits about as well, so any character outside ASCII may be wrong.
     pub is_ambiguous: bool,
 }
 
 /// Like [`decode`], for text whose characters outside ASCII are mostly in names.
-pub fn decode_names(content: &[u8]) -> Option<DecodedNames<'_>> {
-    let text = decode(content, None)?;
+pub fn decode_names<'a>(
+    content: &'a [u8],
+    declared: Option<&'static Encoding>,
+) -> Option<DecodedNames<'a>> {
+    let text = decode(content, declared)?;
+    let encoding =
+        if decode_utf32(content).is_some() { UTF_8 } else { encoding_of(content, declared)? };
     // UTF-16 has UTF-8 as its output encoding.
-    let is_certain = decode_utf32(content).is_some()
-        || [UTF_8, ISO_2022_JP].contains(&encoding_of(content, None)?.output_encoding());
-    if is_certain {
-        return Some(DecodedNames { text, is_ambiguous: false });
+    if Some(encoding) == declared || [UTF_8, ISO_2022_JP].contains(&encoding.output_encoding()) {
+        return Some(DecodedNames { text, assumed: None, is_ambiguous: false });
     }
     let mac_text = MACINTOSH.decode_without_bom_handling(content).0;
     let guess_oddities = count_oddities(&text, is_odd);
     let mac_oddities = count_oddities(&mac_text, |it| is_odd(it) || is_odd_in_mac_roman(it));
     Some(if mac_oddities < guess_oddities {
         let is_ambiguous = guess_oddities <= mac_oddities * ODDITY_RATIO_MIN;
-        DecodedNames { text: mac_text, is_ambiguous }
+        DecodedNames { text: mac_text, assumed: Some(MACINTOSH), is_ambiguous }
     } else {
-        DecodedNames { text, is_ambiguous: mac_oddities == guess_oddities }
+        DecodedNames { text, assumed: Some(encoding), is_ambiguous: mac_oddities == guess_oddities }
     })
 }
 

@@ -51,7 +51,7 @@ fn read_names(label: &str, names: &str) -> Option<String> {
     let text = format!("name\r\n{names}\r\n");
     let (content, _, is_lossy) = encoding.encode(&text);
     assert!(!is_lossy, "{names}");
-    let decoded = decode_names(&content).unwrap();
+    let decoded = decode_names(&content, None).unwrap();
     (!decoded.is_ambiguous).then(|| decoded.text["name".len()..].trim().to_owned())
 }
 

@@ -9,6 +9,7 @@
 mod error;
 mod ldap;
 mod membership;
+mod pauses;
 mod plan;
 mod preview;
 mod read;

@@ -61,7 +61,9 @@ impl<'a> Describer<'a> {
             }
             Change::RelinkGroup { name, .. } => (Action::RelinkGroup, name, None),
             // Lists are made before a removal becomes `LeaveMissingGroup`.
-            Change::Skip { .. } | Change::LeaveMissingGroup { .. } => return None,
+            Change::Skip { .. }
+            | Change::LeaveMissingGroup { .. }
+            | Change::NotePassword { .. } => return None,
         };
         Some(ListedChange { key: plan::key(change), action, name: name.clone(), detail })
     }

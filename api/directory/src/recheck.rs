@@ -1,55 +1,72 @@
 //! Finds out whether Active Directory has accepted a user's previous password.
 //!
 //! A domain controller accepts it for an hour after a change (Microsoft KB 906305), and a bind does
-//! not say which of the two matched. The node therefore keeps a password from that hour in memory,
-//! and binds again afterwards. A replicated row signs the user out if no node confirms it in time.
+//! not say which of the two matched. Nor does the time of the sign-in, since most users sign in
+//! with their new password during that hour. The node therefore keeps a password from that hour in
+//! memory, and binds again afterwards. Only a refusal of that password ends any access.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
+use std::collections::BTreeSet;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use api_ops::OpError;
-use api_ops::meta::command::directory_sync::{BeginRecheck, FinishRecheck, PasswordStamp};
-use api_ops::meta::query::directory_sign_in::{RECHECK_WAIT_MAX, SKEW_MAX, overdue_rechecks};
-use api_ops::meta::query::{self, directory_sync, level};
+use api_ops::meta::command::directory_sync::{PasswordStamp, RevokePreviousPassword};
+use api_ops::meta::query::directory_sign_in::SKEW_MAX;
+use api_ops::meta::query::directory_sync::{self, DirectoryView};
+use api_ops::meta::query::level;
 use api_ops::meta::table::account_code::AccountKey;
 use api_ops::meta::table::directory_sync::DirectoryKind;
-use node_base::{Duration, Sha256, Timestamp, feature, sha256};
+use node_base::{Duration, Sha256, Timestamp, backoff, feature, sha256};
 
-use crate::{DirectorySync, PasswordVerdict};
+use crate::error::ReadError;
+use crate::ldap::{Entry, Session};
+use crate::{DirectorySync, schema};
 
 /// The default of `OldPasswordAllowedPeriod`, and of Samba's `old password allowed period`.
 const OLD_PASSWORD_PERIOD: Duration = Duration::from_secs(60 * 60);
-/// Lets a sign-in at the very end of the period store its row first.
+/// Lets a sign-in at the very end of the period finish first.
 const MARGIN: Duration = Duration::from_secs(60);
-/// How long a recheck is repeated while the directory is not available.
-const RETRY_PERIOD: Duration = Duration::from_secs(10 * 60);
-const RETRY_PAUSE: Duration = Duration::from_secs(30);
+/// The period is over after this long, even if the wall clock was set back.
+const WAIT_MAX: Duration = Duration::from_secs(2 * 3_600);
+/// How long a recheck is repeated while the directory gives no verdict.
+const RETRY_PERIOD: Duration = Duration::from_secs(7 * 24 * 3_600);
+const RETRY_PAUSE_FIRST: Duration = Duration::from_secs(5);
+const RETRY_PAUSE_MAX: Duration = Duration::from_secs(5 * 60);
 /// A waiting task reads the wall clock this often, because that clock can jump.
 const CLOCK_POLL: Duration = Duration::from_secs(5);
 
-/// A user, the time of their last password change, and the digest of a password.
-type RecheckKey = (AccountKey, Timestamp, Sha256);
+/// A user, their stored `phc` at the sign-in, and the digest of the password.
+type RecheckKey = (AccountKey, String, Sha256);
 
-/// The ids of this node's waiting rechecks. A directory accepts at most two passwords per change,
-/// which limits their number.
+/// This node's unfinished rechecks. A directory accepts at most two passwords per change, which
+/// limits their number.
 #[derive(Default)]
-pub(crate) struct WaitingRechecks(Mutex<BTreeMap<RecheckKey, u64>>);
+pub(crate) struct WaitingRechecks(Mutex<BTreeSet<RecheckKey>>);
 
 impl WaitingRechecks {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<RecheckKey, u64>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeSet<RecheckKey>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 struct Recheck {
     key: RecheckKey,
-    id: u64,
     guid: Vec<u8>,
     password: String,
-    /// Identifies the directory's settings. Another server must not get the password.
-    mark: u64,
+    stamp: PasswordStamp,
+    /// The URL of the server that accepted the password. No other server may get it.
+    url: String,
+    ca_certificate: Option<String>,
     at: Timestamp,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RecheckVerdict {
+    Current,
+    Previous,
+    /// The password has changed again, which ends the user's access by itself.
+    Superseded,
+    /// The directory is not available, or the account is locked, disabled or restricted.
+    Unknown,
 }
 
 /// Returns when the previous password stops working, or `None` if it has already.
@@ -59,14 +76,33 @@ pub(crate) fn period_end(stamp: PasswordStamp, now: Timestamp) -> Option<Timesta
     Some(start.after(OLD_PASSWORD_PERIOD + SKEW_MAX)).filter(|end| now < *end)
 }
 
+/// Binds again with a password that the entry accepted while it had this stamp.
+pub(crate) async fn bind_again(
+    session: &mut Session,
+    entry: &Entry,
+    password: &str,
+    stamp: PasswordStamp,
+) -> Result<RecheckVerdict, ReadError> {
+    if schema::password_stamp(entry).is_some_and(|newest| newest != stamp) {
+        return Ok(RecheckVerdict::Superseded);
+    }
+    match session.bind_user(&entry.dn, password).await?.0 {
+        Ok(()) | Err(ReadError::PasswordExpired(_)) => Ok(RecheckVerdict::Current),
+        Err(ReadError::PasswordRejected(_)) => Ok(RecheckVerdict::Previous),
+        Err(ReadError::AccountRestricted(_)) => Ok(RecheckVerdict::Unknown),
+        Err(error) => Err(error),
+    }
+}
+
 impl DirectorySync {
     /// Schedules a second check of an accepted password, if it may be the user's previous one.
+    /// `phc` is what the user's row holds for this stamp.
     ///
     /// # Errors
-    /// If the check cannot be recorded. The sign-in must then fail.
+    /// If the directory's settings cannot be read.
     pub async fn schedule_recheck(
         &self,
-        user: AccountKey,
+        (user, phc): (AccountKey, &str),
         guid: &[u8],
         password: &str,
         stamp: PasswordStamp,
@@ -74,23 +110,26 @@ impl DirectorySync {
         let world = &self.ops.world;
         let Some(end) = period_end(stamp, world.wall()) else { return Ok(()) };
         let view = self.ops.read_local(move |tables| directory_sync::find(tables, user.0)).await?;
-        if view.row.as_ref().is_none_or(|row| row.settings.kind != DirectoryKind::ActiveDirectory)
+        let Some(settings) = view.row.map(|row| row.settings) else { return Ok(()) };
+        if settings.kind != DirectoryKind::ActiveDirectory
             || self.ops.read_local(level::active).await? < feature::PASSWORD_RECHECKS
         {
             return Ok(());
         }
-        let key = (user, stamp.changed_at, sha256(password.as_bytes()));
-        let at = end.after(MARGIN);
-        let (id, is_new) = match self.rechecks.lock().entry(key) {
-            Entry::Occupied(waiting) => (*waiting.get(), false),
-            Entry::Vacant(free) => (*free.insert(world.random() as u64), true),
-        };
-        if is_new {
-            let (guid, password) = (guid.to_vec(), password.to_owned());
-            let recheck = Recheck { key, id, guid, password, mark: view.mark, at };
+        let key = (user, phc.to_owned(), sha256(password.as_bytes()));
+        if self.rechecks.lock().insert(key.clone()) {
+            let recheck = Recheck {
+                key,
+                guid: guid.to_vec(),
+                password: password.to_owned(),
+                stamp,
+                url: settings.url,
+                ca_certificate: settings.ca_certificate,
+                at: end.after(MARGIN),
+            };
             drop(world.spawn(Box::pin(self.clone().run_recheck(recheck))));
         }
-        self.ops.propose_as_node(BeginRecheck { user, id, deadline: at.after(RETRY_PERIOD) }).await
+        Ok(())
     }
 
     async fn run_recheck(self, recheck: Recheck) {
@@ -100,42 +139,52 @@ impl DirectorySync {
                 world.sleep(CLOCK_POLL).await;
             }
         };
-        let is_due = world.within(RECHECK_WAIT_MAX, wait).await.is_ok();
-        self.rechecks.lock().remove(&recheck.key);
+        let _ = world.within(WAIT_MAX, wait).await;
         let attempts = async {
-            while !matches!(Box::pin(self.try_recheck(&recheck)).await, Ok(true)) {
-                world.sleep(RETRY_PAUSE).await;
+            let mut pause = RETRY_PAUSE_FIRST;
+            loop {
+                match Box::pin(self.try_recheck(&recheck)).await {
+                    Ok(RecheckVerdict::Unknown) | Err(_) => world.sleep(pause).await,
+                    Ok(verdict) => return verdict,
+                }
+                pause = backoff::next(pause, RETRY_PAUSE_MAX);
             }
         };
-        if !is_due || world.within(RETRY_PERIOD, attempts).await.is_err() {
-            let (tenant, user) = recheck.key.0;
+        let (tenant, user) = recheck.key.0;
+        if let Ok(verdict) = world.within(RETRY_PERIOD, attempts).await {
+            tracing::info!(%tenant, %user, ?verdict, "checked a user's directory password again");
+        } else {
             tracing::warn!(%tenant, %user, "cannot check a user's directory password again");
         }
+        self.rechecks.lock().remove(&recheck.key);
     }
 
-    /// Returns false if the directory is not available.
-    async fn try_recheck(&self, recheck: &Recheck) -> Result<bool, OpError> {
-        let Recheck { key: (user, ..), id, mark, .. } = *recheck;
+    async fn try_recheck(&self, recheck: &Recheck) -> Result<RecheckVerdict, OpError> {
+        let (user, phc, _) = recheck.key.clone();
         let view = self.ops.read_local(move |tables| directory_sync::find(tables, user.0)).await?;
-        let is_confirmed = view.mark == mark
-            && match self.check_at(user.0, &view, &recheck.guid, &recheck.password).await {
-                PasswordVerdict::Right(_) => true,
-                PasswordVerdict::Wrong | PasswordVerdict::Expired => false,
-                PasswordVerdict::Unavailable => return Ok(false),
-            };
-        self.ops.propose_as_node(FinishRecheck { user, id, is_confirmed }).await?;
-        Ok(true)
+        let check = Box::pin(self.ask_again(&view, recheck));
+        let verdict = self.try_check(user.0, check).await.unwrap_or(RecheckVerdict::Unknown);
+        if verdict == RecheckVerdict::Previous {
+            self.ops.propose_as_node(RevokePreviousPassword { user, phc }).await?;
+        }
+        Ok(verdict)
     }
 
-    /// Signs out the users whose password was lost with its node, or could not be checked.
-    pub(crate) async fn fail_overdue_rechecks(&self) -> Result<(), OpError> {
-        let wall = self.ops.world.wall();
-        let overdue = self
-            .ops
-            .read_local(move |tables| overdue_rechecks(tables, query::log_time(tables)?.max(wall)));
-        for (user, id) in overdue.await? {
-            self.ops.propose_as_node(FinishRecheck { user, id, is_confirmed: false }).await?;
+    async fn ask_again(
+        &self,
+        view: &DirectoryView,
+        recheck: &Recheck,
+    ) -> Result<RecheckVerdict, ReadError> {
+        let is_same_server = view.row.as_ref().is_some_and(|row| {
+            row.settings.url == recheck.url && row.settings.ca_certificate == recheck.ca_certificate
+        });
+        if !is_same_server {
+            return Ok(RecheckVerdict::Unknown);
         }
-        Ok(())
+        let (tenant, _) = recheck.key.0;
+        let Some(mut found) = self.open_entry(tenant, view, &recheck.guid).await? else {
+            return Ok(RecheckVerdict::Unknown);
+        };
+        bind_again(&mut found.session, &found.entry, &recheck.password, recheck.stamp).await
     }
 }

@@ -5,15 +5,17 @@ use std::collections::BTreeSet;
 use api_ops::meta::command::directory_sync::{
     AddListPage, Apply, CHANGES_MAX, Change, NotePasswordStamp, PublishList,
 };
-use api_ops::meta::query::directory_sign_in::{UsedPassword, is_changed_since, stamped_phc};
+use api_ops::meta::query::directory_sign_in::UsedPassword;
 use api_ops::meta::query::directory_sync::{self, LinkedEntries};
 use api_ops::meta::query::level;
+use api_ops::meta::query::source::running_integrations;
 use api_ops::meta::table::directory_sync::{
-    LISTED_MAX, ListKind, ListedChange, ReadSummary, SyncMode,
+    LISTED_MAX, ListKind, ListedAction, ListedChange, ReadSummary, SyncMode,
 };
 use api_ops::{OpError, Ops};
 use node_base::{Sha256, TenantId, feature, sha256};
 
+use crate::pauses::Integrations;
 use crate::plan;
 use crate::preview::{Describer, TenantModel};
 use crate::relink::Relinks;
@@ -51,25 +53,23 @@ pub(crate) async fn read_linked(ops: &Ops, tenant: TenantId) -> Result<LinkedEnt
 }
 
 impl SyncRun<'_> {
+    /// `sign_outs` are a dry run's lines for new passwords.
     pub(crate) async fn reconcile(
         &self,
         mut source: Snapshot,
         mut linked: LinkedEntries,
+        sign_outs: Vec<ListedChange>,
     ) -> Result<ReadSummary, OpError> {
-        let Self { ops, tenant, mode, held_before, links_existing_groups, .. } = *self;
+        let Self { ops, tenant, mode, held_before, .. } = *self;
         let level = ops.read_linearizable(level::active).await?;
         let has_lists = level >= feature::DIRECTORY_REVIEWS;
         let confirmed =
             ops.read_local(move |tables| directory_sync::confirmed(tables, tenant)).await?;
-        let mut model = None;
-        if mode == SyncMode::DryRun {
-            let names =
-                ops.read_local(move |tables| directory_sync::taken_names(tables, tenant)).await?;
-            let reports_guests = level >= feature::GUEST_ADDRESS_REPORTS;
-            model = Some(TenantModel { names, links_existing_groups, reports_guests });
-        } else if !confirmed.is_empty() {
+        let model = Box::pin(self.dry_run_model(level)).await?;
+        if model.is_none() && !confirmed.is_empty() {
             (source, linked) = Box::pin(self.relink(source, linked, confirmed.clone())).await?;
         }
+        let integrations = Box::pin(self.read_integrations(level)).await?;
         let compare = move || {
             let relinks =
                 if has_lists { Relinks::find(&source, &linked) } else { Relinks::default() };
@@ -82,21 +82,25 @@ impl SyncRun<'_> {
                 plan.changes.append(&mut plan.held_removals);
             }
             let describer = Describer::new(&source, &linked);
+            let held = integrations.annotate(describer.list(&plan.held_removals));
             let mut lists = vec![
-                NewList::new(ListKind::Removals, describer.list(&plan.held_removals)),
+                NewList::new(ListKind::Removals, held),
                 NewList::new(ListKind::Relinks, describer.list(&relinks.changes())),
             ];
             if let Some(model) = model {
-                let planned = describer.dry_run(&mut plan.changes, model);
-                lists.push(NewList::new(ListKind::Planned, planned));
+                let mut planned =
+                    integrations.annotate(describer.dry_run(&mut plan.changes, model));
                 plan.changes.retain(|change| matches!(change, Change::Skip { .. }));
+                plan.changes.extend(integrations.report_planned(&planned));
+                planned.extend(sign_outs);
+                lists.push(NewList::new(ListKind::Planned, planned));
             }
             if has_lists {
                 plan.keep_denials(&source, &linked);
             }
-            (plan, lists, source)
+            (plan, lists, source, integrations)
         };
-        let (plan, lists, source) = Box::pin(ops.world.blocking(compare)).await;
+        let (plan, lists, source, integrations) = Box::pin(ops.world.blocking(compare)).await;
         let summary = ReadSummary {
             users: source.users.len() as u32,
             groups: source.groups.len() as u32,
@@ -105,6 +109,7 @@ impl SyncRun<'_> {
         self.commit(&plan.changes).await?;
         if mode != SyncMode::DryRun {
             let linked = read_linked(ops, tenant).await?;
+            self.commit(&integrations.report_paused(&linked)).await?;
             let changes = ops.world.blocking(move || plan::new_memberships(&source, &linked)).await;
             self.commit(&changes).await?;
         }
@@ -116,23 +121,58 @@ impl SyncRun<'_> {
         Ok(summary)
     }
 
-    /// Signs out the users whose password has changed. `used` must have been read before `source`.
+    async fn dry_run_model(&self, level: u32) -> Result<Option<TenantModel>, OpError> {
+        let Self { ops, tenant, mode, links_existing_groups, .. } = *self;
+        if mode != SyncMode::DryRun {
+            return Ok(None);
+        }
+        let names =
+            ops.read_local(move |tables| directory_sync::taken_names(tables, tenant)).await?;
+        let reports_guests = level >= feature::GUEST_ADDRESS_REPORTS;
+        Ok(Some(TenantModel { names, links_existing_groups, reports_guests }))
+    }
+
+    async fn read_integrations(&self, level: u32) -> Result<Integrations, OpError> {
+        if level < feature::DIRECTORY_EFFECTS {
+            return Ok(Integrations::default());
+        }
+        let (tenant, now) = (self.tenant, self.ops.world.wall());
+        let running = self.ops.read_local(move |tables| running_integrations(tables, now, tenant));
+        Ok(Integrations::new(running.await?))
+    }
+
+    /// Signs out the users whose password has changed. A dry run returns its lines for them
+    /// instead. `used` must have been read before `source`.
     pub(crate) async fn note_new_passwords(
         &self,
         used: Vec<UsedPassword>,
         source: &Snapshot,
-    ) -> Result<(), OpError> {
-        for UsedPassword { user, guid, phc: old_phc, since } in used {
-            let stamp = source.password_stamps.get(&guid).copied();
-            let is_new = match since {
-                Some(time) => is_changed_since(stamp, time),
-                None => stamped_phc(&old_phc, stamp) != old_phc,
-            };
-            if self.mode != SyncMode::DryRun && is_new {
-                self.ops.propose_as_node(NotePasswordStamp { user, old_phc, stamp }).await?;
+        linked: &LinkedEntries,
+    ) -> Result<Vec<ListedChange>, OpError> {
+        let is_reported = self.ops.read_local(level::active).await? >= feature::DIRECTORY_EFFECTS;
+        let (mut lines, mut changes) = (Vec::new(), Vec::new());
+        for password in used {
+            let stamp = source.password_stamps.get(&password.guid).copied();
+            if self.mode == SyncMode::DryRun {
+                let is_listed = is_reported && password.is_ended_by(stamp);
+                let user = linked.users.get(&password.guid).filter(|_| is_listed);
+                lines.extend(user.map(|user| ListedChange {
+                    key: None,
+                    action: ListedAction::SignOutUser,
+                    name: user.email.clone(),
+                    detail: Some("a new password ends sessions and app passwords".to_owned()),
+                }));
+            } else if password.is_outdated(stamp) {
+                let UsedPassword { user, phc: old_phc, .. } = password;
+                if is_reported {
+                    changes.push(Change::NotePassword { user: user.1, old_phc, stamp });
+                } else {
+                    self.ops.propose_as_node(NotePasswordStamp { user, old_phc, stamp }).await?;
+                }
             }
         }
-        Ok(())
+        self.commit(&changes).await?;
+        Ok(lines)
     }
 
     async fn relink(

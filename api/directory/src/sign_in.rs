@@ -8,7 +8,7 @@ use api_ops::meta::command::directory_sync::PasswordStamp;
 use api_ops::meta::query::directory_sync::{self, DirectoryView};
 use api_ops::meta::table::directory_sync::{DirectoryKind, DirectorySettings};
 use node_base::{Duration, TenantId, Timestamp};
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::error::ReadError;
 use crate::ldap::{Entry, Session};
@@ -33,6 +33,13 @@ pub enum PasswordVerdict {
     /// It is right, but must be changed first.
     Expired,
     Unavailable,
+}
+
+/// A user's entry, and the session of the bind account that has found it.
+pub(crate) struct OpenEntry {
+    pub(crate) session: Session,
+    pub(crate) entry: Entry,
+    _permit: Option<OwnedSemaphorePermit>,
 }
 
 #[derive(Default)]
@@ -71,36 +78,39 @@ impl DirectorySync {
             return Ok(PasswordVerdict::Wrong);
         }
         let view = self.ops.read_local(move |tables| directory_sync::find(tables, tenant)).await?;
-        Ok(self.check_at(tenant, &view, guid, password).await)
+        let check = Box::pin(async {
+            let Some(mut found) = self.open_entry(tenant, &view, guid).await? else {
+                return Ok(PasswordVerdict::Wrong);
+            };
+            bind_entry(&mut found.session, &found.entry, password, self.ops.world.wall()).await
+        });
+        Ok(self.try_check(tenant, check).await.unwrap_or(PasswordVerdict::Unavailable))
     }
 
-    pub(crate) async fn check_at(
+    /// Returns `None`, and logs why, if a check of a password fails or takes too long.
+    pub(crate) async fn try_check<T: Send>(
         &self,
         tenant: TenantId,
-        view: &DirectoryView,
-        guid: &[u8],
-        password: &str,
-    ) -> PasswordVerdict {
-        let check = Box::pin(self.bind_as_user(tenant, view, guid, password));
+        check: impl Future<Output = Result<T, ReadError>> + Send,
+    ) -> Option<T> {
         let result = self.ops.world.within(TIMEOUT, check).await.unwrap_or(Err(ReadError::Timeout));
-        result.unwrap_or_else(|error| {
-            if self.ops.audit().is_first_this_minute(&("directory sign-in", tenant)) {
-                tracing::warn!(%tenant, %error, "cannot check a password at a tenant's directory");
-            }
-            PasswordVerdict::Unavailable
-        })
+        if let Err(error) = &result
+            && self.ops.audit().is_first_this_minute(&("directory sign-in", tenant))
+        {
+            tracing::warn!(%tenant, %error, "cannot check a password at a tenant's directory");
+        }
+        result.ok()
     }
 
-    async fn bind_as_user(
+    pub(crate) async fn open_entry(
         &self,
         tenant: TenantId,
         view: &DirectoryView,
         guid: &[u8],
-        password: &str,
-    ) -> Result<PasswordVerdict, ReadError> {
-        let Some(row) = &view.row else { return Ok(PasswordVerdict::Wrong) };
+    ) -> Result<Option<OpenEntry>, ReadError> {
+        let Some(row) = &view.row else { return Ok(None) };
         let connections = self.sign_ins.with(tenant, |it| Arc::clone(&it.connections));
-        let _permit = connections.acquire_owned().await;
+        let permit = connections.acquire_owned().await.ok();
         let (now, rejected) = (self.ops.world.wall(), self.sign_ins.with(tenant, |it| it.rejected));
         if view.state.is_password_rejected
             || rejected
@@ -113,10 +123,8 @@ impl DirectorySync {
             self.sign_ins.with(tenant, |it| it.rejected = Some((view.mark, now)));
         }
         let mut session = session?;
-        let Some(entry) = find_entry(&mut session, &row.settings, guid, now).await? else {
-            return Ok(PasswordVerdict::Wrong);
-        };
-        bind_entry(&mut session, &entry, password, now).await
+        let entry = find_entry(&mut session, &row.settings, guid, now).await?;
+        Ok(entry.map(|entry| OpenEntry { session, entry, _permit: permit }))
     }
 }
 

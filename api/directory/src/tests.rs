@@ -226,6 +226,28 @@ async fn a_bind_with_an_expired_or_temporary_password_is_no_sign_in() {
     }
 }
 
+#[tokio::test]
+async fn only_a_wrong_password_counts_as_the_previous_one() {
+    use recheck::RecheckVerdict::{Current, Previous, Superseded, Unknown};
+    let stamp = schema::password_stamp(&entry("", &[("pwdLastSet", "10000")])).unwrap();
+    for (code, text, changed, expected) in [
+        (0, "", "10000", Some(Current)),
+        (49, "data 52e", "10000", Some(Previous)),
+        (49, "data 52e", "20000", Some(Superseded)),
+        // The password has expired, the account is locked, and the server is unwilling.
+        (49, "data 532", "10000", Some(Current)),
+        (49, "data 775", "10000", Some(Unknown)),
+        (53, "", "10000", None),
+    ] {
+        let result = ber(0x61, &[&[10, 1, code, 4, 0], &ber(4, &[text.as_bytes()])]);
+        let bytes = ber(0x30, &[&[2, 1, 1], &result]);
+        let mut session = Session::new(tokio::io::join(Cursor::new(bytes), tokio::io::sink()));
+        let user = entry("cn=a", &[("pwdLastSet", changed)]);
+        let verdict = recheck::bind_again(&mut session, &user, "secret", stamp).await;
+        assert_eq!(verdict.ok(), expected, "{code} {text} {changed}");
+    }
+}
+
 #[test]
 fn the_previous_password_may_work_for_65_minutes() {
     let minute = |number: i64| Timestamp::from_millis(number * 60_000);

@@ -1,5 +1,4 @@
-//! The job that runs the syncs that are due, and fails the rechecks of passwords that are overdue.
-//! It exists only while there are some.
+//! The job that runs the syncs that are due. It exists only while there are some.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +7,7 @@ use api_ops::OpError;
 use api_ops::jobs::{HeldJob, Worker};
 use api_ops::meta::command::directory_sync::{Begin, Finish, SyncFailure};
 use api_ops::meta::command::{JobReport, LeaseStatus};
-use api_ops::meta::query::directory_sign_in::{overdue_rechecks, used_passwords};
+use api_ops::meta::query::directory_sign_in::used_passwords;
 use api_ops::meta::query::directory_sync;
 use api_ops::meta::table::directory_sync::Directory;
 use api_ops::meta::{Reader, TableError, query};
@@ -43,8 +42,7 @@ impl Worker for DirectorySync {
 
     fn is_wanted(&self, tables: &dyn Reader) -> Result<bool, TableError> {
         let now = query::log_time(tables)?.max(self.ops.world.wall());
-        Ok(!directory_sync::due(tables, now)?.is_empty()
-            || !overdue_rechecks(tables, now)?.is_empty())
+        Ok(!directory_sync::due(tables, now)?.is_empty())
     }
 
     fn step<'a>(&'a self, job: &'a HeldJob) -> BoxFuture<'a, Result<LeaseStatus, OpError>> {
@@ -82,7 +80,6 @@ impl DirectorySync {
 
     async fn due_after(&self, pause: Duration) -> Result<Vec<TenantId>, OpError> {
         self.ops.world.sleep(pause).await;
-        Box::pin(self.fail_overdue_rechecks()).await?;
         let wall = self.ops.world.wall();
         self.ops
             .read_local(move |tables| {
@@ -132,8 +129,8 @@ impl DirectorySync {
         };
         let result = match source {
             Ok((source, linked)) => {
-                Box::pin(sync.note_new_passwords(used, &source)).await?;
-                Ok(Box::pin(sync.reconcile(source, linked)).await?)
+                let sign_outs = Box::pin(sync.note_new_passwords(used, &source, &linked)).await?;
+                Ok(Box::pin(sync.reconcile(source, linked, sign_outs)).await?)
             }
             Err(error) => {
                 let message: String =

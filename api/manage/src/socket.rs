@@ -87,7 +87,7 @@ pub use guests::{GuestAction, GuestChange};
 pub use keys::{KeyCheck, KeyRequest};
 pub use people::{
     AddUserRequest, CreatedUser, InTenant, NamedUser, NewPartner, NewPassword, NewRole, NewTenant,
-    ObjectId, PartnerLine, Partners, SetPassword, TenantLine, Tenants, UserLine, Users,
+    ObjectId, PartnerLine, Partners, RoleChange, SetPassword, TenantLine, Tenants, UserLine, Users,
 };
 pub use quota::{DefaultQuota, QuotaLine, QuotaList, QuotaSelector, SetQuota};
 pub use scrub::{ScrubRequest, ScrubStep};

@@ -7,7 +7,7 @@ use proptest::test_runner::RngSeed;
 
 /// Returns one line per row: `LINE address|name|groups`, or why the row or file is not imported.
 fn read(content: &[u8]) -> String {
-    let file = match parse(content) {
+    let file = match parse(content, None) {
         Ok(file) => file,
         Err(message) => return message,
     };
@@ -107,6 +107,31 @@ fn what_is_unclear_is_reported_with_its_line() {
     }
 }
 
+#[test]
+fn a_guessed_encoding_is_reported_and_a_named_one_is_used() {
+    // The name's bytes, the named encoding, the name that is read, and the reported guess.
+    type Case<'a> = (&'a [u8], Option<&'a str>, &'a str, Option<&'a str>);
+    let cases: &[Case<'_>] = &[
+        (b"Ann", None, "Ann", None),
+        ("MUÑOZ".as_bytes(), None, "MUÑOZ", None),
+        ("MUÑOZ".as_bytes(), Some("windows-1250"), "MUÑOZ", None),
+        (b"M\xfcller", None, "Müller", Some("windows-1252")),
+        (b"M\xfcller", Some("utf-8"), "Müller", Some("windows-1252")),
+        (b"M\x9fller", None, "Müller", Some("macintosh")),
+        (b"MU\xd1OZ", Some("CP1252"), "MUÑOZ", None),
+        (b"MU\xd1OZ", Some("windows-1250"), "MUŃOZ", None),
+        (b"Lu\x92s", Some("macintosh"), "Luís", None),
+    ];
+    for (bytes, encoding, name, assumed) in cases {
+        let content = [b"email,name\na@x.org,".as_slice(), bytes].concat();
+        let file = parse(&content, *encoding).expect("a valid file");
+        let RowContent::Import(row) = &file.rows[0].content else { panic!("{file:?}") };
+        assert_eq!((row.name.as_deref(), file.assumed_encoding), (Some(*name), *assumed));
+    }
+    let message = parse(b"email\na@x.org", Some("ansi")).expect_err("an unknown encoding");
+    assert!(message.starts_with("The encoding \"ansi\" is not supported"), "{message}");
+}
+
 proptest! {
     #![proptest_config(ProptestConfig {
         rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..Default::default()
@@ -146,7 +171,7 @@ proptest! {
             2 => marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
             _ => marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
         };
-        let rows = parse(&content).expect("a valid file").rows.into_iter();
+        let rows = parse(&content, None).expect("a valid file").rows.into_iter();
         prop_assert_eq!(rows.map(|row| (row.line, row.content)).collect::<Vec<_>>(), expected);
     }
 
@@ -154,7 +179,7 @@ proptest! {
     fn any_rows_get_rising_line_numbers_and_only_addresses_are_imported(
         body in "([a@.,;\"\r\n <>é\u{feff}]|a@b[.]c){0,60}"
     ) {
-        let file = parse(format!("email,name,groups\n{body}").as_bytes());
+        let file = parse(format!("email,name,groups\n{body}").as_bytes(), None);
         let rows = file.map(|file| file.rows).unwrap_or_default();
         prop_assert!(rows.is_sorted_by(|first, second| first.line < second.line));
         for row in rows {

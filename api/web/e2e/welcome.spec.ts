@@ -21,7 +21,12 @@ test('an imported user chooses a password with a link', async ({
   await button(form, 'Check file').click();
   await expect(form.getByRole('status')).toContainText('Nothing has changed yet');
   await expect(row(form, 'is not an e-mail address')).toContainText('3');
+  await expect(form.getByText('its encoding was guessed: windows-1252')).toBeVisible();
   await checkScreen(page, 'admin-user-import');
+  await form.getByLabel('Encoding').selectOption('windows-1252');
+  await button(form, 'Check file').click();
+  await expect(form.getByRole('status')).toContainText('Nothing has changed yet');
+  await expect(form.getByText('its encoding was guessed')).toBeHidden();
   await button(form, 'Import').click();
   await expect(form.getByText('Download the results now')).toBeVisible();
   const download = page.waitForEvent('download');

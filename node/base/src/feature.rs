@@ -246,3 +246,5 @@ pub const REVOCATION_MAIL: u32 = 6;
 pub const GUEST_ADDRESS_REPORTS: u32 = 6;
 /// Administrators get mail when a user's departure pauses integrations.
 pub const PAUSE_MAIL: u32 = 6;
+/// A directory sync reports the integrations that it pauses, and counts new passwords.
+pub const DIRECTORY_EFFECTS: u32 = 6;

@@ -5,12 +5,14 @@ use std::net::{TcpListener, TcpStream};
 use std::ops::Range;
 use std::process::{Child, Command};
 
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tests::{Api, Client, Server, Start, TIMEOUT, free_port, wait};
 use tests_remote::{Ace, Samba};
 
 use super::{ALLOW_LOOPBACK, Admin, SMB, list, merged, node, text};
+use crate::identity::call;
 
 const DIRECTORY: &str = "/admin/directory";
 const CONFIRM: &str = "/admin/directory/confirm";
@@ -58,6 +60,12 @@ impl Slapd {
         let log = slapd.read("log");
         assert!(log.contains("slapd starting") || log.contains("already in use"), "{log}");
         log.contains("slapd starting").then_some(slapd)
+    }
+
+    /// A frozen server accepts connections, and does not respond.
+    pub(crate) fn set_frozen(&self, is_frozen: bool) {
+        let signal = if is_frozen { Signal::STOP } else { Signal::CONT };
+        kill_process(Pid::from_child(&self.child), signal).expect("slapd runs");
     }
 
     pub(crate) fn read(&self, name: &str) -> String {
@@ -536,4 +544,47 @@ fn a_guest_or_a_leaver_with_a_wanted_address_is_reported_with_a_remedy_that_work
     assert_eq!(problem("normal", "bob@example.org"), "");
     let newcomer = site.user("bob");
     assert!(newcomer["status"] == "active" && newcomer["id"] != leaver, "{newcomer}");
+}
+
+#[test]
+fn a_sync_and_a_demotion_list_what_they_pause_and_how_to_resume_it() {
+    let site = Site::start();
+    let Site { admin, slapd, server } = &site;
+    for (email, name) in [("ann@example.org", "Nightly"), ("bob@example.org", "Weekly")] {
+        server.command(&["user", "add", email, "--role", "tenant_admin"]);
+        let token = server.token(email);
+        let new = json!({"name": name, "scopes": ["files:read"]});
+        let account = call(server, &token, "POST /admin/service-accounts", &new, 201);
+        let keys = format!("POST /admin/service-accounts/{}/keys", text(&account["id"]));
+        call(server, &token, &keys, &json!({"name": name}), 201);
+    }
+    site.configure(json!({}));
+    let client = Client::new(server, super::ADMIN);
+    let run = |arguments: &[&str]| {
+        let ran = client.run(arguments);
+        assert_eq!(ran.code, Some(0), "{}", ran.errors);
+        ran.output + &ran.errors
+    };
+    let check = |report: &str, paused: &str, running: &str| {
+        assert!(report.contains(paused) && report.contains("belongings adopt"), "{report}");
+        assert!(!report.contains(running), "{report}");
+    };
+    assert!(!run(&["directory", "sync", "--dry-run"]).contains("adopt"));
+    slapd.replace("Ann", "pwdAccountLockedTime", LOCKED);
+    check(&run(&["directory", "sync", "--dry-run"]), "Nightly", "Weekly");
+    assert!(text(&site.changes("planned")["changes"][0]["detail"]).contains("Nightly"));
+    let planned = admin.get(DIRECTORY)["last_run"].clone();
+    check(&run(&["directory", "sync"]), "Nightly", "Weekly");
+    assert_eq!(planned["problems"], site.last_run()["problems"]);
+    assert!(!run(&["directory", "sync"]).contains("adopt"));
+
+    let set_role = |role: &[&str]| {
+        server.try_command(&[&["user", "role", "bob@example.org"], role].concat()).errors
+    };
+    assert!(!set_role(&["tenant_admin"]).contains("adopt"));
+    check(&set_role(&[]), "Weekly", "Nightly");
+    assert!(run(&["belongings"]).contains("Weekly"));
+    run(&["belongings", "adopt", "api_key"]);
+    let left = run(&["belongings"]);
+    assert!(!left.contains("Nightly") && !left.contains("Weekly"), "{left}");
 }

@@ -1,6 +1,7 @@
 //! Sign-in with the password of a real OpenLDAP server.
 
 use std::fs;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use serde_json::{Value, json};
@@ -10,7 +11,7 @@ use tests::{Server, Start, wait};
 
 use super::pages::{Page, authorize_path, sign_in_for_tokens};
 use super::second_factor::{PASSWORD as LOCAL, enroll};
-use super::{call, get, send, text};
+use super::{call, get, text};
 use crate::clock::start_with_clock_file;
 use crate::connectors::directory::Slapd;
 
@@ -162,8 +163,13 @@ fn a_new_directory_password_ends_older_sessions_at_the_next_sign_in_or_sync() {
     for (name, value) in [("userPassword", "a new password"), ("pwdReset", "TRUE")] {
         slapd.replace(ZOE_CN, name, Some(value));
     }
-    for (mode, status) in [("dry_run", 200), ("normal", 401)] {
+    for (mode, status, changes) in [("dry_run", 200, 1), ("normal", 401, 1), ("normal", 401, 0)] {
         sync(mode);
+        assert_eq!(site.get("/admin/directory")["last_run"]["changes"], changes, "{mode}");
+        if mode == "dry_run" {
+            let planned = &site.get("/admin/directory/changes")["changes"][0];
+            assert_eq!([&planned["action"], &planned["name"]], ["sign_out_user", ZOE]);
+        }
         check(&zoe, status);
         check(&app, status);
         check(&second, 200);
@@ -313,62 +319,111 @@ fn a_temporary_or_expired_password_is_refused_until_it_is_changed() {
     site.enter(ANN, PASSWORD).shows(200, SIGNED_IN);
 }
 
-/// P12. OpenLDAP poses as a domain controller, which accepts the previous password for an hour.
+/// OpenLDAP poses as a domain controller. The passwords of Ann and Zoë changed 50 minutes ago, so
+/// their rechecks are due in 16 minutes.
+struct Domain {
+    site: Site,
+    slapd: Slapd,
+    smtp: Smtp,
+    clock: PathBuf,
+}
+
+fn set_clock(file: &Path, offset: &str) {
+    fs::write(file.with_extension("new"), offset).expect("a file");
+    fs::rename(file.with_extension("new"), file).expect("a file");
+}
+
+impl Domain {
+    fn start() -> Self {
+        let (slapd, smtp) = (Slapd::start(), Smtp::start());
+        let seconds = SystemTime::UNIX_EPOCH.elapsed().expect("a time after 1970").as_secs();
+        let changed = (seconds - 50 * 60 + 11_644_473_600) * 10_000_000;
+        for (name, guid) in [("Ann", "ann"), (ZOE_CN, "zoe")] {
+            slapd.modify(&format!(
+                "dn: cn={name},dc=test\nchangetype: modify\nadd: objectClass\nobjectClass: user\n"
+            ));
+            slapd.replace(name, "objectGUID", Some(guid));
+            slapd.replace(name, "objectCategory", Some("person"));
+            slapd.replace(name, "userAccountControl", Some("512"));
+            slapd.replace(name, "pwdLastSet", Some(&changed.to_string()));
+        }
+        let home = tempfile::tempdir().expect("a folder");
+        let clock = home.path().join("clock");
+        set_clock(&clock, "+0");
+        let data = home.path().join("data");
+        let start = Start { environment: smtp.environment(), ..Start::at(&data) };
+        let mut settings = settings(&slapd, 0);
+        settings["type"] = "active_directory".into();
+        let site = Site::connect(start_with_clock_file(start, &clock), home, &settings);
+        Self { site, slapd, smtp, clock }
+    }
+
+    /// Returns app passwords from Ann's previous password, and from Zoë's current one.
+    fn sign_in(&self) -> [String; 2] {
+        let apps = [ANN, ZOE].map(|email| self.site.app_password(email, PASSWORD));
+        self.slapd.replace("Ann", "userPassword", Some("a new password"));
+        apps
+    }
+
+    #[track_caller]
+    fn check(&self, app: &str, status: u16) {
+        get(&self.site.server, app, "/users/me", status);
+    }
+
+    fn check_only_the_previous_password_ends(&self, [previous, current]: &[String; 2]) {
+        let mail = self.smtp.wait_for(ANN);
+        assert!(
+            mail.subject.contains("app passwords") && mail.body.contains("Phone"),
+            "{}",
+            mail.body
+        );
+        self.check(previous, 401);
+        wait("both passwords are checked again", || {
+            self.site.server.log().matches("checked a user's directory password").count() == 2
+        });
+        self.check(current, 200);
+        self.check(&self.site.app_password(ANN, "a new password"), 200);
+        assert!(self.smtp.messages().iter().all(|message| message.to != ZOE));
+    }
+}
+
+/// P12.
 #[test]
 fn what_the_previous_active_directory_password_obtained_ends_after_an_hour() {
-    const NEW: &str = "a new password";
-    let (slapd, smtp) = (Slapd::start(), Smtp::start());
-    let seconds = SystemTime::UNIX_EPOCH.elapsed().expect("a time after 1970").as_secs();
-    let changed = (seconds - 50 * 60 + 11_644_473_600) * 10_000_000;
-    for (name, guid) in [("Ann", "ann"), (ZOE_CN, "zoe")] {
-        slapd.modify(&format!(
-            "dn: cn={name},dc=test\nchangetype: modify\nadd: objectClass\nobjectClass: user\n"
-        ));
-        slapd.replace(name, "objectGUID", Some(guid));
-        slapd.replace(name, "objectCategory", Some("person"));
-        slapd.replace(name, "userAccountControl", Some("512"));
-        slapd.replace(name, "pwdLastSet", Some(&changed.to_string()));
-    }
-    let home = tempfile::tempdir().expect("a folder");
-    let clock = home.path().join("clock");
-    let set_clock = |offset: &str| {
-        fs::write(clock.with_extension("new"), offset).expect("a file");
-        fs::rename(clock.with_extension("new"), &clock).expect("a file");
-    };
-    set_clock("+0");
-    let start = Start { environment: smtp.environment(), ..Start::at(&home.path().join("data")) };
-    let mut settings = settings(&slapd, 0);
+    let domain = Domain::start();
+    let apps = domain.sign_in();
+    domain.check(&apps[0], 200);
+    // A change of the settings that keeps the server does not prevent the check.
+    let mut settings = settings(&domain.slapd, 0);
     settings["type"] = "active_directory".into();
-    let mut site = Site::connect(start_with_clock_file(start, &clock), home, &settings);
+    settings["sync_interval_minutes"] = 0.into();
+    domain.site.call(CONNECT, &settings, 200);
+    set_clock(&domain.clock, "+20m");
+    domain.check_only_the_previous_password_ends(&apps);
+}
 
-    slapd.replace(ZOE_CN, "userPassword", Some(NEW));
-    let with_old = site.app_password(ANN, PASSWORD);
-    let with_new = site.app_password(ZOE, NEW);
-    slapd.replace("Ann", "userPassword", Some(NEW));
-    get(&site.server, &with_old, "/users/me", 200);
-    // The rechecks are due after 16 minutes, and overdue after 26.
-    let before = binds(&slapd);
-    set_clock("+20m");
-    let mail = smtp.wait_for(ANN);
-    assert!(mail.subject.contains("app passwords") && mail.body.contains("Phone"), "{}", mail.body);
-    get(&site.server, &with_old, "/users/me", 401);
-    wait("both passwords are checked again", || binds(&slapd) >= before + 4);
-    let afterwards = site.app_password(ANN, NEW);
+/// P12.
+#[test]
+fn an_outage_of_the_directory_only_delays_the_second_check_of_a_password() {
+    let domain = Domain::start();
+    let apps = domain.sign_in();
+    domain.slapd.set_frozen(true);
+    set_clock(&domain.clock, "+40m");
+    wait("a check fails", || domain.site.server.log().contains("cannot check a password"));
+    domain.check(&apps[1], 200);
+    domain.slapd.set_frozen(false);
+    domain.check_only_the_previous_password_ends(&apps);
+}
 
-    // A node that restarts no longer has the password that it must check.
-    let changed = changed + 60 * 60 * 10_000_000;
-    slapd.replace("Ann", "pwdLastSet", Some(&changed.to_string()));
-    get(&site.server, &afterwards, "/users/me", 200);
-    let unconfirmed = site.app_password(ANN, NEW);
-    smtp.wait_for(ANN);
-    let start = Start { environment: smtp.environment(), ..site.server.kill() };
-    set_clock("+90m");
-    site.server = start_with_clock_file(start, &clock);
-    wait("the recheck is overdue", || {
-        let bearer = format!("Bearer {unconfirmed}");
-        let url = format!("{}/api/v1/users/me", site.server.url);
-        send("GET", &url, &[("authorization", bearer.as_str())], "").0 == 401
-    });
-    get(&site.server, &with_new, "/users/me", 200);
-    assert!(smtp.messages().iter().all(|message| message.to != ZOE));
+#[test]
+fn a_restart_does_not_end_what_a_new_active_directory_password_obtained() {
+    let mut domain = Domain::start();
+    let app = domain.site.app_password(ZOE, PASSWORD);
+    let start = Start { environment: domain.smtp.environment(), ..domain.site.server.kill() };
+    set_clock(&domain.clock, "+40m");
+    domain.site.server = start_with_clock_file(start, &domain.clock);
+    domain.site.operator = domain.site.server.token(OPERATOR);
+    domain.site.call("POST /admin/directory/sync", &json!({"mode": "normal"}), 202);
+    wait("the sync ends", || domain.site.get("/admin/directory")["status"] == "idle");
+    domain.check(&app, 200);
 }

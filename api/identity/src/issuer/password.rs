@@ -291,7 +291,7 @@ impl OwnIssuer {
                         (refused, has_match) = (why, true);
                     } else if let Some(entry) = &entry {
                         let known = Box::pin(note_stamp(ops, user, row, stamp)).await?;
-                        Box::pin(self.schedule_recheck(user, entry, password, stamp)).await?;
+                        Box::pin(self.schedule_recheck(&known, entry, password, stamp)).await?;
                         return Ok((known, status));
                     } else {
                         return Ok((KnownPassword { user, phc: row.phc }, status));
@@ -312,16 +312,15 @@ impl OwnIssuer {
         Err(refused)
     }
 
-    /// Must follow [`note_stamp`], because a new stamp cancels the user's rechecks.
     async fn schedule_recheck(
         &self,
-        user: (TenantId, UserId),
+        known: &KnownPassword,
         entry: &[u8],
         password: &str,
         stamp: Option<PasswordStamp>,
     ) -> Result<(), OpError> {
         let (Some(directory), Some(stamp)) = (&self.directory, stamp) else { return Ok(()) };
-        directory.schedule_recheck(user, entry, password, stamp).await
+        directory.schedule_recheck((known.user, &known.phc), entry, password, stamp).await
     }
 
     /// `typed_email` is the address of a user who is not signed in to this tenant yet.

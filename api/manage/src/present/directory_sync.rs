@@ -82,6 +82,10 @@ fn problem((name, problem): (String, Problem)) -> DirectorySyncProblem {
              under Guests in the console, and sync again. What was shared with the guest must \
              then be shared with the user."
         }
+        Problem::PausesIntegration => {
+            "Suspending this user pauses the integration. To keep it working, adopt it after the \
+             suspension: under Off-boarding in the console, or with `scaidrive belongings adopt`."
+        }
         Problem::NameTaken => {
             "Another group has this name. Rename one of the two, or link existing groups."
         }
@@ -135,6 +139,7 @@ fn change(row: ListedChange) -> DirectoryChange {
         ListedAction::RelinkGroup => "relink_group",
         ListedAction::AddMember => "add_member",
         ListedAction::RemoveMember => "remove_member",
+        ListedAction::SignOutUser => "sign_out_user",
     };
     let mut shown = DirectoryChange::default();
     (shown.action, shown.name, shown.detail) = (action.to_owned(), row.name, row.detail);

@@ -6,7 +6,7 @@ use api_http::extract::{JsonBody, Query, read_body};
 use api_ops::Authority::Operator;
 use api_ops::meta::command::{NewUser, people::CreateUser};
 use api_ops::meta::table::people::{AdminRole as StoredRole, ProvisioningSource};
-use api_types::v1::accounts::{UserImport, UserImportQuery, Welcome, WelcomeDelivery};
+use api_types::v1::accounts::{UserImportQuery, UserImportReport, Welcome, WelcomeDelivery};
 use api_types::v1::users::AdminRole;
 use axum::Json;
 use axum::extract::{FromRequest, FromRequestParts, Request, State};
@@ -34,6 +34,7 @@ pub struct ImportOptions {
     pub tenant: Option<String>,
     pub dry_run: bool,
     pub welcome: Option<WelcomeDelivery>,
+    pub encoding: Option<String>,
 }
 
 /// An import's options, in the query, and its file, as the body.
@@ -93,8 +94,10 @@ pub(super) async fn welcome(
 pub(super) async fn import(
     State(state): State<ApiState>,
     ImportRequest(options, content): ImportRequest,
-) -> Result<Json<UserImport>, ApiError> {
+) -> Result<Json<UserImportReport>, ApiError> {
     let tenant = people::tenant(&state, options.tenant).await?;
     let query = UserImportQuery { dry_run: options.dry_run, welcome: options.welcome };
-    Ok(Json(accounts::import(&state, (Operator, tenant), content, query).await?))
+    Ok(Json(
+        accounts::import(&state, (Operator, tenant), (content, options.encoding), query).await?,
+    ))
 }

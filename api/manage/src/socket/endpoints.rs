@@ -4,7 +4,7 @@ use std::marker::PhantomData;
 
 use api_http::extract::{JsonBody, Query};
 use api_identity::auth::{FindingStatus, TrialIdentity};
-use api_types::v1::accounts::{UserImport, Welcome};
+use api_types::v1::accounts::{UserImportReport, Welcome};
 use api_types::v1::brand::Brand;
 use api_types::v1::cluster::OpenJoinTokenList;
 use api_types::v1::cluster_layout::{ClusterDriveList, LayoutChange, LayoutPreview};
@@ -33,8 +33,8 @@ use super::{
     KeyCheck, KeyRequest, LinkAllRequest, LinkRequest, LinkedAccounts, LostBatch, NamedUser,
     NewPartner, NewPassword, NewRole, NewStatus, NewTenant, ObjectId, Partners,
     PatchBackupSchedule, PausedIntegrations, PinRequest, QuotaLine, QuotaList, QuotaSelector,
-    RepairRateRequest, ResumeIntegrations, RoleRequest, Rotation, ScrubRequest, ScrubStep,
-    SetPassword, SetQuota, StartBackupRestore, StartBackupRun, StartTenantExport,
+    RepairRateRequest, ResumeIntegrations, RoleChange, RoleRequest, Rotation, ScrubRequest,
+    ScrubStep, SetPassword, SetQuota, StartBackupRestore, StartBackupRun, StartTenantExport,
     StartTenantImport, Status, TenantDeletionList, TenantTransfer, TenantTransferList, Tenants,
     Token, TokenRequest, UserLine, Users,
 };
@@ -54,11 +54,11 @@ endpoints! {
     ADD_USER: POST "/users", JsonBody<AddUserRequest> => Json<CreatedUser>;
     SET_PASSWORD: POST "/users/passwd", JsonBody<NewPassword> => Json<SetPassword>;
     RESET_SECOND_FACTOR: POST "/users/reset-second-factor", JsonBody<NamedUser> => Json<UserLine>;
-    SET_ROLE: POST "/users/role", JsonBody<NewRole> => Json<UserLine>;
+    SET_ROLE: POST "/users/role", JsonBody<NewRole> => Json<RoleChange>;
     LIST_GUESTS: GET "/guests", Query<InTenant> => Json<GuestList>;
     CHANGE_GUEST: POST "/guests", JsonBody<GuestChange> => Json<ObjectId>;
     WELCOME_USER: POST "/users/welcome", JsonBody<WelcomeRequest> => Json<Welcome>;
-    IMPORT_USERS: POST "/users/import", ImportRequest => Json<UserImport>;
+    IMPORT_USERS: POST "/users/import", ImportRequest => Json<UserImportReport>;
     LINK_ACCOUNT: POST "/users/link", JsonBody<LinkRequest> => Json<AccountLink>;
     LINK_ALL_ACCOUNTS: POST "/users/link-all", JsonBody<LinkAllRequest> => Json<LinkedAccounts>;
     CHECK_IDENTITY: POST "/identity/check", JsonBody<TrialIdentity> => Json<Findings>;

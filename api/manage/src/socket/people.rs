@@ -7,6 +7,7 @@ use api_ops::OpError;
 use api_ops::meta::command::{self, NewUser};
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::directory;
+use api_ops::meta::query::source::running_integrations;
 use api_ops::meta::table::people::{ProvisioningSource, User};
 use api_ops::meta::{Reader, Refusal};
 use api_types::v1::admin::{TenantStatus, UserStatus as StatusName};
@@ -31,6 +32,16 @@ pub struct UserLine {
     pub admin_role: Option<AdminRole>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_guest: bool,
+}
+
+/// A user after a change of their role.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoleChange {
+    #[serde(flatten)]
+    pub user: UserLine,
+    /// The kinds and names of the tenant's integrations that the change has paused.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub paused: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -333,8 +344,11 @@ pub(super) async fn reset_second_factor(
 pub(super) async fn set_role(
     State(state): State<ApiState>,
     JsonBody(new): JsonBody<NewRole>,
-) -> Result<Json<UserLine>, ApiError> {
+) -> Result<Json<RoleChange>, ApiError> {
     let found = find_named(&state, new.tenant, &new.user).await?;
+    let (tenant, now) = (found.tenant, state.world.wall());
+    let running = move |tables: &dyn Reader| running_integrations(tables, now, tenant);
+    let mut paused = state.ops.read_linearizable(running).await?;
     let update = command::people::UpdateUser {
         user: found.id,
         display_name: None,
@@ -344,7 +358,12 @@ pub(super) async fn set_role(
     state.ops.propose_as_node(update).await?;
     let id = found.id.to_string();
     let again = find(&state, found.tenant, &id).await?;
-    Ok(Json(again.ok_or_else(|| ApiError::not_found(ResourceKind::User))?.line()))
+    let user = again.ok_or_else(|| ApiError::not_found(ResourceKind::User))?.line();
+    let still_running = state.ops.read_linearizable(running).await?;
+    paused.retain(|it| {
+        it.source == found.id && still_running.iter().all(|other| other.belonging != it.belonging)
+    });
+    Ok(Json(RoleChange { user, paused: paused.into_iter().map(|it| it.label).collect() }))
 }
 
 pub(super) async fn list_tenants(

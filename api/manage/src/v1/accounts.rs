@@ -11,8 +11,8 @@ use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::account_code::{GuestAccess, guest_access};
 use api_ops::{Authority, Call};
 use api_types::v1::accounts::{
-    CreateGuestSignInLink, GuestSignInLink, GuestSignInStatus, SendWelcome, UserImport,
-    UserImportQuery, Welcome,
+    CreateGuestSignInLink, GuestSignInLink, GuestSignInStatus, ImportEncodingQuery, SendWelcome,
+    UserImportQuery, UserImportReport, Welcome,
 };
 use axum::Json;
 use axum::body::Body;
@@ -103,13 +103,15 @@ async fn create_guest_sign_in_link(
 /// 20,000 rows and 16 MiB. Exports of Google Workspace and Microsoft 365 work unchanged. Rows that
 /// fail are reported with their line, and do not stop the others. Nothing is removed, so the
 /// request is safe to repeat. Welcome links and administrators also require `files:write`.
-#[route(post, path = "/admin/user-imports", tag = "people", params(UserImportQuery),
+#[route(post, path = "/admin/user-imports", tag = "people",
+    params(UserImportQuery, ImportEncodingQuery),
     request_body(content_type = "application/octet-stream", description = "The CSV file."),
-    responses((status = 200, description = "The result of each row.", body = UserImport)))]
+    responses((status = 200, description = "The result of each row.", body = UserImportReport)))]
 async fn import_users(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(query): Query<UserImportQuery>,
+    Query(file): Query<ImportEncodingQuery>,
     headers: HeaderMap,
     body: Body,
 ) -> Result<Response, ApiError> {
@@ -117,5 +119,5 @@ async fn import_users(
     require_admin(&state, &call).await?;
     let content = read_body(&headers, body, BodyLimit::UserImport).await?;
     let importer = (Authority::User(&call), call.tenant());
-    Ok(uncached(accounts::import(&state, importer, content, query).await?))
+    Ok(uncached(accounts::import(&state, importer, (content, file.encoding), query).await?))
 }

@@ -79,6 +79,17 @@ pub struct UserImportQuery {
     pub welcome: Option<WelcomeDelivery>,
 }
 
+/// How an import reads its file.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct ImportEncodingQuery {
+    /// The encoding of a file that is not Unicode, such as `windows-1252` or `macintosh`. Without
+    /// it, the encoding is guessed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encoding: Option<String>,
+}
+
 /// What an import did with a row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
@@ -146,4 +157,18 @@ pub struct UserImport {
     /// The headings of the columns that were not read.
     pub ignored_columns: Vec<String>,
     pub rows: Vec<ImportedRow>,
+}
+
+/// The result of an import, and how its file was read.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct UserImportReport {
+    #[serde(flatten)]
+    pub import: UserImport,
+    /// The encoding that was guessed. Absent if the file is Unicode or its encoding was named.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assumed_encoding: Option<String>,
+    /// Says that the encoding was guessed, and what to do if names are wrong.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
 }

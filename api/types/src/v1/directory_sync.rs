@@ -119,7 +119,8 @@ pub struct DirectorySyncRun {
     pub users: u32,
     /// The groups that the directory returned.
     pub groups: u32,
-    /// The changes made to users, groups and memberships, or those that a dry run would make.
+    /// The changes made to users, groups and memberships, or those that a dry run would make. A
+    /// new password that signs a user out is one of them.
     pub changes: u32,
     /// Users, groups and memberships that are missing, and are kept until that is confirmed.
     pub held_removals: u32,
@@ -128,7 +129,7 @@ pub struct DirectorySyncRun {
     pub problems: Vec<DirectorySyncProblem>,
 }
 
-/// A user or group that was not synced, or only in part.
+/// A user or group that was not fully synced, or an integration that a suspension pauses.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DirectorySyncProblem {
     pub name: String,
@@ -185,11 +186,12 @@ pub struct DirectoryChangeList {
 pub struct DirectoryChange {
     /// `create_user`, `link_user`, `convert_guest`, `update_user`, `suspend_user`, `activate_user`,
     /// `relink_user`, `create_group`, `link_group`, `update_group`, `remove_group_sids`,
-    /// `relink_group`, `add_member` or `remove_member`. More actions may be added.
+    /// `relink_group`, `add_member`, `remove_member` or `sign_out_user`. More actions may be added.
     pub action: String,
     /// The user's address or the group's name.
     pub name: String,
-    /// The group of a membership, or the entry's name and address in the directory.
+    /// The group of a membership, the entry's name and address in the directory, or what the
+    /// change stops.
     pub detail: Option<String>,
 }
 

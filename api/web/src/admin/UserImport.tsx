@@ -14,7 +14,7 @@ import { type Dialogs, Facts, refresh } from '../forms/Forms';
 import { adminText, commonText, formsText, userImportText as text } from '../messages';
 import { useCanMail } from './Welcome';
 
-type Report = Schemas['UserImport'];
+type Report = Schemas['UserImportReport'];
 type Row = Schemas['ImportedRow'];
 
 /** The table shows problems first. The download has every row. */
@@ -22,8 +22,35 @@ const ROWS_SHOWN = 100;
 const RANKS: Partial<Record<Row['result'], number>> = { failed: 0, skipped: 1, unchanged: 3 };
 const rankOf = (row: Row) => (row.makes_administrator ? 1 : (RANKS[row.result] ?? 2));
 
-async function send(file: File, welcome: string, isDryRun: boolean): Promise<Report> {
-  const query = new URLSearchParams({ dry_run: String(isDryRun), ...(welcome && { welcome }) });
+/** The usual encodings of spreadsheets, each with some of its letters. */
+const ENCODINGS = Object.entries({
+  'windows-1252': 'é ñ ü å',
+  'windows-1250': 'č ł ő ř',
+  'windows-1251': 'б д ж я',
+  'windows-1253': 'α β γ δ',
+  'windows-1254': 'ç ğ ı ş',
+  'windows-1255': 'א ב ג ד',
+  'windows-1256': 'ا ب ت ث',
+  'windows-1257': 'ā ė ļ ų',
+  'windows-1258': 'ă đ ơ ư',
+  'windows-874': 'ก ข ค ง',
+  macintosh: 'é ñ ü å',
+  shift_jis: '日本語',
+  gbk: '简体',
+  big5: '繁體',
+  'euc-kr': '한국어',
+}).map(([value, letters]) => ({ value, label: `${value} (${letters})` }));
+
+async function send(
+  file: File,
+  { welcome, encoding }: { welcome: string; encoding: string },
+  isDryRun: boolean,
+): Promise<Report> {
+  const query = new URLSearchParams({
+    dry_run: String(isDryRun),
+    ...(welcome && { welcome }),
+    ...(encoding && { encoding }),
+  });
   const init = { method: 'POST', body: file, headers: { 'Content-Type': 'text/csv' } };
   const response = await request(`${BASE}/api/v1/admin/user-imports?${query.toString()}`, init);
   return (await response.json()) as Report;
@@ -70,6 +97,9 @@ function Results({ report }: { report: Report }) {
       <p className={`notice ${report.failed > 0 ? 'notice-warning' : ''}`} role="status">
         {report.dry_run ? text.checked : text.imported} {report.failed > 0 && text.someFailed}
       </p>
+      {report.assumed_encoding && (
+        <p className="notice notice-warning">{text.assumedEncoding(report.assumed_encoding)}</p>
+      )}
       {hasLinks && <p className="notice notice-accent">{text.saveLinks}</p>}
       {report.deferred > 0 && (
         <p className="notice notice-warning">{text.deferred(formatNumber(report.deferred))}</p>
@@ -119,10 +149,12 @@ function Results({ report }: { report: Report }) {
 function ImportDialog({ hasPasswords, onClose }: { hasPasswords: boolean; onClose: () => void }) {
   const [file, setFile] = useState<File>();
   const [welcome, setWelcome] = useState('');
+  // Undefined until the user has chosen one for this file.
+  const [encoding, setEncoding] = useState<string>();
   const canMail = useCanMail();
   const run = useMutation({
     mutationFn: (input: { file: File; isDryRun: boolean }) =>
-      send(input.file, welcome, input.isDryRun),
+      send(input.file, { welcome, encoding: encoding ?? '' }, input.isDryRun),
     // A failed import may have completed some of its rows.
     onSettled: (_, __, { isDryRun }) => void (isDryRun || refresh(['users', 'groups'])),
   });
@@ -171,6 +203,19 @@ function ImportDialog({ hasPasswords, onClose }: { hasPasswords: boolean; onClos
             }}
             onChange={(event) => {
               setFile(event.target.files?.[0]);
+              setEncoding(undefined);
+              run.reset();
+            }}
+          />
+        )}
+        {!isDone && (encoding ?? report?.assumed_encoding) !== undefined && (
+          <Select
+            label={text.encoding}
+            options={[{ value: '', label: text.guessEncoding }, ...ENCODINGS]}
+            value={encoding ?? ''}
+            disabled={run.isPending}
+            onChange={(event) => {
+              setEncoding(event.target.value);
               run.reset();
             }}
           />

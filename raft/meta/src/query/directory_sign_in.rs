@@ -7,7 +7,7 @@ use raft_schema::table;
 use raft_schema::table::account_code::AccountKey;
 use raft_schema::table::account_link::AccountLinks;
 use raft_schema::table::credential::{CredentialKind, Credentials};
-use raft_schema::table::directory_sync::{DirectorySignIns, DirectoryUsers, PasswordRechecks};
+use raft_schema::table::directory_sync::{DirectorySignIns, DirectoryUsers};
 use raft_schema::table::identity::{DIRECTORY_PHC, Password, Passwords};
 use raft_schema::table::offboarding::Offboardings;
 use raft_schema::table::people::{AdminRole, ProvisioningSource, UserStatus, Users};
@@ -16,8 +16,6 @@ use raft_schema::tables::{Reader, TableError};
 
 /// How far a directory's clock may be behind. Kerberos allows as much.
 pub const SKEW_MAX: Duration = Duration::from_secs(300);
-/// No recheck waits this long, unless the clock was ahead when it began.
-pub const RECHECK_WAIT_MAX: Duration = Duration::from_secs(2 * 3_600);
 /// Why such a user gets no password here.
 pub const MANAGED_RULE: &str = "signs in with the directory's password; change it in the directory";
 
@@ -103,16 +101,6 @@ fn without_recheck(phc: &str) -> &str {
     phc.split_once('#').map_or(phc, |(stamped, _)| stamped)
 }
 
-/// Returns the rechecks that no node has finished in time, each with its user.
-pub fn overdue_rechecks(
-    tables: &dyn Reader,
-    now: Timestamp,
-) -> Result<Vec<(AccountKey, u64)>, TableError> {
-    let mut rows = table::all::<PasswordRechecks>(tables, &())?;
-    rows.retain(|(_, deadline)| *deadline <= now || deadline.since(now) > RECHECK_WAIT_MAX);
-    Ok(rows.into_iter().map(|((tenant, user, id), _)| ((tenant, user), id)).collect())
-}
-
 /// Returns whether the directory's password may have been set after this time.
 pub fn is_changed_since(stamp: Option<PasswordStamp>, time: Timestamp) -> bool {
     stamp.is_some_and(|it| it.is_reset || it.changed_at.after(SKEW_MAX) >= time)
@@ -127,6 +115,25 @@ pub struct UsedPassword {
     pub phc: String,
     /// Without a recorded stamp, the time from which a change counts.
     pub since: Option<Timestamp>,
+    /// The time of the first sign-in, if the directory has shown no stamp since then.
+    unstamped_since: Option<Timestamp>,
+}
+
+impl UsedPassword {
+    /// Returns whether a sync must record this stamp.
+    pub fn is_outdated(&self, stamp: Option<PasswordStamp>) -> bool {
+        match self.since {
+            Some(time) => is_changed_since(stamp, time),
+            None => stamped_phc(&self.phc, stamp) != self.phc,
+        }
+    }
+
+    /// Predicts whether recording it signs the user out. A first stamp may only have become
+    /// readable.
+    pub fn is_ended_by(&self, stamp: Option<PasswordStamp>) -> bool {
+        self.is_outdated(stamp)
+            && self.unstamped_since.is_none_or(|time| is_changed_since(stamp, time))
+    }
 }
 
 pub fn used_passwords(
@@ -138,6 +145,8 @@ pub fn used_passwords(
     for (user, _) in table::all::<DirectoryUsers>(tables, &(tenant,))? {
         let Some(guid) = entry_id(tables, user)? else { continue };
         let row = table::get::<Passwords>(tables, &user)?;
+        let unstamped = row.as_ref().filter(|row| row.phc == stamped_phc(DIRECTORY_PHC, None));
+        let unstamped_since = unstamped.map(|row| row.changed_at);
         let (phc, since) = match row.filter(|row| row.phc != DIRECTORY_PHC) {
             Some(row) if row.is_in_directory() => (row.phc, None),
             Some(_) => (DIRECTORY_PHC.to_owned(), Some(enabled)),
@@ -148,7 +157,7 @@ pub fn used_passwords(
                 (DIRECTORY_PHC.to_owned(), Some(oldest.max(enabled)))
             }
         };
-        used.push(UsedPassword { user, guid, phc, since });
+        used.push(UsedPassword { user, guid, phc, since, unstamped_since });
     }
     Ok(used)
 }

@@ -10,7 +10,8 @@ use node_base::plant::{self, Bug};
 use node_base::{JobId, TenantId, Timestamp, UserId, feature};
 use raft_schema::caller::UserCaller;
 use raft_schema::table::belonging::{
-    Belonging, BelongingSummary, ClusterSponsors, InactiveSources, Sponsors, former_staff, is_mark,
+    Belonging, BelongingSummary, ClusterSponsors, Disposition, InactiveSources, Sponsors,
+    former_staff, is_mark,
 };
 use raft_schema::table::connector::ConnectorStates;
 use raft_schema::table::credential::Credentials;
@@ -235,6 +236,52 @@ fn needs_decision(
         ) => true,
         (_, _) => belonging.can_pause(),
     })
+}
+
+/// An unattended belonging that works now, and that stops if one user is suspended or demoted.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RunningIntegration {
+    pub belonging: Belonging,
+    /// Its kind and name, such as `connector "Files"`.
+    pub label: String,
+    pub source: UserId,
+    pub source_address: String,
+}
+
+/// Returns a tenant's running integrations, once for each of their sources. Keys and app passwords
+/// come last, because they can be many. Checks no permission.
+pub fn running_integrations(
+    tables: &dyn Reader,
+    now: Timestamp,
+    tenant: TenantId,
+) -> Result<Vec<RunningIntegration>, TableError> {
+    let mut found = Vec::new();
+    if level::active(tables)? < feature::PAUSED_BELONGINGS {
+        return Ok(found);
+    }
+    for ((_, belonging), users) in table::all::<Sponsors>(tables, &(tenant,))? {
+        let is_running = belonging.is_unattended()
+            && needs_decision(tables, tenant, belonging)?
+            && is_enabled(tables, tenant, belonging)?
+            && !is_paused(tables, tenant, belonging)?
+            && !has_expired(tables, now, tenant, belonging)?;
+        let summary = if is_running { describe(tables, now, tenant, belonging)? } else { None };
+        // What an off-boarding hands over, such as a local model, never pauses.
+        let Some(summary) = summary.filter(|it| it.disposition != Disposition::HandOver) else {
+            continue;
+        };
+        for source in users {
+            let row = table::get::<Users>(tables, &(tenant, source))?;
+            found.extend(row.map(|row| RunningIntegration {
+                belonging,
+                label: format!("{} \"{}\"", summary.kind, summary.name),
+                source,
+                source_address: row.email,
+            }));
+        }
+    }
+    found.sort_by_key(|it| it.belonging.account().is_some());
+    Ok(found)
 }
 
 /// Returns the belongings of a tenant and of the cluster, with their sources.

@@ -66,11 +66,9 @@ commands! {
             old_phc: String,
             stamp: Option<PasswordStamp>,
         } -> (), feature_level 5, by Node, escalates_to Nothing, tenant_alive ViaRows;
-        /// Records that the directory has accepted a password that may be the previous one.
-        BeginRecheck { user: (TenantId, UserId), id: u64, deadline: Timestamp }
-            -> (), feature_level 6, by Node, escalates_to Nothing, tenant_alive ViaRows;
-        /// Unless the password is confirmed, ends the user's sessions and app passwords.
-        FinishRecheck { user: (TenantId, UserId), id: u64, is_confirmed: bool }
+        /// Ends a user's sessions and app passwords, because their previous password has signed
+        /// in. `phc` was stored at that sign-in, so that a repeated command ends nothing more.
+        RevokePreviousPassword { user: (TenantId, UserId), phc: String }
             -> (), feature_level 6, by Node, escalates_to Nothing, tenant_alive ViaRows;
     }
 }
@@ -135,6 +133,13 @@ pub enum Change {
     LeaveMissingGroup {
         group: GroupId,
         user: UserId,
+    },
+    /// Like `NotePasswordStamp`, and counts as a change if it signs the user out. From
+    /// `feature::DIRECTORY_EFFECTS`.
+    NotePassword {
+        user: UserId,
+        old_phc: String,
+        stamp: Option<PasswordStamp>,
     },
 }
 

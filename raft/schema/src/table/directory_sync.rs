@@ -5,7 +5,7 @@
 use node_base::{GroupId, Sha256, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
-use super::people::{Groups, Users};
+use super::people::Groups;
 use super::tables;
 use crate::secret::SealedSecret;
 
@@ -43,10 +43,6 @@ tables! {
     /// The directories whose URL a super administrator has allowed to be on a private network.
     PrivateDirectories(941, "private_directories"): (TenantId,) => (),
         owner Tenant, tenant_archive Omitted, where child_of Directories[0];
-    /// The accepted passwords that may be a user's previous one, by a random id. The row is the
-    /// time at which the user is signed out, unless the directory has confirmed the password.
-    PasswordRechecks(942, "password_rechecks"): (TenantId, UserId, u64) => Timestamp,
-        owner Tenant, tenant_archive Exported, where deleted_with Users[0, 1];
 }
 
 /// The changes in one list. It counts the rest.
@@ -135,10 +131,14 @@ pub struct SyncReport {
 impl SyncReport {
     pub fn add_problem(&mut self, name: &str, problem: Problem) {
         self.problem_count = self.problem_count.saturating_add(1);
-        if self.problems.len() < PROBLEMS_MAX {
-            let name = &name[..name.floor_char_boundary(PROBLEM_BYTES_MAX)];
-            self.problems.push((name.to_owned(), problem));
-        }
+        // Only one run reports a pause, so the problems that every run repeats must not hide it.
+        let position = match problem {
+            Problem::PausesIntegration => self.problems.partition_point(|it| it.1 == problem),
+            _ => self.problems.len(),
+        };
+        let name = &name[..name.floor_char_boundary(PROBLEM_BYTES_MAX)];
+        self.problems.insert(position, (name.to_owned(), problem));
+        self.problems.truncate(PROBLEMS_MAX);
     }
 }
 
@@ -150,7 +150,7 @@ pub struct ReadSummary {
     pub held_removals: u32,
 }
 
-/// Why an entry was not synced, or only in part.
+/// Why an entry was not synced, or needs an administrator's attention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Problem {
     NoEmail,
@@ -166,6 +166,8 @@ pub enum Problem {
     AclFull,
     /// A guest has a user's new address. From `feature::GUEST_ADDRESS_REPORTS`.
     EmailOfGuest,
+    /// A user's suspension pauses an integration. From `feature::DIRECTORY_EFFECTS`.
+    PausesIntegration,
 }
 
 /// What identifies an entry of the directory. Only the GUID never changes.
@@ -240,4 +242,6 @@ pub enum ListedAction {
     RelinkGroup,
     AddMember,
     RemoveMember,
+    /// From `feature::DIRECTORY_EFFECTS`.
+    SignOutUser,
 }

@@ -72,10 +72,9 @@ fn android_is_asked_to_retry_during_a_suspension_and_beyond_a_budget() {
     wait("the budget is used up", || statuses() == [503, 507]);
 }
 
-/// The desktop client stores each folder's free space, and refuses a time that does not fit 32 bits
-/// or is not positive (discovery.cpp).
+/// The desktop client stores each folder's free space (discovery.cpp).
 #[test]
-fn the_desktop_client_gets_no_free_space_to_store_and_only_valid_times() {
+fn the_desktop_client_gets_no_free_space_to_store() {
     let scene = Scene::start(false);
     let (admin, bob) = (User::admin(&scene.server), &scene.bob);
     let user = format!("/admin/users/{}", text(&bob.get("/users/me")["id"]));
@@ -84,7 +83,13 @@ fn the_desktop_client_gets_no_free_space_to_store_and_only_valid_times() {
     let free = |agent| ["", "own"].map(|it| property(bob, agent, it, "d:quota-available-bytes"));
     assert_eq!([free(DESKTOP), free(ANDROID)], [["100", "-3"], ["100", "100"]]);
     bob.call("PUT", &at("own/large"), &[("user-agent", DESKTOP)], &"x".repeat(101)).expect(507);
+}
 
+/// The desktop client refuses a time that does not fit 32 bits or is not positive (discovery.cpp).
+#[test]
+fn the_desktop_client_gets_only_valid_times() {
+    let scene = Scene::start(false);
+    let bob = &scene.bob;
     for (seconds, real, shown) in [
         ("0", "01 Jan 1970 00:00:00", "02 Jan 1970 00:00:00"),
         ("1500000000", "14 Jul 2017 02:40:00", "14 Jul 2017 02:40:00"),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::Read;
 
-use api_charset::DecodedNames;
+use api_charset::{DecodedNames, Encoding};
 use api_ops::meta::command::account::{ImportRow, ROW_GROUPS_MAX};
 use node_base::limits;
 
@@ -21,6 +21,8 @@ const QUOTED_MAX: usize = 80;
 
 #[derive(Debug, PartialEq, Eq)]
 pub struct UserFile {
+    /// The name of the encoding, if it is a guess.
+    pub assumed_encoding: Option<&'static str>,
     pub ignored_columns: Vec<String>,
     pub rows: Vec<FileRow>,
 }
@@ -62,12 +64,24 @@ impl Record {
     }
 }
 
-/// Returns the rows, or why the file cannot be read at all.
-pub fn parse(content: &[u8]) -> Result<UserFile, String> {
+fn named_encoding(label: &str) -> Result<&'static Encoding, String> {
+    Encoding::for_label_no_replacement(label.as_bytes()).ok_or_else(|| {
+        format!(
+            "The encoding \"{}\" is not supported. Name one such as windows-1252, windows-1250 or \
+             macintosh, or save the file as UTF-8.",
+            shorten(label)
+        )
+    })
+}
+
+/// Returns the rows, or why the file cannot be read at all. `encoding` applies to a file that is
+/// not Unicode.
+pub fn parse(content: &[u8], encoding: Option<&str>) -> Result<UserFile, String> {
+    let declared = encoding.map(named_encoding).transpose()?;
     let is_workbook =
         content.starts_with(b"PK\x03\x04") || content.starts_with(b"\xd0\xcf\x11\xe0");
-    let decoded = api_charset::decode_names(content).filter(|_| !is_workbook);
-    let DecodedNames { text, is_ambiguous } =
+    let decoded = api_charset::decode_names(content, declared).filter(|_| !is_workbook);
+    let DecodedNames { text, assumed, is_ambiguous } =
         decoded.ok_or("The file is not text. In your spreadsheet, save it as CSV.")?;
     let text = text.trim_start_matches('\u{feff}').trim_end_matches(['\0', '\x1a']);
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
@@ -107,7 +121,8 @@ pub fn parse(content: &[u8]) -> Result<UserFile, String> {
     }
     let ignored = header.cells.iter().zip(&columns);
     let ignored = ignored.filter(|(heading, column)| column.is_none() && !heading.is_empty());
-    Ok(UserFile { ignored_columns: ignored.map(|(heading, _)| shorten(heading)).collect(), rows })
+    let ignored_columns = ignored.map(|(heading, _)| shorten(heading)).collect();
+    Ok(UserFile { assumed_encoding: assumed.map(Encoding::name), ignored_columns, rows })
 }
 
 /// Returns the separator, the header's position among the records, and the header.
@@ -313,7 +328,7 @@ impl Cells<'_> {
             if self.is_ambiguous && !text.is_ascii() {
                 return Err(format!(
                     "\"{}\" may be misread, because the file's encoding is unclear; save the file \
-                     as UTF-8",
+                     as UTF-8, or name its encoding",
                     shorten(text)
                 ));
             }

@@ -13,8 +13,8 @@ use api_ops::meta::query::account_code::LinkKey;
 use api_ops::meta::table::account_code::{AccountKey, LINK_LIFETIME};
 use api_types::Time;
 use api_types::v1::accounts::{
-    ImportRowResult, ImportRowWelcome, ImportedRow, UserImport, UserImportQuery, Welcome,
-    WelcomeDelivery,
+    ImportRowResult, ImportRowWelcome, ImportedRow, UserImport, UserImportQuery, UserImportReport,
+    Welcome, WelcomeDelivery,
 };
 use api_types::v1::error::ErrorCode;
 use bytes::Bytes;
@@ -74,14 +74,14 @@ pub(crate) async fn welcome(
 pub(crate) async fn import(
     state: &ApiState,
     importer: (Authority<'_>, TenantId),
-    content: Bytes,
+    (content, encoding): (Bytes, Option<String>),
     UserImportQuery { dry_run, welcome }: UserImportQuery,
-) -> Result<UserImport, ApiError> {
+) -> Result<UserImportReport, ApiError> {
     let delivery = match welcome {
         Some(wanted) => Some(delivery(state, Some(wanted)).await?),
         None => None,
     };
-    let file = state.world.blocking(move || file::parse(&content)).await;
+    let file = state.world.blocking(move || file::parse(&content, encoding.as_deref())).await;
     let file = file.map_err(|message| ApiError::new(ErrorCode::Validation, message))?;
     let rows = file.rows.iter().filter_map(|row| match &row.content {
         RowContent::Import(row) => Some(row.clone()),
@@ -114,7 +114,21 @@ pub(crate) async fn import(
         }
         count(&mut report, row);
     }
-    Ok(report)
+    Ok(with_encoding(report, file.assumed_encoding))
+}
+
+fn with_encoding(import: UserImport, assumed: Option<&str>) -> UserImportReport {
+    let mut report = UserImportReport::default();
+    report.import = import;
+    report.assumed_encoding = assumed.map(str::to_owned);
+    report.warning = assumed.map(|name| {
+        format!(
+            "The file is not Unicode, so its encoding was guessed: {name}. Check the names. If one \
+             is wrong, save the file as UTF-8, or name its encoding, as in `--encoding \
+             windows-1252` or the parameter `encoding=windows-1252`."
+        )
+    });
+    report
 }
 
 fn unchanged(source: &FileRow) -> ImportedRow {

@@ -111,5 +111,6 @@ export const directoryText = {
     relink_group: 'Gruppe neu verknüpfen',
     add_member: 'Zur Gruppe hinzufügen',
     remove_member: 'Aus Gruppe entfernen',
+    sign_out_user: 'Abmelden',
   },
 };

@@ -59,6 +59,12 @@ export const userImportText = {
   newGroups: (names: string) => `Neue Gruppen: ${names}`,
   groups: (names: string) => `Gruppen: ${names}`,
   ignored: (names: string) => `Ignorierte Spalten: ${names}`,
+  encoding: 'Zeichenkodierung',
+  guessEncoding: 'Erraten',
+  assumedEncoding: (name: string) =>
+    'Die Datei ist nicht in Unicode gespeichert, daher wurde ihre Zeichenkodierung erraten: ' +
+    `${name}. Prüfen Sie die Namen. Ist einer falsch, wählen Sie eine andere Zeichenkodierung ` +
+    'oder speichern Sie die Datei als UTF-8.',
   more: (count: string) => `Weitere Zeilen im Download: ${count}`,
   rows: 'Zeilen der Datei',
   line: 'Zeile',

@@ -99,5 +99,6 @@ export const directoryText = {
     relink_group: 'Relink group',
     add_member: 'Add to group',
     remove_member: 'Remove from group',
+    sign_out_user: 'Sign out',
   },
 };

@@ -46,6 +46,11 @@ export const userImportText = {
   newGroups: (names: string) => `New groups: ${names}`,
   groups: (names: string) => `Groups: ${names}`,
   ignored: (names: string) => `Ignored columns: ${names}`,
+  encoding: 'Encoding',
+  guessEncoding: 'Guess',
+  assumedEncoding: (name: string) =>
+    `The file is not Unicode, so its encoding was guessed: ${name}. Check the names. If one ` +
+    'is wrong, choose another encoding, or save the file as UTF-8.',
   more: (count: string) => `More rows in the download: ${count}`,
   rows: 'Rows of the file',
   line: 'Line',

@@ -233,7 +233,7 @@ export const auditEventsText = {
   'user.password_chosen': 'Contraseña elegida con enlace o código',
   'user.password_removed': 'Contraseña de usuario eliminada',
   'user.password_set': 'Contraseña definida',
-  'user.password_unconfirmed': 'Contraseña del directorio sin confirmar',
+  'user.previous_password_used': 'Contraseña anterior del directorio utilizada',
   'user.recovery_code_used': 'Código de recuperación usado',
   'user.recovery_codes_replaced': 'Códigos de recuperación reemplazados',
   'user.second_factor_disabled': 'Segundo factor desactivado',

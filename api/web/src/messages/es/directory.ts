@@ -106,5 +106,6 @@ export const directoryText = {
     relink_group: 'Volver a vincular grupo',
     add_member: 'Añadir al grupo',
     remove_member: 'Quitar del grupo',
+    sign_out_user: 'Cerrar sesión',
   },
 };

@@ -57,6 +57,12 @@ export const userImportText = {
   newGroups: (names: string) => `Grupos nuevos: ${names}`,
   groups: (names: string) => `Grupos: ${names}`,
   ignored: (names: string) => `Columnas ignoradas: ${names}`,
+  encoding: 'Codificación',
+  guessEncoding: 'Deducir',
+  assumedEncoding: (name: string) =>
+    `El archivo no es Unicode, por lo que se ha deducido su codificación: ${name}. Comprueba ` +
+    'los nombres. Si alguno es incorrecto, elige otra codificación o guarda el archivo como ' +
+    'UTF-8.',
   more: (count: string) => `Más filas en la descarga: ${count}`,
   rows: 'Filas del archivo',
   line: 'Línea',

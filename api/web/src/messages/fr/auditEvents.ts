@@ -233,7 +233,7 @@ export const auditEventsText = {
   'user.password_chosen': 'Mot de passe choisi par lien ou code',
   'user.password_removed': 'Mot de passe de l’utilisateur supprimé',
   'user.password_set': 'Mot de passe défini',
-  'user.password_unconfirmed': 'Mot de passe de l’annuaire non confirmé',
+  'user.previous_password_used': 'Ancien mot de passe de l’annuaire utilisé',
   'user.recovery_code_used': 'Code de récupération utilisé',
   'user.recovery_codes_replaced': 'Codes de récupération remplacés',
   'user.second_factor_disabled': 'Second facteur désactivé',

@@ -112,5 +112,6 @@ export const directoryText = {
     relink_group: 'Lier à nouveau le groupe',
     add_member: 'Ajouter au groupe',
     remove_member: 'Retirer du groupe',
+    sign_out_user: 'Déconnecter',
   },
 };

@@ -59,6 +59,12 @@ export const userImportText = {
   newGroups: (names: string) => `Nouveaux groupes : ${names}`,
   groups: (names: string) => `Groupes : ${names}`,
   ignored: (names: string) => `Colonnes ignorées : ${names}`,
+  encoding: 'Encodage',
+  guessEncoding: 'Deviner',
+  assumedEncoding: (name: string) =>
+    `Le fichier n’est pas en Unicode, son encodage a donc été deviné : ${name}. Vérifiez les ` +
+    'noms. Si l’un d’eux est incorrect, choisissez un autre encodage ou enregistrez le ' +
+    'fichier en UTF-8.',
   more: (count: string) => `Autres lignes dans le téléchargement : ${count}`,
   rows: 'Lignes du fichier',
   line: 'Ligne',

@@ -233,7 +233,7 @@ export const auditEventsText = {
   'user.password_chosen': 'Wachtwoord gekozen via link of code',
   'user.password_removed': 'Gebruikerswachtwoord verwijderd',
   'user.password_set': 'Wachtwoord ingesteld',
-  'user.password_unconfirmed': 'Directorywachtwoord niet bevestigd',
+  'user.previous_password_used': 'Vorig directorywachtwoord gebruikt',
   'user.recovery_code_used': 'Herstelcode gebruikt',
   'user.recovery_codes_replaced': 'Herstelcodes vervangen',
   'user.second_factor_disabled': 'Tweede factor uitgezet',

@@ -105,5 +105,6 @@ export const directoryText = {
     relink_group: 'Groep opnieuw koppelen',
     add_member: 'Aan groep toevoegen',
     remove_member: 'Uit groep verwijderen',
+    sign_out_user: 'Afmelden',
   },
 };

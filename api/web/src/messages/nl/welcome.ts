@@ -57,6 +57,12 @@ export const userImportText = {
   newGroups: (names: string) => `Nieuwe groepen: ${names}`,
   groups: (names: string) => `Groepen: ${names}`,
   ignored: (names: string) => `Genegeerde kolommen: ${names}`,
+  encoding: 'Tekencodering',
+  guessEncoding: 'Raden',
+  assumedEncoding: (name: string) =>
+    `Het bestand is geen Unicode, dus de tekencodering is geraden: ${name}. Controleer de ` +
+    'namen. Klopt een naam niet, kies dan een andere tekencodering of sla het bestand op als ' +
+    'UTF-8.',
   more: (count: string) => `Meer rijen in de download: ${count}`,
   rows: 'Rijen van het bestand',
   line: 'Regel',

@@ -14,6 +14,7 @@ use raft_schema::table::provisioning::GroupProfiles;
 use raft_schema::tables::TableError;
 use raft_schema::{field, table};
 
+use super::passwords::note_password_stamp;
 use crate::rules::audit::{self, Draft};
 use crate::rules::people::{account_link, provisioning, user};
 use crate::rules::{Abort, Txn, permission};
@@ -29,8 +30,8 @@ pub(super) fn apply(
         Change::Skip { problem, .. } => *problem,
         _ if report.mode == SyncMode::DryRun => return Ok(()),
         _ => match txn.attempt(|txn| make(txn, tenant, settings, change))? {
-            Ok(()) => {
-                report.changes = report.changes.saturating_add(1);
+            Ok(is_change) => {
+                report.changes = report.changes.saturating_add(is_change.into());
                 return Ok(());
             }
             // An administrator has deleted it since the sync read it.
@@ -57,7 +58,8 @@ pub(super) fn apply(
         | Change::Skip { name, .. } => report.add_problem(name, problem),
         Change::SetActive { user, .. }
         | Change::SetMember { user, .. }
-        | Change::LeaveMissingGroup { user, .. } => {
+        | Change::LeaveMissingGroup { user, .. }
+        | Change::NotePassword { user, .. } => {
             let row = table::get::<Users>(txn.reader(), &(tenant, *user))?;
             report.add_problem(&row.map(|row| row.email).unwrap_or_default(), problem);
         }
@@ -77,14 +79,15 @@ fn is_blocked_by_guest(
         && holder.is_some_and(|(_, row)| row.is_guest()))
 }
 
+/// Returns whether the report counts it as a change.
 fn make(
     txn: &mut Txn<'_>,
     tenant: TenantId,
     settings: &DirectorySettings,
     change: &Change,
-) -> Result<(), Abort> {
+) -> Result<bool, Abort> {
     let relinked = || vec![("relinked", true.to_string())];
-    match change {
+    let result = match change {
         Change::AddUser { ids, email, name, is_active } => {
             let user = link_user(txn, tenant, ids, (email, name))?;
             update_user(txn, (tenant, user), ids, (email, name))?;
@@ -115,6 +118,9 @@ fn make(
             permission::denials::pass_to_members(txn, tenant, *group, &[*user])?;
             provisioning::set_membership(txn, tenant, *group, *user, false)
         }
+        Change::NotePassword { user, old_phc, stamp } => {
+            return note_password_stamp(txn, (tenant, *user), old_phc, *stamp);
+        }
         Change::Skip { .. } => Ok(()),
         Change::RelinkUser { user, guid, .. } => {
             let link = table::get::<DirectoryUsers>(txn.reader(), &(tenant, *user))?;
@@ -137,7 +143,8 @@ fn make(
                 Draft::warning(Category::Admin, "directory.group_linked", *group, relinked());
             audit::record(txn, tenant, draft)
         }
-    }
+    };
+    result.map(|()| true)
 }
 
 fn check_ids(ids: &EntryIds) -> Result<(), Refusal> {

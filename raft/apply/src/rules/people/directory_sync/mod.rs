@@ -21,7 +21,7 @@ use raft_schema::secret::SealedSecret;
 use raft_schema::table::audit::Category;
 use raft_schema::table::directory_sync::{
     ChangeList, Directories, Directory, DirectoryListPages, DirectorySettings, DirectoryStates,
-    ListKind, PasswordRechecks, ReadSummary, RefusedRelinks, SyncMode, SyncReport, SyncState,
+    ListKind, ReadSummary, RefusedRelinks, SyncMode, SyncReport, SyncState,
 };
 use raft_schema::table::people::AdminRole;
 use raft_schema::table::restore::Integration;
@@ -57,12 +57,8 @@ pub(crate) fn run(
         DirectorySyncCommand::NotePasswordStamp { user, old_phc, stamp } => {
             passwords::note_password_stamp(txn, *user, old_phc, *stamp)?;
         }
-        DirectorySyncCommand::BeginRecheck { user: (tenant, user), id, deadline } => {
-            super::user::load(txn, *tenant, *user)?;
-            table::put::<PasswordRechecks>(txn.tables, &(*tenant, *user, *id), deadline)?;
-        }
-        DirectorySyncCommand::FinishRecheck { user, id, is_confirmed } => {
-            passwords::finish_recheck(txn, *user, *id, *is_confirmed)?;
+        DirectorySyncCommand::RevokePreviousPassword { user, phc } => {
+            passwords::revoke_previous_password(txn, *user, phc)?;
         }
         DirectorySyncCommand::Remove {} => remove(txn)?,
         DirectorySyncCommand::Request { mode } => {

@@ -1,18 +1,18 @@
 //! What a new directory password and a failed recheck end, and the mail about it.
 
 use node_base::{Duration, TenantId, Timestamp, UserId, sha256};
-use raft_meta::query::{self, directory_sign_in};
+use raft_meta::query;
 use raft_schema::command::TypedCommand;
 use raft_schema::command::credential::{CreateAppPassword, NewCredential};
 use raft_schema::command::directory_sync::{
-    BeginRecheck, Change, FinishRecheck, NotePasswordStamp, PasswordStamp, SetDirectorySignIn,
+    Change, NotePasswordStamp, PasswordStamp, RevokePreviousPassword, SetDirectorySignIn,
 };
 use raft_schema::command::identity::NoteAttempt;
 use raft_schema::command::mail::SetSender;
 use raft_schema::table;
 use raft_schema::table::account_code::AccountMail;
 use raft_schema::table::credential::Credentials;
-use raft_schema::table::directory_sync::EntryIds;
+use raft_schema::table::directory_sync::{EntryIds, Problem, SyncReport};
 use raft_schema::table::mail::{MailContent, MailQueue};
 
 use super::tests::{apply, begin, configure};
@@ -65,12 +65,8 @@ impl Scene {
         self.fixture.run(self.user.1, CreateAppPassword { new }.into_command()).unwrap();
     }
 
-    fn begin(&mut self, id: u64) {
-        self.run(BeginRecheck { user: self.user, id, deadline: self.fixture.now.after(HOUR) });
-    }
-
-    fn finish(&mut self, id: u64, is_confirmed: bool) {
-        self.run(FinishRecheck { user: self.user, id, is_confirmed });
+    fn revoke(&mut self, phc: &str) {
+        self.run(RevokePreviousPassword { user: self.user, phc: phc.to_owned() });
     }
 
     /// Returns the number of sign-outs so far, and of app passwords.
@@ -95,42 +91,38 @@ impl Scene {
 
 /// P12.
 #[test]
-fn only_a_failed_recheck_ends_access_and_only_once() {
+fn a_previous_password_ends_access_only_once() {
     let mut scene = Scene::new();
     scene.add_app("Phone", None);
-    for id in 1..=3 {
-        scene.begin(id);
-    }
-    scene.finish(1, true);
-    scene.finish(1, false);
-    assert_eq!(scene.access(), (0, 1));
-    let before = scene.phc();
-    scene.finish(2, false);
+    let first = scene.phc();
+    scene.revoke(&first);
     assert_eq!(scene.access(), (1, 0));
-    assert_ne!(scene.phc(), before, "a sign-in that waits for its code must fail");
+    assert_ne!(scene.phc(), first, "a sign-in that waits for its code must fail");
 
     scene.add_app("Laptop", None);
-    scene.finish(3, false);
+    scene.revoke(&first);
     scene.note_stamp(1);
     assert_eq!(scene.access(), (1, 1));
 
-    scene.begin(4);
+    let second = scene.phc();
     scene.note_stamp(2);
     scene.add_app("Tablet", None);
-    scene.finish(4, false);
+    scene.revoke(&second);
     assert_eq!(scene.access(), (2, 1));
 }
 
 #[test]
-fn a_recheck_is_overdue_at_its_deadline_or_after_the_clock_was_set_back() {
-    let mut scene = Scene::new();
-    scene.begin(1);
-    let now = scene.fixture.now.millis();
-    for (minutes, count) in [(0, 0), (59, 0), (60, 1), (-61, 1)] {
-        let at = Timestamp::from_millis(now + minutes * 60_000);
-        let overdue = directory_sign_in::overdue_rechecks(&scene.fixture.tables, at).unwrap();
-        assert_eq!(overdue.len(), count, "{minutes}");
+fn a_full_report_still_lists_a_pause() {
+    let mut report = SyncReport::default();
+    for _ in 0..101 {
+        report.add_problem("Printer", Problem::NoEmail);
     }
+    for name in ["first", "second"] {
+        report.add_problem(name, Problem::PausesIntegration);
+    }
+    let names: Vec<_> = report.problems.iter().take(3).map(|it| it.0.as_str()).collect();
+    assert_eq!(names, ["first", "second", "Printer"]);
+    assert_eq!((report.problems.len(), report.problem_count), (100, 103));
 }
 
 #[test]

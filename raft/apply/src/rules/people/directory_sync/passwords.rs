@@ -5,10 +5,8 @@ use raft_meta::query::directory_sign_in;
 use raft_schema::command::directory_sync::PasswordStamp;
 use raft_schema::table;
 use raft_schema::table::audit::Category;
-use raft_schema::table::directory_sync::PasswordRechecks;
 use raft_schema::table::identity::{DIRECTORY_PHC, Password, Passwords};
 use raft_schema::table::people::Users;
-use raft_schema::tables::TableError;
 
 use crate::rules::audit::{self, Draft};
 use crate::rules::identity::store_password;
@@ -16,17 +14,20 @@ use crate::rules::{Abort, Txn, credential};
 
 /// A change ends the sessions, the app passwords and a disabled local password. Any change may be a
 /// reset after a theft: a directory marks a reset at most until the user chooses a password.
+/// Returns whether the password has changed.
 pub(super) fn note_password_stamp(
     txn: &mut Txn<'_>,
     key: (TenantId, UserId),
     old_phc: &str,
     stamp: Option<PasswordStamp>,
-) -> Result<(), Abort> {
+) -> Result<bool, Abort> {
     let phc = directory_sign_in::stamped_phc(old_phc, stamp);
-    let Some(row) = directory_sign_in::usable_password(txn.reader(), key)? else { return Ok(()) };
+    let Some(row) = directory_sign_in::usable_password(txn.reader(), key)? else {
+        return Ok(false);
+    };
     let stored = if row.is_in_directory() { row.phc.as_str() } else { DIRECTORY_PHC };
     if stored != old_phc || phc == old_phc || !directory_sign_in::applies_to(txn.reader(), key)? {
-        return Ok(());
+        return Ok(false);
     }
     let is_first = old_phc == DIRECTORY_PHC;
     let is_changed = if is_first {
@@ -39,61 +40,40 @@ pub(super) fn note_password_stamp(
     };
     if is_changed {
         credential::revoke_app_passwords(txn, key.0, key.1)?;
-        forget_rechecks(txn, key)?;
     }
     // A new row would count as a use of the directory's password, which outlasts a promotion.
     if !table::has::<Passwords>(txn.reader(), &key)? {
-        return Ok(());
+        return Ok(is_changed);
     }
     if row.is_in_directory() && (is_first || !is_changed) {
         let row = Password { phc, changed_at: txn.now, ..row };
-        return Ok(table::put::<Passwords>(txn.tables, &key, &row)?);
+        table::put::<Passwords>(txn.tables, &key, &row)?;
+    } else if is_changed {
+        store_password(txn, key, &phc)?;
     }
-    if !is_changed {
-        return Ok(());
-    }
-    store_password(txn, key, &phc).map(drop)
-}
-
-pub(super) fn finish_recheck(
-    txn: &mut Txn<'_>,
-    user: (TenantId, UserId),
-    id: u64,
-    is_confirmed: bool,
-) -> Result<(), Abort> {
-    let key = (user.0, user.1, id);
-    if !table::has::<PasswordRechecks>(txn.reader(), &key)? {
-        Ok(())
-    } else if is_confirmed {
-        Ok(table::delete::<PasswordRechecks>(txn.tables, &key)?)
-    } else {
-        fail_recheck(txn, user)
-    }
+    Ok(is_changed)
 }
 
 /// Ends all that a directory's previous password may have given. Sessions and app passwords create
 /// each other, so those of the current password end too.
-fn fail_recheck(txn: &mut Txn<'_>, key: (TenantId, UserId)) -> Result<(), Abort> {
-    forget_rechecks(txn, key)?;
-    if !table::has::<Users>(txn.reader(), &key)? {
+pub(super) fn revoke_previous_password(
+    txn: &mut Txn<'_>,
+    key: (TenantId, UserId),
+    phc: &str,
+) -> Result<(), Abort> {
+    // Replacing or removing the directory's password has ended its sessions already.
+    let row = table::get::<Passwords>(txn.reader(), &key)?.filter(Password::is_in_directory);
+    // What the user has obtained since a later sign-out must stay.
+    let is_signed_out = row.as_ref().is_some_and(|row| row.phc != phc);
+    if is_signed_out || !table::has::<Users>(txn.reader(), &key)? {
         return Ok(());
     }
-    let action = "user.password_unconfirmed";
+    let action = "user.previous_password_used";
     audit::record(txn, key.0, Draft::warning(Category::Security, action, key.1, Vec::new()))?;
     credential::revoke_app_passwords(txn, key.0, key.1)?;
-    // Replacing or removing the directory's password has ended its sessions already.
-    let row = table::get::<Passwords>(txn.reader(), &key)?;
-    if let Some(row) = row.filter(Password::is_in_directory) {
-        let phc = directory_sign_in::rechecked_phc(&row.phc, txn.index);
+    if row.is_some() {
+        let phc = directory_sign_in::rechecked_phc(phc, txn.index);
         store_password(txn, key, &phc)?;
-    }
-    Ok(())
-}
-
-/// A recheck must not end what the user obtains after being signed out.
-fn forget_rechecks(txn: &mut Txn<'_>, user: (TenantId, UserId)) -> Result<(), TableError> {
-    for key in table::some::<PasswordRechecks>(txn.reader(), &user, usize::MAX)? {
-        table::delete::<PasswordRechecks>(txn.tables, &key)?;
     }
     Ok(())
 }
