@@ -4,7 +4,7 @@ use api_types::v1::PageQuery;
 use api_types::v1::connectors::{
     AffectedSource, AffectedSourceList, AffectedSourceQuery, ConnectorRun, ConnectorRunDetails,
     ConnectorRunList, ConnectorSummary, ConnectorType, DecideDeletions, DeletionDecision,
-    FormerTarget, FormerTargetList, ReviewedRunQuery,
+    FormerTarget, FormerTargetList, KeptBackItem, KeptBackList, ReleaseKeptBack, ReviewedRunQuery,
 };
 use serde::Deserialize;
 
@@ -54,6 +54,27 @@ impl Client {
     /// Accepts the permissions of a former target as they are.
     pub async fn keep_former_target(&self, id: &str) -> Result<(), CallError> {
         self.tell(Call::post(&["admin", "former-targets", id, "keep"])).await
+    }
+
+    /// Lists the items that a connector keeps back, ordered by path.
+    pub async fn kept_back_items(
+        &self,
+        kind: ConnectorType,
+        id: &str,
+    ) -> Result<Vec<KeptBackItem>, CallError> {
+        let collection = collection(kind)?;
+        let call = |page: PageQuery| Call::get(&[collection, id, "kept-back"]).query(&page);
+        self.all_pages(call, |page: KeptBackList| (page.items, page.total)).await
+    }
+
+    /// Lets the connector's next run publish items that it keeps back.
+    pub async fn release_kept_back_items(
+        &self,
+        kind: ConnectorType,
+        id: &str,
+        request: &ReleaseKeptBack,
+    ) -> Result<(), CallError> {
+        self.tell(Call::post(&[collection(kind)?, id, "kept-back", "release"]).json(request)?).await
     }
 
     pub async fn set_connector_paused(

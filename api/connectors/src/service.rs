@@ -12,6 +12,7 @@ use api_ops::jobs::Worker;
 use api_ops::meta::Refusal;
 use api_ops::meta::command::connector::{Create, SetMappings, StartRun, Update};
 use api_ops::meta::outcome::ResourceKind;
+use api_ops::meta::query::connector::kept_back::{self, KeptBackView};
 use api_ops::meta::query::connector::{self, ConnectorView, DirectoryEntry};
 use api_ops::meta::query::page::Page;
 use api_ops::meta::query::restore;
@@ -302,6 +303,22 @@ impl Connectors {
             Ok(connector::runs(tables, &view, offset, limit)?)
         });
         page.await
+    }
+
+    /// Returns the items that the last complete run kept back, ordered by path.
+    ///
+    /// # Errors
+    /// As [`Self::get`].
+    pub async fn kept_back(
+        &self,
+        call: &Call,
+        kind: ConnectorKind,
+        id: ConnectorId,
+    ) -> Result<Vec<KeptBackView>, OpError> {
+        let list = self.0.ops.query(call, move |tables, viewer| {
+            Ok(kept_back::list(tables, &connector::get(tables, viewer, kind, id)?)?)
+        });
+        list.await
     }
 
     /// # Errors

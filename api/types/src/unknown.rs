@@ -55,6 +55,7 @@ declare_fallbacks! {
     v1::connectors::ConnectorRunTrigger => Schedule,
     v1::connectors::ConnectorStatus => Error,
     v1::connectors::ConnectorType => Unknown,
+    v1::connectors::KeptBackReason => Unknown,
     v1::devices::DeviceKind => Token,
     v1::devices::WipeSupport => Unsupported,
     v1::directory_sync::DirectorySyncStatus => Unknown,

@@ -126,3 +126,48 @@ test('the console shows why a connector fails, and what it would do', async ({
   await submit(dialog(page, 'Review deletions'), 'Apply');
   await confirmation;
 });
+
+test('an author sees what is kept back, and an administrator releases it', async ({
+  page,
+  startNode,
+  createUser,
+}) => {
+  const admin = await createUser({ role: 'tenant_admin' }, await startNode({ env }));
+  await connect(admin);
+  // tests/tests/connectors/kept_back.rs checks these responses against a source.
+  const kept = { message: '', can_release: true, is_released: false };
+  const items: Schemas['KeptBackItem'][] = [
+    { ...kept, id: 'fil_1', path: '/a.txt', reason: 'private' },
+    { ...kept, id: 'fil_2', path: '/b.txt', reason: 'private' },
+    { ...kept, id: 'fil_3', path: '/c.txt', reason: 'restricted', can_release: false },
+  ];
+  const notice = {
+    id: 1,
+    notice_type: 'changed',
+    kept_back: 'private',
+    created_at: new Date().toISOString(),
+    resource_name: 'a.txt',
+    web_path: '/open/file/fil_1',
+    changes: [{ resource_type: 'file', resource_id: 'fil_2', name: 'b.txt' }],
+  };
+  await page.route(/\/kept-back\?/, (route) => route.fulfill({ json: { items, total: 3 } }));
+  await page.route(/\/kept-back\/release/, (route) => route.fulfill({ status: 204 }));
+  await page.route(/\/me\/notices(\?|$)/, (route) =>
+    route.fulfill({ json: { notices: [notice], unread_count: 1 } }),
+  );
+  await admin.signIn(page, '/notifications');
+  await expect(page.getByRole('main')).toContainText(
+    /“a.txt” was not copied.*Ask an administrator to release it.*b.txt/,
+  );
+
+  await page.goto(new URL('/admin/connectors', page.url()).href);
+  await choose(page, 'Marketing', 'Items kept back');
+  await expect(page.getByLabel('/c.txt')).toBeDisabled();
+  await page.getByLabel('/b.txt').check();
+  await checkScreen(page, 'admin-connector-kept-back');
+  const release = page.waitForRequest(/\/kept-back\/release/);
+  const run = page.waitForRequest(/\/sync$/);
+  await submit(dialog(page, 'Items kept back'), 'Release');
+  expect((await release).postDataJSON()).toEqual({ ids: ['fil_2'] });
+  await run;
+});

@@ -65,8 +65,13 @@ fn a_rollback_is_remembered_until_a_run_has_handled_it() {
     let mut admin = Admin::new(&server);
     graph.write("kept.txt", b"kept");
     graph.write("lost.txt", b"lost");
+    graph.grant("", &[("staff", "read")]);
     let connector = admin.connect(ROUTES, graph.connector(), json!({ "target_path": "Library" }));
     assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 2)]);
+    let make_private = |admin: &Admin| {
+        graph.grant("lost.txt", &[("ann", "read")]);
+        assert_run(&admin.sync(&connector), "succeeded", &[]);
+    };
     let assert_kept_back = |run: &Value| {
         assert_error(run, "lost.txt", "kept back");
         assert!(run["deleted"] == 0 && run["pushed"] == 0, "{run:#}");
@@ -82,6 +87,7 @@ fn a_rollback_is_remembered_until_a_run_has_handled_it() {
     };
 
     // The run that receives the signal fails after its scan, and then the node is killed.
+    make_private(&admin);
     roll_back();
     let folder = admin.route(&connector, "Library");
     admin.call(204, "DELETE", &folder, Value::Null);
@@ -94,6 +100,7 @@ fn a_rollback_is_remembered_until_a_run_has_handled_it() {
     assert_returns(&admin);
 
     // A dry run receives the signal.
+    make_private(&admin);
     roll_back();
     assert_kept_back(&admin.run(&connector, "dry-run", Value::Null));
     assert_returns(&admin);

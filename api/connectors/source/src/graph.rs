@@ -10,7 +10,7 @@ mod types;
 mod upload;
 
 use std::sync::Arc;
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
 use api_egress::{EgressPolicy, Method, Request};
 use futures_util::future::BoxFuture;
@@ -21,7 +21,7 @@ use tokio::sync::Mutex;
 use self::client::{Client, failure, json_request, parse, request, with_header};
 use self::delta::DriveTree;
 use self::library::Library;
-use self::permissions::Permission;
+use self::permissions::{Access, Permission};
 use self::sharing::ACL_LIFETIME;
 use self::types::{DriveItem, Item, Page, Resource, parse_time};
 use self::upload::CONFLICT_BEHAVIOR;
@@ -148,6 +148,30 @@ impl SharePointSource {
         Ok((library, item))
     }
 
+    /// Returns an item's permissions, from the cache if it has them.
+    async fn access(&self, entry: &Entry) -> Result<Access, SourceError> {
+        let (id, slot) = self.tree.lock().await.acl_slot(&entry.id);
+        let mut kept = slot.lock().await;
+        if let Some((result, _)) = kept.as_ref().filter(|kept| runtime::now() < kept.1) {
+            return result.clone();
+        }
+        // A failure is kept until the next scan, or every inheriting item would repeat it.
+        let read = self.read_access(&id).await;
+        let lifetime = read.as_ref().map_or(ACL_LIFETIME, |read| read.1.min(ACL_LIFETIME));
+        let result = read.map(|(access, _)| access);
+        *kept = Some((result.clone(), runtime::now() + lifetime));
+        result
+    }
+
+    /// Also returns the time until the first grant expires.
+    async fn read_access(&self, id: &str) -> Result<(Access, Duration), SourceError> {
+        let url = self.library().await?.item_url(id, &["permissions"]);
+        let now = runtime::wall_clock().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let now_ms = now.as_millis() as i64;
+        let list = Box::pin(self.client.list::<Permission>(url)).await?;
+        Ok((Access::new(&list, now_ms), permissions::next_expiry(&list, now_ms)))
+    }
+
     /// Fails if a new file beside `file` would give access to a principal that `file` does not.
     async fn check_inherits(&self, file: &Entry) -> Result<(), SourceError> {
         let (library, path) = (self.library().await?, split_path(&file.path).0);
@@ -272,21 +296,20 @@ impl Source for SharePointSource {
     }
 
     fn permissions<'a>(&'a self, entry: &'a Entry) -> SourceFuture<'a, Acl> {
+        Box::pin(async move { Ok(self.access(entry).await?.acl) })
+    }
+
+    fn readers<'a>(&'a self, entry: &'a Entry, is_fresh: bool) -> SourceFuture<'a, Acl> {
         Box::pin(async move {
-            let (id, slot) = self.tree.lock().await.acl_slot(&entry.id);
-            let mut kept = slot.lock().await;
-            if let Some((result, _)) = kept.as_ref().filter(|kept| runtime::now() < kept.1) {
-                return result.clone();
+            if !self.tree.lock().await.shows_sharing() {
+                let message = "reading all permissions needs Sites.FullControl.All";
+                return Err(SourceError::new(ErrorKind::AccessDenied, message));
             }
-            let url = self.library().await?.item_url(&id, &["permissions"]);
-            let now = runtime::wall_clock().duration_since(UNIX_EPOCH).unwrap_or_default();
-            let now_ms = now.as_millis() as i64;
-            // A failure is kept until the next scan, or every inheriting item would repeat it.
-            let list = self.client.list::<Permission>(url).await;
-            let expiry = permissions::next_expiry(list.as_deref().unwrap_or_default(), now_ms);
-            let result = list.map(|list| permissions::to_acl(&list, now_ms));
-            *kept = Some((result.clone(), runtime::now() + ACL_LIFETIME.min(expiry)));
-            result
+            let access = match is_fresh {
+                true => self.read_access(&entry.id).await?.0,
+                false => self.access(entry).await?,
+            };
+            Ok(access.with_links())
         })
     }
 

@@ -150,6 +150,12 @@ pub trait Source: Send + Sync {
 
     fn permissions<'a>(&'a self, entry: &'a Entry) -> SourceFuture<'a, Acl>;
 
+    /// Like [`Self::permissions`], with every way of reading the item, even one that cannot be
+    /// imported. `is_fresh` bypasses any cache. Fails if the source may leave out a reader.
+    fn readers<'a>(&'a self, entry: &'a Entry, _is_fresh: bool) -> SourceFuture<'a, Acl> {
+        self.permissions(entry)
+    }
+
     /// Returns the rights that come with owning an item, if the source has such rights.
     fn owner_grant<'a>(&'a self, _entry: &'a Entry) -> SourceFuture<'a, Option<OwnerGrant>> {
         Box::pin(async { Ok(None) })

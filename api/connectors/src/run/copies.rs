@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use api_connectors_source::{Entry, EntryKind};
 use api_ops::meta::table::conflict::{Conflicts, ShareConflicts};
-use api_ops::meta::table::connector::{ConnectorKind, Direction};
+use api_ops::meta::table::connector::{ConnectorKind, Direction, KeptBackReason};
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::{Reader, TableError, table};
 use api_sync_core::{Step, is_within, join, split};
@@ -157,7 +157,7 @@ impl Pass<'_> {
     /// folder's. Fails for a conflict copy whose original's permissions are unknown.
     pub(super) fn original_of(&self, path: &str) -> Result<Option<Entry>, Failure> {
         let Some(original) = self.originals.get(path) else { return Ok(None) };
-        let unknown = || Failure::Path(NO_ORIGINAL.to_owned());
+        let unknown = || self.keep_back(path, KeptBackReason::ConflictCopy, NO_ORIGINAL);
         let original = original.as_deref().ok_or_else(unknown)?;
         match self.entry(original) {
             Ok(entry) if entry.kind == EntryKind::File => Ok(Some(entry)),

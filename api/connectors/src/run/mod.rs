@@ -10,6 +10,7 @@ mod copies;
 mod departures;
 mod dry_run;
 mod error;
+mod kept_back;
 mod merge;
 mod moves;
 mod pass;
@@ -37,7 +38,8 @@ use api_ops::connector::ConnectorSession;
 use api_ops::meta::command::ParentRef;
 use api_ops::meta::command::connector::{ChangeAction, ConnectorChange, ReportRun, RunLease};
 use api_ops::meta::query::connector::{self, ConnectorView, TargetTree};
-use api_ops::meta::table::connector::{PathError, RunMode, RunReport};
+use api_ops::meta::table::connector::{KeptBackReason, PathError, RunMode, RunReport};
+use api_ops::meta::table::item::ItemId;
 use api_sync_core::Step;
 use node_base::NamePolicy;
 
@@ -76,6 +78,8 @@ struct Run {
     errors: Mutex<BTreeMap<String, String>>,
     /// The error messages that mean that a user has a file open.
     lock_messages: Mutex<BTreeSet<String>>,
+    /// The items that this run has refused to publish.
+    kept_back: Mutex<BTreeMap<ItemId, KeptBackReason>>,
 }
 
 /// What the passes of a run carry forward.
@@ -145,9 +149,9 @@ impl Run {
         Box::pin(pass.find_originals(&steps)).await?;
         let has_steps = !steps.is_empty();
         self.announce(&pass, &steps, progress).await?;
-        Box::pin(pass.note_readers_of_deleted(&steps)).await?;
         Box::pin(pass.execute(steps)).await?;
         if !has_steps {
+            Box::pin(pass.report_kept_back()).await?;
             Box::pin(pass.refresh_readers()).await?;
         }
         if self.is_outdated.swap(false, Ordering::Relaxed) && progress.scans < SCANS_MAX {

@@ -244,6 +244,7 @@ impl<'a> Pass<'a> {
     /// Returns whether to forget the item. A folder that holds files which the source does not list
     /// stays. It keeps its record, or it would be imported again.
     async fn delete_at_source(&self, path: &str) -> Result<bool, Failure> {
+        Box::pin(self.note_last_readers(path)).await?;
         match self.run.source.delete(&self.entry(path)?).await {
             Ok(()) => drop(lock(&self.run.tree).entries.remove(path)),
             Err(error)

@@ -41,8 +41,10 @@ pub(super) struct Planner {
     pub(super) reviewed: ReviewedDeletions,
     /// Whether the cluster's feature level has digests of held deletions, and restores.
     pub(super) has_reviews: bool,
-    /// Whether the source is an SMB share, and the feature level can store its items' readers.
+    /// Whether the feature level can store who reads an item at the source.
     pub(super) has_readers: bool,
+    /// Whether the feature level can list the items that are kept back.
+    pub(super) lists_kept_back: bool,
     /// The records are from a backup.
     pub(super) is_merging: bool,
     /// Goes before the extension of a conflict copy at the source.

@@ -1,8 +1,8 @@
-//! Remembers who could read each item on an SMB server, for a connector that does not import
+//! Remembers who could read each item at the source, for a connector that does not import
 //! permissions. An item that was open there can then return after a restore.
 //!
-//! A run reads an item's ACL before it deletes the item there. An item can also vanish without
-//! notice, so each run ends by reading the ACLs that may have changed.
+//! A run reads an item's ACL just before it deletes the item there. An item can also vanish
+//! without notice, so each run ends by reading the ACLs that may have changed.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -14,7 +14,7 @@ use api_ops::meta::table::connector::{
 };
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::{TableError, table};
-use api_sync_core::{Step, split};
+use api_sync_core::split;
 
 use super::commit::for_each;
 use super::error::Stop;
@@ -122,7 +122,7 @@ impl Pass<'_> {
     }
 
     async fn source_acl(&self, entry: &Entry) -> Result<Option<Acl>, Stop> {
-        match self.run.source.permissions(entry).await {
+        match self.run.source.readers(entry, false).await {
             Err(error) if error.ends_run() => Err(error.into()),
             result => Ok(result.ok()),
         }
@@ -147,17 +147,27 @@ impl Pass<'_> {
             && self.run.permissions.is_none()
     }
 
-    /// Stores the readers of the items that `steps` are about to delete at the source.
-    pub(super) async fn note_readers_of_deleted(&self, steps: &[Step]) -> Result<(), Stop> {
-        if !self.tracks_readers() {
-            return Ok(());
+    /// Stores the readers of an item that is about to be deleted at the source. They are committed
+    /// first, so that an interrupted run cannot leave older ones behind.
+    pub(super) async fn note_last_readers(&self, path: &str) -> Result<(), Stop> {
+        let recorded = self.snapshot.records.get(path).filter(|_| self.run.planner.has_readers);
+        let (Some((item, record)), Ok(entry)) = (recorded, self.entry(path)) else { return Ok(()) };
+        let known = self.stored_readers(vec![*item]).await?.pop().flatten();
+        let changes = Mutex::new(Vec::new());
+        if self.tracks_readers() {
+            let reading = Reading { item: *item, entry, row: self.new_row(record), known };
+            self.read_readers(reading, true, &changes).await?;
+        } else {
+            lock(&changes).extend(known.map(|_| ChangeAction::NoteReaders(*item, None)));
         }
-        let deleted = steps.iter().filter(|step| {
-            matches!(step, Step::DeleteLocalFile { .. } | Step::DeleteLocalFolder { .. })
-        });
-        let items = deleted.filter_map(|step| self.snapshot.records.get_key_value(step.path()));
-        let items: Vec<Recorded<'_>> = items.collect();
-        self.note_readers(&items, 1).await
+        let changes = std::mem::take(&mut *lock(&changes));
+        self.run.commit_all(changes.into_iter().map(Into::into).collect()).await.map(drop)
+    }
+
+    /// Returns a row without readers.
+    fn new_row(&self, record: &SyncRecord) -> SourceReaders {
+        let (generation, content) = (self.run.view.state.generation, content_hash(record));
+        SourceReaders { generation, parent: record.parent, content, readers: None }
     }
 
     /// Stores the readers of new, moved and changed items. A scheduled or requested run adds all
@@ -187,9 +197,8 @@ impl Pass<'_> {
                     lock(&changes).extend(known.map(|_| ChangeAction::NoteReaders(*id, None)));
                     continue;
                 }
-                let (generation, content) = (self.run.view.state.generation, content_hash(record));
-                let row =
-                    SourceReaders { generation, parent: record.parent, content, readers: None };
+                let row = self.new_row(record);
+                let SourceReaders { generation, content, .. } = row;
                 let is_current = known.as_ref().is_some_and(|known| {
                     (known.generation, known.parent, known.content)
                         == (generation, row.parent, content)
@@ -203,7 +212,8 @@ impl Pass<'_> {
                     due.push(Reading { item: *id, entry, row, known });
                 }
             }
-            for_each(due, WIDTH, |reading: Reading| self.read_readers(reading, &changes)).await?;
+            for_each(due, WIDTH, |reading: Reading| self.read_readers(reading, false, &changes))
+                .await?;
             let changes = std::mem::take(&mut *lock(&changes));
             self.run.commit_all(changes.into_iter().map(Into::into).collect()).await?;
         }
@@ -213,10 +223,11 @@ impl Pass<'_> {
     async fn read_readers(
         &self,
         reading: Reading,
+        is_fresh: bool,
         changes: &Mutex<Vec<ChangeAction>>,
     ) -> Result<(), Stop> {
         let Reading { item, entry, mut row, known } = reading;
-        row.readers = match self.run.source.permissions(&entry).await {
+        row.readers = match self.run.source.readers(&entry, is_fresh).await {
             Err(error) if error.ends_run() => return Err(error.into()),
             // It was deleted since the scan, and keeps its last readers.
             Err(error) if error.kind == ErrorKind::NotFound => return Ok(()),

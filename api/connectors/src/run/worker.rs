@@ -13,7 +13,7 @@ use api_ops::meta::command::connector::{
 };
 use api_ops::meta::query::connector::{self, ConnectorView};
 use api_ops::meta::query::directory_sync;
-use api_ops::meta::table::connector::{ConnectorKind, RunMode, RunReport};
+use api_ops::meta::table::connector::{RunMode, RunReport};
 use api_ops::meta::table::share::Shares;
 use api_ops::meta::{Reader, Refusal, TableError, table};
 use futures_util::future::BoxFuture;
@@ -162,8 +162,8 @@ impl RunWorker {
             has_held_deletions: view.state.held_deletions > 0,
             reviewed,
             has_reviews: level >= feature::CONNECTOR_REVIEWS,
-            has_readers: level >= feature::CONNECTOR_READERS
-                && view.row.source.kind() == ConnectorKind::Smb,
+            has_readers: level >= feature::CONNECTOR_READERS,
+            lists_kept_back: level >= feature::KEPT_BACK_ITEMS,
             is_merging: view.is_merging,
             mark: aside_mark(started_at),
             check_name: Box::new(move |path: &str| {
@@ -184,6 +184,7 @@ impl RunWorker {
             failed: Mutex::default(),
             errors: Mutex::default(),
             lock_messages: Mutex::default(),
+            kept_back: Mutex::default(),
         }))
     }
 }

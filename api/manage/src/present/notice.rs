@@ -2,19 +2,32 @@
 
 use std::collections::BTreeSet;
 
+use api_ops::mail::explain_kept_back;
 use api_ops::meta::query::notice::{ChangeView, FollowView, NoticeView};
+use api_ops::meta::table::connector::KeptBackReason as StoredReason;
 use api_ops::meta::table::notice::{self as stored, Inbox, NoticeKind};
 use api_types::Time;
+use api_types::v1::connectors::KeptBackReason;
 use api_types::v1::notices::{
-    Follow, Notice, NoticeCategory, NoticeChange, NoticePreferences, NoticeType,
+    DetailedNotice, Follow, Notice, NoticeCategory, NoticeChange, NoticePreferences, NoticeType,
 };
 
 use super::change::{change_type, resource};
 
-pub(crate) fn notice(view: NoticeView) -> Notice {
+pub(crate) const fn kept_back_reason(reason: StoredReason) -> KeptBackReason {
+    match reason {
+        StoredReason::Private => KeptBackReason::Private,
+        StoredReason::MoreReaders => KeptBackReason::MoreReaders,
+        StoredReason::Restricted => KeptBackReason::Restricted,
+        StoredReason::ConflictCopy => KeptBackReason::ConflictCopy,
+        StoredReason::Folder => KeptBackReason::Folder,
+    }
+}
+
+pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
     let (resource_type, resource_id) = resource(view.target);
     let (mut end, mut comment_id, mut has_more_changes) = (None, None, false);
-    let mut address = None;
+    let (mut address, mut kept_back) = (None, None);
     let notice_type = match view.kind {
         NoticeKind::Shared { expires_at, .. } => {
             end = expires_at.map(Time);
@@ -42,8 +55,12 @@ pub(crate) fn notice(view: NoticeView) -> Notice {
             has_more_changes = has_more;
             NoticeType::Changed
         }
+        NoticeKind::KeptBack { reason, has_more, .. } => {
+            (kept_back, has_more_changes) = (Some(reason), has_more);
+            NoticeType::Changed
+        }
     };
-    Notice {
+    let notice = Notice {
         id: view.number,
         notice_type,
         created_at: Time(view.at),
@@ -52,7 +69,7 @@ pub(crate) fn notice(view: NoticeView) -> Notice {
         resource_id,
         resource_name: view.name,
         author_name: view.author,
-        message: view.text,
+        message: kept_back.map(explain_kept_back).map(str::to_owned).or(view.text),
         can_edit: view.can_edit,
         expires_at: end,
         comment_id,
@@ -60,7 +77,8 @@ pub(crate) fn notice(view: NoticeView) -> Notice {
         has_more_changes,
         web_path: view.web_path,
         address,
-    }
+    };
+    DetailedNotice::new(notice, kept_back.map(kept_back_reason))
 }
 
 fn change(view: ChangeView) -> NoticeChange {

@@ -14,7 +14,7 @@ use api_ops::meta::query::notice::{self, NoticeFilter};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
 use api_types::v1::notices::{
-    FollowList, MarkNoticesRead, NoticeList, NoticePreferences, NoticesQuery,
+    DetailedNoticeList, FollowList, MarkNoticesRead, NoticePreferences, NoticesQuery,
     PatchNoticePreferences,
 };
 use axum::Json;
@@ -40,12 +40,12 @@ pub(crate) fn routes() -> Routes<ApiState> {
 /// Returns shares, requests for access, mentions, replies and digests, newest first. A notice is
 /// left out while the caller cannot read what it is about.
 #[route(get, path = "/users/me/notices", tag = "users", params(NoticesQuery),
-    responses((status = 200, description = "A page of the inbox.", body = NoticeList)))]
+    responses((status = 200, description = "A page of the inbox.", body = DetailedNoticeList)))]
 async fn list_notices(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
     Query(query): Query<NoticesQuery>,
-) -> Result<Json<NoticeList>, ApiError> {
+) -> Result<Json<DetailedNoticeList>, ApiError> {
     let (_, limit) = bounds(query.limit, None, PAGE_MAX)?;
     let NoticesQuery { after, before, unread: only_unread, .. } = query;
     let filter = NoticeFilter { after, before, only_unread, limit: limit as usize };
@@ -53,11 +53,11 @@ async fn list_notices(
         Ok((notice::page(tables, viewer, filter)?, notice::unread(tables, viewer)?))
     });
     let (page, unread) = read.await?;
-    Ok(Json(NoticeList {
-        next_before: page.notices.last().filter(|_| page.has_more).map(|last| last.number),
-        notices: page.notices.into_iter().map(present::notice).collect(),
-        unread_count: unread.count,
-    }))
+    let mut list = DetailedNoticeList::default();
+    list.next_before = page.notices.last().filter(|_| page.has_more).map(|last| last.number);
+    list.notices = page.notices.into_iter().map(present::notice).collect();
+    list.unread_count = unread.count;
+    Ok(Json(list))
 }
 
 /// Mark notices as read

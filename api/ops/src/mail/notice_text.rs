@@ -1,10 +1,12 @@
-//! The text of mail about shares, requests for access, comments and followed items.
+//! The text of mail about shares, requests for access, comments, followed items, and items that a
+//! connector keeps back.
 
 use api_language::{Language, fill};
 use raft_meta::query::notice::mail::ResolvedMail;
 use raft_meta::query::notice::{ChangeView, NoticeView};
 use raft_meta::table::acl::Target;
 use raft_meta::table::change::ChangeKind;
+use raft_meta::table::connector::KeptBackReason;
 use raft_meta::table::notice::NoticeKind;
 use raft_meta::table::sharing::LimitedRole;
 
@@ -14,6 +16,9 @@ use crate::accounts::guest_sign_in_path;
 pub(super) fn render(context: &MailContext, mail: &ResolvedMail) -> Letter {
     let mut letter = match mail.notices.as_slice() {
         [notice] if notice.changes.is_empty() => from_user(context, mail, notice),
+        [notice @ NoticeView { kind: NoticeKind::KeptBack { .. }, .. }] => {
+            from_user(context, mail, notice)
+        }
         _ => digest(context, mail),
     };
     letter.blocks.extend(mail.is_guest.then(|| guest_hint(context.language, &mail.to)));
@@ -39,6 +44,47 @@ fn describe_access(language: Language, role: Option<LimitedRole>, can_edit: bool
         None => language.tr("You can view and download it."),
     };
     text.to_owned()
+}
+
+/// Returns why a connector keeps an item back, and what its author can do, in English.
+pub fn explain_kept_back(reason: KeptBackReason) -> &'static str {
+    describe_kept_back(Language::English, reason)
+}
+
+fn describe_kept_back(language: Language, reason: KeptBackReason) -> &'static str {
+    match reason {
+        KeptBackReason::Private => {
+            language.tr("It may have been private there. Ask an administrator to release it.")
+        }
+        KeptBackReason::MoreReaders => language
+            .tr("More users could read it there than before. Ask an administrator to release it."),
+        KeptBackReason::Restricted => language
+            .tr("It or its folder has its own permissions. Remove them and turn inheritance on."),
+        KeptBackReason::ConflictCopy => language
+            .tr("It is a conflict copy whose original is not beside it there. Give it a new name."),
+        KeptBackReason::Folder => {
+            language.tr("Its folder is kept back. Ask an administrator to release the folder.")
+        }
+    }
+}
+
+/// Lists the items that a connector's notice names beside its target.
+fn other_items(language: Language, mail: &ResolvedMail, notice: &NoticeView) -> Vec<Block> {
+    let NoticeKind::KeptBack { has_more, .. } = notice.kind else { return Vec::new() };
+    let mut blocks = Vec::new();
+    if !notice.changes.is_empty() {
+        let entries = notice.changes.iter().map(|item| match mail.locations.get(&item.target) {
+            Some(folder) => format!("{} ({})", quoted(language, &item.name), line(folder)),
+            None => quoted(language, &item.name),
+        });
+        blocks.push(Block::Text(language.tr("The same applies to these items:").to_owned()));
+        blocks.push(Block::List(entries.collect()));
+    }
+    if has_more {
+        blocks
+            .push(Block::Note(language.tr("More items are affected than are listed.").to_owned()));
+    }
+    blocks
 }
 
 fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) -> Letter {
@@ -84,6 +130,10 @@ fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) ->
             who = line(address);
             (language.tr("The e-mail to {who} about {item} was not delivered"), String::new(), open)
         }
+        NoticeKind::KeptBack { reason, .. } => {
+            let detail = describe_kept_back(language, *reason).to_owned();
+            (language.tr("{item} was not copied to the connected server"), detail, open)
+        }
         NoticeKind::AccessDeclined => {
             let next = language.tr("View request");
             (language.tr("Your request for access was declined"), String::new(), next)
@@ -96,6 +146,7 @@ fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) ->
         blocks.push(Block::Note(language.tr_with("Folder: {path}", &[("path", &line(folder))])));
     }
     blocks.extend((!detail.is_empty()).then_some(Block::Text(detail)));
+    blocks.extend(other_items(language, mail, notice));
     blocks.extend(Block::quote(notice.text.as_deref()));
     blocks.push(Block::Button(next, link(context, mail, &notice.web_path)));
     Letter { subject, blocks }

@@ -2,8 +2,9 @@
 
 use api_client::Call;
 use api_language::Language;
+use api_types::v1::connectors::KeptBackReason;
 use api_types::v1::language::MyLanguage;
-use api_types::v1::notices::{Notice, NoticeType, NoticesQuery};
+use api_types::v1::notices::{DetailedNotice, Notice, NoticeType, NoticesQuery};
 use serde::{Deserialize, Serialize};
 
 use crate::account::session::Session;
@@ -72,11 +73,11 @@ impl Session {
         if newest <= after {
             return Ok(InboxNews::default());
         }
-        let mut notices = self.client.notices(&unread(COUNTED_MAX)).await?.notices;
-        notices.retain(|notice| Some(InboxPosition::of(notice)) > after);
+        let mut notices = self.client.detailed_notices(&unread(COUNTED_MAX)).await?.notices;
+        notices.retain(|entry| Some(InboxPosition::of(&entry.notice)) > after);
         Ok(InboxNews {
             popups: popups(&notices, language, &self.server),
-            position: notices.iter().map(InboxPosition::of).max(),
+            position: notices.iter().map(|entry| InboxPosition::of(&entry.notice)).max(),
             is_unsupported: false,
         })
     }
@@ -91,16 +92,17 @@ impl Session {
 }
 
 /// `notices` has the newest first.
-fn popups(notices: &[Notice], language: Language, server: &str) -> Vec<Popup> {
-    let popup = |notice: &Notice| {
+fn popups(notices: &[DetailedNotice], language: Language, server: &str) -> Vec<Popup> {
+    let popup = |entry: &DetailedNotice| {
+        let notice = &entry.notice;
         // Other text could lead to another host, or pass arguments to the program that opens it.
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "/_-?=&".contains(c);
         let path = Some(notice.web_path.as_str());
         let path = path.filter(|path| path.starts_with('/') && path.chars().all(is_plain));
         Popup {
             id: notice.id,
-            title: title(notice, language),
-            text: text(notice),
+            title: title(entry, language),
+            text: text(entry, language),
             action: language.tr("Open in ScaiDrive").to_owned(),
             url: format!("{server}{}", path.unwrap_or("/")),
         }
@@ -114,7 +116,7 @@ fn popups(notices: &[Notice], language: Language, server: &str) -> Vec<Popup> {
     vec![Popup { title, text: newest.title.clone(), url: format!("{server}/"), ..newest }]
 }
 
-fn title(notice: &Notice, language: Language) -> String {
+fn title(DetailedNotice { notice, kept_back, .. }: &DetailedNotice, language: Language) -> String {
     let who = notice.address.as_deref().or(notice.author_name.as_deref());
     let who = who.unwrap_or(language.tr("Someone"));
     let item = notice.resource_name.as_deref().unwrap_or_default();
@@ -134,12 +136,36 @@ fn title(notice: &Notice, language: Language) -> String {
         NoticeType::Undelivered => {
             language.tr("The e-mail to {who} about {item} was not delivered")
         }
+        NoticeType::Changed if kept_back.is_some() => {
+            language.tr("{item} was not copied to the connected server")
+        }
         NoticeType::Changed => language.tr("Changes in {item}"),
     };
     api_language::fill(template, &[("who", &who), ("item", &item)])
 }
 
-fn text(notice: &Notice) -> String {
+fn describe_kept_back(reason: KeptBackReason, language: Language) -> Option<&'static str> {
+    Some(match reason {
+        KeptBackReason::Private => {
+            language.tr("It may have been private there. Ask an administrator to release it.")
+        }
+        KeptBackReason::MoreReaders => language
+            .tr("More users could read it there than before. Ask an administrator to release it."),
+        KeptBackReason::Restricted => language
+            .tr("It or its folder has its own permissions. Remove them and turn inheritance on."),
+        KeptBackReason::ConflictCopy => language
+            .tr("It is a conflict copy whose original is not beside it there. Give it a new name."),
+        KeptBackReason::Folder => {
+            language.tr("Its folder is kept back. Ask an administrator to release the folder.")
+        }
+        _ => return None,
+    })
+}
+
+fn text(DetailedNotice { notice, kept_back, .. }: &DetailedNotice, language: Language) -> String {
+    if let Some(text) = kept_back.and_then(|reason| describe_kept_back(reason, language)) {
+        return text.to_owned();
+    }
     let names: Vec<&str> = notice.changes.iter().map(|change| change.name.as_str()).collect();
     notice.message.clone().unwrap_or_else(|| names.join(", "))
 }
@@ -147,12 +173,12 @@ fn text(notice: &Notice) -> String {
 #[cfg(test)]
 mod tests {
     use api_language::Language;
-    use api_types::v1::notices::Notice;
+    use api_types::v1::notices::DetailedNotice;
     use serde_json::json;
 
     use super::popups;
 
-    fn notice(id: u64, web_path: &str) -> Notice {
+    fn notice(id: u64, web_path: &str) -> DetailedNotice {
         let notice = json!({
             "id": id, "notice_type": "shared", "created_at": "2026-11-23T14:05:09.000Z",
             "is_read": false, "resource_type": "folder", "resource_id": "fld_1",
@@ -176,7 +202,8 @@ mod tests {
     #[test]
     fn many_entries_become_one_popup() {
         let shown = |count: u64, language| {
-            let notices: Vec<Notice> = (1..=count).rev().map(|id| notice(id, "/")).collect();
+            let notices: Vec<DetailedNotice> =
+                (1..=count).rev().map(|id| notice(id, "/")).collect();
             Vec::from_iter(popups(&notices, language, "").into_iter().map(|it| (it.id, it.title)))
         };
         let shared = |id| (id, "Ann shared {who} with you".to_owned());

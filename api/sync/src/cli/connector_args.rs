@@ -43,6 +43,18 @@ pub(crate) enum ConnectorCommand {
     /// Restore the files of held deletions from the trash, or copy them back
     #[command(after_help = "Example:\n  scaidrive connector reject-deletions Finance")]
     RejectDeletions(ConnectorName),
+    /// List the items that are not copied to the source, because they could gain readers there
+    #[command(after_help = "Example:\n  scaidrive connector kept-back Finance")]
+    KeptBack(ConnectorName),
+    /// Publish items that are kept back with their folder's permissions, and wait for the run
+    #[command(after_help = "Example:\n  scaidrive connector release Finance /Sales/report.docx")]
+    Release {
+        #[command(flatten)]
+        name: ConnectorName,
+        /// Paths or ids, from `scaidrive connector kept-back`
+        #[arg(value_name = "ITEM", required = true)]
+        items: Vec<String>,
+    },
     /// Cancel the current run, and stop automatic runs
     #[command(after_help = "Example:\n  scaidrive connector pause Finance")]
     Pause(ConnectorName),

@@ -1,6 +1,7 @@
 //! Connectors, which keep an SMB share or a SharePoint library in sync with a folder of a share.
 
 mod effects;
+mod kept_back;
 mod mappings;
 
 use std::fmt;
@@ -13,6 +14,7 @@ pub use self::effects::{
     ConnectorRunDetails, ConnectorSummary, ConnectorType, FormerTarget, FormerTargetList,
     ReviewedRunQuery,
 };
+pub use self::kept_back::{KeptBackItem, KeptBackList, KeptBackReason, ReleaseKeptBack};
 pub use self::mappings::{
     IdentityMapping, IdentityMappingFormat, IdentityMappingQuery, IdentityMappings,
     SetIdentityMappings, SourcePrincipal,

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use super::ResourceType;
+use super::connectors::KeptBackReason;
 use super::links::LinkSender;
 use super::sync::ChangeType;
 use crate::Time;
@@ -121,6 +122,38 @@ pub struct NoticeChange {
 pub struct NoticeList {
     /// Newest first.
     pub notices: Vec<Notice>,
+    /// Send it as `before` to get older notices. Null on the last page.
+    pub next_before: Option<u64>,
+    /// The unread notices in the whole inbox, counted up to 100.
+    pub unread_count: u32,
+}
+
+/// An entry of the inbox, with the details that its type cannot express.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DetailedNotice {
+    #[serde(flatten)]
+    pub notice: Notice,
+    /// Present if a connector has not copied the resource, and the items in `changes`, to its
+    /// source. The type is `changed` then, and `message` has the reason and the remedy in English.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::unknown::optional_fallback")]
+    pub kept_back: Option<KeptBackReason>,
+}
+
+impl DetailedNotice {
+    pub fn new(notice: Notice, kept_back: Option<KeptBackReason>) -> Self {
+        Self { notice, kept_back }
+    }
+}
+
+/// One page of the inbox.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[schema(as = NoticeList)]
+#[non_exhaustive]
+pub struct DetailedNoticeList {
+    /// Newest first.
+    pub notices: Vec<DetailedNotice>,
     /// Send it as `before` to get older notices. Null on the last page.
     pub next_before: Option<u64>,
     /// The unread notices in the whole inbox, counted up to 100.

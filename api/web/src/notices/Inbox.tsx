@@ -7,6 +7,7 @@ import {
   Check,
   CheckCheck,
   CircleSlash,
+  FileWarning,
   History,
   KeyRound,
   MailWarning,
@@ -27,7 +28,7 @@ import { formatDateTime } from '../format';
 import { runAction } from '../forms/Forms';
 import { commonText, linkActionsText, noticesText as text } from '../messages';
 
-type Notice = Schemas['Notice'];
+type Notice = Schemas['DetailedNotice'];
 
 const ICONS = {
   shared: UserPlus,
@@ -51,6 +52,7 @@ function describe(notice: Notice): string {
   const { author_name, resource_name } = notice;
   const type = knownOr(ICONS, notice.notice_type, 'changed');
   const [who, name] = [author_name ?? text.someone, resource_name ?? ''];
+  if (notice.kept_back) return text.keptBack(name);
   // A personal share has the name of its owner.
   if (type === 'shared' && notice.resource_type === 'share' && name === who)
     return text.sharedPersonal(who);
@@ -86,13 +88,38 @@ function Changes({ notice, onOpen }: { notice: Notice; onOpen: () => void }) {
   );
 }
 
+/** Says why a connector keeps the notice's item back, and lists the others that it concerns. */
+function KeptBack({ notice, onOpen }: { notice: Notice; onOpen: () => void }) {
+  const reasons: Partial<Record<string, string>> = text.keptBackReasons;
+  return (
+    <>
+      <p>{reasons[notice.kept_back ?? ''] ?? notice.message}</p>
+      {notice.changes.length > 0 && (
+        <ul className="plain-list inbox-changes">
+          <li className="muted">{text.keptBackToo}</li>
+          {notice.changes.map(({ resource_type, resource_id, name }) => (
+            <li key={resource_id}>
+              <Link href={itemUrl(resource_type, resource_id)} onClick={onOpen}>
+                {name}
+              </Link>
+            </li>
+          ))}
+        </ul>
+      )}
+      {notice.has_more_changes && <p className="muted">{text.moreKeptBack}</p>}
+    </>
+  );
+}
+
 interface InboxProps {
   /** Called when the user follows a link. */
   onOpen?: () => void;
 }
 
 function Entry({ notice, onOpen }: InboxProps & { notice: Notice }) {
-  const Icon = ICONS[knownOr(ICONS, notice.notice_type, 'changed')];
+  const Icon = notice.kept_back
+    ? FileWarning
+    : ICONS[knownOr(ICONS, notice.notice_type, 'changed')];
   const read = () => {
     if (!notice.is_read) markRead({ ids: [notice.id] });
   };
@@ -114,8 +141,14 @@ function Entry({ notice, onOpen }: InboxProps & { notice: Notice }) {
             {describe(notice)}
           </Link>
         </p>
-        {notice.message && <blockquote dir="auto">{notice.message}</blockquote>}
-        {notice.changes.length > 0 && <Changes notice={notice} onOpen={open} />}
+        {notice.kept_back ? (
+          <KeptBack notice={notice} onOpen={open} />
+        ) : (
+          <>
+            {notice.message && <blockquote dir="auto">{notice.message}</blockquote>}
+            {notice.changes.length > 0 && <Changes notice={notice} onOpen={open} />}
+          </>
+        )}
         <p className="row wrap small muted">
           {!notice.is_read && <span className="badge">{text.isNew}</span>}
           <Time value={notice.created_at} />

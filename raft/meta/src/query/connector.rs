@@ -2,6 +2,7 @@
 //! *source*, an SMB share or a SharePoint library. A *record* is an item's state at the last sync.
 
 pub mod former;
+pub mod kept_back;
 pub mod reach;
 pub mod target;
 

@@ -3,7 +3,7 @@
 //! the item. A `Belonging` is something that keeps working after the user who set it up has left.
 
 use node_base::{
-    ConflictId, ConnectorId, Generation, JobId, PermissionSet, Sha256, TenantId, UploadId,
+    ConflictId, ConnectorId, Generation, JobId, PermissionSet, Sha256, TenantId, UploadId, UserId,
 };
 use serde::{Deserialize, Serialize};
 
@@ -12,8 +12,8 @@ use crate::outcome::{CommandOutput, Refusal};
 use crate::table::acl::{AppliesTo, Effect, Target, Trustee};
 use crate::table::belonging::Belonging;
 use crate::table::connector::{
-    Connector, IdentityMapping, PathList, RunCounts, RunMode, RunReport, SourcePrincipal,
-    SourceReaders, SyncRecord,
+    Connector, IdentityMapping, KeptBackReason, PathList, RunCounts, RunMode, RunReport,
+    SourcePrincipal, SourceReaders, SyncRecord,
 };
 use crate::table::item::ItemId;
 use crate::table::save::SaveSign;
@@ -71,6 +71,15 @@ commands! {
         /// the run has other errors too.
         ReportLocks { run: RunLease, paths: Vec<u64> } -> (), feature_level 6, by Node,
             escalates_to Nothing, tenant_alive ViaRows;
+        /// Lists up to [`CHANGES_MAX`] items as kept back, or unlists them if there is no reason.
+        /// `author` gets one notice about them.
+        ReportKeptBack {
+            run: RunLease, items: Vec<ItemId>, reason: Option<KeptBackReason>,
+            author: Option<UserId>
+        } -> (), feature_level 6, by Node, escalates_to Nothing, tenant_alive ViaRows;
+        /// Lets the next run publish up to [`CHANGES_MAX`] items that are kept back.
+        ReleaseKeptBack { id: ConnectorId, items: Vec<ItemId> } -> (), feature_level 6, by User,
+            escalates_to Nothing, tenant_alive ViaCaller, guests IfPermitted, scoped_tokens Refused;
     }
 }
 

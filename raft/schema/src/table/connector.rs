@@ -79,6 +79,42 @@ tables! {
     /// The paths that the last run found locked, if it had no other errors.
     LockedPaths(889, "connector_locked_paths"): (TenantId, ConnectorId) => Vec<LockedPath>,
         owner Tenant, tenant_archive Exported, where deleted_with Connectors[0, 1];
+    /// The items that each connector's last complete run did not copy to its source, because they
+    /// could have gained readers there.
+    KeptBackItems(888, "connector_kept_back_items"):
+        (TenantId, ItemId) => Vec<(ConnectorId, KeptBack)>,
+        owner Tenant, tenant_archive Exported, on_item copy Nothing, move Nothing, restore Nothing,
+        where deleted_with Items[0, 1];
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeptBack {
+    /// As in [`ConnectorState::generation`].
+    pub generation: u32,
+    pub reason: KeptBackReason,
+    /// The item's folder when an administrator released it. The release holds only there.
+    pub released_in: Option<Parent>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum KeptBackReason {
+    /// It is not known to have been open at the source.
+    Private,
+    /// Its imported permissions admit fewer users than it would have at the source.
+    MoreReaders,
+    /// It, or a folder above it, has its own permissions in the share.
+    Restricted,
+    /// It is a conflict copy, and its original is not beside it at the source.
+    ConflictCopy,
+    /// A folder above it is kept back.
+    Folder,
+}
+
+impl KeptBackReason {
+    /// The other reasons end with a change in the share, or with the release of the folder.
+    pub const fn is_releasable(self) -> bool {
+        matches!(self, Self::Private | Self::MoreReaders)
+    }
 }
 
 /// How long a file can stay locked before that is a problem. Documents stay open for a working day.

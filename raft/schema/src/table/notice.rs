@@ -4,10 +4,14 @@
 
 use std::collections::BTreeSet;
 
-use node_base::{CommentId, Duration, PermissionSet, ShareId, TenantId, Timestamp, UserId};
+use node_base::{
+    CommentId, ConnectorId, Duration, PermissionSet, ShareId, TenantId, Timestamp, UserId,
+};
 use serde::{Deserialize, Serialize};
 
 use super::acl::Target;
+use super::connector::KeptBackReason;
+use super::item::ItemId;
 use super::mail::MailContent;
 use super::people::{Groups, Principal, Users};
 use super::tables;
@@ -58,6 +62,8 @@ pub const NOTICE_LIFETIME: Duration = Duration::from_secs(90 * 24 * 3_600);
 pub const FOLLOWS_MAX: usize = 100;
 /// Items that the digest of one followed item names.
 pub const DIGEST_ITEMS_MAX: usize = 20;
+/// Items that a notice of a connector stores.
+pub const KEPT_BACK_ITEMS_MAX: usize = 100;
 /// The longest digest period: a week.
 pub const DIGEST_MINUTES_MAX: u32 = 7 * 24 * 60;
 /// The [`MailContent::class`] of mail about a notice to one user.
@@ -68,7 +74,7 @@ pub const BULK_MAIL: u8 = 9;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
     pub at: Timestamp,
-    /// `None` for a digest, and for a report of undelivered mail.
+    /// `None` for a digest, and for a report of undelivered mail or of a connector.
     pub author: Option<UserId>,
     pub target: Target,
     pub kind: NoticeKind,
@@ -106,12 +112,22 @@ pub enum NoticeKind {
     Undelivered {
         address: String,
     },
+    /// A connector has not copied these items of the recipient to its source. Needs
+    /// `feature::KEPT_BACK_ITEMS`.
+    KeptBack {
+        connector: ConnectorId,
+        reason: KeptBackReason,
+        items: Vec<ItemId>,
+        has_more: bool,
+    },
 }
 
 impl NoticeKind {
     pub const fn category(&self) -> NoticeCategory {
         match self {
-            Self::Shared { .. } | Self::Undelivered { .. } => NoticeCategory::Shares,
+            Self::Shared { .. } | Self::Undelivered { .. } | Self::KeptBack { .. } => {
+                NoticeCategory::Shares
+            }
             Self::AccessRequested { .. } | Self::AccessDeclined => NoticeCategory::Requests,
             Self::Mentioned { .. } => NoticeCategory::Mentions,
             Self::Replied { .. } => NoticeCategory::Replies,

@@ -232,7 +232,7 @@ fn both_sides_converge_and_lose_no_edit_despite_kills() {
             return false;
         }
         run = admin.sync(&connector);
-        if run["errors"].to_string().contains("reject-deletions") {
+        if run["errors"].to_string().contains("may have been private") {
             let path = format!("{}/deletions", connector.path);
             admin.try_call("POST", &path, json!({ "decision": "reject" }));
             return false;

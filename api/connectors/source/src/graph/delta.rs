@@ -85,6 +85,12 @@ impl DriveTree {
         self.acls.remove(id);
     }
 
+    /// Returns whether the feed says which items have their own permissions. Otherwise, the app may
+    /// see only some of an item's permissions, and each item costs a request.
+    pub(super) fn shows_sharing(&self) -> bool {
+        self.marks_own_sharing && !self.lacks_sharing_changes
+    }
+
     /// Returns the item whose permissions apply to `id`, and where they are kept. It is not above
     /// the base folder, where the app may have no access.
     pub(super) fn acl_slot(&mut self, id: &str) -> (String, AclSlot) {

@@ -13,6 +13,7 @@ use crate::acl::{Acl, AclEntry, Principal, PrincipalKind, Rights};
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Permission {
+    id: Option<String>,
     #[serde(default)]
     roles: Vec<String>,
     granted_to_v2: Option<IdentitySet>,
@@ -36,6 +37,39 @@ struct Identity {
     display_name: Option<String>,
     email: Option<String>,
     login_name: Option<String>,
+}
+
+/// Who can read an item.
+#[derive(Clone)]
+pub(super) struct Access {
+    pub(super) acl: Acl,
+    /// The ids of its sharing links.
+    links: Vec<String>,
+}
+
+impl Access {
+    pub(super) fn new(permissions: &[Permission], now_ms: i64) -> Self {
+        let links = permissions.iter().filter(|permission| permission.link.is_some());
+        let links = links.map(|permission| permission.id.clone().unwrap_or_default()).collect();
+        Self { acl: to_acl(permissions, now_ms), links }
+    }
+
+    /// Counts the users of each link as a group, because a new item inherits its folder's links.
+    pub(super) fn with_links(mut self) -> Acl {
+        for link in self.links {
+            let principal = Principal {
+                id: format!("link:{link}"),
+                kind: PrincipalKind::Group,
+                account: None,
+                display_name: None,
+                email: None,
+            };
+            let rights = Rights(Rights::READ);
+            let entry = AclEntry { principal, allow: true, rights, this: true, children: true };
+            self.acl.entries.push(entry);
+        }
+        self.acl
+    }
 }
 
 pub(super) fn to_acl(permissions: &[Permission], now_ms: i64) -> Acl {

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Mutex;
 
-use crate::acl::Acl;
+use super::permissions::Access;
 use crate::error::SourceError;
 
 /// Permissions are kept until the feed reports a change. This covers changes that it omits.
@@ -26,7 +26,7 @@ pub(super) enum Sharing {
 }
 
 /// The result of a read, and when it expires. Concurrent readers wait for the first one.
-pub(super) type AclSlot = Arc<Mutex<Option<(Result<Acl, SourceError>, Instant)>>>;
+pub(super) type AclSlot = Arc<Mutex<Option<(Result<Access, SourceError>, Instant)>>>;
 
 /// By item id.
 pub(super) type AclCache = BTreeMap<String, AclSlot>;

@@ -8,7 +8,7 @@ use api_ops::meta::command::connector::{ChangeAction, ConnectorChange};
 use api_ops::meta::query::connector::TargetTree;
 use api_ops::meta::table;
 use api_ops::meta::table::acl::Trustee;
-use api_ops::meta::table::connector::{AuthoredItems, PublishedItems, RunMode};
+use api_ops::meta::table::connector::{AuthoredItems, KeptBackReason, PublishedItems, RunMode};
 use api_ops::meta::table::item::ItemId;
 use api_sync_core::{Step, split};
 use node_base::Permission;
@@ -20,10 +20,10 @@ use crate::run::error::{Failure, Stop};
 use crate::run::pass::Pass;
 
 const WIDER: &str = "It is kept back, because more users could read it at the source than before. \
-                     To publish it with a folder's permissions, copy it there.";
+                     To publish it with a folder's permissions, release it, or copy it there.";
 const UNKNOWN: &str = "It is kept back, because it may have been private at the source, and would \
-                       get its folder's permissions. To publish it, copy it. `scaidrive connector \
-                       reject-deletions` publishes all such items if no deletions are held.";
+                       get its folder's permissions. To publish it, copy it, or release it in the \
+                       console or with `scaidrive connector release`.";
 
 impl Run {
     /// Marks the users' items that have a record, before a pass can drop it. The mark outlasts a
@@ -95,8 +95,9 @@ impl Pass<'_> {
             && !is_sharepoint_copy
             && self.was_at_source(path).await?
             && !Box::pin(self.was_open(path)).await?
+            && !self.is_released(path).await?
         {
-            return Err(Failure::Path(UNKNOWN.to_owned()));
+            return Err(self.keep_back(path, KeptBackReason::Private, UNKNOWN));
         }
         Ok(())
     }
@@ -126,6 +127,8 @@ impl Pass<'_> {
     ) -> Result<(), Failure> {
         let items = &self.snapshot.items;
         let own = |at: &str| items.get(at).and_then(stored::own_acl);
+        let restricted_at =
+            |at: &str| self.keep_back(path, KeptBackReason::Restricted, &describe_restriction(at));
         let retention = items.get(path).and_then(stored::retention);
         if retention.is_some_and(|entry| entry.permissions.contains(Permission::Read)) {
             return Err(restricted_at(path));
@@ -147,7 +150,10 @@ impl Pass<'_> {
             None if self.entry(path).is_ok() => false,
             None => self.is_folder_wider(permissions, path, acl.inherits).await?,
         };
-        if is_wider { Err(Failure::Path(WIDER.to_owned())) } else { Ok(()) }
+        if is_wider && !self.is_released(path).await? {
+            return Err(self.keep_back(path, KeptBackReason::MoreReaders, WIDER));
+        }
+        Ok(())
     }
 
     /// Decides for an imported item that the source has lost.
@@ -181,9 +187,9 @@ impl Pass<'_> {
     }
 }
 
-fn restricted_at(path: &str) -> Failure {
-    Failure::Path(format!(
+fn describe_restriction(path: &str) -> String {
+    format!(
         "It is kept back, because '{path}' has its own permissions in ScaiDrive, which the source \
          would not enforce. To publish it, remove them and turn inheritance on."
-    ))
+    )
 }

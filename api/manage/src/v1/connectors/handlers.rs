@@ -25,7 +25,8 @@ macro_rules! connector_handlers {
         use api_types::v1::PageQuery;
         use api_types::v1::connectors::{
             ConnectorRun, ConnectorRunDetails, ConnectorRunList, ConnectorTest, DecideDeletions,
-            IdentityMappingQuery, IdentityMappings, ReviewedRunQuery, SetIdentityMappings,
+            IdentityMappingQuery, IdentityMappings, KeptBackList, ReleaseKeptBack,
+            ReviewedRunQuery, SetIdentityMappings,
         };
         use axum::Json;
         use axum::body::Body;
@@ -37,7 +38,7 @@ macro_rules! connector_handlers {
         use super::{KIND, change, new_row, present};
         use super::{$connector, $create, $list, $patch};
         use $crate::state::ApiState;
-        use $crate::v1::connectors::{self, Started, connector_id, mappings, run_details};
+        use $crate::v1::connectors::{self, Started, connector_id, kept_back, mappings, run_details};
 
         pub(super) fn routes() -> Routes<ApiState> {
             Routes::default()
@@ -48,6 +49,8 @@ macro_rules! connector_handlers {
                 .routes(routes!(sync_connector))
                 .routes(routes!(dry_run_connector))
                 .routes(routes!(decide_connector_deletions))
+                .routes(Cost::LIST.of_api(routes!(list_kept_back_items)))
+                .routes(routes!(release_kept_back_items))
                 .routes(routes!(pause_connector))
                 .routes(routes!(resume_connector))
                 .routes(Cost::LIST.of_api(routes!(list_connector_runs)))
@@ -208,6 +211,39 @@ macro_rules! connector_handlers {
         ) -> Result<Started, ApiError> {
             let (key, Query(query)) = ((KIND, connector_id(&id)?), query?);
             Box::pin(connectors::decide(&state, &call, key, decision, query.run_id)).await
+        }
+
+        #[route(get, path = concat!("/", $slug, "-connectors/{id}/kept-back"),
+            operation_id = concat!("list_", $slug, "_kept_back_items"),
+            summary = concat!("List what ", $article, " ", $name, " connector keeps back"),
+            description = "The last complete run did not copy these items to the source, because \
+                they could have gained\nreaders there.",
+            tag = "connectors",
+            params(PageQuery),
+            responses((status = 200, description = "A page.", body = KeptBackList)))]
+        async fn list_kept_back_items(
+            State(state): State<ApiState>,
+            Path(id): Path<String>,
+            Authenticated(call): Authenticated,
+            Query(paging): Query<PageQuery>,
+        ) -> Result<Json<KeptBackList>, ApiError> {
+            kept_back::list(&state, &call, (KIND, connector_id(&id)?), paging).await
+        }
+
+        #[route(post, path = concat!("/", $slug, "-connectors/{id}/kept-back/release"),
+            operation_id = concat!("release_", $slug, "_kept_back_items"),
+            summary = concat!("Release items that ", $article, " ", $name, " connector keeps back"),
+            description = "The next run publishes them with their folder's permissions, unless \
+                they move to another folder\nfirst. If one of them cannot be released, none is.",
+            tag = "connectors",
+            request_body = ReleaseKeptBack,
+            responses((status = 204, description = "The items are released.")))]
+        async fn release_kept_back_items(
+            State(state): State<ApiState>,
+            Path(id): Path<String>,
+            AuthenticatedJson(call, request): AuthenticatedJson<ReleaseKeptBack>,
+        ) -> Result<Done, ApiError> {
+            kept_back::release(&state, &call, (KIND, connector_id(&id)?), request).await
         }
 
         #[route(post, path = concat!("/", $slug, "-connectors/{id}/pause"),

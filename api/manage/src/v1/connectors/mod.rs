@@ -3,6 +3,7 @@
 mod fields;
 mod former;
 mod handlers;
+mod kept_back;
 mod mappings;
 mod reach;
 mod run_details;

@@ -3,7 +3,7 @@
 use api_client::{CallError, Client};
 use api_types::v1::connectors::{
     ConnectorRun, ConnectorRunDetails, ConnectorRunStatus, ConnectorRunTrigger, ConnectorStatus,
-    ConnectorSummary, ConnectorType, DecideDeletions, DeletionDecision,
+    ConnectorSummary, ConnectorType, DecideDeletions, DeletionDecision, ReleaseKeptBack,
 };
 use api_types::v1::reason;
 use node_base::backoff;
@@ -63,6 +63,8 @@ pub(crate) async fn run(cli: &Cli, command: ConnectorCommand) -> Result<(), Fail
         ConnectorCommand::RejectDeletions(name) => {
             select(name)?.decide(DeletionDecision::Reject, None).await
         }
+        ConnectorCommand::KeptBack(name) => select(name)?.list_kept_back().await,
+        ConnectorCommand::Release { name, items } => select(name)?.release(&items).await,
         ConnectorCommand::Pause(name) => select(name)?.set_paused(true).await,
         ConnectorCommand::Resume(name) => select(name)?.set_paused(false).await,
         ConnectorCommand::FormerTargets { keep } => former_targets(cli, &client, keep).await,
@@ -155,6 +157,63 @@ impl SelectedConnector<'_> {
         self.follow(run).await
     }
 
+    async fn list_kept_back(&self) -> Result<(), Failure> {
+        let output = self.cli.output;
+        let items = self.client.kept_back_items(self.kind, self.id).await?;
+        if output.json {
+            return items.iter().try_for_each(|item| output.document(item));
+        }
+        let mut table = Table::new(&["ID", "PATH", "REASON", "REMEDY"]);
+        for item in &items {
+            let remedy = match (item.is_released, item.can_release) {
+                (true, _) => "none: it is released, and waits for a run or for its folder",
+                (false, true) => "scaidrive connector release",
+                (false, false) => &item.message,
+            };
+            table.row(&[&item.id, &item.path, &variant_name(item.reason), remedy]);
+        }
+        output.table(&table, "Nothing is kept back.")
+    }
+
+    /// Succeeds if the chosen items are published, even though the run keeps others back.
+    async fn release(&self, chosen: &[String]) -> Result<(), Failure> {
+        let Self { cli, client, kind, id } = *self;
+        let listed = client.kept_back_items(kind, id).await?;
+        let mut ids = Vec::new();
+        for text in chosen {
+            let path = format!("/{}", text.trim_matches('/'));
+            let item = listed.iter().find(|item| item.id == *text || item.path == path);
+            let item = item.ok_or_else(|| {
+                Failure::not_found(format!("'{text}' is not kept back"))
+                    .hint(format!("see scaidrive connector kept-back {id}"))
+            })?;
+            if !item.can_release {
+                let message = format!("'{}' cannot be released", item.path);
+                return Err(Failure::new(Exit::Failed, message).hint(item.message.clone()));
+            }
+            ids.push(item.id.clone());
+        }
+        for batch in ids.chunks(ReleaseKeptBack::IDS_MAX) {
+            let mut request = ReleaseKeptBack::default();
+            request.ids = batch.to_vec();
+            client.release_kept_back_items(kind, id, &request).await?;
+        }
+        let later = "the items are released, and the next run publishes them";
+        let run = client.start_connector_run(kind, id).await;
+        let run = run.map_err(|error| Failure::from(error).hint(later))?;
+        let details = self.wait(&run.id).await?;
+        if details.run.status == ConnectorRunStatus::Failed {
+            return check_result(id, &details.run).map_err(|failure| failure.hint(later));
+        }
+        let listed = client.kept_back_items(kind, id).await?;
+        if let Some(item) = listed.iter().find(|item| ids.contains(&item.id)) {
+            let message = format!("'{}' is released, but the run did not publish it", item.path);
+            return Err(Failure::new(Exit::Failed, message).hint("see the run's errors"));
+        }
+        cli.output.message(&format!("published: {}", ids.len()));
+        Ok(())
+    }
+
     async fn list_runs(&self) -> Result<(), Failure> {
         let output = self.cli.output;
         let runs = self.client.connector_runs(self.kind, self.id).await?;
@@ -175,11 +234,11 @@ impl SelectedConnector<'_> {
             let failure = Failure::from(error);
             if is_paused { failure.hint(ADOPT_HINT) } else { failure }
         })?;
-        self.wait(&run.id).await
+        check_result(self.id, &self.wait(&run.id).await?.run)
     }
 
     /// Shows a run once it has ended.
-    async fn wait(&self, run: &str) -> Result<(), Failure> {
+    async fn wait(&self, run: &str) -> Result<ConnectorRunDetails, Failure> {
         let Self { cli, client, kind, id } = *self;
         let (bar, mut interval) = (cli.output.item_bar(), POLL_FIRST);
         let result = loop {
@@ -202,7 +261,7 @@ impl SelectedConnector<'_> {
         if cli.output.json || details.run.status != ConnectorRunStatus::Failed {
             show(cli, &details)?;
         }
-        check_result(id, &details.run)
+        Ok(details)
     }
 }
 

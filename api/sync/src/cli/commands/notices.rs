@@ -3,7 +3,8 @@
 use api_client::Client;
 use api_types::v1::ResourceType;
 use api_types::v1::notices::{
-    MarkNoticesRead, Notice, NoticeCategory, NoticeType, NoticesQuery, PatchNoticePreferences,
+    DetailedNotice, MarkNoticesRead, NoticeCategory, NoticeType, NoticesQuery,
+    PatchNoticePreferences,
 };
 use clap::{Args, Subcommand, ValueEnum};
 
@@ -100,7 +101,7 @@ async fn list(cli: &Cli, client: &Client, all: bool) -> Result<(), Failure> {
     let mut query = NoticesQuery { unread: !all, limit: Some(100), ..NoticesQuery::default() };
     let mut notices = Vec::new();
     loop {
-        let page = client.notices(&query).await?;
+        let page = client.detailed_notices(&query).await?;
         notices.extend(page.notices);
         query.before = page.next_before;
         if query.before.is_none() {
@@ -111,15 +112,16 @@ async fn list(cli: &Cli, client: &Client, all: bool) -> Result<(), Failure> {
         return notices.iter().try_for_each(|notice| cli.output.document(notice));
     }
     let mut table = Table::new(&["ID", "TIME", "STATE", "NOTICE"]);
-    for notice in &notices {
+    for entry in &notices {
+        let notice = &entry.notice;
         let (id, time) = (notice.id.to_string(), cli.output.time(notice.created_at));
         let state = if notice.is_read { "read" } else { "new" };
-        table.row(&[&id, &time, state, &describe(notice)]);
+        table.row(&[&id, &time, state, &describe(entry)]);
     }
     cli.output.table(&table, if all { "No notices." } else { "No unread notices." })
 }
 
-fn describe(notice: &Notice) -> String {
+fn describe(DetailedNotice { notice, kept_back, .. }: &DetailedNotice) -> String {
     let who = notice.author_name.as_deref().unwrap_or("Someone");
     let item = notice.resource_name.as_deref().unwrap_or(&notice.resource_id);
     let text = match notice.notice_type {
@@ -139,7 +141,12 @@ fn describe(notice: &Notice) -> String {
         NoticeType::Changed => {
             let names: Vec<_> = notice.changes.iter().map(|it| it.name.as_str()).collect();
             let more = if notice.has_more_changes { ", ..." } else { "" };
-            format!("Changes in \"{item}\": {}{more}", names.join(", "))
+            if kept_back.is_some() {
+                let others: String = names.iter().flat_map(|name| [", \"", *name, "\""]).collect();
+                format!("Not copied to the connected server: \"{item}\"{others}{more}")
+            } else {
+                format!("Changes in \"{item}\": {}{more}", names.join(", "))
+            }
         }
     };
     match &notice.message {

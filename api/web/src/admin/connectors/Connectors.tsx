@@ -1,5 +1,16 @@
 import { useQuery } from '@tanstack/react-query';
-import { Cable, Eye, History, Pause, Pencil, Play, PlugZap, Trash2, Users } from 'lucide-react';
+import {
+  Cable,
+  Eye,
+  FileWarning,
+  History,
+  Pause,
+  Pencil,
+  Play,
+  PlugZap,
+  Trash2,
+  Users,
+} from 'lucide-react';
 
 import { api, unwrap } from '../../api/client';
 import { Button } from '../../components/Button';
@@ -22,6 +33,7 @@ import { AddButton } from '../parts';
 import { PausedBadge } from '../undecided';
 import { ConnectorDialog } from './ConnectorDialog';
 import { FormerTargets } from './FormerTargets';
+import { KeptBackDialog } from './KeptBack';
 import { MappingsDialog } from './Mappings';
 import { type Connector, fetchConnectors, locationOf, POLL_MS, refreshes, routeOf } from './model';
 import { RunLists, useHeldDeletions } from './RunLists';
@@ -107,6 +119,7 @@ function Actions({ connector, dialogs }: RowProps) {
         name={name}
         items={[
           { label: text.runs, icon: History, onSelect: open(RunsDialog) },
+          { label: text.keptBack, icon: FileWarning, onSelect: open(KeptBackDialog) },
           { label: text.test, icon: PlugZap, onSelect: test },
           { label: text.dryRun, icon: Eye, onSelect: dryRun },
           { label: text.mappings, icon: Users, onSelect: open(MappingsDialog) },

@@ -54,6 +54,7 @@ export const auditEventsText = {
   'connector.deleted': 'Konnektor gelöscht',
   'connector.deletions_confirmed': 'Konnektor-Löschungen bestätigt',
   'connector.deletions_rejected': 'Konnektor-Löschungen abgelehnt',
+  'connector.item_released': 'Konnektor-Element zugelassen',
   'connector.mappings_set': 'Konnektor-Zuordnungen festgelegt',
   'connector.paused': 'Konnektor pausiert',
   'connector.permissions_kept': 'Importierte Berechtigungen beibehalten',

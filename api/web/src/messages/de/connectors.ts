@@ -101,6 +101,22 @@ export const connectorsText = {
   confirm: 'Auch auf der anderen Seite löschen',
   confirmHint: 'ScaiDrive verschiebt sie in den Papierkorb. Ein Dateiserver hat eventuell keinen.',
   apply: 'Anwenden',
+  keptBack: 'Zurückgehaltene Elemente',
+  keptBackHint:
+    'Diese Elemente wurden nicht zur Quelle kopiert, weil sie dort weitere Leser bekommen könnten. Ein zugelassenes Element erhält dort die Berechtigungen seines Ordners.',
+  noKeptBack: 'Es wird nichts zurückgehalten.',
+  release: 'Zulassen',
+  released: 'Zugelassen. Es wartet auf einen Lauf oder auf seinen Ordner.',
+  keptBackReasons: {
+    private: 'Es war an der Quelle möglicherweise privat.',
+    more_readers: 'An der Quelle könnten es mehr Benutzer lesen als zuvor.',
+    restricted:
+      'Das Element oder sein Ordner hat eigene Berechtigungen. Entfernen Sie diese und schalten Sie die Vererbung ein.',
+    conflict_copy:
+      'Es ist eine Konfliktkopie, deren Original dort nicht im selben Ordner liegt. Geben Sie ihr einen neuen Namen.',
+    folder: 'Sein Ordner wird zurückgehalten.',
+  },
+
   runs: 'Verlauf',
   runsOf: (name: string) => `Läufe von ${name}`,
   noRuns: 'Dieser Konnektor wurde noch nicht ausgeführt.',

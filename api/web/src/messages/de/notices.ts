@@ -23,6 +23,21 @@ export const noticesText = {
   commented: (who: string, name: string) => `${who} hat „${name}“ kommentiert`,
   undelivered: (address: string, name: string) =>
     `Die E-Mail an ${address} zu „${name}“ wurde nicht zugestellt`,
+  keptBack: (name: string) => `„${name}“ wurde nicht auf den verbundenen Server kopiert`,
+  keptBackReasons: {
+    private:
+      'Das Element war dort möglicherweise privat. Bitten Sie einen Administrator, es zur Veröffentlichung zuzulassen.',
+    more_readers:
+      'Dort könnten mehr Benutzer das Element lesen als zuvor. Bitten Sie einen Administrator, es zur Veröffentlichung zuzulassen.',
+    restricted:
+      'Das Element oder sein Ordner hat eigene Berechtigungen. Entfernen Sie diese und schalten Sie die Vererbung ein.',
+    conflict_copy:
+      'Es ist eine Konfliktkopie, deren Original dort nicht im selben Ordner liegt. Geben Sie ihr einen neuen Namen.',
+    folder:
+      'Der Ordner wird zurückgehalten. Bitten Sie einen Administrator, ihn zur Veröffentlichung zuzulassen.',
+  },
+  keptBackToo: 'Dasselbe gilt für diese Elemente:',
+  moreKeptBack: 'Es sind mehr Elemente betroffen, als aufgeführt sind.',
   changed: (name: string) => `Änderungen in „${name}“`,
   until: (time: string) => `Bis ${time}`,
   created: (who: string, name: string) => `${who} hat „${name}“ hinzugefügt`,

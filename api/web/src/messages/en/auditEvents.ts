@@ -54,6 +54,7 @@ export const auditEventsText = {
   'connector.deleted': 'Connector deleted',
   'connector.deletions_confirmed': 'Connector deletions confirmed',
   'connector.deletions_rejected': 'Connector deletions rejected',
+  'connector.item_released': 'Connector item released',
   'connector.mappings_set': 'Connector mappings set',
   'connector.paused': 'Connector paused',
   'connector.permissions_kept': 'Imported permissions kept',

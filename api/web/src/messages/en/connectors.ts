@@ -97,6 +97,21 @@ export const connectorsText = {
   confirmHint: 'ScaiDrive moves them to the trash. A file server may have no trash.',
   apply: 'Apply',
 
+  keptBack: 'Items kept back',
+  keptBackHint:
+    'These items were not copied to the source, because they could gain readers there. A released item gets its folder’s permissions there.',
+  noKeptBack: 'Nothing is kept back.',
+  release: 'Release',
+  released: 'Released. It waits for a run or for its folder.',
+  keptBackReasons: {
+    private: 'It may have been private at the source.',
+    more_readers: 'More users could read it at the source than before.',
+    restricted: 'It or its folder has its own permissions. Remove them and turn inheritance on.',
+    conflict_copy:
+      'It is a conflict copy whose original is not beside it there. Give it a new name.',
+    folder: 'Its folder is kept back.',
+  },
+
   runs: 'Run history',
   runsOf: (name: string) => `Runs of ${name}`,
   noRuns: 'This connector has not run yet.',

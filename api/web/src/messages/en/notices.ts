@@ -22,6 +22,17 @@ export const noticesText = {
   commented: (who: string, name: string) => `${who} commented on “${name}”`,
   undelivered: (address: string, name: string) =>
     `The e-mail to ${address} about “${name}” was not delivered`,
+  keptBack: (name: string) => `“${name}” was not copied to the connected server`,
+  keptBackReasons: {
+    private: 'It may have been private there. Ask an administrator to release it.',
+    more_readers: 'More users could read it there than before. Ask an administrator to release it.',
+    restricted: 'It or its folder has its own permissions. Remove them and turn inheritance on.',
+    conflict_copy:
+      'It is a conflict copy whose original is not beside it there. Give it a new name.',
+    folder: 'Its folder is kept back. Ask an administrator to release the folder.',
+  },
+  keptBackToo: 'The same applies to these items:',
+  moreKeptBack: 'More items are affected than are listed.',
   changed: (name: string) => `Changes in “${name}”`,
   until: (time: string) => `Until ${time}`,
   created: (who: string, name: string) => `${who} added “${name}”`,

@@ -54,6 +54,7 @@ export const auditEventsText = {
   'connector.deleted': 'Conector eliminado',
   'connector.deletions_confirmed': 'Eliminaciones del conector confirmadas',
   'connector.deletions_rejected': 'Eliminaciones del conector rechazadas',
+  'connector.item_released': 'Elemento del conector autorizado',
   'connector.mappings_set': 'Asignaciones del conector definidas',
   'connector.paused': 'Conector pausado',
   'connector.permissions_kept': 'Permisos importados conservados',

@@ -113,6 +113,21 @@ export const connectorsText = {
   confirmHint: 'ScaiDrive los mueve a la papelera. Un servidor de archivos puede no tenerla.',
   apply: 'Aplicar',
 
+  keptBack: 'Elementos retenidos',
+  keptBackHint:
+    'Estos elementos no se han copiado al origen, porque allí podrían tener más lectores. Un elemento autorizado recibe allí los permisos de su carpeta.',
+  noKeptBack: 'No hay nada retenido.',
+  release: 'Autorizar',
+  released: 'Autorizado. Espera a una ejecución o a su carpeta.',
+  keptBackReasons: {
+    private: 'Puede que fuera privado en el origen.',
+    more_readers: 'En el origen podrían leerlo más usuarios que antes.',
+    restricted: 'El elemento o su carpeta tiene permisos propios. Quítalos y activa la herencia.',
+    conflict_copy:
+      'Es una copia en conflicto cuyo original no está allí en la misma carpeta. Dale un nombre nuevo.',
+    folder: 'Su carpeta está retenida.',
+  },
+
   runs: 'Historial',
   runsOf: (name: string) => `Ejecuciones de ${name}`,
   noRuns: 'Este conector aún no se ha ejecutado.',

@@ -23,6 +23,19 @@ export const noticesText = {
   commented: (who: string, name: string) => `${who} ha comentado en «${name}»`,
   undelivered: (address: string, name: string) =>
     `No se ha entregado el correo a ${address} sobre «${name}»`,
+  keptBack: (name: string) => `«${name}» no se ha copiado al servidor conectado`,
+  keptBackReasons: {
+    private: 'Puede que allí fuera privado. Pide a un administrador que autorice su publicación.',
+    more_readers:
+      'Allí podrían leerlo más usuarios que antes. Pide a un administrador que autorice su publicación.',
+    restricted: 'El elemento o su carpeta tiene permisos propios. Quítalos y activa la herencia.',
+    conflict_copy:
+      'Es una copia en conflicto cuyo original no está allí en la misma carpeta. Dale un nombre nuevo.',
+    folder:
+      'Su carpeta está retenida. Pide a un administrador que autorice la publicación de la carpeta.',
+  },
+  keptBackToo: 'Lo mismo ocurre con estos elementos:',
+  moreKeptBack: 'Hay más elementos afectados de los que se muestran.',
   changed: (name: string) => `Cambios en «${name}»`,
   until: (time: string) => `Hasta el ${time}`,
   created: (who: string, name: string) => `${who} ha añadido «${name}»`,

@@ -54,6 +54,7 @@ export const auditEventsText = {
   'connector.deleted': 'Connecteur supprimé',
   'connector.deletions_confirmed': 'Suppressions du connecteur confirmées',
   'connector.deletions_rejected': 'Suppressions du connecteur refusées',
+  'connector.item_released': 'Élément du connecteur autorisé',
   'connector.mappings_set': 'Correspondances du connecteur définies',
   'connector.paused': 'Connecteur mis en pause',
   'connector.permissions_kept': 'Autorisations importées conservées',

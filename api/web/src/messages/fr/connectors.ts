@@ -112,6 +112,22 @@ export const connectorsText = {
   confirmHint: 'ScaiDrive les met à la corbeille. Un serveur de fichiers n’en a pas toujours.',
   apply: 'Appliquer',
 
+  keptBack: 'Éléments retenus',
+  keptBackHint:
+    'Ces éléments n’ont pas été copiés vers la source, car ils pourraient y avoir davantage de lecteurs. Un élément autorisé y reçoit les autorisations de son dossier.',
+  noKeptBack: 'Aucun élément n’est retenu.',
+  release: 'Autoriser',
+  released: 'Autorisé. Il attend une exécution ou son dossier.',
+  keptBackReasons: {
+    private: 'Il était peut-être privé à la source.',
+    more_readers: 'Plus d’utilisateurs qu’avant pourraient le lire à la source.',
+    restricted:
+      'Cet élément ou son dossier a ses propres autorisations. Supprimez-les et activez l’héritage.',
+    conflict_copy:
+      'C’est une copie de conflit dont l’original n’y est pas dans le même dossier. Donnez-lui un nouveau nom.',
+    folder: 'Son dossier est retenu.',
+  },
+
   runs: 'Historique',
   runsOf: (name: string) => `Exécutions de ${name}`,
   noRuns: 'Ce connecteur n’a pas encore été exécuté.',

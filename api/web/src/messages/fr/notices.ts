@@ -23,6 +23,21 @@ export const noticesText = {
   commented: (who: string, name: string) => `${who} a commenté «\u00a0${name}\u00a0»`,
   undelivered: (address: string, name: string) =>
     `L’e-mail à ${address} au sujet de «\u00a0${name}\u00a0» n’a pas été distribué`,
+  keptBack: (name: string) => `« ${name} » n’a pas été copié sur le serveur connecté`,
+  keptBackReasons: {
+    private:
+      'Cet élément y était peut-être privé. Demandez à un administrateur d’autoriser sa publication.',
+    more_readers:
+      'Plus d’utilisateurs qu’avant pourraient l’y lire. Demandez à un administrateur d’autoriser sa publication.',
+    restricted:
+      'Cet élément ou son dossier a ses propres autorisations. Supprimez-les et activez l’héritage.',
+    conflict_copy:
+      'C’est une copie de conflit dont l’original n’y est pas dans le même dossier. Donnez-lui un nouveau nom.',
+    folder:
+      'Son dossier est retenu. Demandez à un administrateur d’autoriser la publication du dossier.',
+  },
+  keptBackToo: 'Il en va de même pour ces éléments :',
+  moreKeptBack: 'D’autres éléments que ceux de la liste sont concernés.',
   changed: (name: string) => `Modifications dans « ${name} »`,
   until: (time: string) => `Jusqu’au ${time}`,
   created: (who: string, name: string) => `${who} a ajouté « ${name} »`,

@@ -54,6 +54,7 @@ export const auditEventsText = {
   'connector.deleted': 'Connector verwijderd',
   'connector.deletions_confirmed': 'Connectorverwijderingen bevestigd',
   'connector.deletions_rejected': 'Connectorverwijderingen afgewezen',
+  'connector.item_released': 'Connectoritem vrijgegeven',
   'connector.mappings_set': 'Connectortoewijzingen ingesteld',
   'connector.paused': 'Connector gepauzeerd',
   'connector.permissions_kept': 'Geïmporteerde rechten behouden',

@@ -104,6 +104,21 @@ export const connectorsText = {
   confirmHint:
     'ScaiDrive verplaatst ze naar de prullenbak. Een bestandsserver heeft die mogelijk ' + 'niet.',
   apply: 'Toepassen',
+  keptBack: 'Tegengehouden items',
+  keptBackHint:
+    'Deze items zijn niet naar de bron gekopieerd, omdat ze daar meer lezers zouden kunnen krijgen. Een vrijgegeven item krijgt daar de machtigingen van zijn map.',
+  noKeptBack: 'Er wordt niets tegengehouden.',
+  release: 'Vrijgeven',
+  released: 'Vrijgegeven. Het wacht op een uitvoering of op zijn map.',
+  keptBackReasons: {
+    private: 'Het was bij de bron mogelijk privé.',
+    more_readers: 'Meer gebruikers dan voorheen zouden het bij de bron kunnen lezen.',
+    restricted: 'Het item of de map heeft eigen machtigingen. Verwijder die en zet overname aan.',
+    conflict_copy:
+      'Het is een conflictkopie waarvan het origineel daar niet in dezelfde map staat. Geef de kopie een nieuwe naam.',
+    folder: 'De map wordt tegengehouden.',
+  },
+
   runs: 'Geschiedenis',
   runsOf: (name: string) => `Runs van ${name}`,
   noRuns: 'Deze connector is nog niet uitgevoerd.',

@@ -23,6 +23,18 @@ export const noticesText = {
   commented: (who: string, name: string) => `${who} heeft een opmerking geplaatst bij ‘${name}’`,
   undelivered: (address: string, name: string) =>
     `De e-mail aan ${address} over ‘${name}’ is niet bezorgd`,
+  keptBack: (name: string) => `‘${name}’ is niet naar de gekoppelde server gekopieerd`,
+  keptBackReasons: {
+    private: 'Het was daar mogelijk privé. Vraag een beheerder om het vrij te geven.',
+    more_readers:
+      'Meer gebruikers dan voorheen zouden het daar kunnen lezen. Vraag een beheerder om het vrij te geven.',
+    restricted: 'Het item of de map heeft eigen machtigingen. Verwijder die en zet overname aan.',
+    conflict_copy:
+      'Het is een conflictkopie waarvan het origineel daar niet in dezelfde map staat. Geef de kopie een nieuwe naam.',
+    folder: 'De map wordt tegengehouden. Vraag een beheerder om de map vrij te geven.',
+  },
+  keptBackToo: 'Hetzelfde geldt voor deze items:',
+  moreKeptBack: 'Het gaat om meer items dan hier staan.',
   changed: (name: string) => `Wijzigingen in ‘${name}’`,
   until: (time: string) => `Tot ${time}`,
   created: (who: string, name: string) => `${who} heeft ‘${name}’ toegevoegd`,

@@ -4,6 +4,7 @@
 mod change;
 pub(super) mod deletions;
 mod former;
+mod kept_back;
 pub(super) mod published;
 mod runs;
 mod settings;
@@ -57,6 +58,10 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &ConnectorCommand) -> Result<Comma
         }
         ConnectorCommand::ReportRunPaths { run, lists } => runs::report_paths(txn, *run, lists)?,
         ConnectorCommand::ReportLocks { run, paths } => runs::report_locks(txn, *run, paths)?,
+        ConnectorCommand::ReportKeptBack { run, items, reason, author } => {
+            kept_back::report(txn, *run, items, *reason, *author)?;
+        }
+        ConnectorCommand::ReleaseKeptBack { id, items } => kept_back::release(txn, *id, items)?,
         ConnectorCommand::SetSourceRestricted { run, is_restricted } => {
             runs::held(txn, *run)?;
             let key = (run.tenant, run.connector);

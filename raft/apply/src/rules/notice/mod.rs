@@ -119,6 +119,34 @@ pub(crate) fn send(
     Ok(())
 }
 
+/// Notifies a user of what a connector keeps back. For the limits, all connectors are one author.
+pub(crate) fn send_kept_back(
+    txn: &mut Txn<'_>,
+    (tenant, user): (TenantId, UserId),
+    target: Target,
+    kind: NoticeKind,
+) -> Result<(), TableError> {
+    if query::people::admit_user(txn.reader(), tenant, user)?.is_err() {
+        return Ok(());
+    }
+    let recipient = Principal::User(user);
+    let mut own = table::all::<Notices>(txn.reader(), &(tenant, recipient, DIRECT))?;
+    let is_full = own.len() >= SECTION_MAX;
+    own.retain(|(_, row)| matches!(row.kind, NoticeKind::KeptBack { .. }));
+    let recent = own.iter().filter(|(_, row)| txn.now.since(row.at) < HOUR).count();
+    if is_full && own.len() >= AUTHOR_SHARE {
+        remove(txn.tables, own[0].0)?;
+    }
+    let category = kind.category();
+    let notice = Notice { at: txn.now, author: None, target, kind };
+    let number = store(txn, (tenant, recipient, DIRECT), &notice)?;
+    if recent < HOURLY_MAILS_MAX {
+        let notices = NoticeRange { recipient, category, first: number, last: number };
+        mailing::start(txn, tenant, notices, None)?;
+    }
+    Ok(())
+}
+
 /// Adds a notice to a section, and returns its number.
 fn store(
     txn: &mut Txn<'_>,

@@ -14,6 +14,7 @@ use raft_schema::tables::{Reader, TableError};
 use super::name_of;
 use crate::access::{Viewer, id_text};
 use crate::query::activity::followed;
+use crate::query::connector::kept_back;
 use crate::query::dav::shared_folder::own_name;
 use crate::query::{comment, grant, guest};
 
@@ -84,6 +85,9 @@ pub(super) fn of(
     if notice.author == Some(viewer.user()) || notice.at.after(NOTICE_LIFETIME) <= viewer.now() {
         return Ok(None);
     }
+    if matches!(notice.kind, NoticeKind::KeptBack { .. }) {
+        return of_kept_back(tables, viewer, number, notice, changes_max);
+    }
     let author = notice.author.map(|user| table::get::<Users>(tables, &(tenant, user)));
     let author = author.transpose()?.flatten();
     if author.as_ref().is_some_and(|user| user.status == UserStatus::Deleted) {
@@ -125,6 +129,56 @@ pub(super) fn of(
         _ => false,
     };
     Ok(is_shown.then_some(view))
+}
+
+/// The first item that is still kept back becomes the target, and the others are listed.
+fn of_kept_back(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    number: u64,
+    notice: &Notice,
+    changes_max: usize,
+) -> Result<Option<NoticeView>, TableError> {
+    let NoticeKind::KeptBack { connector, reason, items, has_more } = &notice.kind else {
+        return Ok(None);
+    };
+    let (tenant, mut has_more, mut waiting) = (viewer.tenant(), *has_more, Vec::new());
+    for &item in items {
+        let row = kept_back::find(tables, (tenant, *connector), item)?;
+        if row.is_some_and(|row| row.reason == *reason)
+            && let Some(chain) = Chain::of(tables, tenant, item)?
+            && !chain.is_trashed()
+            && viewer.mask(tables, &chain)?.contains(Permission::Read)
+        {
+            if waiting.len() > changes_max {
+                has_more = true;
+                break;
+            }
+            waiting.push(ChangeView {
+                target: Target::Item(item),
+                kind: ChangeKind::Updated,
+                name: shown_name(tables, viewer, &chain)?,
+                author: None,
+                sender: None,
+                is_available: true,
+            });
+        }
+    }
+    let mut waiting = waiting.into_iter();
+    let (connector, reason) = (*connector, *reason);
+    Ok(waiting.next().map(|first| NoticeView {
+        number,
+        at: notice.at,
+        is_read: false,
+        target: first.target,
+        kind: NoticeKind::KeptBack { connector, reason, items: Vec::new(), has_more },
+        name: Some(first.name),
+        author: None,
+        text: None,
+        can_edit: false,
+        changes: waiting.collect(),
+        web_path: web_path(first.target),
+    }))
 }
 
 /// Completes the view of a notice from a user. Returns whether the notice still applies.
