@@ -200,6 +200,70 @@ fn the_page_on_tokens_works() {
     );
 }
 
+/// Runs the scenarios of `check_runbooks.py`, whose nodes have a settings file and TLS.
+mod runbooks {
+    use std::process::Command;
+
+    use tests::{Ran, binary};
+
+    fn follow(scenario: &str) {
+        let script = concat!(env!("CARGO_MANIFEST_DIR"), "/programs/check_runbooks.py");
+        let binaries = binary("scaidrived").parent().expect("it is in a folder").to_owned();
+        let ran = Ran::of(Command::new("python3").args(["-B", script]).arg(binaries).arg(scenario));
+        assert_eq!(ran.code, Some(0), "{}{}", ran.output, ran.errors);
+    }
+
+    #[test]
+    fn nodes_are_restarted_replaced_and_decommissioned() {
+        follow("nodes");
+    }
+
+    #[test]
+    fn a_lost_quorum_is_recovered() {
+        follow("quorum");
+    }
+
+    #[test]
+    fn a_backup_is_tested_and_restored() {
+        follow("restore");
+    }
+
+    #[test]
+    fn lost_files_a_rollback_and_a_damaged_log_are_repaired() {
+        follow("damage");
+    }
+
+    #[test]
+    fn a_jump_of_the_clock_is_reset_or_confirmed() {
+        follow("clock");
+    }
+
+    #[test]
+    fn encryption_takes_a_prepared_key_and_outlasts_a_missing_one() {
+        follow("keys");
+    }
+
+    #[test]
+    fn a_drive_is_added_and_moved_and_a_first_one_is_lost() {
+        follow("drives");
+    }
+
+    #[test]
+    fn the_first_zone_lowers_no_tolerance() {
+        follow("first_zone");
+    }
+
+    #[test]
+    fn swapped_drives_are_named_and_replace_none() {
+        follow("swapped_drives");
+    }
+
+    #[test]
+    fn the_start_of_one_node_raises_no_false_alarm() {
+        follow("restarts");
+    }
+}
+
 #[test]
 fn a_stale_command_is_detected() {
     let markdown = "## A\n```sh\nscaidrive --version\n```\n```text\nexit 0\n```\n\

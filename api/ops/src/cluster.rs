@@ -18,6 +18,8 @@ use crate::reencode;
 
 const VOTER_REMOVAL_TIMEOUT: Duration = Duration::from_secs(20);
 const VOTER_REMOVAL_POLL: Duration = Duration::from_millis(50);
+const CA_TIMEOUT: Duration = Duration::from_secs(10);
+const CA_POLL: Duration = Duration::from_millis(100);
 
 #[derive(Clone, Copy)]
 pub struct ClusterOps<'a> {
@@ -48,12 +50,23 @@ impl ClusterOps<'_> {
         let add = command::cluster::AddJoinToken { secret, seconds, uses };
         let mut ca_suffix = String::new();
         if self.ops.world.net().credentials().is_some() {
-            let read = |tables: &dyn Reader| table::get::<Authorities>(tables, &());
-            let ca = self.ops.read_linearizable(read).await?.ok_or(OpError::unavailable())?;
-            ca_suffix = format!(".{}", sha256(&ca.certificate));
+            ca_suffix = format!(".{}", Box::pin(self.ca_fingerprint()).await?);
         }
         self.ops.propose_as(authority, add).await?;
         Ok(token + &ca_suffix)
+    }
+
+    /// Waits for the CA, which the leader of a restored cluster creates just after its start.
+    async fn ca_fingerprint(self) -> Result<Sha256, OpError> {
+        let (world, started) = (&self.ops.world, self.ops.world.now());
+        while world.now().since(started) < CA_TIMEOUT {
+            let read = |tables: &dyn Reader| table::get::<Authorities>(tables, &());
+            if let Some(ca) = self.ops.read_linearizable(read).await? {
+                return Ok(sha256(&ca.certificate));
+            }
+            world.sleep(CA_POLL).await;
+        }
+        Err(OpError::unavailable())
     }
 
     /// With an idempotency key the secret is derived, so that a retry can reproduce it. Otherwise

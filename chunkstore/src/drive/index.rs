@@ -131,19 +131,31 @@ impl Index {
                 self.live.insert(entry.shard_id, slot);
                 self.count(slot, true);
             }
-            // The shard may not be indexed yet: compaction can have moved it to a later pack.
-            RecordKind::Marker(Marker::Trash(at)) => {
-                self.untrash(entry.shard_id);
-                self.trashed.insert(entry.shard_id, at);
-                self.trash_by_time.insert((at, entry.shard_id));
-            }
-            RecordKind::Marker(Marker::Restore) => self.untrash(entry.shard_id),
-            RecordKind::Marker(Marker::Tombstone) => {
-                self.mark_dead(entry.shard_id);
-                self.untrash(entry.shard_id);
-            }
+            RecordKind::Marker(marker) => self.apply_marker(entry.shard_id, marker),
         }
         self.trashed_bytes += self.trashed_len(entry.shard_id);
+    }
+
+    /// Applies a marker that is in no pack, so that it lasts only until the drive is closed.
+    pub(crate) fn apply_unrecorded(&mut self, shard_id: ShardId, marker: Marker) {
+        if self.get(shard_id).is_some() {
+            self.trashed_bytes -= self.trashed_len(shard_id);
+            self.apply_marker(shard_id, marker);
+            self.trashed_bytes += self.trashed_len(shard_id);
+        }
+    }
+
+    fn apply_marker(&mut self, shard_id: ShardId, marker: Marker) {
+        self.untrash(shard_id);
+        match marker {
+            // The shard may not be indexed yet: compaction can have moved it to a later pack.
+            Marker::Trash(at) => {
+                self.trashed.insert(shard_id, at);
+                self.trash_by_time.insert((at, shard_id));
+            }
+            Marker::Restore => {}
+            Marker::Tombstone => self.mark_dead(shard_id),
+        }
     }
 
     fn trashed_len(&self, shard_id: ShardId) -> u64 {

@@ -339,6 +339,11 @@ impl Drive {
         self.append(&markers, true)
     }
 
+    /// Applies a marker to the index alone, without I/O.
+    pub(crate) fn mark_in_memory(&self, shard_id: ShardId, marker: Marker) {
+        lock(&self.index).apply_unrecorded(shard_id, marker);
+    }
+
     /// Returns the `count` shards whose ids follow `after`, sorted by position on the drive.
     pub(crate) fn page(&self, after: Option<ShardId>, count: usize) -> Vec<LocalShard> {
         let index = lock(&self.index);

@@ -241,8 +241,29 @@ impl Inner {
         marker: Marker,
     ) -> Result<(), DeleteError> {
         // A drive that fails or hangs keeps no other from deleting.
-        let markers = self.drives.iter().map(|drive| write_markers(drive, &keys, marker));
+        let markers = self.drives.iter().map(|drive| self.mark_on_drive(drive, &keys, marker));
         join_all(markers).await.into_iter().collect()
+    }
+
+    /// A drained drive may never accept a write again, so it must not hold up the deletion. Its
+    /// shards still leave the index, or repair would rebuild deleted chunks from them. After a
+    /// restart they are orphans.
+    async fn mark_on_drive(
+        &self,
+        drive: &Arc<Drive>,
+        keys: &[ChunkKey],
+        marker: Marker,
+    ) -> Result<(), DeleteError> {
+        match write_markers(drive, keys, marker).await {
+            Err(error) if !self.layout().is_active(drive.id) => {
+                tracing::debug!(drive = %drive.id, %error, "a drained drive keeps deleted shards");
+                for shard in keys.iter().flat_map(|key| drive.find(key)) {
+                    drive.mark_in_memory(shard.shard_id, marker);
+                }
+                Ok(())
+            }
+            result => result,
+        }
     }
 
     fn trashed_keys(&self, times: &RangeInclusive<Timestamp>, limit: usize) -> Vec<ChunkKey> {
@@ -257,7 +278,12 @@ impl Inner {
                     Err(ReadError::Io(_))
                         if !drive.with_index(|index| index.is_corrupt(shard_id)) => {}
                     // Without a header, the caller could never ask to purge it.
-                    Err(_) => drop(drive.append_markers(&[shard_id], Marker::Tombstone)),
+                    Err(_) => {
+                        let written = drive.append_markers(&[shard_id], Marker::Tombstone);
+                        if written.is_err() && !self.layout().is_active(drive.id) {
+                            drive.mark_in_memory(shard_id, Marker::Tombstone);
+                        }
+                    }
                 }
             }
         }

@@ -278,6 +278,24 @@ fn a_staged_zone_lowers_no_tolerance() {
 }
 
 #[test]
+fn missing_packs_raise_an_alarm_only_on_more_nodes_than_the_parity() {
+    for (damaged, files) in [
+        (&[2][..], "the check has not finished."),
+        (&[2, 3], "Some files may be unreadable."),
+        (&[], "Some files may be unreadable."),
+    ] {
+        let message = "a pack file is missing, and the repair scan has not finished";
+        let problem =
+            |node: &u64| json!({"kind": "redundancy_reduced", "node": node, "message": message});
+        let mut document = cluster(3, "2+1");
+        document["reported_problems"] = damaged.iter().map(problem).collect();
+        document["cluster"]["is_content_check_pending"] = json!(true);
+        let health = assess(&parse(document).expect("a complete status"), "");
+        assert!(health.summary.ends_with(files), "{damaged:?}: {}", health.summary);
+    }
+}
+
+#[test]
 fn a_check_of_no_more_nodes_than_the_parity_raises_no_alarm() {
     let recounting = json!({"tolerance_limit": null, "is_counted": false});
     let counted = json!({"tolerance_limit": null, "is_counted": true});

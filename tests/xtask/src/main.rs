@@ -79,6 +79,7 @@ usage: cargo xtask TASK
   active-directory [--binaries DIR]
                             check the directory sync against a Samba domain; needs root
   drives [--binaries DIR]   scale a cluster on drives that fill up, hang and vanish; needs root
+  drains [--binaries DIR]   drain a full, a read-only and a dead drive, and replace one; needs root
   s3 [--binaries DIR]       check backups against Garage and MinIO, with outages
   opensearch [--binaries DIR]
                             check audit forwarding against OpenSearch
@@ -142,8 +143,8 @@ fn main() -> ExitCode {
             Project::find().and_then(|project| active_directory::check(&project, rest))
         }
         Some(
-            task @ ("s3" | "drives" | "opensearch" | "llama" | "limits" | "389" | "canaille"
-            | "nextcloud" | "nautilus" | "wheel"),
+            task @ ("s3" | "drives" | "drains" | "opensearch" | "llama" | "limits" | "389"
+            | "canaille" | "nextcloud" | "nautilus" | "wheel"),
         ) => Project::find().and_then(|project| programs::check(&project, task, rest)),
         Some("tree") => Project::find().and_then(|project| programs::check_tree(&project, rest)),
         Some("firefox") => Project::find().and_then(|project| firefox::check(&project, rest)),

@@ -9,7 +9,7 @@ mod steps;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use api_ops::problems::{ProblemKind, Severity};
+use api_ops::problems::{ProblemKind, Severity, UNCOUNTED_PACK};
 use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
 pub use api_types::v1::console::{HealthProblem, HealthReport};
 
@@ -228,7 +228,11 @@ fn awaits_only_checks(cluster: &ClusterLine, problems: &[HealthProblem]) -> bool
     let missing = cluster.storage.drives.iter().filter(|drive| drive.state == "missing");
     let unavailable = absent.chain(missing.map(|drive| drive.node_id)).map(Some);
     // `None` stands for the check of the entire cluster, which follows a sign of loss.
-    let affected: BTreeSet<_> = unchecked.map(|problem| problem.node).chain(unavailable).collect();
+    let mut affected: BTreeSet<_> = unchecked.map(|it| it.node).chain(unavailable).collect();
+    for problem in problems.iter().filter(|problem| problem.message.ends_with(UNCOUNTED_PACK)) {
+        affected.remove(&None);
+        affected.insert(problem.node);
+    }
     // A node that has just started has counted shards before it could reach its peers.
     let is_recounting = |it: PlacementLine| !it.is_counted && !nodes(cluster).any(is_absent_holder);
     cluster.nodes.len() > 1
@@ -370,15 +374,23 @@ impl Findings<'_> {
 
     fn add_drives(&mut self, cluster: &ClusterLine) {
         for drive in &cluster.storage.drives {
+            let (node, path) = (drive.node_id, drive.path.as_deref().unwrap_or_default());
             let kind = match drive.state.as_str() {
                 "full" if drive.usage == "active" => ProblemKind::DriveFull,
+                // A problem would hold up the restart that removes the drive.
+                "failing" if drive.usage == "drained" => {
+                    self.steps.push(format!(
+                        "The failing drive {path} is drained. Remove it from the data directories \
+                         of node {node}, and restart that node."
+                    ));
+                    continue;
+                }
                 "failing" => ProblemKind::DriveFailing,
                 "hung" => ProblemKind::DriveHung,
                 // Its node reports the drive itself. This is for the shards that it still holds.
                 "missing" if drive.usage == "active" => ProblemKind::RedundancyReduced,
                 _ => continue,
             };
-            let (node, path) = (drive.node_id, drive.path.as_deref().unwrap_or_default());
             self.add(kind, Some(node), format!("node {node}: the drive {path} is {}", drive.state));
         }
         let limit = cluster.placement.and_then(|placement| placement.tolerance_limit);

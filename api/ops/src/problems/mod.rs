@@ -22,6 +22,9 @@ use crate::call::Ops;
 use crate::error::OpError;
 use crate::loops;
 
+/// The message of a node whose missing pack file has started a check of all content.
+pub const UNCOUNTED_PACK: &str = "a pack file is missing, and the repair scan has not finished";
+
 const REPORT_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Problems of one kind that the metadata, or one node, contributes to the list.
 const PER_KIND_MAX: usize = 20;
@@ -191,8 +194,7 @@ impl<'a> ProblemOps<'a> {
             found.push(Problem::new(ProblemKind::RedundancyReduced, message));
         }
         if crate::lost::check::has_uncounted_pack(self.ops) {
-            let message = "a pack file is missing, and the repair scan has not finished";
-            found.push(Problem::new(ProblemKind::RedundancyReduced, message));
+            found.push(Problem::new(ProblemKind::RedundancyReduced, UNCOUNTED_PACK));
         }
         if crate::lost::check::has_unchecked_drive_loss(self.ops) {
             let message = "a drive is missing or was replaced, and content is still being checked";

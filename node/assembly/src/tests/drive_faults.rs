@@ -31,7 +31,7 @@ fn a_full_a_read_only_and_a_dead_drive_can_be_drained() {
     let dead = DiskFaults { read_error: 1.0, sync_error: true, ..unwritable(ErrorKind::Other) };
     for faults in [full, unwritable(ErrorKind::ReadOnlyFilesystem), dead] {
         run(61, async |sim| {
-            let (mut cluster, files) = Cluster::filled(&sim, 3, &FOLDERS).await;
+            let (mut cluster, mut files) = Cluster::filled(&sim, 3, &FOLDERS).await;
             let drive = cluster.node(2).1.ops().store().drive_reports().remove(1);
             assert!(drive.live_bytes > 0);
             sim.set_disk_faults_below(NodeId(2), Path::new("/x"), faults).unwrap();
@@ -39,6 +39,14 @@ fn a_full_a_read_only_and_a_dead_drive_can_be_drained() {
             cluster.fetch(1, "POST", "/cluster/layout/apply", &change).await;
             cluster.until("/cluster/drives", r#""usage":"drained""#).await;
             cluster.until("/cluster/health", r#""tolerated_node_failures":1"#).await;
+            let deleted = files.pop().unwrap();
+            let live_bytes = || cluster.node(2).1.ops().store().drive_reports()[0].live_bytes;
+            let before = live_bytes();
+            cluster.fetch(1, "DELETE", &format!("/files/{deleted}?permanent=true"), "").await;
+            sim.sleep(Duration::from_secs(60)).await;
+            cluster.until("/cluster/gc", r#""reaped_chunks":0"#).await;
+            assert!(live_bytes() < before);
+            cluster.until("/cluster/health", r#""is_settled":true"#).await;
             cluster.restart_on(2, &["/data"]).await.unwrap();
             cluster.crash(3);
             cluster.assert_readable(&files).await;
@@ -166,4 +174,26 @@ fn a_replaced_drive_and_a_first_zone_raise_no_false_alarm() {
         assert!(health.contains(r#""tolerated_node_failures":1"#), "{health}");
         assert!(health.contains("First set `zone`"), "{health}");
     });
+}
+
+/// A node that was away for 20 seconds is out, so the others have begun to rebuild its shards.
+#[test]
+fn the_start_of_one_node_raises_no_false_alarm() {
+    for (nodes, seconds) in [(3, 0), (3, 8), (3, 22), (5, 0), (5, 8), (5, 30)] {
+        run(67, async |sim| {
+            let (mut cluster, files) = Cluster::filled(&sim, nodes, &FOLDERS).await;
+            let share = cluster.share_of(&files[0]).await;
+            cluster.crash(3);
+            if seconds > 0 {
+                cluster.upload(1, &share, "meanwhile", &noise(200_000, 9)).await;
+                sim.sleep(Duration::from_secs(seconds)).await;
+            }
+            cluster.restart_on(3, &FOLDERS).await.unwrap();
+            for number in [3, 1, 2].repeat(20) {
+                let health = cluster.fetch(number, "GET", "/cluster/health", "").await;
+                assert!(!health.contains("may be unreadable"), "{nodes}, {seconds}: {health}");
+                sim.sleep(Duration::from_millis(100)).await;
+            }
+        });
+    }
 }
