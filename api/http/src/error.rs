@@ -489,6 +489,11 @@ const fn code_and_message(refusal: &Refusal) -> (ErrorCode, &'static str) {
              ones from the file server or SharePoint. Copy the item, and delete the original once \
              the copy has synced.",
         ),
+        Refusal::DeletionMirrored => (
+            Code::PermissionDenied,
+            "The permissions from the file server do not let you delete or move this here. Do it \
+             on the file server, or ask its administrator.",
+        ),
         Refusal::MoveOutOfShare => (
             Code::PermissionDenied,
             "This item was shared with you, and moving it to another share would take it from its \

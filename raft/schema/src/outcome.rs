@@ -372,6 +372,9 @@ pub enum Refusal {
     SourceInactive,
     #[error("the upload would fit the quota without the user's {uploads} open uploads")]
     QuotaReserved { level: QuotaLevel, filled: Option<QuotaUsage>, uploads: u32, bytes: u64 },
+    /// Needs feature level 6.
+    #[error("the permissions that a connector imports do not allow deleting or moving it")]
+    DeletionMirrored,
 }
 
 /// Given only to callers who may know it, because it can reveal what other users store.

@@ -6,6 +6,7 @@ mod links;
 mod random;
 mod share_acl;
 mod unix;
+mod walk;
 
 use std::collections::BTreeMap;
 
@@ -154,6 +155,13 @@ impl Site {
                 request.bearer_auth(&self.tokens[user]).send().await.expect("a response");
             (response.status().as_u16(), response.text().await.expect("a body"))
         })
+    }
+
+    /// Returns the status and the body of the response to a user's request.
+    fn send_as(&self, user: usize, method: &str, path: &str, body: Value) -> (u16, Value) {
+        let api = tests::Api::new(&self.admin.url, &self.tokens[user], tests::TIMEOUT);
+        let body = Some(body).filter(|body| !body.is_null());
+        self.admin.runtime.block_on(api.send(method, path, "", body)).expect("a response")
     }
 
     fn downloads(&self, user: usize, file: &Value) -> bool {

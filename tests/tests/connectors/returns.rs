@@ -25,7 +25,7 @@ const ITEMS: [(&str, u32, bool); 10] = [
 ];
 
 /// Returns a time on the node's clock that is before all later changes.
-fn moment(admin: &Admin) -> String {
+pub(super) fn moment(admin: &Admin) -> String {
     let now = || {
         let group = admin.call(201, "POST", "/admin/groups", json!({ "name": "Clock" }));
         admin.try_call("DELETE", &format!("/admin/groups/{}", text(&group["id"])), Value::Null);

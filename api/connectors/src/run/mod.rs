@@ -21,6 +21,7 @@ mod pull;
 mod push;
 mod readers;
 mod records;
+mod refusals;
 mod review;
 mod rollback;
 mod saves;
@@ -193,6 +194,7 @@ impl Run {
                     it, change target_path, or delete the connector.";
         let mut target = read.await?.ok_or_else(|| Stop::Failed(gone.to_owned()))?;
         self.load_rollback(&mut target);
+        Box::pin(self.note_restored(&mut target)).await?;
         if self.planner.mode != RunMode::DryRun {
             lock(&self.connectors.0.feed_positions).insert(self.view.id, target.feed_position);
         }

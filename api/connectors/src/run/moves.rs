@@ -83,7 +83,7 @@ impl Pass<'_> {
                 self.note_folder(path, item);
             }
             Step::MoveLocal { from, to, id, .. } => {
-                self.rename_at_source(from, to).await?;
+                Box::pin(self.move_at_source(parse_id(id), from, to)).await?;
                 if let Some(item) = parse_id(id) {
                     let change =
                         ConnectorChange { counts: MOVED, ..ChangeAction::Keep(item).into() };
@@ -117,7 +117,29 @@ impl Pass<'_> {
         Ok(())
     }
 
-    async fn commit_one(&self, change: ConnectorChange) -> Result<ItemId, Failure> {
+    async fn move_at_source(
+        &self,
+        item: Option<ItemId>,
+        from: &str,
+        to: &str,
+    ) -> Result<(), Failure> {
+        let (entry, target) = (self.entry(from)?, self.source_path(to)?);
+        match (self.run.source.rename(&entry, &target).await, item) {
+            (Ok(renamed), _) => lock(&self.run.tree).rename(from, to, renamed),
+            (Err(error), Some(item)) if self.is_refusal(&error) => {
+                return Err(Failure::Path(self.undo_move(item, from, error).await?));
+            }
+            (Err(error), _) => return Err(error.into()),
+        }
+        if let Some(permissions) = self.run.permissions.as_ref()
+            && split(from).0 != split(to).0
+        {
+            permissions.note_moved(to, entry.kind);
+        }
+        Ok(())
+    }
+
+    pub(super) async fn commit_one(&self, change: ConnectorChange) -> Result<ItemId, Failure> {
         let result = self.run.session.apply(vec![change.into()]).await?.pop();
         Ok(result.ok_or(OpError::Unknown)?.map_err(OpError::from)?.item)
     }

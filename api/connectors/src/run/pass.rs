@@ -254,6 +254,9 @@ impl<'a> Pass<'a> {
                 lock(&self.run.tree).excluded.insert(inside(path).start);
                 return Ok(self.snapshot.is_replaced_by_file(path));
             }
+            Err(error) if self.is_refusal(&error) => {
+                return Box::pin(self.undo_deletion(path, error)).await.map(|()| false);
+            }
             Err(error) => return Err(error.into()),
         }
         Ok(true)

@@ -6,7 +6,9 @@
 mod audience;
 mod authors;
 mod closing;
+mod deleters;
 mod publishing;
+mod restored;
 mod stored;
 mod traversal;
 
@@ -62,6 +64,8 @@ struct State {
     gates: BTreeMap<String, Arc<Gate>>,
     /// By folder, the ACL that its gate was made from.
     folder_acls: BTreeMap<String, Acl<Trustee>>,
+    /// By the ACL of a Unix folder, the users who may write it.
+    writers: BTreeMap<Acl<Trustee>, Arc<Gate>>,
     /// The items whose ACL this run has replaced.
     replaced: BTreeSet<ItemId>,
     principals: BTreeMap<String, SourcePrincipal>,
@@ -77,6 +81,13 @@ impl Permissions {
 
     pub(super) fn read_all(&self) {
         lock(&self.state).is_complete = true;
+    }
+
+    /// Has the next pass check an item that was moved. Other users may reach a folder's contents.
+    pub(super) fn note_moved(&self, path: &str, kind: EntryKind) {
+        let mut state = lock(&self.state);
+        state.touch(path);
+        state.is_complete |= kind == EntryKind::Folder;
     }
 
     /// Moves change what paths mean, and what items inherit.

@@ -65,7 +65,7 @@ pub(super) struct Snapshot {
     /// By earlier passes and runs. In a run that confirms deletions, only by that run.
     recently_deleted: DeletedFiles,
     /// The files that a retention policy has deleted.
-    expired: BTreeSet<ItemId>,
+    pub(super) expired: BTreeSet<ItemId>,
     /// Whether the cluster's feature level has the rules for authors.
     pub(super) has_authors: bool,
 }

@@ -67,7 +67,7 @@ pub(super) async fn after_deletion(
         (Some(ItemId::Folder(folder)), Ok(())) => {
             request.files().undo_emptying_after_refusal(folder).await
         }
-        (Some(_), Err(OpError::Refused(Refusal::PermissionDenied))) => {
+        (Some(_), Err(OpError::Refused(Refusal::PermissionDenied | Refusal::DeletionMirrored))) => {
             request.files().note_refused_deletion().await
         }
         _ => Ok(()),

@@ -30,6 +30,7 @@ pub(super) fn of_refusal(refusal: &Refusal) -> Reason {
         Refusal::PermissionsMirrored
         | Refusal::RestrictionAboveMirror
         | Refusal::MoveChangesMirroredPermissions => reason::PERMISSIONS_MIRRORED,
+        Refusal::DeletionMirrored => reason::DELETE_AT_SOURCE,
         Refusal::MoveOutOfShare => reason::MOVE_OUT_OF_SHARE,
         Refusal::Suspended => reason::ACCOUNT_SUSPENDED,
         Refusal::SourceInactive => reason::SOURCE_INACTIVE,

@@ -55,6 +55,7 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
             has_more_changes = has_more;
             NoticeType::Changed
         }
+        NoticeKind::Undone { .. } => NoticeType::Changed,
         NoticeKind::KeptBack { reason, has_more, .. } => {
             (kept_back, has_more_changes) = (Some(reason), has_more);
             NoticeType::Changed

@@ -134,6 +134,9 @@ fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) ->
             let detail = describe_kept_back(language, *reason).to_owned();
             (language.tr("{item} was not copied to the connected server"), detail, open)
         }
+        NoticeKind::Undone { .. } => {
+            (language.tr("The connected server refused your change to {item}"), String::new(), open)
+        }
         NoticeKind::AccessDeclined => {
             let next = language.tr("View request");
             (language.tr("Your request for access was declined"), String::new(), next)

@@ -41,6 +41,8 @@ pub const IN_TRASH: &str = "in_trash";
 pub const ACCESS_DENIED: &str = "access_denied";
 /// A connector imports the permissions, so no role can change them.
 pub const PERMISSIONS_MIRRORED: &str = "permissions_mirrored";
+/// The permissions that a connector imports do not allow the deletion or move. Its source may.
+pub const DELETE_AT_SOURCE: &str = "delete_at_source";
 /// A shared item cannot leave its owner's share.
 pub const MOVE_OUT_OF_SHARE: &str = "move_out_of_share";
 /// The account is suspended.

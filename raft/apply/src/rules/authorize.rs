@@ -45,7 +45,7 @@ pub(crate) fn require_verdict(
     }
     if !verdict.mask().contains(permission) {
         return Err(match (verdict.uncapped().contains(permission), permission) {
-            (false, _) => Refusal::PermissionDenied,
+            (false, _) => crate::rules::permission::mirrored::denial(txn, chain, permission)?,
             (true, _) if txn.user().is_err() => Refusal::PermissionDenied,
             (true, _) if txn.viewer()?.limit_lacks(permission) => Refusal::TokenLimited,
             (true, Permission::Read) => Refusal::ScopeMissing(Scope::FilesRead),

@@ -77,6 +77,9 @@ commands! {
             run: RunLease, items: Vec<ItemId>, reason: Option<KeptBackReason>,
             author: Option<UserId>
         } -> (), feature_level 6, by Node, escalates_to Nothing, tenant_alive ViaRows;
+        /// Notifies a user that the source has refused their deletion or move, with its answer.
+        ReportRefusal { run: RunLease, user: UserId, target: Target, answer: String } -> (),
+            feature_level 6, by Node, escalates_to Nothing, tenant_alive ViaRows;
         /// Lets the next run publish up to [`CHANGES_MAX`] items that are kept back.
         ReleaseKeptBack { id: ConnectorId, items: Vec<ItemId> } -> (), feature_level 6, by User,
             escalates_to Nothing, tenant_alive ViaCaller, guests IfPermitted, scoped_tokens Refused;

@@ -120,14 +120,20 @@ pub enum NoticeKind {
         items: Vec<ItemId>,
         has_more: bool,
     },
+    /// A connector has undone the recipient's deletion or move, which its source refused. Needs
+    /// `feature::MIRRORED_MOVES`.
+    Undone {
+        answer: String,
+    },
 }
 
 impl NoticeKind {
     pub const fn category(&self) -> NoticeCategory {
         match self {
-            Self::Shared { .. } | Self::Undelivered { .. } | Self::KeptBack { .. } => {
-                NoticeCategory::Shares
-            }
+            Self::Shared { .. }
+            | Self::Undelivered { .. }
+            | Self::KeptBack { .. }
+            | Self::Undone { .. } => NoticeCategory::Shares,
             Self::AccessRequested { .. } | Self::AccessDeclined => NoticeCategory::Requests,
             Self::Mentioned { .. } => NoticeCategory::Mentions,
             Self::Replied { .. } => NoticeCategory::Replies,

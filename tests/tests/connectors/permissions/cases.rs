@@ -79,6 +79,59 @@ fn held_deletions_are_closed_and_only_open_files_are_copied_back() {
 }
 
 #[test]
+fn a_moved_item_keeps_its_permissions_before_and_after_the_run() {
+    let samba = server_with(&["common", "hr", "common/a.txt"]);
+    let owner = samba.user(Samba::ADMIN);
+    owner.set_acl("base/hr", true, &[Ace::allow("alice", Ace::MODIFY, Ace::BOTH)]).unwrap();
+    owner.create_folder("base/hr/old").unwrap();
+    for path in ["base/hr/pay.txt", "base/hr/old/pay.txt"] {
+        owner.write(path, b"pay").unwrap();
+    }
+    let site = Site::new(samba, json!({ "base_path": "base" }));
+    site.sync();
+    site.admin.write(&site.connector, "hr/new.txt", "new");
+    assert_run(&site.sync(), "succeeded", &[("pushed", 1)]);
+    let items = site.items();
+    let files = ["hr/pay.txt", "hr/old/pay.txt", "hr/new.txt", "common/a.txt"];
+    let reads = |user| files.map(|path| site.downloads(user, &items[path]));
+    for path in ["hr/pay.txt", "hr/old", "hr/new.txt", "common/a.txt"] {
+        let to = if path.starts_with("hr") { "common" } else { "hr" };
+        let route = format!("{}/move", route_of(&items[path]));
+        site.admin.call(200, "POST", &route, json!({ "target_folder_id": items[to]["id"] }));
+    }
+    assert_eq!([reads(0), reads(BOB)], [[true; 4], [false, false, false, true]]);
+    assert_run(&site.sync(), "succeeded", &[("moved", 4)]);
+    assert_eq!([reads(0), reads(BOB)], [[true; 4], [false; 4]]);
+    assert!(!site.samba.user("bob").can_read("base/common/pay.txt"));
+}
+
+/// C8
+#[test]
+fn a_restored_file_without_inheritance_returns_if_it_names_its_folders_readers() {
+    let files = ["eng/open.txt", "eng/alice.txt", "mixed/open.txt"];
+    let samba = server_with(&[&["eng", "mixed", "a"], &files[..]].concat());
+    let owner = samba.user(Samba::ADMIN);
+    (0..10).for_each(|number| owner.write(&format!("base/a/{number}"), b"stays").unwrap());
+    let passed_on = |who| Ace::allow(who, Ace::MODIFY, Ace::BOTH);
+    owner.set_acl("base/eng", true, &[passed_on("eng")]).unwrap();
+    owner.set_acl("base/mixed", true, &[passed_on("eng"), passed_on(super::UNKNOWN_SID)]).unwrap();
+    for (path, who) in files.into_iter().zip(["eng", "alice", "eng"]) {
+        owner.set_acl(&format!("base/{path}"), true, &[Ace::allow(who, Ace::READ, 0)]).unwrap();
+    }
+    let site = Site::new(samba, json!({ "base_path": "base" }));
+    site.sync();
+    let routes = files.map(|path| site.admin.route(&site.connector, path));
+    routes.iter().for_each(|route| drop(site.admin.call(204, "DELETE", route, Value::Null)));
+    assert_run(&site.sync(), "succeeded", &[("deleted", 3)]);
+    for route in &routes {
+        site.admin.call(200, "PATCH", route, json!({ "is_deleted": false }));
+    }
+    let run = site.sync();
+    assert_run(&run, "partial", &[("pushed", 1)]);
+    files[1..].iter().for_each(|path| assert_error(&run, path, "kept back"));
+}
+
+#[test]
 fn a_change_that_a_run_would_undo_is_refused() {
     let samba = server_with(&["common", "other", "hr", "common/a.txt"]);
     let owner = samba.user(Samba::ADMIN);
@@ -98,6 +151,8 @@ fn a_change_that_a_run_would_undo_is_refused() {
     }
     let hr = acl_route(&route_of(&items["in/hr"]));
     check(403, "PUT", format!("{hr}/inheritance"), json!({ "inherit_from_parent": true }));
+    // An import would not carry a move out on the server.
+    admin.change(connector, json!({ "sync_direction": "smb_to_scaidrive" }));
     for (status, path, to) in [
         (403, "in/hr/pay.txt", "in/common"),
         (403, "in/common", "in/hr"),
@@ -109,6 +164,7 @@ fn a_change_that_a_run_would_undo_is_refused() {
         let target = json!({ "target_folder_id": items[to]["id"] });
         check(status, "POST", format!("{}/move", route_of(&items[path])), target);
     }
+    admin.change(connector, json!({ "sync_direction": "bidirectional" }));
     assert_run(&site.sync(), "succeeded", &[("moved", 1)]);
 
     // Without the import, a restriction holds, and later content stays here.

@@ -14,10 +14,10 @@ use tests_remote::{Ace, Samba, SmbUser};
 use super::{Site, acl_route, deny_read, pick, random_acl};
 use crate::connectors::{list, local_tree, route_of, size, text};
 
-const BASE: &str = "outer/base";
+pub(super) const BASE: &str = "outer/base";
 
 /// Pairs of a user's number and a path that the user can read.
-type Reads = BTreeSet<(usize, String)>;
+pub(super) type Reads = BTreeSet<(usize, String)>;
 
 struct Forest {
     site: Site,
@@ -30,8 +30,32 @@ struct Forest {
     counts: BTreeMap<&'static str, usize>,
 }
 
-fn at_source(path: &str) -> String {
+pub(super) fn at_source(path: &str) -> String {
     format!("{BASE}/{path}")
+}
+
+/// Downloads every file below the base folder with `smbclient`, as each user.
+pub(super) fn reads_there(samba: &Samba) -> Reads {
+    let tree = local_tree(&samba.path().join(BASE));
+    let paths: Vec<&String> = tree.keys().filter(|path| path.ends_with(".txt")).collect();
+    let gets = paths.iter().enumerate().map(|(at, path)| format!("get \"{BASE}/{path}\" {at}\n"));
+    let (script, mut reads) = (gets.collect::<String>(), Reads::new());
+    for (user, name) in Samba::USERS.iter().enumerate() {
+        let folder = tempfile::tempdir().expect("a folder");
+        fs::write(folder.path().join("script"), &script).expect("a file");
+        let mut client = Command::new("smbclient");
+        client.arg(format!("//127.0.0.1/{}", Samba::SHARE)).current_dir(folder.path());
+        client.args(["-p", &samba.port().to_string()]);
+        client.args(["-U", &format!("{name}%{}", Samba::PASSWORD)]);
+        client.stdin(fs::File::open(folder.path().join("script")).expect("the script"));
+        let output = client.output().expect("smbclient is installed").stdout;
+        let (output, before) = (String::from_utf8_lossy(&output), reads.len());
+        let got = (0..paths.len()).filter(|at| folder.path().join(at.to_string()).exists());
+        reads.extend(got.map(|at| (user, paths[at].clone())));
+        let refused = output.matches("NT_STATUS_ACCESS_DENIED").count();
+        assert_eq!(reads.len() - before + refused, paths.len(), "{output}");
+    }
+    reads
 }
 
 impl Forest {
@@ -86,37 +110,13 @@ impl Forest {
         self.folders.push(path);
     }
 
-    fn reads_there(&self) -> Reads {
-        let samba = &self.site.samba;
-        let tree = local_tree(&samba.path().join(BASE));
-        let paths: Vec<&String> = tree.keys().filter(|path| path.ends_with(".txt")).collect();
-        let gets = paths.iter().enumerate().map(|(at, path)| format!("get {BASE}/{path} {at}\n"));
-        let (script, mut reads) = (gets.collect::<String>(), Reads::new());
-        for (user, name) in Samba::USERS.iter().enumerate() {
-            let folder = tempfile::tempdir().expect("a folder");
-            fs::write(folder.path().join("script"), &script).expect("a file");
-            let mut client = Command::new("smbclient");
-            client.arg(format!("//127.0.0.1/{}", Samba::SHARE)).current_dir(folder.path());
-            client.args(["-p", &samba.port().to_string()]);
-            client.args(["-U", &format!("{name}%{}", Samba::PASSWORD)]);
-            client.stdin(fs::File::open(folder.path().join("script")).expect("the script"));
-            let output = client.output().expect("smbclient is installed").stdout;
-            let (output, before) = (String::from_utf8_lossy(&output), reads.len());
-            let got = (0..paths.len()).filter(|at| folder.path().join(at.to_string()).exists());
-            reads.extend(got.map(|at| (user, paths[at].clone())));
-            let refused = output.matches("NT_STATUS_ACCESS_DENIED").count();
-            assert_eq!(reads.len() - before + refused, paths.len(), "{output}");
-        }
-        reads
-    }
-
     /// Runs the connector, and compares both sides.
     fn compare(&mut self) -> Reads {
         let run = self.site.sync();
         for message in list(&run["errors"]).iter().map(|error| text(&error["message"])) {
             assert!(message.contains("kept back") || message.contains("now closed"), "{run:#}");
         }
-        let (there, items) = (self.reads_there(), self.site.items());
+        let (there, items) = (reads_there(&self.site.samba), self.site.items());
         for (path, item) in items.iter().filter(|(path, _)| path.ends_with(".txt")) {
             for (user, name) in Samba::USERS.iter().enumerate() {
                 let is_there = there.contains(&(user, path.clone()));

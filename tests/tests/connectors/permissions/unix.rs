@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::Site;
 use crate::connectors::{
-    ADMIN, assert_error, assert_run, put, put_unix, route_of, text, unix_server,
+    ADMIN, assert_error, assert_run, local_tree, put, put_unix, route_of, text, unix_server,
 };
 
 const ALICE: usize = 0;
@@ -69,44 +69,124 @@ fn a_mode_that_admits_the_folders_readers_restricts_nothing_needs_root() {
 }
 
 #[test]
-fn an_owner_deletes_and_moves_a_file_in_a_writable_folder_needs_root() {
+fn owners_and_writers_delete_and_move_in_a_writable_folder_needs_root() {
     let files = [("a.txt", 0o664), ("b.txt", 0o644), ("read-only.txt", 0o444), ("Done", 0o775)];
     let site = site_with(&files);
-    put_unix(&site.samba, "Fixed", "bob", 0o755);
-    put_unix(&site.samba, "Fixed/c.txt", "alice", 0o644);
+    for (path, owner, mode) in [
+        ("Fixed", "bob", 0o755),
+        ("Fixed/c.txt", "alice", 0o664),
+        ("Fixed/Home", "alice", 0o775),
+        ("Sales/Empty", "alice", 0o775),
+        ("Sales/carol.txt", "carol", 0o644),
+        ("Sales/own.txt", "carol", 0o644),
+        ("Sales/all.txt", "alice", 0o666),
+        ("Sales/not-group.txt", "alice", 0o646),
+        ("Sales/Full", "alice", 0o775),
+        ("Sales/Full/d.txt", "alice", 0o644),
+    ] {
+        put_unix(&site.samba, path, owner, mode);
+    }
     site.sync();
     let at = |path: &str| format!("{}:/{path}", site.connector.share);
-    let clients = [site.client(ALICE), site.client(CAROL)];
-    for (client, path, is_allowed) in [
-        (1, "Sales/a.txt", false),
-        (0, "Fixed/c.txt", false),
-        (0, "Sales/read-only.txt", false),
-        (0, "Sales/a.txt", true),
+    let clients = [ALICE, BOB, CAROL].map(|user| site.client(user));
+    for (user, path, is_allowed) in [
+        (CAROL, "Sales/b.txt", false),
+        (CAROL, "Sales/not-group.txt", false),
+        (CAROL, "Sales/Full", false),
+        (BOB, "Sales/all.txt", false),
+        (ALICE, "Fixed/c.txt", false),
+        (ALICE, "Fixed/Home", false),
+        (ALICE, "Sales/read-only.txt", false),
+        (CAROL, "Sales/a.txt", true),
+        (CAROL, "Sales/all.txt", true),
+        (CAROL, "Sales/own.txt", true),
+        (CAROL, "Sales/Empty", true),
+        (ALICE, "Sales/carol.txt", true),
     ] {
-        let ran = clients[client].try_run(&["rm", &at(path)]);
+        let ran = clients[user].try_run(&["rm", "-ry", &at(path)]);
         assert_eq!(ran.code == Some(0), is_allowed, "{path}: {ran:?}");
+        assert!(is_allowed || ran.errors.contains("Do it on the file server"), "{path}: {ran:?}");
     }
-    clients[0].run(&["mv", &at("Sales/b.txt"), &at("Sales/Done/")]);
-    assert_run(&site.sync(), "succeeded", &[("deleted", 1), ("moved", 1)]);
+    clients[ALICE].run(&["mv", &at("Sales/b.txt"), &at("Sales/Done/")]);
+    assert_run(&site.sync(), "succeeded", &[("deleted", 4), ("moved", 1)]);
 }
 
 #[test]
-fn the_advice_for_a_refused_move_works_in_a_synced_directory_needs_root() {
+fn a_file_moves_into_a_private_folder_also_by_copy_and_delete_needs_root() {
     let site = site_with(&[("a.txt", 0o644), ("b.txt", 0o644), ("Team", 0o770)]);
     let (alice, sales) = (site.client(ALICE), format!("{}:/Sales", site.connector.share));
-    let refused = alice.try_run(&["mv", &format!("{sales}/a.txt"), &format!("{sales}/Team/")]);
-    assert!(refused.errors.contains("once the copy has synced"), "{refused:?}");
+    alice.run(&["mv", &format!("{sales}/b.txt"), &format!("{sales}/Team/")]);
     let folder = alice.path("synced");
     fs::create_dir(&folder).unwrap();
     let sync = ["sync", &folder.to_string_lossy(), &sales, "--once"];
     alice.run(&sync);
     fs::copy(folder.join("a.txt"), folder.join("Team/a.txt")).unwrap();
-    alice.run(&sync);
     fs::remove_file(folder.join("a.txt")).unwrap();
     alice.run(&sync);
-    assert_run(&site.sync(), "succeeded", &[("pushed", 1), ("deleted", 1)]);
-    let file = &site.items()["Sales/Team/a.txt"];
-    assert_eq!([CAROL, BOB].map(|user| site.downloads(user, file)), [true, false]);
+    assert_run(&site.sync(), "succeeded", &[("moved", 2)]);
+    for path in ["Sales/Team/a.txt", "Sales/Team/b.txt"] {
+        let file = &site.items()[path];
+        assert_eq!([CAROL, BOB].map(|user| site.downloads(user, file)), [true, false]);
+    }
+}
+
+#[test]
+fn a_deletion_or_move_that_the_server_refuses_is_undone_needs_root() {
+    let samba = unix_server();
+    for (path, mode) in [("Open", 0o775), ("Sticky", 0o1775), ("Open/sub", 0o1775)] {
+        put_unix(&samba, path, "alice", mode);
+    }
+    for path in ["Sticky/a.txt", "Sticky/b.txt", "Open/c.txt", "Open/sub/d.txt"] {
+        put_unix(&samba, path, "alice", 0o664);
+    }
+    (0..10).for_each(|number| put(&samba.path(), &format!("stays{number}"), "stays"));
+    let site = Site::new(samba, json!({ "username": "carol" }));
+    site.sync();
+    let (carol, items) = (site.client(CAROL), site.items());
+    let at = |path: &str| format!("{}:/{path}", site.connector.share);
+    for path in ["Sticky/a.txt", "Open/c.txt", "Open/sub"] {
+        carol.run(&["rm", "-ry", &at(path)]);
+    }
+    carol.run(&["mv", &at("Sticky/b.txt"), &at("Open/")]);
+    let run = site.sync();
+    assert_error(&run, "Sticky/b.txt", "refused to move");
+    for path in ["Sticky/a.txt", "Open/sub/d.txt"] {
+        assert_error(&run, path, "refused to delete");
+    }
+    assert_run(&site.sync(), "succeeded", &[]);
+    assert_eq!(site.admin.tree(&site.connector), local_tree(&site.samba.path()));
+    let now = site.items();
+    for path in ["Sticky/a.txt", "Sticky/b.txt"] {
+        assert!(now[path]["id"] == items[path]["id"] && site.downloads(CAROL, &now[path]));
+    }
+    let notices = carol.try_run(&["inbox"]).output;
+    for text in ["delete 'a.txt'", "move 'b.txt'", "delete 'd.txt'", "STATUS_ACCESS_DENIED"] {
+        assert!(notices.contains(text), "{notices}");
+    }
+    assert!(!site.client(ALICE).try_run(&["inbox"]).output.contains("refused"));
+    assert!(now.contains_key("Open/sub/d.txt") && !now.contains_key("Open/c.txt"));
+}
+
+/// C8
+#[test]
+fn a_restored_file_of_a_user_returns_if_it_was_open_needs_root() {
+    let site = site_with(&["a.txt", "b.txt", "c.txt", "d.txt"].map(|name| (name, 0o644)));
+    let (admin, files) = (&site.admin, ["Sales/open.txt", "Sales/private.txt"]);
+    files.iter().for_each(|path| admin.write(&site.connector, path, path));
+    site.sync();
+    put_unix(&site.samba, files[1], "alice", 0o600);
+    site.sync();
+    let routes = files.map(|path| admin.route(&site.connector, path));
+    routes.iter().for_each(|route| drop(admin.call(204, "DELETE", route, Value::Null)));
+    assert_run(&site.sync(), "succeeded", &[("deleted", 2)]);
+    for route in &routes {
+        admin.call(200, "PATCH", route, json!({ "is_deleted": false }));
+    }
+    let run = site.sync();
+    assert_run(&run, "partial", &[("pushed", 1)]);
+    assert_error(&run, files[1], "more users could read it");
+    let items = site.items();
+    assert_eq!(files.map(|path| site.downloads(BOB, &items[path])), [true, false]);
 }
 
 #[test]

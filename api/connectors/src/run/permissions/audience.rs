@@ -66,8 +66,8 @@ impl Memberships {
         own.rev().fold(0, |sum, it| if it.allow { sum | it.rights.0 } else { sum & !it.rights.0 })
     }
 
-    pub(super) fn may_create(&self, folder: &Acl<Trustee>, user: UserId) -> bool {
-        self.rights(folder, Some(user)) & Rights::CREATE != 0
+    pub(super) fn allows(&self, acl: &Acl<Trustee>, user: UserId, rights: u8) -> bool {
+        self.rights(acl, Some(user)) & rights == rights
     }
 
     /// Returns whether `new` gives any user one of `rights` that `old` does not.
@@ -107,6 +107,11 @@ impl Gate {
         caps.sort_by_key(|(rights, _)| rights.count_ones());
         let is_open = granted.iter().all(|it| it & Rights::ALL == Rights::ALL);
         Arc::new(Self { caps: (!is_open).then(|| Arc::from(caps)), ..Self::default() })
+    }
+
+    /// Returns a gate for the users who may write a folder.
+    pub(super) fn of_writers(folder: &Acl<Trustee>, all: &Memberships) -> Self {
+        Self::default().narrow(folder, Rights::CREATE, all).unwrap_or_default()
     }
 
     pub(super) fn is_closed(&self) -> bool {

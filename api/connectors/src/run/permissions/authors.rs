@@ -47,7 +47,8 @@ impl Run {
         (path, entry): (&str, &Entry),
         acl: &Acl,
     ) -> Result<Acl<Trustee>, Failure> {
-        let mut acl = permissions.identities.translate(acl);
+        let unix_owner = acl.unix_owner.clone();
+        let mut acl = Acl { unix_owner, ..permissions.identities.translate(acl) };
         let author = lock(&permissions.state).authors.get(path).copied();
         let Some(Author { user, source_owner }) = author else { return Ok(acl) };
         let grant = match self.source.owner_grant(entry).await {

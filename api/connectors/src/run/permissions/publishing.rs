@@ -170,7 +170,11 @@ impl Pass<'_> {
         };
         let passes_on = acl.entries.iter().any(|entry| entry.children);
         // Its own ACL may have excluded users who are not mapped.
-        if passes_on && !inherits && self.snapshot.items.contains_key(folder) {
+        if passes_on
+            && !inherits
+            && self.snapshot.items.contains_key(folder)
+            && !Box::pin(self.names_readers_of(permissions, folder, path)).await?
+        {
             return Ok(true);
         }
         acl.entries.retain(|entry| entry.allow || entry.children);

@@ -3,12 +3,11 @@
 
 use std::sync::Arc;
 
-use api_connectors_source::{Acl, AclEntry, Entry, EntryKind, ErrorKind, PrincipalKind, Rights};
+use api_connectors_source::{Acl, Entry, EntryKind, ErrorKind, PrincipalKind, Rights};
 use api_ops::meta::command::connector::SetSourceRestricted;
 use api_ops::meta::table;
 use api_ops::meta::table::acl::Trustee;
-use api_ops::meta::table::connector::{ConnectorKind, MappingTarget, RestrictedSources, RunMode};
-use api_ops::meta::table::people::Principal;
+use api_ops::meta::table::connector::{ConnectorKind, RestrictedSources, RunMode};
 use api_sync_core::split;
 
 use super::audience::{Gate, Memberships};
@@ -45,28 +44,6 @@ fn closed_message(permissions: &Permissions) -> String {
     )
 }
 
-/// Returns the entry that lets the owner of a writable Unix file delete it, if they may write its
-/// folder. Whether other users may depends on the folder's sticky bit, which SMB does not show.
-fn owner_deletion(
-    permissions: &Permissions,
-    path: &str,
-    file: &Acl,
-    users: &Memberships,
-) -> Option<AclEntry<Trustee>> {
-    let owner = file.unix_owner.as_ref()?;
-    let writes = |entry: &&AclEntry| entry.allow && entry.rights.0 & Rights::WRITE != 0;
-    let own = file.entries.iter().filter(writes).find(|entry| entry.principal.id == *owner)?;
-    let MappingTarget::Principal(Principal::User(user)) =
-        permissions.identities.target(&own.principal)?
-    else {
-        return None;
-    };
-    let may_delete =
-        users.may_create(lock(&permissions.state).folder_acls.get(split(path).0)?, user);
-    let (principal, rights) = (Trustee::User(user), Rights(Rights::DELETE));
-    may_delete.then_some(AclEntry { principal, allow: true, rights, this: true, children: false })
-}
-
 impl Run {
     /// A Unix server checks every folder on a path, and Windows usually does not. Nothing in SMB
     /// says which applies. SharePoint checks only the item.
@@ -98,9 +75,8 @@ impl Run {
         };
         let Some(theirs) = self.read_acl(path, entry).await? else { return Ok(None) };
         let mut acl = self.translate(permissions, (path, entry), &theirs).await?;
-        if entry.kind == EntryKind::File {
-            acl.entries.extend(owner_deletion(permissions, path, &theirs, users));
-        } else if self.checks_traversal() {
+        permissions.decide_deletion((path, entry.kind), &theirs, &mut acl, users);
+        if entry.kind == EntryKind::Folder && self.checks_traversal() {
             gate = gate.enter(&acl, users);
             self.note_gate(permissions, path, &gate, acl.clone());
         }

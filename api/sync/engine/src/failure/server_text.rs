@@ -30,6 +30,11 @@ const SENTENCES: &[(&str, &str)] = &[
          an admin can manage it, and an ACL entry can deny access. Ask the owner for access.",
     ),
     (
+        reason::DELETE_AT_SOURCE,
+        "The permissions from the file server do not let you delete or move this here. Do it on \
+         the file server, or ask its administrator.",
+    ),
+    (
         reason::MOVE_OUT_OF_SHARE,
         "This item was shared with you, and moving it to another share would take it from its \
          owner. Copy it instead.",

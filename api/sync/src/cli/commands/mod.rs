@@ -194,7 +194,10 @@ async fn dispatch(cli: &Cli, command: Command) -> Result<(), Failure> {
 /// Whether a hint about roles or permissions would help. No role can change the permissions
 /// that a connector imports.
 fn needs_permission_hint(failure: &Failure) -> bool {
-    use api_types::v1::reason::{MOVE_OUT_OF_SHARE, PERMISSIONS_MIRRORED};
-    let is_explained = matches!(&*failure.reason().name, PERMISSIONS_MIRRORED | MOVE_OUT_OF_SHARE);
+    use api_types::v1::reason::{DELETE_AT_SOURCE, MOVE_OUT_OF_SHARE, PERMISSIONS_MIRRORED};
+    let is_explained = matches!(
+        &*failure.reason().name,
+        PERMISSIONS_MIRRORED | MOVE_OUT_OF_SHARE | DELETE_AT_SOURCE
+    );
     failure.exit == Exit::NotAllowed && failure.hint.is_none() && !is_explained
 }

@@ -144,6 +144,8 @@ fn describe(DetailedNotice { notice, kept_back, .. }: &DetailedNotice) -> String
             if kept_back.is_some() {
                 let others: String = names.iter().flat_map(|name| [", \"", *name, "\""]).collect();
                 format!("Not copied to the connected server: \"{item}\"{others}{more}")
+            } else if names.is_empty() {
+                format!("Changes in \"{item}\"")
             } else {
                 format!("Changes in \"{item}\": {}{more}", names.join(", "))
             }

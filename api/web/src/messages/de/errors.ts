@@ -10,6 +10,9 @@ export const errorsText = {
   invalidEmail: 'Diese E-Mail-Adresse ist ungültig.',
   wrongPassword: 'Das Passwort ist falsch.',
   wrongCode: 'Der Code ist falsch oder wurde schon verwendet.',
+  deleteAtSource:
+    'Die Berechtigungen vom Dateiserver erlauben Ihnen nicht, dies hier zu löschen oder zu ' +
+    'verschieben. Tun Sie es auf dem Dateiserver, oder fragen Sie dessen Administrator.',
   sourceInactive:
     'Dieser Zugang ist pausiert, weil die Person, die ihn eingerichtet hat, nicht mehr ' +
     'aktiv ist. Bitten Sie einen Administrator, ihn zu übernehmen.',

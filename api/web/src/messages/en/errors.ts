@@ -9,6 +9,9 @@ export const errorsText = {
   invalidEmail: 'This is not a valid e-mail address.',
   wrongPassword: 'The password is wrong.',
   wrongCode: 'The code is wrong or was already used.',
+  deleteAtSource:
+    'The permissions from the file server do not let you delete or move this here. Do it on ' +
+    'the file server, or ask its administrator.',
   sourceInactive:
     'This access is paused because the person who set it up is no longer active. Ask an ' +
     'administrator to adopt it.',

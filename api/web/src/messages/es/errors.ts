@@ -9,6 +9,9 @@ export const errorsText = {
   invalidEmail: 'Esta dirección de correo no es válida.',
   wrongPassword: 'La contraseña es incorrecta.',
   wrongCode: 'El código es incorrecto o ya se usó.',
+  deleteAtSource:
+    'Los permisos del servidor de archivos no te permiten eliminar ni mover esto aquí. Hazlo ' +
+    'en el servidor de archivos o pídeselo a su administrador.',
   sourceInactive:
     'Este acceso está en pausa porque quien lo creó ya no está activo. Pide a un ' +
     'administrador que lo asuma.',

@@ -9,6 +9,10 @@ export const errorsText = {
   invalidEmail: 'Cette adresse e-mail n’est pas valide.',
   wrongPassword: 'Le mot de passe est incorrect.',
   wrongCode: 'Le code est incorrect ou a déjà servi.',
+  deleteAtSource:
+    'Les autorisations du serveur de fichiers ne vous permettent pas de supprimer ou de ' +
+    'déplacer cet élément ici. Faites-le sur le serveur de fichiers, ou demandez à son ' +
+    'administrateur.',
   sourceInactive:
     'Cet accès est suspendu, car la personne qui l’a créé n’est plus active. Demandez à ' +
     'un administrateur de le reprendre.',

@@ -10,6 +10,9 @@ export const errorsText = {
   invalidEmail: 'Dit is geen geldig e-mailadres.',
   wrongPassword: 'Het wachtwoord is onjuist.',
   wrongCode: 'De code is onjuist of al gebruikt.',
+  deleteAtSource:
+    'Met de rechten van de bestandsserver kun je dit hier niet verwijderen of verplaatsen. ' +
+    'Doe het op de bestandsserver, of vraag het aan de beheerder daarvan.',
   sourceInactive:
     'Deze toegang is gepauzeerd omdat degene die hem heeft ingesteld niet meer actief is. ' +
     'Vraag een beheerder om hem over te nemen.',

@@ -113,7 +113,9 @@ fn apply_one(
     change: &ConnectorChange,
 ) -> Result<(AppliedChange, Redundant), Abort> {
     let (item, conflict, redundant) = act(txn, scope, &change.action)?;
-    if let Some(acl) = &change.acl {
+    if let Some(acl) = &change.acl
+        && !(acl.inherits && has_moved_on(txn, scope, item, change)?)
+    {
         permission::import(txn, item, acl)?;
     }
     if let Some(conflict) = conflict.filter(|_| scope.strategy != ConflictStrategy::Manual) {
@@ -135,6 +137,24 @@ fn apply_one(
         table::put::<SyncRecords>(txn.tables, &scope.key(item), &record)?;
     }
     Ok((AppliedChange { item, version, conflict }, redundant))
+}
+
+/// Returns whether a user has moved an item that does not inherit since the run read the share. It
+/// must not start to inherit from its new folder.
+fn has_moved_on(
+    txn: &Txn<'_>,
+    scope: &Scope,
+    id: ItemId,
+    change: &ConnectorChange,
+) -> Result<bool, Abort> {
+    if txn.level()? < feature::MIRRORED_MOVES || !matches!(change.action, ChangeAction::Keep(_)) {
+        return Ok(false);
+    }
+    let item = table::get::<Items>(txn.reader(), &(scope.lease.tenant, id))?;
+    let record = table::get::<SyncRecords>(txn.reader(), &scope.key(id))?;
+    Ok(item
+        .zip(record)
+        .is_some_and(|(item, record)| !item.inherits && item.parent != record.parent))
 }
 
 /// Runs an action's ordinary command, so that quotas, locks and legal holds apply as for any user.

@@ -105,7 +105,9 @@ pub(crate) fn execute(txn: &mut Txn<'_>, transfer: &Transfer) -> Result<ItemView
     crate::rules::save::history::note_leaving(txn, txn.author()?.0, id, &item)?;
     second_stage::left_trash::before_move(txn, transfer, usize::MAX)?;
     if transfer.target.share_id == item.share {
+        let kept = permission::mirrored::KeptAcl::of(txn, &transfer.source, &transfer.target)?;
         move_within_share(txn, transfer)?;
+        kept.map_or(Ok(()), |kept| kept.store(txn))?;
     } else {
         move_across_shares(txn, transfer)?;
     }

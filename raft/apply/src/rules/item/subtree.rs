@@ -38,7 +38,7 @@ impl Descendants {
             Self::Check => shortcut(txn, chain, permission)?,
             Self::Skip => Some(true),
         };
-        match shortcut {
+        let result = match shortcut {
             Some(true) => Ok(()),
             Some(false) => Err(Refusal::PermissionDenied.into()),
             None => {
@@ -48,6 +48,12 @@ impl Descendants {
                     if txn.level()? >= feature::LARGE_SUBTREES { usize::MAX } else { ITEMS_MAX };
                 walk(txn.reader(), &txn.viewer()?.with_old_trash(), chain, permission, limit)
             }
+        };
+        match result {
+            Err(Abort::Refused(Refusal::PermissionDenied)) => {
+                Err(crate::rules::permission::mirrored::denial(txn, chain, permission)?.into())
+            }
+            result => result,
         }
     }
 }

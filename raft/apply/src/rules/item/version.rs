@@ -57,7 +57,11 @@ pub(crate) fn restore(txn: &mut Txn<'_>, file: FileId, number: u32) -> Result<It
 }
 
 pub(super) fn delete(txn: &mut Txn<'_>, file: FileId, number: u32) -> Result<(), Abort> {
-    let chain = load_live(txn, ItemId::File(file), Permission::Delete)?;
+    let chain = match load_live(txn, ItemId::File(file), Permission::Delete) {
+        // A file server has no versions to delete.
+        Err(Abort::Refused(Refusal::DeletionMirrored)) => Err(Refusal::PermissionDenied.into()),
+        result => result,
+    }?;
     super::require_revision(txn, &chain)?;
     let (tenant, _) = txn.author()?;
     let (id, mut item) = file_item(&chain)?;

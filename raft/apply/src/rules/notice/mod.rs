@@ -132,7 +132,9 @@ pub(crate) fn send_kept_back(
     let recipient = Principal::User(user);
     let mut own = table::all::<Notices>(txn.reader(), &(tenant, recipient, DIRECT))?;
     let is_full = own.len() >= SECTION_MAX;
-    own.retain(|(_, row)| matches!(row.kind, NoticeKind::KeptBack { .. }));
+    own.retain(|(_, row)| {
+        matches!(row.kind, NoticeKind::KeptBack { .. } | NoticeKind::Undone { .. })
+    });
     let recent = own.iter().filter(|(_, row)| txn.now.since(row.at) < HOUR).count();
     if is_full && own.len() >= AUTHOR_SHARE {
         remove(txn.tables, own[0].0)?;

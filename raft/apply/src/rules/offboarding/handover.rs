@@ -324,7 +324,7 @@ impl Handover<'_> {
 
     fn skip(&mut self, txn: &mut Txn<'_>, id: String, refusal: &Refusal) -> Result<(), Abort> {
         let reason = match refusal {
-            Refusal::PermissionDenied => SkipReason::NoAccess,
+            Refusal::PermissionDenied | Refusal::DeletionMirrored => SkipReason::NoAccess,
             Refusal::PermissionsMirrored => SkipReason::MirroredPermissions,
             _ => SkipReason::LimitReached,
         };

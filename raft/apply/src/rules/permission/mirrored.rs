@@ -1,10 +1,10 @@
 //! Protects the ACLs that a connector mirrors from an external file server into its target folder.
 //! Refuses local edits and moves that the next sync would undo, or that would only seem to
-//! restrict.
+//! restrict. An item from an SMB share keeps its ACL in a move, as it does on the server.
 
 use std::collections::BTreeSet;
 
-use node_base::{Name, Permission, PermissionSet, TenantId, feature};
+use node_base::{ConnectorId, Name, Permission, PermissionSet, TenantId, feature};
 use raft_meta::query::children;
 use raft_meta::query::connector::{self, ConnectorView, target};
 use raft_schema::chain::Chain;
@@ -17,6 +17,7 @@ use raft_schema::table::item::{Item, ItemId};
 use raft_schema::tables::{Reader, TableError};
 use raft_schema::{field, table};
 
+use super::acl_store::{Acl, load_acl};
 use crate::rules::{Abort, Txn};
 
 /// Entries in the order of evaluation.
@@ -91,6 +92,27 @@ fn is_mirrored(txn: &Txn<'_>, chain: &Chain) -> Result<bool, Abort> {
 /// Checks a change of the ACL of a resource.
 pub(super) fn check_edit(txn: &Txn<'_>, chain: &Chain) -> Result<(), Abort> {
     if is_mirrored(txn, chain)? { Err(Refusal::PermissionsMirrored.into()) } else { Ok(()) }
+}
+
+/// Returns the refusal for a caller who lacks a permission. An SMB server may allow a deletion that
+/// its imported permissions do not show, and the owner in the share cannot grant it.
+pub(crate) fn denial(
+    txn: &Txn<'_>,
+    chain: &Chain,
+    permission: Permission,
+) -> Result<Refusal, Abort> {
+    if permission == Permission::Delete
+        && txn.user().is_ok()
+        && !chain.is_trashed()
+        && txn.level()? >= feature::MIRRORED_MOVES
+        && let Some((id, item)) = chain.items.first()
+        && let Some(mirror) = Mirror::find(txn, chain)?
+        && mirror.view.row.source.kind() == ConnectorKind::Smb
+        && mirror.manages(txn.reader(), *id, item)?
+    {
+        return Ok(Refusal::DeletionMirrored);
+    }
+    Ok(Refusal::PermissionDenied)
 }
 
 /// Takes the selected entries out of a resource's ACL. A mirrored ACL gives up only the entry of a
@@ -210,6 +232,100 @@ fn check_target_move(txn: &Txn<'_>, id: ItemId, chain: &Chain, to: &Chain) -> Re
     Ok(())
 }
 
+/// A move of a synchronized item to another folder of its connector.
+struct MirroredMove {
+    mirror: Mirror,
+    record: SyncRecord,
+    /// The folder that has the item at the source.
+    from: Chain,
+}
+
+impl MirroredMove {
+    fn find(txn: &Txn<'_>, chain: &Chain, to: &Chain) -> Result<Option<Self>, Abort> {
+        let Some((id, _)) = chain.items.first() else { return Ok(None) };
+        let Some(mirror) = Mirror::find(txn, to)? else { return Ok(None) };
+        let Some(record) = mirror.record(txn.reader(), *id)? else { return Ok(None) };
+        // The item may have moved since the last run, even out of the connector's folder.
+        let root = Target::Share(mirror.view.row.share);
+        let from = record.parent.map_or(root, |id| Target::Item(ItemId::Folder(id)));
+        if [from, chain.parent().target()].contains(&to.target()) {
+            return Ok(None);
+        }
+        let from = Chain::of_target(txn.reader(), mirror.view.tenant, from)?;
+        Ok(Some(Self { mirror, record, from: from.unwrap_or_else(|| chain.parent()) }))
+    }
+
+    /// Returns whether the item can keep its ACL until a run has moved it on the SMB server, and
+    /// has imported the result. It cannot keep what it has from the share's members.
+    fn keeps_acl(&self, txn: &Txn<'_>, chain: &Chain) -> Result<bool, Abort> {
+        let (row, Some((id, item))) = (&self.mirror.view.row, chain.items.first()) else {
+            return Ok(false);
+        };
+        Ok(txn.level()? >= feature::MIRRORED_MOVES
+            && row.source.kind() == ConnectorKind::Smb
+            && row.rules.direction == Direction::Both
+            && [chain.share_id, self.from.share_id] == [row.share; 2]
+            && self.mirror.manages(txn.reader(), *id, item)?
+            && (!item.inherits || self.from.items.iter().any(|(_, folder)| !folder.inherits)))
+    }
+}
+
+/// The ACL that replaces inheritance for an item whose new folder passes on other entries.
+pub(crate) struct KeptAcl {
+    key: (TenantId, ConnectorId, u32, ItemId),
+    record: SyncRecord,
+    entries: Vec<Entry>,
+}
+
+impl KeptAcl {
+    /// Reads it before the resource moves into the folder `to`.
+    pub(crate) fn of(txn: &mut Txn<'_>, chain: &Chain, to: &Chain) -> Result<Option<Self>, Abort> {
+        let Some((id, _)) = chain.items.first().filter(|(_, item)| item.inherits) else {
+            return Ok(None);
+        };
+        if txn.level()? < feature::MIRRORED_MOVES {
+            return Ok(None);
+        }
+        let Some(moved) = MirroredMove::find(txn, chain, to)? else { return Ok(None) };
+        let (tables, view) = (txn.reader(), &moved.mirror.view);
+        let ignored = Some(Trustee::CreatorOwner);
+        let inherited = |folder| rules(tables, view.tenant, folder, AppliesTo::ThisOnly, ignored);
+        if !moved.keeps_acl(txn, chain)? || inherited(&moved.from)? == inherited(to)? {
+            return Ok(None);
+        }
+        let mut entries = load_acl(tables, view.tenant, chain)?.entries;
+        let own = entries.len();
+        for (above, folder) in &moved.from.items {
+            let first = entries.iter().map(|it| it.layer.saturating_add(1)).max().unwrap_or(0);
+            let stored = table::get::<Acls>(tables, &(view.tenant, Target::Item(*above)))?;
+            for entry in stored.into_iter().flatten() {
+                if entry.applies_to != AppliesTo::ThisOnly && Some(entry.trustee) != ignored {
+                    let layer = first.saturating_add(entry.layer);
+                    entries.push(Entry { applies_to: AppliesTo::ThisAndChildren, layer, ..entry });
+                }
+            }
+            if !folder.inherits {
+                break;
+            }
+        }
+        for entry in &mut entries[own..] {
+            entry.id = txn.new_id();
+        }
+        let key = (view.tenant, view.id, view.state.generation, *id);
+        Ok(Some(Self { key, record: moved.record, entries }))
+    }
+
+    /// Stores it after the move. Runs then replace it, like any imported ACL.
+    pub(crate) fn store(self, txn: &mut Txn<'_>) -> Result<(), Abort> {
+        let Self { key, record, entries } = self;
+        let chain = Chain::of(txn.reader(), key.0, key.3)?;
+        let chain = chain.ok_or(TableError::Invariant("a moved item is missing"))?;
+        super::change(txn, &chain, Acl { entries, inherits: false })?;
+        let record = SyncRecord { is_exported: false, ..record };
+        Ok(table::put::<SyncRecords>(txn.tables, &key, &record)?)
+    }
+}
+
 /// Checks a move of the resource into the folder `to`. At the source, a moved item keeps its
 /// permissions, unless it is in SharePoint and only inherits.
 pub(crate) fn check_move(txn: &Txn<'_>, chain: &Chain, to: &Chain) -> Result<(), Abort> {
@@ -217,16 +333,9 @@ pub(crate) fn check_move(txn: &Txn<'_>, chain: &Chain, to: &Chain) -> Result<(),
     if matches!(id, ItemId::Folder(_)) {
         check_target_move(txn, *id, chain, to)?;
     }
-    let Some(mirror) = Mirror::find(txn, to)? else { return Ok(()) };
+    let Some(moved) = MirroredMove::find(txn, chain, to)? else { return Ok(()) };
+    let MirroredMove { mirror, from, .. } = &moved;
     let (tables, tenant, row) = (txn.reader(), mirror.view.tenant, &mirror.view.row);
-    let Some(record) = mirror.record(tables, *id)? else { return Ok(()) };
-    // The item may have moved since the last run, even out of the connector's folder.
-    let from =
-        record.parent.map_or(Target::Share(row.share), |id| Target::Item(ItemId::Folder(id)));
-    if [from, chain.parent().target()].contains(&to.target()) {
-        return Ok(());
-    }
-    let from = Chain::of_target(tables, tenant, from)?.unwrap_or_else(|| chain.parent());
     let mut is_kept_back = false;
     for (id, folder) in to.items[..mirror.depth].iter().filter(|(_, it)| it.has_own_acl()) {
         is_kept_back |= !mirror.manages(tables, *id, folder)?;
@@ -235,14 +344,16 @@ pub(crate) fn check_move(txn: &Txn<'_>, chain: &Chain, to: &Chain) -> Result<(),
     let ignored = (txn.level()? >= feature::CONNECTOR_AUTHORS).then_some(Trustee::CreatorOwner);
     let inherited = |folder| rules(tables, tenant, folder, AppliesTo::ThisOnly, ignored);
     let own = |chain| rules(tables, tenant, chain, AppliesTo::ChildrenOnly, ignored);
-    let holds = if item.inherits {
+    let holds = if moved.keeps_acl(txn, chain)? {
+        true
+    } else if item.inherits {
         let follows_folder = row.source.kind() == ConnectorKind::SharePoint
             && row.rules.direction == Direction::Both
             && !item.has_own_entries;
-        follows_folder || inherited(&from)? == inherited(to)?
+        follows_folder || inherited(from)? == inherited(to)?
     } else if let Some(new) = own(to)? {
         // Nothing changes here, but users expect that a private folder hides what they put in it.
-        [own(&from)?, own(chain)?].iter().flatten().any(|old| admits_readers(&new, old))
+        [own(from)?, own(chain)?].iter().flatten().any(|old| admits_readers(&new, old))
     } else {
         true
     };

@@ -220,6 +220,10 @@ fn add_details(
             view.web_path = comment::web_path(file, *id);
             Ok(view.text.is_some())
         }
+        (NoticeKind::Undone { answer }, _) => {
+            (view.can_edit, view.text) = (false, Some(answer.clone()));
+            Ok(true)
+        }
         (NoticeKind::Undelivered { .. }, target) => {
             view.can_edit = false;
             view.web_path = format!("{}?share=1", open_path(target));

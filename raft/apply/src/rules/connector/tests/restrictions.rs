@@ -243,3 +243,37 @@ fn an_imported_item_that_everyone_may_read_restricts_no_copy() {
         assert_eq!(chain.item().unwrap().has_own_acl(), !is_open);
     }
 }
+
+#[test]
+fn a_moved_item_does_not_inherit_from_its_new_folder_even_during_a_run() {
+    for level in [5, 6] {
+        let mut fixture = at_level(level);
+        let (row, share) = (settings(&fixture), fixture.share);
+        let id = connect(&mut fixture, row).unwrap();
+        let run = start_run(&mut fixture, id, RunMode::Manual);
+        let [private, open] = [Trustee::User(fixture.ann), Trustee::Everyone].map(|trustee| {
+            let (effect, applies_to) = (Effect::Allow, AppliesTo::ThisAndChildren);
+            let entry =
+                ImportedEntry { layer: 0, effect, trustee, applies_to, permissions: editing() };
+            let acl = ImportedAcl { inherits: false, entries: vec![entry] };
+            let name = if trustee == Trustee::Everyone { "open" } else { "private" };
+            let change = new_folder(&fixture, name, Some(acl));
+            let Ok(ItemId::Folder(folder)) = apply(&mut fixture, run, change) else { panic!() };
+            ParentRef { share, parent: Some(folder) }
+        });
+        let mut change = new_folder(&fixture, "pay", None);
+        change.action = ChangeAction::CreateFolder { parent: private, name: "pay".to_owned() };
+        change.record.iter_mut().for_each(|record| record.parent = private.parent);
+        let item = apply(&mut fixture, run, change).unwrap();
+        let command = raft_schema::command::ItemCommand::Move { item, to: open, name: None };
+        let moved = fixture.run(fixture.ann, Command::Item(command)).map(drop);
+        assert_eq!(moved.err(), (level == 5).then_some(Refusal::MoveChangesMirroredPermissions));
+
+        // The run has read the share before the move.
+        let acl = Some(ImportedAcl { inherits: true, entries: Vec::new() });
+        let stale = ConnectorChange { acl, ..ChangeAction::Keep(item).into() };
+        apply(&mut fixture, run, stale).unwrap();
+        let reads = |user| fixture.mask(user, Some(item)).contains(Permission::Read);
+        assert_eq!([fixture.ann, fixture.bob].map(reads), [true, false]);
+    }
+}
