@@ -108,27 +108,29 @@ fn a_moved_item_keeps_its_permissions_before_and_after_the_run() {
 /// C8
 #[test]
 fn a_restored_file_without_inheritance_returns_if_it_names_its_folders_readers() {
-    let files = ["eng/open.txt", "eng/alice.txt", "mixed/open.txt"];
+    let files = ["eng/open.txt", "mixed/all.txt", "eng/alice.txt", "mixed/open.txt"];
     let samba = server_with(&[&["eng", "mixed", "a"], &files[..]].concat());
     let owner = samba.user(Samba::ADMIN);
     (0..10).for_each(|number| owner.write(&format!("base/a/{number}"), b"stays").unwrap());
     let passed_on = |who| Ace::allow(who, Ace::MODIFY, Ace::BOTH);
     owner.set_acl("base/eng", true, &[passed_on("eng")]).unwrap();
-    owner.set_acl("base/mixed", true, &[passed_on("eng"), passed_on(super::UNKNOWN_SID)]).unwrap();
-    for (path, who) in files.into_iter().zip(["eng", "alice", "eng"]) {
+    let way_in = Ace::allow("everyone", super::TRAVERSE, 0);
+    let mixed = [passed_on("eng"), passed_on(super::UNKNOWN_SID), way_in];
+    owner.set_acl("base/mixed", true, &mixed).unwrap();
+    for (path, who) in files.into_iter().zip(["eng", "everyone", "alice", "eng"]) {
         owner.set_acl(&format!("base/{path}"), true, &[Ace::allow(who, Ace::READ, 0)]).unwrap();
     }
     let site = Site::new(samba, json!({ "base_path": "base" }));
     site.sync();
     let routes = files.map(|path| site.admin.route(&site.connector, path));
     routes.iter().for_each(|route| drop(site.admin.call(204, "DELETE", route, Value::Null)));
-    assert_run(&site.sync(), "succeeded", &[("deleted", 3)]);
+    assert_run(&site.sync(), "succeeded", &[("deleted", 4)]);
     for route in &routes {
         site.admin.call(200, "PATCH", route, json!({ "is_deleted": false }));
     }
     let run = site.sync();
-    assert_run(&run, "partial", &[("pushed", 1)]);
-    files[1..].iter().for_each(|path| assert_error(&run, path, "kept back"));
+    assert_run(&run, "partial", &[("pushed", 2)]);
+    files[2..].iter().for_each(|path| assert_error(&run, path, "kept back"));
 }
 
 #[test]

@@ -62,9 +62,7 @@ impl Pass<'_> {
             return Ok(false);
         };
         let mut allows = theirs.entries.iter().filter(|it| it.allow);
-        if allows.any(|it| permissions.identities.target(&it.principal).is_none()) {
-            return Ok(false);
-        }
+        let has_unmapped = allows.any(|it| permissions.identities.target(&it.principal).is_none());
         let mut passed = permissions.identities.translate(&theirs);
         passed.entries.retain(|entry| entry.allow || entry.children);
         passed.entries.iter_mut().for_each(|entry| entry.this = true);
@@ -72,7 +70,8 @@ impl Pass<'_> {
         let passed = self.run.gate(permissions, folder).await?.limit(passed, users);
         let own = stored::effective(&self.snapshot.items, path);
         let allowed = named(&own, true);
-        Ok((allowed.contains(&Trustee::Everyone) || allowed.is_superset(&named(&passed, true)))
-            && named(&own, false).is_subset(&named(&passed, false)))
+        let names_all = allowed.contains(&Trustee::Everyone)
+            || !has_unmapped && allowed.is_superset(&named(&passed, true));
+        Ok(names_all && named(&own, false).is_subset(&named(&passed, false)))
     }
 }
