@@ -62,8 +62,8 @@ export const userImportText = {
   encoding: 'Encodage',
   guessEncoding: 'Deviner',
   assumedEncoding: (name: string) =>
-    `Le fichier n’est pas en Unicode, son encodage a donc été deviné : ${name}. Vérifiez les ` +
-    'noms. Si l’un d’eux est incorrect, choisissez un autre encodage ou enregistrez le ' +
+    `Le fichier n’est pas en Unicode, son encodage a donc été deviné\u00a0: ${name}. Vérifiez ` +
+    'les noms. Si l’un d’eux est incorrect, choisissez un autre encodage ou enregistrez le ' +
     'fichier en UTF-8.',
   more: (count: string) => `Autres lignes dans le téléchargement : ${count}`,
   rows: 'Lignes du fichier',

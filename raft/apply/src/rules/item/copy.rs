@@ -44,7 +44,7 @@ pub(crate) fn plan(
     let name = parse_name(text.unwrap_or(leaf(&source)?.1.name.as_str()), &target)?;
     require_free(txn, &target, &name, None)?;
     check_path(txn, &target, &name, Some(id))?;
-    Ok(Transfer { source, target, name })
+    Ok(Transfer { source, target, name, keeps_imported_acl: false })
 }
 
 pub(crate) fn item(

@@ -37,6 +37,8 @@ pub(crate) struct Transfer {
     /// The destination folder or share root.
     pub(crate) target: Chain,
     pub(crate) name: Name,
+    /// Whether the item keeps the ACL that a connector has imported for it.
+    pub(crate) keeps_imported_acl: bool,
 }
 
 pub(crate) fn item(
@@ -81,12 +83,12 @@ pub(crate) fn plan(
     }
     require_free(txn, &folder, &name, Some(id))?;
     check_path(txn, &folder, &name, Some(id))?;
-    permission::mirrored::check_move(txn, &chain, &folder)?;
+    let keeps_imported_acl = permission::mirrored::check_move(txn, &chain, &folder)?;
     if folder.target() != chain.parent().target() {
         trash::require_not_shared_item(txn, &chain)?;
         permission::own_end::check_move(txn, &chain, &folder)?;
     }
-    Ok(Transfer { source: chain, target: folder, name })
+    Ok(Transfer { source: chain, target: folder, name, keeps_imported_acl })
 }
 
 /// Keeps a user with whom only a part of a share was shared from taking items out of the share.
@@ -105,7 +107,10 @@ pub(crate) fn execute(txn: &mut Txn<'_>, transfer: &Transfer) -> Result<ItemView
     crate::rules::save::history::note_leaving(txn, txn.author()?.0, id, &item)?;
     second_stage::left_trash::before_move(txn, transfer, usize::MAX)?;
     if transfer.target.share_id == item.share {
-        let kept = permission::mirrored::KeptAcl::of(txn, &transfer.source, &transfer.target)?;
+        let kept = match transfer.keeps_imported_acl {
+            true => permission::mirrored::KeptAcl::of(txn, &transfer.source, &transfer.target)?,
+            false => None,
+        };
         move_within_share(txn, transfer)?;
         kept.map_or(Ok(()), |kept| kept.store(txn))?;
     } else {
@@ -120,7 +125,7 @@ fn revalidate(name: &Name, from: &Chain, to: &Chain) -> Result<Name, Refusal> {
 }
 
 fn move_within_share(txn: &mut Txn<'_>, transfer: &Transfer) -> Result<(), Abort> {
-    let Transfer { source, target: folder, name } = transfer;
+    let Transfer { source, target: folder, name, .. } = transfer;
     let (id, mut item) = leaf(source)?;
     let (tenant, _) = txn.author()?;
     let old = (item.parent, item.name.clone());
@@ -257,7 +262,7 @@ impl<'a> ShareMove<'a> {
 
     /// Puts the top item into the target folder, without its versions, and returns its new row.
     pub(crate) fn top(&mut self, txn: &mut Txn<'_>) -> Result<Item, Abort> {
-        let Transfer { source, target, name } = self.transfer;
+        let Transfer { source, target, name, .. } = self.transfer;
         let (id, item) = leaf(source)?;
         unlist(txn, self.tenant, id, &item)?;
         let mut moved = Item { parent: parent_of(target), name: name.clone(), ..item.clone() };

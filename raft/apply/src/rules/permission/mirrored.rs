@@ -278,19 +278,16 @@ pub(crate) struct KeptAcl {
 }
 
 impl KeptAcl {
-    /// Reads it before the resource moves into the folder `to`.
+    /// Reads it before a resource that keeps its ACL moves into the folder `to`.
     pub(crate) fn of(txn: &mut Txn<'_>, chain: &Chain, to: &Chain) -> Result<Option<Self>, Abort> {
         let Some((id, _)) = chain.items.first().filter(|(_, item)| item.inherits) else {
             return Ok(None);
         };
-        if txn.level()? < feature::MIRRORED_MOVES {
-            return Ok(None);
-        }
         let Some(moved) = MirroredMove::find(txn, chain, to)? else { return Ok(None) };
         let (tables, view) = (txn.reader(), &moved.mirror.view);
         let ignored = Some(Trustee::CreatorOwner);
         let inherited = |folder| rules(tables, view.tenant, folder, AppliesTo::ThisOnly, ignored);
-        if !moved.keeps_acl(txn, chain)? || inherited(&moved.from)? == inherited(to)? {
+        if inherited(&moved.from)? == inherited(to)? {
             return Ok(None);
         }
         let mut entries = load_acl(tables, view.tenant, chain)?.entries;
@@ -327,13 +324,14 @@ impl KeptAcl {
 }
 
 /// Checks a move of the resource into the folder `to`. At the source, a moved item keeps its
-/// permissions, unless it is in SharePoint and only inherits.
-pub(crate) fn check_move(txn: &Txn<'_>, chain: &Chain, to: &Chain) -> Result<(), Abort> {
-    let Some((id, item)) = chain.items.first() else { return Ok(()) };
+/// permissions, unless it is in SharePoint and only inherits. Returns whether it keeps its
+/// imported ACL here too.
+pub(crate) fn check_move(txn: &Txn<'_>, chain: &Chain, to: &Chain) -> Result<bool, Abort> {
+    let Some((id, item)) = chain.items.first() else { return Ok(false) };
     if matches!(id, ItemId::Folder(_)) {
         check_target_move(txn, *id, chain, to)?;
     }
-    let Some(moved) = MirroredMove::find(txn, chain, to)? else { return Ok(()) };
+    let Some(moved) = MirroredMove::find(txn, chain, to)? else { return Ok(false) };
     let MirroredMove { mirror, from, .. } = &moved;
     let (tables, tenant, row) = (txn.reader(), mirror.view.tenant, &mirror.view.row);
     let mut is_kept_back = false;
@@ -344,7 +342,8 @@ pub(crate) fn check_move(txn: &Txn<'_>, chain: &Chain, to: &Chain) -> Result<(),
     let ignored = (txn.level()? >= feature::CONNECTOR_AUTHORS).then_some(Trustee::CreatorOwner);
     let inherited = |folder| rules(tables, tenant, folder, AppliesTo::ThisOnly, ignored);
     let own = |chain| rules(tables, tenant, chain, AppliesTo::ChildrenOnly, ignored);
-    let holds = if moved.keeps_acl(txn, chain)? {
+    let keeps_acl = moved.keeps_acl(txn, chain)?;
+    let holds = if keeps_acl {
         true
     } else if item.inherits {
         let follows_folder = row.source.kind() == ConnectorKind::SharePoint
@@ -360,7 +359,7 @@ pub(crate) fn check_move(txn: &Txn<'_>, chain: &Chain, to: &Chain) -> Result<(),
     if is_kept_back || !holds {
         return Err(Refusal::MoveChangesMirroredPermissions.into());
     }
-    Ok(())
+    Ok(keeps_acl)
 }
 
 /// Returns the entries of the nearest item with an ACL, except those that are `skipped`, and then
