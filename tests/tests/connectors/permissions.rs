@@ -3,7 +3,9 @@
 mod authors;
 mod cases;
 mod links;
+mod namesakes;
 mod random;
+mod removed;
 mod share_acl;
 mod unix;
 mod walk;

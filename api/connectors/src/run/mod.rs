@@ -135,7 +135,11 @@ impl Run {
             Box::pin(pass.bring_back(decision.returns, &mut progress.stuck)).await?;
             return Ok(true);
         }
+        if Box::pin(pass.separate_namesakes(&decision, &mut progress.stuck)).await? {
+            return Ok(true);
+        }
         if !decision.moves.steps.is_empty() {
+            Box::pin(pass.note_moved_and_lost(&decision.moves.steps)).await?;
             Box::pin(pass.move_items(decision.moves, &mut progress.stuck)).await?;
             return Ok(true);
         }
@@ -154,6 +158,7 @@ impl Run {
         if !has_steps {
             Box::pin(pass.report_kept_back()).await?;
             Box::pin(pass.refresh_readers()).await?;
+            Box::pin(pass.detach_kept_back()).await?;
         }
         if self.is_outdated.swap(false, Ordering::Relaxed) && progress.scans < SCANS_MAX {
             self.scan(progress).await?;

@@ -7,6 +7,7 @@ mod audience;
 mod authors;
 mod closing;
 mod deleters;
+mod namesakes;
 mod publishing;
 mod restored;
 mod stored;
@@ -28,6 +29,7 @@ use node_base::limits::ACL_ENTRIES_MAX;
 use tokio::sync::OnceCell;
 
 use self::audience::{Gate, Memberships};
+use self::namesakes::Namesakes;
 use self::stored::{CLOSED, INHERITED};
 use super::Run;
 use super::commit::for_each;
@@ -47,6 +49,7 @@ pub(super) struct Permissions {
     /// Of the SMB share and the folders above the base folder.
     outer_gate: OnceCell<Arc<Gate>>,
     state: Mutex<State>,
+    namesakes: Mutex<Namesakes>,
 }
 
 #[derive(Default)]
@@ -76,7 +79,13 @@ struct State {
 impl Permissions {
     pub(super) fn new(identities: IdentityMap) -> Self {
         let (memberships, outer_gate) = (OnceCell::new(), OnceCell::new());
-        Self { identities, memberships, outer_gate, state: Mutex::default() }
+        Self {
+            identities,
+            memberships,
+            outer_gate,
+            state: Mutex::default(),
+            namesakes: Mutex::default(),
+        }
     }
 
     pub(super) fn read_all(&self) {
@@ -274,7 +283,7 @@ impl Pass<'_> {
         }
         // Items stop inheriting before their folders change, and start inheriting after it.
         found.sort_by(|(a, x), (b, y)| (x.inherits, a).cmp(&(y.inherits, b)));
-        let mut changes = self.find_unlisted(permissions, steps, &found);
+        let mut changes = Box::pin(self.find_unlisted(permissions, steps, &found)).await?;
         changes.extend(found);
         // An item must not keep its old readers because its new ACL was refused.
         let refused = self.store_acls(permissions, changes).await?;

@@ -3,6 +3,9 @@
 //!
 //! A run reads an item's ACL just before it deletes the item there. An item can also vanish
 //! without notice, so each run ends by reading the ACLs that may have changed.
+//!
+//! With imported permissions, the item's own ACL has its readers. A row without readers then marks
+//! it as *removed*: that ACL was current when the source's item was deleted.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -152,6 +155,9 @@ impl Pass<'_> {
     pub(super) async fn note_last_readers(&self, path: &str) -> Result<(), Stop> {
         let recorded = self.snapshot.records.get(path).filter(|_| self.run.planner.has_readers);
         let (Some((item, record)), Ok(entry)) = (recorded, self.entry(path)) else { return Ok(()) };
+        if self.run.permissions.is_some() {
+            return self.note_removed(vec![path]).await;
+        }
         let known = self.stored_readers(vec![*item]).await?.pop().flatten();
         let changes = Mutex::new(Vec::new());
         if self.tracks_readers() {
@@ -162,6 +168,27 @@ impl Pass<'_> {
         }
         let changes = std::mem::take(&mut *lock(&changes));
         self.run.commit_all(changes.into_iter().map(Into::into).collect()).await.map(drop)
+    }
+
+    /// Marks the items that have their records at these paths as removed.
+    pub(super) async fn note_removed(&self, paths: Vec<&str>) -> Result<(), Stop> {
+        let mut changes = Vec::new();
+        for path in paths.into_iter().filter(|_| self.run.planner.has_readers) {
+            if let Some((item, record)) = self.snapshot.records.get(path) {
+                let row = Box::new(self.new_row(record));
+                changes.push(ChangeAction::NoteReaders(*item, Some(row)).into());
+            }
+        }
+        self.run.commit_all(changes).await.map(drop)
+    }
+
+    /// Returns those of the items that are marked as removed from the present source.
+    pub(super) async fn find_removed(&self, items: Vec<ItemId>) -> Result<BTreeSet<ItemId>, Stop> {
+        let generation = self.run.view.state.generation;
+        let is_mark = |row: &SourceReaders| row.generation == generation && row.readers.is_none();
+        let rows = self.stored_readers(items.clone()).await?;
+        let marked = items.into_iter().zip(rows).filter(|it| it.1.as_ref().is_some_and(is_mark));
+        Ok(marked.map(|(item, _)| item).collect())
     }
 
     /// Returns a row without readers.

@@ -26,6 +26,8 @@ struct Forest {
     random: ChaCha8Rng,
     folders: Vec<String>,
     files: Vec<String>,
+    /// Pairs of a user's number and the id of a file that the user could download when last listed.
+    downloaded: BTreeSet<(usize, String)>,
     /// How often each kind of event occurred.
     counts: BTreeMap<&'static str, usize>,
 }
@@ -126,6 +128,9 @@ impl Forest {
                     continue;
                 }
                 let is_here = self.site.downloads(user, item);
+                let pair = (user, text(&item["id"]).to_owned());
+                self.downloaded.remove(&pair);
+                self.downloaded.extend(is_here.then_some(pair));
                 assert!(is_there || !is_here, "{name} reads {path} only here");
                 // With NT ACLs alone, Samba does not check the folders on the way.
                 assert!(is_here == is_there || !self.has_modes, "{name} cannot read {path} here");
@@ -133,7 +138,14 @@ impl Forest {
                 self.count(events[usize::from(is_here) + usize::from(is_there)], 1);
             }
         }
-        (0..Samba::USERS.len()).for_each(|user| assert_eq!(self.site.trash_total(user), 0));
+        let trash = format!("/trash?share_id={}&limit=100", self.site.connector.share);
+        for user in 0..Samba::USERS.len() {
+            let page = self.site.send_as(user, "GET", &trash, Value::Null).1;
+            for item in page["items"].as_array().into_iter().flatten() {
+                let pair = (user, text(&item["id"]).to_owned());
+                assert!(self.downloaded.contains(&pair), "the trash shows {item} to {user}");
+            }
+        }
         there
     }
 
@@ -193,8 +205,8 @@ fn check(samba: Samba, has_modes: bool) {
     }
     let site = Site::new(samba, json!({ "base_path": BASE }));
     let random = ChaCha8Rng::seed_from_u64(size("SCAIDRIVE_TEST_ACL_SEED", 54) as u64);
-    let (folders, files, counts) = Default::default();
-    let mut forest = Forest { site, owner, has_modes, random, folders, files, counts };
+    let (folders, files, downloaded, counts) = Default::default();
+    let mut forest = Forest { site, owner, has_modes, random, folders, files, downloaded, counts };
     for tree in 0..size("SCAIDRIVE_TEST_ACL_TREES", 5) {
         forest.grow(format!("t{tree}"), 0);
     }

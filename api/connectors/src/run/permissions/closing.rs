@@ -1,15 +1,19 @@
 //! Closes the copies of items that the source no longer lists. Such an item may have been locked
 //! down, hidden or moved to a private folder, and its permissions can no longer be followed.
+//!
+//! A copy keeps its last readers if it goes to the trash, comes back from there, or holds a user's
+//! work that the source never had. It has nothing that the source has withheld from them.
 
 use std::collections::BTreeSet;
 
-use api_connectors_source::{EntryKind, ErrorKind};
+use api_connectors_source::{EntryKind, ErrorKind, Rights};
 use api_ops::meta::command::connector::ImportedAcl;
 use api_ops::meta::query::connector::TargetItem;
-use api_sync_core::{Step, is_within, join, split};
+use api_ops::meta::table::item::ItemId;
+use api_sync_core::{Step, is_within, join, rebased, split};
 
-use super::Permissions;
 use super::stored::{self, INHERITED};
+use super::{Permissions, upwards};
 use crate::lock;
 use crate::run::copies::original_names;
 use crate::run::error::Stop;
@@ -30,7 +34,8 @@ impl Run {
         if kinds.contains(&error.kind) {
             let target = self.read_target().await?;
             let pass = Pass::new(self, self.decide(target, &mut Progress::default()).await.0);
-            pass.store_acls(permissions, pass.find_unlisted(permissions, &[], &[])).await?;
+            let acls = Box::pin(pass.find_unlisted(permissions, &[], &[])).await?;
+            pass.store_acls(permissions, acls).await?;
         }
         Ok(())
     }
@@ -39,21 +44,28 @@ impl Run {
 impl Pass<'_> {
     pub(super) fn is_listed(&self, path: &str, item: &TargetItem) -> bool {
         let kind = if item.file.is_some() { EntryKind::File } else { EntryKind::Folder };
-        lock(&self.run.tree).entries.get(path).is_some_and(|entry| entry.kind == kind)
+        let found = lock(&self.run.tree).entries.get(path).map(|entry| entry.kind);
+        found == Some(kind) && !self.is_undecided(path)
     }
 
-    /// Returns the ACLs that close what is still open. `changed` has this pass's other new ACLs.
-    pub(super) fn find_unlisted(
+    /// Returns the ACLs that close what is still open, and those for the items that `steps` put in
+    /// the trash. `changed` has this pass's other new ACLs.
+    pub(super) async fn find_unlisted(
         &self,
         permissions: &Permissions,
         steps: &[Step],
         changed: &[(String, ImportedAcl)],
-    ) -> Vec<(String, ImportedAcl)> {
+    ) -> Result<Vec<(String, ImportedAcl)>, Stop> {
+        let spared = Box::pin(self.find_spared(steps)).await?;
+        let deletions = steps.iter().filter(|step| matches!(step, Step::DeleteRemote { .. }));
+        let doomed: BTreeSet<String> = deletions.map(|step| step.path().to_owned()).collect();
+        // Held deletions were closed only because they might not be deletions.
+        let is_confirmed = self.run.planner.mode.confirmed_files().is_some();
         let planned: BTreeSet<&str> = steps.iter().map(Step::path).collect();
         let changed: BTreeSet<&str> = changed.iter().map(|(path, _)| path.as_str()).collect();
-        let (mut closed, mut acls) = (BTreeSet::new(), Vec::new());
+        let (mut closed, mut acls, mut removed) = (BTreeSet::new(), Vec::new(), Vec::new());
         for (path, item) in &self.snapshot.items {
-            if self.is_listed(path, item) {
+            if self.is_listed(path, item) || self.is_undecided(path) {
                 continue;
             }
             let has_record = self.record(path).is_some();
@@ -66,11 +78,25 @@ impl Pass<'_> {
             if !is_mirrored && !is_sealed {
                 continue;
             }
-            let mut state = lock(&permissions.state);
-            state.checked.remove(path);
-            state.verified.remove(path);
-            drop(state);
+            lock(&permissions.state).checked.remove(path);
+            lock(&permissions.state).verified.remove(path);
             let is_in_closed = closed.contains(split(path).0);
+            if is_within(&doomed, path) && !is_in_closed && (!is_sealed || is_confirmed) {
+                let acl = match is_within(&doomed, split(path).0) {
+                    true => Some(stored::own_acl(item).unwrap_or(INHERITED)),
+                    false if self.has_folder_lost_readers(permissions, path) => None,
+                    false => Some(stored::frozen(&self.snapshot.items, path)),
+                };
+                if let Some(acl) = acl {
+                    if is_sealed || acl != stored::own_acl(item).unwrap_or(INHERITED) {
+                        acls.push((path.clone(), acl));
+                    }
+                    removed.push(path.as_str());
+                    continue;
+                }
+            } else if !is_sealed && spared.contains(path.as_str()) {
+                continue;
+            }
             closed.insert(path.as_str());
             if is_sealed || is_in_closed && item.acl.is_none() {
                 continue;
@@ -81,7 +107,71 @@ impl Pass<'_> {
             }
             acls.push((path.clone(), stored::sealed(stored::own_acl(item).unwrap_or(INHERITED))));
         }
-        acls
+        self.note_removed(removed).await?;
+        Ok(acls)
+    }
+
+    /// Returns whether this run restricts the folder from which the source has lost an item.
+    fn has_folder_lost_readers(&self, permissions: &Permissions, path: &str) -> bool {
+        let items = &self.snapshot.items;
+        let is_listed = |at: &&str| items.get(*at).is_some_and(|item| self.is_listed(at, item));
+        let Some(folder) = upwards(split(path).0).chain([""]).find(is_listed) else { return false };
+        let now = lock(&permissions.state).verified.get(folder).cloned();
+        now.zip(permissions.memberships.get()).is_none_or(|(now, users)| {
+            users.gains(&stored::effective(items, folder), &now, Rights::READ)
+        })
+    }
+
+    /// Returns the unlisted items that users have restored or edited, and the folders that are to
+    /// return to the source with them.
+    async fn find_spared(&self, steps: &[Step]) -> Result<BTreeSet<&str>, Stop> {
+        let mut spared = BTreeSet::new();
+        if self.run.planner.is_merging || self.entry("").is_err() {
+            return Ok(spared);
+        }
+        let failed: Vec<Step> = lock(&self.run.failed).keys().cloned().collect();
+        let is_creation = |step: &&Step| matches!(step, Step::MakeLocalFolder { .. });
+        let returning: BTreeSet<&str> =
+            steps.iter().chain(&failed).filter(is_creation).map(Step::path).collect();
+        let is_unknown = |path: &str| {
+            let tree = lock(&self.run.tree);
+            upwards(path).any(|at| tree.excluded.contains(at) || tree.problems.contains_key(at))
+        };
+        let mut unrecorded = Vec::new();
+        for (path, item) in &self.snapshot.items {
+            if self.is_listed(path, item) || is_unknown(path) {
+                continue;
+            }
+            let has_work = match (self.record(path), &item.file) {
+                (Some(record), Some(file)) => record.version != Some(file.version_id),
+                (Some(_), None) => returning.contains(path.as_str()),
+                (None, _) => {
+                    unrecorded.extend(item.is_imported.then_some((path.as_str(), item.id)));
+                    false
+                }
+            };
+            spared.extend(has_work.then_some(path.as_str()));
+        }
+        if !unrecorded.is_empty() {
+            let removed = self.find_removed(unrecorded.iter().map(|it| it.1).collect()).await?;
+            spared.extend(unrecorded.iter().filter(|it| removed.contains(&it.1)).map(|it| it.0));
+        }
+        Ok(spared)
+    }
+
+    /// A move in the share wins over a deletion at the source, and `moves` then drop the record.
+    pub(in crate::run) async fn note_moved_and_lost(&self, moves: &[Step]) -> Result<(), Stop> {
+        let (Some(Step::Rebase { paths }), Some(_)) = (moves.last(), &self.run.permissions) else {
+            return Ok(());
+        };
+        let in_share: BTreeSet<ItemId> = self.snapshot.items.values().map(|it| it.id).collect();
+        let mut lost = Vec::new();
+        for (path, (id, _)) in &self.snapshot.records {
+            if rebased(paths, path).is_none() && in_share.contains(id) {
+                lost.push(path.as_str());
+            }
+        }
+        self.note_removed(lost).await
     }
 
     /// A conflict copy that is only in the share stays open while its original has the same ACL.

@@ -103,7 +103,7 @@ impl Pass<'_> {
     }
 
     /// Includes the connector's earlier sources and targets.
-    async fn was_at_source(&self, path: &str) -> Result<bool, Failure> {
+    pub(super) async fn was_at_source(&self, path: &str) -> Result<bool, Failure> {
         let Some(item) = self.snapshot.items.get(path) else { return Ok(false) };
         if item.is_imported || self.record(path).is_some() || self.successors.contains(&item.id) {
             return Ok(true);

@@ -42,6 +42,32 @@ pub(super) fn sealed(acl: ImportedAcl) -> ImportedAcl {
     ImportedAcl { inherits: acl.inherits, entries }
 }
 
+/// Returns an ACL that gives an item the users it has now, whatever its folders allow later. An
+/// item that inherits still does, but a last entry leaves nothing for its folders to decide.
+pub(super) fn frozen(items: &BTreeMap<String, TargetItem>, path: &str) -> ImportedAcl {
+    let own = items.get(path).and_then(own_acl).unwrap_or(INHERITED);
+    let is_last = |entry: &ImportedEntry| ImportedEntry { layer: 0, ..*entry } == SEAL_START;
+    if !own.inherits || own.entries.last().is_some_and(is_last) {
+        return own;
+    }
+    let mut entries = own.entries;
+    for at in upwards(path).skip(1).chain([""]) {
+        let Some(acl) = items.get(at).and_then(own_acl) else { continue };
+        let passed_on = acl.entries.iter().filter(|it| it.applies_to != AppliesTo::ThisOnly);
+        let applies_to = AppliesTo::ThisAndChildren;
+        entries.extend(passed_on.map(|entry| ImportedEntry { applies_to, ..*entry }));
+        if !acl.inherits {
+            break;
+        }
+    }
+    entries.push(SEAL_START);
+    if entries.len() + 2 >= ACL_ENTRIES_MAX {
+        return CLOSED;
+    }
+    entries.iter_mut().zip(1..).for_each(|(entry, layer)| entry.layer = layer);
+    ImportedAcl { inherits: true, entries }
+}
+
 /// A retention policy protects a file with an entry of a form that no import produces.
 fn is_retention(item: &TargetItem, entry: &ImportedEntry) -> bool {
     let form = (entry.layer, entry.effect, entry.trustee, entry.applies_to);

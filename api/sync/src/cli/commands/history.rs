@@ -74,8 +74,10 @@ pub(crate) async fn restore(cli: &Cli, text: &str, version: Option<u32>) -> Resu
             let exact = all.iter().find(|(at, _)| *at == path);
             let entry = exact.or_else(|| all.iter().find(|(at, _)| keys(at) == wanted));
             let item = entry.map(|(_, entry)| &entry.item).ok_or_else(|| {
-                Failure::not_found(format!("{} is not in the trash", place.shown()))
-                    .hint("list the trash: scaidrive trash SHARE")
+                Failure::not_found(format!("{} is not in the trash", place.shown())).hint(
+                    "scaidrive trash SHARE lists what you may read; for anything else, ask an \
+                     administrator",
+                )
             })?;
             restore_item(cli, &client, change::kind(item), item.id()).await?
         }
