@@ -2,6 +2,7 @@
 
 mod authors;
 mod cases;
+mod entitlement;
 mod links;
 mod namesakes;
 mod random;

@@ -111,6 +111,7 @@ impl Run {
         match failure {
             Failure::Stop(stop) => Err(stop),
             Failure::Path(message) => Ok(message),
+            Failure::Denied(error) => Ok(error.message),
             Failure::Locked(message) => {
                 lock(&self.lock_messages).insert(message.clone());
                 Ok(message)

@@ -24,6 +24,8 @@ pub(super) enum Failure {
     Outdated(String),
     /// A user has the file open, on either side.
     Locked(String),
+    /// The source denies it to the connector's account.
+    Denied(SourceError),
     Stop(Stop),
 }
 
@@ -72,6 +74,7 @@ impl From<SourceError> for Failure {
             ErrorKind::Changed | ErrorKind::NotFound | ErrorKind::AlreadyExists => {
                 Self::Outdated(error.message)
             }
+            ErrorKind::AccessDenied => Self::Denied(error),
             ErrorKind::Locked => Self::Locked(error.message),
             _ => Self::Path(error.message),
         }

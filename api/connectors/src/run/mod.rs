@@ -5,6 +5,8 @@
 //! with its record, and every change at the source is conditional, so another node continues an
 //! interrupted run by starting it over.
 
+mod actors;
+mod authorization;
 mod commit;
 mod copies;
 mod departures;
@@ -46,6 +48,7 @@ use node_base::NamePolicy;
 
 pub(crate) use worker::RunWorker;
 
+use self::authorization::Approvals;
 use self::error::{Stop, describe};
 use self::pass::Pass;
 use self::path_lists::PathLists;
@@ -81,6 +84,7 @@ struct Run {
     lock_messages: Mutex<BTreeSet<String>>,
     /// The items that this run has refused to publish.
     kept_back: Mutex<BTreeMap<ItemId, KeptBackReason>>,
+    approvals: Mutex<Approvals>,
 }
 
 /// What the passes of a run carry forward.
@@ -131,6 +135,9 @@ impl Run {
             return Ok(true);
         }
         let mut pass = Pass::new(self, snapshot);
+        if Box::pin(pass.authorize(&mut progress.stuck)).await? {
+            return Ok(true);
+        }
         if !decision.returns.is_empty() {
             Box::pin(pass.bring_back(decision.returns, &mut progress.stuck)).await?;
             return Ok(true);

@@ -131,6 +131,7 @@ impl Pass<'_> {
             }
             (Err(error), _) => return Err(error.into()),
         }
+        lock(&self.run.approvals).follow_move(from, to);
         if let Some(permissions) = self.run.permissions.as_ref()
             && split(from).0 != split(to).0
         {

@@ -126,7 +126,12 @@ impl<'a> Pass<'a> {
             }
             Step::Download { path, over, .. } => {
                 let original = self.original_of(path)?;
-                Some(Box::pin(self.push(path, over.is_some(), original.as_ref())).await?)
+                match Box::pin(self.push(path, over.is_some(), original.as_ref())).await {
+                    Err(Failure::Denied(error)) if over.is_some() && self.is_refusal(&error) => {
+                        Box::pin(self.undo_edit(path, error)).await.map(|()| None)?
+                    }
+                    result => Some(result?),
+                }
             }
             Step::KeepBeside { from, to } => {
                 self.rename_at_source(from, to).await?;

@@ -8,6 +8,7 @@ mod authors;
 mod closing;
 mod deleters;
 mod namesakes;
+mod present;
 mod publishing;
 mod restored;
 mod stored;
@@ -27,6 +28,8 @@ use api_ops::meta::table::item::ItemId;
 use api_sync_core::{Step, split};
 use node_base::limits::ACL_ENTRIES_MAX;
 use tokio::sync::OnceCell;
+
+pub(super) use self::present::PresentRights;
 
 use self::audience::{Gate, Memberships};
 use self::namesakes::Namesakes;
@@ -217,7 +220,7 @@ impl Pass<'_> {
     }
 
     /// Returns the nearest item at or above a path whose ACL a user has set in the share.
-    fn local_acl_at<'p>(&self, path: &'p str) -> Option<&'p str> {
+    pub(super) fn local_acl_at<'p>(&self, path: &'p str) -> Option<&'p str> {
         let has_acl = |at: &&str| self.snapshot.items.get(*at).and_then(stored::own_acl).is_some();
         upwards(path).take_while(|at| self.is_exported(at)).find(has_acl)
     }

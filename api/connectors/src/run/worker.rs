@@ -185,6 +185,7 @@ impl RunWorker {
             errors: Mutex::default(),
             lock_messages: Mutex::default(),
             kept_back: Mutex::default(),
+            approvals: Mutex::default(),
         }))
     }
 }

@@ -166,6 +166,14 @@ pub enum ChangeAction {
     MarkPublished(ItemId),
     /// Like `Keep`, and records or forgets who can read the item at the source. Needs level 6.
     NoteReaders(ItemId, Option<Box<SourceReaders>>),
+    /// Copies a file for the user whose edit the source does not accept. That user owns the copy,
+    /// which is the change's item. Needs level 6.
+    CopyForUser {
+        item: ItemId,
+        user: UserId,
+        to: ParentRef,
+        name: String,
+    },
 }
 
 /// The complete ACL of an item.

@@ -20,6 +20,7 @@ type User = Option<UserId>;
 type Entry = AclEntry<Trustee>;
 
 /// A tenant's users without its guests, and the members of each group that has any.
+#[derive(PartialEq, Eq)]
 pub(super) struct Memberships {
     users: BTreeSet<User>,
     groups: BTreeMap<GroupId, BTreeSet<User>>,
@@ -61,7 +62,7 @@ impl Memberships {
     }
 
     /// Returns what an ACL allows a user on its own item.
-    fn rights(&self, acl: &Acl<Trustee>, user: User) -> u8 {
+    pub(super) fn rights(&self, acl: &Acl<Trustee>, user: User) -> u8 {
         let own = acl.entries.iter().filter(|it| it.this && self.includes(it.principal, user));
         own.rev().fold(0, |sum, it| if it.allow { sum | it.rights.0 } else { sum & !it.rights.0 })
     }

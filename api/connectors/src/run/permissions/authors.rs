@@ -47,9 +47,19 @@ impl Run {
         (path, entry): (&str, &Entry),
         acl: &Acl,
     ) -> Result<Acl<Trustee>, Failure> {
+        let author = lock(&permissions.state).authors.get(path).copied();
+        self.translate_for(permissions, author, entry, acl).await
+    }
+
+    pub(super) async fn translate_for(
+        &self,
+        permissions: &Permissions,
+        author: Option<Author>,
+        entry: &Entry,
+        acl: &Acl,
+    ) -> Result<Acl<Trustee>, Failure> {
         let unix_owner = acl.unix_owner.clone();
         let mut acl = Acl { unix_owner, ..permissions.identities.translate(acl) };
-        let author = lock(&permissions.state).authors.get(path).copied();
         let Some(Author { user, source_owner }) = author else { return Ok(acl) };
         let grant = match self.source.owner_grant(entry).await {
             Ok(grant) => grant.filter(|grant| hash(&grant.owner) == source_owner),

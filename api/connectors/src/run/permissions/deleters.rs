@@ -52,7 +52,12 @@ fn take_folder_users(folder: &mut Acl<Trustee>) -> Vec<AclEntry<Trustee>> {
 
 impl Permissions {
     fn unix_owner(&self, acl: &Acl<Trustee>) -> Option<UserId> {
-        match lock(&self.state).principals.get(acl.unix_owner.as_ref()?)?.target? {
+        self.user_of(acl.unix_owner.as_ref()?)
+    }
+
+    /// Returns the user whom a principal of an ACL that this run has read is mapped to.
+    pub(super) fn user_of(&self, principal: &str) -> Option<UserId> {
+        match lock(&self.state).principals.get(principal)?.target? {
             MappingTarget::Principal(Principal::User(user)) => Some(user),
             _ => None,
         }
@@ -72,17 +77,40 @@ impl Permissions {
         acl: &mut Acl<Trustee>,
         users: &Memberships,
     ) {
-        let Some(owner) = theirs.unix_owner.as_ref().filter(|_| !path.is_empty()) else { return };
-        let Some(folder) = lock(&self.state).folder_acls.get(split(path).0).cloned() else {
+        if theirs.unix_owner.is_none() || path.is_empty() {
             return;
-        };
+        }
+        let folder = lock(&self.state).folder_acls.get(split(path).0).cloned();
+        if let Some(folder) = folder {
+            self.add_deleters((&folder, kind), theirs, acl, users);
+        }
+    }
+
+    /// Like [`Self::decide_deletion`], for an item in a folder with this ACL.
+    pub(super) fn add_deleters(
+        &self,
+        (folder, kind): (&Acl<Trustee>, EntryKind),
+        theirs: &Acl,
+        acl: &mut Acl<Trustee>,
+        users: &Memberships,
+    ) {
+        let Some(owner) = &theirs.unix_owner else { return };
+        // An author's entry comes from the item's mode alone.
+        for entry in acl.entries.iter_mut().filter(|it| it.allow && !it.children) {
+            if let Trustee::User(user) = entry.principal
+                && folder.unix_owner.is_some()
+                && !users.allows(folder, user, Rights::CREATE)
+            {
+                entry.rights.0 &= !Rights::DELETE;
+            }
+        }
         let mut own = theirs.entries.iter().filter(|it| it.allow && it.principal.id == *owner);
         let is_writable = own.any(|entry| entry.rights.0 & Rights::WRITE != 0);
         let reads = |user: &UserId| users.allows(acl, *user, Rights::READ);
-        let mut owners = vec![self.unix_owner(acl), self.unix_owner(&folder).filter(reads)];
+        let mut owners = vec![self.unix_owner(acl), self.unix_owner(folder).filter(reads)];
         owners.dedup();
         let owners = owners.into_iter().flatten();
-        let owners = owners.filter(|it| is_writable && users.allows(&folder, *it, Rights::CREATE));
+        let owners = owners.filter(|it| is_writable && users.allows(folder, *it, Rights::CREATE));
         let entries = match kind {
             // Other lists can withhold deletion from a writer on purpose.
             _ if folder.unix_owner.is_none() => Vec::new(),
@@ -90,7 +118,7 @@ impl Permissions {
             EntryKind::Folder => take_folder_users(acl),
         };
         acl.entries.extend(owners.map(|user| deletion(Trustee::User(user), true)));
-        let writers = self.writers(&folder, users).limit(Acl { entries, ..Acl::default() }, users);
+        let writers = self.writers(folder, users).limit(Acl { entries, ..Acl::default() }, users);
         if writers.entries.len() <= WRITER_ENTRIES_MAX {
             acl.entries.extend(writers.entries.iter().cloned());
         }

@@ -47,7 +47,7 @@ fn closed_message(permissions: &Permissions) -> String {
 impl Run {
     /// A Unix server checks every folder on a path, and Windows usually does not. Nothing in SMB
     /// says which applies. SharePoint checks only the item.
-    pub(super) fn checks_traversal(&self) -> bool {
+    pub(in crate::run) fn checks_traversal(&self) -> bool {
         self.view.row.source.kind() == ConnectorKind::Smb
     }
 
@@ -145,7 +145,7 @@ impl Run {
         self.outer_gate(permissions).await.map(drop)
     }
 
-    async fn outer_gate(&self, permissions: &Permissions) -> Result<Arc<Gate>, Stop> {
+    pub(super) async fn outer_gate(&self, permissions: &Permissions) -> Result<Arc<Gate>, Stop> {
         let read = || Box::pin(self.read_outer_gate(permissions));
         permissions.outer_gate.get_or_try_init(read).await.cloned()
     }

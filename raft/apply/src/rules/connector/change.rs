@@ -2,14 +2,16 @@
 //! its ACL and its sync record change atomically under the run's lease, so a node that has lost the
 //! lease changes nothing, and no imported item is ever visible without its ACL.
 
-use node_base::{ConflictId, Generation, Sha256, ShareId, TenantId, feature};
+use node_base::{ConflictId, Generation, Sha256, ShareId, TenantId, UserId, feature};
 use raft_meta::query::connector::actor;
 use raft_schema::caller::Caller;
 use raft_schema::chain::Chain;
 use raft_schema::command::connector::{
     AppliedChange, CHANGES_MAX, ChangeAction, ChangeResults, ConnectorChange, RunLease,
 };
-use raft_schema::command::{Command, ComputedChecksum, ItemCommand, SyncCommand, UploadCommand};
+use raft_schema::command::{
+    Command, ComputedChecksum, ItemCommand, ParentRef, SyncCommand, UploadCommand,
+};
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal};
 use raft_schema::table;
 use raft_schema::table::connector::{
@@ -208,6 +210,9 @@ fn act(
             published::note_readers(txn, key, item, readers.map(|boxed| *boxed))?;
             return Ok((item, None, Vec::new()));
         }
+        ChangeAction::CopyForUser { item, user, to, name } => {
+            return Ok((copy_for_user(txn, item, user, (to, &name))?, None, Vec::new()));
+        }
         ChangeAction::Forget(item) => {
             if txn.level()? >= feature::CONNECTOR_REVIEWS {
                 table::delete::<RetentionDeletions>(txn.tables, &scope.key(item))?;
@@ -224,6 +229,24 @@ fn act(
         }
         _ => Err(TableError::Invariant("a connector's change returned no item").into()),
     }
+}
+
+/// The user's quota does not refuse the copy, which holds content that they have stored already.
+fn copy_for_user(
+    txn: &mut Txn<'_>,
+    item: ItemId,
+    user: UserId,
+    (to, name): (ParentRef, &str),
+) -> Result<ItemId, Abort> {
+    let (tenant, account) = txn.author()?;
+    let copy = rules::item::copy::item(txn, item, to, Some(name))?.id;
+    let chain = Chain::of(txn.reader(), tenant, copy)?;
+    let chain = chain.ok_or(TableError::Invariant("a new copy is missing"))?;
+    let (_, row) = rules::item::tree::leaf(&chain)?;
+    let usage = permission::owner::item_usage(txn.reader(), tenant, copy, &row)?;
+    rules::quota::shift(txn, tenant, (to.share, account), (to.share, user), usage)?;
+    permission::owner::set_owner(txn, tenant, &chain, (copy, row), user)?;
+    Ok(copy)
 }
 
 /// Requires that an item is in the trash, and would return to the folder that its record names.

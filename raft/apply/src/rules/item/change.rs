@@ -72,6 +72,7 @@ fn rename(txn: &mut Txn<'_>, chain: &Chain, old: &Item, item: &mut Item) -> Resu
     let (id, _) = leaf(chain)?;
     let folder = chain.parent();
     crate::rules::authorize::require_not_token_root(txn, chain)?;
+    crate::rules::permission::mirrored::check_rename(txn, chain, &item.name)?;
     lock::require_unlocked(txn, chain, Permission::Delete)?;
     lock::release_urls(txn, chain.share_id, id)?;
     require_free(txn, &folder, &item.name, Some(id))?;

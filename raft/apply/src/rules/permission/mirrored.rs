@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use node_base::{ConnectorId, Name, Permission, PermissionSet, TenantId, feature};
+use node_base::{ConnectorId, Name, Permission, PermissionSet, TenantId, feature, save_names};
 use raft_meta::query::children;
 use raft_meta::query::connector::{self, ConnectorView, target};
 use raft_schema::chain::Chain;
@@ -18,7 +18,7 @@ use raft_schema::tables::{Reader, TableError};
 use raft_schema::{field, table};
 
 use super::acl_store::{Acl, load_acl};
-use crate::rules::{Abort, Txn};
+use crate::rules::{Abort, Txn, authorize};
 
 /// Entries in the order of evaluation.
 type Rules = Vec<(Effect, Trustee, PermissionSet)>;
@@ -113,6 +113,40 @@ pub(crate) fn denial(
         return Ok(Refusal::DeletionMirrored);
     }
     Ok(Refusal::PermissionDenied)
+}
+
+/// Requires for a rename of a synchronized item what SMB does: deleting it, and creating an item in
+/// its folder. A user who may write a file can still save it by way of a backup name.
+pub(crate) fn check_rename(txn: &mut Txn<'_>, chain: &Chain, new: &Name) -> Result<(), Abort> {
+    let Some((id, item)) = chain.items.first() else { return Ok(()) };
+    let Some(mirror) = Mirror::find(txn, chain)? else { return Ok(()) };
+    let row = &mirror.view.row;
+    if txn.level()? < feature::MIRRORED_MOVES
+        || (row.source.kind(), row.rules.direction) != (ConnectorKind::Smb, Direction::Both)
+    {
+        return Ok(());
+    }
+    let Some(record) = mirror.record(txn.reader(), *id)? else { return Ok(()) };
+    let (old, new) = (item.name.as_str(), new.as_str());
+    if (record.parent, record.name.as_str()) == (item.parent, new) {
+        return Ok(());
+    }
+    let is_save = matches!(id, ItemId::File(_))
+        && (save_names::is_backup_of(new, old) || save_names::is_backup_of(old, new));
+    if !is_save {
+        authorize::require(txn, chain, Permission::Delete)?;
+    }
+    // The share's root has no imported ACL.
+    if item.parent.is_some()
+        && !txn
+            .viewer()?
+            .verdict(txn.reader(), &chain.parent())?
+            .uncapped()
+            .contains(Permission::Create)
+    {
+        return Err(Refusal::DeletionMirrored.into());
+    }
+    Ok(())
 }
 
 /// Takes the selected entries out of a resource's ACL. A mirrored ACL gives up only the entry of a
