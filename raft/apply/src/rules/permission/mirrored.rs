@@ -119,6 +119,10 @@ pub(crate) fn denial(
 /// its folder. A user who may write a file can still save it by way of a backup name.
 pub(crate) fn check_rename(txn: &mut Txn<'_>, chain: &Chain, new: &Name) -> Result<(), Abort> {
     let Some((id, item)) = chain.items.first() else { return Ok(()) };
+    // Without an ACL on the way nothing is imported, so an ordinary rename needs no lookup.
+    if !chain.items.iter().any(|(_, it)| it.has_own_acl()) {
+        return Ok(());
+    }
     let Some(mirror) = Mirror::find(txn, chain)? else { return Ok(()) };
     let row = &mirror.view.row;
     if txn.level()? < feature::MIRRORED_MOVES
