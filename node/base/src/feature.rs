@@ -248,7 +248,7 @@ pub const GUEST_ADDRESS_REPORTS: u32 = 6;
 pub const PAUSE_MAIL: u32 = 6;
 /// A directory sync reports the integrations that it pauses, and counts new passwords.
 pub const DIRECTORY_EFFECTS: u32 = 6;
-/// An item keeps its imported SMB permissions in a move. A refused deletion names the source.
+/// Moves, renames and deletions of items with imported SMB permissions follow the rules of SMB.
 pub const MIRRORED_MOVES: u32 = 6;
 /// What a connector keeps back is listed, reported to its author, and can be released.
 pub const KEPT_BACK_ITEMS: u32 = 6;
