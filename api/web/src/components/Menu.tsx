@@ -1,8 +1,9 @@
 import { Menu as Base } from '@base-ui/react/menu';
-import type { LucideIcon } from 'lucide-react';
-import type { ReactElement, ReactNode } from 'react';
+import { ChevronRight, Ellipsis, type LucideIcon } from 'lucide-react';
+import { type ReactElement, type ReactNode, useState } from 'react';
 
 import { commonText } from '../messages';
+import { usePhone } from './phone';
 
 /** Menus are rendered outside the page's landmarks, so each is one itself. */
 const POSITIONER = { className: 'menu-positioner', role: 'region', 'aria-label': commonText.menu };
@@ -20,31 +21,82 @@ export interface MenuAction {
   shortcut?: string;
 }
 
-/** Falsy entries are skipped, so that a list can contain `allowed && {…}`. */
-export type MenuEntry = MenuAction | 'separator' | false | null | undefined;
+/**
+ * Falsy entries are skipped, so that a list can contain `allowed && {…}`. A menu has at most one
+ * `more`, which is shown as the entry "More" unless it is empty.
+ */
+export type MenuEntry = MenuAction | { more: MenuEntry[] } | 'separator' | false | null | undefined;
 
-function Entries({ items }: { items: MenuEntry[] }) {
-  const entries = items
+const isMore = (entry: MenuEntry) => !!entry && entry !== 'separator' && 'more' in entry;
+
+function shownEntries(items: MenuEntry[]): Exclude<MenuEntry, false | null | undefined>[] {
+  return items
     .filter((entry) => !!entry)
+    .filter((entry) => !isMore(entry) || shownEntries(entry.more).length > 0)
     .filter((entry, at, all) => entry !== 'separator' || typeof all[at + 1] === 'object')
     .filter((entry, at) => entry !== 'separator' || at > 0);
-  return entries.map((entry, at) =>
-    entry === 'separator' ? (
-      <Base.Separator key={at} className="menu-separator" />
-    ) : (
+}
+
+const MORE = (
+  <>
+    <Ellipsis size={16} aria-hidden />
+    <span className="grow">{commonText.more}</span>
+  </>
+);
+
+function Submenu({ items }: { items: MenuEntry[] }) {
+  return (
+    <Base.SubmenuRoot>
+      <Base.SubmenuTrigger className="menu-item">
+        {MORE}
+        <ChevronRight size={16} aria-hidden />
+      </Base.SubmenuTrigger>
+      <Base.Portal>
+        <Base.Positioner {...POSITIONER} aria-label={commonText.more} sideOffset={4}>
+          <Base.Popup className="menu">
+            <Entries items={items} />
+          </Base.Popup>
+        </Base.Positioner>
+      </Base.Portal>
+    </Base.SubmenuRoot>
+  );
+}
+
+function Entries({ items }: { items: MenuEntry[] }) {
+  const isPhone = usePhone();
+  // A phone has no room for a submenu, so the rest takes the place of "More".
+  const [isExpanded, setExpanded] = useState(false);
+  const firstOfRest = shownEntries(items.find(isMore)?.more ?? [])[0];
+  const entries = isExpanded ? items.flatMap((one) => (isMore(one) ? one.more : [one])) : items;
+  return shownEntries(entries).map((entry, at) => {
+    if (entry === 'separator') return <Base.Separator key={at} className="menu-separator" />;
+    if (isMore(entry)) {
+      if (!isPhone) return <Submenu key="more" items={entry.more} />;
+      const expand = () => setExpanded(true);
+      return (
+        <Base.Item key="more" className="menu-item" closeOnClick={false} onClick={expand}>
+          {MORE}
+        </Base.Item>
+      );
+    }
+    return (
       <Base.Item
-        key={entry.label}
+        // With the key of "More", the first of the rest keeps the focus.
+        key={entry === firstOfRest ? 'more' : entry.label}
         className={entry.danger ? 'menu-item danger' : 'menu-item'}
         disabled={entry.disabledReason !== undefined}
         title={entry.disabledReason}
         onClick={entry.onSelect}
       >
         {entry.icon && <entry.icon size={16} aria-hidden />}
-        <span className="grow">{entry.label}</span>
-        {entry.shortcut && <kbd aria-hidden>{entry.shortcut}</kbd>}
+        <span className="grow">
+          {entry.label}
+          {isPhone && entry.disabledReason && <small>{entry.disabledReason}</small>}
+        </span>
+        {entry.shortcut && !isPhone && <kbd aria-hidden>{entry.shortcut}</kbd>}
       </Base.Item>
-    ),
-  );
+    );
+  });
 }
 
 interface MenuProps {

@@ -36,7 +36,8 @@ export function Toolbar({ selection, buttons, menu, children, end }: ToolbarProp
           {buttons.map(
             (action) =>
               action &&
-              action !== 'separator' && (
+              action !== 'separator' &&
+              'label' in action && (
                 <Button
                   key={action.label}
                   className="toolbar-button"

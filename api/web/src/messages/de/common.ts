@@ -11,6 +11,7 @@ export const commonText = {
   loading: 'Wird geladen…',
   details: 'Details',
   showMore: 'Mehr anzeigen',
+  more: 'Mehr',
   menu: 'Menü',
   notifications: 'Benachrichtigungen',
   justNow: 'gerade eben',

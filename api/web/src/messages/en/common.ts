@@ -10,6 +10,7 @@ export const commonText = {
   loading: 'Loading…',
   details: 'Details',
   showMore: 'Show more',
+  more: 'More',
   menu: 'Menu',
   notifications: 'Notifications',
   justNow: 'just now',

@@ -11,6 +11,7 @@ export const commonText = {
   loading: 'Cargando…',
   details: 'Detalles',
   showMore: 'Ver más',
+  more: 'Más',
   menu: 'Menú',
   notifications: 'Notificaciones',
   justNow: 'ahora mismo',

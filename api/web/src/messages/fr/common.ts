@@ -11,6 +11,7 @@ export const commonText = {
   loading: 'Chargement…',
   details: 'Détails',
   showMore: 'Afficher plus',
+  more: 'Plus',
   menu: 'Menu',
   notifications: 'Notifications',
   justNow: 'à l’instant',

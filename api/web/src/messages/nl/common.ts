@@ -11,6 +11,7 @@ export const commonText = {
   loading: 'Laden…',
   details: 'Details',
   showMore: 'Meer tonen',
+  more: 'Meer',
   menu: 'Menu',
   notifications: 'Meldingen',
   justNow: 'zojuist',
