@@ -42,6 +42,7 @@ import { chooseFiles } from '../upload/pick';
 import { Breadcrumbs, useTrail } from './Breadcrumbs';
 import { Browser } from './Browser';
 import { modifiedByColumn, modifiedColumn, sizeColumn } from './columns';
+import { usePublishCreateActions } from './createActions';
 import { useDropTarget } from './drag';
 import type { Sorting } from './ItemList';
 import { type Place, ROOT } from './items';
@@ -135,17 +136,6 @@ function Folder({ place }: { place: Place }) {
     navigate(`${folderUrl(parent)}?select=${place.folderId}`);
   });
 
-  const actual = trail.at(-1);
-  if (actual && actual.shareId !== place.shareId)
-    return <Redirect replace to={folderUrl(actual)} />;
-  if (error instanceof ApiError && !error.isTransient && error.status !== 401) {
-    return (
-      <Page title={name}>
-        <ItemError resource={resourceOf(place)} error={error} onRetry={refreshFiles} />
-      </Page>
-    );
-  }
-
   const upload = (kind: 'files' | 'folder') => {
     const send = uploaderTo(place, name, { showsReaders: true });
     chooseFiles(kind, (picked) => {
@@ -161,12 +151,27 @@ function Folder({ place }: { place: Place }) {
     { label: newFileText.text, icon: FileText, onSelect: () => setDialog('text') },
     { label: newFileText.markdown, icon: FileCode, onSelect: () => setDialog('markdown') },
   ];
-  const backgroundMenu: MenuEntry[] = [
-    { label: filesText.newFolder, icon: FolderPlus, onSelect: () => setDialog('folder') },
-    ...newFileMenu,
-    ...uploadMenu,
-    paste && { label: filesText.paste, icon: ClipboardPaste, onSelect: paste },
-  ];
+  const createMenu: MenuEntry[] = onlyUploads
+    ? uploadMenu
+    : [
+        ...uploadMenu,
+        { label: filesText.newFolder, icon: FolderPlus, onSelect: () => setDialog('folder') },
+        ...newFileMenu,
+        paste && { label: filesText.paste, icon: ClipboardPaste, onSelect: paste },
+      ];
+  usePublishCreateActions(writable && createMenu);
+
+  const actual = trail.at(-1);
+  if (actual && actual.shareId !== place.shareId)
+    return <Redirect replace to={folderUrl(actual)} />;
+  if (error instanceof ApiError && !error.isTransient && error.status !== 401) {
+    return (
+      <Page title={name}>
+        <ItemError resource={resourceOf(place)} error={error} onRetry={refreshFiles} />
+      </Page>
+    );
+  }
+
   const origin =
     trail[0]?.folderId === ROOT
       ? isOwn
@@ -242,7 +247,7 @@ function Folder({ place }: { place: Place }) {
             {greets ? <Greeting>{empty}</Greeting> : empty}
           </Suspense>
         }
-        backgroundMenu={writable && (onlyUploads ? uploadMenu : backgroundMenu)}
+        backgroundMenu={writable && createMenu}
       >
         {writable && (
           <Menu

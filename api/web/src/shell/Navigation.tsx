@@ -12,7 +12,7 @@ import {
   Trash2,
   Users,
 } from 'lucide-react';
-import { lazy, type ReactNode, Suspense } from 'react';
+import { Fragment, lazy, Suspense } from 'react';
 import { Link, useLocation } from 'wouter';
 
 import { api, unwrap } from '../api/client';
@@ -61,7 +61,28 @@ export function Navigation({ className = '' }: { className?: string }) {
   );
 }
 
-function MainNavigation({ className }: { className: string }) {
+export interface Destination {
+  id:
+    | 'myFiles'
+    | 'shares'
+    | 'sharedWithMe'
+    | 'recent'
+    | 'favorites'
+    | 'links'
+    | 'conflicts'
+    | 'trash'
+    | 'administration'
+    | 'getStarted';
+  href: string;
+  icon: LucideIcon;
+  label: string;
+  isCurrent: boolean;
+  /** How many things wait for the user there. */
+  count?: number;
+}
+
+/** Returns the pages that the user can go to, in groups, with the most used ones first. */
+export function useDestinations(): Destination[][] {
   const me = useMe();
   const [path] = useLocation();
   const [checklist] = useChecklistState();
@@ -75,36 +96,54 @@ function MainNavigation({ className }: { className: string }) {
     queryKey: ['files', 'conflict-count'],
     queryFn: () => unwrap(api.GET('/api/v1/sync/conflicts', { params: { query: { limit: 1 } } })),
   }).data?.total;
-  const link = (href: string, Icon: LucideIcon, label: string, badge?: ReactNode) => (
-    <Link href={href} className="nav-link" aria-current={href === section ? 'page' : undefined}>
+  const to = (id: Destination['id'], href: string, icon: LucideIcon, count?: number) => ({
+    ...{ id, href, icon, count },
+    label: shellText[id],
+    isCurrent: href === section,
+  });
+  const groups = [
+    [
+      !me.is_guest && to('myFiles', '/', FolderOpen),
+      (!me.is_guest || !!shares?.length) && to('shares', '/shares', Users),
+      to('sharedWithMe', '/shared', Inbox),
+      to('recent', '/recent', Clock),
+      to('favorites', '/favorites', Star),
+    ],
+    [
+      !me.is_guest && to('links', '/links', Link2),
+      to('conflicts', '/conflicts', GitCompareArrows, conflicts),
+      to('trash', isMember && shareId !== ownId ? `/trash?share=${shareId}` : '/trash', Trash2),
+    ],
+    [
+      me.is_admin && to('administration', '/admin', Settings),
+      checklist === 'open' && to('getStarted', '/start', ListChecks),
+    ],
+  ];
+  return groups.map((group) => group.filter((one) => !!one)).filter((group) => group.length > 0);
+}
+
+function NavigationLink({ href, icon: Icon, label, isCurrent, count }: Destination) {
+  return (
+    <Link href={href} className="nav-link" aria-current={isCurrent ? 'page' : undefined}>
       <Icon size={18} aria-hidden />
       <span className="grow">{label}</span>
-      {badge}
+      {!!count && <span className="badge badge-warning">{count}</span>}
     </Link>
   );
+}
+
+function MainNavigation({ className }: { className: string }) {
+  const me = useMe();
   return (
     <nav className={`navigation ${className}`} aria-label={shellText.navigation}>
-      {!me.is_guest && link('/', FolderOpen, shellText.myFiles)}
-      {(!me.is_guest || !!shares?.length) && link('/shares', Users, shellText.shares)}
-      {link('/shared', Inbox, shellText.sharedWithMe)}
-      {link('/recent', Clock, shellText.recent)}
-      {link('/favorites', Star, shellText.favorites)}
-      <hr />
-      {!me.is_guest && link('/links', Link2, shellText.links)}
-      {link(
-        '/conflicts',
-        GitCompareArrows,
-        shellText.conflicts,
-        !!conflicts && <span className="badge badge-warning">{conflicts}</span>,
-      )}
-      {link(
-        isMember && shareId !== ownId ? `/trash?share=${shareId}` : '/trash',
-        Trash2,
-        shellText.trash,
-      )}
-      {(me.is_admin || checklist === 'open') && <hr />}
-      {me.is_admin && link('/admin', Settings, shellText.administration)}
-      {checklist === 'open' && link('/start', ListChecks, shellText.getStarted)}
+      {useDestinations().map((group, at) => (
+        <Fragment key={at}>
+          {at > 0 && <hr />}
+          {group.map((destination) => (
+            <NavigationLink key={destination.id} {...destination} />
+          ))}
+        </Fragment>
+      ))}
       {!me.is_guest && <Storage />}
     </nav>
   );
