@@ -1,5 +1,6 @@
 import { buffer } from 'node:stream/consumers';
 
+import { act } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
 import { button, choose, dialog, fill, pick, row, submit } from './support/forms';
 
@@ -16,8 +17,7 @@ test(
     await expect.poll(() => Date.now()).toBeGreaterThan(second);
     await admin.putFiles({ 'case/ransom.txt': 'Pay up' });
 
-    await row(page, 'case').click({ button: 'right' });
-    await page.getByRole('menuitem', { name: 'Restore to a point in time' }).click();
+    await act(page, 'case', 'Restore to a point in time');
     const restore = dialog(page, /^Restore “/);
     await fill(restore, { 'Restore to': new Date(second).toISOString().replace(/(:00)?\..*/, '') });
     await expect(row(restore, 'ransom.txt')).toContainText('To the trash');

@@ -52,7 +52,7 @@ test('a user invites an outsider, who signs in, edits, comments and is removed',
 
   await expectNames(eve, ['offer.txt']);
   const navigation = eve.getByRole('navigation', { name: 'Main' });
-  const pages = ['Shared with me', 'Recent', 'Favorites', 'Conflicts', 'Trash'];
+  const pages = ['Shared with me', 'Recent', 'Favorites', 'Trash'];
   await expect(navigation.getByRole('link')).toHaveText(pages);
   await expect(eve.locator('.folder-people')).toHaveCount(0);
   await expect(eve.locator('body')).not.toContainText('Customers');

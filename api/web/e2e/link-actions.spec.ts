@@ -89,7 +89,6 @@ test('links follow the policy, and are shown without a clipboard', async ({
     const last = page.locator('.toolbar[data-selecting]').getByRole('button').last();
     await expect(last, `the toolbar at ${width} pixels`).toBeInViewport({ ratio: 1 });
   }
-  await expect(button(page, 'Request files')).toBeVisible();
   await checkScreen(page, 'link-toolbar');
 });
 

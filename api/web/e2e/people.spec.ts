@@ -49,6 +49,6 @@ test('a file that is shared alone offers no folder', async ({ page, user, create
   await grant(owner, `file/${file?.id}`, [user.email]);
   await user.signIn(page, '/shared');
   await item(page, 'alone.txt').click({ button: 'right' });
-  await expect(page.getByRole('menuitem', { name: 'Upload a new version' })).toBeVisible();
+  await expect(page.getByRole('menuitem', { name: 'Rename for me' })).toBeVisible();
   await expect(page.getByRole('menuitem', { name: 'Show in folder' })).toHaveCount(0);
 });

@@ -100,6 +100,8 @@ test(
       const [conflict] = (await user.api<Schemas['ConflictList']>('GET', '/sync/conflicts'))
         .conflicts;
       await user.api('POST', `/sync/conflicts/${conflict?.id}/resolve?resolution=KEEP_BOTH`);
+      await goTo(page, 'Recent');
+      await goTo(page, 'Conflicts');
       await expect(page.getByText('Copy kept')).toBeVisible();
       await checkScreen(page, 'conflicts');
     }

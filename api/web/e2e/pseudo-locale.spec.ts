@@ -29,7 +29,7 @@ const APP = {
     'New file > New Markdown file…',
     `${FILE} > Preview… > Versions`,
     `${FILE} > Move…`,
-    `${FILE} > Lock…`,
+    `${FILE} > More > Lock…`,
     `${FILE} > Details > Versions > Activity`,
     `${ROW} > Share… > Create link`,
     `${ROW} > Share… > Advanced > Add entry`,

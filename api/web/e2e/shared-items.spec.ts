@@ -1,6 +1,15 @@
 import { join } from 'node:path';
 
-import { act, button, expectNames, expectUploads, goTo, item, writeTree } from './support/app';
+import {
+  act,
+  button,
+  expectNames,
+  expectUploads,
+  goTo,
+  item,
+  openMore,
+  writeTree,
+} from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
 import * as forms from './support/forms';
 
@@ -40,9 +49,10 @@ test('a non-member edits, moves, finds and restores shared items', async ({
   await expect.poll(plan).toBe('dropped');
 
   await item(page, 'plan.txt').click({ button: 'right' });
+  await openMore(page);
   await expect(page.getByRole('menuitem', { name: 'Rename for everyone' })).toBeVisible();
   await expect(page.getByRole('menuitem', { name: /^(Delete|Move)/ })).toHaveCount(0);
-  await page.keyboard.press('Escape');
+  await page.reload();
   await item(page, 'Docs').getByRole('link').click();
   await act(page, 'zebra.txt', 'Delete');
   await expect(page.getByText('Moved “zebra.txt” to the trash.')).toBeVisible();

@@ -17,8 +17,22 @@ export function button(scope: Page | Locator, name: string): Locator {
   return scope.getByRole('button', { name, exact: true });
 }
 
-export function choose(page: Page, name: string): Promise<void> {
-  return page.getByRole('menuitem', { name, exact: true }).click();
+const menuEntry = (page: Page, name: string) => page.getByRole('menuitem', { name, exact: true });
+
+export function openMore(page: Page): Promise<void> {
+  return menuEntry(page, 'More').click();
+}
+
+/** Chooses an entry of the open menu, also one under "More". */
+export async function choose(page: Page, name: string): Promise<void> {
+  const entry = menuEntry(page, name);
+  const closedMore = menuEntry(page, 'More').and(page.locator(':not([aria-expanded=true])'));
+  // Entries appear when the permissions arrive.
+  await expect(async () => {
+    if (!(await entry.isVisible()) && (await closedMore.isVisible())) await openMore(page);
+    expect(await entry.isVisible(), `the menu has "${name}"`).toBe(true);
+  }).toPass({ intervals: [50, 100, 250], timeout: 40_000 });
+  await entry.click();
 }
 
 /** Chooses an action in an item's context menu. */

@@ -33,6 +33,8 @@ interface BrowserProps {
   folder?: Place;
   trail?: Crumb[];
   backgroundMenu?: MenuEntry[];
+  /** The buttons that add to the folder. */
+  create?: ReactNode;
   /** The toolbar while nothing is selected. */
   children?: ReactNode;
 }
@@ -56,7 +58,7 @@ function SortMenu({ sort, order, onSort }: Sorting) {
 }
 
 /** A list of items with its toolbar, side panel, preview and dialogs. */
-export function Browser({ folder, trail = [], children, ...list }: BrowserProps) {
+export function Browser({ folder, trail = [], create, children, ...list }: BrowserProps) {
   const { source, sorting } = list;
   const [params] = useSearchParams();
   const setParams = useSetParams();
@@ -93,6 +95,7 @@ export function Browser({ folder, trail = [], children, ...list }: BrowserProps)
           selection={selection}
           buttons={actions.toolbar}
           menu={actions.menu}
+          create={create}
           end={
             <>
               {!!source.total && (

@@ -197,6 +197,35 @@ function Folder({ place }: { place: Place }) {
       )}
     </EmptyState>
   );
+  const create = (
+    <>
+      <Menu
+        align="start"
+        trigger={
+          <Button variant="primary" icon={Upload}>
+            {filesText.upload}
+          </Button>
+        }
+        items={uploadMenu}
+      />
+      {!onlyUploads && (
+        <>
+          <Button className="toolbar-button" icon={FolderPlus} onClick={() => setDialog('folder')}>
+            <span>{filesText.newFolder}</span>
+          </Button>
+          <Menu
+            align="start"
+            trigger={
+              <Button className="toolbar-button" icon={FilePlus}>
+                <span>{newFileText.menu}</span>
+              </Button>
+            }
+            items={newFileMenu}
+          />
+        </>
+      )}
+    </>
+  );
   const onClose = () => setDialog(undefined);
 
   return (
@@ -248,39 +277,8 @@ function Folder({ place }: { place: Place }) {
           </Suspense>
         }
         backgroundMenu={writable && createMenu}
-      >
-        {writable && (
-          <Menu
-            align="start"
-            trigger={
-              <Button variant="primary" icon={Upload}>
-                {filesText.upload}
-              </Button>
-            }
-            items={uploadMenu}
-          />
-        )}
-        {writable && !onlyUploads && (
-          <>
-            <Button
-              className="toolbar-button"
-              icon={FolderPlus}
-              onClick={() => setDialog('folder')}
-            >
-              <span>{filesText.newFolder}</span>
-            </Button>
-            <Menu
-              align="start"
-              trigger={
-                <Button className="toolbar-button" icon={FilePlus}>
-                  <span>{newFileText.menu}</span>
-                </Button>
-              }
-              items={newFileMenu}
-            />
-          </>
-        )}
-      </Browser>
+        create={writable && create}
+      />
       {dialog === 'folder' && (
         <NameDialog
           title={filesText.newFolder}

@@ -1,8 +1,11 @@
+import './toolbar.css';
+
 import { Ellipsis, X } from 'lucide-react';
 import type { ReactNode } from 'react';
 
 import { Button, IconButton } from '../components/Button';
 import { Menu, type MenuEntry } from '../components/Menu';
+import { usePhone } from '../components/phone';
 import { filesText } from '../messages';
 import type { Selection } from './selection';
 
@@ -11,20 +14,27 @@ interface ToolbarProps {
   /** The actions for the selection that get a button. */
   buttons: MenuEntry[];
   menu?: MenuEntry[];
+  /** The buttons that add to a folder. Only a phone hides them while something is selected. */
+  create?: ReactNode;
   /** Shown while nothing is selected. */
   children?: ReactNode;
   end?: ReactNode;
 }
 
-export function Toolbar({ selection, buttons, menu, children, end }: ToolbarProps) {
+export function Toolbar({ selection, buttons, menu, create, children, end }: ToolbarProps) {
   const count = selection.items.length;
+  const isPhone = usePhone();
+  const isCrowded = count > 0 && !!create && !isPhone;
   return (
     <div
       className="toolbar"
       role="group"
       aria-label={filesText.toolbar}
       data-selecting={count > 0 || undefined}
+      data-crowded={isCrowded || undefined}
     >
+      {(count === 0 || isCrowded) && create}
+      {isCrowded && <span className="toolbar-divider" />}
       {count === 0 ? (
         children
       ) : (

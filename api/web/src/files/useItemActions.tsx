@@ -135,30 +135,25 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
     danger: true,
     onSelect: () => trash(items),
   };
-  const menu: MenuEntry[] = [
-    one && {
-      label: isFile(one) ? filesText.preview : filesText.open,
-      icon: isFile(one) ? Eye : FolderOpen,
-      onSelect: () => open(one),
-    },
-    edit,
-    one &&
-      canReveal && {
-        label: filesText.showInFolder,
-        icon: FolderSearch,
-        onSelect: () => navigate(revealUrl(one)),
-      },
-    save,
-    share,
-    linking.copy,
-    linking.request,
-    one &&
-      may?.can_write === false &&
-      !may.can_manage_permissions && {
-        label: grantsText.askToEdit,
-        icon: Pencil,
-        onSelect: () => setDialog({ kind: 'request', item: one }),
-      },
+  const rename: MenuEntry = one &&
+    may?.can_write && {
+      label: isReceived ? sharedItemsText.renameForAll : filesText.rename,
+      icon: Pencil,
+      shortcut: isReceived ? undefined : 'F2',
+      onSelect: () => setDialog({ kind: 'rename', item: one }),
+    };
+  const details: MenuEntry = one && {
+    label: filesText.details,
+    icon: Info,
+    onSelect: () => setParams({ panel: 'details', select: one.id }),
+  };
+  const reveal: MenuEntry = one &&
+    canReveal && {
+      label: filesText.showInFolder,
+      icon: FolderSearch,
+      onSelect: () => navigate(revealUrl(one)),
+    };
+  const more: MenuEntry[] = [
     {
       label: isFavorite ? filesText.removeFavorite : filesText.addFavorite,
       icon: isFavorite ? StarOff : Star,
@@ -166,30 +161,12 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
     },
     follow,
     'separator',
-    isFile(one) && may?.can_write && newVersionAction(one),
-    one &&
-      isReceived && {
-        label: sharedItemsText.renameForMe,
-        icon: Pencil,
-        shortcut: 'F2',
-        onSelect: () => setDialog({ kind: 'ownName', item: one }),
-      },
-    one &&
-      may?.can_write && {
-        label: isReceived ? sharedItemsText.renameForAll : filesText.rename,
-        icon: Pencil,
-        shortcut: isReceived ? undefined : 'F2',
-        onSelect: () => setDialog({ kind: 'rename', item: one }),
-      },
-    move,
     { label: filesText.copyTo, icon: Copy, onSelect: () => setDialog({ kind: 'copy', items }) },
+    isReceived && rename,
+    isFile(one) && may?.can_write && newVersionAction(one),
     ...locking.menu,
     'separator',
-    one && {
-      label: filesText.details,
-      icon: Info,
-      onSelect: () => setParams({ panel: 'details', select: one.id }),
-    },
+    !folder && details,
     isFile(one) && {
       label: filesText.versions,
       icon: History,
@@ -206,9 +183,42 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
         icon: History,
         onSelect: () => setDialog({ kind: 'restore', item: one }),
       },
+  ];
+  // At most nine of these apply to one item. Further actions belong in `more`.
+  const menu: MenuEntry[] = [
+    one && {
+      label: isFile(one) ? filesText.preview : filesText.open,
+      icon: isFile(one) ? Eye : FolderOpen,
+      onSelect: () => open(one),
+    },
+    edit,
+    folder ? details : reveal,
+    save,
     'separator',
+    share,
+    linking.copy,
+    linking.request,
+    one &&
+      may?.can_write === false &&
+      !may.can_manage_permissions && {
+        label: grantsText.askToEdit,
+        icon: Pencil,
+        onSelect: () => setDialog({ kind: 'request', item: one }),
+      },
+    'separator',
+    one && isReceived
+      ? {
+          label: sharedItemsText.renameForMe,
+          icon: Pencil,
+          shortcut: 'F2',
+          onSelect: () => setDialog({ kind: 'ownName', item: one }),
+        }
+      : rename,
+    move,
     leave,
     remove,
+    'separator',
+    { more },
   ];
 
   const onKey = (event: KeyboardEvent, focused: Item): boolean => {
@@ -258,7 +268,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
       <VersionQuestion />
     </Suspense>
   );
-  const toolbar = [edit, share, linking.copy, linking.request, save, move, remove];
+  const toolbar = [edit, share, linking.copy, save, move, remove];
   return { menu, toolbar, open, onKey, dialogs, favorites, locks: locking.locks };
 }
 

@@ -15,10 +15,10 @@ import {
 import { Fragment, lazy, Suspense } from 'react';
 import { Link, useLocation } from 'wouter';
 
-import { api, unwrap } from '../api/client';
 import { myQuotaQuery, useMe } from '../api/queries';
 import { useChecklistState } from '../checklist/preference';
 import { Meter } from '../components/Meter';
+import { useConflictCount } from '../conflicts/count';
 import { useOwnShareId } from '../files/FolderPage';
 import { useMyShares } from '../files/queries';
 import { formatBytes } from '../format';
@@ -92,10 +92,7 @@ export function useDestinations(): Destination[][] {
   const isMember = shares?.some(({ id }) => id === shareId);
   const inFiles = shareId === ownId ? '/' : isMember || !me.is_guest ? '/shares' : '/shared';
   const section = first !== 'files' ? `/${first}` : shares && inFiles;
-  const conflicts = useQuery({
-    queryKey: ['files', 'conflict-count'],
-    queryFn: () => unwrap(api.GET('/api/v1/sync/conflicts', { params: { query: { limit: 1 } } })),
-  }).data?.total;
+  const conflicts = useConflictCount(first === 'conflicts');
   const to = (id: Destination['id'], href: string, icon: LucideIcon, count?: number) => ({
     ...{ id, href, icon, count },
     label: shellText[id],
@@ -111,7 +108,8 @@ export function useDestinations(): Destination[][] {
     ],
     [
       !me.is_guest && to('links', '/links', Link2),
-      to('conflicts', '/conflicts', GitCompareArrows, conflicts),
+      (conflicts.hasAny || first === 'conflicts') &&
+        to('conflicts', '/conflicts', GitCompareArrows, conflicts.open),
       to('trash', isMember && shareId !== ownId ? `/trash?share=${shareId}` : '/trash', Trash2),
     ],
     [
