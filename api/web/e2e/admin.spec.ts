@@ -44,11 +44,11 @@ test('every section is visible on a desktop and reachable on a phone', async ({ 
   for (const link of await links.all()) await expect(link).toBeInViewport({ ratio: 0.9 });
 
   await page.setViewportSize({ width: 390, height: 800 });
-  await button(page, 'Open navigation').click();
+  await button(page, 'Menu').click();
   await links.last().click();
   await expect(page.getByRole('heading', { name: 'Cluster', level: 1 })).toBeVisible();
   await expect(navigation(page)).toBeHidden();
-  await button(page, 'Open navigation').click();
+  await button(page, 'Menu').click();
   await expect(links.last()).toHaveAttribute('aria-current', 'page');
   await expect(links.last()).toBeInViewport({ ratio: 0.9 });
   await checkScreen(page, 'admin-drawer');

@@ -5,6 +5,7 @@ import type { Page } from '@playwright/test';
 import { checkScreen, expect, test } from './support/fixtures';
 import { button, dialog, fill, submit } from './support/forms';
 import { check, createLink } from './support/links';
+import { png as gradient } from './support/samples';
 import type { Schemas } from './support/user';
 
 const NAME = 'Birch <b>& Co</b>';
@@ -121,3 +122,13 @@ test(
     });
   },
 );
+
+test('a wide logo is shown without the name', async ({ page, startNode, createUser }) => {
+  const admin = await createUser({ role: 'super_admin' }, await startNode());
+  const { tenant_id } = await admin.api<Schemas['Me']>('GET', '/users/me');
+  const brand = { name: 'Northwind', logo: gradient(0, 320, 64).toString('base64') };
+  await admin.api('PATCH', `/admin/tenants/${tenant_id}/brand`, brand);
+  await admin.signIn(page);
+  await expect(page.locator('.brand').getByRole('img', { name: 'Northwind' })).toBeVisible();
+  await expect(page.locator('.brand')).toHaveText('');
+});

@@ -31,12 +31,8 @@ test('Back returns to the same place, and a phone shows the folder’s name', as
   ]);
   expect(Math.max(...clipped)).toBeLessThan(5);
   await checkScreen(page, 'breadcrumbs');
-  await button(page, 'Parent folders').click();
-  await expect(page.getByRole('menuitem')).toHaveText([
-    'My files',
-    'Folder 85',
-    'Office of the director',
-  ]);
+  await page.getByRole('link', { name: 'Office of the director' }).click();
+  await expectNames(page, ['Contracts and agreements']);
 });
 
 test('a chosen folder arrives without its system files', async ({ page, user }, info) => {

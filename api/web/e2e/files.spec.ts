@@ -164,7 +164,7 @@ test('shares, items shared with a reader, and signing out', async ({ page, user,
   await button(page, 'Create').click();
   await expectNames(page, ['Drafts']);
   await page.setViewportSize({ width: 390, height: 800 });
-  await button(page, 'Open navigation').click();
+  await button(page, 'Menu').click();
   await checkScreen(page, 'drawer');
   await goTo(page, 'Team folders');
   await page.setViewportSize({ width: 1280, height: 800 });

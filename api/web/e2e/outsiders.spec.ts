@@ -103,7 +103,7 @@ for (const width of [1280, 390]) {
       );
     await expectNames(page, []);
     await withinThreeClicks(page, 'undo a permanent deletion', async () => {
-      if (width < 760) await button(page, 'Open navigation').click();
+      if (width < 760) await button(page, 'Menu').click();
       await page.getByRole('link', { name: 'Trash' }).click();
       await expect(item(page, 'quote.txt')).toContainText(`Permanently deleted by ${guest}`);
       await checkScreen(page, `outsiders-trash-${width}`);

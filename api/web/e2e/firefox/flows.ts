@@ -38,7 +38,7 @@ test('sign in, browse, upload and download', async ({ tab, user }) => {
   await tab.expectText('.item-name', 'plan.txt');
   await tab.check('folder');
 
-  await tab.click('button', 'Upload');
+  await tab.click('button', test.info().project.name === 'phone' ? 'Add' : 'Upload');
   const [chooser] = await Promise.all([
     tab.page.waitForFileChooser(),
     tab.click('menuitem', 'Upload files'),

@@ -6,20 +6,23 @@ import { type ReactNode, useRef } from 'react';
 import { errorMessage } from '../api/errors';
 import { commonText } from '../messages';
 import { Button, IconButton } from './Button';
+import { useCloseOnBack } from './sheets';
 
 interface DialogProps {
   title: string;
   onClose: () => void;
-  size?: 'normal' | 'wide' | 'drawer' | 'panel';
+  size?: 'normal' | 'wide' | 'panel';
   footer?: ReactNode;
   children: ReactNode;
 }
 
+/** The element that gets the focus. */
 const FIRST_FIELD = '[data-autofocus], .dialog-body :is(input, textarea):not(:disabled)';
 
-/** A modal dialog that is open while it is rendered. The first field gets the focus. */
+/** A modal dialog, or a phone's bottom sheet, that is open while it is rendered. */
 export function Dialog({ title, onClose, size = 'normal', footer, children }: DialogProps) {
   const popup = useRef<HTMLDivElement>(null);
+  useCloseOnBack(onClose);
   return (
     <Base.Root open onOpenChange={(open) => open || onClose()}>
       <Base.Portal>

@@ -1,9 +1,10 @@
 import { Menu as Base } from '@base-ui/react/menu';
 import { ChevronRight, Ellipsis, type LucideIcon } from 'lucide-react';
-import { type ReactElement, type ReactNode, useState } from 'react';
+import { cloneElement, type ReactElement, type ReactNode, useState } from 'react';
 
 import { commonText } from '../messages';
 import { usePhone } from './phone';
+import { useCloseOnBack } from './sheets';
 
 /** Menus are rendered outside the page's landmarks, so each is one itself. */
 const POSITIONER = { className: 'menu-positioner', role: 'region', 'aria-label': commonText.menu };
@@ -108,11 +109,29 @@ interface MenuProps {
 }
 
 export function Menu({ trigger, items, header, align = 'end' }: MenuProps) {
+  const isPhone = usePhone();
+  const [isOpen, setOpen] = useState(false);
+  useCloseOnBack(() => setOpen(false), isOpen);
   return (
-    <Base.Root>
-      <Base.Trigger render={trigger} />
+    <Base.Root open={isOpen} onOpenChange={setOpen}>
+      {isPhone ? (
+        // `Base.Trigger` opens on the press. The release would choose the entry that now covers it.
+        cloneElement(trigger, {
+          'aria-haspopup': 'menu',
+          'aria-expanded': isOpen,
+          onClick: () => setOpen(true),
+        })
+      ) : (
+        <Base.Trigger render={trigger} />
+      )}
       <Base.Portal>
-        <Base.Positioner {...POSITIONER} align={align} sideOffset={4}>
+        {isPhone && <Base.Backdrop className="dialog-backdrop menu-backdrop" />}
+        <Base.Positioner
+          {...POSITIONER}
+          anchor={isPhone ? document.body : undefined}
+          align={align}
+          sideOffset={4}
+        >
           <Base.Popup className="menu">
             {header && <div className="menu-header">{header}</div>}
             <Entries items={items} />
@@ -125,17 +144,22 @@ export function Menu({ trigger, items, header, align = 'end' }: MenuProps) {
 
 interface ContextMenuProps {
   label: string;
-  at: { x: number; y: number };
+  at?: { x: number; y: number };
   items: MenuEntry[];
-  onClose: () => void;
+  /** Says what the actions apply to. Only a phone shows it, where the sheet may cover that. */
+  header?: ReactNode;
+  onClose: (hasChosen: boolean) => void;
 }
 
 /** A menu at a point of the window, open while it is rendered. */
-export function ContextMenu({ label, at, items, onClose }: ContextMenuProps) {
-  const anchor = { getBoundingClientRect: () => new DOMRect(at.x, at.y, 0, 0) };
+export function ContextMenu({ label, at, items, header, onClose }: ContextMenuProps) {
+  const isPhone = usePhone();
+  const anchor = { getBoundingClientRect: () => new DOMRect(at?.x, at?.y, 0, 0) };
+  useCloseOnBack(() => onClose(false));
   return (
-    <Base.Root open onOpenChange={(open) => open || onClose()}>
+    <Base.Root open onOpenChange={(open, { reason }) => open || onClose(reason === 'item-press')}>
       <Base.Portal>
+        {isPhone && <Base.Backdrop className="dialog-backdrop menu-backdrop" />}
         <Base.Positioner
           {...POSITIONER}
           anchor={anchor}
@@ -143,6 +167,7 @@ export function ContextMenu({ label, at, items, onClose }: ContextMenuProps) {
           collisionAvoidance={{ side: 'shift', align: 'shift' }}
         >
           <Base.Popup className="menu" aria-label={label}>
+            {isPhone && header && <div className="menu-header">{header}</div>}
             <Entries items={items} />
           </Base.Popup>
         </Base.Positioner>

@@ -1,11 +1,12 @@
 import { useQuery } from '@tanstack/react-query';
-import { ChevronRight, Ellipsis } from 'lucide-react';
+import { ArrowLeft, ChevronRight, Ellipsis } from 'lucide-react';
 import { Link, useLocation } from 'wouter';
 
 import { api, unwrap } from '../api/client';
 import { queryClient } from '../api/queries';
 import { IconButton } from '../components/Button';
 import { Menu } from '../components/Menu';
+import { usePhone } from '../components/phone';
 import { filesText } from '../messages';
 import { useShareName } from './columns';
 import { useDropTarget } from './drag';
@@ -47,7 +48,7 @@ export function useTrail(place: Place) {
 
 function Ancestor({ crumb }: { crumb: Crumb }) {
   return (
-    <li className="hide-on-phone">
+    <li>
       <Link className="truncate" href={folderUrl(crumb)} {...useDropTarget(crumb, crumb.name)}>
         {crumb.name || filesText.folder}
       </Link>
@@ -58,11 +59,11 @@ function Ancestor({ crumb }: { crumb: Crumb }) {
 
 const ANCESTORS_SHOWN = 2;
 
-function Folded({ crumbs, className }: { crumbs: Crumb[]; className: string }) {
+function Folded({ crumbs }: { crumbs: Crumb[] }) {
   const [, navigate] = useLocation();
   if (crumbs.length === 0) return null;
   return (
-    <li className={`breadcrumbs-folded ${className}`}>
+    <li className="breadcrumbs-folded">
       <Menu
         align="start"
         trigger={<IconButton icon={Ellipsis} label={filesText.parentFolders} />}
@@ -82,25 +83,47 @@ interface BreadcrumbsProps {
   origin?: { href: string; name: string };
 }
 
-export function Breadcrumbs({ trail, origin }: BreadcrumbsProps) {
+function Ancestors({ trail, origin }: BreadcrumbsProps) {
   const ancestors = trail.slice(0, -1);
   const folded = ancestors.slice(0, -ANCESTORS_SHOWN);
   return (
+    <>
+      {origin && folded.length === 0 && (
+        <li>
+          <Link className="truncate" href={origin.href}>
+            {origin.name}
+          </Link>
+          <ChevronRight size={16} aria-hidden />
+        </li>
+      )}
+      <Folded crumbs={folded} />
+      {ancestors.slice(-ANCESTORS_SHOWN).map((crumb) => (
+        <Ancestor key={crumb.folderId} crumb={crumb} />
+      ))}
+    </>
+  );
+}
+
+/** A phone has room only for an arrow to the parent. */
+function Up({ trail, origin }: BreadcrumbsProps) {
+  const parent = trail.at(-2);
+  const up = parent ? { href: folderUrl(parent), name: parent.name || filesText.folder } : origin;
+  if (!up) return null;
+  return (
+    <li className="breadcrumbs-up">
+      <Link className="button button-icon" href={up.href} aria-label={up.name}>
+        <ArrowLeft size={22} aria-hidden />
+      </Link>
+    </li>
+  );
+}
+
+export function Breadcrumbs(props: BreadcrumbsProps) {
+  const { trail } = props;
+  return (
     <nav className="breadcrumbs" aria-label={filesText.breadcrumbs}>
       <ol className="plain-list">
-        {origin && folded.length === 0 && (
-          <li className="hide-on-phone">
-            <Link className="truncate" href={origin.href}>
-              {origin.name}
-            </Link>
-            <ChevronRight size={16} aria-hidden />
-          </li>
-        )}
-        <Folded crumbs={folded} className="hide-on-phone" />
-        <Folded crumbs={ancestors} className="phone-only" />
-        {ancestors.slice(-ANCESTORS_SHOWN).map((crumb) => (
-          <Ancestor key={crumb.folderId} crumb={crumb} />
-        ))}
+        {usePhone() ? <Up {...props} /> : <Ancestors {...props} />}
         <li aria-current="page">
           <h1 className="truncate">
             {trail.at(-1)?.name || <span className="visually-hidden">{filesText.folder}</span>}

@@ -11,7 +11,7 @@ import {
   Presentation,
   Users,
 } from 'lucide-react';
-import { useState } from 'react';
+import { useEffect, useState } from 'react';
 
 import { useConvertedThumbnail } from './convertedThumbnail';
 import { isFile, type Item } from './items';
@@ -43,7 +43,7 @@ export function FileIcon({ item, size = 20 }: FileIconProps) {
   return (
     <Icon
       size={size}
-      strokeWidth={size > 32 ? 1 : 1.75}
+      strokeWidth={size > 40 ? 1 : size > 32 ? 1.25 : 1.75}
       style={{ color: `var(--color-file-${color})` }}
       fill="currentColor"
       fillOpacity={item.type === 'folder' ? 0.35 : 0.1}
@@ -70,5 +70,48 @@ export function Thumbnail({ item }: { item: Item }) {
         <FileIcon item={item} size={56} />
       )}
     </div>
+  );
+}
+
+/** A row that scrolls past in less time requests no thumbnail. */
+const SETTLE_MS = 150;
+const OUTCOMES_MAX = 2000;
+/** Whether each thumbnail that a row requested has loaded. Rows are mounted again on scrolling. */
+const outcomes = new Map<string, boolean>();
+
+/**
+ * A small thumbnail, or the file's icon. It is requested only for the types that always have one:
+ * a list must not start conversions, or log an error for each file that the server cannot convert.
+ */
+export function RowThumbnail({ item, iconSize }: { item: Item; iconSize: number }) {
+  const hasOne = isFile(item) && !item.is_deleted && item.size > 0;
+  const url = hasOne && HAS_THUMBNAIL.test(item.mime_type) ? thumbnailUrl(item, 128) : '';
+  const [wanted, setWanted] = useState<string>();
+  const [, setFinished] = useState<string>();
+  useEffect(() => {
+    if (!url) return;
+    const timer = setTimeout(() => setWanted(url), SETTLE_MS);
+    return () => clearTimeout(timer);
+  }, [url]);
+  const finish = (hasLoaded: boolean) => {
+    if (outcomes.size >= OUTCOMES_MAX) outcomes.delete(outcomes.keys().next().value ?? '');
+    outcomes.set(url, hasLoaded);
+    setFinished(`${url} ${hasLoaded}`);
+  };
+  const outcome = outcomes.get(url);
+  return (
+    <span className="row-thumbnail" data-kind={kindOf(item.name)}>
+      {!outcome && <FileIcon item={item} size={iconSize} />}
+      {(outcome ?? wanted === url) && (
+        <img
+          src={url}
+          alt=""
+          hidden={!outcome}
+          draggable={false}
+          onLoad={() => finish(true)}
+          onError={() => finish(false)}
+        />
+      )}
+    </span>
   );
 }

@@ -1,4 +1,5 @@
 import './files.css';
+import './phone.css';
 
 import { defaultRangeExtractor, useVirtualizer } from '@tanstack/react-virtual';
 import { ArrowDown, ArrowUp } from 'lucide-react';
@@ -13,20 +14,24 @@ import {
 } from 'react';
 
 import { ContextMenu, type MenuEntry } from '../components/Menu';
+import { usePhone } from '../components/phone';
 import { ErrorState, Loading } from '../components/States';
 import { filesText } from '../messages';
 import { rememberedOffset, useScrollMemory } from '../shell/history';
 import type { ItemColumn } from './columns';
+import { RowThumbnail } from './FileIcon';
 import { ItemRow, ItemTile, Placeholder } from './ItemRow';
-import type { Item, Order } from './items';
+import { type Item, type Order, shownName } from './items';
 import { useListKeys } from './listKeys';
 import type { Layout } from './preferences';
 import type { Selection } from './selection';
 import type { ItemSource } from './source';
 
-// These match files.css.
+// These match files.css and phone.css.
 const HEADER_HEIGHT = 36;
 const ROW_HEIGHT = 44;
+const PHONE_HEADER_HEIGHT = 44;
+const PHONE_ROW_HEIGHT = 68;
 const TILE_HEIGHT = 188;
 const TILE_WIDTH_MIN = 168;
 
@@ -52,9 +57,37 @@ interface ItemListProps {
   onKey: (event: KeyboardEvent, focused: Item) => boolean;
 }
 
-function Header({ source, selection, columns, sorting }: ItemListProps) {
+function SelectAll({ source, selection, children }: ItemListProps & { children?: ReactNode }) {
   const count = selection.items.length;
   const isAll = count > 0 && count >= (source.total ?? 0);
+  return (
+    <div role="gridcell">
+      <label className="item-check">
+        {children}
+        <input
+          type="checkbox"
+          tabIndex={-1}
+          aria-label={filesText.selectAll}
+          checked={isAll}
+          ref={(input) => void (input && (input.indeterminate = count > 0 && !isAll))}
+          onChange={isAll ? selection.clear : selection.all}
+        />
+      </label>
+    </div>
+  );
+}
+
+/** Takes the place of the toolbar, which moves to the bottom while items are selected. */
+function PhoneHeader(props: ItemListProps) {
+  return (
+    <div role="row" aria-rowindex={1} className="item-row item-header">
+      <SelectAll {...props}>{filesText.selectAll}</SelectAll>
+    </div>
+  );
+}
+
+function Header(props: ItemListProps) {
+  const { columns, sorting } = props;
   const header = (text: string, className: string, sort?: Order['sort']) => {
     const order = sort && sorting?.sort === sort ? sorting.order : undefined;
     const Arrow = order === 'asc' ? ArrowUp : ArrowDown;
@@ -78,18 +111,7 @@ function Header({ source, selection, columns, sorting }: ItemListProps) {
   };
   return (
     <div role="row" aria-rowindex={1} className="item-row item-header">
-      <div role="gridcell">
-        <label className="item-check">
-          <input
-            type="checkbox"
-            tabIndex={-1}
-            aria-label={filesText.selectAll}
-            checked={isAll}
-            ref={(input) => void (input && (input.indeterminate = count > 0 && !isAll))}
-            onChange={isAll ? selection.clear : selection.all}
-          />
-        </label>
-      </div>
+      <SelectAll {...props} />
       {header(filesText.name, 'item-name', 'name')}
       {columns.map((column) =>
         column.kind === 'action' ? (
@@ -132,8 +154,10 @@ function Grid(props: ItemListProps & { total: number; openMenu: (menu: MenuState
 
   const isList = layout === 'list';
   const perRow = isList ? 1 : Math.max(2, Math.floor(size.width / TILE_WIDTH_MIN));
-  const rowHeight = isList ? ROW_HEIGHT : TILE_HEIGHT;
-  const headerHeight = isList ? HEADER_HEIGHT : 0;
+  const isPhone = usePhone();
+  const rowHeight = !isList ? TILE_HEIGHT : isPhone ? PHONE_ROW_HEIGHT : ROW_HEIGHT;
+  const hasHeader = isPhone ? selection.isActive : isList;
+  const headerHeight = !hasHeader ? 0 : isPhone ? PHONE_HEADER_HEIGHT : HEADER_HEIGHT;
   const cursorRow = Math.floor(selection.cursor / perRow);
   const virtualizer = useVirtualizer({
     count: Math.ceil(total / perRow),
@@ -148,6 +172,7 @@ function Grid(props: ItemListProps & { total: number; openMenu: (menu: MenuState
     rangeExtractor: (range) =>
       [...new Set([...defaultRangeExtractor(range), cursorRow])].sort((a, b) => a - b),
   });
+  useLayoutEffect(() => virtualizer.measure(), [virtualizer, rowHeight]);
   useScrollMemory(scroller, layout);
   const rows = virtualizer.getVirtualItems();
   const { startIndex = 0, endIndex = 0 } = virtualizer.range ?? {};
@@ -180,8 +205,11 @@ function Grid(props: ItemListProps & { total: number; openMenu: (menu: MenuState
   });
   const renderRow = (row: number, top: number) => {
     const item = source.loaded[row];
+    const rowIndex = row + (hasHeader ? 2 : 1);
     if (isList && item)
-      return <ItemRow key={item.id + row} {...itemProps(row, item)} columns={columns} top={top} />;
+      return (
+        <ItemRow key={item.id + row} {...itemProps(row, item)} {...{ columns, top, rowIndex }} />
+      );
     const indexes = Array.from(
       { length: Math.min(perRow, total - row * perRow) },
       (_, at) => row * perRow + at,
@@ -190,7 +218,7 @@ function Grid(props: ItemListProps & { total: number; openMenu: (menu: MenuState
       <div
         key={row}
         role="row"
-        aria-rowindex={row + (isList ? 2 : 1)}
+        aria-rowindex={rowIndex}
         className={isList ? 'item-row' : 'item-tiles'}
         style={{ top, gridTemplateColumns: `repeat(${perRow}, minmax(0, 1fr))` }}
       >
@@ -214,19 +242,29 @@ function Grid(props: ItemListProps & { total: number; openMenu: (menu: MenuState
       tabIndex={0}
       aria-label={label}
       aria-multiselectable
-      aria-rowcount={Math.ceil(total / perRow) + (isList ? 1 : 0)}
+      aria-rowcount={Math.ceil(total / perRow) + (hasHeader ? 1 : 0)}
       aria-activedescendant={rows.length > 0 ? id + selection.cursor : undefined}
-      data-selecting={selection.items.length > 0 || undefined}
+      data-selecting={selection.isActive || undefined}
       onKeyDown={onKeyDown}
       onFocus={(event) => event.currentTarget.focus({ preventScroll: true })}
       onClick={(event) =>
         (event.target as Element).closest('.item, .item-header') ?? selection.clear()
       }
     >
-      {isList && <Header {...props} />}
+      {hasHeader && (isPhone ? <PhoneHeader {...props} /> : <Header {...props} />)}
       <div role="rowgroup" className="item-rows" style={{ height: virtualizer.getTotalSize() }}>
         {rows.map((row) => renderRow(row.index, row.start - headerHeight))}
       </div>
+    </div>
+  );
+}
+
+function MenuHeader({ items }: { items: Item[] }) {
+  const one = items.length === 1 ? items[0] : undefined;
+  return (
+    <div className="item-summary">
+      {one && <RowThumbnail item={one} iconSize={34} />}
+      <strong>{one ? shownName(one) : filesText.selected(items.length)}</strong>
     </div>
   );
 }
@@ -258,7 +296,9 @@ export function ItemList(props: ItemListProps) {
           label={filesText.actions}
           at={open.at}
           items={open.isForItems ? menu : (backgroundMenu ?? [])}
-          onClose={() => {
+          header={open.isForItems && <MenuHeader items={selection.items} />}
+          onClose={(hasChosen) => {
+            if (!hasChosen && !selection.isActive) selection.clear();
             setOpen(undefined);
             area.current?.querySelector<HTMLElement>('[role=grid]')?.focus({ preventScroll: true });
           }}

@@ -2,16 +2,18 @@ import { Ellipsis, Star } from 'lucide-react';
 import type { DragEvent, MouseEvent, ReactNode } from 'react';
 
 import { IconButton } from '../components/Button';
+import { usePhone } from '../components/phone';
 import { commonText, filesText } from '../messages';
 import { SharingMarks } from '../sharing/SharingMarks';
 import { hasModifier } from '../shell/keys';
 import { useVersionDrop } from '../upload/version';
 import type { ItemColumn } from './columns';
 import { startDrag, useDropTarget } from './drag';
-import { FileIcon, Thumbnail } from './FileIcon';
+import { FileIcon, RowThumbnail, Thumbnail } from './FileIcon';
 import { type Item, placeOf, shownName } from './items';
 import { ItemTags } from './ItemTags';
 import { LockMark } from './LockMarks';
+import { useLongPress } from './longPress';
 import { OpenMark } from './OpenMarks';
 import { openUrl } from './paths';
 import type { Selection } from './selection';
@@ -34,14 +36,17 @@ function useItemProps({ id, index, item, selection, onOpen, onMenu }: ItemProps)
     item.name,
   );
   const versionDrop = useVersionDrop(onOpen ? item : undefined);
+  const isPhone = usePhone();
+  const press = useLongPress(() => selection.toggle(index));
   const isOnControl = (event: MouseEvent) => !!(event.target as Element).closest('button, label');
   return {
     ...drop,
     ...versionDrop,
+    ...(isPhone && press.handlers),
     id,
     'aria-selected': selection.has(item),
     'data-cursor': selection.cursor === index || undefined,
-    draggable: !!onOpen,
+    draggable: !!onOpen && !isPhone,
     onDragStart(event: DragEvent) {
       const items = selection.has(item) ? selection.items : [item];
       startDrag(event, items, items.length > 1 ? filesText.items(items.length) : item.name);
@@ -49,22 +54,23 @@ function useItemProps({ id, index, item, selection, onOpen, onMenu }: ItemProps)
     onClick(event: MouseEvent) {
       if (isOnControl(event)) return;
       event.preventDefault();
-      const isTouch = (event.nativeEvent as PointerEvent).pointerType === 'touch';
+      if (isPhone && press.wasLong()) return;
+      const isTouch = isPhone || (event.nativeEvent as PointerEvent).pointerType === 'touch';
       if (event.shiftKey) selection.extend(index);
-      else if (hasModifier(event) || (isTouch && selection.items.length > 0))
-        selection.toggle(index);
+      else if (hasModifier(event) || (isTouch && selection.isActive)) selection.toggle(index);
       else if (onOpen && (isTouch || (event.target as Element).closest('a'))) {
         selection.moveCursor(index);
         // The second half of a double click would open whatever is now under the pointer.
         if (event.detail < 2) onOpen(item);
-      } else selection.only(index);
+      } else if (isPhone) selection.toggle(index);
+      else selection.only(index);
     },
     onDoubleClick(event: MouseEvent) {
-      if (!isOnControl(event) && selection.has(item)) onOpen?.(item);
+      if (!isPhone && !isOnControl(event) && selection.has(item)) onOpen?.(item);
     },
     onContextMenu(event: MouseEvent) {
       event.preventDefault();
-      onMenu(index, { x: event.clientX, y: event.clientY });
+      if (!(isPhone && press.finish())) onMenu(index, { x: event.clientX, y: event.clientY });
     },
   };
 }
@@ -88,28 +94,30 @@ function Check({ index, item, selection }: ItemProps) {
   );
 }
 
-function Name({ item, isFavorite, onOpen, note }: ItemProps & { note?: ReactNode }) {
+function Name({ item, onOpen, note }: ItemProps & { note?: ReactNode }) {
+  return onOpen ? (
+    <a
+      className="item-link truncate"
+      href={openUrl(item)}
+      title={item.name}
+      tabIndex={-1}
+      draggable={false}
+    >
+      {shownName(item)}
+    </a>
+  ) : (
+    <div className="item-lines">
+      <span className="truncate" title={item.name}>
+        {item.name}
+      </span>
+      {note}
+    </div>
+  );
+}
+
+function Marks({ item, isFavorite, onOpen }: ItemProps) {
   return (
     <>
-      <FileIcon item={item} />
-      {onOpen ? (
-        <a
-          className="item-link truncate"
-          href={openUrl(item)}
-          title={item.name}
-          tabIndex={-1}
-          draggable={false}
-        >
-          {shownName(item)}
-        </a>
-      ) : (
-        <div className="item-lines">
-          <span className="truncate" title={item.name}>
-            {item.name}
-          </span>
-          {note}
-        </div>
-      )}
       {onOpen && <SharingMarks id={item.id} />}
       <LockMark item={item} />
       <OpenMark item={item} />
@@ -136,43 +144,98 @@ function MenuButton({ index, item, onMenu }: ItemProps) {
   );
 }
 
-export function ItemRow(props: ItemProps & { columns: ItemColumn[]; top: number }) {
-  const { item, index, columns, top } = props;
+type CellsProps = ItemProps & { columns: ItemColumn[] };
+
+const noteOf = ({ item, columns }: CellsProps) => columns.find(({ note }) => note)?.note?.(item);
+
+function cellsOf(columns: ItemColumn[], item: Item) {
+  return columns.map((column) => (
+    <div key={column.header} role="gridcell" className={`item-cell item-${column.kind}`}>
+      {column.cell(item)}
+    </div>
+  ));
+}
+
+function DesktopCells(props: CellsProps) {
+  const { item, columns } = props;
   return (
-    <div
-      role="row"
-      aria-rowindex={index + 2}
-      className="item item-row"
-      style={{ top }}
-      {...useItemProps(props)}
-    >
+    <>
       <div role="gridcell">
         <Check {...props} />
       </div>
       <div role="gridcell" className="item-name">
-        <Name {...props} note={columns.find((column) => column.note)?.note?.(item)} />
+        <RowThumbnail item={item} iconSize={22} />
+        <Name {...props} note={noteOf(props)} />
+        <Marks {...props} />
         <ItemTags attributes={item.attributes} />
       </div>
-      {columns.map((column) => (
-        <div key={column.header} role="gridcell" className={`item-cell item-${column.kind}`}>
-          {column.cell(item)}
-        </div>
-      ))}
+      {cellsOf(columns, item)}
       <div role="gridcell">
         <MenuButton {...props} />
       </div>
+    </>
+  );
+}
+
+/** The name has the whole width. Everything else about the item is on a line below it. */
+function PhoneCells(props: CellsProps) {
+  const { item, columns, selection } = props;
+  const fact = (kind: ItemColumn['kind']) => columns.find((one) => one.kind === kind)?.cell(item);
+  const actions = columns.filter(({ kind }) => kind === 'action');
+  return (
+    <>
+      <div role="gridcell" className="item-summary">
+        <RowThumbnail item={item} iconSize={34} />
+        <div className="grow">
+          <div className="item-name">
+            <Name {...props} />
+          </div>
+          <div className="item-facts">
+            {noteOf(props) || (
+              <span className="item-date-size">
+                <span>{fact('time')}</span>
+                <span>{fact('size')}</span>
+              </span>
+            )}
+            <Marks {...props} />
+            <ItemTags attributes={item.attributes} />
+          </div>
+        </div>
+      </div>
+      {cellsOf(actions, item)}
+      <div role="gridcell">
+        {selection.isActive ? <Check {...props} /> : <MenuButton {...props} />}
+      </div>
+    </>
+  );
+}
+
+export function ItemRow(props: CellsProps & { top: number; rowIndex: number }) {
+  const Cells = usePhone() ? PhoneCells : DesktopCells;
+  return (
+    <div
+      role="row"
+      aria-rowindex={props.rowIndex}
+      className="item item-row"
+      style={{ top: props.top }}
+      {...useItemProps(props)}
+    >
+      <Cells {...props} />
     </div>
   );
 }
 
 export function ItemTile(props: ItemProps) {
+  const isPhone = usePhone();
   return (
     <div role="gridcell" className="item item-tile" {...useItemProps(props)}>
       <Thumbnail item={props.item} />
-      <Check {...props} />
+      {(!isPhone || props.selection.isActive) && <Check {...props} />}
       <div className="row">
         <div className="item-name">
+          {!isPhone && <FileIcon item={props.item} />}
           <Name {...props} />
+          <Marks {...props} />
         </div>
         <MenuButton {...props} />
       </div>

@@ -22,7 +22,7 @@ interface ToolbarProps {
 }
 
 export function Toolbar({ selection, buttons, menu, create, children, end }: ToolbarProps) {
-  const count = selection.items.length;
+  const count = selection.isActive ? selection.items.length : 0;
   const isPhone = usePhone();
   const isCrowded = count > 0 && !!create && !isPhone;
   return (

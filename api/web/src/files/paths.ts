@@ -24,7 +24,7 @@ export function contentUrl(id: string, version?: number): string {
 }
 
 /** The version keeps the browser from showing a cached picture of older content. */
-export function thumbnailUrl(file: FileItem, size: 256 | 512 = 256): string {
+export function thumbnailUrl(file: FileItem, size: 128 | 256 | 512 = 256): string {
   return `${BASE}/api/v1/files/${file.id}/thumbnail?size=${size}&v=${file.version_id}`;
 }
 

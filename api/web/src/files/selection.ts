@@ -1,5 +1,6 @@
 import { useRef, useState } from 'react';
 
+import { usePhone } from '../components/phone';
 import { toastError } from '../components/Toast';
 import type { Item } from './items';
 import type { ItemSource } from './source';
@@ -7,6 +8,11 @@ import type { ItemSource } from './source';
 export interface Selection {
   items: Item[];
   has: (item: Item) => boolean;
+  /**
+   * Whether the list shows its controls for a selection. On a phone, an item that is selected
+   * only for its menu or its details does not count, so that the next tap still opens an item.
+   */
+  isActive: boolean;
   /** The position of the keyboard focus. */
   cursor: number;
   /** How often the user has moved the focus. The list scrolls to it then, and only then. */
@@ -23,6 +29,8 @@ export interface Selection {
 export function useSelection(source: ItemSource): Selection {
   const [chosen, setChosen] = useState<ReadonlyMap<string, Item>>(new Map());
   const [focus, setFocus] = useState({ index: 0, id: '', moves: 0 });
+  const [isSingle, setSingle] = useState(false);
+  const isPhone = usePhone();
   const anchor = useRef(0);
   const latest = useRef(0);
   const total = source.total ?? 0;
@@ -36,11 +44,13 @@ export function useSelection(source: ItemSource): Selection {
     return current ? [current] : isComplete ? [] : [item];
   });
   const cursor = Math.max(0, Math.min(positions.get(focus.id) ?? focus.index, total - 1));
+  const isActive = items.length > 0 && !(isPhone && isSingle);
 
   const moveCursor = (index: number) =>
     setFocus({ index, id: source.loaded[index]?.id ?? '', moves: focus.moves + 1 });
   const choose = (next: Item[]) => {
     latest.current += 1;
+    setSingle(false);
     setChosen(new Map(next.map((item) => [item.id, item])));
   };
   const chooseRange = (first: number, last: number) => {
@@ -52,6 +62,7 @@ export function useSelection(source: ItemSource): Selection {
 
   return {
     items,
+    isActive,
     cursor,
     moves: focus.moves,
     moveCursor,
@@ -62,12 +73,14 @@ export function useSelection(source: ItemSource): Selection {
       moveCursor(index);
       if (item) choose([item]);
       else chooseRange(index, index);
+      setSingle(true);
     },
     toggle(index) {
       const item = source.loaded[index];
       if (!item) return;
       anchor.current = index;
       moveCursor(index);
+      if (!isActive) return choose([item]);
       choose(chosen.has(item.id) ? items.filter(({ id }) => id !== item.id) : [...items, item]);
     },
     extend(index) {

@@ -19,10 +19,12 @@ import { useMe } from '../api/queries';
 import { commentsQuery } from '../comments/queries';
 import { Button, IconButton } from '../components/Button';
 import { Menu, type MenuAction } from '../components/Menu';
+import { usePhone } from '../components/phone';
 import { Loaded } from '../components/States';
 import { useEditorAction } from '../files/editor';
 import { FileIcon } from '../files/FileIcon';
 import { type FileItem, isFile } from '../files/items';
+import { kindOf } from '../files/kinds';
 import { rememberOpened } from '../files/opened';
 import { download } from '../files/operations';
 import { contentUrl } from '../files/paths';
@@ -39,6 +41,7 @@ import {
 import { useSetParams } from '../shell/params';
 import { useStore } from '../store';
 import { editedFile } from './editor/EditorHost';
+import { PhotoGestures } from './Photo';
 import { textQuery } from './text';
 import { Viewer } from './Viewer';
 import { hasRendition, type SearchHit, viewerFor } from './viewers';
@@ -190,11 +193,24 @@ function PreviewDialog({ id, siblings }: PreviewProps) {
   useEffect(() => {
     if (openedId) rememberOpened(userId, openedId);
   }, [userId, openedId]);
+  const isPhone = usePhone();
+  const [isBare, setBare] = useState(false);
+  const canStep = at >= 0 && siblings.length > 1;
+  const gestures = { onTap: () => setBare((was) => !was), onSwipe: canStep ? step : undefined };
+  const steps = canStep && (
+    <>
+      <IconButton icon={ChevronLeft} label={previewText.previous} onClick={() => step(-1)} />
+      <span className="small muted">{previewText.position(at + 1, siblings.length)}</span>
+      <IconButton icon={ChevronRight} label={previewText.next} onClick={() => step(1)} />
+    </>
+  );
   return (
     <Dialog.Root open onOpenChange={(open) => open || show()}>
       <Dialog.Portal>
         <Dialog.Popup
           className="preview"
+          data-photo={(kindOf(name) === 'image' && !side) || undefined}
+          data-bare={isBare || undefined}
           aria-modal
           initialFocus={body}
           onKeyDown={(event) =>
@@ -209,19 +225,7 @@ function PreviewDialog({ id, siblings }: PreviewProps) {
             {file && (
               <Actions key={id} file={file} version={version} side={side} onSide={setSide} />
             )}
-            {at >= 0 && siblings.length > 1 && (
-              <>
-                <IconButton
-                  icon={ChevronLeft}
-                  label={previewText.previous}
-                  onClick={() => step(-1)}
-                />
-                <span className="small muted hide-on-phone">
-                  {previewText.position(at + 1, siblings.length)}
-                </span>
-                <IconButton icon={ChevronRight} label={previewText.next} onClick={() => step(1)} />
-              </>
-            )}
+            {!isPhone && steps}
             <IconButton icon={X} label={commonText.close} onClick={() => show()} />
           </div>
           <div className="preview-body">
@@ -234,14 +238,16 @@ function PreviewDialog({ id, siblings }: PreviewProps) {
             >
               <Loaded query={query}>
                 {() => (
-                  <Viewer
-                    key={url}
-                    name={name}
-                    url={url}
-                    file={file}
-                    isOldVersion={!!version}
-                    hit={version ? undefined : siblings[at]?.hit}
-                  />
+                  <PhotoGestures value={gestures}>
+                    <Viewer
+                      key={url}
+                      name={name}
+                      url={url}
+                      file={file}
+                      isOldVersion={!!version}
+                      hit={version ? undefined : siblings[at]?.hit}
+                    />
+                  </PhotoGestures>
                 )}
               </Loaded>
             </div>
@@ -251,6 +257,7 @@ function PreviewDialog({ id, siblings }: PreviewProps) {
               )}
             </Suspense>
           </div>
+          {isPhone && steps && !side && <div className="preview-steps row">{steps}</div>}
         </Dialog.Popup>
       </Dialog.Portal>
     </Dialog.Root>

@@ -11,6 +11,7 @@ import { kindOf } from '../files/kinds';
 import { formatDateTime } from '../format';
 import { previewText, viewerText } from '../messages';
 import { NoPreview } from './NoPreview';
+import { Photo } from './Photo';
 import type { SearchHit } from './viewers';
 
 const Pdf = lazy(() => import('./pdf/Pdf'));
@@ -171,7 +172,7 @@ export default function Rendition(props: RenditionProps) {
   // A photo fits the window, unlike the pages of a scan.
   if (kindOf(name) === 'image' && query.data?.pages?.count === 1) {
     const onError = () => setFailed(true);
-    return <img className="viewer-media" alt={name} src={pageUrlOf(url, 1)} onError={onError} />;
+    return <Photo name={name} src={pageUrlOf(url, 1)} onError={onError} />;
   }
   return (
     <Loaded query={query}>

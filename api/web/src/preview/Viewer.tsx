@@ -11,6 +11,7 @@ import { thumbnailUrl } from '../files/paths';
 import { formatBytes } from '../format';
 import { previewText } from '../messages';
 import { NoPreview } from './NoPreview';
+import { Photo } from './Photo';
 import { ENCODINGS, inlineUrl, TEXT_BYTES_MAX, useText } from './text';
 import { Video } from './Video';
 import { hasRendition, type SearchHit, viewerFor } from './viewers';
@@ -107,7 +108,7 @@ export function Viewer({ name, url, file, isOldVersion, hit }: ViewerProps) {
         />
       )}
       {kind === 'rendition' && <Rendition name={name} url={url} hit={hit} />}
-      {kind === 'image' && <img className="viewer-media" alt={name} {...media} />}
+      {kind === 'image' && <Photo name={name} {...media} />}
       {kind === 'video' && <Video name={name} url={url} frameUrl={frameUrl} />}
       {kind === 'audio' && <audio className="viewer-audio" aria-label={name} controls {...media} />}
       {kind === 'pdf' && <Pdf url={inlineUrl(url)} downloadUrl={url} hit={hit} />}

@@ -14,6 +14,7 @@ import { meQuery, queryClient } from '../api/queries';
 import { sessionQuery, signInUrl, signOut } from '../api/session';
 import { reportTimeZone } from '../api/timeZone';
 import { Button } from '../components/Button';
+import { navigateOverGuard } from '../components/sheets';
 import { EmptyState, ErrorState, Loading } from '../components/States';
 import { Toaster, toastError } from '../components/Toast';
 import { SourceWarningDialog } from '../files/SourceWarning';
@@ -107,7 +108,7 @@ function LockScreen() {
 
 export function App() {
   return (
-    <Router base={BASE}>
+    <Router base={BASE} aroundNav={navigateOverGuard}>
       <Switch>
         <Route path="/signed-out">
           <SignedOut returnTo="/" />

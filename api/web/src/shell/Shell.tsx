@@ -1,9 +1,10 @@
-import { Suspense, useRef } from 'react';
+import { lazy, Suspense, useRef } from 'react';
 import { useLocation } from 'wouter';
 
 import { BASE } from '../api/base';
 import { sessionExpired } from '../api/client';
 import { signInUrl } from '../api/session';
+import { usePhone } from '../components/phone';
 import { Loading } from '../components/States';
 import { shellText } from '../messages';
 import { undoLast } from '../files/undo';
@@ -17,6 +18,8 @@ import { offline } from './live';
 import { Navigation } from './Navigation';
 import { Routes } from './Routes';
 import { TopBar } from './TopBar';
+
+const BottomBar = lazy(() => import('./BottomBar'));
 
 function Banner() {
   const isExpired = useStore(sessionExpired);
@@ -43,6 +46,7 @@ function Banner() {
 export function Shell() {
   useGlobalKeys((event) => hasModifier(event) && event.key === 'z' && undoLast());
   const [path] = useLocation();
+  const isPhone = usePhone();
   const content = useRef<HTMLElement>(null);
   useScrollMemory(content, 'page');
   return (
@@ -51,7 +55,7 @@ export function Shell() {
         {shellText.skipToContent}
       </a>
       <TopBar />
-      <Navigation className="hide-on-phone" />
+      {!isPhone && <Navigation />}
       <main ref={content} id="content" className="content" tabIndex={-1}>
         <Banner />
         <ErrorBoundary resetKey={path}>
@@ -62,6 +66,9 @@ export function Shell() {
         <EditorHost />
       </main>
       <UploadPanel />
+      <ErrorBoundary resetKey={path}>
+        <Suspense>{isPhone && <BottomBar />}</Suspense>
+      </ErrorBoundary>
     </div>
   );
 }

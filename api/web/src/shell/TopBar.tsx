@@ -1,12 +1,4 @@
-import {
-  BookOpen,
-  Keyboard,
-  Laptop,
-  ListChecks,
-  LogOut,
-  Menu as MenuIcon,
-  UserRound,
-} from 'lucide-react';
+import { BookOpen, Keyboard, Laptop, ListChecks, LogOut, UserRound } from 'lucide-react';
 import { Fragment, useEffect, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 
@@ -14,9 +6,10 @@ import { BASE } from '../api/base';
 import { useMe } from '../api/queries';
 import { signOut } from '../api/session';
 import { Avatar } from '../components/Avatar';
-import { Button, IconButton } from '../components/Button';
+import { Button } from '../components/Button';
 import { Dialog, FormDialog } from '../components/Dialog';
 import { Menu } from '../components/Menu';
+import { usePhone } from '../components/phone';
 import { toastError } from '../components/Toast';
 import { commonText, shellText } from '../messages';
 import { NoticeBell } from '../notices/NoticeBell';
@@ -25,7 +18,6 @@ import { uploads } from '../upload/uploads';
 import { useBrand, useBrandColor } from './brand';
 import { useGlobalKeys } from './keys';
 import logo from './logo.svg';
-import { Navigation } from './Navigation';
 
 function Shortcuts({ onClose }: { onClose: () => void }) {
   return (
@@ -44,6 +36,37 @@ function Shortcuts({ onClose }: { onClose: () => void }) {
   );
 }
 
+/** A logo that is at least this many times as wide as it is high spells out the name. */
+const WORDMARK_RATIO = 2;
+
+function Brand() {
+  const brand = useBrand();
+  const company = brand?.name ?? commonText.product;
+  const [wordmark, setWordmark] = useState<string>();
+  const isWordmark = !!brand?.logo && brand.logo === wordmark;
+  return (
+    <Link href="/" className="brand hide-on-phone">
+      {brand?.logo ? (
+        <img
+          className="brand-logo"
+          src={brand.logo}
+          alt={isWordmark ? company : ''}
+          onLoad={({ currentTarget: { naturalWidth, naturalHeight, src } }) =>
+            naturalWidth >= WORDMARK_RATIO * naturalHeight && setWordmark(src)
+          }
+        />
+      ) : (
+        <img src={logo} alt="" width={28} height={28} />
+      )}
+      {!isWordmark && (
+        <span className="truncate" title={company}>
+          {company}
+        </span>
+      )}
+    </Link>
+  );
+}
+
 async function leave(): Promise<void> {
   await uploads.stop();
   await signOut();
@@ -51,33 +74,17 @@ async function leave(): Promise<void> {
 
 export function TopBar() {
   const me = useMe();
-  const brand = useBrand();
-  const company = brand?.name ?? commonText.product;
+  const isPhone = usePhone();
   useBrandColor();
   const name = me.display_name ?? me.name ?? me.email ?? commonText.you;
   const [path, navigate] = useLocation();
-  const [dialog, setDialog] = useState<'drawer' | 'shortcuts' | 'signOut'>();
+  const [dialog, setDialog] = useState<'shortcuts' | 'signOut'>();
   const close = () => setDialog(undefined);
   useEffect(() => setDialog(undefined), [path]);
   useGlobalKeys((event) => event.key === '?' && setDialog('shortcuts'));
   return (
     <header className="top-bar">
-      <IconButton
-        className="phone-only"
-        icon={MenuIcon}
-        label={shellText.openNavigation}
-        onClick={() => setDialog('drawer')}
-      />
-      <Link href="/" className="brand hide-on-phone">
-        {brand?.logo ? (
-          <img className="brand-logo" src={brand.logo} alt="" />
-        ) : (
-          <img src={logo} alt="" width={28} height={28} />
-        )}
-        <span className="truncate" title={company}>
-          {company}
-        </span>
-      </Link>
+      <Brand />
       <SearchBox />
       <NoticeBell />
       <Menu
@@ -102,8 +109,12 @@ export function TopBar() {
             icon: ListChecks,
             onSelect: () => navigate('/start'),
           },
-          { label: shellText.shortcuts, icon: Keyboard, onSelect: () => setDialog('shortcuts') },
-          {
+          !isPhone && {
+            label: shellText.shortcuts,
+            icon: Keyboard,
+            onSelect: () => setDialog('shortcuts'),
+          },
+          !isPhone && {
             label: shellText.apiReference,
             icon: BookOpen,
             onSelect: () => open(`${BASE}/api/docs`),
@@ -128,11 +139,6 @@ export function TopBar() {
         >
           <p>{shellText.signOutWithUploads}</p>
         </FormDialog>
-      )}
-      {dialog === 'drawer' && (
-        <Dialog title={company} size="drawer" onClose={close}>
-          <Navigation />
-        </Dialog>
       )}
     </header>
   );

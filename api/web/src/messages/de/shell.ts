@@ -1,8 +1,10 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const shellText = {
   navigation: 'Hauptmenü',
-  openNavigation: 'Navigation öffnen',
   skipToContent: 'Zum Inhalt springen',
+  add: 'Hinzufügen',
+  takePhoto: 'Foto aufnehmen',
+  newNote: 'Neue Notiz',
   myFiles: 'Meine Dateien',
   shares: 'Teamordner',
   sharedWithMe: 'Mit mir geteilt',

@@ -1,7 +1,9 @@
 export const shellText = {
   navigation: 'Main',
-  openNavigation: 'Open navigation',
   skipToContent: 'Skip to content',
+  add: 'Add',
+  takePhoto: 'Take a photo',
+  newNote: 'New note',
   myFiles: 'My files',
   shares: 'Team folders',
   sharedWithMe: 'Shared with me',

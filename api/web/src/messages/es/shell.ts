@@ -1,8 +1,10 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const shellText = {
   navigation: 'Principal',
-  openNavigation: 'Abrir navegación',
   skipToContent: 'Saltar al contenido',
+  add: 'Añadir',
+  takePhoto: 'Hacer una foto',
+  newNote: 'Nueva nota',
   myFiles: 'Mis archivos',
   shares: 'Carpetas de equipo',
   sharedWithMe: 'Compartido conmigo',

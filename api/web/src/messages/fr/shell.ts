@@ -1,8 +1,10 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const shellText = {
   navigation: 'Principale',
-  openNavigation: 'Ouvrir la navigation',
   skipToContent: 'Aller au contenu',
+  add: 'Ajouter',
+  takePhoto: 'Prendre une photo',
+  newNote: 'Nouvelle note',
   myFiles: 'Mes fichiers',
   shares: 'Dossiers d’équipe',
   sharedWithMe: 'Partagés avec moi',

@@ -1,8 +1,10 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const shellText = {
   navigation: 'Hoofdmenu',
-  openNavigation: 'Navigatie openen',
   skipToContent: 'Naar de inhoud',
+  add: 'Toevoegen',
+  takePhoto: 'Foto maken',
+  newNote: 'Nieuwe notitie',
   myFiles: 'Mijn bestanden',
   shares: 'Teammappen',
   sharedWithMe: 'Gedeeld met mij',

@@ -1,0 +1,133 @@
+import { Camera, Menu as MenuIcon, NotebookPen, Plus } from 'lucide-react';
+import { useEffect, useState } from 'react';
+import { Link, useLocation, useRoute } from 'wouter';
+
+import { Button } from '../components/Button';
+import { Dialog } from '../components/Dialog';
+import { ContextMenu, type MenuEntry } from '../components/Menu';
+import { useTrail } from '../files/Breadcrumbs';
+import { createActions } from '../files/createActions';
+import { useOwnShareId } from '../files/FolderPage';
+import { type Place, ROOT } from '../files/items';
+import { folderUrl } from '../files/paths';
+import { commonText, filesText, newFileText, shellText } from '../messages';
+import { useStore } from '../store';
+import { uploaderTo } from '../upload/checked';
+import { useBrand } from './brand';
+import { type Destination, Navigation, useDestinations } from './Navigation';
+
+function takePhoto(onTaken: (file: File) => void): void {
+  const input = Object.assign(document.createElement('input'), { type: 'file', accept: 'image/*' });
+  input.setAttribute('capture', 'environment');
+  input.onchange = () => [...(input.files ?? [])].forEach(onTaken);
+  input.click();
+}
+
+interface AddSheetProps {
+  place: Place;
+  actions: MenuEntry[];
+  onClose: () => void;
+}
+
+/** Offers those of the folder's create actions that suit a phone, and the camera. */
+function AddSheet({ place, actions, onClose }: AddSheetProps) {
+  const name = useTrail(place).trail.at(-1)?.name || filesText.folder;
+  const offered = actions.filter((one) => !!one && one !== 'separator' && 'label' in one);
+  const find = (wanted: string) => offered.find(({ label }) => label === wanted);
+  const note = find(newFileText.markdown);
+  const camera = () => {
+    const send = uploaderTo(place, name, { showsReaders: true });
+    takePhoto((file) => send([{ path: file.name, file }]));
+  };
+  return (
+    <ContextMenu
+      label={shellText.add}
+      header={<strong>{name}</strong>}
+      items={[
+        find(filesText.uploadFiles),
+        { label: shellText.takePhoto, icon: Camera, onSelect: camera },
+        find(filesText.newFolder),
+        note && { ...note, label: shellText.newNote, icon: NotebookPen },
+      ]}
+      onClose={onClose}
+    />
+  );
+}
+
+/** Adds to the open folder. On any other page, it first opens the user's own files. */
+function AddButton() {
+  const [path, navigate] = useLocation();
+  const [, params] = useRoute('/files/:shareId/:folderId?');
+  const actions = useStore(createActions);
+  const ownId = useOwnShareId();
+  const place = params ? { shareId: params.shareId, folderId: params.folderId ?? ROOT } : undefined;
+  const target = place ? actions && path : ownId && folderUrl({ shareId: ownId, folderId: ROOT });
+  const [openAt, setOpenAt] = useState<string>();
+  useEffect(() => setOpenAt((at) => (at === path ? at : undefined)), [path]);
+  if (!target) return <span />;
+  return (
+    <>
+      <Button
+        variant="primary"
+        className="bottom-add"
+        aria-label={shellText.add}
+        aria-haspopup="menu"
+        onClick={() => {
+          setOpenAt(target);
+          if (!place) navigate(target);
+        }}
+      >
+        <Plus size={26} aria-hidden />
+      </Button>
+      {openAt === path && place && actions && (
+        <AddSheet place={place} actions={actions} onClose={() => setOpenAt(undefined)} />
+      )}
+    </>
+  );
+}
+
+function Tab({ href, icon: Icon, label, isCurrent }: Destination) {
+  return (
+    <Link href={href} className="bottom-tab" aria-current={isCurrent ? 'page' : undefined}>
+      <Icon size={22} aria-hidden />
+      {label}
+    </Link>
+  );
+}
+
+/** A phone's navigation: the three most used pages, "+", and a sheet with all pages. */
+export default function BottomBar() {
+  const company = useBrand()?.name ?? commonText.product;
+  const [path] = useLocation();
+  const [isOpen, setOpen] = useState(false);
+  useEffect(() => setOpen(false), [path]);
+  const [first, second, third] = useDestinations().flat();
+  return (
+    <nav className="bottom-bar" aria-label={shellText.navigation}>
+      {first && <Tab {...first} />}
+      {second && <Tab {...second} />}
+      <AddButton />
+      {third && <Tab {...third} />}
+      <button
+        type="button"
+        className="bottom-tab"
+        aria-haspopup="dialog"
+        onClick={() => setOpen(true)}
+      >
+        <MenuIcon size={22} aria-hidden />
+        {commonText.menu}
+      </button>
+      {isOpen && (
+        <Dialog title={company} onClose={() => setOpen(false)}>
+          {/* A link to the current page does not change the path. */}
+          <div
+            role="presentation"
+            onClick={({ target }) => (target as Element).closest('a') && setOpen(false)}
+          >
+            <Navigation />
+          </div>
+        </Dialog>
+      )}
+    </nav>
+  );
+}
