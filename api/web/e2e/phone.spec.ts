@@ -76,6 +76,28 @@ test('menus and questions are sheets, and Back closes them', async ({ page, user
   await expect(dialog).toBeHidden();
   await expectNames(page, ['a.txt', 'b.txt']);
 
+  await test.step('Back closes only the upper of two sheets', async () => {
+    await open();
+    await entry(page, 'Move').tap();
+    await button(dialog, 'New folder').tap();
+    await expect(page.locator('.dialog')).toHaveCount(2);
+    await page.goBack();
+    await expect(page.locator('.dialog')).toHaveCount(1);
+    await page.waitForFunction(() => history.state !== null);
+    await page.goBack();
+    await expect(page.locator('.dialog')).toHaveCount(0);
+    await expectNames(page, ['a.txt', 'b.txt']);
+  });
+
+  await test.step('More shows the rest in the same sheet', async () => {
+    await open();
+    await entry(page, 'More').tap();
+    await expect(entry(page, 'Versions')).toBeVisible();
+    await expectSheet(menu);
+    await checkScreen(page, 'phone-more');
+    await page.goBack();
+  });
+
   await test.step('a closed sheet costs no extra step back', async () => {
     await open();
     await entry(page, 'Preview').tap();

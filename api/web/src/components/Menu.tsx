@@ -9,6 +9,9 @@ import { useCloseOnBack } from './sheets';
 /** Menus are rendered outside the page's landmarks, so each is one itself. */
 const POSITIONER = { className: 'menu-positioner', role: 'region', 'aria-label': commonText.menu };
 
+/** A sheet can scroll, and a region that scrolls must be a tab stop. */
+const popup = (isSheet: boolean) => ({ className: 'menu', tabIndex: isSheet ? 0 : -1 });
+
 export interface MenuAction {
   label: string;
   icon?: LucideIcon;
@@ -132,7 +135,7 @@ export function Menu({ trigger, items, header, align = 'end' }: MenuProps) {
           align={align}
           sideOffset={4}
         >
-          <Base.Popup className="menu">
+          <Base.Popup {...popup(isPhone)}>
             {header && <div className="menu-header">{header}</div>}
             <Entries items={items} />
           </Base.Popup>
@@ -166,7 +169,7 @@ export function ContextMenu({ label, at, items, header, onClose }: ContextMenuPr
           align="start"
           collisionAvoidance={{ side: 'shift', align: 'shift' }}
         >
-          <Base.Popup className="menu" aria-label={label}>
+          <Base.Popup {...popup(isPhone)} aria-label={label}>
             {isPhone && header && <div className="menu-header">{header}</div>}
             <Entries items={items} />
           </Base.Popup>

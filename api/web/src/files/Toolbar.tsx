@@ -14,7 +14,7 @@ interface ToolbarProps {
   /** The actions for the selection that get a button. */
   buttons: MenuEntry[];
   menu?: MenuEntry[];
-  /** The buttons that add to a folder. Only a phone hides them while something is selected. */
+  /** The buttons that add to a folder. A phone has the bottom bar's "+" instead. */
   create?: ReactNode;
   /** Shown while nothing is selected. */
   children?: ReactNode;
@@ -33,7 +33,7 @@ export function Toolbar({ selection, buttons, menu, create, children, end }: Too
       data-selecting={count > 0 || undefined}
       data-crowded={isCrowded || undefined}
     >
-      {(count === 0 || isCrowded) && create}
+      {!isPhone && create}
       {isCrowded && <span className="toolbar-divider" />}
       {count === 0 ? (
         children
