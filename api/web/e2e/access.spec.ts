@@ -23,7 +23,7 @@ test('who has access, and who would gain it', { tag: '@quick' }, async ({ page, 
   const entry = dialog(page, 'Add entry');
   await pick(entry, 'User or group', partner.name);
   const changes = page.getByRole('region', { name: 'Changes in access' });
-  await expect(changes).toHaveText(/Project Partner.*Gains: Reader$/);
+  await expect(changes).toHaveText(/Project Partner.*Gains: Can view$/);
   await checkScreen(page, 'access-entry');
   await submit(entry, 'Save');
 
@@ -36,9 +36,9 @@ test('who has access, and who would gain it', { tag: '@quick' }, async ({ page, 
   expect(await readFile(await (await downloading).path(), 'utf8')).toContain(partner.email);
 
   await page.goto(`/files/${share.id}`);
-  const review = dialog(page, 'Review the change in access');
+  const review = dialog(page, /^(Move|Copy) .*\?$/);
   await item(page, 'salaries.txt').dragTo(item(page, 'Shared'));
-  await expect(changes).toHaveText(/Link: View only.*Gains: Read.*Project Partner.*Gains: Read/);
+  await expect(review).toContainText(/link to “Shared”.*Project Partner will be able to open/);
   await checkScreen(page, 'access-move');
   await submit(review, 'Cancel');
   expect(await owner.read('/salaries.txt', share.id)).toEqual(Buffer.from('figures'));
@@ -48,7 +48,7 @@ test('who has access, and who would gain it', { tag: '@quick' }, async ({ page, 
 
   await page.goto('/account');
   await button(page, 'Access report').click();
-  await expect(row(dialog(page, 'Your access'), 'Projects')).toContainText('Admin');
+  await expect(row(dialog(page, 'Your access'), 'Projects')).toContainText('Can manage');
   await checkScreen(page, 'access-user');
 });
 
@@ -62,18 +62,18 @@ test('a copy or an undo asks before it lifts a restriction', async ({ page, user
   for (const target of [`file/${pay?.id}`, `folder/${folder.id}`])
     await user.api('PUT', `/permissions/acl/${target}/inheritance`, { inherit_from_parent: false });
   await user.signIn(page, `/files/${share.id}`);
-  const review = dialog(page, 'Review the change in access');
+  const review = dialog(page, /^(Move|Copy) .*\?$/);
 
   for (const name of ['pay.txt', 'HR']) {
     await act(page, name, 'Copy');
     await button(page, 'Copy here').click();
-    await expect(review).toContainText('Copies keep no restrictions.');
+    await expect(review).toContainText(`Team Reader will be able to open “${name}”.`);
     await submit(review, 'Cancel');
   }
   await item(page, 'note.txt').dragTo(item(page, 'HR'));
   await submit(review, 'Move here');
   await button(page, 'Undo').click();
-  await expect(review).toContainText(/Team Reader.*Gains/);
+  await expect(review).toContainText('Team Reader will be able to open “note.txt”.');
   await submit(review, 'Cancel');
   await expectNames(page, ['HR', 'pay.txt']);
 });

@@ -147,7 +147,7 @@ test(
       for (const address of [COLLEAGUE, GUEST]) {
         await pick(sharing, 'Add people, groups or e-mail addresses', address);
       }
-      await fill(sharing, { Role: 'Contributor' });
+      await fill(sharing, { Role: 'Can edit' });
       await button(sharing, 'Share').click();
       await smtp.find(GUEST, /Offers/);
       await submit(sharing, 'Close');

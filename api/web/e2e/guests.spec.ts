@@ -27,7 +27,7 @@ test('a user invites an outsider, who signs in, edits, comments and is removed',
   await act(page, 'Offers', 'Share');
   const sharing = dialog(page, 'Share “Offers”');
   await pick(sharing, 'Add people, groups or e-mail addresses', GUEST);
-  await fill(sharing, { Role: 'Contributor', Message: 'Please check <b>the offer</b>.' });
+  await fill(sharing, { Role: 'Can edit', Message: 'Please check <b>the offer</b>.' });
   await button(sharing, 'Share').click();
   await expect(sharing.getByRole('listitem').filter({ hasText: 'Shared by' })).toContainText(
     `${GUEST} Guest`,
@@ -79,7 +79,7 @@ test('a user invites an outsider, who signs in, edits, comments and is removed',
   await expect(eve.getByLabel('Current password')).toHaveCount(0);
 
   await choose(sharing, GUEST, 'Remove');
-  await submit(dialog(page, 'Review the change in access'), 'Remove');
+  await submit(dialog(page, /^Remove .*\?$/), 'Remove');
   await expect(sharing.getByRole('listitem').filter({ hasText: GUEST })).toHaveCount(0);
   consoleErrors.allow(/status of 404/);
   await eve.goto(link);

@@ -1,6 +1,6 @@
 import { expectUploads, seededBytes, writeTree } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
-import { button, dialog, fill, openSharing, pick, row, submit } from './support/forms';
+import { button, fill, openSharing, pick, row } from './support/forms';
 
 test('a user uploads without seeing, and then edits without deleting', async ({
   page,
@@ -52,8 +52,7 @@ test('a user uploads without seeing, and then edits without deleting', async ({
     0,
   );
   await checkScreen(page, 'sharing-limited-role');
-  await fill(sharing, { 'Role of Tender Sender': 'Reader' });
-  await submit(dialog(page, 'Review the change in access'), 'Save');
+  await fill(sharing, { 'Role of Tender Sender': 'Can view' });
   await expect
     .poll(() =>
       sender.api('GET', `/permissions/effective?resource_type=share&resource_id=${share.id}`),

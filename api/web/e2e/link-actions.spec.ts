@@ -30,19 +30,22 @@ test('a contributor copies links, to their own file and to another', async ({
   await act(page, 'theirs.txt', 'Copy link');
   await expect(page.getByText('Only people who already have access can open it.')).toBeVisible();
   expect(await copied(page)).toBe(`${user.node.url}/open/file/${theirs?.id}`);
-  await act(page, 'mine.txt', 'Copy link');
-  await expect(page.getByText('Anyone with the link can view and download.')).toBeVisible();
+  await act(page, 'mine.txt', 'Share');
+  const sharing = dialog(page, 'Share “mine.txt”');
+  await sharing.getByRole('radio', { name: 'Anyone with the link' }).click();
+  await expect(page.getByText('Link copied. Anyone with the link can view')).toBeVisible();
+  await submit(sharing, 'Close');
   const url = await copied(page);
   expect(await (await fetch(`${url}/content`)).text()).toBe('b');
   await page.evaluate(() => navigator.clipboard.writeText(''));
-  await button(page, 'Copy link').click();
+  await act(page, 'mine.txt', 'Copy link');
   await expect.poll(() => copied(page)).toBe(url);
   // A toast stays while the pointer is on it.
   await button(page, 'Change access').hover();
   expect(await linksOf(user)).toHaveLength(1);
   await checkScreen(page, 'link-copied');
   await button(page, 'Change access').click();
-  await expect(button(dialog(page, /^Share “mine.txt/), 'Create link')).toBeVisible();
+  await expect(button(sharing, 'Link settings')).toBeVisible();
 
   const off = { contributors_can_share: false, own_file_links: false };
   await owner.api('PUT', `/shares/${share.id}/sharing-settings`, off);
@@ -68,9 +71,10 @@ test('links follow the policy, and are shown without a clipboard', async ({
 
   for (const [action, title, type] of [
     ['Request files', 'Request files for “Inbox”', 'UPLOAD'],
-    ['Copy link', 'Link to “Inbox”', 'DOWNLOAD'],
+    ['Share', 'Link to “Inbox”', 'DOWNLOAD'],
   ] as const) {
     await act(page, 'Inbox', action);
+    if (action === 'Share') await page.getByRole('radio', { name: 'Anyone with the link' }).click();
     const form = dialog(page, type === 'UPLOAD' ? action : 'Create link');
     await button(form, 'Create link').waitFor();
     await fill(form, { Password: 'secret' });
@@ -84,6 +88,7 @@ test('links follow the policy, and are shown without a clipboard', async ({
     await checkScreen(page, `link-${type}`);
     await button(result, 'Done').click();
   }
+  await submit(dialog(page, 'Share “Inbox”'), 'Close');
   for (const width of [360, 901, 1101, 1201, 1401]) {
     await page.setViewportSize({ width, height: 800 });
     const last = page.locator('.toolbar[data-selecting]').getByRole('button').last();

@@ -32,7 +32,7 @@ test(
     };
     await context.grantPermissions(['clipboard-read', 'clipboard-write']);
     await user.signIn(page, `/files/${user.shareId}/${folder.id}`);
-    const sharing = await openSharing(page);
+    const sharing = await openSharing(page, 'Links');
     const form = dialog(page, 'Create link');
     const expand = async () => {
       await button(sharing, 'Create link').click();

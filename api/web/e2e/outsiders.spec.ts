@@ -78,7 +78,6 @@ for (const width of [1280, 390]) {
       await expect(person(sharing, guest)).not.toContainText(HISTORY);
     });
     await sharing.getByLabel(`Role of ${guest}`).selectOption('contributor');
-    await submit(dialog(page, 'Review the change in access'), 'Save');
     await submit(sharing, 'Close');
     await expect(page.getByRole('note')).toHaveText(GUESTS);
     await checkScreen(page, `outsiders-folder-${width}`);
@@ -86,13 +85,9 @@ for (const width of [1280, 390]) {
     await withinThreeClicks(page, 'restrict a folder', async () => {
       await button(page, 'Share folder').click();
       await button(sharing, 'Restrict this folder').click();
-      const question = dialog(page, 'Restrict this folder');
-      await expect(question).toContainText(user.name);
-      await checkScreen(page, `outsiders-restrict-${width}`);
-      await submit(question, 'Restrict');
     });
-    expect(await memberAccess()).toEqual([]);
     await expect(button(sharing, 'Remove restriction')).toBeVisible();
+    expect(await memberAccess()).toEqual([]);
     await checkScreen(page, `outsiders-restricted-${width}`);
     await submit(sharing, 'Close');
 
@@ -148,7 +143,7 @@ test('a contributor sees who reads a folder, and what a deletion does', async ({
   const dataTransfer = await page.evaluateHandle(() => new DataTransfer());
   await item(page, 'costs.txt').dispatchEvent('dragstart', { dataTransfer });
   await item(page, 'Acme').dispatchEvent('drop', { dataTransfer, ctrlKey: true });
-  await expect(question).toContainText(readers);
+  await expect(question).toContainText(/The guests of “Acme” will.*link to “Acme” will/);
   await expect(button(question, 'Copy here')).toBeVisible();
   await submit(question, 'Cancel');
   const { x = 0, y = 0 } = (await item(page, 'Acme').boundingBox()) ?? {};
@@ -156,7 +151,7 @@ test('a contributor sees who reads a folder, and what a deletion does', async ({
   const data = { items: [], files: [test.info().file], dragOperationsMask: 1 };
   for (const type of ['dragEnter', 'dragOver', 'drop'] as const)
     await session.send('Input.dispatchDragEvent', { type, x: x + 200, y: y + 20, data });
-  await expect(question).toContainText(readers);
+  await expect(question).toContainText(/The guests of “Acme” will.*link to “Acme” will/);
   await checkScreen(page, 'outsiders-upload');
   await submit(question, 'Cancel');
 
@@ -189,13 +184,13 @@ test('a person has one row, with the effective role and the history', async ({
   await sharing.getByLabel(`Include ${HISTORY}`).check();
   await button(sharing, 'Share').click();
   await expect(person(sharing, guest)).toContainText(HISTORY);
-  await expect(person(sharing, member.name)).toHaveText([/The role Reader has no effect/]);
+  await expect(person(sharing, member.name)).toHaveText([/The role “Can view” has no effect/]);
   await expect(sharing.getByLabel('Role of Mia Member')).toHaveValue('contributor');
   await checkScreen(page, 'outsiders-role');
   await choose(sharing, guest, 'Hide earlier history');
   await expect(person(sharing, guest)).not.toContainText(HISTORY);
-  await button(sharing, 'Restrict to Reader').click();
-  await submit(dialog(page, 'Review the change in access'), 'Restrict');
+  await button(sharing, 'Restrict to “Can view”').click();
+  await submit(dialog(page, 'Restrict this folder'), 'Restrict');
   await expect(sharing.getByLabel('Role of Mia Member')).toHaveValue('reader');
   expect(await memberAccess()).toEqual(['READ']);
 });
@@ -207,19 +202,19 @@ test('Copy link creates no link that is more open', async ({ page, context, user
   await user.signIn(page, `/files/${user.shareId}/${(await user.item('Acme')).id}`);
   const sharing = await openSharing(page);
   await button(sharing, 'Copy link').click();
-  await expect(page.getByText('It works only for 192.0.2.0/24.')).toBeVisible();
+  await expect(page.getByText('Link copied. It works only for 192.0.2.0/24.')).toBeVisible();
   expect(await page.evaluate(() => navigator.clipboard.readText())).toBe(url);
   await checkScreen(page, 'outsiders-link');
   await submit(sharing, 'Close');
   await act(page, 'quote.txt', 'Copy link');
-  await expect(dialog(page, 'Create link')).toContainText('already has a link');
+  await expect(page.getByText('Link copied. Only people who already have access')).toBeVisible();
   expect(await user.api('GET', '/external/links')).toMatchObject({ total: 1 });
 
   await user.putFiles({ 'Inbox/application.txt': 'private' });
   await createLink(user, 'Inbox', 'UPLOAD');
   await page.goto(`/files/${user.shareId}`);
   await act(page, 'Inbox', 'Copy link');
-  await expect(dialog(page, 'Create link')).toContainText('already has a link');
+  await expect(page.getByText('Link copied. Only people who already have access')).toBeVisible();
   expect(await user.api('GET', '/external/links')).toMatchObject({ total: 2 });
 });
 
@@ -251,7 +246,7 @@ test('the owner takes access to a folder that a member closed', async ({
     page.getByRole('dialog').filter({ hasText: 'deny entries that keep' }).last(),
     'Take access',
   );
-  await expect(inside).toContainText('/Closed · Admin');
+  await expect(inside).toContainText('/Closed · Can manage');
   await expect(inside).not.toContainText('Restricted folder');
 });
 
@@ -259,11 +254,11 @@ test('restricting a folder hides it from a link above it', async ({ page, user }
   await user.putFiles({ 'Acme/sub/quote.txt': 'price' });
   const url = await createLink(user, '/Acme', 'DOWNLOAD');
   await user.signIn(page, `/files/${user.shareId}/${(await user.item('/Acme/sub')).id}`);
-  await button(await openSharing(page), 'Restrict this folder').click();
-  const question = dialog(page, 'Restrict this folder');
-  await expect(question).toContainText('A link on a folder above leaves it out');
+  const sharing = await openSharing(page);
+  await expect(sharing).toContainText('A link on a folder above leaves it out');
   const content = `${url}/content?path=/sub/quote.txt`;
   expect((await page.request.get(content)).status()).toBe(200);
-  await submit(question, 'Restrict');
+  await button(sharing, 'Restrict this folder').click();
+  await button(sharing, 'Remove restriction').waitFor();
   expect((await page.request.get(content)).status()).toBe(404);
 });

@@ -117,9 +117,9 @@ test('grants inside a share end when the recipient leaves or the owner says so',
   await owner.signIn(other, `/files/${docs.share_id}`);
   const sharing = await forms.openSharing(other);
   const inside = sharing.getByRole('region', { name: 'Shared inside' });
-  await expect(inside).toContainText('/Docs · Contributor');
+  await expect(inside).toContainText('/Docs · Can edit');
   await forms.choose(sharing, user.name, 'Remove');
-  await forms.submit(forms.dialog(other, 'Review the change in access'), 'Remove');
+  await forms.submit(forms.dialog(other, /^Remove .*\?$/), 'Remove');
   const question = forms.dialog(other, 'still has access');
   await expect(question).toContainText('/Docs');
   await checkScreen(other, 'grants-inside');

@@ -8,8 +8,7 @@ import type { Schemas } from './support/user';
 const MARKUP = '<img src=x onerror=alert(1)>';
 const ADD = 'Add people, groups or e-mail addresses';
 
-const review = (page: Page, action: string) =>
-  submit(dialog(page, 'Review the change in access'), action);
+const review = (page: Page, action: string) => submit(dialog(page, /\?$/), action);
 
 test('members, invitations and the settings of a share', async ({ page, createUser, newPage }) => {
   const owner = await createUser({ name: 'Share Owner' });
@@ -29,12 +28,9 @@ test('members, invitations and the settings of a share', async ({ page, createUs
   const sharing = await openSharing(page);
 
   await pick(sharing, ADD, member.name);
-  await page.keyboard.press('Tab');
-  await page.keyboard.press('ArrowDown');
   await button(sharing, 'Share').press('Enter');
   await expect(sharing.getByLabel('Role of Design Lead')).toHaveValue('contributor');
-  await fill(sharing, { 'Role of Design Lead': 'Admin' });
-  await review(page, 'Save');
+  await fill(sharing, { 'Role of Design Lead': 'Can manage' });
   await expect.poll(memberships).toMatchObject({ role: 'admin' });
   await choose(sharing, member.name, 'Set end date');
   await submit(dialog(page, 'End date'), 'Save', { 'Last day of access': '2099-03-04' });
@@ -67,7 +63,7 @@ test('members, invitations and the settings of a share', async ({ page, createUs
   await button(invitations, 'Accept').click();
   await expect(invitations).toBeHidden();
   await choose(guestPage, 'Design', 'Members');
-  await expect(dialog(guestPage, 'Design')).toContainText('Only the owner and admins');
+  await expect(dialog(guestPage, 'Design')).toContainText('Ask Share Owner to share');
   await expect(dialog(guestPage, 'Design').getByRole('listitem')).toHaveCount(3);
   await expect(guestPage.getByRole('tab')).toHaveCount(0);
 
@@ -119,7 +115,7 @@ test('a folder is shared with a colleague and a guest, and others ask for access
   const sharing = dialog(page, 'Share “Offers”');
   await pick(sharing, ADD, colleague.name);
   await pick(sharing, ADD, 'customer@example.net');
-  await fill(sharing, { Role: 'Contributor', Message: MARKUP, 'Last day of access': '2099-03-04' });
+  await fill(sharing, { Role: 'Can edit', Message: MARKUP, 'Last day of access': '2099-03-04' });
   await checkScreen(page, 'sharing-add');
   await button(sharing, 'Share').click();
   const guest = sharing.getByRole('listitem').filter({ hasText: 'Guest' });
@@ -127,7 +123,7 @@ test('a folder is shared with a colleague and a guest, and others ask for access
   await expect(sharing.getByLabel('Role of Sales Colleague')).toHaveValue('contributor');
   // The node has no mail server.
   await expect(sharing.getByRole('textbox', { name: /customer@example.net/ })).toHaveValue(/^http/);
-  const address = await sharing.getByRole('textbox', { name: 'Address', exact: true }).inputValue();
+  const address = `${owner.node.url}/open/folder/${(await owner.item('/Offers')).id}`;
   await checkScreen(page, 'sharing-added');
   await page.keyboard.press('Escape');
   await expect(row(page, 'Offers').getByRole('img', { name: /^(Shared with|Guests)/ })).toHaveCount(
@@ -208,7 +204,7 @@ test(
         .nth(3),
     ).toHaveText('Payroll');
     await expect(row(sharing, /Allow.*Payroll Clerk/)).toContainText(
-      /Contributor.*Team folder membership/,
+      /Can edit.*Team folder membership/,
     );
     await checkScreen(page, 'permissions');
 

@@ -131,6 +131,7 @@ test('share with a colleague, and copy a link', async ({ tab, user, node }) => {
   await expect
     .poll(() => colleague.api('GET', '/users/me/shared-items'))
     .toMatchObject({ total: 1 });
+  await createLink(user, 'plan.txt', 'DOWNLOAD');
   await tab.page.reload();
 
   await act(tab, 'plan.txt', 'Copy link');

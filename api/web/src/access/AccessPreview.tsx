@@ -9,8 +9,10 @@ import { Button } from '../components/Button';
 import type { Item, Place } from '../files/items';
 import { Identity } from '../forms/Identity';
 import { useDebounced } from '../useDebounced';
-import { accessText as text, commonText } from '../messages';
+import { accessText as text, commonText, filesText } from '../messages';
 import { describeAccess, type Permission } from '../sharing/entries';
+import { NewReaders, Warning } from './NewReaders';
+import { describeOutcomes } from './outcomes';
 import {
   type Change,
   fetchPreview,
@@ -23,6 +25,14 @@ import { Subject, subjectKey } from './subjects';
 
 /** The most entries that the server returns at once. */
 const ENTRIES_MAX = 10_000;
+
+interface Props {
+  changes: Change[];
+  /** A result that the caller has already. */
+  known?: Preview;
+  /** Names the items. With it, the result is in sentences instead of permissions. */
+  subject?: string;
+}
 
 function Delta({ change }: { change: Schemas['AccessDelta'] }) {
   const only = (below: Permission[], here: Permission[]) => below.filter((p) => !here.includes(p));
@@ -46,26 +56,20 @@ function Delta({ change }: { change: Schemas['AccessDelta'] }) {
   );
 }
 
-function summaryOf(preview: Preview): string {
-  const { disclosure, others_gain, others_lose, total, own, is_complete } = preview;
+function summaryOf({ disclosure, total, own, is_complete }: Preview): string {
   if (total > 0) return text.affected(total);
-  if (others_gain) return others_lose ? text.othersChange : text.othersGain;
-  if (others_lose) return text.othersLose;
-  if (!is_complete) return '';
-  if (disclosure === 'own') return own ? '' : text.yoursStays;
+  if (!is_complete || disclosure !== 'full') return '';
   return own ? text.onlyYours : text.noChange;
 }
 
-function Outcome({ preview, onMore }: { preview: Preview; onMore: () => void }) {
-  const { own, entries, total, rejected, is_complete, assumes_ownership } = preview;
-  const affectsOthers = preview.others_gain || preview.others_lose;
+/** Each user and link with the permissions that change, for the Advanced pages. */
+function Details({ preview }: { preview: Preview }) {
+  const { own, entries, total } = preview;
   return (
     <>
-      <p role="status" className={affectsOthers ? 'notice notice-warning' : 'small muted'}>
+      <p role="status" className={total > 0 ? 'notice notice-warning' : 'small muted'}>
         {summaryOf(preview)}
       </p>
-      {!is_complete && <p className="notice notice-warning">{text.incomplete}</p>}
-      {rejected.length > 0 && <p className="small muted">{text.rejected(rejected.length)}</p>}
       {(own ?? entries.length > 0) && (
         <div className="access-changes" role="region" aria-label={text.changes} tabIndex={0}>
           <ul className="plain-list rows">
@@ -84,6 +88,39 @@ function Outcome({ preview, onMore }: { preview: Preview; onMore: () => void }) 
           </ul>
         </div>
       )}
+    </>
+  );
+}
+
+function Sentences({
+  preview,
+  changes,
+  subject,
+}: Omit<Required<Props>, 'known'> & { preview: Preview }) {
+  const sentences = describeOutcomes(preview, subject);
+  const to = changes[0]?.move_to;
+  const destination = to?.target_folder_id ?? to?.target_share_id;
+  // Only a manager learns who gains access.
+  const isUnnamed = preview.others_gain && preview.total === 0;
+  return (
+    <div className="choices" role="status">
+      {sentences.map((sentence) => (
+        <Warning key={sentence}>{sentence}</Warning>
+      ))}
+      {isUnnamed && destination && <NewReaders id={destination} subject={subject} />}
+      {sentences.length === 0 && <p className="small muted">{summaryOf(preview)}</p>}
+    </div>
+  );
+}
+
+function Outcome(props: { preview: Preview; onMore: () => void; children: ReactNode }) {
+  const { preview, onMore, children } = props;
+  const { entries, total, rejected, is_complete, assumes_ownership } = preview;
+  return (
+    <>
+      {children}
+      {!is_complete && <p className="notice notice-warning">{text.incomplete}</p>}
+      {rejected.length > 0 && <p className="small muted">{text.rejected(rejected.length)}</p>}
       {entries.length < total && (
         <div className="row">
           <span className="small muted">{text.notShown(total - entries.length)}</span>
@@ -95,8 +132,8 @@ function Outcome({ preview, onMore }: { preview: Preview; onMore: () => void }) 
   );
 }
 
-/** Shows whose access `changes` would alter. `known` is a result that the caller has already. */
-export function AccessPreview({ changes, known }: { changes: Change[]; known?: Preview }) {
+/** Shows whose access `changes` would alter. */
+export function AccessPreview({ changes, known, subject }: Props) {
   const wanted = JSON.stringify(changes);
   const settled = useDebounced(wanted);
   const [limit, setLimit] = useState(FIRST_ENTRIES);
@@ -116,7 +153,13 @@ export function AccessPreview({ changes, known }: { changes: Change[]; known?: P
   return (
     <div className="choices access-preview">
       {isCurrent && query.data ? (
-        <Outcome preview={query.data} onMore={more} />
+        <Outcome preview={query.data} onMore={more}>
+          {subject ? (
+            <Sentences preview={query.data} {...{ changes, subject }} />
+          ) : (
+            <Details preview={query.data} />
+          )}
+        </Outcome>
       ) : isCurrent && query.isError ? (
         <p className="notice notice-warning">{text.failed(errorMessage(query.error))}</p>
       ) : (
@@ -141,5 +184,6 @@ export function WithPreview({ changes, children }: { changes: Change[]; children
 }
 
 export function MovePreview({ items, place }: { items: Item[]; place: Place }) {
-  return <AccessPreview changes={movesOf(items, place)} />;
+  const subject = filesText.subject(items.length, items[0]?.name ?? '');
+  return <AccessPreview changes={movesOf(items, place)} subject={subject} />;
 }

@@ -1,13 +1,13 @@
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { accessText as text, commonText } from '../messages';
-import { ReadersNotice } from '../sharing/SharingMarks';
 import { AccessPreview } from './AccessPreview';
 import type { Question } from './confirm';
+import { NewReaders, Warning } from './NewReaders';
 
 export default function ReviewDialog(props: Question) {
-  const { changes = [], preview, submitLabel, description, warning, isUnchecked, resolve } = props;
-  const readers = [...new Set(props.outsiders?.map(({ sentence }) => sentence))].join(' ');
+  const { title, subject, submitLabel, description, resolve } = props;
+  const { changes = [], preview, outsiders = [], warning, opensTo, isUnchecked } = props;
   const footer = (
     <>
       <Button data-autofocus onClick={() => resolve(false)}>
@@ -18,15 +18,21 @@ export default function ReviewDialog(props: Question) {
       </Button>
     </>
   );
+  // A preview that names its readers includes the guests and links.
+  const namesGains = preview?.disclosure === 'full' && preview.others_gain;
+  const unnamed = namesGains ? [] : outsiders;
   return (
-    <Dialog title={text.review} footer={footer} onClose={() => resolve(false)}>
+    <Dialog title={title} footer={footer} onClose={() => resolve(false)}>
       <div className="choices">
         {description && <p>{description}</p>}
-        {warning && <p className="notice notice-warning">{warning}</p>}
-        {isUnchecked && <p className="notice notice-warning">{text.failed('')}</p>}
-        <ReadersNotice readers={readers} />
+        {opensTo && <NewReaders id={opensTo} subject={subject} />}
+        {unnamed.map(({ id, sentence }) => (
+          <NewReaders key={id + sentence} outsider={sentence} {...{ id, subject }} />
+        ))}
+        {warning && <p>{warning}</p>}
+        {isUnchecked && <Warning>{text.failed('')}</Warning>}
       </div>
-      <AccessPreview changes={changes} known={preview} />
+      {preview && <AccessPreview known={preview} {...{ changes, subject }} />}
     </Dialog>
   );
 }

@@ -30,14 +30,19 @@ export interface Findings {
   preview?: Preview;
   outsiders?: Outsider[];
   warning?: string;
+  /** The id of a destination whose readers may not all be able to open the items now. */
+  opensTo?: string;
   /** Some of the effect is unknown. */
   isUnchecked?: boolean;
 }
 
 interface Action {
   changes?: Change[];
+  title: string;
+  /** Names the items, as `filesText.subject` does. */
+  subject: string;
   submitLabel: string;
-  /** Says what is about to happen. */
+  /** Explains the action. */
   description?: string;
   /** It may ask at any time, so it waits for an open question instead of cancelling it. */
   isBackground?: boolean;
@@ -67,12 +72,14 @@ async function ask(asked: Action & Findings): Promise<boolean> {
   return new Promise((resolve) => question.set({ ...asked, resolve }));
 }
 
-function hasNews({ preview, outsiders, warning, isUnchecked }: Findings, seen: Findings): boolean {
+function hasNews(found: Findings, seen: Findings): boolean {
+  const { preview, outsiders, warning, opensTo, isUnchecked } = found;
   const isSame = (one: unknown, other: unknown) => JSON.stringify(one) === JSON.stringify(other);
   return [
     preview && needsReview(preview) && !isSame(preview, seen.preview),
     outsiders?.some((one) => !seen.outsiders?.some((other) => isSame(one, other))),
     warning && warning !== seen.warning,
+    opensTo && opensTo !== seen.opensTo,
     isUnchecked && !seen.isUnchecked,
   ].some(Boolean);
 }
@@ -112,11 +119,13 @@ export function checkOutsiders(ids: string[]): Promise<Findings> {
 
 /** Returns whether to go on with the changes. By default, it asks only if they alter access. */
 export function confirmChanges(
+  target: { name: string },
   changes: Change[],
-  submitLabel: string,
-  { alwaysAsks, description }: { alwaysAsks?: boolean; description?: string } = {},
+  action: Omit<Action, 'subject'>,
+  { alwaysAsks = false } = {},
 ): Promise<boolean> {
-  return review({ changes, submitLabel, description }, () => checkChanges(changes), {}, alwaysAsks);
+  const subject = filesText.subject(1, target.name);
+  return review({ ...action, subject, changes }, () => checkChanges(changes), {}, alwaysAsks);
 }
 
 /** Returns the outsiders whom the user has accepted, or nothing if the user cancels. */
@@ -143,21 +152,30 @@ export function confirmOutsiders(
   return reviewOutsiders(action, check, seen);
 }
 
+/** The question before an upload of `subject` into a folder. */
+export function uploadAction(subject: string, folder: string): Action {
+  const title = outsideText.titles.upload(subject, folder);
+  return { title, subject, submitLabel: filesText.upload };
+}
+
 /** Returns whether to go on with a copy. */
 export function confirmCopy(
   items: Item[],
   place: Place,
-  description: string,
+  placeName: string,
   seen?: Findings,
 ): Promise<boolean> {
+  const to = resourceOf(place).id;
   const check = async () => {
     const [mayGain, outside] = await Promise.all([
       copyMayGainReaders(items, place),
-      checkOutsiders([resourceOf(place).id]),
+      checkOutsiders([to]),
     ]);
-    return { ...outside, warning: mayGain ? outsideText.copiesInherit : undefined };
+    return mayGain ? { ...outside, opensTo: to, warning: outsideText.copiesInherit } : outside;
   };
-  return review({ submitLabel: filesText.pickerSubmit.copy, description }, check, seen);
+  const subject = filesText.subject(items.length, items[0]?.name ?? '');
+  const title = outsideText.titles.copy(subject, placeName);
+  return review({ title, subject, submitLabel: filesText.pickerSubmit.copy }, check, seen);
 }
 
 export function moveWarning(items: Item[], place: Place): string | undefined {
@@ -185,23 +203,22 @@ export function confirmMove(
     const { preview } = found;
     const outsidersOf = (id: string) => outside.outsiders?.filter((one) => one.id === id) ?? [];
     const warning = moveWarning(items, place);
-    const isUnchecked =
-      !preview ||
-      outside.isUnchecked ||
-      (preview.disclosure === 'own' && (await moveMayGainReaders(items, place)));
+    const isUnchecked = !preview || outside.isUnchecked;
+    const mayGain = preview?.disclosure === 'own' && (await moveMayGainReaders(items, place));
+    const findings = { preview, warning, isUnchecked, opensTo: mayGain ? to : undefined };
     const wereOpen = from.every((id) => outsidersOf(id).length > 0);
-    if (wereOpen && !hasNews({ preview, warning, isUnchecked }, {})) return undefined;
-    return { preview, warning, isUnchecked, outsiders: outsidersOf(to) };
+    if (wereOpen && !hasNews(findings, {})) return undefined;
+    return { ...findings, outsiders: outsidersOf(to) };
   };
   return review({ ...action, changes }, check, seen);
 }
 
 export function confirmAccessChange(
-  target: Parameters<typeof changeOf>[0],
+  target: Parameters<typeof changeOf>[0] & { name: string },
   edit: Edit,
-  submitLabel: string,
+  action: Omit<Action, 'subject'>,
 ): Promise<boolean> {
-  return confirmChanges([changeOf(target, edit)], submitLabel);
+  return confirmChanges(target, [changeOf(target, edit)], action);
 }
 
 /** Shows the question. Render one inside a dialog that asks, so that the two are nested. */

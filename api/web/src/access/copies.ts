@@ -1,9 +1,10 @@
 // A copy has the permissions of its destination alone, so it can be more open than its original.
 
 import { api, unwrap } from '../api/client';
-import { queryClient } from '../api/queries';
+import { meQuery, queryClient } from '../api/queries';
 import { type Item, parentOf, type Place } from '../files/items';
-import { fetchItem, permissionsQuery, resourceOf } from '../files/queries';
+import { fetchItem, resourceOf } from '../files/queries';
+import { readersQuery } from './readers';
 
 /** Each file takes up to four requests. */
 const CHECKED_MAX = 20;
@@ -16,9 +17,7 @@ async function hasSameReaders({ type, id }: Item, place: Place): Promise<boolean
 }
 
 async function keepsReaders(file: Item, place: Place): Promise<boolean> {
-  const own = await queryClient.fetchQuery({ ...permissionsQuery(file), staleTime: 0 });
-  // Only managers learn of deny entries.
-  if (!own.can_manage_permissions) return false;
+  if (queryClient.getQueryData(meQuery.queryKey)?.is_guest) return hasSameReaders(file, place);
   const path = { resource_type: 'file', resource_id: file.id } as const;
   const [sharing, isSame] = await Promise.all([
     unwrap(api.GET('/api/v1/sharing/{resource_type}/{resource_id}', { params: { path } })),
@@ -34,8 +33,12 @@ export async function moveMayGainReaders(items: Item[], place: Place): Promise<b
   return (await Promise.all(checks)).includes(false);
 }
 
-/** False only if that is certain. A folder may contain restricted items. */
+/** Only managers learn of deny entries. A folder may contain restricted items. */
 export async function copyMayGainReaders(items: Item[], place: Place): Promise<boolean> {
+  const readers = await queryClient
+    .fetchQuery(readersQuery(resourceOf(place).id))
+    .catch(() => null);
+  if (readers?.length === 0) return false;
   if (items.length > CHECKED_MAX || items.some((item) => item.type === 'folder')) return true;
   const checks = items.map((file) => keepsReaders(file, place).catch(() => false));
   return (await Promise.all(checks)).includes(false);

@@ -32,8 +32,8 @@ export async function fetchPreview(changes: Change[], limit = FIRST_ENTRIES): Pr
   return { ...preview, is_complete: preview.is_complete && changes.length <= CHANGES_MAX };
 }
 
-/** Whether a change needs a second look: it may alter others' access, or lock the user out. */
-export function needsReview({ others_gain, others_lose, own, is_complete }: Preview): boolean {
+/** Whether a change needs a second look. A loss for people who cannot be named does not. */
+export function needsReview({ others_gain, total, own, is_complete }: Preview): boolean {
   const losesSight = !!own && [...own.lost, ...own.lost_below].includes('READ');
-  return others_gain || others_lose || losesSight || !is_complete;
+  return others_gain || total > 0 || losesSight || !is_complete;
 }

@@ -113,6 +113,7 @@ function usePaste(place: Place | undefined, name: string): (() => void) | undefi
 
 function Folder({ place }: { place: Place }) {
   const [, navigate] = useLocation();
+  const isGuest = useMe().is_guest;
   const sorting = useSorting();
   const source = useFolderSource(place, { sort: sorting.sort, order: sorting.order });
   const { trail, error } = useTrail(place);
@@ -253,7 +254,7 @@ function Folder({ place }: { place: Place }) {
             onClick={() => setDialog('restore')}
           />
         )}
-        {(may?.can_share || may?.can_manage_permissions) && (
+        {may && !isGuest && (
           <Button
             className="toolbar-button share-folder"
             icon={UserPlus}

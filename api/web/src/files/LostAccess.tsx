@@ -1,6 +1,8 @@
 import { useQueries } from '@tanstack/react-query';
 
 import { api, type Schemas, unwrap } from '../api/client';
+import { errorMessage } from '../api/errors';
+import { Button } from '../components/Button';
 import { Table } from '../components/Table';
 import { formatNumber } from '../format';
 import {
@@ -22,20 +24,31 @@ function holderOf({ holder_type, holder_name }: Schemas['LostAccess']): string {
 
 /** Lists the grants and links that did not come back with these restores or restored items. */
 export function LostAccess({ ids }: { ids: string[] }) {
-  const lists = useQueries({
+  const queries = useQueries({
     queries: ids.map((id) => ({
       queryKey: ['lost-access', id],
       queryFn: () =>
         unwrap(api.GET('/api/v1/restores/{id}/lost-access', { params: { path: { id } } })),
       gcTime: 0,
     })),
-  }).flatMap(({ data }) => data ?? []);
+  });
+  const failed = queries.filter(({ isError }) => isError);
+  const lists = queries.flatMap(({ data }) => data ?? []);
+  const failure = failed[0] && (
+    <div className="notice notice-danger row wrap" role="alert">
+      <p className="grow">{text.lostAccessFailed(errorMessage(failed[0].error))}</p>
+      <Button onClick={() => failed.forEach(({ refetch }) => void refetch())}>
+        {commonText.retry}
+      </Button>
+    </div>
+  );
   const total = lists.reduce((sum, list) => sum + list.total, 0);
-  if (total === 0) return null;
+  if (total === 0) return failure;
   const rows = lists.flatMap((list) => list.items);
   const title = text.lostAccess(formatNumber(total));
   return (
     <div className="stack">
+      {failure}
       <p className="notice notice-warning" role="status">
         {title}
       </p>

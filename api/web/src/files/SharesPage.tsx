@@ -14,21 +14,26 @@ import { Suspense, useState } from 'react';
 import { Link, useLocation, useSearchParams } from 'wouter';
 
 import { api, type Schemas, unwrap } from '../api/client';
+import { errorMessage } from '../api/errors';
 import { invalidate, useMe } from '../api/queries';
 import { Button, IconButton } from '../components/Button';
 import { FormDialog } from '../components/Dialog';
-import { Checkbox, formText, TextField } from '../components/Field';
+import { Checkbox, formText, Select, TextField } from '../components/Field';
 import { Menu } from '../components/Menu';
 import { Meter } from '../components/Meter';
 import { Page } from '../components/Page';
 import { Person } from '../components/Person';
 import { EmptyState, Loaded } from '../components/States';
 import { type Column, Table } from '../components/Table';
-import { toastError } from '../components/Toast';
+import { toast, toastError } from '../components/Toast';
 import { formatBytes } from '../format';
-import { commonText, filesText, sharesText, shellText, trashText } from '../messages';
+import { type Choice, MultiPicker } from '../forms/Picker';
+import { commonText, filesText, sharesText, sharingText, shellText, trashText } from '../messages';
 import { useFollowAction } from '../notices/follows';
+import { type Role, ROLES } from '../sharing/entries';
+import { grantsOf } from '../sharing/grants';
 import Invitations from '../sharing/Invitations';
+import { Recipients } from '../sharing/Recipients';
 import { useSetParams } from '../shell/params';
 import { FileIcon } from './FileIcon';
 import { setFavorite } from './operations';
@@ -60,6 +65,10 @@ async function deleteShare({ id, name }: Share): Promise<void> {
 function NewShareDialog({ onClose }: { onClose: () => void }) {
   const me = useMe();
   const [, navigate] = useLocation();
+  const [members, setMembers] = useState<Choice[]>([]);
+  const add = (choice: Choice) => {
+    if (choice.id !== me.id) setMembers([...members.filter(({ id }) => id !== choice.id), choice]);
+  };
   const create = async (form: FormData) => {
     const body: Schemas['CreateShare'] = {
       name: formText(form, 'name').trim(),
@@ -68,6 +77,15 @@ function NewShareDialog({ onClose }: { onClose: () => void }) {
       owner_id: me.id,
     };
     const { id } = await unwrap(api.POST('/api/v1/shares', { body }));
+    const recipients = members.map((member) => ({ principal_id: member.id }));
+    const role = formText(form, 'role') as Role;
+    // The team folder exists, so another attempt would create a second one.
+    if (recipients.length > 0)
+      await grantsOf({ type: 'share', id, shareId: id, name: body.name })
+        .create({ recipients, role })
+        .catch((error) =>
+          toast(sharesText.membersFailed(errorMessage(error)), { isError: true, persistent: true }),
+        );
     await refreshShares();
     // Going back must not reopen this dialog.
     onClose();
@@ -82,6 +100,16 @@ function NewShareDialog({ onClose }: { onClose: () => void }) {
     >
       <p className="muted">{sharesText.newShareHint}</p>
       <TextField label={filesText.name} name="name" required />
+      <div className="toolbar-form">
+        <MultiPicker label={sharesText.members} onPick={add} />
+        <Select
+          name="role"
+          label={sharingText.role}
+          options={ROLES.map((value) => ({ value, label: sharesText.roles[value] }))}
+          defaultValue="contributor"
+        />
+      </div>
+      {members.length > 0 && <Recipients chosen={members} onChange={setMembers} />}
       <TextField label={sharesText.description} name="description" />
       {me.is_admin && (
         <Checkbox label={sharesText.central} hint={sharesText.centralHint} name="central" />

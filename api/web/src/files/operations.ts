@@ -6,6 +6,7 @@ import {
   confirmOutsiders,
   type Findings,
 } from '../access/confirm';
+import { formerOutsiders } from '../access/restores';
 import { api, type Schemas, unwrap } from '../api/client';
 import { ApiError, errorMessage } from '../api/errors';
 import { queryClient } from '../api/queries';
@@ -100,6 +101,11 @@ function restoreTargets(items: Item[]): string[] {
   return [...new Set(items.flatMap((item) => [resourceOf(parentOf(item)).id, item.share_id]))];
 }
 
+function restoreAction(items: { name: string }[]) {
+  const title = outsideText.titles.restore(subject(items));
+  return { title, subject: subject(items), submitLabel: trashText.restore };
+}
+
 export async function trashItems(items: Item[]): Promise<void> {
   const [isConfirmed, { outsiders = [] }] = await Promise.all([
     confirmRemoval(items),
@@ -117,15 +123,15 @@ export async function trashItems(items: Item[]): Promise<void> {
 
 /**
  * Returns the ids of the restored items. Asks first if outsiders other than the `earlier` ones can
- * open their folders. Without `earlier`, it asks only about links.
+ * open their folders. Without `earlier`, it asks only about new links.
  */
 export async function restoreItems(
   items: Schemas['TrashEntry'][],
   earlier?: Outsider[],
 ): Promise<string[]> {
   const targets = restoreTargets(items);
-  const seen = earlier ?? targets.map((id) => ({ id, sentence: outsideText.guests }));
-  const action = { submitLabel: trashText.restore, description: subject(items) };
+  const seen = earlier ?? (await formerOutsiders(items, targets));
+  const action = restoreAction(items);
   if (!(await confirmOutsiders(targets, action, seen))) return [];
   const restore = ({ type, id }: Item) =>
     unwrap(api.POST('/api/v1/trash/{type}/{id}/restore', { params: { path: { type, id } } }));
@@ -144,8 +150,8 @@ export async function restoreItems(
 
 /** Asks first if outsiders can open the file, because they get the restored content. */
 export async function restoreVersion({ id, name }: Item, number: number): Promise<void> {
-  const description = `${detailsText.version(number)} → ${name}`;
-  if (!(await confirmOutsiders([id], { submitLabel: detailsText.restore, description }))) return;
+  const action = { ...restoreAction([{ name }]), description: detailsText.version(number) };
+  if (!(await confirmOutsiders([id], action))) return;
   await api.POST('/api/v1/files/{id}/versions/{number}/restore', {
     params: { path: { id, number } },
   });
@@ -188,14 +194,16 @@ async function moveIfConfirmed(...request: Parameters<typeof confirmMove>): Prom
 }
 
 /** Returns items from `place` to the folders that they were listed in. */
-async function moveBack(items: Item[], place: Place, description: string): Promise<void> {
+async function moveBack(items: Item[], place: Place): Promise<void> {
   const parent = place.folderId === ROOT ? null : place.folderId;
   const origins = new Map(items.map(parentOf).map((origin) => [resourceOf(origin).id, origin]));
   for (const origin of origins.values()) {
     const group = items
       .filter((item) => isSamePlace(parentOf(item), origin))
       .map((item) => ({ ...item, share_id: place.shareId, folder_id: parent, parent_id: parent }));
-    await moveIfConfirmed(group, origin, { submitLabel: commonText.undo, description });
+    const title = outsideText.titles.moveBack(subject(group));
+    const action = { title, subject: subject(group), submitLabel: commonText.undo };
+    await moveIfConfirmed(group, origin, action);
   }
 }
 
@@ -214,12 +222,13 @@ export async function moveItems(
   }
   const action = {
     submitLabel: filesText.pickerSubmit.move,
-    description: `${subject(movable)} → ${placeName}`,
+    title: outsideText.titles.move(subject(movable), placeName),
+    subject: subject(movable),
   };
   const moved = await moveIfConfirmed(movable, place, action, seen);
   if (moved.length === 0) return;
   const description = filesText.moved(subject(moved), placeName);
-  offerUndo(description, () => moveBack(moved, place, description));
+  offerUndo(description, () => moveBack(moved, place));
 }
 
 /** Asks first if the copies may get new readers, or outsiders can open the destination. */
@@ -229,8 +238,7 @@ export async function copyItems(
   placeName: string,
   seen?: Findings,
 ): Promise<void> {
-  const what = `${subject(items)} → ${placeName}`;
-  if (!(await confirmCopy(items, place, what, seen))) return;
+  if (!(await confirmCopy(items, place, placeName, seen))) return;
   const copies = await applyToEach(items, async (item) => {
     for (let number = isSamePlace(parentOf(item), place) ? 2 : 1; ; number++) {
       const name = number === 1 ? item.name : numberedName(item.name, number, item.type);

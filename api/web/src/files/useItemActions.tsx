@@ -18,6 +18,7 @@ import {
 import { type KeyboardEvent, lazy, Suspense, useState } from 'react';
 import { useLocation } from 'wouter';
 
+import { useMe } from '../api/queries';
 import type { MenuAction, MenuEntry } from '../components/Menu';
 import { toast } from '../components/Toast';
 import { filesText, grantsText, restoreText, sharedItemsText } from '../messages';
@@ -71,6 +72,7 @@ interface Context {
 export function useItemActions({ selection, total, folder, trail }: Context) {
   const [, navigate] = useLocation();
   const setParams = useSetParams();
+  const isGuest = useMe().is_guest;
   const [dialog, setDialog] = useState<OpenDialog>();
   const favorites = useFavoriteIds();
   const { items } = selection;
@@ -110,7 +112,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
   }).data;
 
   const share: MenuEntry = one &&
-    (may?.can_share || may?.can_manage_permissions) && {
+    !isGuest && {
       label: filesText.share,
       icon: UserPlus,
       onSelect: () => setDialog({ kind: 'share', item: one }),

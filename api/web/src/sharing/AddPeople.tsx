@@ -1,20 +1,22 @@
 import { useMutation } from '@tanstack/react-query';
-import { X } from 'lucide-react';
 import { useEffect, useRef, useState } from 'react';
 
 import { GuestLink } from '../account/GuestLink';
 import type { Schemas } from '../api/client';
 import { errorMessage } from '../api/errors';
-import { Button, IconButton } from '../components/Button';
+import { useMe } from '../api/queries';
+import { Button } from '../components/Button';
 import { Checkbox, Select, TextArea, TextField } from '../components/Field';
 import { toast } from '../components/Toast';
 import { itemUrl } from '../files/paths';
+import { useMyShares } from '../files/queries';
 import { formatDate } from '../format';
 import { refresh } from '../forms/Forms';
 import { type Choice, MultiPicker } from '../forms/Picker';
 import { formDeadline, formOptional, toDateField } from '../forms/values';
 import { grantsText as text, peopleText, sharingText } from '../messages';
 import { grantsOf } from './grants';
+import { Recipients } from './Recipients';
 import { grantOptions, type GrantRole, roleFields } from './roles';
 import { ACCESS_KEYS, type Target } from './target';
 
@@ -57,7 +59,12 @@ function FollowUp({ target, created, requestedEnd }: Outcome & { target: Target 
 
 export function AddPeople({ target, sharing }: { target: Target; sharing: Schemas['Sharing'] }) {
   const [chosen, setChosen] = useState<Choice[]>([]);
-  const [role, setRole] = useState<GrantRole>('reader');
+  const shares = useMyShares(useMe().id).data;
+  const isTeam = shares?.some(({ id, type }) => id === target.id && type !== 'personal');
+  const [picked, setRole] = useState<GrantRole>();
+  const role =
+    picked ??
+    (isTeam && sharing.grantable_roles.includes('contributor') ? 'contributor' : 'reader');
   const element = useRef<HTMLFormElement>(null);
   // The form loads after the dialog has placed the focus.
   useEffect(() => element.current?.querySelector('input')?.focus(), []);
@@ -107,21 +114,9 @@ export function AddPeople({ target, sharing }: { target: Target; sharing: Schema
         />
       </div>
       <p className="small muted">{sharingText.roleHints[role]}</p>
-      {sharing.is_limited_to_existing_access && <p className="notice">{peopleText.onlyExisting}</p>}
       {chosen.length > 0 && (
         <div className="stack">
-          <ul className="plain-list recipients" aria-label={text.recipients}>
-            {chosen.map(({ id, name, detail }) => (
-              <li key={id} title={detail ?? undefined}>
-                <span className="truncate">{name}</span>
-                <IconButton
-                  icon={X}
-                  label={sharingText.removeNamed(name)}
-                  onClick={() => setChosen(chosen.filter((one) => one.id !== id))}
-                />
-              </li>
-            ))}
-          </ul>
+          <Recipients chosen={chosen} onChange={setChosen} />
           {role !== 'uploader' &&
             chosen.some(({ type, isGuest }) => type === 'invitation' || isGuest) && (
               <div className="notice choices">

@@ -1,14 +1,15 @@
 import './folderPeople.css';
 
 import { useQuery } from '@tanstack/react-query';
-import { Users } from 'lucide-react';
+import { LockKeyhole, Users } from 'lucide-react';
 
-import { api, type Schemas, unwrap } from '../api/client';
+import type { Schemas } from '../api/client';
 import { useMe } from '../api/queries';
 import { Avatar } from '../components/Avatar';
 import { Button } from '../components/Button';
 import { permissionsQuery, type Resource } from '../files/queries';
 import { outsideText as text } from '../messages';
+import { ownSharingQuery } from './restricted';
 import { shareQuery } from './target';
 
 const AVATARS_MAX = 4;
@@ -27,22 +28,16 @@ function peopleOf({ grants, effective_grants = [] }: Schemas['Sharing'], isPubli
   return [...people.values()].sort((one, other) => one.name.localeCompare(other.name));
 }
 
-/** The people that the share dialog lists for this user. A guest sees none. */
+/** A restriction, and the people that the share dialog lists for this user. A guest sees none. */
 export function FolderPeople({ resource, onOpen }: { resource: Resource; onOpen: () => void }) {
   const me = useMe();
   // With the override, drawing the header would add to an administrator's audit trail.
   const hasOwnAccess = useQuery(permissionsQuery(resource)).data?.explain.some(
     ({ allowed, reason }) => allowed && reason !== 'administrator',
   );
-  const params = {
-    path: { resource_type: resource.type, resource_id: resource.id },
-    query: { admin_override: false },
-  };
   const sharing = useQuery({
-    queryKey: ['shares', 'people', resource.id],
-    queryFn: () => unwrap(api.GET('/api/v1/sharing/{resource_type}/{resource_id}', { params })),
+    ...ownSharingQuery(resource),
     enabled: !me.is_guest && !!hasOwnAccess,
-    staleTime: 60_000,
   }).data;
   // Only the folders below a public share list a grant to everyone.
   const share = useQuery({
@@ -50,32 +45,40 @@ export function FolderPeople({ resource, onOpen }: { resource: Resource; onOpen:
     enabled: !!sharing && resource.type === 'share',
   }).data;
   const people = sharing ? peopleOf(sharing, share?.is_public) : [];
-  if (people.every(({ id }) => id === me.id)) return null;
+  const padlock = sharing?.is_restricted && (
+    <span className="item-shared" role="img" aria-label={text.restricted} title={text.restricted}>
+      <LockKeyhole size={18} aria-hidden />
+    </span>
+  );
+  if (people.every(({ id }) => id === me.id)) return padlock;
   const shown = people.slice(0, AVATARS_MAX);
   const rest = (count: number) => people.length > count && `+${people.length - count}`;
   const guests = sharing?.outside_access?.has_guests && text.guestBadge;
   const names = [...shown.map(({ name }) => name), rest(AVATARS_MAX), guests];
   const label = text.people(names.filter(Boolean).join(', '));
   return (
-    <Button
-      variant="ghost"
-      className="folder-people"
-      aria-label={label}
-      title={label}
-      onClick={onOpen}
-    >
-      {shown.map(({ id, name, isUser }) =>
-        isUser ? (
-          <Avatar key={id} name={name} />
-        ) : (
-          <span key={id} className="avatar avatar-icon" aria-hidden>
-            <Users size={15} />
-          </span>
-        ),
-      )}
-      <span className="small muted hide-on-phone">{rest(AVATARS_MAX)}</span>
-      <span className="small muted folder-people-rest">{rest(1)}</span>
-      {guests && <span className="badge badge-warning hide-on-phone">{guests}</span>}
-    </Button>
+    <>
+      {padlock}
+      <Button
+        variant="ghost"
+        className="folder-people"
+        aria-label={label}
+        title={label}
+        onClick={onOpen}
+      >
+        {shown.map(({ id, name, isUser }) =>
+          isUser ? (
+            <Avatar key={id} name={name} />
+          ) : (
+            <span key={id} className="avatar avatar-icon" aria-hidden>
+              <Users size={15} />
+            </span>
+          ),
+        )}
+        <span className="small muted hide-on-phone">{rest(AVATARS_MAX)}</span>
+        <span className="small muted folder-people-rest">{rest(1)}</span>
+        {guests && <span className="badge badge-warning hide-on-phone">{guests}</span>}
+      </Button>
+    </>
   );
 }

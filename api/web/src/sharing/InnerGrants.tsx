@@ -12,10 +12,9 @@ import { formatDate } from '../format';
 import { type Dialogs, EditDialog, runAction, Section } from '../forms/Forms';
 import { Identity } from '../forms/Identity';
 import { commonText, grantsText, sharingText as text } from '../messages';
-import { describeAccess } from './entries';
 import { nameOf, SHARING_PATH } from './grants';
 import { RestrictedRow } from './TakeAccess';
-import { grantRoleOf } from './roles';
+import { describeGrant } from './roles';
 import { ACCESS_KEYS, ACL_PATH, resourceParams, type Target } from './target';
 
 type InnerGrant = Schemas['InnerGrant'];
@@ -31,11 +30,10 @@ function remove({ resource_type, resource_id, grant }: InnerGrant): Promise<unkn
 }
 
 function Row({ inner, children }: { inner: InnerGrant; children?: ReactNode }) {
-  const { principal_type, permissions, expires_at, is_guest } = inner.grant;
-  const role = grantRoleOf(inner.grant);
+  const { principal_type, expires_at, is_guest } = inner.grant;
   const facts = [
     inner.path,
-    role ? text.roles[role] : describeAccess(permissions),
+    describeGrant(inner.grant),
     expires_at && text.accessEnds(formatDate(expires_at)),
   ];
   const detail = (

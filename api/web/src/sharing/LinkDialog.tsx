@@ -312,15 +312,13 @@ interface CreateProps {
   /** The types that the user may create, at least one. */
   types: LinkType[];
   policy: Policy;
-  /** Says why the user is asked. */
-  notice?: string;
   isRequest?: boolean;
   onCreated: (link: Link) => void;
   onClose: () => void;
 }
 
 export function CreateLinkDialog(props: CreateProps) {
-  const { target, types, policy, notice, isRequest, onCreated, onClose } = props;
+  const { target, types, policy, isRequest, onCreated, onClose } = props;
   const [type, setType] = useState(types[0] ?? 'DOWNLOAD');
   const create = async (form: FormData) => {
     const password = formText(form, 'password') || null;
@@ -338,7 +336,6 @@ export function CreateLinkDialog(props: CreateProps) {
       onSubmit={create}
       onClose={onClose}
     >
-      {notice && <p className="notice notice-warning">{notice}</p>}
       {!isRequest && <TypeSelect types={types} type={type} onChange={setType} />}
       {target.type !== 'file' && type !== 'UPLOAD' && (
         <p className="muted">{linkActionsText.omitsRestricted}</p>

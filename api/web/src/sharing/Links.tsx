@@ -1,6 +1,6 @@
 import './sharing.css';
 
-import { queryOptions, useQuery } from '@tanstack/react-query';
+import { useQuery } from '@tanstack/react-query';
 import { Ban, Copy, Link2, Pause, Pencil, Play, Plus, RefreshCw, ScrollText } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { Link as RouterLink } from 'wouter';
@@ -25,22 +25,15 @@ import {
 } from '../forms/Forms';
 import { Name } from '../forms/Identity';
 import { PagedTable } from '../forms/PagedTable';
-import { formsText, linksText as text, overrideText, peopleText } from '../messages';
-import { sharingQuery } from './grants';
+import { formsText, linksText as text, overrideText } from '../messages';
+import { linkPolicyQuery } from './itemLink';
 import { CreateLinkDialog, EditLinkDialog } from './LinkDialog';
 import { LinkLog } from './LinkLog';
-import { describeLinks } from './SharingMarks';
 import type { Target } from './target';
 import { useAdminOverride } from './useAdminOverride';
-import { useLinkActions } from './useLinkActions';
 
 type Link = Schemas['Link'];
 type Policy = Schemas['LinkPolicy'];
-
-export const linkPolicyQuery = queryOptions({
-  queryKey: ['links', 'policy'],
-  queryFn: () => unwrap(api.GET('/api/v1/external/links/policy')),
-});
 
 const STATUS_TONES = { active: 'success', disabled: 'warning', expired: '', revoked: '' };
 
@@ -218,70 +211,42 @@ export function LinkTable({ filter, policy, dialogs, empty }: LinkTableProps) {
   );
 }
 
-/** Says whether any link opens the item, including those that the table cannot list. */
-function LinkReach({ target }: { target: Target }) {
-  // Under `links`, so that a change to a link refreshes it.
-  const query = useQuery({ ...sharingQuery(target), queryKey: ['links', 'reach', target.id] });
-  const readers = describeLinks(query.data?.outside_access);
-  return (
-    readers && (
-      <p className="notice notice-warning small">
-        {readers} {peopleText.otherLinks}
-      </p>
-    )
-  );
-}
-
-/** The links of one share, folder or file. */
-export function ItemLinks({ target, mine }: { target: Target; mine: Schemas['Effective'] }) {
+/** All links of one share, folder or file. */
+export function ItemLinks(props: { target: Target; mine: Schemas['Effective']; canLink: boolean }) {
+  const { target, mine, canLink } = props;
   const dialogs = useDialogs();
-  const policyQuery = useQuery(linkPolicyQuery);
   const types: Link['link_type'][] = mine.can_read ? ['DOWNLOAD', 'VIEW'] : [];
   if (mine.can_create && target.type !== 'file') types.push('UPLOAD');
-  // The owner of a file may be able to link to it without the Share permission.
-  const sharing = useQuery({ ...sharingQuery(target), refetchOnMount: false }).data;
-  const canLink = (mine.can_share || sharing?.can_link) && types.length > 0;
-  const { copy, dialog } = useLinkActions(target, mine, { isInShareDialog: true });
+  const canCreate = canLink && types.length > 0;
   const onCreated = (link: Link) => showAddress(dialogs, text.created, link);
   const create = (policy: Policy) =>
     dialogs.open((onClose) => (
       <CreateLinkDialog {...{ target, types, policy, onCreated, onClose }} />
     ));
   return (
-    <Loaded query={policyQuery}>
+    <Loaded query={useQuery(linkPolicyQuery)}>
       {(policy) => (
         <Section
           title={text.title}
           description={
-            !policy.enabled ? text.turnedOff : canLink ? text.description : text.notAllowed
+            !policy.enabled ? text.turnedOff : canCreate ? text.description : text.notAllowed
           }
           level={3}
           actions={
             policy.enabled &&
-            canLink && (
-              <div className="row wrap">
-                <Button icon={Plus} onClick={() => create(policy)}>
-                  {text.create}
-                </Button>
-                {copy && mine.can_read && (
-                  <Button icon={Link2} onClick={copy.onSelect}>
-                    {copy.label}
-                  </Button>
-                )}
-              </div>
+            canCreate && (
+              <Button icon={Plus} onClick={() => create(policy)}>
+                {text.create}
+              </Button>
             )
           }
         >
-          <LinkReach target={target} />
-          {canLink && (
-            <LinkTable
-              filter={{ share_id: target.shareId, resource_id: target.id }}
-              empty={null}
-              {...{ policy, dialogs }}
-            />
-          )}
+          <LinkTable
+            filter={{ share_id: target.shareId, resource_id: target.id }}
+            empty={null}
+            {...{ policy, dialogs }}
+          />
           {dialogs.element}
-          {dialog}
         </Section>
       )}
     </Loaded>

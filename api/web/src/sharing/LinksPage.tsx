@@ -9,7 +9,8 @@ import { optionsOf } from '../forms/Fields';
 import { useDialogs } from '../forms/Forms';
 import { useFilter } from '../forms/PagedTable';
 import { formsText, linksText as text } from '../messages';
-import { linkPolicyQuery, LinkTable } from './Links';
+import { linkPolicyQuery } from './itemLink';
+import { LinkTable } from './Links';
 
 export default function LinksPage() {
   const dialogs = useDialogs();

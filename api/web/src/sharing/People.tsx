@@ -3,16 +3,13 @@ import { CalendarClock, History, UserMinus } from 'lucide-react';
 import type { ReactNode } from 'react';
 
 import { confirmAccessChange } from '../access/confirm';
-import { BASE } from '../api/base';
 import { api, type Schemas } from '../api/client';
 import { useMe } from '../api/queries';
 import { Button } from '../components/Button';
 import { Select, TextField } from '../components/Field';
 import { Loaded } from '../components/States';
 import { toast } from '../components/Toast';
-import { itemUrl } from '../files/paths';
 import { formatDate } from '../format';
-import { CopyField } from '../forms/Fields';
 import {
   EditDialog,
   RowMenu,
@@ -24,6 +21,7 @@ import {
 import { Identity, Name } from '../forms/Identity';
 import { formDeadline, toDateField } from '../forms/values';
 import {
+  accessText,
   commonText,
   formsText,
   grantsText,
@@ -33,14 +31,21 @@ import {
   restrictionText,
   sharingText as text,
 } from '../messages';
+import { AddBack } from './AddBack';
 import { AddPeople } from './AddPeople';
+import { AskToShare } from './AskToShare';
 import { CarriedRestrictions } from './CarriedRestrictions';
-import { describeAccess } from './entries';
-import { type Grant, grantsOf, nameOf, SHARING_PATH, sharingQuery } from './grants';
+import { type Grant, grantsOf, hasEnded, nameOf, SHARING_PATH, sharingQuery } from './grants';
 import { InnerGrants, offerToRemoveInner } from './InnerGrants';
-import RequestDialog from './RequestDialog';
-import { RestrictButton, restrictToRole } from './Restriction';
-import { grantOptions, type GrantRole, grantRoleOf, isLimited, rankOf, roleFields } from './roles';
+import { RestrictAtOnce, RestrictionEffect, restrictToRole } from './Restriction';
+import {
+  describeGrant,
+  grantOptions,
+  type GrantRole,
+  grantRoleOf,
+  rankOf,
+  roleFields,
+} from './roles';
 import { ShareInvitations } from './ShareInvitations';
 import { ACCESS_KEYS, resourceParams, shareQuery, type Target } from './target';
 
@@ -60,11 +65,10 @@ function GrantIdentity({ grant, effective }: RowProps) {
   const { principal_type, email, expires_at, granted_by_name, granted_at } = grant;
   const inherited_from = grant.role === 'owner' ? undefined : grant.inherited_from;
   const name = nameOf(grant);
-  const hasEnded = expires_at != null && Date.parse(expires_at) < Date.now();
   const facts = [
     principal_type === 'group' && formsText.group,
     email !== name && email,
-    expires_at && (hasEnded ? text.accessEnded : text.accessEnds(formatDate(expires_at))),
+    expires_at && (hasEnded(grant) ? text.accessEnded : text.accessEnds(formatDate(expires_at))),
     !inherited_from &&
       grant.granted_by !== grant.principal_id &&
       granted_by_name &&
@@ -87,17 +91,9 @@ function GrantIdentity({ grant, effective }: RowProps) {
 
 function RoleSelect({ target, sharing, grant, role }: Props & { grant: Grant; role: GrantRole }) {
   const principal_id = grant.principal_id ?? '';
-  const [shown, setShown] = useOptimisticValue(role, ACCESS_KEYS, async (next) => {
-    // The server previews only the roles of members.
-    const isConfirmed =
-      isLimited(next) ||
-      (await confirmAccessChange(
-        target,
-        { update_grant: { principal_id, role: next } },
-        commonText.save,
-      ));
-    if (isConfirmed) await grantsOf(target).change(principal_id, roleFields(next));
-  });
+  const [shown, setShown] = useOptimisticValue(role, ACCESS_KEYS, (next) =>
+    grantsOf(target).change(principal_id, roleFields(next)),
+  );
   const options = grantOptions(sharing, role).filter(
     ({ value }) => value !== 'admin' || !grant.is_guest,
   );
@@ -122,7 +118,8 @@ function GrantMenu({ target, sharing, grant, effective, onRemoved }: RowProps) {
     void runAction(ACCESS_KEYS, grants.change(principal_id, { include_history: !hasHistory }));
   const remove = async () => {
     const change = { remove_grant: principal_id };
-    if (!(await confirmAccessChange(target, change, formsText.remove))) return;
+    const action = { title: accessText.titles.remove(name), submitLabel: formsText.remove };
+    if (!(await confirmAccessChange(target, change, action))) return;
     await grants.remove(principal_id);
     const restore = (old: GrantRole) => () =>
       void runAction(
@@ -209,7 +206,7 @@ function GrantRow(props: RowProps) {
     rankOf(actual) > rankOf(given) ||
     (given === 'uploader' && effective.permissions.includes('READ'));
   const role = grant.role === 'owner' ? grant.role : actual;
-  const access = role ? text.roles[role] : describeAccess(effective.permissions);
+  const access = role ? text.roles[role] : describeGrant(effective);
   return (
     <li className={grant.can_change ? 'editable-grant' : undefined}>
       <GrantIdentity {...props} />
@@ -253,11 +250,10 @@ function GrantList(props: Omit<RowProps, 'grant'>) {
   return (
     <Section
       title={target.type === 'share' ? text.members : text.peopleWithAccess}
-      actions={
-        canRestrict && <RestrictButton target={target} isRestricted={sharing.is_restricted} />
-      }
+      actions={canRestrict && <RestrictAtOnce {...{ target, sharing }} />}
       level={3}
     >
+      {canRestrict && !sharing.is_restricted && <RestrictionEffect sharing={sharing} />}
       {sharing.is_restricted && <p className="notice small">{restrictionText.isRestricted}</p>}
       <ul className="plain-list rows">
         {rowsOf(sharing.grants).map((grant) => (
@@ -299,23 +295,10 @@ function RequestRow({ target, request }: { target: Target; request: Schemas['Acc
   );
 }
 
-function CannotShare({ target, mine }: { target: Target; mine: Schemas['Effective'] }) {
-  const dialogs = useDialogs();
-  const ask = () =>
-    dialogs.open((onClose) => <RequestDialog resource={target} hasAccess onClose={onClose} />);
-  return (
-    <div className="row wrap">
-      <p className="notice grow">{text.cannotManage}</p>
-      {!mine.can_write && <Button onClick={ask}>{grantsText.askToEdit}</Button>}
-      {dialogs.element}
-    </div>
-  );
-}
-
 interface PeopleProps {
   target: Target;
   mine: Schemas['Effective'];
-  /** The section for links. */
+  /** The control for the link. */
   children: ReactNode;
 }
 
@@ -328,19 +311,22 @@ export function People({ target, mine, children }: PeopleProps) {
   const share = useQuery({ ...shareQuery(target.id), enabled: managesShare }).data;
   const dialogs = useDialogs();
   const onRemoved = (id: string) => offerToRemoveInner(dialogs, target, id);
-  if (isGuest) return <CannotShare {...{ target, mine }} />;
-  const address = location.origin + BASE + itemUrl(target.type, target.id);
+  if (isGuest) return <AskToShare {...{ target, mine }} />;
   return (
     <Loaded query={query}>
       {(sharing) => (
         <div className="stack">
           {sharing.awaits_upgrade ? (
             <p className="notice">{peopleText.awaitsUpgrade}</p>
-          ) : sharing.grantable_roles.length > 0 ? (
+          ) : sharing.grantable_roles.length > 0 && !sharing.is_limited_to_existing_access ? (
             <AddPeople {...{ target, sharing }} />
           ) : (
-            <CannotShare {...{ target, mine }} />
+            <AskToShare {...{ target, mine }} />
           )}
+          {sharing.is_limited_to_existing_access && sharing.is_restricted && (
+            <AddBack {...{ target, sharing }} />
+          )}
+          {children}
           {sharing.requests.length > 0 && (
             <Section title={grantsText.requests} level={3}>
               <ul className="plain-list rows">
@@ -361,8 +347,6 @@ export function People({ target, mine, children }: PeopleProps) {
           {mine.can_read && target.type === 'share' && <CarriedRestrictions shareId={target.id} />}
           {managesShare && <ShareInvitations shareId={target.id} />}
           {managesShare && share?.is_public && <p className="notice small">{text.isPublic}</p>}
-          {children}
-          <CopyField label={grantsText.address} value={address} hint={grantsText.addressHint} />
           {dialogs.element}
         </div>
       )}

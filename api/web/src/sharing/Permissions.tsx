@@ -18,7 +18,7 @@ import {
 } from '../forms/Forms';
 import { Identity, Name } from '../forms/Identity';
 import { type Choice, Picker, requireChoice } from '../forms/Picker';
-import { formsText, permissionsText as text, restrictionText } from '../messages';
+import { accessText, formsText, permissionsText as text, restrictionText } from '../messages';
 import {
   describeAccess,
   type Entry,
@@ -101,7 +101,9 @@ function Owner({ target, dialogs }: { target: Target; dialogs: Dialogs }) {
 }
 
 async function reviewRemoval(target: Target, entry: Entry): Promise<void> {
-  if (await confirmAccessChange(target, { remove_entries: { id: entry.id } }, formsText.remove)) {
+  const title = accessText.titles.removeEntry(principalName(entry));
+  const action = { title, submitLabel: formsText.remove };
+  if (await confirmAccessChange(target, { remove_entries: { id: entry.id } }, action)) {
     removeEntry(target, entry);
   }
 }

@@ -2,10 +2,11 @@ import { api, type Schemas } from '../api/client';
 import { formText, Select, TextArea } from '../components/Field';
 import { toast } from '../components/Toast';
 import type { Resource } from '../files/queries';
-import { optionsOf } from '../forms/Fields';
 import { EditDialog } from '../forms/Forms';
 import { formOptional } from '../forms/values';
 import { grantsText as text, sharingText } from '../messages';
+
+const WANTED = ['reader', 'contributor'] as const;
 
 interface Props {
   resource: Resource;
@@ -32,7 +33,11 @@ export default function RequestDialog({ resource, hasAccess, onClose }: Props) {
       onClose={onClose}
     >
       {!hasAccess && (
-        <Select name="role" label={text.wantedAccess} options={optionsOf(text.wanted)} />
+        <Select
+          name="role"
+          label={text.wantedAccess}
+          options={WANTED.map((value) => ({ value, label: sharingText.roles[value] }))}
+        />
       )}
       <TextArea
         name="message"

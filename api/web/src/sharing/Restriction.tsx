@@ -1,21 +1,26 @@
 // Restricting a file or folder, which turns off the inheritance of its ACL.
 
-import { useQuery } from '@tanstack/react-query';
+import { useMutation, useQuery } from '@tanstack/react-query';
 import { Lock, LockOpen } from 'lucide-react';
 import { useState } from 'react';
 
 import { WithPreview } from '../access/AccessPreview';
 import { confirmAccessChange, confirmChanges } from '../access/confirm';
+import { listNames } from '../access/outcomes';
 import { changeOf } from '../access/preview';
 import { api, type Schemas } from '../api/client';
+import { useMe } from '../api/queries';
 import { Button } from '../components/Button';
 import { Checkbox } from '../components/Field';
+import { toast } from '../components/Toast';
 import { EditDialog, runAction, useDialogs } from '../forms/Forms';
-import { restrictionText as text } from '../messages';
-import { type Grants, sharingQuery } from './grants';
+import { accessText, commonText, restrictionText as text } from '../messages';
+import { type Grants, grantsOf, hasEnded, nameOf, sharingQuery } from './grants';
 import { type GrantRole, isLimited, roleFields } from './roles';
 import { describeLinks } from './SharingMarks';
 import { ACCESS_KEYS, ACL_PATH, resourceParams, type Target } from './target';
+
+const NAMES_MAX = 5;
 
 const titleOf = ({ type }: Target) => (type === 'file' ? text.file : text.folder);
 
@@ -56,7 +61,8 @@ function RestrictDialog({ target, onClose }: { target: Target; onClose: () => vo
 
 async function removeRestriction(target: Target): Promise<void> {
   const body = { inherit_from_parent: true };
-  if (await confirmAccessChange(target, { set_inheritance: body }, text.remove))
+  const action = { title: accessText.titles.unrestrict(target.name), submitLabel: text.remove };
+  if (await confirmAccessChange(target, { set_inheritance: body }, action))
     await setInheritance(target, body);
 }
 
@@ -74,13 +80,61 @@ export async function restrictToRole(
     ...(isLimited(role) ? [] : [{ update_grant: { principal_id, role } }]),
   ];
   const changes = edits.map((edit) => changeOf(target, edit));
-  const options = { description: `${text.lowerHint} ${text.links}`, alwaysAsks: true };
-  if (!(await confirmChanges(changes, text.submit, options))) return;
+  const description = `${text.lowerHint} ${text.links}`;
+  const action = { title: titleOf(target), submitLabel: text.submit, description };
+  if (!(await confirmChanges(target, changes, action, { alwaysAsks: true }))) return;
   await setInheritance(target, body);
   // The copied entries may last longer than the grant.
   await grants.change(principal_id, { ...roleFields(role), expires_at: expires_at ?? undefined });
 }
 
+/** Restricts an item to the user and the people who were added to it, and offers to undo that. */
+async function restrict(target: Target, { grants }: Schemas['Sharing'], userId: string) {
+  const hadGrant = grants.some((one) => one.principal_id === userId && !one.inherited_from);
+  await setInheritance(target, { inherit_from_parent: false, keep_caller: true });
+  const undo = async () => {
+    await setInheritance(target, { inherit_from_parent: true });
+    if (!hadGrant) await grantsOf(target).remove(userId);
+  };
+  const onSelect = () => void runAction(ACCESS_KEYS, undo());
+  toast(text.done(target.name), { action: { label: commonText.undo, onSelect } });
+}
+
+/** Names those who would be shut out by `RestrictAtOnce`. */
+export function RestrictionEffect({ sharing }: { sharing: Schemas['Sharing'] }) {
+  const current = sharing.grants.filter((one) => !hasEnded(one));
+  const added = current.filter((one) => !one.inherited_from).map((one) => one.principal_id);
+  const kept = new Set([useMe().id, ...added]);
+  const others = current.filter((one) => one.inherited_from && !kept.has(one.principal_id));
+  const names = [...new Set(others.map(nameOf))];
+  const sentences = [
+    names.length > 0 && text.effect(listNames(names, NAMES_MAX)),
+    describeLinks(sharing.outside_access) && text.links,
+  ].filter(Boolean);
+  return sentences.length > 0 && <p className="small muted">{sentences.join(' ')}</p>;
+}
+
+export function RestrictAtOnce(props: { target: Target; sharing: Schemas['Sharing'] }) {
+  const { target, sharing } = props;
+  const { id } = useMe();
+  const toggle = useMutation({
+    mutationFn: () =>
+      runAction(
+        ACCESS_KEYS,
+        sharing.is_restricted ? removeRestriction(target) : restrict(target, sharing, id),
+      ),
+  });
+  return (
+    <Button
+      icon={sharing.is_restricted ? LockOpen : Lock}
+      onClick={() => toggle.isPending || toggle.mutate()}
+    >
+      {sharing.is_restricted ? text.remove : titleOf(target)}
+    </Button>
+  );
+}
+
+/** For the Advanced page. It asks who keeps access. */
 export function RestrictButton({
   target,
   isRestricted,

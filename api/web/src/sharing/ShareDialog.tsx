@@ -6,13 +6,16 @@ import { useEffect, useState } from 'react';
 
 import { AccessQuestion } from '../access/confirm';
 import { ItemAccess } from '../access/ItemAccess';
-import { invalidate } from '../api/queries';
+import type { Schemas } from '../api/client';
+import { invalidate, useMe } from '../api/queries';
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { Loaded } from '../components/States';
 import { Tabs } from '../components/Tabs';
-import { accessText, filesText, peopleText, sharingText } from '../messages';
+import { accessText, filesText, linksText, peopleText, sharingText } from '../messages';
 import { EffectiveAccess } from './EffectiveAccess';
+import { sharingQuery } from './grants';
+import { LinkControl } from './LinkControl';
 import { ItemLinks } from './Links';
 import { People } from './People';
 import { Permissions } from './Permissions';
@@ -20,7 +23,7 @@ import { ShareSettings } from './ShareSettings';
 import { MARKS_KEY } from './SharingMarks';
 import { effectiveQuery, type Target } from './target';
 
-const LABELS = { ...sharingText.tabs, access: accessText.title };
+const LABELS = { ...sharingText.tabs, access: accessText.title, links: linksText.title };
 type Tab = keyof typeof LABELS;
 
 export interface ShareDialogProps {
@@ -31,21 +34,26 @@ export interface ShareDialogProps {
 }
 
 interface AdvancedProps extends ShareDialogProps {
-  canManage: boolean;
+  mine: Schemas['Effective'];
+  canLink: boolean;
   onChange: (tab: Tab) => void;
 }
 
-function Advanced({ target, tab: chosen, canManage, onChange, onClose }: AdvancedProps) {
-  const offered: Tab[] = ['permissions', 'access', 'effective'];
-  if (target.type === 'share') offered.push('settings');
-  if (!canManage) return <EffectiveAccess target={target} canManage={false} />;
-  const tab = offered.find((one) => one === chosen) ?? 'permissions';
+function Advanced({ target, tab: chosen, mine, canLink, onChange, onClose }: AdvancedProps) {
+  const canManage = mine.can_manage_permissions;
+  const offered: Tab[] = canManage
+    ? ['permissions', 'links', 'access', 'effective']
+    : ['effective', 'links'];
+  if (canManage && target.type === 'share') offered.push('settings');
+  if (useMe().is_guest) return <EffectiveAccess target={target} canManage={false} />;
+  const tab = offered.find((one) => one === chosen) ?? offered[0] ?? 'effective';
   const tabs = offered.map((value) => ({ value, label: LABELS[value] }));
   return (
     <Tabs label={sharingText.tabsLabel} tabs={tabs} value={tab} onChange={onChange}>
       {tab === 'permissions' && <Permissions target={target} />}
       {tab === 'access' && <ItemAccess target={target} />}
-      {tab === 'effective' && <EffectiveAccess target={target} canManage />}
+      {tab === 'effective' && <EffectiveAccess {...{ target, canManage }} />}
+      {tab === 'links' && <ItemLinks {...{ target, mine, canLink }} />}
       {tab === 'settings' && <ShareSettings target={target} onDeleted={onClose} />}
     </Tabs>
   );
@@ -53,6 +61,9 @@ function Advanced({ target, tab: chosen, canManage, onChange, onClose }: Advance
 
 export default function ShareDialog({ target, tab: first = 'people', onClose }: ShareDialogProps) {
   const effective = useQuery(effectiveQuery(target));
+  const sharing = useQuery({ ...sharingQuery(target), enabled: !useMe().is_guest }).data;
+  // The owner of a file may be able to link to it without the Share permission.
+  const canLink = !!(effective.data?.can_share || sharing?.can_link);
   const [tab, setTab] = useState(first);
   const isMain = tab === 'people';
   // Links are not in the change feed.
@@ -73,14 +84,14 @@ export default function ShareDialog({ target, tab: first = 'people', onClose }: 
           {(mine) =>
             isMain ? (
               <People {...{ target, mine }}>
-                <ItemLinks {...{ target, mine }} />
+                <LinkControl
+                  target={target}
+                  canLink={canLink && mine.can_read}
+                  onShowAll={() => setTab('links')}
+                />
               </People>
             ) : (
-              <Advanced
-                {...{ target, tab, onClose }}
-                canManage={mine.can_manage_permissions}
-                onChange={setTab}
-              />
+              <Advanced {...{ target, tab, mine, canLink, onClose }} onChange={setTab} />
             )
           }
         </Loaded>

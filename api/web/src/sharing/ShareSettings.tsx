@@ -12,6 +12,7 @@ import { BytesField, NumberField, optionsOf } from '../forms/Fields';
 import { InlineForm, runAction, useOptimisticValue } from '../forms/Forms';
 import { changedFields, formBytes, formNumber, formOptional } from '../forms/values';
 import {
+  accessText,
   commonText,
   formsText,
   grantsText,
@@ -106,7 +107,9 @@ interface SwitchesProps {
 
 function ShareSwitches({ target, sharing, isPublic }: SwitchesProps) {
   const [showsPublic, setPublic] = useOptimisticValue(isPublic, ACCESS_KEYS, async (is_public) => {
-    if (await confirmAccessChange(target, { set_public: is_public }, commonText.save))
+    const title = accessText.titles[is_public ? 'openToAll' : 'closeToAll'](target.name);
+    const action = { title, submitLabel: commonText.save };
+    if (await confirmAccessChange(target, { set_public: is_public }, action))
       await patchShare(target.id, { is_public });
   });
   const [canShare, setCanShare] = useOptimisticValue(

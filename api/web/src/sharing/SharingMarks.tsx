@@ -1,10 +1,11 @@
 import { queryOptions, useQuery } from '@tanstack/react-query';
-import { Globe, Link2, Users } from 'lucide-react';
+import { Globe, Link2, LockKeyhole, Users } from 'lucide-react';
 
 import { batched } from '../api/batch';
 import { api, type Schemas, unwrap } from '../api/client';
 import { meQuery, queryClient, useMe } from '../api/queries';
 import { grantsText, outsideText as text } from '../messages';
+import { useIsRestricted } from './restricted';
 
 export const MARKS_KEY = ['files', 'marks'];
 
@@ -71,10 +72,7 @@ export async function fetchOutsiders(ids: string[]): Promise<Outsider[]> {
 
 /** Tells a member that guests or a link can open a file, folder or share. */
 export function OutsideNotice({ id, guestHint }: { id: string; guestHint?: string }) {
-  return <ReadersNotice readers={useOutsideReaders(id, guestHint)} />;
-}
-
-export function ReadersNotice({ readers }: { readers: string }) {
+  const readers = useOutsideReaders(id, guestHint);
   if (!readers) return null;
   return (
     <p className="notice notice-warning small outside-notice" role="note">
@@ -84,11 +82,12 @@ export function ReadersNotice({ readers }: { readers: string }) {
   );
 }
 
-/** The icons beside the name of an item that is shared. */
+/** The icons beside the name of an item that is shared or restricted. */
 export function SharingMarks({ id }: { id: string }) {
   const { own, outside } = useMarks(id) ?? {};
   const { marks } = grantsText;
   const shown = [
+    [LockKeyhole, useIsRestricted(id) && text.restricted],
     [Users, own?.has_people && marks.has_people],
     [Globe, outside?.has_guests ? text.guests : own?.has_guests && marks.has_guests],
     [Link2, describeLinks(outside) || (own?.has_links && marks.has_links)],

@@ -23,8 +23,12 @@ async function takeAccess(target: Target, me: Schemas['Me']): Promise<void> {
   const { entries } = await unwrap(api.GET(ACL_PATH, { params }));
   const denials = entries.filter((entry) => blocks(entry, me)).map(({ id }) => ({ id }));
   const changes = denials.map((remove_entries) => changeOf(target, { remove_entries }));
-  const options = { description: text.removesDenials, alwaysAsks: true };
-  if (!(await confirmChanges(changes, text.takeAccess, options))) return;
+  const action = {
+    title: text.takeAccess,
+    submitLabel: text.takeAccess,
+    description: text.removesDenials,
+  };
+  if (!(await confirmChanges(target, changes, action, { alwaysAsks: true }))) return;
   await api.POST(ACL_PATH, {
     params,
     body: {

@@ -2,7 +2,7 @@ import { confirmAccessChange } from '../access/confirm';
 import { api, type Schemas, unwrap } from '../api/client';
 import { toast } from '../components/Toast';
 import { runAction } from '../forms/Forms';
-import { commonText, permissionsText as text, sharingText } from '../messages';
+import { accessText, commonText, permissionsText as text, sharingText } from '../messages';
 import { ACCESS_KEYS, ACL_PATH, resourceParams, type Target } from './target';
 
 export type Entry = Schemas['AclEntry'];
@@ -82,7 +82,9 @@ export async function saveEntry(target: Target, draft: Draft, replaced?: Entry):
 }
 
 async function restoreEntry(target: Target, entry: Entry): Promise<void> {
-  if (await confirmAccessChange(target, { add_entry: bodyOf(entry) }, commonText.undo))
+  const title = accessText.titles.restoreEntry(principalName(entry));
+  const action = { title, submitLabel: commonText.undo };
+  if (await confirmAccessChange(target, { add_entry: bodyOf(entry) }, action))
     await saveEntry(target, entry);
 }
 

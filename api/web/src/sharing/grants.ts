@@ -15,6 +15,10 @@ export function nameOf({ principal_type: type, name }: Grant): string {
     : permissionsText.principals[type];
 }
 
+export function hasEnded({ expires_at }: Grant): boolean {
+  return expires_at != null && Date.parse(expires_at) <= Date.now();
+}
+
 export function sharingQuery({ type, id }: Pick<Target, 'type' | 'id'>) {
   const params = { path: { resource_type: type, resource_id: id } };
   return queryOptions({

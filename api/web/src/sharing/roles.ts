@@ -1,7 +1,7 @@
 // The roles of the share dialog: those of members, and the limited ones that are ACL entries.
 import type { Schemas } from '../api/client';
 import { sharingText } from '../messages';
-import type { Permission, Role } from './entries';
+import { type Permission, type Role, roleOf } from './entries';
 
 type LimitedRole = Schemas['LimitedRoleName'];
 export type GrantRole = Role | LimitedRole;
@@ -22,6 +22,13 @@ export function grantRoleOf(grant: {
 }): GrantRole | undefined {
   if (grant.role) return grant.role === 'owner' ? undefined : grant.role;
   return LIMITED[grant.permissions.filter((one) => one !== 'SHARE').join()];
+}
+
+/** Names a grant's role. Only the Advanced pages list single permissions. */
+export function describeGrant(grant: Parameters<typeof grantRoleOf>[0]): string {
+  const role = grant.role ?? grantRoleOf(grant) ?? roleOf(grant.permissions);
+  if (role) return sharingText.roles[role];
+  return grant.permissions.length > 0 ? sharingText.customAccess : sharingText.noAccess;
 }
 
 /** Returns the fields that name a role in a request. */

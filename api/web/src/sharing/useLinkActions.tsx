@@ -9,20 +9,16 @@ import { linkActionsText as text } from '../messages';
 import type { Target } from './target';
 
 /** Returns "Copy link" and "Request files" for one item, and the dialog that they may open. */
-export function useLinkActions(
-  target: Target | undefined,
-  may?: Schemas['Effective'],
-  { isInShareDialog = false } = {},
-) {
+export function useLinkActions(target: Target | undefined, may?: Schemas['Effective']) {
   const me = useMe();
   const [dialog, show] = useState<ReactNode>();
-  // A double click must not create two links.
+  // A double click must not open two dialogs.
   const isBusy = useRef(false);
   const run = (action: 'copyLink' | 'requestFiles', target: Target) => {
     if (isBusy.current) return;
     isBusy.current = true;
     import('./quickLink')
-      .then((module) => module[action]({ target, me, show, isInShareDialog }))
+      .then((module) => module[action]({ target, me, show }))
       .catch(toastError)
       .finally(() => (isBusy.current = false));
   };

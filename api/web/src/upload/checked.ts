@@ -1,4 +1,4 @@
-import { confirmOutsiders } from '../access/confirm';
+import { confirmOutsiders, uploadAction } from '../access/confirm';
 import type { Place } from '../files/items';
 import { resourceOf } from '../files/queries';
 import { filesText } from '../messages';
@@ -19,8 +19,8 @@ export function uploaderTo(
   const seen = showsReaders ? shownOutsiders(id) : [];
   return (picked) => {
     if (!picked[0]) return;
-    const description = `${filesText.subject(picked.length, picked[0].path)} → ${name}`;
-    void confirmOutsiders([id], { submitLabel: filesText.upload, description }, seen).then(
+    const action = uploadAction(filesText.subject(picked.length, picked[0].path), name);
+    void confirmOutsiders([id], action, seen).then(
       (outsiders) => outsiders && uploads.add(place, picked, { name, outsiders }, versionOf),
     );
   };

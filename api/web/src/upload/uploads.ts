@@ -1,5 +1,5 @@
 // The upload queue. Entries are mutable, and `revision` tells the panel when to read them again.
-import { reviewOutsiders } from '../access/confirm';
+import { reviewOutsiders, uploadAction } from '../access/confirm';
 import { randomId } from '../api/client';
 import { errorMessage } from '../api/errors';
 import { toast } from '../components/Toast';
@@ -81,8 +81,8 @@ async function recheck(job: Job, signal: AbortSignal, reached: string[]): Promis
       .catch(() => ({ isUnchecked: true }))
       .finally(() => signal.throwIfAborted());
   const name = job.accepted?.name ?? filesText.folder;
-  const description = `${filesText.subject(open.length, open[0]?.path ?? '')} → ${name}`;
-  const action = { submitLabel: filesText.upload, description, isBackground: true };
+  const subject = filesText.subject(open.length, open[0]?.path ?? '');
+  const action = { ...uploadAction(subject, name), isBackground: true };
   const outsiders =
     open.some(isActive) && (await reviewOutsiders(action, check, job.accepted?.outsiders));
   if (!outsiders) {

@@ -44,20 +44,43 @@ export const accessText = {
   ownTitle: 'Ihr Zugriff',
   ownHint: 'Die Teamordner, Ordner und Dateien, auf die Sie zugreifen können, und warum.',
 
-  review: 'Zugriffsänderung prüfen',
+  titles: {
+    remove: (name: string) => `${name} entfernen?`,
+    removeEntry: (name: string) => `Eintrag für ${name} entfernen?`,
+    restoreEntry: (name: string) => `Eintrag für ${name} wiederherstellen?`,
+    unrestrict: (name: string) => `Einschränkung von „${name}“ aufheben?`,
+    openToAll: (name: string) => `„${name}“ für die Organisation öffnen?`,
+    closeToAll: (name: string) => `„${name}“ auf Mitglieder beschränken?`,
+  },
+  will: (who: string, count: number, verb: string, what: string) =>
+    `${who} ${count === 1 ? 'kann' : 'können'} dann ${what} ${verb}.`,
+  willNot: (who: string, count: number, verb: string, what: string) =>
+    `${who} ${count === 1 ? 'kann' : 'können'} ${what} dann nicht mehr ${verb}.`,
+  youWillNot: (verb: string, what: string) => `Sie können ${what} dann nicht mehr ${verb}.`,
+  verbs: {
+    open: 'öffnen',
+    openAndEdit: 'öffnen und bearbeiten',
+    edit: 'bearbeiten',
+    add: 'um Dateien ergänzen',
+    share: 'teilen',
+  },
+  itemsIn: (subject: string) => `Inhalte von ${subject}`,
+  more: (count: number) => `${count} weitere`,
+  guestNamed: (name: string) => `${name} (Gast)`,
+  guestsOf: (name: string) => `Die Gäste von „${name}“`,
+  readersOf: (name: string) => `Jeder mit Zugriff auf „${name}“`,
+  anyoneWithLink: (name: string) => `Jeder mit dem Link zu „${name}“`,
+  restrictedLinkTo: (name: string) =>
+    `Jeder zugelassene Besucher des geschützten Links zu „${name}“`,
   changes: 'Zugriffsänderungen',
   fillIn: 'Wählen Sie Prinzipal und Berechtigungen, um die Auswirkung zu sehen.',
   checking: 'Auswirkung auf den Zugriff wird geprüft…',
   failed: (reason: string) => `Die Auswirkung auf den Zugriff ließ sich nicht prüfen. ${reason}`,
   noChange: 'Der Zugriff bleibt für alle gleich.',
   onlyYours: 'Nur Ihr eigener Zugriff ändert sich.',
-  yoursStays: 'Ihr Zugriff bleibt gleich.',
   affected: (count: number) =>
     'Der Zugriff ändert sich für ' +
     `${plural(count, 'anderen Benutzer oder Link', 'andere Benutzer oder Links')}.`,
-  othersGain: 'Andere Benutzer oder Links erhalten Zugriff.',
-  othersLose: 'Andere Benutzer oder Links verlieren Zugriff.',
-  othersChange: 'Einige andere Benutzer oder Links erhalten Zugriff, einige verlieren ihn.',
   gains: (access: string) => `Erhält: ${access}`,
   loses: (access: string) => `Verliert: ${access}`,
   gainsInside: (access: string) => `Erhält im Inhalt: ${access}`,

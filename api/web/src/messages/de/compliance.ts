@@ -149,6 +149,8 @@ export const restoreText = {
     'im Dialog zum Teilen unter „Darin geteilt“ die Option „Zugriff übernehmen“ und ' +
     'wiederholen Sie die Wiederherstellung.',
   lostAccess: (count: string) => `Nicht wiederhergestellte Zugriffe: ${count}`,
+  lostAccessFailed: (reason: string) =>
+    `Ob jeder Zugriff wiederhergestellt wurde, ließ sich nicht prüfen. ${reason}`,
   hadAccess: 'Hatte Zugriff',
   others: 'Alle anderen',
   incompleteResult: (count: number) =>

@@ -9,8 +9,6 @@ export const grantsText = {
   contentWarning: (rule: string) => `Diese Datei entspricht der Inhaltsregel „${rule}“.`,
   guest: 'Gast',
   sharedBy: (name: string, date: string) => `Geteilt von ${name} am ${date}`,
-  address: 'Adresse',
-  addressHint: 'Nur Personen mit Zugriff können sie öffnen. Andere können dort Zugriff anfordern.',
   contributorsShare: 'Mitwirkende können teilen und Links erstellen',
   contributorsShareHint:
     'Bis zum eigenen Zugriff. Ausschalten stoppt ihre Links; Personen behalten Zugriff.',
@@ -30,10 +28,6 @@ export const grantsText = {
   askForAccess: 'Zugriff anfordern',
   askToEdit: 'Bearbeitung anfordern',
   wantedAccess: 'Zugriff',
-  wanted: {
-    reader: 'Ansehen',
-    contributor: 'Ansehen und bearbeiten',
-  },
   requestHint: 'Optional. Eigentümer und Admins sehen sie mit Ihrem Namen.',
   sendRequest: 'Anfrage senden',
   requestSent: 'Anfrage gesendet. Bei einer Antwort werden Sie benachrichtigt.',

@@ -5,6 +5,12 @@ export const linkActionsText = {
   copied: 'Link kopiert.',
   notCopied: 'Der Browser hat das Kopieren nicht erlaubt. Markieren und kopieren Sie den Link.',
   change: 'Zugriff ändern',
+  audience: 'Wer den Link öffnen kann',
+  peopleWithAccess: 'Personen mit Zugriff',
+  anyone: 'Jeder mit dem Link',
+  settings: 'Link-Einstellungen',
+  all: (count: number) => `Alle Links (${count})`,
+  turnedOff: 'Der für alle offene Link funktioniert nicht mehr.',
   linkTo: (name: string) => `Link zu „${name}“`,
   requestIn: (name: string) => `Dateien für „${name}“ anfordern`,
   audiences: {

@@ -5,13 +5,11 @@ export const linksText = {
   title: 'Links',
   description: 'Links geben Personen ohne Konto Zugriff auf eine Datei oder einen Ordner.',
   empty: 'Keine Links',
-  emptyHint:
-    'Wählen Sie bei einer Datei oder einem Ordner „Teilen“ und erstellen Sie dort einen ' + 'Link.',
+  emptyHint: 'Wählen Sie eine Datei oder einen Ordner, dann „Teilen“ und „Jeder mit dem Link“.',
   emptyFilteredHint: 'Kein Link hat diesen Status.',
   turnedOff: 'Ihre Organisation hat externe Links deaktiviert.',
   notAllowed:
-    'Für Links brauchen Sie die Berechtigung „Teilen“. Fragen Sie den Eigentümer oder ' +
-    'einen Admin.',
+    'Für einen offenen Link wenden Sie sich an eine Person, die den Teamordner verwaltet.',
   create: 'Link erstellen',
   created: 'Link erstellt',
   regenerated: 'Neue Adresse',

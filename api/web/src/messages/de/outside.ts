@@ -7,9 +7,16 @@ export const outsideText = {
   comments: 'Gäste können neue Kommentare lesen.',
   versionsMove:
     'Dies ist ein anderer Teamordner. Seine Mitglieder sehen dann auch frühere Versionen.',
-  copiesInherit:
-    'Kopien behalten keine Einschränkungen. Wer das Ziel öffnen kann, kann sie alle öffnen.',
+  copiesInherit: 'Kopien behalten keine Einschränkungen.',
+  titles: {
+    upload: (subject: string, folder: string) => `${subject} nach „${folder}“ hochladen?`,
+    move: (subject: string, folder: string) => `${subject} nach „${folder}“ verschieben?`,
+    copy: (subject: string, folder: string) => `${subject} nach „${folder}“ kopieren?`,
+    moveBack: (subject: string) => `${subject} zurückverschieben?`,
+    restore: (subject: string) => `${subject} wiederherstellen?`,
+  },
   guestBadge: 'Gäste',
+  restricted: 'Auf ausgewählte Personen beschränkt',
   everyone: 'Alle',
   people: (names: string) => `Personen: ${names}`,
 };

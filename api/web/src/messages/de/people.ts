@@ -1,6 +1,11 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const peopleText = {
   advanced: 'Erweitert',
+  askToShare: (name: string) => `${name} bitten zu teilen`,
+  askSubject: (name: string) => `Bitte „${name}“ teilen`,
+  askBody: (name: string) => `Könnten Sie „${name}“ mit den folgenden Personen teilen?`,
+  withoutAccess: 'Mitglieder ohne Zugriff',
+  giveAccess: 'Zugriff geben',
   guestAccount: 'Eine Adresse ohne Konto erhält ein Gastkonto.',
   guestsSee:
     'Gäste sehen die aktuellen Dateien mit Tags und Attributen sowie alle künftigen ' +
@@ -11,19 +16,13 @@ export const peopleText = {
   seesHistory: 'Sieht frühere Versionen, Kommentare und gelöschte Elemente',
   showHistory: 'Früheren Verlauf einschließen',
   hideHistory: 'Früheren Verlauf verbergen',
-  onlyExisting:
-    'Sie können Personen nur den Zugriff geben, den sie auf den übergeordneten Ordner ' +
-    'haben. Für mehr fragen Sie einen Admin des Teamordners.',
   noEffect: (role: string, name: string) =>
-    `Die Rolle ${role} wirkt nicht: ${name} hat auf anderem Weg mehr Zugriff, etwa über den` +
+    `Die Rolle „${role}“ wirkt nicht: ${name} hat auf anderem Weg mehr Zugriff, etwa über den` +
     ' Teamordner oder eine Gruppe.',
   effective: (access: string) => `Effektiver Zugriff: ${access}`,
   awaitsUpgrade: 'Sie können den Zugriff hier ändern, sobald alle Server aktualisiert sind.',
   hasDenials: 'Hier gelten auch Verweigern-Einträge. Siehe „Erweitert“.',
   otherLinks: 'Links anderer Personen und Links auf übergeordnete Ordner zählen mit.',
-  linkExists:
-    'Dieses Element oder ein übergeordneter Ordner hat bereits einen Link. Dessen ' +
-    'Einschränkungen gelten nicht für einen neuen.',
   onlyFor: (list: string) => `Er funktioniert nur für ${list}.`,
   hasLimit: 'Er ist nur begrenzt oft nutzbar.',
 };
@@ -33,7 +32,10 @@ export const restrictionText = {
   file: 'Diese Datei einschränken',
   submit: 'Einschränken',
   remove: 'Einschränkung aufheben',
-  toRole: (role: string) => `Auf ${role} einschränken`,
+  toRole: (role: string) => `Auf „${role}“ einschränken`,
+  effect: (names: string) =>
+    `Das Einschränken beendet den Zugriff über übergeordnete Ordner für ${names}.`,
+  done: (name: string) => `„${name}“ wurde eingeschränkt.`,
   question: 'Wer behält den Zugriff?',
   onlyAdded: 'Nur Sie und hier hinzugefügte Personen',
   onlyAddedHint: 'Eigentümer und Admins des Teamordners können das weiterhin ändern.',

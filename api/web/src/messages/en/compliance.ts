@@ -134,6 +134,8 @@ export const restoreText = {
     'Skipped items may be in a restricted folder: in the share dialog, choose “Take access” ' +
     'under “Shared inside”, then restore again.',
   lostAccess: (count: string) => `Access that was not restored: ${count}`,
+  lostAccessFailed: (reason: string) =>
+    `It could not be checked whether all access was restored. ${reason}`,
   hadAccess: 'Had access',
   others: 'Everyone else',
   incompleteResult: (count: number) => `${plural(count, 'item')} could not be restored.`,

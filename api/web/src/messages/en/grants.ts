@@ -8,8 +8,6 @@ export const grantsText = {
   contentWarning: (rule: string) => `This file matches the content rule “${rule}”.`,
   guest: 'Guest',
   sharedBy: (name: string, date: string) => `Shared by ${name} on ${date}`,
-  address: 'Address',
-  addressHint: 'Only people with access can open it. Others can ask for access there.',
   contributorsShare: 'Contributors can share and create links',
   contributorsShareHint:
     'Up to their own access. Turning this off stops their links; people keep access.',
@@ -29,10 +27,6 @@ export const grantsText = {
   askForAccess: 'Ask for access',
   askToEdit: 'Ask to edit',
   wantedAccess: 'Access',
-  wanted: {
-    reader: 'View',
-    contributor: 'View and edit',
-  },
   requestHint: 'Optional. The item’s owner and admins see it with your name.',
   sendRequest: 'Send request',
   requestSent: 'Request sent. You get a notice if someone answers it.',

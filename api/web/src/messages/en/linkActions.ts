@@ -4,6 +4,12 @@ export const linkActionsText = {
   copied: 'Link copied.',
   notCopied: 'The browser did not allow copying. Select the link and copy it.',
   change: 'Change access',
+  audience: 'Who can open the link',
+  peopleWithAccess: 'People with access',
+  anyone: 'Anyone with the link',
+  settings: 'Link settings',
+  all: (count: number) => `All links (${count})`,
+  turnedOff: 'The link that was open to anyone no longer works.',
   linkTo: (name: string) => `Link to “${name}”`,
   requestIn: (name: string) => `Request files for “${name}”`,
   audiences: {

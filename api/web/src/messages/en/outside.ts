@@ -5,9 +5,16 @@ export const outsideText = {
   restrictedLink: 'People with a restricted link can open this.',
   comments: 'Guests can read new comments.',
   versionsMove: 'This is another team folder. Its members will also see earlier versions.',
-  copiesInherit:
-    'Copies keep no restrictions. Everyone who can open the destination can open all of them.',
+  copiesInherit: 'Copies keep no restrictions.',
+  titles: {
+    upload: (subject: string, folder: string) => `Upload ${subject} to “${folder}”?`,
+    move: (subject: string, folder: string) => `Move ${subject} to “${folder}”?`,
+    copy: (subject: string, folder: string) => `Copy ${subject} to “${folder}”?`,
+    moveBack: (subject: string) => `Move ${subject} back?`,
+    restore: (subject: string) => `Restore ${subject}?`,
+  },
   guestBadge: 'Guests',
+  restricted: 'Restricted to selected people',
   everyone: 'Everyone',
   people: (names: string) => `People: ${names}`,
 };

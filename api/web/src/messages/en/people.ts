@@ -1,5 +1,10 @@
 export const peopleText = {
   advanced: 'Advanced',
+  askToShare: (name: string) => `Ask ${name} to share`,
+  askSubject: (name: string) => `Please share “${name}”`,
+  askBody: (name: string) => `Could you share “${name}” with the following people?`,
+  withoutAccess: 'Members without access',
+  giveAccess: 'Give access',
   guestAccount: 'An address without an account gets a guest account.',
   guestsSee:
     'Guests see the current files with their tags and attributes, and all versions, ' +
@@ -10,19 +15,13 @@ export const peopleText = {
   seesHistory: 'Sees earlier versions, comments and deleted items',
   showHistory: 'Include earlier history',
   hideHistory: 'Hide earlier history',
-  onlyExisting:
-    'You can give people only the access that they have to the folder above. Ask an admin ' +
-    'of the team folder for more.',
   noEffect: (role: string, name: string) =>
-    `The role ${role} has no effect: ${name} has more access in another way, such as ` +
+    `The role “${role}” has no effect: ${name} has more access in another way, such as ` +
     'through the team folder or a group.',
   effective: (access: string) => `Effective access: ${access}`,
   awaitsUpgrade: 'You can change access here once all servers are upgraded.',
   hasDenials: 'Deny entries also apply here. See Advanced.',
   otherLinks: 'Other people’s links and links to folders above count too.',
-  linkExists:
-    'This item or a folder above it already has a link. Its restrictions do not apply to a ' +
-    'new one.',
   onlyFor: (list: string) => `It works only for ${list}.`,
   hasLimit: 'It works a limited number of times.',
 };
@@ -32,7 +31,10 @@ export const restrictionText = {
   file: 'Restrict this file',
   submit: 'Restrict',
   remove: 'Remove restriction',
-  toRole: (role: string) => `Restrict to ${role}`,
+  toRole: (role: string) => `Restrict to “${role}”`,
+  effect: (names: string) =>
+    `Restricting ends the access that comes from the folders above for ${names}.`,
+  done: (name: string) => `Restricted “${name}”.`,
   question: 'Who keeps access?',
   onlyAdded: 'Only you and the people added here',
   onlyAddedHint: 'The team folder’s owner and admins can still change this.',

@@ -146,6 +146,8 @@ export const restoreText = {
     'Los elementos omitidos pueden estar en una carpeta restringida: en el diálogo de ' +
     'compartir, elige «Obtener acceso» en «Compartido dentro» y restaura de nuevo.',
   lostAccess: (count: string) => `Accesos no restaurados: ${count}`,
+  lostAccessFailed: (reason: string) =>
+    `No se pudo comprobar si se restauraron todos los accesos. ${reason}`,
   hadAccess: 'Tenía acceso',
   others: 'Todos los demás',
   incompleteResult: (count: number) =>

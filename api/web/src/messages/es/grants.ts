@@ -9,8 +9,6 @@ export const grantsText = {
   contentWarning: (rule: string) => `Este archivo coincide con la regla de contenido «${rule}».`,
   guest: 'Invitado',
   sharedBy: (name: string, date: string) => `Compartido por ${name} el ${date}`,
-  address: 'Dirección',
-  addressHint: 'Solo la abren quienes tienen acceso. Los demás pueden solicitarlo allí.',
   contributorsShare: 'Los colaboradores pueden compartir y crear enlaces',
   contributorsShareHint:
     'Hasta su propio acceso. Al desactivarlo cesan sus enlaces, no los accesos dados.',
@@ -30,10 +28,6 @@ export const grantsText = {
   askForAccess: 'Solicitar acceso',
   askToEdit: 'Solicitar edición',
   wantedAccess: 'Acceso',
-  wanted: {
-    reader: 'Ver',
-    contributor: 'Ver y editar',
-  },
   requestHint: 'Opcional. El propietario y los administradores lo ven con tu nombre.',
   sendRequest: 'Enviar solicitud',
   requestSent: 'Solicitud enviada. Recibirás un aviso si alguien responde.',

@@ -5,6 +5,12 @@ export const linkActionsText = {
   copied: 'Enlace copiado.',
   notCopied: 'El navegador no permitió copiar. Selecciona el enlace y cópialo.',
   change: 'Cambiar acceso',
+  audience: 'Quién puede abrir el enlace',
+  peopleWithAccess: 'Personas con acceso',
+  anyone: 'Cualquiera con el enlace',
+  settings: 'Ajustes del enlace',
+  all: (count: number) => `Todos los enlaces (${count})`,
+  turnedOff: 'El enlace abierto a cualquiera ya no funciona.',
   linkTo: (name: string) => `Enlace a «${name}»`,
   requestIn: (name: string) => `Solicitar archivos para «${name}»`,
   audiences: {

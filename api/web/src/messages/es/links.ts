@@ -5,12 +5,11 @@ export const linksText = {
   title: 'Enlaces',
   description: 'Los enlaces permiten acceder sin cuenta a un archivo o una carpeta.',
   empty: 'No hay enlaces',
-  emptyHint: 'Selecciona un archivo o una carpeta, elige Compartir y crea un enlace.',
+  emptyHint: 'Selecciona un archivo o carpeta, elige Compartir y luego «Cualquiera con el enlace».',
   emptyFilteredHint: 'Ningún enlace tiene este estado.',
   turnedOff: 'Tu organización desactivó los enlaces externos.',
   notAllowed:
-    'Necesitas el permiso Compartir para crear un enlace. Pídelo al propietario o a un ' +
-    'administrador.',
+    'Para un enlace abierto a cualquiera, pídeselo a quien gestione la carpeta de equipo.',
   create: 'Crear enlace',
   created: 'Enlace creado',
   regenerated: 'Nueva dirección',

@@ -7,9 +7,16 @@ export const outsideText = {
   comments: 'Los invitados pueden leer los comentarios nuevos.',
   versionsMove:
     'Esta es otra carpeta de equipo. Sus miembros verán también las versiones anteriores.',
-  copiesInherit:
-    'Las copias no conservan restricciones. Quien pueda abrir el destino podrá abrirlas todas.',
+  copiesInherit: 'Las copias no conservan restricciones.',
+  titles: {
+    upload: (subject: string, folder: string) => `¿Subir ${subject} a «${folder}»?`,
+    move: (subject: string, folder: string) => `¿Mover ${subject} a «${folder}»?`,
+    copy: (subject: string, folder: string) => `¿Copiar ${subject} a «${folder}»?`,
+    moveBack: (subject: string) => `¿Devolver ${subject} a su sitio?`,
+    restore: (subject: string) => `¿Restaurar ${subject}?`,
+  },
   guestBadge: 'Invitados',
+  restricted: 'Restringido a determinadas personas',
   everyone: 'Todos',
   people: (names: string) => `Personas: ${names}`,
 };

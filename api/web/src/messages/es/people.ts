@@ -1,6 +1,11 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const peopleText = {
   advanced: 'Avanzado',
+  askToShare: (name: string) => `Pedir a ${name} que lo comparta`,
+  askSubject: (name: string) => `Solicitud para compartir «${name}»`,
+  askBody: (name: string) => `¿Puedes compartir «${name}» con las siguientes personas?`,
+  withoutAccess: 'Miembros sin acceso',
+  giveAccess: 'Dar acceso',
   guestAccount: 'Una dirección sin cuenta recibe una cuenta de invitado.',
   guestsSee:
     'Los invitados ven los archivos actuales con sus etiquetas y atributos, y las ' +
@@ -12,20 +17,14 @@ export const peopleText = {
   seesHistory: 'Ve versiones anteriores, comentarios y elementos eliminados',
   showHistory: 'Incluir el historial anterior',
   hideHistory: 'Ocultar el historial anterior',
-  onlyExisting:
-    'Solo puedes dar a las personas el acceso que tienen a la carpeta superior. Para más, ' +
-    'pídelo a un administrador de la carpeta de equipo.',
   noEffect: (role: string, name: string) =>
-    `El rol ${role} no tiene efecto: ${name} tiene más acceso por otra vía, como la ` +
+    `El rol «${role}» no tiene efecto: ${name} tiene más acceso por otra vía, como la ` +
     `carpeta de equipo` +
     ' o un grupo.',
   effective: (access: string) => `Acceso efectivo: ${access}`,
   awaitsUpgrade: 'Podrás cambiar el acceso aquí cuando todos los servidores estén actualizados.',
   hasDenials: 'También se aplican entradas de denegación. Consulta Avanzado.',
   otherLinks: 'También cuentan los enlaces de otras personas y los de carpetas superiores.',
-  linkExists:
-    'Este elemento o una carpeta superior ya tiene un enlace. Sus restricciones no se ' +
-    'aplican a uno nuevo.',
   onlyFor: (list: string) => `Solo funciona para ${list}.`,
   hasLimit: 'Su número de usos es limitado.',
 };
@@ -35,7 +34,10 @@ export const restrictionText = {
   file: 'Restringir este archivo',
   submit: 'Restringir',
   remove: 'Quitar la restricción',
-  toRole: (role: string) => `Restringir a ${role}`,
+  toRole: (role: string) => `Restringir a «${role}»`,
+  effect: (names: string) =>
+    `Al restringir, termina el acceso desde las carpetas superiores para ${names}.`,
+  done: (name: string) => `Restringiste «${name}».`,
   question: '¿Quién conserva el acceso?',
   onlyAdded: 'Solo tú y las personas añadidas aquí',
   onlyAddedHint:

@@ -45,20 +45,43 @@ export const accessText = {
   ownTitle: 'Vos accès',
   ownHint: 'Les dossiers d’équipe, dossiers et fichiers auxquels vous avez accès, et pourquoi.',
 
-  review: 'Vérifier le changement d’accès',
+  titles: {
+    remove: (name: string) => `Retirer ${name}\u00a0?`,
+    removeEntry: (name: string) => `Supprimer l’entrée de ${name}\u00a0?`,
+    restoreEntry: (name: string) => `Rétablir l’entrée de ${name}\u00a0?`,
+    unrestrict: (name: string) => `Lever la restriction de «\u00a0${name}\u00a0»\u00a0?`,
+    openToAll: (name: string) => `Ouvrir «\u00a0${name}\u00a0» à l’organisation\u00a0?`,
+    closeToAll: (name: string) => `Réserver «\u00a0${name}\u00a0» à ses membres\u00a0?`,
+  },
+  will: (who: string, count: number, verb: string, what: string) =>
+    `${who} ${count === 1 ? 'pourra' : 'pourront'} ${verb} ${what}.`,
+  willNot: (who: string, count: number, verb: string, what: string) =>
+    `${who} ne ${count === 1 ? 'pourra' : 'pourront'} plus ${verb} ${what}.`,
+  youWillNot: (verb: string, what: string) => `Vous ne pourrez plus ${verb} ${what}.`,
+  verbs: {
+    open: 'ouvrir',
+    openAndEdit: 'ouvrir et modifier',
+    edit: 'modifier',
+    add: 'ajouter des fichiers à',
+    share: 'partager',
+  },
+  itemsIn: (subject: string) => `des éléments de ${subject}`,
+  more: (count: number) => `${count} de plus`,
+  guestNamed: (name: string) => `${name} (invité)`,
+  guestsOf: (name: string) => `Les invités de «\u00a0${name}\u00a0»`,
+  readersOf: (name: string) => `Toute personne ayant accès à «\u00a0${name}\u00a0»`,
+  anyoneWithLink: (name: string) => `Toute personne ayant le lien vers «\u00a0${name}\u00a0»`,
+  restrictedLinkTo: (name: string) =>
+    `Toute personne admise par le lien protégé vers «\u00a0${name}\u00a0»`,
   changes: 'Changements d’accès',
   fillIn: 'Choisissez un bénéficiaire et des autorisations pour voir l’effet.',
   checking: 'Vérification des accès qui changent…',
   failed: (reason: string) => `L’effet sur les accès n’a pas pu être vérifié. ${reason}`,
   noChange: 'Les accès restent les mêmes pour tous.',
   onlyYours: 'Seul votre propre accès change.',
-  yoursStays: 'Votre accès reste le même.',
   affected: (count: number) =>
     'L’accès change pour ' +
     `${plural(count, 'autre utilisateur ou lien', 'autres utilisateurs ou liens')}.`,
-  othersGain: 'D’autres utilisateurs ou liens obtiennent un accès.',
-  othersLose: 'D’autres utilisateurs ou liens perdent un accès.',
-  othersChange: 'Certains utilisateurs ou liens obtiennent un accès, d’autres en perdent.',
   gains: (access: string) => `Obtient\u00a0: ${access}`,
   loses: (access: string) => `Perd\u00a0: ${access}`,
   gainsInside: (access: string) => `Obtient sur le contenu\u00a0: ${access}`,

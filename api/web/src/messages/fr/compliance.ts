@@ -150,6 +150,8 @@ export const restoreText = {
     'partage, choisissez «\u00a0Prendre l’accès\u00a0» sous «\u00a0Partagé à ' +
     'l’intérieur\u00a0», puis relancez la restauration.',
   lostAccess: (count: string) => `Accès non restaurés\u00a0: ${count}`,
+  lostAccessFailed: (reason: string) =>
+    `Impossible de vérifier si tous les accès ont été restaurés. ${reason}`,
   hadAccess: 'Avait accès',
   others: 'Tous les autres',
   incompleteResult: (count: number) =>

@@ -10,8 +10,6 @@ export const grantsText = {
     `Ce fichier correspond à la règle de contenu «\u00a0${rule}\u00a0».`,
   guest: 'Invité',
   sharedBy: (name: string, date: string) => `Partagé par ${name} le ${date}`,
-  address: 'Adresse',
-  addressHint: 'Seules les personnes ayant accès l’ouvrent. Les autres peuvent y demander l’accès.',
   contributorsShare: 'Les contributeurs peuvent partager et créer des liens',
   contributorsShareHint:
     'Dans la limite de leur accès. Désactiver arrête leurs liens, pas les accès donnés.',
@@ -31,10 +29,6 @@ export const grantsText = {
   askForAccess: 'Demander l’accès',
   askToEdit: 'Demander à modifier',
   wantedAccess: 'Accès',
-  wanted: {
-    reader: 'Consulter',
-    contributor: 'Consulter et modifier',
-  },
   requestHint: 'Facultatif. Le propriétaire et les admins le voient avec votre nom.',
   sendRequest: 'Envoyer la demande',
   requestSent: 'Demande envoyée. Vous recevrez un avis en cas de réponse.',

@@ -5,6 +5,12 @@ export const linkActionsText = {
   copied: 'Lien copié.',
   notCopied: 'Le navigateur n’a pas autorisé la copie. Sélectionnez le lien et copiez-le.',
   change: 'Modifier l’accès',
+  audience: 'Qui peut ouvrir le lien',
+  peopleWithAccess: 'Personnes ayant accès',
+  anyone: 'Toute personne ayant le lien',
+  settings: 'Paramètres du lien',
+  all: (count: number) => `Tous les liens (${count})`,
+  turnedOff: 'Le lien ouvert à tous ne fonctionne plus.',
   linkTo: (name: string) => `Lien vers «\u00a0${name}\u00a0»`,
   requestIn: (name: string) => `Demander des fichiers pour «\u00a0${name}\u00a0»`,
   audiences: {

@@ -5,12 +5,12 @@ export const linksText = {
   title: 'Liens',
   description: 'Les liens permettent d’accéder sans compte à un fichier ou un dossier.',
   empty: 'Aucun lien',
-  emptyHint: 'Sélectionnez un fichier ou un dossier, choisissez Partager, puis créez un lien.',
+  emptyHint:
+    'Sélectionnez un élément, puis Partager et «\u00a0Toute personne ayant le lien\u00a0».',
   emptyFilteredHint: 'Aucun lien n’a cet état.',
   turnedOff: 'Votre organisation a désactivé les liens externes.',
   notAllowed:
-    'Il faut l’autorisation Partage pour créer un lien. Contactez le propriétaire ou un ' +
-    'admin.',
+    'Pour un lien ouvert à tous, adressez-vous à une personne qui gère le dossier d’équipe.',
   create: 'Créer un lien',
   created: 'Lien créé',
   regenerated: 'Nouvelle adresse',

@@ -7,9 +7,19 @@ export const outsideText = {
   comments: 'Les invités peuvent lire les nouveaux commentaires.',
   versionsMove:
     'C’est un autre dossier d’équipe. Ses membres verront aussi les versions antérieures.',
-  copiesInherit:
-    'Les copies perdent toute restriction. Quiconque accède à la destination peut les ouvrir.',
+  copiesInherit: 'Les copies perdent toute restriction.',
+  titles: {
+    upload: (subject: string, folder: string) =>
+      `Envoyer ${subject} dans «\u00a0${folder}\u00a0»\u00a0?`,
+    move: (subject: string, folder: string) =>
+      `Déplacer ${subject} vers «\u00a0${folder}\u00a0»\u00a0?`,
+    copy: (subject: string, folder: string) =>
+      `Copier ${subject} vers «\u00a0${folder}\u00a0»\u00a0?`,
+    moveBack: (subject: string) => `Remettre ${subject} en place\u00a0?`,
+    restore: (subject: string) => `Restaurer ${subject}\u00a0?`,
+  },
   guestBadge: 'Invités',
+  restricted: 'Restreint à certaines personnes',
   everyone: 'Tout le monde',
   people: (names: string) => `Personnes\u00a0: ${names}`,
 };

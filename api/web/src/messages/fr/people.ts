@@ -1,6 +1,12 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const peopleText = {
   advanced: 'Avancé',
+  askToShare: (name: string) => `Demander à ${name} de partager`,
+  askSubject: (name: string) => `Demande de partage de «\u00a0${name}\u00a0»`,
+  askBody: (name: string) =>
+    `Pourriez-vous partager «\u00a0${name}\u00a0» avec les personnes suivantes\u00a0?`,
+  withoutAccess: 'Membres sans accès',
+  giveAccess: 'Donner accès',
   guestAccount: 'Une adresse sans compte reçoit un compte invité.',
   guestsSee:
     'Les invités voient les fichiers actuels, leurs étiquettes et attributs, ainsi que les ' +
@@ -12,19 +18,13 @@ export const peopleText = {
   seesHistory: 'Voit les versions antérieures, commentaires et éléments supprimés',
   showHistory: 'Inclure l’historique antérieur',
   hideHistory: 'Masquer l’historique antérieur',
-  onlyExisting:
-    'Vous ne pouvez donner aux personnes que l’accès qu’elles ont au dossier parent. Pour ' +
-    'plus, demandez à un admin du dossier d’équipe.',
   noEffect: (role: string, name: string) =>
-    `Le rôle ${role} est sans effet\u00a0: ${name} a un accès plus large, par exemple par ` +
+    `Le rôle «\u00a0${role}\u00a0» est sans effet\u00a0: ${name} a un accès plus large, par exemple par ` +
     'le dossier d’équipe ou un groupe.',
   effective: (access: string) => `Accès effectif\u00a0: ${access}`,
   awaitsUpgrade: 'Vous pourrez modifier l’accès ici une fois tous les serveurs mis à jour.',
   hasDenials: 'Des entrées de refus s’appliquent aussi. Voir Avancé.',
   otherLinks: 'Les liens d’autres personnes et ceux des dossiers parents comptent aussi.',
-  linkExists:
-    'Cet élément ou un dossier parent a déjà un lien. Ses restrictions ne s’appliquent pas ' +
-    'à un nouveau lien.',
   onlyFor: (list: string) => `Il ne fonctionne que pour ${list}.`,
   hasLimit: 'Son nombre d’utilisations est limité.',
 };
@@ -34,7 +34,10 @@ export const restrictionText = {
   file: 'Restreindre ce fichier',
   submit: 'Restreindre',
   remove: 'Lever la restriction',
-  toRole: (role: string) => `Restreindre à ${role}`,
+  toRole: (role: string) => `Restreindre à «\u00a0${role}\u00a0»`,
+  effect: (names: string) =>
+    `La restriction retire l’accès venant des dossiers parents pour ${names}.`,
+  done: (name: string) => `Vous avez restreint «\u00a0${name}\u00a0».`,
   question: 'Qui garde l’accès\u00a0?',
   onlyAdded: 'Seulement vous et les personnes ajoutées ici',
   onlyAddedHint: 'Le propriétaire et les admins du dossier d’équipe peuvent toujours changer cela.',

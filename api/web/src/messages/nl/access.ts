@@ -43,20 +43,43 @@ export const accessText = {
   ownTitle: 'Mijn toegang',
   ownHint: 'De teammappen, mappen en bestanden waartoe dit account toegang heeft, en waarom.',
 
-  review: 'Wijziging in toegang controleren',
+  titles: {
+    remove: (name: string) => `${name} verwijderen?`,
+    removeEntry: (name: string) => `Regel voor ${name} verwijderen?`,
+    restoreEntry: (name: string) => `Regel voor ${name} herstellen?`,
+    unrestrict: (name: string) => `Beperking van ‘${name}’ opheffen?`,
+    openToAll: (name: string) => `‘${name}’ openen voor de organisatie?`,
+    closeToAll: (name: string) => `‘${name}’ beperken tot de leden?`,
+  },
+  will: (who: string, count: number, verb: string, what: string) =>
+    `${who} ${count === 1 ? 'kan' : 'kunnen'} dan ${what} ${verb}.`,
+  willNot: (who: string, count: number, verb: string, what: string) =>
+    `${who} ${count === 1 ? 'kan' : 'kunnen'} ${what} dan niet meer ${verb}.`,
+  youWillNot: (verb: string, what: string) => `Je kunt ${what} dan niet meer ${verb}.`,
+  verbs: {
+    open: 'openen',
+    openAndEdit: 'openen en bewerken',
+    edit: 'bewerken',
+    add: 'met bestanden aanvullen',
+    share: 'delen',
+  },
+  itemsIn: (subject: string) => `items in ${subject}`,
+  more: (count: number) => `nog ${count}`,
+  guestNamed: (name: string) => `${name} (gast)`,
+  guestsOf: (name: string) => `De gasten van ‘${name}’`,
+  readersOf: (name: string) => `Iedereen met toegang tot ‘${name}’`,
+  anyoneWithLink: (name: string) => `Iedereen met de link naar ‘${name}’`,
+  restrictedLinkTo: (name: string) =>
+    `Elke toegelaten bezoeker van de beveiligde link naar ‘${name}’`,
   changes: 'Wijzigingen in toegang',
   fillIn: 'Kies voor wie en welke rechten om het effect te zien.',
   checking: 'Controleren wiens toegang verandert…',
   failed: (reason: string) => `Het effect op de toegang kon niet worden gecontroleerd. ${reason}`,
   noChange: 'De toegang blijft voor iedereen gelijk.',
   onlyYours: 'Alleen de eigen toegang verandert.',
-  yoursStays: 'De eigen toegang blijft gelijk.',
   affected: (count: number) =>
     'De toegang verandert voor ' +
     `${plural(count, 'andere gebruiker of link', 'andere gebruikers of links')}.`,
-  othersGain: 'Andere gebruikers of links krijgen toegang.',
-  othersLose: 'Andere gebruikers of links verliezen toegang.',
-  othersChange: 'Sommige gebruikers of links krijgen toegang, andere verliezen die.',
   gains: (access: string) => `Krijgt: ${access}`,
   loses: (access: string) => `Verliest: ${access}`,
   gainsInside: (access: string) => `Krijgt op de inhoud: ${access}`,

@@ -146,6 +146,8 @@ export const restoreText = {
     'Overgeslagen items staan mogelijk in een beperkte map: kies in het venster voor delen ' +
     '‘Toegang nemen’ onder ‘Hierin gedeeld’ en herstel opnieuw.',
   lostAccess: (count: string) => `Niet herstelde toegang: ${count}`,
+  lostAccessFailed: (reason: string) =>
+    `Of alle toegang is hersteld, kon niet worden gecontroleerd. ${reason}`,
   hadAccess: 'Had toegang',
   others: 'Alle anderen',
   incompleteResult: (count: number) =>

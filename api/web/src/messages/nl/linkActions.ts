@@ -5,6 +5,12 @@ export const linkActionsText = {
   copied: 'Link gekopieerd.',
   notCopied: 'De browser stond kopiëren niet toe. Selecteer de link en kopieer die.',
   change: 'Toegang wijzigen',
+  audience: 'Wie de link kan openen',
+  peopleWithAccess: 'Mensen met toegang',
+  anyone: 'Iedereen met de link',
+  settings: 'Linkinstellingen',
+  all: (count: number) => `Alle links (${count})`,
+  turnedOff: 'De link die voor iedereen open was, werkt niet meer.',
   linkTo: (name: string) => `Link naar ‘${name}’`,
   requestIn: (name: string) => `Bestanden aanvragen voor ‘${name}’`,
   audiences: {

@@ -1,6 +1,11 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const peopleText = {
   advanced: 'Geavanceerd',
+  askToShare: (name: string) => `${name} vragen om te delen`,
+  askSubject: (name: string) => `Verzoek om ‘${name}’ te delen`,
+  askBody: (name: string) => `Wil je ‘${name}’ met de volgende mensen delen?`,
+  withoutAccess: 'Leden zonder toegang',
+  giveAccess: 'Toegang geven',
   guestAccount: 'Een adres zonder account krijgt een gastaccount.',
   guestsSee:
     'Gasten zien de huidige bestanden met tags en kenmerken, en alle versies, opmerkingen ' +
@@ -11,19 +16,13 @@ export const peopleText = {
   seesHistory: 'Ziet eerdere versies, opmerkingen en verwijderde items',
   showHistory: 'Eerdere geschiedenis tonen',
   hideHistory: 'Eerdere geschiedenis verbergen',
-  onlyExisting:
-    'Je kunt mensen alleen de toegang geven die ze tot de bovenliggende map hebben. Vraag ' +
-    'een beheerder van de teammap om meer.',
   noEffect: (role: string, name: string) =>
-    `De rol ${role} heeft geen effect: ${name} heeft op een andere manier meer toegang, ` +
+    `De rol ‘${role}’ heeft geen effect: ${name} heeft op een andere manier meer toegang, ` +
     'zoals via de teammap of een groep.',
   effective: (access: string) => `Effectieve toegang: ${access}`,
   awaitsUpgrade: 'Je kunt de toegang hier wijzigen zodra alle servers zijn bijgewerkt.',
   hasDenials: 'Hier gelden ook weigerregels. Zie Geavanceerd.',
   otherLinks: 'Links van anderen en links naar bovenliggende mappen tellen ook mee.',
-  linkExists:
-    'Dit item of een bovenliggende map heeft al een link. De beperkingen daarvan gelden ' +
-    'niet voor een nieuwe.',
   onlyFor: (list: string) => `Hij werkt alleen voor ${list}.`,
   hasLimit: 'Hij werkt een beperkt aantal keer.',
 };
@@ -33,7 +32,10 @@ export const restrictionText = {
   file: 'Dit bestand beperken',
   submit: 'Beperken',
   remove: 'Beperking opheffen',
-  toRole: (role: string) => `Beperken tot ${role}`,
+  toRole: (role: string) => `Beperken tot ‘${role}’`,
+  effect: (names: string) =>
+    `Beperken beëindigt de toegang via bovenliggende mappen voor ${names}.`,
+  done: (name: string) => `‘${name}’ is beperkt.`,
   question: 'Wie houdt toegang?',
   onlyAdded: 'Alleen jij en de mensen die hier zijn toegevoegd',
   onlyAddedHint: 'De eigenaar en beheerders van de teammap kunnen dit nog wijzigen.',
