@@ -57,7 +57,6 @@ test('a non-member edits, moves, finds and restores shared items', async ({
   await act(page, 'zebra.txt', 'Delete');
   await expect(page.getByText('Moved “zebra.txt” to the trash.')).toBeVisible();
   await goTo(page, 'Trash');
-  await page.getByRole('link', { name: 'Show deleted items that were shared with you' }).click();
   await act(page, 'zebra.txt', 'Restore');
   await expect(page.getByText('Restored “zebra.txt”')).toBeVisible();
   expect(String(await owner.read('/Private/Docs/zebra.txt'))).toBe('first');

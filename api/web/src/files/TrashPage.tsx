@@ -1,9 +1,11 @@
+import './trash.css';
+
 import { useQuery } from '@tanstack/react-query';
 import { ArchiveRestore, Trash2 } from 'lucide-react';
 import { useCallback, useMemo, useState } from 'react';
-import { Link, useSearchParams } from 'wouter';
+import { useSearchParams } from 'wouter';
 
-import { api, type Schemas, unwrap } from '../api/client';
+import type { Schemas } from '../api/client';
 import { useName } from '../api/names';
 import { useMe } from '../api/queries';
 import { Button, IconButton } from '../components/Button';
@@ -15,9 +17,16 @@ import { Person } from '../components/Person';
 import { EmptyState, Loaded } from '../components/States';
 import { Time } from '../components/Time';
 import { toastError } from '../components/Toast';
-import { filesText, retainedText, sharedItemsText, shellText, trashText } from '../messages';
+import {
+  filesText,
+  retainedText,
+  searchText,
+  sharedItemsText,
+  shellText,
+  trashText,
+} from '../messages';
 import { useSetParams } from '../shell/params';
-import { type ItemColumn, locationColumn, sizeColumn } from './columns';
+import { type ItemColumn, Location, locationColumn, sizeColumn } from './columns';
 import { ItemList } from './ItemList';
 import { LostAccess } from './LostAccess';
 import { purgeItems, restoreItems } from './operations';
@@ -26,6 +35,7 @@ import { useSelection } from './selection';
 import { useSharedItems } from './sharedItems';
 import { useItemSource } from './source';
 import { Toolbar } from './Toolbar';
+import { fetchTrash, fetchTrashPage, SHARED, TRASH_PAGE } from './trash';
 
 type Entry = Schemas['TrashEntry'];
 
@@ -56,7 +66,14 @@ const columnsWith = (restore: (entries: Entry[]) => Promise<void>): ItemColumn[]
     header: trashText.deletedBy,
     kind: 'person',
     cell: (item: Entry) => <Person id={item.deleted_by} />,
-    note: (item: Entry) => item.retained && <RetainedNote entry={item} />,
+    note: (item: Entry) =>
+      item.retained ? (
+        <RetainedNote entry={item} />
+      ) : (
+        <span className="item-note trash-location muted truncate">
+          <Location item={item} />
+        </span>
+      ),
   },
   sizeColumn,
   {
@@ -76,22 +93,25 @@ const columnsWith = (restore: (entries: Entry[]) => Promise<void>): ItemColumn[]
   },
 ];
 
-/** Stands for all shares of which the user can read only what was shared. */
-const SHARED = 'shared';
-
-function fetchTrash(id: string, limit: number, offset: number) {
-  const query = { limit, offset };
-  return id === SHARED
-    ? unwrap(api.GET('/api/v1/users/me/shared-items/trash', { params: { query } }))
-    : unwrap(api.GET('/api/v1/trash', { params: { query: { share_id: id, ...query } } }));
+/** A share, or everything that was shared with the user. */
+interface TrashLocation {
+  id: string;
+  name: string;
+  mayEmpty: boolean;
+  isAdmin: boolean;
 }
 
-function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdmin: boolean }) {
+function Trash({ locations }: { locations: TrashLocation[] }) {
+  const me = useMe();
+  const ids = locations.map(({ id }) => id);
   const source = useItemSource({
-    key: ['trash', id],
-    pageSize: 100,
-    fetchPage: (offset) => fetchTrash(id, 100, offset),
+    key: ['trash', ids],
+    pageSize: TRASH_PAGE,
+    fetchPage: (offset) => fetchTrash(ids, offset, TRASH_PAGE),
+    fetchMany: async (offset, count) => (await fetchTrash(ids, offset, count)).items,
   });
+  const locationOf = (entry: Entry) => locations.find(({ id }) => id === entry.share_id);
+  const mayEmpty = (entry?: Entry) => !!entry && !!locationOf(entry)?.mayEmpty;
   const selection = useSelection(source);
   const [doomed, setDoomed] = useState<{ entries: Entry[]; isAll?: boolean }>();
   const { items } = selection;
@@ -115,7 +135,7 @@ function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdm
   const empty = () =>
     void source
       .fetchRange(0, total - 1)
-      .then((entries) => setDoomed({ entries, isAll: true }), toastError);
+      .then((entries) => setDoomed({ entries: entries.filter(mayEmpty), isAll: true }), toastError);
   const actions: MenuEntry[] = [
     { label: trashText.restore, icon: ArchiveRestore, onSelect: restore },
     { label: trashText.purge, icon: Trash2, danger: true, onSelect: purge },
@@ -124,15 +144,20 @@ function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdm
   const subject = doomed?.isAll
     ? filesText.items(chosen.length)
     : filesText.subject(chosen.length, chosen[0]?.name ?? '');
+  // Promises no recovery unless it applies to every entry.
+  const isFinal = me.is_admin || chosen.some((entry) => locationOf(entry)?.isAdmin);
+  const affected = locations.filter(({ id }) => chosen.some((entry) => entry.share_id === id));
   return (
     <>
       <LostAccess ids={recovered} />
       <Toolbar
         selection={selection}
         buttons={actions}
-        end={total > 0 && mayEmpty && <Button onClick={empty}>{trashText.emptyTrash}</Button>}
+        end={
+          source.loaded.some(mayEmpty) && <Button onClick={empty}>{trashText.emptyTrash}</Button>
+        }
       >
-        <p className="small muted">{id === SHARED ? sharedItemsText.trashHint : hint}</p>
+        <p className="small muted">{ids.join() === SHARED ? sharedItemsText.trashHint : hint}</p>
       </Toolbar>
       <ItemList
         label={shellText.trash}
@@ -162,10 +187,13 @@ function Trash({ id, mayEmpty, isAdmin }: { id: string; mayEmpty: boolean; isAdm
           }}
         >
           <p>
-            {isAdmin
+            {isFinal
               ? trashText.purgeWarning(subject)
               : `${retainedText.purgeWarning(subject)} ${retainedText.adminsCanRestore}`}
           </p>
+          {doomed.isAll && (
+            <p>{trashText.emptiedIn(affected.map(({ name }) => name).join(', '))}</p>
+          )}
           {doomed.isAll && chosen.some((entry) => entry.retained) && (
             <p>{retainedText.emptyWarning}</p>
           )}
@@ -182,49 +210,37 @@ export default function TrashPage() {
   const setParams = useSetParams();
   const sharedTotal = useQuery({
     queryKey: ['files', 'shared-trash'],
-    queryFn: async () => (await fetchTrash(SHARED, 1, 0)).total,
+    queryFn: async () => (await fetchTrashPage(SHARED, 1, 0)).total,
     staleTime: 0,
   }).data;
   const hasShared = !!useSharedItems().data?.length || !!sharedTotal;
-  const choices = (shares.data ?? []).map(({ id, name, role }) => ({
+  const mine = (shares.data ?? []).map(({ id, name, role, no_access }) => ({
     id,
     name,
     mayEmpty: role !== 'reader',
-    isAdmin: me.is_admin || role === 'owner' || role === 'admin',
+    isAdmin: role === 'owner' || role === 'admin',
+    isClosed: !!no_access,
   }));
-  if (hasShared || params.get('share') === SHARED)
-    choices.push({
-      id: SHARED,
-      name: shellText.sharedWithMe,
-      mayEmpty: false,
-      isAdmin: me.is_admin,
-    });
-  const share = choices.find(({ id }) => id === params.get('share')) ?? choices[0];
+  const shared = { id: SHARED, name: shellText.sharedWithMe, mayEmpty: false, isAdmin: false };
+  const choices = hasShared || params.get('share') === SHARED ? [...mine, shared] : mine;
+  const chosen = choices.find(({ id }) => id === params.get('share'));
+  // What the user can read of a closed share is listed with the shared items.
+  const locations = chosen ? [chosen] : [...mine.filter(({ isClosed }) => !isClosed), shared];
   const picker = choices.length > 1 && (
     <Select
       label={trashText.share}
       hideLabel
-      value={share?.id}
-      options={choices.map(({ id, name }) => ({ value: id, label: name }))}
+      value={chosen?.id ?? ''}
+      options={[
+        { value: '', label: searchText.everywhere },
+        ...choices.map(({ id, name }) => ({ value: id, label: name })),
+      ]}
       onChange={(event) => setParams({ share: event.target.value })}
     />
   );
   return (
     <Page title={shellText.trash} actions={picker} fill>
-      {!!sharedTotal && !params.has('share') && share?.id !== SHARED && (
-        <p className="notice">
-          <Link href={`/trash?share=${SHARED}`}>{sharedItemsText.showTrash}</Link>
-        </p>
-      )}
-      <Loaded query={shares}>
-        {() =>
-          share ? (
-            <Trash key={share.id} {...share} />
-          ) : (
-            <EmptyState icon={Trash2} title={trashText.empty} />
-          )
-        }
-      </Loaded>
+      <Loaded query={shares}>{() => <Trash key={chosen?.id} locations={locations} />}</Loaded>
     </Page>
   );
 }

@@ -110,7 +110,7 @@ export function useDestinations(): Destination[][] {
       !me.is_guest && to('links', '/links', Link2),
       (conflicts.hasAny || first === 'conflicts') &&
         to('conflicts', '/conflicts', GitCompareArrows, conflicts.open),
-      to('trash', isMember && shareId !== ownId ? `/trash?share=${shareId}` : '/trash', Trash2),
+      to('trash', '/trash', Trash2),
     ],
     [
       me.is_admin && to('administration', '/admin', Settings),

@@ -18,7 +18,6 @@ export const sharedItemsText = {
   staysInShare:
     'Geteilte Elemente lassen sich nicht in einen anderen Teamordner verschieben, nur kopieren.',
   trashHint: 'Gelöschte Dateien und Ordner, die mit Ihnen geteilt wurden',
-  showTrash: 'Gelöschte Elemente anzeigen, die mit Ihnen geteilt wurden',
   uploadVersion: 'Neue Version hochladen',
   versionQuestion: (dropped: string, name: string) =>
     `„${dropped}“ als neue Version von „${name}“ hochladen? Der Name und die früheren ` +

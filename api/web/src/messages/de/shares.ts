@@ -40,6 +40,7 @@ export const trashText = {
   purgeWarning: (subject: string) =>
     `Damit löschen Sie ${subject} mit allen Versionen. Das lässt sich nicht rückgängig ` +
     'machen.',
+  emptiedIn: (places: string) => `Damit leeren Sie den Papierkorb von: ${places}`,
   emptyTrash: 'Papierkorb leeren',
   empty: 'Der Papierkorb ist leer',
   emptyHint: 'Hier lassen sich gelöschte Dateien und Ordner wiederherstellen.',

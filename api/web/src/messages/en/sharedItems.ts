@@ -15,7 +15,6 @@ export const sharedItemsText = {
   staysInShare:
     'An item that was shared with you cannot move to another team folder. Copy it instead.',
   trashHint: 'Deleted files and folders that were shared with you',
-  showTrash: 'Show deleted items that were shared with you',
   uploadVersion: 'Upload a new version',
   versionQuestion: (dropped: string, name: string) =>
     `Make “${dropped}” the new version of “${name}”? The name and the earlier versions ` + 'stay.',

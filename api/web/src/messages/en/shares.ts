@@ -34,6 +34,7 @@ export const trashText = {
   purgeTitle: 'Delete permanently?',
   purgeWarning: (subject: string) =>
     `This deletes ${subject} with all versions. It cannot be undone.`,
+  emptiedIn: (places: string) => `This empties the trash of: ${places}`,
   emptyTrash: 'Empty trash',
   empty: 'The trash is empty',
   emptyHint: 'Files and folders that are deleted can be restored from here.',

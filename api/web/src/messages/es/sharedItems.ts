@@ -16,7 +16,6 @@ export const sharedItemsText = {
   staysInShare:
     'Un elemento compartido contigo no se puede mover a otra carpeta de equipo. Cópialo.',
   trashHint: 'Archivos y carpetas eliminados que se habían compartido contigo',
-  showTrash: 'Mostrar los elementos eliminados que se habían compartido contigo',
   uploadVersion: 'Subir una nueva versión',
   versionQuestion: (dropped: string, name: string) =>
     `¿Convertir «${dropped}» en la nueva versión de «${name}»? El nombre y las versiones ` +

@@ -38,6 +38,7 @@ export const trashText = {
   purgeTitle: '¿Eliminar definitivamente?',
   purgeWarning: (subject: string) =>
     `Vas a eliminar ${subject} con todas sus versiones. No se puede deshacer.`,
+  emptiedIn: (places: string) => `Vas a vaciar la papelera de: ${places}`,
   emptyTrash: 'Vaciar papelera',
   empty: 'La papelera está vacía',
   emptyHint: 'Aquí puedes restaurar los archivos y carpetas eliminados.',

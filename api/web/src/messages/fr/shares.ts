@@ -40,6 +40,7 @@ export const trashText = {
   purgeWarning: (subject: string) =>
     `Vous allez supprimer ${subject}, toutes versions comprises. Cette action est ` +
     'irréversible.',
+  emptiedIn: (places: string) => `Vous allez vider la corbeille de\u00a0: ${places}`,
   emptyTrash: 'Vider la corbeille',
   empty: 'La corbeille est vide',
   emptyHint: 'Vous pouvez restaurer ici les fichiers et dossiers supprimés.',

@@ -35,6 +35,7 @@ export const trashText = {
   purgeTitle: 'Definitief verwijderen?',
   purgeWarning: (subject: string) =>
     `Hiermee verwijder je ${subject} met alle versies. Dit kun je niet ongedaan maken.`,
+  emptiedIn: (places: string) => `Hiermee leeg je de prullenbak van: ${places}`,
   emptyTrash: 'Prullenbak legen',
   empty: 'De prullenbak is leeg',
   emptyHint: 'Hier kun je verwijderde bestanden en mappen herstellen.',
