@@ -29,7 +29,7 @@ test(
     try {
       const user = await createUser({}, node);
       await user.putFiles({ 'note.txt': 'Below a path' });
-      await user.signIn(page, '/', base);
+      await user.signIn(page, '/files', base);
       await expectNames(page, ['note.txt']);
       const download = page.waitForEvent('download');
       await act(page, 'note.txt', 'Download');

@@ -188,6 +188,7 @@ test(
         'I have saved this key outside the cluster': true,
       });
       await follow(page, 'Back to files');
+      await goTo(page, 'Get started');
       await expectDone(5);
     });
     await step('connects a device', async () => {

@@ -44,7 +44,7 @@ test(
     await test.step('without its catalogue, the app is English', async () => {
       consoleErrors.allow(/messages-fr/);
       await page.route('**/messages-fr-*', (route) => route.abort());
-      await page.goto('/');
+      await page.goto('/files');
       await expect(button(page.locator('html[lang=en]'), 'New folder')).toBeVisible();
     });
   },
@@ -59,7 +59,7 @@ test('the first load has one translation, and stays under 250 KB', async ({ page
       .context()
       .addCookies([{ name: 'scaidrive_language', value: language, url: user.node.url }]);
     await page.goto('/');
-    // A new user loads the folder view and the checklist.
+    // A new user loads the home page and the checklist.
     await page.locator('.checklist').waitFor();
     await expect(page.getByRole('link', { name })).toBeVisible();
     const urls = await page.evaluate(() =>

@@ -51,7 +51,7 @@ test('first load, and a large folder', async ({ page, user }) => {
   expect(compressed).toBeLessThan(250_000);
 
   for (const folder of ['small', 'large']) {
-    await page.goto('/');
+    await page.goto('/files');
     // Timed inside the page, because Playwright polls too coarsely.
     const time = await page
       .getByRole('link', { name: folder })

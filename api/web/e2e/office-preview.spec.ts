@@ -27,7 +27,7 @@ test('office files and legacy text show in the app and on a link page', async ({
   await user.signIn(page, '/search?q=second');
   await page.getByRole('link', { name: '1.rtf' }).click({ timeout: 150_000 });
   await expect(page.locator('[data-page-number="2"] .highlight.selected')).toHaveText('Second');
-  await page.goto('/');
+  await page.goto('/files');
   await page.getByRole('link', { name: '1.rtf' }).click();
   const viewer = page.getByRole('region', { name: 'Preview' });
   const next = () => page.getByRole('button', { name: 'Next file' }).click();

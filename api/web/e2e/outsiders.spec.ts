@@ -156,7 +156,7 @@ test('a contributor sees who reads a folder, and what a deletion does', async ({
   await submit(question, 'Cancel');
 
   await user.putFiles({ 'draft.txt': 'mine' });
-  await page.goto('/');
+  await page.goto('/files');
   await act(page, 'draft.txt', 'Move');
   for (const step of ['Back', 'Sales', 'Acme']) await button(question, step).click();
   await expect(question).toContainText(readers);

@@ -22,7 +22,8 @@ const ROW = `Actions for ${name}`;
 const FILE = 'Actions for ф.txt';
 
 const APP = {
-  '/': [
+  '/': [],
+  '/files': [
     'Upload',
 
     'Account menu > Keyboard shortcuts',
@@ -97,7 +98,7 @@ test('the app', async ({ page, startNode, createUser, consoleErrors }) => {
   for (const [path, tours] of Object.entries(APP)) await checkTours(page, path, tours);
 
   consoleErrors.allow(/status of (409|422)/);
-  await open(page, '/');
+  await open(page, '/files');
   await press(page, 'New folder');
   for (const [refused, reason] of [
     [name, 'ééxíísts'],

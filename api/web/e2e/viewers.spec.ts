@@ -113,7 +113,7 @@ test('every preview offers sharing, details and versions', async ({ page, user, 
   });
   await user.signIn(page);
   const preview = page.locator('.preview');
-  for (const path of ['/', '/recent', '/favorites', '/search?q=plan']) {
+  for (const path of ['/', '/files', '/recent', '/favorites', '/search?q=plan']) {
     await page.goto(path);
     await page.getByRole('link', { name: 'plan.txt' }).click();
     await button(preview, 'Share').click();

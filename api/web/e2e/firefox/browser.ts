@@ -70,7 +70,7 @@ export class Tab {
     await expect.poll(() => width().catch(() => 0), { message: selector }).toBeGreaterThan(0);
   }
 
-  async signIn(user: User, path = '/'): Promise<void> {
+  async signIn(user: User, path = '/files'): Promise<void> {
     await this.page.goto(user.node.url + path);
     await this.type('input[name=email]', user.email);
     await this.type('input[name=password]', user.password);

@@ -81,7 +81,7 @@ test('search, find in a PDF, a spreadsheet and the audit log', async ({ tab, use
   await expect.poll(number).toBe('5');
   await tab.check('pdf');
 
-  await tab.page.goto(user.node.url);
+  await tab.page.goto(`${user.node.url}/files`);
   await tab.click('link', 'costs.fods');
   await tab.expectText('.preview td', '12 €');
   await tab.check('spreadsheet');

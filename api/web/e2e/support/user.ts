@@ -96,8 +96,8 @@ export class User {
     });
   }
 
-  /** Opens a page of the app, and signs in through the form. */
-  async signIn(page: Page, path = '/', origin = this.node.url): Promise<void> {
+  /** Opens a page of the app, by default My files, and signs in through the form. */
+  async signIn(page: Page, path = '/files', origin = this.node.url): Promise<void> {
     // The app redirects there, so starting there saves loading it once.
     const start = `/api/v1/auth/session/start?return_to=${encodeURIComponent(path)}`;
     await page.goto(origin + (IS_QUICK_TIER && origin === this.node.url ? start : path));

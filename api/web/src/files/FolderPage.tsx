@@ -315,7 +315,7 @@ export function FolderPage({ params }: { params: { shareId: string; folderId?: s
 }
 
 /** Sends a user to their own files, and a guest to what was shared with them. */
-export function HomePage() {
+export function MyFilesPage() {
   const me = useMe();
   const ownId = useOwnShareId();
   const elsewhere = me.is_guest ? '/shared' : '/shares';

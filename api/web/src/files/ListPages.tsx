@@ -1,9 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
 import { Clock, Inbox, Star } from 'lucide-react';
-import { useEffect } from 'react';
 import { Link, useSearchParams } from 'wouter';
 
-import { api, fetchAll, type Schemas } from '../api/client';
+import type { Schemas } from '../api/client';
 import { queryClient, useMe } from '../api/queries';
 import { Select } from '../components/Field';
 import { Page } from '../components/Page';
@@ -22,10 +21,10 @@ import {
   sizeColumn,
 } from './columns';
 import { FileIcon } from './FileIcon';
-import { isFile, type Item, shownName, sortItems } from './items';
-import { openedFiles } from './opened';
+import { type Item, shownName, sortItems } from './items';
 import { itemUrl } from './paths';
-import { favoritesQuery, LISTS, useMyShares } from './queries';
+import { favoritesQuery, useMyShares } from './queries';
+import { useRecentSource } from './recent';
 import { type SharedItem, sharedItemsQuery, useSharedItems, withOwnNames } from './sharedItems';
 import { useItemSource } from './source';
 
@@ -89,35 +88,11 @@ function ShareLinks({ shares }: { shares?: NamedLink[] }) {
   );
 }
 
-async function fetchRecent(userId: string, byOthers: boolean): Promise<Item[]> {
-  const opened = byOthers ? new Map<string, number>() : openedFiles(userId);
-  const filter = { by_others: byOthers, include: [...opened.keys()].join() };
-  const items = await fetchAll(
-    (page) => api.GET('/api/v1/users/me/recent', { params: { query: { ...page, ...filter } } }),
-    (page) => page.items,
-  );
-  const usedAt = (item: Item) =>
-    isFile(item) && item.modified_by !== userId && opened.has(item.id)
-      ? (opened.get(item.id) ?? 0)
-      : Math.max(opened.get(item.id) ?? 0, Date.parse(item.modified_at));
-  return byOthers ? items : items.toSorted((one, other) => usedAt(other) - usedAt(one));
-}
-
 export function RecentPage() {
-  const me = useMe();
   const [params] = useSearchParams();
   const setParams = useSetParams();
   const by = params.get('by') === 'others' ? 'others' : '';
-  const source = useItemSource({
-    key: ['recent', by],
-    pageSize: 100,
-    async fetchPage() {
-      const items = await withOwnNames(await fetchRecent(me.id, by === 'others'));
-      return { items, total: items.length };
-    },
-  });
-  // Opening a file changes nothing on the server, so no update would bring it into the list.
-  useEffect(() => () => queryClient.removeQueries({ queryKey: [...LISTS, 'recent'] }), []);
+  const source = useRecentSource(by || 'me');
   const hint = by ? undefined : browsingText.emptyRecentHint;
   const empty = <EmptyState icon={Clock} title={filesText.emptyRecent} hint={hint} />;
   const columns = by ? [locationColumn, modifiedColumn, modifiedByColumn, sizeColumn] : COLUMNS;

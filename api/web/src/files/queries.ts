@@ -156,3 +156,12 @@ export function useMyShares(userId: string) {
     ],
   });
 }
+
+/** Returns the team folders that the user can open: the favorites first, and then by name. */
+export function useTeamFolders(userId: string): Schemas['MyShare'][] | undefined {
+  const favorites = useFavoriteIds();
+  const rank = ({ id }: { id: string }) => Number(!favorites?.has(id));
+  return useMyShares(userId)
+    .data?.filter((share) => !isOwnShare(share, userId) && !share.no_access)
+    .sort((a, b) => rank(a) - rank(b));
+}

@@ -1,8 +1,11 @@
+import './navigation.css';
+
 import { useQuery } from '@tanstack/react-query';
 import {
   Clock,
   FolderOpen,
   GitCompareArrows,
+  House,
   Inbox,
   Link2,
   ListChecks,
@@ -20,7 +23,8 @@ import { useChecklistState } from '../checklist/preference';
 import { Meter } from '../components/Meter';
 import { useConflictCount } from '../conflicts/count';
 import { useOwnShareId } from '../files/FolderPage';
-import { useMyShares } from '../files/queries';
+import { itemUrl } from '../files/paths';
+import { useMyShares, useTeamFolders } from '../files/queries';
 import { formatBytes } from '../format';
 import { shellText } from '../messages';
 import { activateConsoleMessages } from '../messages/active';
@@ -63,6 +67,7 @@ export function Navigation({ className = '' }: { className?: string }) {
 
 export interface Destination {
   id:
+    | 'home'
     | 'myFiles'
     | 'shares'
     | 'sharedWithMe'
@@ -90,7 +95,7 @@ export function useDestinations(): Destination[][] {
   const [, first, shareId] = path.split('/');
   const shares = useMyShares(me.id).data;
   const isMember = shares?.some(({ id }) => id === shareId);
-  const inFiles = shareId === ownId ? '/' : isMember || !me.is_guest ? '/shares' : '/shared';
+  const inFiles = shareId === ownId ? '/files' : isMember || !me.is_guest ? '/shares' : '/shared';
   const section = first !== 'files' ? `/${first}` : shares && inFiles;
   const conflicts = useConflictCount(first === 'conflicts');
   const to = (id: Destination['id'], href: string, icon: LucideIcon, count?: number) => ({
@@ -100,7 +105,8 @@ export function useDestinations(): Destination[][] {
   });
   const groups = [
     [
-      !me.is_guest && to('myFiles', '/', FolderOpen),
+      !me.is_guest && to('home', '/', House),
+      !me.is_guest && to('myFiles', '/files', FolderOpen),
       (!me.is_guest || !!shares?.length) && to('shares', '/shares', Users),
       to('sharedWithMe', '/shared', Inbox),
       to('recent', '/recent', Clock),
@@ -130,6 +136,35 @@ function NavigationLink({ href, icon: Icon, label, isCurrent, count }: Destinati
   );
 }
 
+/** More team folders would push Trash out of sight. */
+const FOLDERS_MAX = 6;
+
+/** The link to all team folders, followed by the first ones and the open one. */
+function TeamFolderLinks(destination: Destination) {
+  const [, first, shareId] = useLocation()[0].split('/');
+  const openId = first === 'files' ? shareId : undefined;
+  const folders = (useTeamFolders(useMe().id) ?? []).filter(
+    ({ id }, at) => at < FOLDERS_MAX || id === openId,
+  );
+  const isInFolder = folders.some(({ id }) => id === openId);
+  return (
+    <>
+      <NavigationLink {...destination} isCurrent={destination.isCurrent && !isInFolder} />
+      {folders.map(({ id, name }) => (
+        <Link
+          key={id}
+          href={itemUrl('share', id)}
+          className="nav-link nav-folder"
+          title={name}
+          aria-current={id === openId ? 'page' : undefined}
+        >
+          <span className="truncate">{name}</span>
+        </Link>
+      ))}
+    </>
+  );
+}
+
 function MainNavigation({ className }: { className: string }) {
   const me = useMe();
   return (
@@ -137,9 +172,13 @@ function MainNavigation({ className }: { className: string }) {
       {useDestinations().map((group, at) => (
         <Fragment key={at}>
           {at > 0 && <hr />}
-          {group.map((destination) => (
-            <NavigationLink key={destination.id} {...destination} />
-          ))}
+          {group.map((destination) =>
+            destination.id === 'shares' ? (
+              <TeamFolderLinks key={destination.id} {...destination} />
+            ) : (
+              <NavigationLink key={destination.id} {...destination} />
+            ),
+          )}
         </Fragment>
       ))}
       {!me.is_guest && <Storage />}

@@ -5,11 +5,12 @@ import { Link, Route, Switch } from 'wouter';
 import { useMe } from '../api/queries';
 import { Page } from '../components/Page';
 import { EmptyState } from '../components/States';
-import { FolderPage, HomePage } from '../files/FolderPage';
+import { FolderPage, MyFilesPage } from '../files/FolderPage';
 import { OpenPage } from '../files/OpenPage';
 import { shellText } from '../messages';
 import { activateConsoleMessages } from '../messages/active';
 
+const HomePage = lazy(() => import('../files/HomePage'));
 const lists = () => import('../files/ListPages');
 const SharedPage = lazy(async () => ({ default: (await lists()).SharedPage }));
 const RecentPage = lazy(async () => ({ default: (await lists()).RecentPage }));
@@ -28,7 +29,7 @@ const StartPage = lazy(async () => ({
 const AdminPage = lazy(() => activateConsoleMessages().then(() => import('../admin/AdminPage')));
 
 export function NotFound() {
-  const home = useMe().is_guest ? shellText.sharedWithMe : shellText.myFiles;
+  const home = useMe().is_guest ? shellText.sharedWithMe : shellText.home;
   return (
     <Page title={shellText.notFound}>
       <EmptyState icon={Compass} title={shellText.notFoundHint}>
@@ -44,7 +45,8 @@ export function Routes() {
   const isGuest = useMe().is_guest;
   return (
     <Switch>
-      <Route path="/" component={HomePage} />
+      <Route path="/" component={isGuest ? MyFilesPage : HomePage} />
+      <Route path="/files" component={MyFilesPage} />
       <Route path="/files/:shareId/:folderId?" component={FolderPage} />
       <Route path="/open/:type/:id" component={OpenPage} />
       <Route path="/shares" component={SharesPage} />

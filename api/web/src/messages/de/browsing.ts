@@ -8,6 +8,8 @@ export const browsingText = {
   emptyFoldersOmitted:
     'Der Ordnerdialog des Browsers lässt leere Ordner aus. Ziehen Sie den Ordner hierher, um sie zu behalten.',
   suggestions: 'Vorschläge',
+  showAll: (count: number) => `Alle ${count} anzeigen`,
+  goToMyFiles: 'Zu „Meine Dateien“',
   show: 'Anzeigen',
   byYou: 'Von Ihnen geöffnet oder geändert',
   byOthers: 'Von anderen geändert',

@@ -5,6 +5,7 @@ export const shellText = {
   add: 'Hinzufügen',
   takePhoto: 'Foto aufnehmen',
   newNote: 'Neue Notiz',
+  home: 'Start',
   myFiles: 'Meine Dateien',
   shares: 'Teamordner',
   sharedWithMe: 'Mit mir geteilt',

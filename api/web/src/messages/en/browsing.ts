@@ -7,6 +7,8 @@ export const browsingText = {
   emptyFoldersOmitted:
     'The browser’s folder dialog leaves out empty folders. To keep them, drag the folder here.',
   suggestions: 'Suggestions',
+  showAll: (count: number) => `Show all ${count}`,
+  goToMyFiles: 'Go to My files',
   show: 'Show',
   byYou: 'Opened or changed by you',
   byOthers: 'Changed by others',

@@ -4,6 +4,7 @@ export const shellText = {
   add: 'Add',
   takePhoto: 'Take a photo',
   newNote: 'New note',
+  home: 'Home',
   myFiles: 'My files',
   shares: 'Team folders',
   sharedWithMe: 'Shared with me',

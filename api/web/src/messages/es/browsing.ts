@@ -8,6 +8,8 @@ export const browsingText = {
   emptyFoldersOmitted:
     'El diálogo de carpetas del navegador omite las carpetas vacías. Para conservarlas, arrastra la carpeta aquí.',
   suggestions: 'Sugerencias',
+  showAll: (count: number) => `Mostrar las ${count}`,
+  goToMyFiles: 'Ir a Mis archivos',
   show: 'Mostrar',
   byYou: 'Abiertos o modificados por ti',
   byOthers: 'Modificados por otros',

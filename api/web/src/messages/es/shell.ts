@@ -5,6 +5,7 @@ export const shellText = {
   add: 'Añadir',
   takePhoto: 'Hacer una foto',
   newNote: 'Nueva nota',
+  home: 'Inicio',
   myFiles: 'Mis archivos',
   shares: 'Carpetas de equipo',
   sharedWithMe: 'Compartido conmigo',

@@ -8,6 +8,8 @@ export const browsingText = {
   emptyFoldersOmitted:
     'Le sélecteur de dossiers du navigateur omet les dossiers vides. Pour les conserver, faites glisser le dossier ici.',
   suggestions: 'Suggestions',
+  showAll: (count: number) => `Afficher les ${count}`,
+  goToMyFiles: 'Voir Mes fichiers',
   show: 'Afficher',
   byYou: 'Ouverts ou modifiés par vous',
   byOthers: 'Modifiés par d’autres',

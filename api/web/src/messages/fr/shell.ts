@@ -5,6 +5,7 @@ export const shellText = {
   add: 'Ajouter',
   takePhoto: 'Prendre une photo',
   newNote: 'Nouvelle note',
+  home: 'Accueil',
   myFiles: 'Mes fichiers',
   shares: 'Dossiers d’équipe',
   sharedWithMe: 'Partagés avec moi',

@@ -8,6 +8,8 @@ export const browsingText = {
   emptyFoldersOmitted:
     'Het mapvenster van de browser laat lege mappen weg. Sleep de map hierheen om ze te behouden.',
   suggestions: 'Suggesties',
+  showAll: (count: number) => `Alle ${count} tonen`,
+  goToMyFiles: 'Naar Mijn bestanden',
   show: 'Tonen',
   byYou: 'Door jou geopend of gewijzigd',
   byOthers: 'Door anderen gewijzigd',

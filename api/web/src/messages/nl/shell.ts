@@ -5,6 +5,7 @@ export const shellText = {
   add: 'Toevoegen',
   takePhoto: 'Foto maken',
   newNote: 'Nieuwe notitie',
+  home: 'Start',
   myFiles: 'Mijn bestanden',
   shares: 'Teammappen',
   sharedWithMe: 'Gedeeld met mij',
