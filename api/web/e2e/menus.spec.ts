@@ -4,6 +4,7 @@ import { button, item, openMore } from './support/app';
 import { startCollabora } from './support/collabora';
 import { checkScreen, expect, test } from './support/fixtures';
 import { countRequests } from './support/pseudo';
+import type { User } from './support/user';
 
 /** Returns the entries of an item's menu, once the permissions that decide them have arrived. */
 async function entriesOf(page: Page, name: string): Promise<string[]> {
@@ -93,4 +94,28 @@ test('a selection leaves Upload and New folder, and Conflicts needs a conflict',
       expect.soft(overflow, `${language} at ${width} pixels`).toBe(0);
     }
   }
+});
+
+test('New file says when there is no office server', async ({
+  page,
+  user,
+  createUser,
+  startNode,
+}) => {
+  const open = async (person: User) => {
+    await page.goto('about:blank');
+    await page.context().clearCookies();
+    await person.signIn(page);
+    await button(page, 'New file').click();
+    await page.waitForFunction(() => !Number(document.body.dataset.pending));
+    return page.getByRole('menu');
+  };
+  await page.addInitScript(countRequests);
+  const hint = 'Documents and spreadsheets need an office server.';
+  await expect(await open(user)).toContainText(`${hint} Ask an administrator.`);
+  const admin = await createUser({ role: 'tenant_admin' });
+  await expect(await open(admin)).toContainText('read “Office editing” in the manual');
+  await checkScreen(page, 'new-file-no-office');
+  const node = await startNode({ env: { SCAIDRIVE_WOPI_DISCOVERY_URL: await startCollabora() } });
+  await expect(await open(await createUser({}, node))).not.toContainText(hint);
 });

@@ -1,4 +1,4 @@
-import { button, expectNames, item } from './support/app';
+import { act, button, expectNames, item } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
 import type { User } from './support/user';
 
@@ -65,4 +65,38 @@ test('the trash is filtered, and emptied where the user may', async ({
   await expect(page.getByText('Permanently deleted 2 items.')).toBeVisible();
   await expect(button(page, 'Empty trash')).toHaveCount(0);
   expect(await owner.api('GET', `/trash?share_id=${board.id}`)).toMatchObject({ total: 1 });
+});
+
+test('a refused deletion says that the folder has a restricted item', async ({
+  page,
+  user,
+  createUser,
+  consoleErrors,
+}) => {
+  const owner = await createUser();
+  const { id } = await owner.createShare('Team');
+  const grant = { recipients: [{ principal_id: user.id }], role: 'contributor' };
+  await owner.api('POST', `/sharing/share/${id}/grants`, grant);
+  await owner.putFiles({ 'Staff/Pay/may.txt': 'x', 'Rules/a.txt': 'x' }, id);
+  const deny = async (path: string, permissions: string[]) =>
+    owner.api('POST', `/permissions/acl/folder/${(await owner.item(path, id)).id}`, {
+      principal_type: 'user',
+      principal_id: user.id,
+      permissions,
+      ace_type: 'deny',
+    });
+  await deny('/Staff/Pay', ['READ', 'DELETE']);
+  consoleErrors.allow(/403.*\/folders\//);
+  await user.signIn(page, `/files/${id}`);
+  await act(page, 'Staff', 'Delete');
+  await expect(page.getByText(/“Staff”. It contains items that you cannot delete.$/)).toBeVisible();
+  await expectNames(page, ['Rules', 'Staff']);
+
+  // The right to delete the folder itself ends while the request is under way.
+  await page.route(/\/folders\/\w+$/, async (route) => {
+    if (route.request().method() === 'DELETE') await deny('/Rules', ['DELETE']);
+    await route.continue();
+  });
+  await act(page, 'Rules', 'Delete');
+  await expect(page.getByText(/“Rules”. You do not have permission to do this. Ask/)).toBeVisible();
 });

@@ -45,3 +45,12 @@ test('the reason decides, whatever the message says', () => {
   expect(describeError({ code }, released)).toBe(errors.locked);
   expect(describeError({ code, reason: 'future' }, released)).toBe(released);
 });
+
+test('a refusal does not speak of ACL entries', () => {
+  const detail = 'You do not have permission to do this. An ACL entry can deny access.';
+  for (const reason of ['access_denied', undefined]) {
+    expect(describeError({ code: 'PERMISSION_DENIED', reason }, detail)).toBe(
+      'You do not have permission to do this. Ask the owner or an administrator.',
+    );
+  }
+});

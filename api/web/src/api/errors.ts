@@ -41,6 +41,7 @@ export function describeError(
   if (code === 'QUOTA_EXCEEDED') return describeQuota(params);
   // The errors of a batch's items have no code of their own for a lock.
   if (reason === 'file_locked') return errors.locked;
+  if (reason === 'access_denied') return errorsText.codes.PERMISSION_DENIED;
   if (reason === 'delete_at_source') return errorsText.deleteAtSource;
   if (reason === 'source_inactive') return errorsText.sourceInactive;
   return (

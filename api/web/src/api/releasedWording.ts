@@ -5,6 +5,7 @@ export interface Reason {
 
 const PHRASES = [
   ['ALREADY_RUNNING', /is locked by/, 'file_locked'],
+  ['PERMISSION_DENIED', /^You do not have permission to do this/, 'access_denied'],
   ['VALIDATION', /^A name |device name on Windows/, 'invalid_name'],
   ['VALIDATION', /not a valid e-mail address/, 'invalid_email'],
   ['VALIDATION', /^Is not correct/, 'wrong_password'],

@@ -44,6 +44,7 @@ import { Browser } from './Browser';
 import { modifiedByColumn, modifiedColumn, sizeColumn } from './columns';
 import { usePublishCreateActions } from './createActions';
 import { useDropTarget } from './drag';
+import { useEditorFormats } from './editor';
 import type { Sorting } from './ItemList';
 import { type Place, ROOT } from './items';
 import { NameDialog } from './NameDialog';
@@ -111,6 +112,14 @@ function usePaste(place: Place | undefined, name: string): (() => void) | undefi
   return content && paste;
 }
 
+function OfficeHint() {
+  return (
+    <p className="office-hint small muted">
+      {newFileText.needsOffice} {useMe().is_admin ? newFileText.readManual : newFileText.askAdmin}
+    </p>
+  );
+}
+
 function Folder({ place }: { place: Place }) {
   const [, navigate] = useLocation();
   const isGuest = useMe().is_guest;
@@ -130,6 +139,7 @@ function Folder({ place }: { place: Place }) {
   const readers = useOutsideReaders(resourceOf(place).id);
   const dropHint = [filesText.dropHint(name), readers].filter(Boolean).join(' · ');
   const paste = usePaste(writable, name);
+  const lacksOffice = useEditorFormats()?.edit.length === 0;
   useTitle(name);
   useGlobalKeys((event) => {
     const parent = trail.at(-2);
@@ -221,6 +231,7 @@ function Folder({ place }: { place: Place }) {
                 <span>{newFileText.menu}</span>
               </Button>
             }
+            header={lacksOffice && <OfficeHint />}
             items={newFileMenu}
           />
         </>

@@ -9,16 +9,21 @@ import { locksText } from '../messages';
 import { splitExtension } from './items';
 import { rememberOpened } from './opened';
 
+/** Returns the file types of the office editor. A server without one has none. */
+export function useEditorFormats() {
+  return useQuery({
+    queryKey: ['editor-formats'],
+    queryFn: () => unwrap(api.GET('/api/v1/editor/formats')),
+    staleTime: 600_000,
+  }).data;
+}
+
 /** Returns "Open in editor" for a file of a type that the server's office editor opens. */
 export function useEditorAction(
   file: { id: string; name: string } | undefined,
 ): MenuAction | undefined {
   const me = useMe();
-  const formats = useQuery({
-    queryKey: ['editor-formats'],
-    queryFn: () => unwrap(api.GET('/api/v1/editor/formats')),
-    staleTime: 600_000,
-  }).data;
+  const formats = useEditorFormats();
   if (!file || !formats) return undefined;
   const extension = splitExtension(file.name)[1].slice(1).toLowerCase();
   if (![...formats.edit, ...formats.view].includes(extension)) return undefined;

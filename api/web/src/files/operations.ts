@@ -8,7 +8,7 @@ import {
 } from '../access/confirm';
 import { formerOutsiders } from '../access/restores';
 import { api, type Schemas, unwrap } from '../api/client';
-import { ApiError, errorMessage } from '../api/errors';
+import { ApiError, errorMessage, UserError } from '../api/errors';
 import { queryClient } from '../api/queries';
 import { toast, toastError } from '../components/Toast';
 import {
@@ -26,6 +26,7 @@ import {
   favoritesQuery,
   type ItemPage,
   LISTS,
+  permissionsQuery,
   refreshFiles,
   type Resource,
   resourceOf,
@@ -106,6 +107,16 @@ function restoreAction(items: { name: string }[]) {
   return { title, subject: subject(items), submitLabel: trashText.restore };
 }
 
+/** If the user may delete a folder itself, the server refuses only because of what is in it. */
+async function explainRefusal(item: Item, error: unknown): Promise<never> {
+  const isDenied = error instanceof ApiError && error.body?.error.reason === 'access_denied';
+  if (!isDenied || item.type !== 'folder') throw error;
+  const may = await queryClient
+    .fetchQuery({ ...permissionsQuery(item), staleTime: 0 })
+    .catch(() => undefined);
+  throw may?.can_delete ? new UserError(filesText.containsUndeletable) : error;
+}
+
 export async function trashItems(items: Item[]): Promise<void> {
   const [isConfirmed, { outsiders = [] }] = await Promise.all([
     confirmRemoval(items),
@@ -113,7 +124,9 @@ export async function trashItems(items: Item[]): Promise<void> {
   ]);
   if (!isConfirmed) return;
   const remove = async (item: Item) => {
-    await api.DELETE(routeOf(item), { params: paramsOf(item) });
+    await api
+      .DELETE(routeOf(item), { params: paramsOf(item) })
+      .catch((error) => explainRefusal(item, error));
     return item;
   };
   const trashed = await applyToEach(items, remove, LISTS);

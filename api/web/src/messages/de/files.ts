@@ -97,6 +97,7 @@ export const filesText = {
   moved: (subject: string, folder: string) => `${subject} nach „${folder}“ verschoben.`,
   copied: (subject: string, folder: string) => `${subject} nach „${folder}“ kopiert.`,
   renamed: (name: string) => `In „${name}“ umbenannt.`,
+  containsUndeletable: 'Der Ordner enthält Elemente, die Sie nicht löschen dürfen.',
   failed: (name: string, others: number, reason: string) =>
     `Fehlgeschlagen für „${name}“` +
     (others ? ` und ${plural(others, 'weiteres Element', 'weitere Elemente')}` : '') +

@@ -3,5 +3,8 @@ export const newFileText = {
   menu: 'Neue Datei',
   text: 'Neue Textdatei',
   markdown: 'Neue Markdown-Datei',
+  needsOffice: 'Dokumente und Tabellen benötigen einen Office-Server.',
+  readManual: 'Die Einrichtung steht im Handbuch unter „Office editing“.',
+  askAdmin: 'Fragen Sie einen Administrator.',
   untitled: 'Unbenannt',
 };

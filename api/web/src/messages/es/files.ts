@@ -102,6 +102,7 @@ export const filesText = {
   moved: (subject: string, folder: string) => `Moviste ${subject} a «${folder}».`,
   copied: (subject: string, folder: string) => `Copiaste ${subject} a «${folder}».`,
   renamed: (name: string) => `Ahora se llama «${name}».`,
+  containsUndeletable: 'Contiene elementos que no puedes eliminar.',
   failed: (name: string, others: number, reason: string) =>
     'La acción falló para ' +
     `«${name}»${others ? ` y ${plural(others, 'elemento más', 'elementos más')}` : ''}. ` +

@@ -105,6 +105,7 @@ export const filesText = {
   copied: (subject: string, folder: string) =>
     `Vous avez copié ${subject} dans «\u00a0${folder}\u00a0».`,
   renamed: (name: string) => `Renommé en «\u00a0${name}\u00a0».`,
+  containsUndeletable: 'Il contient des éléments que vous ne pouvez pas supprimer.',
   failed: (name: string, others: number, reason: string) =>
     'Échec pour ' +
     `«\u00a0${name}\u00a0»${others ? ` et ${plural(others, 'autre', 'autres')}` : ''}. ` +

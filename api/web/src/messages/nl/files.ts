@@ -96,6 +96,7 @@ export const filesText = {
   moved: (subject: string, folder: string) => `${subject} verplaatst naar ‘${folder}’.`,
   copied: (subject: string, folder: string) => `${subject} gekopieerd naar ‘${folder}’.`,
   renamed: (name: string) => `Hernoemd naar ‘${name}’.`,
+  containsUndeletable: 'De map bevat items die je niet mag verwijderen.',
   failed: (name: string, others: number, reason: string) =>
     `Dat is niet gelukt voor ‘${name}’` +
     (others ? ` en nog ${plural(others, 'item', 'items')}` : '') +
