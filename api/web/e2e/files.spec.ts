@@ -130,7 +130,7 @@ test(
     await item(page, 'late.txt').waitFor();
     await button(page.getByRole('dialog'), 'Delete permanently').click();
     await expect(page.getByText('Permanently deleted “Work”.')).toBeVisible();
-    await expectNames(page, ['late.txt']);
+    await expect(page.locator('.item')).toHaveText([/late.txt/]);
     await goTo(page, 'My files');
     await expectNames(page, ['a.txt']);
   },

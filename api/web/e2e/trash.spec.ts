@@ -54,7 +54,7 @@ test('the trash is filtered, and emptied where the user may', async ({
   const owner = await createUser();
   const { sales, board } = await fillTrash(user, owner);
   await user.signIn(page, `/trash?share=${sales.id}`);
-  await expectNames(page, ['offer.txt']);
+  await expect(page.locator('.item')).toHaveText([/offer.txt/]);
   await page.getByRole('combobox', { name: 'Location' }).selectOption('Everywhere');
   await expect(item(page, 'mine.txt')).toContainText('My files');
   await button(page, 'Empty trash').click();

@@ -137,7 +137,7 @@ const columns = (dialogs: Dialogs): Column<Guest>[] => [
     header: text.sponsor,
     hideOnPhone: true,
     cell: ({ sponsor_email: email }) => (
-      <span className="wrap-anywhere">{email ?? adminText.statuses.deleted}</span>
+      <span className="wrap-anywhere">{email ?? formsText.userStatuses.deleted}</span>
     ),
   },
   {

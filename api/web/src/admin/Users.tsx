@@ -267,7 +267,7 @@ export function Users() {
     status: status.value,
     is_admin: role.value && role.value === 'true',
   };
-  const { active, suspended, deleted } = adminText.statuses;
+  const { active, suspended, deleted } = formsText.userStatuses;
   const statuses = filterOptions({ active, suspended, deleted });
   const add = () => dialogs.open((onClose) => <UserDialog {...{ dialogs, onClose }} />);
   return (

@@ -24,7 +24,7 @@ export function NoMatch() {
 
 export function StatusBadge({ status }: { status: Schemas['UserStatus'] }) {
   const tone = status === 'active' ? 'success' : status === 'suspended' ? 'warning' : '';
-  return <span className={`badge badge-${tone}`}>{text.statuses[status]}</span>;
+  return <span className={`badge badge-${tone}`}>{formsText.userStatuses[status]}</span>;
 }
 
 export function filterOptions(labels: Record<string, string>) {

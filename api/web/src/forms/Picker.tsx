@@ -8,7 +8,7 @@ import { api, fetchAll, unwrap } from '../api/client';
 import { errorMessage, UserError } from '../api/errors';
 import { queryClient } from '../api/queries';
 import { Field } from '../components/Field';
-import { adminText, formsText } from '../messages';
+import { formsText } from '../messages';
 import { useDebounced } from '../useDebounced';
 import { addressChoice, type Choice, fold, type Kind, offerChoices } from './choices';
 import { Identity } from './Identity';
@@ -44,7 +44,7 @@ async function findWithLeavers(search: string): Promise<Choice[]> {
     id,
     name: display_name ?? email ?? '',
     email,
-    detail: status === 'active' ? email : `${email ?? ''} (${adminText.statuses[status]})`,
+    detail: status === 'active' ? email : `${email ?? ''} (${formsText.userStatuses[status]})`,
   }));
 }
 

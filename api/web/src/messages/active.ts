@@ -13,7 +13,7 @@ export async function activateLanguage(): Promise<void> {
   document.documentElement.lang = translation ? locale : 'en';
 }
 
-/** Adds the messages that only the console uses. Must finish before the console is imported. */
+/** Adds the messages of the console and the account pages. Must finish before those load. */
 export async function activateConsoleMessages(): Promise<void> {
   if (translation)
     Object.assign(translation, await loadTranslation(locale, 'console').catch(() => ({})));

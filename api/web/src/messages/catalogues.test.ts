@@ -24,9 +24,9 @@ test.each(Object.keys(LANGUAGES).filter((tag) => tag !== 'en'))(
   300_000,
 );
 
-test('only the console uses the messages that load with it', async () => {
+test('only the console and the account pages use the messages that load with them', async () => {
   const names = new RegExp(Object.keys(await loadTranslation('de', 'console')).join('|'));
-  const others = import.meta.glob<string>(['../*/**/*.{ts,tsx}', '!../{admin,messages}/**'], {
+  const others = import.meta.glob<string>(['../*/**/*.{ts,tsx}', '!../{account,admin,messages}/**'], {
     query: '?raw',
     import: 'default',
     eager: true,

@@ -25,13 +25,6 @@ export const adminText = {
     partner: 'Ihren gesamten Partner',
   },
   appliesTo: 'Gilt für',
-  statuses: {
-    active: 'Aktiv',
-    pending: 'Ausstehend',
-    suspended: 'Deaktiviert',
-    inactive: 'Inaktiv',
-    deleted: 'Gelöscht',
-  },
   suspend: 'Deaktivieren',
   activate: 'Reaktivieren',
   suspended: (name: string) => `${name} wurde deaktiviert.`,

@@ -16,6 +16,13 @@ export const formsText = {
   name: 'Name',
   email: 'E-Mail-Adresse',
   description: 'Beschreibung',
+  userStatuses: {
+    active: 'Aktiv',
+    pending: 'Ausstehend',
+    suspended: 'Deaktiviert',
+    inactive: 'Inaktiv',
+    deleted: 'Gelöscht',
+  },
   status: 'Status',
   all: 'Alle',
   never: 'Nie',

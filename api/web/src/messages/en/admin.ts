@@ -23,13 +23,6 @@ export const adminText = {
     partner: 'Your whole partner',
   },
   appliesTo: 'Applies to',
-  statuses: {
-    active: 'Active',
-    pending: 'Pending',
-    suspended: 'Suspended',
-    inactive: 'Inactive',
-    deleted: 'Deleted',
-  },
   suspend: 'Suspend',
   activate: 'Reactivate',
   suspended: (name: string) => `Suspended ${name}.`,

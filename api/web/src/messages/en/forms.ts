@@ -14,6 +14,13 @@ export const formsText = {
   name: 'Name',
   email: 'E-mail address',
   description: 'Description',
+  userStatuses: {
+    active: 'Active',
+    pending: 'Pending',
+    suspended: 'Suspended',
+    inactive: 'Inactive',
+    deleted: 'Deleted',
+  },
   status: 'Status',
   all: 'All',
   never: 'Never',

@@ -24,13 +24,6 @@ export const adminText = {
     partner: 'Tu socio en conjunto',
   },
   appliesTo: 'Se aplica a',
-  statuses: {
-    active: 'Activo',
-    pending: 'Pendiente',
-    suspended: 'Suspendido',
-    inactive: 'Inactivo',
-    deleted: 'Eliminado',
-  },
   suspend: 'Suspender',
   activate: 'Reactivar',
   suspended: (name: string) => `Se suspendió a ${name}.`,

@@ -15,6 +15,13 @@ export const formsText = {
   name: 'Nombre',
   email: 'Correo electrónico',
   description: 'Descripción',
+  userStatuses: {
+    active: 'Activo',
+    pending: 'Pendiente',
+    suspended: 'Suspendido',
+    inactive: 'Inactivo',
+    deleted: 'Eliminado',
+  },
   status: 'Estado',
   all: 'Todo',
   never: 'Nunca',

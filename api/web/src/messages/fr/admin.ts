@@ -24,13 +24,6 @@ export const adminText = {
     partner: 'Tout votre partenaire',
   },
   appliesTo: 'S’applique à',
-  statuses: {
-    active: 'Actif',
-    pending: 'En attente',
-    suspended: 'Suspendu',
-    inactive: 'Inactif',
-    deleted: 'Supprimé',
-  },
   suspend: 'Suspendre',
   activate: 'Réactiver',
   suspended: (name: string) => `Suspension effectuée\u00a0: ${name}.`,

@@ -15,6 +15,13 @@ export const formsText = {
   name: 'Nom',
   email: 'Adresse e-mail',
   description: 'Description',
+  userStatuses: {
+    active: 'Actif',
+    pending: 'En attente',
+    suspended: 'Suspendu',
+    inactive: 'Inactif',
+    deleted: 'Supprimé',
+  },
   status: 'État',
   all: 'Tout',
   never: 'Jamais',

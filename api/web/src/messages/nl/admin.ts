@@ -24,13 +24,6 @@ export const adminText = {
     partner: 'Je hele partneromgeving',
   },
   appliesTo: 'Geldt voor',
-  statuses: {
-    active: 'Actief',
-    pending: 'In afwachting',
-    suspended: 'Geblokkeerd',
-    inactive: 'Inactief',
-    deleted: 'Verwijderd',
-  },
   suspend: 'Blokkeren',
   activate: 'Deblokkeren',
   suspended: (name: string) => `${name} is geblokkeerd.`,

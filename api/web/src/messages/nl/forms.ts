@@ -15,6 +15,13 @@ export const formsText = {
   name: 'Naam',
   email: 'E-mailadres',
   description: 'Beschrijving',
+  userStatuses: {
+    active: 'Actief',
+    pending: 'In afwachting',
+    suspended: 'Geblokkeerd',
+    inactive: 'Inactief',
+    deleted: 'Verwijderd',
+  },
   status: 'Status',
   all: 'Alle',
   never: 'Nooit',
