@@ -31,7 +31,7 @@ for (const width of [1366, 390]) {
         return counted;
       });
       const press = width < 760 ? 'tap' : 'click';
-      if (width < 760) await button(page, 'Open navigation').tap();
+      if (width < 760) await button(page, 'Menu').tap();
       await page.getByRole('link', { name: 'Trash' })[press]();
       const location = item(page, 'offer.txt').getByText('Sales / Acme');
       await expect(location.filter({ visible: true })).toHaveCount(1);
