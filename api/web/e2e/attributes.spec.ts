@@ -27,7 +27,7 @@ test(
     const attributes = [{ key: 'tags', value: 'R&D' }];
     await user.api('POST', '/search', { attributes, wait_for_file: plan?.id, wait_ms: 60_000 });
     await tags.first().click();
-    const results = page.getByRole('list', { name: 'Results' }).getByRole('listitem');
+    const results = page.getByRole('grid', { name: 'Results' }).locator('.item');
     await expect(results).toHaveText([/plan\.txt/]);
     await button(page, 'Tag: R&D').click();
     await expect(page.getByText('Search names and contents')).toBeVisible();
@@ -50,7 +50,7 @@ test('lists show tags, and search finds them in any case', async ({ page, user }
 
   for (const query of ['tag=LÉGAL', 'q=legal']) {
     await page.goto(`/search?${query}`);
-    await expect(page.locator('.search-result')).toHaveText([/légal/i, /légal/i]);
+    await expect(page.locator('.item')).toHaveText([/légal/i, /légal/i]);
   }
   await checkScreen(page, 'tags-search');
   await setTags(plan?.id, []);

@@ -62,7 +62,7 @@ test('a non-member edits, moves, finds and restores shared items', async ({
   expect(String(await owner.read('/Private/Docs/zebra.txt'))).toBe('first');
 
   await page.goto('/search?q=zebra');
-  const results = page.locator('.search-result');
+  const results = page.locator('.item');
   await expect(results).toHaveCount(2);
   await page.getByLabel('Location').selectOption('Shared with me / Docs');
   await expect(results).toHaveCount(1);

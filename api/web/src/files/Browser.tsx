@@ -1,3 +1,4 @@
+import { useQuery } from '@tanstack/react-query';
 import { ArrowDown, ArrowDownUp, ArrowUp, Info, LayoutGrid, List } from 'lucide-react';
 import { lazy, type ReactNode, Suspense, useEffect, useRef } from 'react';
 import { useSearchParams } from 'wouter';
@@ -5,23 +6,25 @@ import { useSearchParams } from 'wouter';
 import { IconButton } from '../components/Button';
 import { Menu, type MenuEntry } from '../components/Menu';
 import { filesText } from '../messages';
+import type { SearchHit } from '../preview/viewers';
 import { returnedFrom } from '../shell/history';
 import { useSetParams } from '../shell/params';
 import { useStore } from '../store';
 import type { Crumb } from './Breadcrumbs';
 import type { ItemColumn } from './columns';
 import { ItemList, type Sorting } from './ItemList';
-import { isFile, type Place } from './items';
+import { isFile, type Item, type Place } from './items';
 import { FolderLocks } from './locks';
 import { FolderOpenMarks, useFolderOpenMarks } from './openFiles';
 import { layoutPreference } from './preferences';
+import { itemQuery } from './queries';
 import { useSelection } from './selection';
 import type { ItemSource } from './source';
 import { Toolbar } from './Toolbar';
 import { useItemActions } from './useItemActions';
 
 const DetailsPanel = lazy(() => import('./DetailsPanel'));
-export const Preview = lazy(() => import('../preview/Preview'));
+const Preview = lazy(() => import('../preview/Preview'));
 
 interface BrowserProps {
   label: string;
@@ -33,6 +36,8 @@ interface BrowserProps {
   folder?: Place;
   trail?: Crumb[];
   backgroundMenu?: MenuEntry[];
+  /** Set for search results: where a preview finds the words. Such items have only some fields. */
+  hitOf?: (item: Item) => SearchHit;
   /** The buttons that add to the folder. */
   create?: ReactNode;
   /** The toolbar while nothing is selected. */
@@ -58,7 +63,7 @@ function SortMenu({ sort, order, onSort }: Sorting) {
 }
 
 /** A list of items with its toolbar, side panel, preview and dialogs. */
-export function Browser({ folder, trail = [], create, children, ...list }: BrowserProps) {
+export function Browser({ folder, trail = [], hitOf, create, children, ...list }: BrowserProps) {
   const { source, sorting } = list;
   const [params] = useSearchParams();
   const setParams = useSetParams();
@@ -68,6 +73,13 @@ export function Browser({ folder, trail = [], create, children, ...list }: Brows
   const openMarks = useFolderOpenMarks(source.total ? folder : undefined);
   const panel = params.get('panel');
   const preview = params.get('preview');
+
+  const partial = hitOf && panel && selection.items.length === 1 ? selection.items[0] : undefined;
+  const complete = useQuery({
+    ...itemQuery(partial?.type ?? 'file', partial?.id ?? ''),
+    enabled: !!partial,
+  }).data;
+  const detailed = !partial ? selection.items : complete ? [complete] : [];
 
   const wanted = params.get('select');
   const revealed = useRef<string>(null);
@@ -98,7 +110,7 @@ export function Browser({ folder, trail = [], create, children, ...list }: Brows
           create={create}
           end={
             <>
-              {!!source.total && (
+              {!!source.total && !hitOf && (
                 <span className="small muted hide-on-phone">{filesText.items(source.total)}</span>
               )}
               {sorting && <SortMenu {...sorting} />}
@@ -130,11 +142,18 @@ export function Browser({ folder, trail = [], create, children, ...list }: Brows
             onKey={actions.onKey}
           />
           <Suspense>
-            {panel && <DetailsPanel tab={panel} items={selection.items} folder={trail.at(-1)} />}
+            {panel && <DetailsPanel tab={panel} items={detailed} folder={trail.at(-1)} />}
           </Suspense>
         </div>
         <Suspense>
-          {preview && <Preview id={preview} siblings={source.loaded.filter(isFile)} />}
+          {preview && (
+            <Preview
+              id={preview}
+              siblings={source.loaded
+                .filter(isFile)
+                .map((file) => ({ ...file, hit: hitOf?.(file) }))}
+            />
+          )}
         </Suspense>
         {actions.dialogs}
       </FolderOpenMarks>

@@ -94,8 +94,13 @@ function Check({ index, item, selection }: ItemProps) {
   );
 }
 
-function Name({ item, onOpen, note }: ItemProps & { note?: ReactNode }) {
-  return onOpen ? (
+function Name({
+  item,
+  onOpen,
+  columns = [],
+  note,
+}: ItemProps & { columns?: ItemColumn[]; note?: ReactNode }) {
+  const name = onOpen ? (
     <a
       className="item-link truncate"
       href={openUrl(item)}
@@ -103,13 +108,17 @@ function Name({ item, onOpen, note }: ItemProps & { note?: ReactNode }) {
       tabIndex={-1}
       draggable={false}
     >
-      {shownName(item)}
+      {columns.find((column) => column.name)?.name?.(item) || shownName(item)}
     </a>
   ) : (
+    <span className="truncate" title={item.name}>
+      {item.name}
+    </span>
+  );
+  if (onOpen && !note) return name;
+  return (
     <div className="item-lines">
-      <span className="truncate" title={item.name}>
-        {item.name}
-      </span>
+      {name}
       {note}
     </div>
   );

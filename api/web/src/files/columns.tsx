@@ -14,7 +14,9 @@ import { useMyShares } from './queries';
 export interface ItemColumn {
   header: string;
   cell: (item: Item) => ReactNode;
-  /** A second line under the name of an item that cannot be opened. It shows at every width. */
+  /** Takes the place of the item's plain name, if it returns anything. */
+  name?: (item: Item) => ReactNode;
+  /** A second line under the name. It shows at every width. */
   note?: (item: Item) => ReactNode;
   sort?: Order['sort'];
   /** Sets the width, and at which width of the list the column is dropped. */

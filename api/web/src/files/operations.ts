@@ -1,4 +1,6 @@
 // Changes to items. Each shows its result at once, and takes it back if the server refuses.
+import type { QueryKey } from '@tanstack/react-query';
+
 import {
   checkOutsiders,
   confirmCopy,
@@ -30,6 +32,7 @@ import {
   refreshFiles,
   type Resource,
   resourceOf,
+  RESULTS,
 } from './queries';
 import { confiningShares } from './sharedItems';
 import { confirmRemoval } from './SourceWarning';
@@ -49,14 +52,14 @@ const subject = (items: { name: string }[]) =>
   filesText.subject(items.length, items[0]?.name ?? '');
 
 /** Removes items from the lists under `queryKey`, and returns a function that puts them back. */
-function hide(items: Item[], queryKey: readonly unknown[]): () => void {
+function hide(items: Item[], queryKey: QueryKey): () => void {
   const ids = new Set(items.map((item) => item.id));
   void queryClient.cancelQueries({ queryKey, predicate: (query) => !!query.state.data });
   const before = queryClient.getQueriesData<ItemPage>({ queryKey });
   queryClient.setQueriesData<ItemPage>({ queryKey }, (page) => {
     if (!page) return page;
     const kept = page.items.filter((item) => !ids.has(item.id));
-    return { items: kept, total: page.total - (page.items.length - kept.length) };
+    return { ...page, items: kept, total: page.total - (page.items.length - kept.length) };
   });
   return () => before.forEach(([key, page]) => queryClient.setQueryData(key, page));
 }
@@ -65,10 +68,10 @@ function hide(items: Item[], queryKey: readonly unknown[]): () => void {
 async function applyToEach<T>(
   items: Item[],
   change: (item: Item) => Promise<T>,
-  hideFrom?: readonly unknown[],
+  hideFrom: QueryKey[] = [],
   concurrency = CONCURRENT_REQUESTS,
 ): Promise<T[]> {
-  const restore = hideFrom && hide(items, hideFrom);
+  const rollbacks = hideFrom.map((queryKey) => hide(items, queryKey));
   const results: T[] = [];
   const failures: { item: Item; error: unknown }[] = [];
   let dismiss = () => {};
@@ -89,7 +92,7 @@ async function applyToEach<T>(
   clearTimeout(slow);
   dismiss();
   if (failures[0]) {
-    restore?.();
+    rollbacks.forEach((rollBack) => rollBack());
     const { item, error } = failures[0];
     toast(filesText.failed(item.name, failures.length - 1, errorMessage(error)), { isError: true });
   }
@@ -129,7 +132,7 @@ export async function trashItems(items: Item[]): Promise<void> {
       .catch((error) => explainRefusal(item, error));
     return item;
   };
-  const trashed = await applyToEach(items, remove, LISTS);
+  const trashed = await applyToEach(items, remove, [LISTS, RESULTS]);
   if (trashed.length > 0)
     offerUndo(filesText.trashed(subject(trashed)), () => restoreItems(trashed, outsiders));
 }
@@ -156,7 +159,7 @@ export async function restoreItems(
       (other.deleted_at ?? '').localeCompare(one.deleted_at ?? ''),
   );
   const concurrency = items.some((item) => item.retained) ? 1 : CONCURRENT_REQUESTS;
-  const restored = await applyToEach(ordered, restore, [...LISTS, 'trash'], concurrency);
+  const restored = await applyToEach(ordered, restore, [[...LISTS, 'trash']], concurrency);
   if (restored.length > 0) toast(filesText.restored(subject(restored)));
   return restored.map(({ id }) => id);
 }
@@ -178,7 +181,7 @@ export async function purgeItems(items: Item[]): Promise<void> {
     await api.DELETE('/api/v1/trash/{type}/{id}', { params: { path } });
     return item;
   };
-  const purged = await applyToEach(items, purge, LISTS);
+  const purged = await applyToEach(items, purge, [LISTS]);
   if (purged.length > 0) toast(filesText.purged(subject(purged)));
 }
 
@@ -203,7 +206,7 @@ async function moveIfConfirmed(...request: Parameters<typeof confirmMove>): Prom
   // Of several items with one name, the preview covers only the first.
   const names = new Set(items.map(({ name }) => name.normalize().toLowerCase()));
   const concurrency = names.size < items.length ? 1 : CONCURRENT_REQUESTS;
-  return applyToEach(items, (item) => moveItem(item, place), [...LISTS, 'folder'], concurrency);
+  return applyToEach(items, (item) => moveItem(item, place), [[...LISTS, 'folder']], concurrency);
 }
 
 /** Returns items from `place` to the folders that they were listed in. */

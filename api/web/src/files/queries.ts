@@ -12,9 +12,12 @@ export interface ItemPage {
   total: number;
 }
 export const LISTS = ['files', 'list'] as const;
+/** Lists too, but a search can cost money, so only the user's own changes repeat it. */
+export const RESULTS = ['search', 'results'] as const;
 
 export async function refreshFiles(): Promise<void> {
   void invalidate(['quota']);
+  void invalidate(['search']);
   await invalidate(['files']);
 }
 

@@ -18,20 +18,25 @@ export interface ItemSource {
   fetchRange: (first: number, last: number) => Promise<Item[]>;
 }
 
-interface SourceOptions {
+interface SourceOptions<Page> {
+  /** The start of the query keys. Default: `LISTS`. */
+  root?: QueryKey;
   key: QueryKey;
   pageSize: number;
   /** The first page may hold the entire list. */
-  fetchPage: (offset: number) => Promise<ItemPage>;
+  fetchPage: (offset: number) => Promise<Page>;
   /** A faster way to get many items than page by page. */
   fetchMany?: (offset: number, count: number) => Promise<Item[]>;
 }
 
-export function useItemSource({ key, pageSize, fetchPage, fetchMany }: SourceOptions): ItemSource {
+export function useItemSource<Page extends ItemPage>(
+  options: SourceOptions<Page>,
+): ItemSource & { head?: Page } {
+  const { root = LISTS, key, pageSize, fetchPage, fetchMany } = options;
   const [firstPage, setFirstPage] = useState(0);
   const [lastPage, setLastPage] = useState(0);
   const pageQuery = (page: number) => ({
-    queryKey: [...LISTS, ...key, page],
+    queryKey: [...root, ...key, page],
     queryFn: () => fetchPage(page * pageSize),
     gcTime: page === 0 ? 300_000 : 10_000,
   });
@@ -51,6 +56,7 @@ export function useItemSource({ key, pageSize, fetchPage, fetchMany }: SourceOpt
   const failed = [head, ...rest].find((query) => query.isError && !query.data);
 
   return {
+    head: head.data,
     total,
     loaded,
     error: failed?.error ?? null,

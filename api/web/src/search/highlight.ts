@@ -36,3 +36,15 @@ export function markWords(text: string, query: string): Span[] {
   );
   return text.split(pattern).map((part, at) => ({ text: part, isMatch: at % 2 === 1 }));
 }
+
+/** Shortens the text before the first match, so that the match fits on one line. */
+export function startNearMatch(spans: Span[], lengthMax: number): Span[] {
+  const [first, ...rest] = spans;
+  const characters = [...(first?.text ?? '')];
+  if (first?.isMatch || rest.length === 0 || characters.length <= lengthMax) return spans;
+  const words = characters
+    .slice(-lengthMax)
+    .join('')
+    .replace(/^\S*\s+/, '');
+  return [{ text: `…${words}`, isMatch: false }, ...rest];
+}
