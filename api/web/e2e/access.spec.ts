@@ -28,7 +28,7 @@ test('who has access, and who would gain it', { tag: '@quick' }, async ({ page, 
   await submit(entry, 'Save');
 
   await sharing.getByRole('tab', { name: 'Who has access' }).click();
-  await expect(row(sharing, partner.name)).toContainText(/Read.*Entry on Projects\/Shared/);
+  await expect(row(sharing, partner.name)).toContainText(/Can view.*Entry on Projects\/Shared/);
   await expect(row(sharing, 'Link: View only')).toContainText('by Report Owner');
   await checkScreen(page, 'access-report');
   const downloading = page.waitForEvent('download');
