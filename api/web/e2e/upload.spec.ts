@@ -59,6 +59,9 @@ test(
     expect((await user.read('/reference.bin')).equals(edited)).toBe(true);
     await expect.poll(() => sent.count).toBe(1);
     await drop(page, [`${root}/reference.bin`]);
+    await expectUploads(page, 'Nothing was uploaded');
+    await writeTree(root, { 'reference.bin': edited.fill(0, 15e6, 15e6 + 8) });
+    await drop(page, [`${root}/reference.bin`]);
     await button(page, 'Keep both').click();
     await expectNames(page, ['Trip', 'reference (2).bin', 'reference.bin']);
   },
@@ -125,6 +128,9 @@ test('a refused name, a full quota and an expired sign-in lose no upload', async
   await expectUploads(page, '2 uploads failed');
   await expect(page.getByText('There is not enough storage.')).toBeVisible();
   await checkScreen(page, 'uploads-failed');
+  await page.reload();
+  await expectUploads(page, '2 uploads failed');
+  await expect(page.getByText('There is not enough storage.')).toBeVisible();
   await setQuota(1e9);
   await button(page, 'Cancel a:b.txt').click();
   await button(page, 'Retry all').click();
@@ -155,10 +161,12 @@ test('two files whose names differ in case do not replace the same file', async 
   await user.signIn(page);
   await drop(page, [`${root}/index.html`]);
   await expectUploads(page, '1 upload finished');
+  await writeTree(root, { 'index.html': 'edited' });
   await drop(page, [`${root}/other/Index.html`, `${root}/index.html`]);
   await button(page, 'Replace').click();
-  await expectUploads(page, '1 upload failed');
-  expect(String(await user.read('/index.html'))).toBe('lower');
+  await expectUploads(page, '2 uploads finished');
+  expect(String(await user.read('/index.html'))).toBe('edited');
+  expect(String(await user.read('/Index (2).html'))).toBe('upper case');
 });
 
 test('signing out hides every tab, and unfinished work waits for its user', async ({

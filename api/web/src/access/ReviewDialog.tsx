@@ -1,9 +1,18 @@
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
-import { accessText as text, commonText } from '../messages';
+import { accessText as text, commonText, filesText } from '../messages';
 import { AccessPreview } from './AccessPreview';
 import type { Question } from './confirm';
 import { NewReaders, Warning } from './NewReaders';
+import { listNames } from './outcomes';
+
+const PATHS_MAX = 10;
+
+const listPaths = (paths: string[]) =>
+  listNames(
+    paths.map((path) => filesText.subject(1, path)),
+    PATHS_MAX,
+  );
 
 export default function ReviewDialog(props: Question) {
   const { title, subject, submitLabel, description, resolve } = props;
@@ -26,8 +35,13 @@ export default function ReviewDialog(props: Question) {
       <div className="choices">
         {description && <p>{description}</p>}
         {opensTo && <NewReaders id={opensTo} subject={subject} />}
-        {unnamed.map(({ id, sentence }) => (
-          <NewReaders key={id + sentence} outsider={sentence} {...{ id, subject }} />
+        {unnamed.map(({ id, sentence, paths }) => (
+          <NewReaders
+            key={id + sentence}
+            id={id}
+            outsider={sentence}
+            subject={paths ? listPaths(paths) : subject}
+          />
         ))}
         {warning && <p>{warning}</p>}
         {isUnchecked && <Warning>{text.failed('')}</Warning>}

@@ -47,6 +47,8 @@ export function useOutsideReaders(id: string, guests = text.guests): string {
 export interface Outsider {
   id: string;
   sentence: string;
+  /** The files that go there, if an upload has several destinations. */
+  paths?: string[];
 }
 
 function outsidersOf(id: string, outside?: OutsideAccess): Outsider[] {

@@ -1,10 +1,19 @@
 import './upload.css';
 
-import { ChevronDown, ChevronUp, CircleCheck, Pause, Play, RotateCcw, X } from 'lucide-react';
-import { useEffect, useReducer, useRef, useState } from 'react';
+import {
+  ChevronDown,
+  ChevronUp,
+  CircleCheck,
+  CircleMinus,
+  Pause,
+  Play,
+  RotateCcw,
+  X,
+} from 'lucide-react';
+import { lazy, Suspense, useEffect, useReducer, useRef, useState } from 'react';
 
 import { Button, IconButton } from '../components/Button';
-import { Dialog, FormDialog } from '../components/Dialog';
+import { FormDialog } from '../components/Dialog';
 import { Meter } from '../components/Meter';
 import { toast } from '../components/Toast';
 import { FileIcon } from '../files/FileIcon';
@@ -17,18 +26,20 @@ import { chooseFiles } from './pick';
 import { waiting } from './transport';
 import { questions, revision, uploads } from './uploads';
 
+const ClashDialog = lazy(() => import('./ClashDialog'));
+
 const ROWS_MAX = 50;
 const ORDER: Status[] = ['failed', 'missing', 'uploading', 'paused', 'queued', 'done'];
 const TICK_MS = 500;
 const SPEED_SAMPLES = 20;
 
 function Row({ entry }: { entry: Entry }) {
-  const { status, path, size, sent, message } = entry;
+  const { status, path, size, sent, message, skipped } = entry;
   const name = splitPath(entry.target?.path ?? path)[1];
   const note =
     status === 'uploading'
       ? uploadText.progress(formatBytes(sent), formatBytes(size))
-      : uploadText.status[status];
+      : uploadText.status[skipped ?? status];
   return (
     <li className="row">
       <FileIcon item={{ type: entry.isFolder ? 'folder' : 'file', name }} />
@@ -59,7 +70,9 @@ function Row({ entry }: { entry: Entry }) {
           onClick={() => uploads.resume([entry])}
         />
       )}
-      {status === 'done' ? (
+      {skipped ? (
+        <CircleMinus size={18} className="upload-skipped" aria-hidden />
+      ) : status === 'done' ? (
         <CircleCheck size={18} className="upload-done" aria-hidden />
       ) : (
         <IconButton
@@ -74,32 +87,7 @@ function Row({ entry }: { entry: Entry }) {
 
 function Question() {
   const [question] = useStore(questions);
-  if (!question) return null;
-  const { paths, answer } = question;
-  return (
-    <Dialog
-      title={uploadText.existsTitle(paths.length, paths[0] ?? '')}
-      onClose={() => answer('skip')}
-      footer={
-        <>
-          <Button onClick={() => answer('skip')}>{uploadText.skip}</Button>
-          <Button onClick={() => answer('keep')}>{uploadText.keepBoth}</Button>
-          <Button variant="primary" data-autofocus onClick={() => answer('replace')}>
-            {uploadText.replace}
-          </Button>
-        </>
-      }
-    >
-      <p>{uploadText.existsHint}</p>
-      {paths.length > 1 && (
-        <ul className="muted">
-          {paths.slice(0, 5).map((path) => (
-            <li key={path}>{path}</li>
-          ))}
-        </ul>
-      )}
-    </Dialog>
-  );
+  return <Suspense>{question && <ClashDialog key={question.id} {...question} />}</Suspense>;
 }
 
 /** Renders twice a second while uploads run, and returns their recent speed in bytes a second. */
@@ -136,11 +124,15 @@ export function UploadPanel() {
   const [isOpen, setOpen] = useState(true);
   const [isAsking, setAsking] = useState(false);
   const entries = uploads.entries();
-  const having = (status: Status) => entries.filter((entry) => entry.status === status);
+  const having = (status: Status) =>
+    entries.filter((entry) => entry.status === status && !entry.skipped);
+  const [declined = [], identical = []] = ['declined', 'identical'].map((reason) =>
+    entries.filter(({ skipped }) => skipped === reason),
+  );
   const [failed = 0, missing = 0, uploading = 0, paused = 0, queued = 0, done = 0] = ORDER.map(
     (status) => having(status).length,
   );
-  const counted = entries.filter(({ status }) => status !== 'failed');
+  const counted = entries.filter(({ status, skipped }) => status !== 'failed' && !skipped);
   const total = counted.reduce((sum, { size }) => sum + size, 0);
   const sent = counted.reduce(
     (sum, entry) => sum + (entry.status === 'done' ? entry.size : entry.sent),
@@ -156,7 +148,16 @@ export function UploadPanel() {
       ? uploadText.paused(paused + missing)
       : failed > 0
         ? uploadText.failed(failed)
-        : uploadText.finished(done);
+        : done > 0
+          ? uploadText.finished(done)
+          : uploadText.nothingUploaded;
+  const summary = [
+    !isBusy && paused + missing + failed > 0 && done > 0 && `${uploadText.finished(done)}.`,
+    identical.length > 0 && uploadText.identical(identical.length),
+    declined.length > 0 && uploadText.declined(declined.length),
+  ]
+    .filter(Boolean)
+    .join(' ');
   const progress = uploadText.progress(formatBytes(sent), formatBytes(total));
   const timeLeft = speed > 0 ? uploadText.timeLeft(formatDuration((total - sent) / speed)) : '';
   return (
@@ -165,7 +166,7 @@ export function UploadPanel() {
         <div className="row">
           <h2 className="grow truncate">{title}</h2>
           <span className="visually-hidden" role="status">
-            {isBusy ? '' : title}
+            {isBusy ? '' : [title, summary].filter(Boolean).join('. ')}
           </span>
           {isBusy && (
             <IconButton icon={Pause} label={uploadText.pauseAll} onClick={() => uploads.pause()} />
@@ -207,6 +208,7 @@ export function UploadPanel() {
         {isBusy && (
           <p className="small muted">{isWaiting ? uploadText.waiting : progress + timeLeft}</p>
         )}
+        {summary && <p className="small muted uploads-summary">{summary}</p>}
         {missing > 0 && (
           <div className="row wrap">
             <p className="small">{uploadText.missingHint}</p>
@@ -220,7 +222,7 @@ export function UploadPanel() {
       {isOpen && (
         <div className="uploads-list" role="region" aria-label={uploadText.queue} tabIndex={0}>
           <ul className="plain-list">
-            {ORDER.flatMap(having)
+            {[...ORDER.flatMap(having), ...declined, ...identical]
               .slice(0, ROWS_MAX)
               .map((entry) => (
                 <Row key={entry.job.id + entry.index} entry={entry} />

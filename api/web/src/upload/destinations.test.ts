@@ -52,7 +52,7 @@ test.each<[path: string, links: string[], choice: Choice | undefined, asks: bool
   const picked = [{ path, file: new File(['pay'], 'pay.txt') }];
   uploads.add({ shareId: 'team', folderId: 'to' }, picked, { name: 'To', outsiders });
   for (const isConfirmed of asks ? [false, true] : [true]) {
-    if (choice) (await until(() => questions.get()[0])).answer(choice);
+    if (choice) (await until(() => questions.get()[0])).answer([choice]);
     await until(() => question.get() ?? !uploads.isBusy());
     const asked = question.get();
     expect(!!asked).toBe(asks);

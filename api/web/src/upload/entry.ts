@@ -20,6 +20,10 @@ export interface SavedEntry {
   target?: Target;
   sessionId?: string;
   isPaused?: boolean;
+  /** Why it failed. Set only in the saved copy. */
+  failure?: string;
+  /** Another file of the job has its name, so it gets a number. */
+  isNamesake?: boolean;
 }
 
 export interface Target {
@@ -40,9 +44,19 @@ export interface Entry extends SavedEntry {
   sent: number;
   /** Why it failed, or a remark on its success. */
   message?: string;
+  /** Why it is done without an upload: the server has the same content, or the user said so. */
+  skipped?: 'identical' | 'declined';
+  /** The existing subfolders above it, the outermost first, and then the file that it replaces. */
+  reaches?: Reached[];
   abort?: AbortController;
   /** An earlier attempt may have succeeded without the app learning of it. */
   isRepeat?: boolean;
+}
+
+/** A folder or file that an upload writes to. Each can have outsiders of its own. */
+export interface Reached {
+  id: string;
+  name: string;
 }
 
 /** A job's destination as the user accepted it. */
@@ -61,8 +75,6 @@ export interface Job {
   entries: Entry[];
   /** Missing in jobs that an earlier release saved. */
   accepted?: Accepted;
-  /** The existing subfolders and files that it writes to. Each can have outsiders of its own. */
-  reached?: string[];
   /** The value of `interruptions` at the last check of access. Unset when the job resumes. */
   checkedAt?: number;
   /** Ends with the last check of access that was requested. */
@@ -75,6 +87,8 @@ export interface Job {
 
 /** Files up to this size travel whole, many in one request. */
 export const SMALL_MAX = 256 << 10;
+
+export const foldName = (name: string): string => name.normalize().toLowerCase();
 
 export function contentOf(entry: Entry): File {
   if (!entry.file) throw new Error('An entry without a file was started');

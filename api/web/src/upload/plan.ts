@@ -13,19 +13,24 @@ import {
   resourceOf,
 } from '../files/queries';
 import { uploadText } from '../messages';
-import { type Entry, SMALL_MAX, type Target } from './entry';
+import { type Entry, foldName as fold, type Reached, SMALL_MAX, type Target } from './entry';
+import type { createComparison } from './identical';
 import { abandonSession } from './large';
 import { persist } from './transport';
 import { planUnseen } from './unseen';
 
 export type Choice = 'replace' | 'keep' | 'skip';
 
+/** A chosen file, and the different item that has its name. */
+export interface Clash {
+  entry: Entry;
+  item: Item;
+}
+
 /** In larger folders, names are looked up one by one instead of listed. */
 const LISTED_MAX = 20_000;
 
 type Lookup = (name: string) => Promise<Item | undefined>;
-
-const fold = (name: string) => name.normalize().toLowerCase();
 
 /** The folder that a job uploads to, with what is known of its contents. */
 class Destination {
@@ -41,12 +46,12 @@ class Destination {
     return lookup(name);
   }
 
-  /** Returns the deepest existing subfolder above a path. */
-  async folderAbove(path: string): Promise<Item | undefined> {
+  /** Returns the existing subfolders above a path, the outermost first. */
+  async foldersAbove(path: string): Promise<Reached[]> {
     const [parent] = splitPath(path);
-    if (parent === '') return undefined;
-    const item = await this.find(parent);
-    return item?.type === 'folder' ? item : this.folderAbove(parent);
+    if (parent === '') return [];
+    const [outer, item] = [await this.foldersAbove(parent), await this.find(parent)];
+    return item?.type === 'folder' ? [...outer, { id: item.id, name: item.name }] : outer;
   }
 
   /** Returns the id of a folder, which is created with its parents if it does not exist. */
@@ -115,9 +120,10 @@ class Destination {
 function hasArrived(entry: Entry, item: Item | undefined): boolean {
   return (
     !!entry.isRepeat &&
+    !!entry.target &&
     isFile(item) &&
     item.size === entry.size &&
-    item.version_id !== entry.target?.replaces?.versionId &&
+    item.version_id !== entry.target.replaces?.versionId &&
     Date.parse(item.client_modified_at ?? '') === entry.lastModified
   );
 }
@@ -131,91 +137,118 @@ async function planVersion(entry: Entry, fileId: string, signal: AbortSignal): P
   entry.isRepeat = false;
 }
 
-/**
- * Returns a function that picks the one entry which may replace a file. Several can match it, such
- * as `A.txt` and `a.txt`. The exact name wins, and the server decides on the others as new files.
- */
-function replacementPicker(destination: Destination, entries: Entry[]) {
-  const groups = new Map<string, Entry[]>();
-  for (const entry of entries.filter(({ isFolder }) => !isFolder))
-    groups.set(fold(entry.path), [...(groups.get(fold(entry.path)) ?? []), entry]);
-  return async (entry: Entry, item: Item): Promise<Entry> => {
-    const matches: Entry[] = [];
-    for (const other of groups.get(fold(entry.path)) ?? []) {
-      if (other === entry || (await destination.find(other.path))?.id === item.id)
-        matches.push(other);
-    }
-    return matches.find(({ path }) => splitPath(path)[1] === item.name) ?? matches[0] ?? entry;
-  };
+function numberedPath(path: string, number: number): string {
+  const [parent, name] = splitPath(path);
+  return (parent && `${parent}/`) + numberedName(name, number);
+}
+
+function skip(entry: Entry, skipped: Entry['skipped']): void {
+  abandonSession(entry);
+  Object.assign(entry, { status: 'done', skipped });
 }
 
 /**
- * Gives each entry a target, or ends it. `ask` is called once if some files already exist. Before
- * any change, `confirm` gets the existing subfolders and files that receive content.
+ * Ends the entries that the server has already, marks those whose name another entry takes, and
+ * returns the ones that the user has to decide on.
+ */
+async function findClashes(destination: Destination, entries: Entry[], signal: AbortSignal) {
+  const find = (path: string) => persist(signal, () => destination.find(path));
+  let compare: ReturnType<typeof createComparison> | undefined;
+  const matched = new Set<string>();
+  const skipIfIdentical = async (entry: Entry, item: Item) => {
+    const { file } = entry;
+    if (!file || !isFile(item) || item.size !== file.size || matched.has(item.id)) return false;
+    const isSame = (compare ??= (await import('./identical')).createComparison(signal));
+    if (!(await persist(signal, () => isSame(file, item)))) return false;
+    matched.add(item.id);
+    skip(entry, 'identical');
+    return true;
+  };
+
+  // Several entries can want one name: three photos `image.jpg`, or `A.txt` and `a.txt`.
+  const rivals = new Map<string, { item?: Item; group: Entry[] }>();
+  for (const entry of entries) {
+    const path = entry.target?.path ?? entry.path;
+    const item = await find(path);
+    if (entry.isFolder) {
+      if (item?.type === 'folder') skip(entry, 'identical');
+    } else if (hasArrived(entry, item)) entry.status = 'done';
+    else if (!item || item.id !== entry.target?.replaces?.fileId) {
+      if (item) entry.target = undefined;
+      if (entry.isNamesake || (item && (await skipIfIdentical(entry, item)))) continue;
+      const key = item?.id ?? `/${path.normalize()}`;
+      rivals.set(key, { item, group: [...(rivals.get(key)?.group ?? []), entry] });
+    }
+  }
+  const clashes: Clash[] = [];
+  for (const { item, group } of rivals.values()) {
+    const exact = group.find(({ path }) => splitPath(path)[1] === item?.name);
+    const holder = item && matched.has(item.id) ? undefined : (exact ?? group[0]);
+    for (const entry of group) entry.isNamesake = entry !== holder;
+    if (item && holder) clashes.push({ entry: holder, item });
+  }
+  // An earlier upload of the same files has numbered them.
+  for (const entry of entries.filter(({ isNamesake, target }) => isNamesake && !target)) {
+    for (let number = 2; ; number++) {
+      const item = await find(numberedPath(entry.path, number));
+      if (!item || (await skipIfIdentical(entry, item))) break;
+    }
+  }
+  return clashes;
+}
+
+/**
+ * Gives each entry a target, or ends it. `ask` is called once if some files exist with other
+ * content. Before any change, `confirm` is called, when each entry has its `reaches`.
  */
 export async function plan(
   place: Place,
   entries: Entry[],
   signal: AbortSignal,
-  ask: (paths: string[]) => Promise<Choice>,
-  confirm: (ids: string[]) => Promise<void>,
+  ask: (clashes: Clash[]) => Promise<Choice[]>,
+  confirm: () => Promise<void>,
 ): Promise<void> {
   const [first] = entries;
   if (first?.versionOf) return planVersion(first, first.versionOf, signal);
   const may = queryClient.getQueryData(permissionsQuery(resourceOf(place)).queryKey);
   if (first?.target?.attempt || isUploadOnly(may)) return planUnseen(place, entries, signal);
   const destination = new Destination(place);
-  const existing = new Map<Entry, Item>();
-  for (const entry of entries.filter(({ isFolder }) => !isFolder)) {
-    const item = await persist(signal, () => destination.find(entry.target?.path ?? entry.path));
-    if (hasArrived(entry, item)) entry.status = 'done';
-    else if (item && item.id !== entry.target?.replaces?.fileId) existing.set(entry, item);
+  const clashes = await findClashes(destination, entries, signal);
+  const choices = clashes.length > 0 ? await ask(clashes) : [];
+  const decided = new Map<Entry, Target['replaces']>();
+  for (const [at, { entry, item }] of clashes.entries()) {
+    if (choices[at] === 'skip') skip(entry, 'declined');
+    else if (choices[at] === 'keep' || !isFile(item)) decided.set(entry, undefined);
+    else decided.set(entry, { fileId: item.id, versionId: item.version_id });
   }
-  const choice =
-    existing.size > 0 ? await ask([...existing.keys()].map(({ path }) => path)) : 'skip';
-  const reached = new Set<string>();
-  for (const entry of entries.filter(({ status }) => status !== 'done')) {
-    const item = existing.get(entry);
-    if (item && choice === 'skip') continue;
-    const folder = await persist(signal, () => destination.folderAbove(entry.path));
-    const replaced = item
-      ? choice === 'replace' && isFile(item) && item.id
-      : entry.target?.replaces?.fileId;
-    for (const id of [folder?.id, replaced]) if (id) reached.add(id);
+  const open = entries.filter(({ status }) => status !== 'done');
+  for (const entry of open) {
+    entry.reaches = await persist(signal, () => destination.foldersAbove(entry.path));
+    const id = (decided.get(entry) ?? entry.target?.replaces)?.fileId;
+    if (id) entry.reaches.push({ id, name: splitPath(entry.path)[1] });
   }
-  await confirm([...reached]);
-  const taken = new Set(entries.map(({ path }) => fold(path)));
-  const pickReplacement = replacementPicker(destination, first?.job.entries ?? []);
+  await confirm();
+  const taken = new Set(
+    first?.job.entries.flatMap(({ path, target }) => [fold(path), fold(target?.path ?? path)]),
+  );
 
   const assign = async (entry: Entry) => {
-    const item = existing.get(entry);
-    const [parent, name] = splitPath(entry.path);
-    const target: Target = item ? { path: entry.path } : { path: entry.path, ...entry.target };
-    if (item && choice === 'replace' && isFile(item)) {
-      if ((await pickReplacement(entry, item)) === entry)
-        target.replaces = { fileId: item.id, versionId: item.version_id };
-    } else if (item) {
-      for (
-        let number = 2;
-        taken.has(fold(target.path)) || (await destination.find(target.path));
-        number++
-      ) {
-        target.path = (parent && `${parent}/`) + numberedName(name, number);
-      }
+    const target: Target = { path: entry.path, replaces: decided.get(entry), ...entry.target };
+    if (!entry.target && !target.replaces && (entry.isNamesake || decided.has(entry))) {
+      let number = 2;
+      do target.path = numberedPath(entry.path, number++);
+      while (taken.has(fold(target.path)) || (await destination.find(target.path)));
     }
     if (entry.isFolder || entry.size > SMALL_MAX) {
-      target.folderId = await destination.ensureFolder(entry.isFolder ? entry.path : parent);
+      const folder = entry.isFolder ? entry.path : splitPath(entry.path)[0];
+      target.folderId = await destination.ensureFolder(folder);
     }
     taken.add(fold(target.path));
     Object.assign(entry, { target, isRepeat: false }, entry.isFolder && { status: 'done' });
   };
-  for (const entry of entries.filter(({ status }) => status !== 'done')) {
+  for (const entry of open) {
     // A session is tied to the target that it was opened for.
-    if (existing.has(entry)) abandonSession(entry);
-    if (existing.has(entry) && choice === 'skip') {
-      Object.assign(entry, { status: 'done', message: uploadText.skipped });
-      continue;
-    }
+    if (!entry.target) abandonSession(entry);
     await persist(signal, () => assign(entry)).catch((error) => {
       signal.throwIfAborted();
       Object.assign(entry, { status: 'failed', message: errorMessage(error) });

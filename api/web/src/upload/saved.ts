@@ -2,6 +2,7 @@
 import { clear, createStore, delMany, get, keys, set, type UseStore } from 'idb-keyval';
 
 import type { Place } from '../files/items';
+import { uploadText } from '../messages';
 import type { Accepted, Entry, Job, SavedEntry } from './entry';
 
 /** Browsers copy the files that they store, so only small jobs are stored with their content. */
@@ -53,22 +54,15 @@ export async function saveJob(job: Job): Promise<void> {
     await delMany([`job/${job.id}`, `files/${job.id}`], store).catch(ignore);
     return release();
   }
-  const entries = open.map(
-    ({
-      index,
-      path,
-      size,
-      lastModified,
-      isFolder,
-      versionOf,
-      target,
-      sessionId,
-      status,
-    }): SavedEntry => ({
+  const entries = open.map((entry): SavedEntry => {
+    const { index, path, size, lastModified, isFolder, versionOf, target, sessionId } = entry;
+    return {
       ...{ index, path, size, lastModified, isFolder, versionOf, target, sessionId },
-      isPaused: status === 'paused',
-    }),
-  );
+      isNamesake: entry.isNamesake,
+      isPaused: entry.status === 'paused',
+      failure: entry.status === 'failed' ? (entry.message ?? uploadText.status.failed) : undefined,
+    };
+  });
   await set(`job/${job.id}`, { place, accepted, entries } satisfies SavedJob, store).catch(ignore);
 }
 
@@ -80,10 +74,11 @@ export async function restoreJobs(adopt: (job: Job) => void): Promise<void> {
     if (!saved) return release();
     const files = await get<Map<number, File | undefined>>(`files/${id}`, store).catch(ignore);
     const job: Job = { id, place: saved.place, accepted: saved.accepted, entries: [], release };
-    job.entries = saved.entries.map((entry): Entry => {
+    job.entries = saved.entries.map(({ failure, ...entry }): Entry => {
       const file = files?.get(entry.index);
       const status = !file && !entry.isFolder ? 'missing' : entry.isPaused ? 'paused' : 'queued';
-      return { ...entry, job, file, status, sent: 0, isRepeat: true };
+      const restored: Entry = { ...entry, job, file, status, sent: 0, isRepeat: true };
+      return failure ? { ...restored, status: 'failed', message: failure } : restored;
     });
     adopt(job);
   };

@@ -2,7 +2,7 @@
 import { ApiError } from '../api/errors';
 import { numberedName, type Place, splitPath } from '../files/items';
 import { createFolder } from '../files/operations';
-import type { Entry } from './entry';
+import { type Entry, foldName } from './entry';
 import { persist } from './transport';
 
 const ATTEMPTS_MAX = 100;
@@ -41,10 +41,20 @@ export async function planUnseen(place: Place, entries: Entry[], signal: AbortSi
   }
 }
 
-/** Queues such an entry again under its next name, and returns whether it did. */
+/** Has an entry planned again if its name differs only in case from another one of its job. */
+function replanAsNamesake(entry: Entry): boolean {
+  const isSimilar = (other: Entry) =>
+    other !== entry && foldName(other.path) === foldName(entry.path);
+  if (entry.isNamesake || !entry.job.entries.some(isSimilar)) return false;
+  Object.assign(entry, { status: 'queued', sent: 0, target: undefined, isNamesake: true });
+  return true;
+}
+
+/** Queues an entry whose name is taken again under its next name, and returns whether it did. */
 export function tryNextName(entry: Entry): boolean {
   const { target } = entry;
-  if (!target?.attempt || target.attempt >= ATTEMPTS_MAX) return false;
+  if (!target?.attempt) return replanAsNamesake(entry);
+  if (target.attempt >= ATTEMPTS_MAX) return false;
   target.path = numberedName(splitPath(entry.path)[1], ++target.attempt);
   Object.assign(entry, { status: 'queued', sent: 0 });
   return true;

@@ -114,7 +114,7 @@ for (const size of [1, SMALL_MAX + 1]) {
   const routes: [name: string, failure: number, resume: () => unknown][] = [
     ['a pause', 503, pauseAndResume],
     ['a failure', 507, () => uploads.resume()],
-    ['a reload', 507, reload],
+    ['a reload', 503, reload],
     ['choosing the file again', 507, () => reload('job/').then(() => uploads.supply(pick(size)))],
     ['an outage', 503, () => (server.failingChecks = 1)],
     ['a new sign-in', 401, () => undefined],
@@ -141,6 +141,20 @@ for (const size of [1, SMALL_MAX + 1]) {
     });
   }
 }
+
+test.each([
+  ['', 'done'],
+  ['job/', 'missing'],
+])('a failed upload is still failed after a reload that keeps "%s"', async (kept, retried) => {
+  await interrupt(1, 507);
+  await until(() => allAre('failed'));
+  const message = uploads.entries()[0]?.message;
+  server.failure = 0;
+  await reload(kept);
+  expect(uploads.entries()).toMatchObject([{ status: 'failed', message }]);
+  uploads.resume();
+  await until(() => allAre(retried));
+});
 
 test('uploads that resume together ask in turn', async () => {
   await interrupt(1, 507);

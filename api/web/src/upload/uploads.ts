@@ -1,21 +1,20 @@
 // The upload queue. Entries are mutable, and `revision` tells the panel when to read them again.
-import { reviewOutsiders, uploadAction } from '../access/confirm';
 import { randomId } from '../api/client';
 import { errorMessage } from '../api/errors';
 import { toast } from '../components/Toast';
 import { isSamePlace, type Place, splitPath } from '../files/items';
-import { refreshFiles, resourceOf } from '../files/queries';
-import { browsingText, filesText } from '../messages';
-import { fetchOutsiders } from '../sharing/SharingMarks';
+import { refreshFiles } from '../files/queries';
+import { browsingText } from '../messages';
 import { createStore } from '../store';
 import { type Accepted, type Entry, type Job, SMALL_MAX } from './entry';
+import { reviewExposures } from './exposure';
 import { abandonSession, sendLargeFile } from './large';
 import type { Picked } from './pick';
-import { type Choice, plan } from './plan';
+import { type Choice, type Clash, plan } from './plan';
 import { forgetJobs, openSavedJobs, restoreJobs, saveJob, saveNewJob } from './saved';
 import { sendSmallFiles } from './small';
 import { splitSystemFiles } from './systemFiles';
-import { interruptions, persist } from './transport';
+import { interruptions } from './transport';
 import { isNameTaken, tryNextName } from './unseen';
 
 const TASKS_MAX = 3;
@@ -23,9 +22,16 @@ const BATCH_FILES_MAX = 200;
 const BATCH_BYTES_MAX = 4 << 20;
 const SAVE_EVERY_MS = 1000;
 
+export interface Question {
+  id: string;
+  clashes: Clash[];
+  /** Takes one choice for each clash. */
+  answer: (choices: Choice[]) => void;
+}
+
 export const revision = createStore(0);
 /** Jobs that wait for the user to say what happens to files that already exist. */
-export const questions = createStore<{ paths: string[]; answer: (choice: Choice) => void }[]>([]);
+export const questions = createStore<Question[]>([]);
 
 let jobs: Job[] = [];
 let tasks = 0;
@@ -33,6 +39,7 @@ let saving: ReturnType<typeof setTimeout> | undefined;
 
 const entries = () => jobs.flatMap((job) => job.entries);
 const isActive = ({ status }: Entry) => status === 'queued' || status === 'uploading';
+const lacksFile = (entry: Entry) => !entry.file && !entry.isFolder && entry.status !== 'done';
 const isWaiting = (entry: Entry) => entry.status === 'queued' && !entry.abort;
 const needsPlan = (entry: Entry) => isWaiting(entry) && (!entry.target || !!entry.isRepeat);
 const isReady = (entry: Entry) => isWaiting(entry) && !needsPlan(entry);
@@ -43,13 +50,13 @@ function save(): void {
   jobs.forEach((job) => void saveJob(job));
 }
 
-function ask(paths: string[]): Promise<Choice> {
+function ask(clashes: Clash[]): Promise<Choice[]> {
   return new Promise((resolve) => {
-    const answer = (choice: Choice) => {
+    const answer = (choices: Choice[]) => {
       questions.set(questions.get().filter((question) => question.answer !== answer));
-      resolve(choice);
+      resolve(choices);
     };
-    questions.set([...questions.get(), { paths, answer }]);
+    questions.set([...questions.get(), { id: randomId(), clashes, answer }]);
   });
 }
 
@@ -59,55 +66,40 @@ function fail(failed: Entry[], error: unknown): void {
 }
 
 /**
- * Asks about new outsiders after an interruption, or if the job has `reached` further items. Pauses
+ * Asks about new outsiders after an interruption, or if the job `hasReached` further items. Pauses
  * the job and rejects on a refusal.
  */
-async function recheck(job: Job, signal: AbortSignal, reached: string[]): Promise<void> {
+async function recheck(job: Job, signal: AbortSignal, hasReached: boolean): Promise<void> {
   signal.throwIfAborted();
-  if (reached.length === 0 && job.checkedAt === interruptions.get()) return;
-  const ids = [...new Set([...(job.reached ?? []), ...reached])];
+  if (!hasReached && job.checkedAt === interruptions.get()) return;
   const open = job.entries.filter(({ status }) => status !== 'done');
-  const id = open[0]?.versionOf ?? resourceOf(job.place).id;
-  // They count as the destination's, so that a link which subfolders inherit is accepted once.
-  const fetchAll = async () => {
-    const found = await fetchOutsiders([id, ...ids]);
-    return [...new Set(found.map(({ sentence }) => sentence))].map((sentence) => ({
-      id,
-      sentence,
-    }));
-  };
-  const check = () =>
-    persist(signal, async () => ({ outsiders: await fetchAll() }))
-      .catch(() => ({ isUnchecked: true }))
-      .finally(() => signal.throwIfAborted());
-  const name = job.accepted?.name ?? filesText.folder;
-  const subject = filesText.subject(open.length, open[0]?.path ?? '');
-  const action = { ...uploadAction(subject, name), isBackground: true };
-  const outsiders =
-    open.some(isActive) && (await reviewOutsiders(action, check, job.accepted?.outsiders));
-  if (!outsiders) {
+  if (!open.some(isActive) || !(await reviewExposures(job, open, signal))) {
     uploads.pause(job.entries);
     throw new Error('The upload is paused');
   }
-  job.accepted = { name, outsiders };
-  job.reached = ids;
   job.checkedAt = interruptions.get();
 }
 
 /** The tasks of a job take turns, so that one answer serves them all. */
-function recheckInTurn(job: Job, signal: AbortSignal, reached: string[] = []): Promise<void> {
-  const turn = Promise.resolve(job.checking).then(() => recheck(job, signal, reached));
+function recheckInTurn(job: Job, signal: AbortSignal, hasReached = false): Promise<void> {
+  const turn = Promise.resolve(job.checking).then(() => recheck(job, signal, hasReached));
   job.checking = turn.catch(() => undefined);
   return turn;
 }
 
 async function planJob(job: Job): Promise<void> {
   const pending = job.entries.filter(needsPlan);
+  for (const entry of pending) entry.reaches = undefined;
   job.planning = new AbortController();
   const { signal } = job.planning;
+  const confirm = () => {
+    const open = pending.filter(({ status }) => status !== 'done');
+    const hasReached = open.some(({ reaches }) => reaches?.length);
+    return open.length > 0 ? recheckInTurn(job, signal, hasReached) : Promise.resolve();
+  };
   // Planning creates folders.
   await recheckInTurn(job, signal)
-    .then(() => plan(job.place, pending, signal, ask, (ids) => recheckInTurn(job, signal, ids)))
+    .then(() => plan(job.place, pending, signal, ask, confirm))
     .catch((error) => fail(pending.filter(needsPlan), error));
   job.planning = undefined;
   advance();
@@ -170,20 +162,24 @@ function advance(): void {
 function reattach(picked: Picked[], candidates: Entry[]): Picked[] {
   const stamp = (path: string, file: { size: number; lastModified: number }) =>
     `${file.size}/${file.lastModified}/${path}`;
-  const byPath = new Map(candidates.map((entry) => [stamp(entry.path, entry), entry]));
+  const byPath = new Map<string, Entry[]>();
+  for (const entry of candidates) {
+    const key = stamp(entry.path, entry);
+    byPath.set(key, [...(byPath.get(key) ?? []), entry]);
+  }
   // The last file of a folder can be chosen by itself.
   const [only] = candidates.length === 1 ? candidates : [];
-  if (only) byPath.set(stamp(splitPath(only.path)[1], only), only);
+  if (only) byPath.set(stamp(splitPath(only.path)[1], only), [only]);
   return picked.filter(({ path, file }) => {
-    const entry = file && byPath.get(stamp(path, file));
+    const entry = file && byPath.get(stamp(path, file))?.find(lacksFile);
     if (!entry) return true;
-    Object.assign(entry, { file, status: 'queued' });
+    Object.assign(entry, { file, status: 'queued', message: undefined });
     entry.job.checkedAt = undefined;
     return false;
   });
 }
 
-const missing = () => entries().filter((entry) => entry.status === 'missing');
+const missing = () => entries().filter(lacksFile);
 
 function enqueue(place: Place, picked: Picked[], accepted: Accepted, versionOf?: string): void {
   const fresh = reattach(
@@ -256,7 +252,7 @@ export const uploads = {
     for (const entry of chosen.filter(({ status }) => status === 'paused' || status === 'failed')) {
       entry.job.checkedAt = undefined;
       entry.isRepeat ||= entry.status === 'failed';
-      Object.assign(entry, { status: 'queued', message: undefined });
+      Object.assign(entry, { status: lacksFile(entry) ? 'missing' : 'queued', message: undefined });
     }
     advance();
   },
