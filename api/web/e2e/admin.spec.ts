@@ -1,5 +1,6 @@
 import type { Page } from '@playwright/test';
 
+import { goToConsole } from './support/app';
 import { checkScreen, expect, test as base } from './support/fixtures';
 import { button, choose, dialog, fill, pick, row, submit } from './support/forms';
 import type { Schemas, User } from './support/user';
@@ -17,7 +18,7 @@ const test = base.extend<{ admin: User }>({
 const navigation = (page: Page) => page.getByRole('navigation', { name: 'Administration' });
 
 async function open(page: Page, name: string): Promise<void> {
-  await navigation(page).getByRole('link', { name }).press('Enter');
+  await goToConsole(page, name);
   await expect(page.getByRole('heading', { name, level: 1 })).toBeVisible();
 }
 
@@ -37,7 +38,10 @@ async function signIn(page: Page, url: string, email: string, password: string):
   await expect(button(page, 'Account menu')).toBeVisible();
 }
 
-test('every section is visible on a desktop and reachable on a phone', async ({ page, admin }) => {
+test('the common sections are visible on a desktop and reachable on a phone', async ({
+  page,
+  admin,
+}) => {
   await admin.signIn(page, '/admin');
   const links = navigation(page).getByRole('link');
   await expect(links.last()).toHaveText('Cluster');
@@ -114,7 +118,7 @@ test(
     await admin.signIn(page, '/admin/users');
     await button(page, 'Add user').click();
     await fill(dialog(page, 'Add user'), {
-      'E-mail address': 'new@example.com',
+      'E-mail addresses': 'new@example.com',
       Name: 'New Colleague',
     });
     await checkScreen(page, 'admin-user-form');
@@ -138,7 +142,7 @@ test(
     const colleague = await newPage();
     await signIn(colleague, `${admin.node.url}/admin/cluster`, 'new@example.com', password);
     await expect(colleague.getByText('This page is for administrators')).toBeVisible();
-    await expect(navigation(colleague).getByRole('link').last()).toHaveText('Jobs');
+    await expect(navigation(colleague).getByRole('link').last()).toHaveText('Settings');
     await colleague.close();
 
     await open(page, 'Groups');

@@ -1,6 +1,6 @@
 import type { Page, Request } from '@playwright/test';
 
-import { expectNames, item } from './support/app';
+import { expectNames, item, unfoldConsole } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
 import { button, choose, row } from './support/forms';
 import { pdf, png } from './support/samples';
@@ -113,11 +113,12 @@ test('the audit log records what an administrator opens, and no page that draws 
       .evaluateAll((all) => all.map((a) => a.getAttribute('href') ?? ''));
   await admin.signIn(page, '/admin/audit');
   await settle();
+  await unfoldConsole(page);
   const paths = await linksOfNavigation();
   await page.goto(`${node.url}/shares`);
   await settle();
   paths.push(...(await linksOfNavigation()), '/recent?by=others', '/notifications', '/admin/audit');
-  expect(paths).toEqual(expect.arrayContaining(['/admin/shares', '/admin/cluster', '/links']));
+  expect(paths).toEqual(expect.arrayContaining(['/admin/shares', '/admin/partners', '/links']));
   for (const path of new Set(paths)) {
     await page.goto(node.url + path);
     await settle();

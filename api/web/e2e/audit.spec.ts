@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 
+import { goToConsole } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
 import { button, choose, dialog, fill, row, submit } from './support/forms';
 
@@ -43,7 +44,7 @@ test(
     await checkScreen(page, 'admin-webhook-log');
     await page.keyboard.press('Escape');
 
-    await page.getByRole('link', { name: 'Content rules' }).click();
+    await goToConsole(page, 'Content rules');
     await button(page, 'Add rule').click();
     const rule = { Name: 'Internal', 'Word or phrase': 'internal only' };
     await submit(dialog(page, 'Add rule'), 'Add rule', rule);

@@ -1,6 +1,6 @@
 import { buffer } from 'node:stream/consumers';
 
-import { act } from './support/app';
+import { act, goToConsole } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
 import { button, choose, dialog, fill, pick, row, submit } from './support/forms';
 
@@ -40,7 +40,7 @@ test(
       true,
     );
 
-    await page.getByRole('link', { name: 'Retention' }).click();
+    await goToConsole(page, 'Retention');
     await button(page, 'Add policy').click();
     const policy = { Name: 'Clean up', 'Applies to': 'All files', 'Days until the action': '0' };
     await submit(dialog(page, 'Add policy'), 'Add policy', policy);

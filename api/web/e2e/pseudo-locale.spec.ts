@@ -1,5 +1,6 @@
 // Looks for untranslated and clipped text. Each test has its own node with only Cyrillic names,
 // which do not count as English.
+import { unfoldConsole } from './support/app';
 import { Desktop } from './support/desktop';
 import { expect, test } from './support/fixtures';
 import {
@@ -156,7 +157,7 @@ test('the console', async ({ page, startNode, createUser, consoleErrors }) => {
     limit: 9,
   });
   await admin.signIn(page, '/admin');
-  await page.locator('nav a[href="/admin/cluster"]').waitFor();
+  await unfoldConsole(page);
   const paths = await page
     .locator('nav a[href^="/admin"]')
     .evaluateAll((links: HTMLAnchorElement[]) => links.map((link) => link.pathname));

@@ -45,6 +45,21 @@ export function goTo(page: Page, name: string): Promise<void> {
   return page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name }).click();
 }
 
+export const consoleNavigation = (page: Page): Locator => page.locator('nav.admin-navigation');
+
+/** Shows the console's pages that are folded under "More". */
+export async function unfoldConsole(page: Page): Promise<void> {
+  const more = consoleNavigation(page).locator('button[aria-expanded]');
+  if ((await more.getAttribute('aria-expanded')) === 'false') await more.click();
+  await expect(more).toHaveAttribute('aria-expanded', 'true');
+}
+
+/** Opens a page of the console, whether it is folded or not. */
+export async function goToConsole(page: Page, name: string): Promise<void> {
+  await unfoldConsole(page);
+  await consoleNavigation(page).getByRole('link', { name }).click();
+}
+
 export function expectUploads(page: Page, title: string, timeout?: number): Promise<void> {
   return expect(page.locator('.uploads h2')).toHaveText(title, { timeout });
 }

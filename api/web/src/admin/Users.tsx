@@ -9,6 +9,7 @@ import {
   Smartphone,
   Trash2,
 } from 'lucide-react';
+import { useState } from 'react';
 
 import { userAccessItem } from '../access/UserAccess';
 import { UserAppPasswords } from '../account/Credentials';
@@ -17,7 +18,7 @@ import { UserDevices } from '../account/SignedInDevices';
 import { api, type Schemas, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import { sessionQuery } from '../api/session';
-import { Checkbox, formText, Select, TextField } from '../components/Field';
+import { Checkbox, formText, Select, TextArea, TextField } from '../components/Field';
 import { Page } from '../components/Page';
 import { Time } from '../components/Time';
 import { toast } from '../components/Toast';
@@ -47,6 +48,8 @@ import {
   welcomeText,
 } from '../messages';
 import { LinkAllButton, useLinkItem } from './AccountLinks';
+import { type Address, parseAddresses } from './addresses';
+import { addUsers } from './addUsers';
 import { offboardingItem } from './Offboarding';
 import { AddButton, filterOptions, NoMatch, showCredentials, StatusBadge } from './parts';
 import { applyOrWarn } from './PauseWarning';
@@ -54,7 +57,7 @@ import { useDefaultQuotaText } from './Quotas';
 import { rankOf } from './roles';
 import { PausedBadge, useUndecided } from './undecided';
 import { ImportButton } from './UserImport';
-import { sendWelcome, welcomeItem } from './Welcome';
+import { welcomeItem } from './Welcome';
 
 type User = Schemas['User'];
 
@@ -84,6 +87,7 @@ function UserDialog(props: { user?: User; dialogs: Dialogs; onClose: () => void 
   const hasPasswords = useHasPasswords();
   const isHigher = rankOf(user?.admin_role) > 1;
   const roles = optionsOf(text.roles).slice(0, isHigher ? undefined : 2);
+  const [addresses, setAddresses] = useState<Address[]>([]);
   const save = async (form: FormData) => {
     const body = {
       email: formText(form, 'email'),
@@ -102,9 +106,12 @@ function UserDialog(props: { user?: User; dialogs: Dialogs; onClose: () => void 
       await (isDemoted ? applyOrWarn(dialogs, { ...change, ...labels }) : apply());
       return;
     }
-    const created = await unwrap(api.POST('/api/v1/admin/users', { body }));
-    // The user exists now, so a failure here must not invite submitting the form again.
-    if (form.has('welcome')) await runAction([], sendWelcome(dialogs, created));
+    const users = addresses.map(({ email, name }) => ({
+      ...body,
+      email,
+      display_name: body.display_name ?? name,
+    }));
+    await addUsers(dialogs, users, form.has('welcome'));
   };
   return (
     <EditDialog
@@ -113,18 +120,34 @@ function UserDialog(props: { user?: User; dialogs: Dialogs; onClose: () => void 
       {...{ refreshes, onClose }}
       onSubmit={save}
     >
-      <TextField
-        type="email"
-        name="email"
-        label={formsText.email}
-        defaultValue={user?.email ?? ''}
-        required
-      />
-      <TextField
-        name="display_name"
-        label={formsText.name}
-        defaultValue={user?.display_name ?? ''}
-      />
+      {user ? (
+        <TextField
+          type="email"
+          name="email"
+          label={formsText.email}
+          defaultValue={user.email ?? ''}
+          required
+        />
+      ) : (
+        <TextArea
+          name="email"
+          label={text.addresses}
+          hint={text.addressesHint}
+          rows={2}
+          inputMode="email"
+          autoCapitalize="none"
+          spellCheck={false}
+          onChange={(event) => setAddresses(parseAddresses(event.target.value))}
+          required
+        />
+      )}
+      {addresses.length <= 1 && (
+        <TextField
+          name="display_name"
+          label={formsText.name}
+          defaultValue={user?.display_name ?? ''}
+        />
+      )}
       <Select
         name="admin_role"
         label={text.role}

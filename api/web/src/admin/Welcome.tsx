@@ -23,10 +23,15 @@ export function useCanMail(): boolean | undefined {
   return useQuery({ queryKey: ['welcome', 'mail'], queryFn }).data?.configured;
 }
 
+/** Mails a link that sets the user's password, or returns it. */
+export async function createWelcome(id: string, delivery?: Delivery) {
+  const request = { params: { path: { id } }, body: { delivery } };
+  return (await unwrap(api.POST('/api/v1/admin/users/{id}/welcome', request))).url;
+}
+
 /** Mails a link that sets the user's password, or shows it. */
 export async function sendWelcome(dialogs: Dialogs, user: Recipient, delivery?: Delivery) {
-  const request = { params: { path: { id: user.id } }, body: { delivery } };
-  const { url } = await unwrap(api.POST('/api/v1/admin/users/{id}/welcome', request));
+  const url = await createWelcome(user.id, delivery);
   const email = user.email ?? '';
   if (!url) {
     toast(text.queued(email));

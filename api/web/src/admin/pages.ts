@@ -50,6 +50,19 @@ const PAGES = [
 
 export type PageName = (typeof PAGES)[number][1];
 
+/** What every company needs. The navigation folds the others away until they are used. */
+export const COMMON_PAGES: PageName[] = [
+  'users',
+  'groups',
+  'guests',
+  'shares',
+  'quotas',
+  'audit',
+  'settings',
+  'backups',
+  'cluster',
+];
+
 /** Returns the pages that the user may open. */
 export function usePages() {
   const actsAs = useActsAs();

@@ -36,6 +36,15 @@ export const adminText = {
     user: 'Benutzer',
     search: 'Benutzer suchen',
     add: 'Neuer Benutzer',
+    addresses: 'E-Mail-Adressen',
+    addressesHint: 'Geben Sie eine oder mehrere Adressen ein, durch Kommas oder Zeilen getrennt.',
+    added: (count: number) => `${plural(count, 'Benutzer', 'Benutzer')} hinzugefügt`,
+    welcomed: (count: number) =>
+      `Willkommens-E-Mails an ${plural(count, 'Benutzer', 'Benutzer')} ` +
+      'sind in der Warteschlange.',
+    notAdded: (email: string, reason: string) => `${email} wurde nicht hinzugefügt. ${reason}`,
+    notWelcomed: (email: string, reason: string) =>
+      `${email} wurde hinzugefügt, hat aber keinen Willkommenslink. ${reason}`,
     edit: 'Benutzer bearbeiten',
     role: 'Rolle',
     roles: {

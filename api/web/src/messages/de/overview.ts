@@ -5,6 +5,7 @@ export const overviewText = {
   title: 'Übersicht',
   description: 'Wo Handlungsbedarf besteht und was Sie noch einrichten können.',
   back: 'Zu den Dateien',
+  more: 'Mehr',
   groups: {
     people: 'Personen und Anmeldung',
     content: 'Inhalte',

@@ -35,6 +35,13 @@ export const adminText = {
     user: 'User',
     search: 'Search users',
     add: 'Add user',
+    addresses: 'E-mail addresses',
+    addressesHint: 'Enter one or more addresses, separated by commas or on separate lines.',
+    added: (count: number) => `${plural(count, 'user')} added`,
+    welcomed: (count: number) => `Welcome mails to ${plural(count, 'user')} are queued.`,
+    notAdded: (email: string, reason: string) => `${email} was not added. ${reason}`,
+    notWelcomed: (email: string, reason: string) =>
+      `${email} was added, but has no welcome link. ${reason}`,
     edit: 'Edit user',
     role: 'Role',
     roles: {

@@ -4,6 +4,7 @@ export const overviewText = {
   title: 'Overview',
   description: 'What needs your attention, and what you can still set up.',
   back: 'Back to files',
+  more: 'More',
   groups: {
     people: 'People and sign-in',
     content: 'Content',

@@ -36,6 +36,14 @@ export const adminText = {
     user: 'Usuario',
     search: 'Buscar usuarios',
     add: 'Añadir usuario',
+    addresses: 'Direcciones de correo',
+    addressesHint: 'Escribe una o varias direcciones, separadas por comas o en líneas distintas.',
+    added: (count: number) => `${plural(count, 'usuario añadido', 'usuarios añadidos')}`,
+    welcomed: (count: number) =>
+      `Hay correos de bienvenida para ${plural(count, 'usuario', 'usuarios')} en cola.`,
+    notAdded: (email: string, reason: string) => `No se ha añadido a ${email}. ${reason}`,
+    notWelcomed: (email: string, reason: string) =>
+      `Se ha añadido a ${email}, pero no tiene enlace de bienvenida. ${reason}`,
     edit: 'Editar usuario',
     role: 'Rol',
     roles: {

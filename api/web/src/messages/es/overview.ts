@@ -5,6 +5,7 @@ export const overviewText = {
   title: 'Resumen',
   description: 'Lo que requiere tu atención y lo que aún puedes configurar.',
   back: 'Volver a archivos',
+  more: 'Más',
   groups: {
     people: 'Personas y acceso',
     content: 'Contenido',

@@ -36,6 +36,16 @@ export const adminText = {
     user: 'Utilisateur',
     search: 'Chercher un utilisateur',
     add: 'Nouvel utilisateur',
+    addresses: 'Adresses e-mail',
+    addressesHint:
+      'Saisissez une ou plusieurs adresses, séparées par des virgules ou des retours à la ligne.',
+    added: (count: number) => `${plural(count, 'utilisateur ajouté', 'utilisateurs ajoutés')}`,
+    welcomed: (count: number) =>
+      `Des e-mails de bienvenue pour ${plural(count, 'utilisateur', 'utilisateurs')} ` +
+      'sont en file d’attente.',
+    notAdded: (email: string, reason: string) => `${email} n’a pas été ajouté. ${reason}`,
+    notWelcomed: (email: string, reason: string) =>
+      `${email} a été ajouté, mais n’a pas de lien de bienvenue. ${reason}`,
     edit: 'Modifier l’utilisateur',
     role: 'Rôle',
     roles: {

@@ -5,6 +5,7 @@ export const overviewText = {
   title: 'Vue d’ensemble',
   description: 'Ce qui requiert votre attention et ce qu’il reste à configurer.',
   back: 'Retour aux fichiers',
+  more: 'Plus',
   groups: {
     people: 'Personnes et connexion',
     content: 'Contenu',

@@ -35,6 +35,14 @@ export const adminText = {
     user: 'Gebruiker',
     search: 'Gebruikers zoeken',
     add: 'Nieuwe gebruiker',
+    addresses: 'E-mailadressen',
+    addressesHint: 'Voer een of meer adressen in, gescheiden door komma’s of op aparte regels.',
+    added: (count: number) => `${plural(count, 'gebruiker', 'gebruikers')} toegevoegd`,
+    welcomed: (count: number) =>
+      `Welkomstmails aan ${plural(count, 'gebruiker', 'gebruikers')} staan in de wachtrij.`,
+    notAdded: (email: string, reason: string) => `${email} is niet toegevoegd. ${reason}`,
+    notWelcomed: (email: string, reason: string) =>
+      `${email} is toegevoegd, maar heeft geen welkomstlink. ${reason}`,
     edit: 'Gebruiker bewerken',
     role: 'Rol',
     roles: {

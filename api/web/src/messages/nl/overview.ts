@@ -5,6 +5,7 @@ export const overviewText = {
   title: 'Overzicht',
   description: 'Wat je aandacht vraagt en wat je nog kunt instellen.',
   back: 'Naar bestanden',
+  more: 'Meer',
   groups: {
     people: 'Mensen en inloggen',
     content: 'Inhoud',
