@@ -4,6 +4,8 @@ import { button, choose, expectNames, goTo } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
 import type { Schemas } from './support/user';
 
+const PROFILE = 'Enter your name and address';
+
 const titles = (page: Page, status: string) =>
   page.locator(`.checklist [data-status=${status}] h3`);
 
@@ -49,14 +51,14 @@ test('programs and guests are no colleagues, and a step can reopen', async ({
   const grant = { recipients: [{ email: 'eve@example.net' }], role: 'reader' };
   await admin.api('POST', `/sharing/share/${id}/grants`, grant);
   await admin.signIn(page);
-  await expect(titles(page, 'done')).toHaveText(['Create a team folder']);
+  await expect(titles(page, 'done')).toHaveText([PROFILE, 'Create a team folder']);
 
   await admin.api('DELETE', `/shares/${id}`);
   const colleague = await createUser({ role: 'tenant_admin' }, admin.node);
   consoleErrors.allow(/403.*cluster\/backups/);
   await page.route('**/cluster/backups', (route) => route.fulfill({ status: 403 }));
   await page.reload();
-  await expect(titles(page, 'done')).toHaveText(['Add your colleagues']);
+  await expect(titles(page, 'done')).toHaveText([PROFILE, 'Add your colleagues']);
   await expect(titles(page, 'unchecked')).toHaveText(['Schedule a backup']);
   await button(page, 'Hide').click();
   await expect(page.getByText('This folder is empty')).toBeVisible();

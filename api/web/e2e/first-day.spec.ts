@@ -7,7 +7,7 @@ import type { Page } from '@playwright/test';
 
 import { choose as chooseEntry, goTo } from './support/app';
 import { checkScreen, expect } from './support/fixtures';
-import { button, choose, dialog, fill, openSharing, pick, submit } from './support/forms';
+import { button, dialog, fill, openSharing, pick, submit } from './support/forms';
 import { DIRECTORY_PASSWORD, startSlapd } from './support/slapd';
 import { test as base, type Mail } from './support/smtp';
 
@@ -77,7 +77,7 @@ test(
     const [ann, eve] = [await newPage(), await newPage()];
     await Promise.all([page, ann, eve].map(countEffort));
     const expectDone = (count: number) =>
-      expect(page.getByText(`${count} of 6 done`)).toBeVisible();
+      expect(page.getByText(`${count} of 7 done`)).toBeVisible();
 
     await step('the administrator signs in', async () => {
       await page.goto(node.url);
@@ -86,10 +86,13 @@ test(
       await checkScreen(page, 'checklist-administrator');
     });
     await step('enters her own name and address', async () => {
-      await follow(page, 'Change your name and address');
-      await choose(page, 'Administrator', 'Edit');
-      await submit(dialog(page, 'Edit user'), 'Save', { 'E-mail address': ADMIN, Name: 'Maria' });
-      await follow(page, 'Overview');
+      await expect(page.locator('.checklist h3').first()).toHaveText('Enter your name and address');
+      await button(page, 'Enter your details').click();
+      await submit(dialog(page, 'Enter your name'), 'Save', {
+        'E-mail address': ADMIN,
+        Name: 'Maria',
+      });
+      await expectDone(1);
     });
     await step('names the company', async () => {
       await follow(page, 'Enter a name');
@@ -98,7 +101,7 @@ test(
       await button(form, 'Save').click();
       await expect(page.locator('.top-bar')).toContainText(COMPANY);
       await follow(page, 'Overview');
-      await expectDone(1);
+      await expectDone(2);
     });
     await step('sets up mail, with a test', async () => {
       await follow(page, 'Set up mail');
@@ -112,7 +115,7 @@ test(
       });
       await smtp.find(ADMIN, /test message/);
       await follow(page, 'Overview');
-      await expectDone(2);
+      await expectDone(3);
     });
     await step('connects the directory', async () => {
       await follow(page, 'Use a directory');
@@ -128,7 +131,7 @@ test(
       });
       await expect(page.getByRole('heading', { name: 'Last sync' })).toBeVisible();
       await follow(page, 'Overview');
-      await expectDone(3);
+      await expectDone(4);
       await checkScreen(page, 'checklist-overview');
     });
     await step('creates a team folder', async () => {
@@ -178,7 +181,7 @@ test(
 
     await step('the administrator schedules a backup', async () => {
       await goTo(page, 'Get started');
-      await expectDone(4);
+      await expectDone(5);
       await follow(page, 'Choose a target');
       await button(page, 'Set up backups').click();
       await submit(dialog(page, 'Set up backups'), 'Test and save', {
@@ -189,7 +192,7 @@ test(
       });
       await follow(page, 'Back to files');
       await goTo(page, 'Get started');
-      await expectDone(5);
+      await expectDone(6);
     });
     await step('connects a device', async () => {
       await follow(page, 'Get the app');
@@ -208,7 +211,7 @@ test(
       // The server may record the password's use after its response.
       await expect(async () => {
         await page.reload();
-        expect(await page.locator('.checklist').innerText()).toContain('6 of 6 done');
+        expect(await page.locator('.checklist').innerText()).toContain('7 of 7 done');
       }).toPass();
       await expect(page.getByRole('link', { name: 'Get started' })).toBeHidden();
     });

@@ -1,7 +1,7 @@
 import './checklist.css';
 
 import { Check } from 'lucide-react';
-import { type ReactNode, useEffect } from 'react';
+import { type ReactNode, useEffect, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 
 import { useMe } from '../api/queries';
@@ -15,12 +15,10 @@ import { checklistText as text, shellText } from '../messages';
 import { uploaderTo } from '../upload/checked';
 import { chooseFiles } from '../upload/pick';
 import { useChecklistState } from './preference';
+import { ProfileDialog } from './ProfileDialog';
 import { type Step, type StepName, useSteps } from './steps';
 
-/** The address that a new cluster gives its first administrator. */
-const FIRST_ADDRESS = 'admin@scaidrive.local';
-
-const PAGES: Record<StepName, string> = {
+const PAGES: Record<Exclude<StepName, 'profile'>, string> = {
   company: '/admin/settings',
   mail: '/admin/mail',
   people: '/admin/users',
@@ -33,10 +31,18 @@ const PAGES: Record<StepName, string> = {
 
 const isDone = (step: Step) => step.status === 'done';
 
-function Actions({ name, isNext }: { name: StepName; isNext: boolean }) {
+function Actions(props: { name: StepName; isNext: boolean; onEditProfile: () => void }) {
+  const { name, isNext, onEditProfile } = props;
   const me = useMe();
   const shareId = useMyShares(me.id).data?.find((share) => isOwnShare(share, me.id))?.id;
   const variant = isNext ? 'primary' : 'secondary';
+  if (name === 'profile') {
+    return (
+      <Button variant={variant} onClick={onEditProfile}>
+        {text.steps.profile.action}
+      </Button>
+    );
+  }
   if (name === 'file' && shareId) {
     const upload = () =>
       chooseFiles('files', uploaderTo({ shareId, folderId: ROOT }, shellText.myFiles));
@@ -61,7 +67,7 @@ function Actions({ name, isNext }: { name: StepName; isNext: boolean }) {
 }
 
 export function Checklist({ steps, onHide }: { steps: Step[]; onHide?: () => void }) {
-  const me = useMe();
+  const [isEditing, setEditing] = useState(false);
   const isForCompany = steps.some(({ name }) => name === 'company');
   const title = isForCompany ? text.companyTitle : text.userTitle;
   const next = steps.find((step) => !isDone(step));
@@ -96,18 +102,17 @@ export function Checklist({ steps, onHide }: { steps: Step[]; onHide?: () => voi
               {status === 'done' ? (
                 <span className="visually-hidden">{text.done}</span>
               ) : (
-                <Actions name={name} isNext={name === next?.name} />
+                <Actions
+                  name={name}
+                  isNext={name === next?.name}
+                  onEditProfile={() => setEditing(true)}
+                />
               )}
             </div>
           </li>
         ))}
       </ol>
-      {isForCompany && me.email === FIRST_ADDRESS && (
-        <p className="checklist-note small muted">
-          {text.noMailbox(FIRST_ADDRESS)}{' '}
-          <Link href={`/admin/users?search=${FIRST_ADDRESS}`}>{text.changeAddress}</Link>
-        </p>
-      )}
+      {isEditing && <ProfileDialog onClose={() => setEditing(false)} />}
     </section>
   );
 }

@@ -10,8 +10,17 @@ const PAGE_ROWS = 100;
 /** The generated addresses of service accounts and connectors. */
 const PROGRAM_ADDRESS = /@(service|connector)\.invalid$/;
 
+/** What a new cluster gives its first administrator. */
+export const FIRST_PROFILE = { name: 'Administrator', email: 'admin@scaidrive.local' };
+
 /** Each returns whether its step is done, or null if the user cannot take it. */
 const CHECKS = {
+  async profile() {
+    // The cached profile may be older than the change that this follows.
+    const { display_name, name, email } = await unwrap(api.GET('/api/v1/users/me'));
+    return email !== FIRST_PROFILE.email && (display_name ?? name) !== FIRST_PROFILE.name;
+  },
+
   company: async () => (await unwrap(api.GET('/api/v1/brand'))).is_named,
 
   // The console saves a mail server only after it has accepted a test message.
@@ -70,7 +79,7 @@ function useStepNames(): StepName[] {
   const actsAs = useActsAs();
   if (!actsAs('tenant_admin')) return ['file', 'app', 'secondFactor'];
   if (!actsAs('super_admin')) return ['company', 'people', 'teamFolder', 'app'];
-  return ['company', 'mail', 'people', 'teamFolder', 'backup', 'app'];
+  return ['profile', 'company', 'mail', 'people', 'teamFolder', 'backup', 'app'];
 }
 
 /** Returns the steps that the user's role allows, or undefined while they load. */

@@ -8,9 +8,13 @@ export const checklistText = {
   hidden: 'Die Checkliste bleibt im Kontomenü.',
   unchecked: 'Dieser Schritt konnte nicht geprüft werden.',
   useDirectory: 'Verzeichnis nutzen',
-  noMailbox: (address: string) => `${address} empfängt keine E-Mails.`,
-  changeAddress: 'Namen und Adresse ändern',
+  signInHint: 'Sie melden sich künftig mit dieser Adresse an. Ihr Passwort bleibt gleich.',
   steps: {
+    profile: {
+      title: 'Namen und Adresse eingeben',
+      hint: 'Willkommens-E-Mails tragen Ihren Namen, und Antworten gehen an Ihre Adresse.',
+      action: 'Angaben eingeben',
+    },
     company: {
       title: 'Unternehmen benennen',
       hint: 'Name, Logo und Farbe erscheinen in der App und in E-Mails.',

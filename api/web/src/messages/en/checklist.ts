@@ -7,9 +7,13 @@ export const checklistText = {
   hidden: 'The checklist is still in the account menu.',
   unchecked: 'This step could not be checked.',
   useDirectory: 'Use a directory',
-  noMailbox: (address: string) => `No mail reaches ${address}.`,
-  changeAddress: 'Change your name and address',
+  signInHint: 'From now on you sign in with this address. Your password stays the same.',
   steps: {
+    profile: {
+      title: 'Enter your name and address',
+      hint: 'Welcome mails carry your name, and replies go to your address.',
+      action: 'Enter your details',
+    },
     company: {
       title: 'Name your company',
       hint: 'Its name, logo and colour appear in the app and in mail.',

@@ -8,9 +8,13 @@ export const checklistText = {
   hidden: 'La lista sigue en el menú de la cuenta.',
   unchecked: 'No se pudo comprobar este paso.',
   useDirectory: 'Usar un directorio',
-  noMailbox: (address: string) => `${address} no recibe correo.`,
-  changeAddress: 'Cambiar tu nombre y dirección',
+  signInHint: 'A partir de ahora iniciarás sesión con esta dirección. Tu contraseña no cambia.',
   steps: {
+    profile: {
+      title: 'Indica tu nombre y dirección',
+      hint: 'Los correos de bienvenida llevan tu nombre y las respuestas llegan a tu dirección.',
+      action: 'Escribir tus datos',
+    },
     company: {
       title: 'Pon nombre a tu empresa',
       hint: 'Su nombre, logotipo y color aparecen en la app y en los correos.',

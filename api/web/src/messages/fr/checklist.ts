@@ -8,9 +8,14 @@ export const checklistText = {
   hidden: 'La liste reste dans le menu du compte.',
   unchecked: 'Cette étape n’a pas pu être vérifiée.',
   useDirectory: 'Utiliser un annuaire',
-  noMailbox: (address: string) => `${address} ne reçoit aucun e-mail.`,
-  changeAddress: 'Modifier votre nom et votre adresse',
+  signInHint:
+    'Vous vous connecterez désormais avec cette adresse. Votre mot de passe ne change pas.',
   steps: {
+    profile: {
+      title: 'Indiquer votre nom et votre adresse',
+      hint: 'Les e-mails de bienvenue portent votre nom, et les réponses vont à votre adresse.',
+      action: 'Saisir vos coordonnées',
+    },
     company: {
       title: 'Nommer votre entreprise',
       hint: 'Son nom, son logo et sa couleur figurent dans l’application et les e-mails.',

@@ -8,9 +8,13 @@ export const checklistText = {
   hidden: 'De checklist blijft in het accountmenu staan.',
   unchecked: 'Deze stap kon niet worden gecontroleerd.',
   useDirectory: 'Directory gebruiken',
-  noMailbox: (address: string) => `${address} ontvangt geen e-mail.`,
-  changeAddress: 'Je naam en adres wijzigen',
+  signInHint: 'Je logt voortaan in met dit adres. Je wachtwoord blijft hetzelfde.',
   steps: {
+    profile: {
+      title: 'Je naam en adres invullen',
+      hint: 'Welkomstmails dragen je naam, en antwoorden gaan naar jouw adres.',
+      action: 'Gegevens invullen',
+    },
     company: {
       title: 'Geef je bedrijf een naam',
       hint: 'De naam, het logo en de kleur staan in de app en in e-mails.',
