@@ -5,10 +5,10 @@ test(
   'storage, devices and password',
   { tag: '@quick' },
   async ({ page, node, user, newPage, consoleErrors }) => {
-    await node.command(['quota', 'set', 'user', user.email, '1MiB']);
+    await node.command(['quota', 'set', 'user', user.email, '1000000']);
     await user.putFiles({
-      'kept.bin': new Uint8Array(300 * 1024),
-      'old.bin': new Uint8Array(100 * 1024),
+      'kept.bin': new Uint8Array(300 * 1000),
+      'old.bin': new Uint8Array(100 * 1000),
     });
     await user.api('DELETE', `/files/${(await user.item('/old.bin')).id}`);
     const device = { device_id: 'laptop', device_name: 'Laptop', platform: 'linux' };
@@ -16,12 +16,12 @@ test(
     await user.signIn(page, '/account');
 
     const storage = page.getByRole('region', { name: 'Storage' });
-    await expect(storage).toContainText('400 KiB of 1 MiB');
+    await expect(storage).toContainText('400 kB of 1 MB');
     await expect(storage.getByRole('listitem')).toHaveText([
-      'Files 300 KiB',
+      'Files 300 kB',
       'Old versions 0 B',
-      'Trash 100 KiB',
-      'Free 624 KiB',
+      'Trash 100 kB',
+      'Free 600 kB',
     ]);
     const clients = page.getByRole('region', { name: 'Sync clients' });
     const act = async (name: string, action: string) => {

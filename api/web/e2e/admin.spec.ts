@@ -127,7 +127,7 @@ test(
       /welcome/,
     );
     await submit(dialog(page, 'Welcome link'), 'Done');
-    await expect(row(page, 'New Colleague')).toContainText('5 GiB');
+    await expect(row(page, 'New Colleague')).toContainText('5 GB');
     await choose(page, 'New Colleague', 'Edit');
     await submit(dialog(page, 'Edit user'), 'Save', { Role: 'Tenant administrator' });
     await choose(page, 'New Colleague', 'Suspend');
@@ -192,8 +192,8 @@ test(
       'Display name': 'Customer',
     });
     await choose(page, 'Customer', 'Set quota');
-    await submit(dialog(page, 'Quota of'), 'Save', { Limit: '2', 'Unit of Limit': 'TiB' });
-    await expect(row(page, 'Customer')).toContainText('0 B of 2 TiB');
+    await submit(dialog(page, 'Quota of'), 'Save', { Limit: '2', 'Unit of Limit': 'TB' });
+    await expect(row(page, 'Customer')).toContainText('0 B of 2 TB');
     await checkScreen(page, 'admin-tenants');
     await button(page, 'Add tenant').click();
     await submit(dialog(page, 'Add tenant'), 'Add tenant', {
@@ -236,10 +236,10 @@ test(
     const user = await createUser({ name: 'Video Editor' }, admin.node);
     const notes = Array.from(
       { length: 32 },
-      (_, at) => [`Notes/${at}.txt`, 'x'.repeat(1024)] as const,
+      (_, at) => [`Notes/${at}.txt`, 'x'.repeat(1000)] as const,
     );
     await admin.putFiles(Object.fromEntries(notes));
-    await user.putFiles({ 'clip.bin': new Uint8Array(900 * 1024) });
+    await user.putFiles({ 'clip.bin': new Uint8Array(900_000) });
     await admin.signIn(page, '/admin/quotas');
 
     await button(page, 'Add quota').click();
@@ -247,13 +247,13 @@ test(
     await pick(quota, 'User', user.name);
     await fill(quota, {
       Limit: '1',
-      'Unit of Limit': 'MiB',
+      'Unit of Limit': 'MB',
       Enforcement: 'Soft',
       'Grace period (days)': '3',
     });
     await checkScreen(page, 'admin-quota-form');
     await submit(quota, 'Save');
-    await expect(row(page, user.name)).toContainText('900 KiB of 1 MiB');
+    await expect(row(page, user.name)).toContainText('900 kB of 1 MB');
     await choose(page, user.name, 'Edit');
     const exemption = {
       'Exempt: keep this quota, but do not enforce it': true,
@@ -261,21 +261,21 @@ test(
     };
     await submit(dialog(page, 'Quota of'), 'Save', exemption);
     const largest = page.getByRole('region', { name: 'Largest users' }).getByRole('listitem');
-    await expect(largest).toHaveText([/Video Editor900 KiB/, /Site Admin32 KiB/]);
+    await expect(largest).toHaveText([/Video Editor900 kB/, /Site Admin32 kB/]);
     await checkScreen(page, 'admin-quotas');
     await choose(page, user.name, 'Remove');
     await expect(page.getByText('No quotas')).toBeVisible();
     await button(page, 'Undo').click();
     await expect(row(page, user.name)).toContainText('Exempt');
     expect(await admin.api('GET', `/quotas/users/${user.id}`)).toMatchObject({
-      limit_bytes: 2 ** 20,
+      limit_bytes: 1e6,
       limit_type: 'soft',
       grace_period_days: 3,
       exempt_reason: 'Deadline',
     });
 
     await open(page, 'Team folders');
-    await expect(row(page, user.name)).toContainText('900 KiB');
+    await expect(row(page, user.name)).toContainText('900 kB');
     await checkScreen(page, 'admin-shares');
 
     // A daily budget starts again at midnight UTC.
@@ -286,13 +286,13 @@ test(
       'Applies to': 'Your whole tenant',
       Period: 'Per day',
       Limit: '2',
-      'Unit of Limit': 'MiB',
+      'Unit of Limit': 'MB',
     };
     await submit(dialog(page, 'Add budget'), 'Save', budget);
     await user.read('/clip.bin');
     const budgets = page.getByRole('list', { name: 'Budgets' });
-    await expect(budgets).toContainText('900 KiB of 2 MiB');
-    await expect(budgets.getByRole('img')).toHaveAccessibleName(/900 KiB$/);
+    await expect(budgets).toContainText('900 kB of 2 MB');
+    await expect(budgets.getByRole('img')).toHaveAccessibleName(/900 kB$/);
     await checkScreen(page, 'admin-budgets');
     await choose(page, 'Downloaded data of Unnamed company', 'Edit');
     await submit(dialog(page, 'Budget of'), 'Save', { Limit: '1' });
@@ -319,7 +319,7 @@ test(
         async () => (await admin.api<Schemas['TenantDetails']>('GET', '/admin/tenant')).settings,
       )
       .toMatchObject({
-        max_file_size_bytes: 100 * 2 ** 30,
+        max_file_size_bytes: 100e9,
         max_versions: 20,
         link_password_required: true,
         link_max_lifetime_days: 30,

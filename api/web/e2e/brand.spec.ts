@@ -53,7 +53,7 @@ test(
       await pick(SVG, 'image/svg+xml');
       await expect(card).toContainText('Export the logo as PNG');
       await pick(HUGE);
-      await expect(card).toContainText('larger than 2 MiB');
+      await expect(card).toContainText('larger than 2 MB');
       await pick(Buffer.from('text'));
       await expect(card).toContainText('cannot be read as an image');
       await pick(png);
@@ -76,7 +76,7 @@ test(
       const file = info.outputPath('logo.png');
       for (const [content, message] of [
         [SVG, 'SVG file'],
-        [HUGE, 'larger than 2 MiB'],
+        [HUGE, 'larger than 2 MB'],
         ['', 'must be a PNG'],
         [png.subarray(0, 100), 'damaged'],
       ] as const) {

@@ -41,9 +41,9 @@ test(
     await expect(drives).toContainText(/Usable capacity: \d/);
 
     await button(page, 'Limit rate').click();
-    const rate = { 'Per node and second': '50', 'Unit of Per node and second': 'MiB' };
+    const rate = { 'Per node and second': '50', 'Unit of Per node and second': 'MB' };
     await submit(dialog(page, 'Limit rate'), 'Save', rate);
-    await expect(page.getByRole('region', { name: 'Repair' })).toContainText('50 MiB/s per node');
+    await expect(page.getByRole('region', { name: 'Repair' })).toContainText('50 MB/s per node');
     await drives.scrollIntoViewIfNeeded();
     await checkScreen(page, 'admin-cluster');
 

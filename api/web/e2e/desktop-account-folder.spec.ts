@@ -46,8 +46,8 @@ test('one folder holds all shares, asks about large ones, and can be moved', asy
     const { id } = await user.createShare(name);
     await user.putFiles({ 'file.txt': 'x'.repeat(bytes) }, id);
   };
-  await user.putFiles({ 'notes.txt': 'n'.repeat(1024) });
-  await createShare('Marketing', 2048);
+  await user.putFiles({ 'notes.txt': 'n'.repeat(1000) });
+  await createShare('Marketing', 2000);
   await writeTree(desktop.home, { 'Drive/old.txt': 'old' });
   await page.goto(await desktop.pageUrl());
   await page.getByLabel('Server address').fill(user.node.url);
@@ -60,13 +60,13 @@ test('one folder holds all shares, asks about large ones, and can be moved', asy
   await button(tab, 'Sign in').click();
 
   await test.step('setup shows the total against the free space', async () => {
-    await expect(page.locator('.share-total')).toContainText(/3 KiB selected · .* free/);
+    await expect(page.locator('.share-total')).toContainText(/3 kB selected · .* free/);
     await tab.close();
     await expect(checkbox(page, 'Select all')).toBeChecked();
     await checkbox(page, 'Select all').uncheck();
     await checkbox(page, 'Select all').check();
-    await expect(page.locator('.share-total')).toContainText('3 KiB selected');
-    const smallDisk = { exists: true, is_empty: true, free_bytes: 2048 };
+    await expect(page.locator('.share-total')).toContainText('3 kB selected');
+    const smallDisk = { exists: true, is_empty: true, free_bytes: 2000 };
     await page.route('**/account-folder/check*Small', (route) =>
       route.fulfill({ json: smallDisk }),
     );
@@ -94,13 +94,13 @@ test('one folder holds all shares, asks about large ones, and can be moved', asy
     await setPaused(desktop, 'pause');
     await Promise.all([
       createShare('Sales', 10),
-      createShare('Films', 20_480),
-      createShare('Archive', 20_480),
+      createShare('Films', 20_000),
+      createShare('Archive', 20_000),
     ]);
     await setPaused(desktop, 'resume');
     await goTo(page, 'Needs attention');
     const offer = (name: string) => page.locator('.issue', { hasText: `Sync “${name}”?` });
-    await expect(offer('Films')).toContainText('20 KiB');
+    await expect(offer('Films')).toContainText('20 kB');
     await offer('Archive').waitFor();
     await checkScreen(page, 'desktop-account-attention');
     await button(offer('Films'), 'Sync').click();
@@ -122,7 +122,7 @@ test('one folder holds all shares, asks about large ones, and can be moved', asy
     await button(page, 'Actions for Films').click();
     await choose(page, 'Move folder');
     await chooseFolder(page, 'Films');
-    await desktop.expectFile('Films/file.txt').toHaveLength(20_480);
+    await desktop.expectFile('Films/file.txt').toHaveLength(20_000);
     await expectEntries('Work').toEqual(['Marketing', 'My files', 'Sales']);
     await heading(page, 'Your files are up to date').waitFor();
   });

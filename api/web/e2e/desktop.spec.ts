@@ -92,9 +92,9 @@ test(
     await user.createShare('Marketing');
     await user.putFiles({
       'notes.txt': 'notes',
-      'Reports/budget.xlsx': 'b'.repeat(2048),
-      'Videos/2025/talk.mp4': seededBytes('talk', 300 << 10),
-      'Videos/2026/demo.mp4': 'd'.repeat(100 << 10),
+      'Reports/budget.xlsx': 'b'.repeat(2000),
+      'Videos/2025/talk.mp4': seededBytes('talk', 300_000),
+      'Videos/2026/demo.mp4': 'd'.repeat(100_000),
     });
     await writeTree(desktop.home, { 'Documents/private.txt': 'private' });
     await page.goto(await desktop.pageUrl());
@@ -109,7 +109,7 @@ test(
     });
 
     await test.step('a location and a selection', async () => {
-      await expect(checkbox(page, 'My files 402 KiB')).toBeChecked();
+      await expect(checkbox(page, 'My files 402 kB')).toBeChecked();
       await expect(checkbox(page, 'Marketing')).toBeChecked();
       await checkbox(page, 'Marketing').uncheck();
       await checkScreen(page, 'desktop-shares');
@@ -121,7 +121,7 @@ test(
       await checkScreen(page, 'desktop-location');
       await submit(page, 'Use this folder');
       await button(page, 'Choose folders').click();
-      await checkbox(page, 'Videos 400 KiB').uncheck();
+      await checkbox(page, 'Videos 400 kB').uncheck();
       await submit(page, 'Save');
       await button(page, 'Start syncing').click();
       await heading(page, 'Your files are up to date').waitFor();
@@ -135,13 +135,13 @@ test(
     await test.step('one folder less, and one subfolder more', async () => {
       await folderAction(page, 'Work', 'Choose folders');
       await button(page, 'Folders in Videos').click();
-      await checkbox(page, '2026 100 KiB').check();
+      await checkbox(page, '2026 100 kB').check();
       await expect(checkbox(page, 'Videos')).toBeChecked({ indeterminate: true });
       await checkbox(page, 'Reports').uncheck();
-      await expect(dialog(page)).toContainText('100 KiB of 402 KiB selected');
+      await expect(dialog(page)).toContainText('100 kB of 402 kB selected');
       await checkScreen(page, 'desktop-selection');
       await submit(page, 'Save');
-      await desktop.expectFile('Documents/Work/Videos/2026/demo.mp4').toHaveLength(100 << 10);
+      await desktop.expectFile('Documents/Work/Videos/2026/demo.mp4').toHaveLength(100_000);
       expect(await list(desktop, 'Documents/Work/Videos')).toEqual(['2026']);
       await desktop.expectFile('Documents/Work/Reports/budget.xlsx').toBe('');
       expect(await user.read('Reports/budget.xlsx')).toHaveLength(2048);
@@ -165,10 +165,10 @@ test(
       await expect
         .poll(async () => (await desktop.api<Snapshot>('GET', '/state')).settings)
         .toMatchObject({ download_bytes_per_second: 10_240, proxy: { mode: 'none' } });
-      await user.putFiles({ 'film.mp4': seededBytes('film', 4 << 20) });
+      await user.putFiles({ 'film.mp4': seededBytes('film', 4e6) });
       await checkScreen(page, 'desktop-settings');
       await goTo(page, 'Folders');
-      await expect(page.locator('.folder-card')).toContainText(/of 4(\.1)? MiB.*about .* left/);
+      await expect(page.locator('.folder-card')).toContainText(/of 4(\.1)? MB.*about .* left/);
       await checkScreen(page, 'desktop-progress');
     });
   },

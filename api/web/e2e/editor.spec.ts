@@ -87,7 +87,7 @@ test('a save keeps the encoding and line endings, or editing is refused', async 
   } as const;
   const refused = {
     'old.txt': ['a\rb\n', 'mixes different line endings'],
-    'long.txt': ['a'.repeat((512 << 10) + 1), 'larger than 512 KiB'],
+    'long.txt': ['a'.repeat((512 << 10) + 1), 'larger than 524 kB'],
     'cut.txt': [Buffer.from('äöüß€').subarray(0, -1), 'not valid in the encoding utf-8'],
     'japanese.txt': [Buffer.from('95f18d908f91', 'hex'), 'cannot write the encoding shift_jis'],
   } as const;

@@ -27,7 +27,7 @@ test(
     expect(await refused.text()).toContain('No endpoint matches');
 
     await user.signIn(page);
-    await expect(item(page, 'a.txt')).toContainText('1,5 KiB');
+    await expect(item(page, 'a.txt')).toContainText('1,5 kB');
     expect(await user.api('GET', '/users/me/language')).toMatchObject({ browser_language: 'de' });
     await page.goto('/account');
     const form = page.locator('form', { has: page.locator('[name=language]') });

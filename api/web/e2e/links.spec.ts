@@ -46,7 +46,7 @@ test(
       'Visitors can': 'Upload only',
       'Maximum files': '5',
       'Largest file': '2',
-      'Unit of Largest file': 'MiB',
+      'Unit of Largest file': 'MB',
       'Allowed file extensions': 'pdf, docx',
       'Allowed e-mail addresses': '@example.com',
       'Ask every visitor for an e-mail address': true,
@@ -59,7 +59,7 @@ test(
     expect(await newest()).toMatchObject({
       link_type: 'UPLOAD',
       max_files: 5,
-      max_file_size: 2 * 2 ** 20,
+      max_file_size: 2e6,
       allowed_extensions: ['pdf', 'docx'],
       allowed_emails: ['@example.com'],
       require_email: true,

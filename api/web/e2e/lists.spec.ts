@@ -9,14 +9,14 @@ test(
     await user.putFiles(Object.fromEntries(scans));
     const [draft] = await user.putFiles({
       'Work/draft.bin': 'x',
-      'Work/Old/notes.bin': 'x'.repeat(34 << 10),
+      'Work/Old/notes.bin': 'x'.repeat(34_000),
     });
     await user.api('PATCH', `/files/${draft?.id}`, { name: 'plan.bin' });
     await user.api('POST', `/files/${draft?.id}/move`, { target_share_id: user.shareId });
     await user.signIn(page);
-    await expect(item(page, 'Work')).toContainText('34 KiB');
-    await user.putFiles({ 'Work/Old/more.bin': 'x'.repeat(2 << 10) });
-    await expect(item(page, 'Work')).toContainText('36 KiB');
+    await expect(item(page, 'Work')).toContainText('34 kB');
+    await user.putFiles({ 'Work/Old/more.bin': 'x'.repeat(2000) });
+    await expect(item(page, 'Work')).toContainText('36 kB');
 
     const panel = page.getByRole('region', { name: 'Details' });
     const events = panel.getByRole('listitem');

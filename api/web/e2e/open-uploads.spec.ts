@@ -7,7 +7,7 @@ test('the account page cancels an open upload', async ({ page, createUser }) => 
   await ann.api('POST', '/uploads', { share_id: id, file_name: 'scan.pdf', file_size: 6 << 20 });
   await ann.signIn(page, '/account');
   const row = page.getByRole('row', { name: /scan\.pdf/ });
-  await expect(row).toContainText('MiB');
+  await expect(row).toContainText('MB');
   await checkScreen(page, 'open-uploads');
   await row.getByRole('button').click();
   await page.getByRole('menuitem', { name: 'Cancel upload' }).click();

@@ -12,13 +12,13 @@ export function formatNumber(value: number, maximumFractionDigits = 0): string {
   return value.toLocaleString(region, { maximumFractionDigits });
 }
 
-/** Formats a size in binary units, as the command line does. */
+/** Formats a size in decimal units: 1 kB is 1,000 bytes. */
 export function formatBytes(bytes: number): string {
   const units = commonText.byteUnits;
   let unit = 0;
   let value = bytes;
-  while (Math.round(value) >= 1024 && unit < units.length - 1) {
-    value /= 1024;
+  while (Math.round(value) >= 1000 && unit < units.length - 1) {
+    value /= 1000;
     unit += 1;
   }
   return `${formatNumber(value, unit > 0 && value < 100 ? 1 : 0)} ${units[unit]}`;

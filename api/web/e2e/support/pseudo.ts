@@ -10,7 +10,7 @@ const SIZES = [
 export function findUntranslated(): string[] {
   const verbatim =
     'script, style, noscript, code, pre, textarea, .avatar, [translate=no], body [lang=en]';
-  const exempt = /\S*(?:[@_]|\w\.\w|:\/\/)\S*|ScaiDrive|[KMGTP]iB|UTC|Chrome \(\w+\)/g;
+  const exempt = /\S*(?:[@_]|\w\.\w|:\/\/)\S*|ScaiDrive|[KMGTP]iB|\b[kMGTP]B|UTC|Chrome \(\w+\)/g;
   // The names of a new cluster's first user, tenant, partner and zone, and of a local folder.
   const names = /^(?:Administrator|default|main)$|(?:Administrator|default|main)\]$|My files/i;
   const texts = [...document.querySelectorAll('*')]

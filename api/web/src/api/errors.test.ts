@@ -19,7 +19,7 @@ test('a copy that cannot fit shows its size, and no advice about the trash', () 
     "This exceeds the share's quota: 83.0 KiB is needed, and 19.5 KiB of 19.5 KiB is free. " +
     'Ask an administrator for more space.';
   expect(describeError({ code: 'QUOTA_EXCEEDED' }, detail)).toBe(
-    'There is not enough storage. Ask an administrator for more. Space needed: 83 KiB.',
+    'There is not enough storage. Ask an administrator for more. Space needed: 85 kB.',
   );
 });
 
@@ -38,7 +38,7 @@ test('the reason decides, whatever the message says', () => {
   expect(quota({ owner: 'sponsor' })).toBe(errors.quotaOfSponsor);
   expect(quota({ owner: 'share_owner' })).toBe(errors.quotaOfOwner);
   expect(quota({ trash_helps: false, needed_bytes: 1536, needs_more: true })).toBe(
-    `${errors.quotaTooSmall} Space needed: ≥ 1.5 KiB.`,
+    `${errors.quotaTooSmall} Space needed: ≥ 1.5 kB.`,
   );
   const [code, released] = ['ALREADY_RUNNING', 'It is locked by Ann.'] as const;
   expect(describeError({ code, reason: 'file_locked' }, 'Reworded.')).toBe(errors.locked);

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 
+import { formatBytes } from '../format';
 import {
   changedFields,
   endOfDay,
@@ -24,8 +25,22 @@ test('a size survives being shown and saved', () => {
     const { amount, unit } = splitBytes(bytes);
     expect(formBytes(form({ size: amount, 'size.unit': String(unit) }), 'size')).toBe(bytes);
   });
-  fc.assert(survives, { seed: 1 });
-  expect(splitBytes(1.5 * 2 ** 30)).toEqual({ amount: '1.5', unit: 3 });
+  fc.assert(survives, { seed: 1, numRuns: 5000 });
+  expect(splitBytes(1.5e9)).toEqual({ amount: '1.5', unit: 3 });
+  expect(splitBytes(5 * 2 ** 30)).toEqual({ amount: '5.36870912', unit: 3 });
+});
+
+test.each([
+  ['999', 0, '999 B'],
+  ['1', 1, '1 kB'],
+  ['1.1', 2, '1.1 MB'],
+  ['4.1', 3, '4.1 GB'],
+  ['500', 3, '500 GB'],
+  ['2', 4, '2 TB'],
+])('a size of %s in unit %i is shown as it was entered', (amount, unit, shown) => {
+  const bytes = formBytes(form({ size: amount, 'size.unit': String(unit) }), 'size') ?? 0;
+  expect(formatBytes(bytes)).toBe(shown);
+  expect(splitBytes(bytes)).toEqual({ amount, unit });
 });
 
 test('a deadline is the end of the chosen day, unless the day is unchanged', () => {

@@ -1,7 +1,7 @@
 // Conversions between form fields and API values. An empty field is null.
 
-export const BYTES_PER_UNIT = [1, 2 ** 10, 2 ** 20, 2 ** 30, 2 ** 40];
-const GIB = 3;
+export const BYTES_PER_UNIT = [1, 1e3, 1e6, 1e9, 1e12];
+const GB = 3;
 
 function trimmed(form: FormData, name: string): string {
   const value = form.get(name);
@@ -26,8 +26,9 @@ export function formBytes(form: FormData, name: string): number | null {
 
 /** Picks the largest unit that shows the size exactly, so that saving a form does not round it. */
 export function splitBytes(bytes: number | null | undefined): { amount: string; unit: number } {
-  if (!bytes) return { amount: bytes === 0 ? '0' : '', unit: GIB };
-  const unit = BYTES_PER_UNIT.findLastIndex((size) => bytes >= size && (bytes * 4) % size === 0);
+  if (!bytes) return { amount: bytes === 0 ? '0' : '', unit: GB };
+  const isExact = (size: number) => Math.round((bytes / size) * size) === bytes;
+  const unit = BYTES_PER_UNIT.findLastIndex((size) => bytes >= size && isExact(size));
   return { amount: String(bytes / (BYTES_PER_UNIT[unit] ?? 1)), unit };
 }
 

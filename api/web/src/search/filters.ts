@@ -1,7 +1,7 @@
 const OFFICE = 'application/vnd.openxmlformats-officedocument';
 const OPEN_DOCUMENT = 'application/vnd.oasis.opendocument';
 const DAY_MS = 86_400_000;
-const MIB = 1 << 20;
+const MB = 1e6;
 
 const TYPES = new Map([
   [
@@ -38,9 +38,9 @@ const TYPES = new Map([
 ]);
 const DAYS = new Map(Object.entries({ day: 1, week: 7, month: 30, year: 365 }));
 const SIZES = new Map([
-  ['small', { size_max: MIB }],
-  ['medium', { size_min: MIB, size_max: 100 * MIB }],
-  ['large', { size_min: 100 * MIB }],
+  ['small', { size_max: MB }],
+  ['medium', { size_min: MB, size_max: 100 * MB }],
+  ['large', { size_min: 100 * MB }],
 ]);
 
 /** The location that stands for everything that was shared with the user. */

@@ -114,7 +114,7 @@ export const clusterText = {
   rateLimit: 'Max. Datenrate',
   setRate: 'Rate begrenzen',
   rateLabel: 'Pro Knoten und Sekunde',
-  rateHint: 'Mindestens 1 MiB. Gilt für Rekonstruktion, Umverteilung und Neucodierung.',
+  rateHint: 'Mindestens 1,05 MB. Gilt für Rekonstruktion, Umverteilung und Neucodierung.',
   perSecond: (size: string) => `${size}/s pro Knoten`,
   unreachable: (ids: number[]) => `Nicht enthalten, da nicht erreichbar: Knoten ${ids.join(', ')}.`,
   scrub: 'Datenprüfung',

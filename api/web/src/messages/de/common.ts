@@ -20,7 +20,7 @@ export const commonText = {
   loadFailed: 'Laden fehlgeschlagen',
   requestId: (id: string) => `Anfrage ${id}`,
   pageTitle: (title: string) => `${title} – ScaiDrive`,
-  byteUnits: ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'],
+  byteUnits: ['B', 'kB', 'MB', 'GB', 'TB', 'PB'],
   errors: {
     offline: 'Der Server ist nicht erreichbar. Prüfen Sie Ihre Verbindung.',
     signedOut: 'Ihre Anmeldung ist abgelaufen. Melden Sie sich erneut an.',

@@ -25,7 +25,7 @@ export const searchText = {
     month: 'Letzter Monat',
     year: 'Letztes Jahr',
   },
-  sizes: { '': 'Alle Größen', small: 'Bis 1 MiB', medium: '1 bis 100 MiB', large: 'Über 100 MiB' },
+  sizes: { '': 'Alle Größen', small: 'Bis 1 MB', medium: '1 bis 100 MB', large: 'Über 100 MB' },
   tag: (tag: string) => `Tag: ${tag}`,
   everywhere: 'Überall',
   start: 'Namen und Inhalte durchsuchen',

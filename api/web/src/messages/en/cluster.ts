@@ -104,7 +104,7 @@ export const clusterText = {
   rateLimit: 'Rate limit',
   setRate: 'Limit rate',
   rateLabel: 'Per node and second',
-  rateHint: 'At least 1 MiB. It covers rebuilding, rebalancing and re-encoding.',
+  rateHint: 'At least 1.05 MB. It covers rebuilding, rebalancing and re-encoding.',
   perSecond: (size: string) => `${size}/s per node`,
   unreachable: (ids: number[]) => `Not included, because unreachable: node ${ids.join(', ')}.`,
   scrub: 'Scrub',

@@ -19,7 +19,7 @@ export const commonText = {
   loadFailed: 'This could not be loaded',
   requestId: (id: string) => `Request ${id}`,
   pageTitle: (title: string) => `${title} – ScaiDrive`,
-  byteUnits: ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'],
+  byteUnits: ['B', 'kB', 'MB', 'GB', 'TB', 'PB'],
   errors: {
     offline: 'The server cannot be reached. Check your connection.',
     signedOut: 'Your sign-in has expired. Sign in again to continue.',

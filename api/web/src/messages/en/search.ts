@@ -24,7 +24,7 @@ export const searchText = {
     month: 'Past month',
     year: 'Past year',
   },
-  sizes: { '': 'Any size', small: 'Up to 1 MiB', medium: '1 to 100 MiB', large: 'Over 100 MiB' },
+  sizes: { '': 'Any size', small: 'Up to 1 MB', medium: '1 to 100 MB', large: 'Over 100 MB' },
   tag: (tag: string) => `Tag: ${tag}`,
   everywhere: 'Everywhere',
   start: 'Search names and contents',

@@ -113,7 +113,7 @@ export const clusterText = {
   rateLimit: 'Velocidad máx.',
   setRate: 'Limitar velocidad',
   rateLabel: 'Por nodo y segundo',
-  rateHint: 'Al menos 1 MiB. Incluye reconstrucción, reequilibrio y recodificación.',
+  rateHint: 'Al menos 1,05 MB. Incluye reconstrucción, reequilibrio y recodificación.',
   perSecond: (size: string) => `${size}/s por nodo`,
   unreachable: (ids: number[]) => `Nodos inaccesibles, no incluidos: ${ids.join(', ')}.`,
   scrub: 'Verificación',

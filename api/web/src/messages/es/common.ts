@@ -20,7 +20,7 @@ export const commonText = {
   loadFailed: 'No se pudo cargar',
   requestId: (id: string) => `Solicitud ${id}`,
   pageTitle: (title: string) => `${title} – ScaiDrive`,
-  byteUnits: ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'],
+  byteUnits: ['B', 'kB', 'MB', 'GB', 'TB', 'PB'],
   errors: {
     offline: 'No se puede conectar con el servidor. Revisa tu conexión.',
     signedOut: 'Tu sesión venció. Vuelve a iniciarla para continuar.',

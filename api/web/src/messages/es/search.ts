@@ -27,9 +27,9 @@ export const searchText = {
   },
   sizes: {
     '': 'Cualquier tamaño',
-    small: 'Hasta 1 MiB',
-    medium: 'De 1 a 100 MiB',
-    large: 'Más de 100 MiB',
+    small: 'Hasta 1 MB',
+    medium: 'De 1 a 100 MB',
+    large: 'Más de 100 MB',
   },
   tag: (tag: string) => `Etiqueta: ${tag}`,
   everywhere: 'En todas partes',

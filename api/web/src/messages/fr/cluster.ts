@@ -115,7 +115,7 @@ export const clusterText = {
   rateLimit: 'Débit maximal',
   setRate: 'Limiter le débit',
   rateLabel: 'Par nœud et par seconde',
-  rateHint: 'Au moins 1 MiB. Couvre la reconstruction, le rééquilibrage et le réencodage.',
+  rateHint: 'Au moins 1,05 Mo. Couvre la reconstruction, le rééquilibrage et le réencodage.',
   perSecond: (size: string) => `${size}/s par nœud`,
   unreachable: (ids: number[]) => `Nœuds injoignables, non comptés\u00a0: ${ids.join(', ')}.`,
   scrub: 'Vérification',

@@ -20,7 +20,7 @@ export const commonText = {
   loadFailed: 'Chargement impossible',
   requestId: (id: string) => `Requête ${id}`,
   pageTitle: (title: string) => `${title} – ScaiDrive`,
-  byteUnits: ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'],
+  byteUnits: ['o', 'ko', 'Mo', 'Go', 'To', 'Po'],
   errors: {
     offline: 'Le serveur est injoignable. Vérifiez votre connexion.',
     signedOut: 'Votre session a expiré. Reconnectez-vous pour continuer.',

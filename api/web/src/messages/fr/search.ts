@@ -27,9 +27,9 @@ export const searchText = {
   },
   sizes: {
     '': 'Toutes tailles',
-    small: 'Jusqu’à 1 MiB',
-    medium: 'De 1 à 100 MiB',
-    large: 'Plus de 100 MiB',
+    small: 'Jusqu’à 1 Mo',
+    medium: 'De 1 à 100 Mo',
+    large: 'Plus de 100 Mo',
   },
   tag: (tag: string) => `Étiquette\u00a0: ${tag}`,
   everywhere: 'Partout',

@@ -110,7 +110,7 @@ export const clusterText = {
   rateLimit: 'Max. snelheid',
   setRate: 'Snelheid beperken',
   rateLabel: 'Per node per seconde',
-  rateHint: 'Minimaal 1 MiB. Geldt voor herbouwen, herverdelen en hercoderen.',
+  rateHint: 'Minimaal 1,05 MB. Geldt voor herbouwen, herverdelen en hercoderen.',
   perSecond: (size: string) => `${size}/s per node`,
   unreachable: (ids: number[]) => `Niet meegeteld, want onbereikbaar: node ${ids.join(', ')}.`,
   scrub: 'Datacontrole',

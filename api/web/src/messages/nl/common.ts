@@ -20,7 +20,7 @@ export const commonText = {
   loadFailed: 'Laden is mislukt',
   requestId: (id: string) => `Verzoek ${id}`,
   pageTitle: (title: string) => `${title} – ScaiDrive`,
-  byteUnits: ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'],
+  byteUnits: ['B', 'kB', 'MB', 'GB', 'TB', 'PB'],
   errors: {
     offline: 'De server is niet bereikbaar. Controleer je verbinding.',
     signedOut: 'Je sessie is verlopen. Log opnieuw in om door te gaan.',

@@ -27,9 +27,9 @@ export const searchText = {
   },
   sizes: {
     '': 'Elke grootte',
-    small: 'Tot 1 MiB',
-    medium: '1 tot 100 MiB',
-    large: 'Meer dan 100 MiB',
+    small: 'Tot 1 MB',
+    medium: '1 tot 100 MB',
+    large: 'Meer dan 100 MB',
   },
   tag: (tag: string) => `Tag: ${tag}`,
   everywhere: 'Overal',
