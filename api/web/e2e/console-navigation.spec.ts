@@ -57,7 +57,7 @@ test('"Add user" takes several addresses, and reports each that fails', async ({
   });
   const report = dialog(page, '2 users added');
   await expect(report.getByRole('alert')).toContainText([
-    'typo was not added.',
+    /typo was not added\. (?!Is not)/,
     `${admin.email} was not added.`,
   ]);
   for (const email of ['ann@example.org', 'bo@example.org'])

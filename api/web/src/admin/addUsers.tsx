@@ -1,13 +1,13 @@
 // Creates the accounts of "Add user", and reports what became of each address.
 
 import { api, type Schemas, unwrap } from '../api/client';
-import { errorMessage, UserError } from '../api/errors';
+import { ApiError, errorMessage, UserError } from '../api/errors';
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { toast } from '../components/Toast';
 import { CopyField } from '../forms/Fields';
 import type { Dialogs } from '../forms/Forms';
-import { adminText, formsText, welcomeText } from '../messages';
+import { adminText, errorsText, formsText, welcomeText } from '../messages';
 import { createWelcome } from './Welcome';
 
 const text = adminText.users;
@@ -47,6 +47,12 @@ function Report({ added, links, problems, onClose }: Outcome & { onClose: () => 
   );
 }
 
+/** The server's message about an address is a fragment that follows the field's name. */
+function reasonOf(error: unknown): string {
+  const isInvalid = error instanceof ApiError && error.body?.error.reason === 'invalid_email';
+  return isInvalid ? errorsText.invalidEmail : errorMessage(error);
+}
+
 /** Rejects only if no user was added, because the form can then be submitted again. */
 export async function addUsers(dialogs: Dialogs, users: NewUser[], welcomes: boolean) {
   if (users.length === 0) throw new UserError(text.addressesHint);
@@ -62,7 +68,7 @@ export async function addUsers(dialogs: Dialogs, users: NewUser[], welcomes: boo
       if (url) outcome.links.push({ email, url });
     } catch (error) {
       if (users.length === 1 && outcome.added === 0) throw error;
-      outcome.problems.push(describe(email, errorMessage(error)));
+      outcome.problems.push(describe(email, reasonOf(error)));
     }
   }
   const { added, links, problems } = outcome;
