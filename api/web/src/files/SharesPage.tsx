@@ -100,16 +100,14 @@ function NewShareDialog({ onClose }: { onClose: () => void }) {
     >
       <p className="muted">{sharesText.newShareHint}</p>
       <TextField label={filesText.name} name="name" required />
-      <div className="toolbar-form">
-        <MultiPicker label={sharesText.members} onPick={add} />
-        <Select
-          name="role"
-          label={sharingText.role}
-          options={ROLES.map((value) => ({ value, label: sharesText.roles[value] }))}
-          defaultValue="contributor"
-        />
-      </div>
+      <MultiPicker label={sharesText.members} onPick={add} />
       {members.length > 0 && <Recipients chosen={members} onChange={setMembers} />}
+      <Select
+        name="role"
+        label={sharingText.role}
+        options={ROLES.map((value) => ({ value, label: sharesText.roles[value] }))}
+        defaultValue="contributor"
+      />
       <TextField label={sharesText.description} name="description" />
       {me.is_admin && (
         <Checkbox label={sharesText.central} hint={sharesText.centralHint} name="central" />

@@ -9,7 +9,7 @@ import { parentOf } from '../files/items';
 import { canRead, fetchItem, resourceOf } from '../files/queries';
 import { runAction, Section } from '../forms/Forms';
 import { Identity } from '../forms/Identity';
-import { peopleText, sharingText } from '../messages';
+import { peopleText } from '../messages';
 import { type Grant, grantsOf, hasEnded, nameOf, sharingQuery } from './grants';
 import { ACCESS_KEYS, type Target } from './target';
 
@@ -42,7 +42,7 @@ export function AddBack({ target, sharing }: { target: Target; sharing: Schemas[
       );
     return (
       <li key={principal_id}>
-        <Identity type={principal_type} name={nameOf(grant)} detail={sharingText.roles[role]} />
+        <Identity type={principal_type} name={nameOf(grant)} detail={grant.email} />
         <Button onClick={add}>{peopleText.giveAccess}</Button>
       </li>
     );

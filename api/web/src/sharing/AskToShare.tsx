@@ -50,7 +50,11 @@ export function AskToShare({ target, mine }: { target: Target; mine: Schemas['Ef
       <p>{sharingText.cannotManage}</p>
       <div className="row wrap ask-to-share">
         {managers.map((one) => (
-          <a key={one.principal_id} className="button" href={mailUrl(one.email ?? '', target)}>
+          <a
+            key={one.principal_id}
+            className="button button-secondary"
+            href={mailUrl(one.email ?? '', target)}
+          >
             <Mail size={16} aria-hidden />
             {peopleText.askToShare(nameOf(one))}
           </a>

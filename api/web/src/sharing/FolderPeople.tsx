@@ -46,8 +46,14 @@ export function FolderPeople({ resource, onOpen }: { resource: Resource; onOpen:
   }).data;
   const people = sharing ? peopleOf(sharing, share?.is_public) : [];
   const padlock = sharing?.is_restricted && (
-    <span className="item-shared" role="img" aria-label={text.restricted} title={text.restricted}>
-      <LockKeyhole size={18} aria-hidden />
+    <span
+      className="badge folder-restricted"
+      role="img"
+      aria-label={text.restricted}
+      title={text.restricted}
+    >
+      <LockKeyhole size={14} aria-hidden />
+      <span className="hide-on-phone">{text.restrictedBadge}</span>
     </span>
   );
   if (people.every(({ id }) => id === me.id)) return padlock;

@@ -17,6 +17,7 @@ export const outsideText = {
   },
   guestBadge: 'Gäste',
   restricted: 'Auf ausgewählte Personen beschränkt',
+  restrictedBadge: 'Eingeschränkt',
   everyone: 'Alle',
   people: (names: string) => `Personen: ${names}`,
 };

@@ -15,6 +15,7 @@ export const outsideText = {
   },
   guestBadge: 'Guests',
   restricted: 'Restricted to selected people',
+  restrictedBadge: 'Restricted',
   everyone: 'Everyone',
   people: (names: string) => `People: ${names}`,
 };

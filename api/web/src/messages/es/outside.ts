@@ -17,6 +17,7 @@ export const outsideText = {
   },
   guestBadge: 'Invitados',
   restricted: 'Restringido a determinadas personas',
+  restrictedBadge: 'Restringido',
   everyone: 'Todos',
   people: (names: string) => `Personas: ${names}`,
 };

@@ -20,6 +20,7 @@ export const outsideText = {
   },
   guestBadge: 'Invités',
   restricted: 'Restreint à certaines personnes',
+  restrictedBadge: 'Restreint',
   everyone: 'Tout le monde',
   people: (names: string) => `Personnes\u00a0: ${names}`,
 };

@@ -19,8 +19,8 @@ export const peopleText = {
   showHistory: 'Inclure l’historique antérieur',
   hideHistory: 'Masquer l’historique antérieur',
   noEffect: (role: string, name: string) =>
-    `Le rôle «\u00a0${role}\u00a0» est sans effet\u00a0: ${name} a un accès plus large, par exemple par ` +
-    'le dossier d’équipe ou un groupe.',
+    `Le rôle «\u00a0${role}\u00a0» est sans effet\u00a0: ${name} a un accès plus large, ` +
+    'par exemple par le dossier d’équipe ou un groupe.',
   effective: (access: string) => `Accès effectif\u00a0: ${access}`,
   awaitsUpgrade: 'Vous pourrez modifier l’accès ici une fois tous les serveurs mis à jour.',
   hasDenials: 'Des entrées de refus s’appliquent aussi. Voir Avancé.',

@@ -16,6 +16,7 @@ export const outsideText = {
   },
   guestBadge: 'Gasten',
   restricted: 'Beperkt tot bepaalde mensen',
+  restrictedBadge: 'Beperkt',
   everyone: 'Iedereen',
   people: (names: string) => `Personen: ${names}`,
 };
