@@ -19,7 +19,6 @@ test(
     await button(page, 'Show as grid').click();
     await expect(item(page, 'photo.png').locator('img')).toHaveJSProperty('naturalWidth', 256);
     await checkScreen(page, 'thumbnails');
-    await button(page, 'Show as list').click();
     await page.keyboard.press('/');
     await page.keyboard.type('budget\n');
     const results = page.getByRole('grid', { name: 'Results' }).locator('.item');

@@ -67,7 +67,9 @@ export function Browser({ folder, trail = [], hitOf, create, children, ...list }
   const { source, sorting } = list;
   const [params] = useSearchParams();
   const setParams = useSetParams();
-  const layout = useStore(layoutPreference);
+  const preferred = useStore(layoutPreference);
+  // A tile has no room for an excerpt.
+  const layout = hitOf ? 'list' : preferred;
   const selection = useSelection(source);
   const actions = useItemActions({ selection, total: source.total ?? 0, folder, trail });
   const openMarks = useFolderOpenMarks(source.total ? folder : undefined);
@@ -114,11 +116,13 @@ export function Browser({ folder, trail = [], hitOf, create, children, ...list }
                 <span className="small muted hide-on-phone">{filesText.items(source.total)}</span>
               )}
               {sorting && <SortMenu {...sorting} />}
-              <IconButton
-                icon={layout === 'list' ? LayoutGrid : List}
-                label={layout === 'list' ? filesText.showGrid : filesText.showList}
-                onClick={() => layoutPreference.set(layout === 'list' ? 'grid' : 'list')}
-              />
+              {!hitOf && (
+                <IconButton
+                  icon={layout === 'list' ? LayoutGrid : List}
+                  label={layout === 'list' ? filesText.showGrid : filesText.showList}
+                  onClick={() => layoutPreference.set(layout === 'list' ? 'grid' : 'list')}
+                />
+              )}
               <IconButton
                 className={folder && selection.items.length === 0 ? undefined : 'hide-on-phone'}
                 icon={Info}

@@ -40,7 +40,8 @@ import { fetchTrash, fetchTrashPage, SHARED, TRASH_PAGE } from './trash';
 type Entry = Schemas['TrashEntry'];
 
 /** Says how an entry that only the share's admins see left the share. */
-function RetainedNote({ entry: { retained, deleted_by } }: { entry: Entry }) {
+function RetainedNote({ entry }: { entry: Entry }) {
+  const { retained, deleted_by } = entry;
   const person = useName(deleted_by) ?? retainedText.somebody;
   const text =
     retained?.cause === 'version'
@@ -51,6 +52,10 @@ function RetainedNote({ entry: { retained, deleted_by } }: { entry: Entry }) {
   return (
     <span className="item-note muted truncate" title={text}>
       {text}
+      <span className="trash-location">
+        {' · '}
+        <Location item={entry} />
+      </span>
     </span>
   );
 }
