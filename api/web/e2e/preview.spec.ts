@@ -87,6 +87,7 @@ test(
 
     // An open conflict, and then one of which the server has made a copy.
     await edit(user, file, 'Title\nfrom a laptop\nEnd');
+    await goTo(page, 'Recent');
     await goTo(page, 'Conflicts');
     for (const text of ['from a laptop', 'from a phone']) {
       await page.getByRole('link', { name: 'plan.txt' }).click();
