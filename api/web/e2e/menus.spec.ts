@@ -28,7 +28,7 @@ test('a menu has at most nine entries before More, for every role', async ({
   const files = { 'Plans/a.txt': 'a', 'plan.odt': 'plan' };
   await page.addInitScript(countRequests);
   await user.signIn(page);
-  const check = async (role: string, path: string, mayShare = false) => {
+  const check = async (role: string, path: string) => {
     await page.goto(node.url + path);
     for (const name of ['Plans', 'plan.odt']) {
       const entries = await entriesOf(page, name);
@@ -36,7 +36,7 @@ test('a menu has at most nine entries before More, for every role', async ({
       expect(entries.at(-1)).toBe('More');
       expect(entries.length - 1, entries.join()).toBeLessThanOrEqual(9);
       expect(entries).toContain('Copy link');
-      if (mayShare) expect(entries).toContain('Share');
+      expect(entries).toContain('Share');
     }
   };
   for (const role of ['reader', 'editor', 'contributor', 'admin']) {
@@ -45,7 +45,7 @@ test('a menu has at most nine entries before More, for every role', async ({
     const recipients = [{ principal_id: user.id }];
     const roles = role === 'editor' ? { role: 'contributor', limited_role: role } : { role };
     await owner.api('POST', `/sharing/share/${id}/grants`, { recipients, ...roles });
-    await check(role, `/files/${id}`, role === 'admin');
+    await check(role, `/files/${id}`);
   }
   await owner.putFiles(files);
   await user.putFiles(files);
@@ -61,8 +61,8 @@ test('a menu has at most nine entries before More, for every role', async ({
     const favorite = { resource_type: type, resource_id: (await user.item(path)).id };
     await user.api('POST', '/users/me/favorites', favorite);
   }
-  await check('owner, in a list', '/favorites', true);
-  await check('owner', `/files/${user.shareId}`, true);
+  await check('owner, in a list', '/favorites');
+  await check('owner', `/files/${user.shareId}`);
   await item(page, 'plan.odt').click({ button: 'right' });
   await openMore(page);
   await expect(page.getByRole('menuitem', { name: 'Versions' })).toBeVisible();

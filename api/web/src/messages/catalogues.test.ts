@@ -26,11 +26,14 @@ test.each(Object.keys(LANGUAGES).filter((tag) => tag !== 'en'))(
 
 test('only the console and the account pages use the messages that load with them', async () => {
   const names = new RegExp(Object.keys(await loadTranslation('de', 'console')).join('|'));
-  const others = import.meta.glob<string>(['../*/**/*.{ts,tsx}', '!../{account,admin,messages}/**'], {
-    query: '?raw',
-    import: 'default',
-    eager: true,
-  });
+  const others = import.meta.glob<string>(
+    ['../*/**/*.{ts,tsx}', '!../{account,admin,messages}/**'],
+    {
+      query: '?raw',
+      import: 'default',
+      eager: true,
+    },
+  );
   expect(Object.keys(others).filter((path) => names.test(others[path] ?? ''))).toEqual([]);
 }, 300_000);
 

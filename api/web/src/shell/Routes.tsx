@@ -21,8 +21,12 @@ const SearchPage = lazy(() => import('../search/SearchPage'));
 const ConflictsPage = lazy(() => import('../conflicts/ConflictsPage'));
 const LinksPage = lazy(() => import('../sharing/LinksPage'));
 const NoticesPage = lazy(() => import('../notices/NoticesPage'));
-const AccountPage = lazy(() => activateConsoleMessages().then(() => import('../account/AccountPage')));
-const ConnectPage = lazy(() => activateConsoleMessages().then(() => import('../account/ConnectPage')));
+const AccountPage = lazy(() =>
+  activateConsoleMessages().then(() => import('../account/AccountPage')),
+);
+const ConnectPage = lazy(() =>
+  activateConsoleMessages().then(() => import('../account/ConnectPage')),
+);
 const StartPage = lazy(async () => ({
   default: (await import('../checklist/Checklist')).StartPage,
 }));
