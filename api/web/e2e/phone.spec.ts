@@ -277,12 +277,15 @@ test('every page of a member and a guest fits', async ({ page, smtp, startNode, 
 
   const contracts = `/files/${team.id}/${folder.id}`;
   const common = ['/', contracts, '/shared', '/trash', '/account'];
+  const check = async (name: string) => {
+    await checkScreen(page, `phone-${name}`);
+    expect.soft(await page.evaluate(findWide), `${name} at ${page.url()}`).toEqual([]);
+  };
   const visit = async (who: string, paths: string[]) => {
     for (const [at, path] of paths.entries()) {
       await page.goto(node.url + path);
       await page.locator('h1, h2').first().waitFor();
-      await checkScreen(page, `phone-${who}-${at}`);
-      expect.soft(await page.evaluate(findWide), `${who} at ${path}`).toEqual([]);
+      await check(`${who}-${at}`);
     }
   };
   await user.signIn(page);
@@ -292,8 +295,12 @@ test('every page of a member and a guest fits', async ({ page, smtp, startNode, 
     ...['/notifications', '/notifications/following', '/start', '/connect'],
     `${contracts}?panel=details&select=${file?.id}`,
     `${contracts}?preview=${file?.id}`,
-    `${contracts}?share=1`,
+    `/files/${user.shareId}`,
   ]);
+  await button(page, `Actions for ${LONG}`).tap();
+  await entry(page, 'Share').tap();
+  await page.locator('.dialog').waitFor();
+  await check('share');
 
   await page.goto('about:blank');
   await page.context().clearCookies();
@@ -305,4 +312,9 @@ test('every page of a member and a guest fits', async ({ page, smtp, startNode, 
   await button(page, 'Verify').tap();
   await bar(page).waitFor();
   await visit('guest', common);
+  await button(page, 'Add').tap();
+  await expect(page.locator('.toast')).toContainText('Open a folder that you can edit');
+
+  await page.locator('h1').evaluate((title) => (title.style.width = '500px'));
+  expect(await page.evaluate(findWide), 'the check finds a wide element').not.toEqual([]);
 });

@@ -5,6 +5,7 @@ import { Link, useLocation, useRoute } from 'wouter';
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { ContextMenu, type MenuEntry } from '../components/Menu';
+import { toast } from '../components/Toast';
 import { useTrail } from '../files/Breadcrumbs';
 import { createActions } from '../files/createActions';
 import { useOwnShareId } from '../files/FolderPage';
@@ -64,7 +65,6 @@ function AddButton() {
   const target = place ? actions && path : ownId && folderUrl({ shareId: ownId, folderId: ROOT });
   const [openAt, setOpenAt] = useState<string>();
   useEffect(() => setOpenAt((at) => (at === path ? at : undefined)), [path]);
-  if (!target) return <span />;
   return (
     <>
       <Button
@@ -72,7 +72,9 @@ function AddButton() {
         className="bottom-add"
         aria-label={shellText.add}
         aria-haspopup="menu"
+        data-unavailable={!target || undefined}
         onClick={() => {
+          if (!target) return void toast(shellText.openFolderToAdd);
           setOpenAt(target);
           if (!place) navigate(target);
         }}

@@ -6,6 +6,7 @@ export const shellText = {
   takePhoto: 'Foto aufnehmen',
   newNote: 'Neue Notiz',
   home: 'Start',
+  openFolderToAdd: 'Öffnen Sie einen Ordner, den Sie bearbeiten dürfen, um Dateien hinzuzufügen.',
   myFiles: 'Meine Dateien',
   shares: 'Teamordner',
   sharedWithMe: 'Mit mir geteilt',

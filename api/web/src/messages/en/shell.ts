@@ -5,6 +5,7 @@ export const shellText = {
   takePhoto: 'Take a photo',
   newNote: 'New note',
   home: 'Home',
+  openFolderToAdd: 'Open a folder that you can edit to add files.',
   myFiles: 'My files',
   shares: 'Team folders',
   sharedWithMe: 'Shared with me',

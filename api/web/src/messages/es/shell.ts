@@ -6,6 +6,7 @@ export const shellText = {
   takePhoto: 'Hacer una foto',
   newNote: 'Nueva nota',
   home: 'Inicio',
+  openFolderToAdd: 'Abre una carpeta que puedas editar para añadir archivos.',
   myFiles: 'Mis archivos',
   shares: 'Carpetas de equipo',
   sharedWithMe: 'Compartido conmigo',

@@ -6,6 +6,7 @@ export const shellText = {
   takePhoto: 'Prendre une photo',
   newNote: 'Nouvelle note',
   home: 'Accueil',
+  openFolderToAdd: 'Pour ajouter des fichiers, ouvrez un dossier que vous pouvez modifier.',
   myFiles: 'Mes fichiers',
   shares: 'Dossiers d’équipe',
   sharedWithMe: 'Partagés avec moi',

@@ -6,6 +6,7 @@ export const shellText = {
   takePhoto: 'Foto maken',
   newNote: 'Nieuwe notitie',
   home: 'Start',
+  openFolderToAdd: 'Open een map die je kunt bewerken om bestanden toe te voegen.',
   myFiles: 'Mijn bestanden',
   shares: 'Teammappen',
   sharedWithMe: 'Gedeeld met mij',
