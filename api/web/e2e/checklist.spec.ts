@@ -1,7 +1,11 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+
 import type { Page } from '@playwright/test';
 
 import { button, choose, expectNames, goTo } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
+import { dialog, submit } from './support/forms';
 import type { Schemas } from './support/user';
 
 const PROFILE = 'Enter your name and address';
@@ -68,4 +72,22 @@ test('programs and guests are no colleagues, and a step can reopen', async ({
   await page.context().clearCookies();
   await colleague.signIn(page);
   await expect(page.getByText('1 of 4 done')).toBeVisible();
+});
+
+test('the first administrator starts with their name and address', async ({ page, startNode }) => {
+  const node = await startNode();
+  const printed = await readFile(join(node.dataDir, 'first-sign-in'), 'utf8');
+  const [email = '', password = ''] = printed.split('\n');
+  await page.goto(node.url);
+  await page.locator('input[name=email]').fill(email);
+  await page.locator('input[name=password]').fill(password);
+  await button(page, 'Sign in').click();
+  await expect(titles(page, 'open').first()).toHaveText(PROFILE);
+  await button(page, 'Enter your details').click();
+  await checkScreen(page, 'checklist-profile');
+  const fields = { Name: 'Maria', 'E-mail address': 'maria@example.org' };
+  await submit(dialog(page, PROFILE), 'Save', fields);
+  await expect(titles(page, 'done')).toHaveText([PROFILE]);
+  await button(page, 'Account menu').click();
+  await expect(page.getByRole('menu')).toContainText('Maria');
 });

@@ -11,7 +11,7 @@ test('a new console has 12 entries, and gains the pages that are used', async ({
   const navigation = consoleNavigation(page);
   const entries = navigation.locator('a, button');
   const probes: string[] = [];
-  page.on('request', (request) => /limit=1$/.test(request.url()) && probes.push(request.url()));
+  page.on('request', (request) => /\?limit=1$/.test(request.url()) && probes.push(request.url()));
   const lastProbe = page.waitForResponse(/admin\/partners\?/);
   await admin.signIn(page, '/admin/users');
   await lastProbe;
