@@ -117,9 +117,7 @@ test('every preview offers sharing, details and versions', async ({ page, user, 
     await page.goto(path);
     await page.getByRole('link', { name: 'plan.txt' }).click();
     await button(preview, 'Share').click();
-    await expect(
-      dialog(page, 'Share “plan.txt”').getByRole('region', { name: 'Links' }),
-    ).toBeVisible();
+    await expect(button(dialog(page, 'Share “plan.txt”'), 'Copy link')).toBeVisible();
     await button(dialog(page, 'Share “plan.txt”'), 'Close').click();
     await button(preview, 'Versions').click();
     await expect(preview.getByText('Version 1', { exact: true })).toBeVisible();
