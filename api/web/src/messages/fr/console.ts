@@ -1,7 +1,7 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export default import.meta.glob<object>(
   [
-    './{account,admin,connect,credentials,devices,guests,secondFactor}.ts',
+    './{account,admin,compliance,connect,credentials,devices,guests,secondFactor}.ts',
     './{accountLinks,auditEvents,backupRestore,backups,brand,cluster,connectors}.ts',
     './{cors,directory,encryption,lostFiles,offboarding,overview,providers}.ts',
     './{singleSignOn,tenants,unreadable}.ts',
