@@ -89,6 +89,10 @@ test('links follow the policy, and are shown without a clipboard', async ({
     await button(result, 'Done').click();
   }
   await submit(dialog(page, 'Share “Inbox”'), 'Close');
+  // On a phone, an item that was selected only for its menu has no toolbar.
+  await page.setViewportSize({ width: 1280, height: 800 });
+  await page.reload();
+  await page.getByRole('checkbox', { name: 'Select Inbox' }).check();
   for (const width of [360, 901, 1101, 1201, 1401]) {
     await page.setViewportSize({ width, height: 800 });
     const last = page.locator('.toolbar[data-selecting]').getByRole('button').last();
