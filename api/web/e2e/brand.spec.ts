@@ -76,7 +76,7 @@ test(
       const file = info.outputPath('logo.png');
       for (const [content, message] of [
         [SVG, 'SVG file'],
-        [HUGE, 'larger than 2 MB'],
+        [HUGE, 'larger than 2 MiB'],
         ['', 'must be a PNG'],
         [png.subarray(0, 100), 'damaged'],
       ] as const) {

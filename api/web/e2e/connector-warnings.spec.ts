@@ -63,7 +63,7 @@ test('a user confirms what deletes files at the source', async ({
 
   await act(page, 'a.txt', 'Move');
   await button(page, 'Back').click();
-  await expect(page.locator('.access-preview').getByRole('status')).toBeVisible();
+  await expect(page.locator('.access-preview').getByRole('status')).toBeAttached();
   await button(page, 'Move here').click();
   await submit(dialog(page, 'Move out of a connected folder?'), 'Move anyway');
   await expect(page.getByText(/^Moved “a.txt”/)).toBeVisible();

@@ -166,7 +166,7 @@ test('a dropped folder arrives although a node of three is killed', async ({
       );
     }
     await writeTree(info.outputPath(), files);
-    await admin.signIn(page, '/', origin);
+    await admin.signIn(page, '/files', origin);
     const started = page.waitForResponse('**/files/batch?*', { timeout: WAIT_MS });
     await drop(page, [info.outputPath('tree')]);
     await started;
