@@ -32,6 +32,11 @@ export async function choose(page: Page, name: string): Promise<void> {
     if (!(await entry.isVisible()) && (await closedMore.isVisible())) await openMore(page);
     expect(await entry.isVisible(), `the menu has "${name}"`).toBe(true);
   }).toPass({ intervals: [50, 100, 250], timeout: 40_000 });
+  // While the pointer rests on an open "More", the entries beside it ignore clicks.
+  await expect(async () => {
+    await entry.hover({ force: true });
+    await entry.click({ trial: true, timeout: 2000 });
+  }).toPass({ timeout: 40_000 });
   await entry.click();
 }
 
