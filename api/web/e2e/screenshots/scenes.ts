@@ -67,6 +67,19 @@ test('web-app', async ({ page, createUser }) => {
   await save(page);
 });
 
+test.describe(() => {
+  test.use({ viewport: { width: 390, height: 700 }, hasTouch: true, isMobile: true });
+
+  test('phone', async ({ page, createUser }) => {
+    const maria = await createUser({ name: 'Maria Berg' });
+    const { id } = await maria.createShare('Product launch');
+    await maria.putFiles(FILES, id);
+    await maria.signIn(page, `/files/${id}`);
+    await page.locator('.item img').first().waitFor();
+    await save(page);
+  });
+});
+
 test('desktop-app', async ({ page, context, user }) => {
   await user.putFiles({ 'Notes.txt': 'Notes' });
   await user.putFiles(FILES, (await user.createShare('Marketing')).id);
