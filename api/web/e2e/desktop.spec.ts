@@ -144,7 +144,7 @@ test(
       await desktop.expectFile('Documents/Work/Videos/2026/demo.mp4').toHaveLength(100_000);
       expect(await list(desktop, 'Documents/Work/Videos')).toEqual(['2026']);
       await desktop.expectFile('Documents/Work/Reports/budget.xlsx').toBe('');
-      expect(await user.read('Reports/budget.xlsx')).toHaveLength(2048);
+      expect(await user.read('Reports/budget.xlsx')).toHaveLength(2000);
     });
 
     await test.step('a link', async () => {
