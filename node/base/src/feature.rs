@@ -252,3 +252,5 @@ pub const DIRECTORY_EFFECTS: u32 = 6;
 pub const MIRRORED_MOVES: u32 = 6;
 /// What a connector keeps back is listed, reported to its author, and can be released.
 pub const KEPT_BACK_ITEMS: u32 = 6;
+/// A tenant can turn the web app's offline files off, and set their expiry.
+pub const OFFLINE_POLICY: u32 = 6;
