@@ -6,6 +6,7 @@ import { gzip } from 'node:zlib';
 import react from '@vitejs/plugin-react';
 import { build, defineConfig, type Plugin } from 'vite';
 
+import { serviceWorker } from './src/installed/plugin';
 import { omitDesktopMessages, translateMessages } from './src/messages/plugin';
 
 /** Writes a gzip file beside each text asset, for the server to send as it is. */
@@ -94,6 +95,7 @@ export default defineConfig({
     pdfStyles(),
     precompress(),
     desktopPage(),
+    serviceWorker(),
   ],
   // The server puts the path of its public URL in place of this in the pages.
   base: './',

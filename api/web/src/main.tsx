@@ -8,9 +8,11 @@ import { createRoot } from 'react-dom/client';
 
 import { queryClient } from './api/queries';
 import { watchHistory } from './components/sheets';
+import { watchInstallation } from './installed/install';
 import { App } from './shell/App';
 
 watchHistory();
+watchInstallation();
 createRoot(document.getElementById('root') ?? document.body).render(
   <StrictMode>
     <QueryClientProvider client={queryClient}>
