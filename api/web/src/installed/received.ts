@@ -1,5 +1,5 @@
-// What other apps shared, from the worker's staging until the user confirms or cancels. Any web page
-// can post to the share target, so nothing here is trusted and nothing here uploads.
+// What other apps shared, from the worker's staging until the user confirms or cancels. Any web
+// page can post to the share target, so nothing here is trusted and nothing here uploads.
 import { toHex } from '../hex';
 
 export const FILES_MAX = 100;

@@ -69,7 +69,7 @@ async function storeShell(): Promise<void> {
   await cache.put(PAGE, page);
 }
 
-/** If this fails, the previous worker stays with its complete shell, and the browser tries again. */
+/** If this fails, the previous worker stays with its complete shell until the next attempt. */
 async function install(): Promise<void> {
   for (const name of await otherShells()) if (await storedPage(name)) await storeShell();
   await self.skipWaiting();

@@ -19,8 +19,12 @@ export async function activateConsoleMessages(): Promise<void> {
     Object.assign(translation, await loadTranslation(locale, 'console').catch(() => ({})));
 }
 
-/** Translates one export of the English catalogue in place. */
-export function translate(name: string, english: object): void {
-  const messages = locale === PSEUDO ? pseudo(english) : overlay(english, translation?.[name]);
+/**
+ * Translates one export of the English catalogue in place. `own` has the translations that came
+ * with it, by language.
+ */
+export function translate(name: string, english: object, own: Messages): void {
+  const translated = translation && (own[locale] ?? translation[name]);
+  const messages = locale === PSEUDO ? pseudo(english) : overlay(english, translated);
   Object.assign(english, messages);
 }

@@ -1,5 +1,16 @@
 import type { Plugin } from 'vite';
 
+import { LANGUAGES } from './languages';
+
+const TRANSLATED = Object.keys(LANGUAGES).filter((tag) => tag !== 'en');
+
+/**
+ * The files that the first screen does not use. Their translations are not in the language's chunk.
+ * All four load with the English text, so that no screen has to wait for a second file.
+ */
+const WITH_SCREEN = `access apiDocs carried comments conflicts consoleLists installed language links
+  notices people preview retained search sharing viewers`.split(/\s+/);
+
 /**
  * Makes each English module translate its exports. A central list would put all English text into
  * the first load; this way each part loads with its screen.
@@ -8,6 +19,7 @@ export function translateMessages(): Plugin {
   return {
     name: 'translate-messages',
     apply: 'build',
+    enforce: 'pre',
     // Names a translation's chunk after its language.
     outputOptions: (options) => ({
       ...options,
@@ -31,10 +43,19 @@ export function translateMessages(): Plugin {
       ];
     },
     transform(code, id) {
+      if (/\/src\/messages\/(?!en\/)\w+\/index\.ts$/.test(id))
+        return code.replace("'./*.ts',", `$& '!./{${WITH_SCREEN.join()}}.ts',`);
       if (!id.includes('/src/messages/en/')) return null;
       const names = [...code.matchAll(/^export const (\w+)/gm)].map(([, name]) => name);
-      const calls = names.map((name) => `translate('${name}', ${name});`);
-      return [code, "import { translate } from '../active';", ...calls].join('\n');
+      const tags = WITH_SCREEN.some((name) => id.endsWith(`/${name}.ts`)) ? TRANSLATED : [];
+      const imports = tags.map(
+        (tag) => `import * as ${tag} from '${id.replace(/\/en\/(?=\w+\.ts$)/, `/${tag}/`)}';`,
+      );
+      const calls = names.map((name) => {
+        const own = tags.map((tag) => `${tag}: ${tag}.${name}`);
+        return `translate('${name}', ${name}, { ${own.join()} });`;
+      });
+      return [code, "import { translate } from '../active';", ...imports, ...calls].join('\n');
     },
   };
 }
