@@ -159,12 +159,14 @@ test(
 
     await test.step('a limit, under which a download outlasts the test', async () => {
       await goTo(page, 'Settings');
-      await page.getByLabel('Download limit').fill('10');
+      await page.getByLabel('Download limit (kB/s)').fill('10.24');
       await page.getByLabel('No proxy').check();
       await button(page, 'Save').click();
       await expect
         .poll(async () => (await desktop.api<Snapshot>('GET', '/state')).settings)
         .toMatchObject({ download_bytes_per_second: 10_240, proxy: { mode: 'none' } });
+      await page.reload();
+      await expect(page.getByLabel('Download limit')).toHaveValue('10.24');
       await user.putFiles({ 'film.mp4': seededBytes('film', 4e6) });
       await checkScreen(page, 'desktop-settings');
       await goTo(page, 'Folders');

@@ -159,14 +159,48 @@ test('a contributor sees who reads a folder, and what a deletion does', async ({
   await page.goto('/files');
   await act(page, 'draft.txt', 'Move');
   for (const step of ['Back', 'Sales', 'Acme']) await button(question, step).click();
-  await expect(question).toContainText(readers);
+  await expect(question).toContainText(
+    'The guests of “Acme” will be able to open “draft.txt”. Anyone with the link can open this.',
+  );
   await expect(question).toContainText('Its members will also see earlier versions.');
   await checkScreen(page, 'outsiders-move');
 
   await user.fetch('DELETE', `/files/${(await user.item('/costs.txt', share.id)).id}`);
   await page.goto(`/trash?share=${share.id}`);
   await act(page, 'costs.txt', 'Delete permanently');
-  await expect(question).toContainText('The team folder’s owner and admins normally can');
+  await expect(question).toContainText('The team folder’s owner and managers normally can');
+});
+
+test('a warning names the guests whom a contributor may know', async ({
+  page,
+  user,
+  createUser,
+}) => {
+  const owner = await createUser({ name: 'Olga Owner' });
+  const { share, folder } = await createTeam(owner, user);
+  await grant(owner, `share/${share.id}`, 'gus@example.net');
+  await grant(owner, `folder/${folder.id}`, 'hidden@example.net');
+  await user.putFiles({ 'Notes.md': 'mine' });
+  const warning = (subject: string) =>
+    new RegExp(
+      `gus\\S* \\(guest\\) and any other guests of “Acme” will be able to open “${subject}`,
+    );
+  const question = page.getByRole('dialog');
+  await user.signIn(page);
+  await act(page, 'Notes.md', 'Move');
+  for (const step of ['Back', 'Sales', 'Acme']) await button(question, step).click();
+  await expect(question).toContainText(warning('Notes.md'));
+  await expect(question).toContainText(/Olga Owner.* and anyone else with access to “Acme” will/);
+  await expect(question).not.toContainText('hidden');
+  await checkScreen(page, 'outsiders-named');
+
+  await page.goto(`/files/${share.id}`);
+  const { x = 0, y = 0 } = (await item(page, 'Acme').boundingBox()) ?? {};
+  const session = await page.context().newCDPSession(page);
+  const data = { items: [], files: [test.info().file], dragOperationsMask: 1 };
+  for (const type of ['dragEnter', 'dragOver', 'drop'] as const)
+    await session.send('Input.dispatchDragEvent', { type, x: x + 200, y: y + 20, data });
+  await expect(question).toContainText(warning('outsiders.spec.ts'));
 });
 
 test('a person has one row, with the effective role and the history', async ({

@@ -169,6 +169,32 @@ test('two files whose names differ in case do not replace the same file', async 
   expect(String(await user.read('/Index (2).html'))).toBe('upper case');
 });
 
+test('a clash of letter case names the existing item', async ({
+  page,
+  user,
+  consoleErrors,
+}, info) => {
+  consoleErrors.allow(/status of 409/);
+  const clash = '“Notes.md” already exists here, and capitals do not make a name different.';
+  await user.putFiles({ 'Notes.md': 'old' });
+  await user.signIn(page);
+  const question = page.getByRole('dialog');
+  await button(page, 'New folder').click();
+  for (const [name, message] of [
+    ['notes.md', clash],
+    ['Notes.md', 'This name already exists here.'],
+  ] as const) {
+    await question.getByLabel('Name').fill(name);
+    await button(question, 'Create').click();
+    await expect(question.getByRole('alert')).toContainText(message);
+  }
+  await button(question, 'Cancel').click();
+  await writeTree(info.outputPath(), { 'NOTES.md': 'new text' });
+  await drop(page, [info.outputPath('NOTES.md')]);
+  await expect(question).toContainText(clash);
+  await checkScreen(page, 'upload-case-clash');
+});
+
 test('signing out hides every tab, and unfinished work waits for its user', async ({
   page,
   context,

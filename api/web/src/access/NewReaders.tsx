@@ -5,7 +5,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useName } from '../api/names';
 import { accessText as text, filesText, outsideText } from '../messages';
 import { listNames } from './outcomes';
-import { readersQuery } from './readers';
+import { type Readers, readersQuery } from './readers';
 
 const NAMES_MAX = 10;
 
@@ -17,26 +17,37 @@ interface Props {
   outsider?: string;
 }
 
-export function NewReaders({ id, subject, outsider }: Props) {
+/** Returns those who can open the folder `place`, and a count for the verb's plural. */
+function describe(place: string, known?: Readers, outsider?: string): [who: string, count: number] {
+  if (outsider === outsideText.openLink) return [text.anyoneWithLink(place), 1];
+  if (outsider && outsider !== outsideText.guests) return [text.restrictedLinkTo(place), 1];
+  const readers = known?.named.filter((one) => !outsider || one.hasGuests) ?? [];
+  // The server does not name the guests in a group.
+  const shown = readers.filter((one) => !outsider || one.isUser);
+  if (shown.length === 0) return outsider ? [text.guestsOf(place), 2] : [text.readersOf(place), 1];
+  const names = shown.map(({ name, isUser, hasGuests }) =>
+    isUser && hasGuests ? text.guestNamed(name) : name,
+  );
+  if (known?.isComplete && shown.length === readers.length)
+    return [listNames(names, NAMES_MAX), names.length];
+  const others = outsider ? text.otherGuestsOf(place) : text.otherReadersOf(place);
+  return [listNames([...names.slice(0, NAMES_MAX), others]), 2];
+}
+
+/** Returns the warning, once its names are loaded, and whether the user knows of all readers. */
+export function useNewReaders({ id, subject, outsider }: Props) {
   const isLink = !!outsider && outsider !== outsideText.guests;
   const { data, isLoading } = useQuery({ ...readersQuery(id), enabled: !isLink });
-  const found = useName(id);
-  if (isLoading || found === undefined) return <p className="small muted">{text.checking}</p>;
-  const place = found ?? filesText.folder;
-  const readers = data?.filter((one) => !outsider || one.hasGuests) ?? [];
-  const describe = (): [who: string, count: number] => {
-    if (outsider === outsideText.openLink) return [text.anyoneWithLink(place), 1];
-    if (isLink) return [text.restrictedLinkTo(place), 1];
-    // The server names guests only to managers, and not those in a group.
-    if (outsider && (readers.length === 0 || readers.some((one) => !one.isUser)))
-      return [text.guestsOf(place), 2];
-    if (readers.length === 0) return [text.readersOf(place), 1];
-    const names = readers.map(({ name, isUser, hasGuests }) =>
-      isUser && hasGuests ? text.guestNamed(name) : name,
-    );
-    return [listNames(names, NAMES_MAX), names.length];
-  };
-  return <Warning>{text.will(...describe(), text.verbs.open, subject)}</Warning>;
+  const place = useName(id);
+  if (isLoading || place === undefined) return undefined;
+  const who = describe(place ?? filesText.folder, data, outsider);
+  return { sentence: text.will(...who, text.verbs.open, subject), isComplete: !!data?.isComplete };
+}
+
+export function NewReaders(props: Props) {
+  const warning = useNewReaders(props);
+  if (!warning) return <p className="small muted">{text.checking}</p>;
+  return <Warning>{warning.sentence}</Warning>;
 }
 
 export function Warning({ children }: { children: string }) {

@@ -38,7 +38,7 @@ export async function copyMayGainReaders(items: Item[], place: Place): Promise<b
   const readers = await queryClient
     .fetchQuery(readersQuery(resourceOf(place).id))
     .catch(() => null);
-  if (readers?.length === 0) return false;
+  if (readers?.isComplete && readers.named.length === 0) return false;
   if (items.length > CHECKED_MAX || items.some((item) => item.type === 'folder')) return true;
   const checks = items.map((file) => keepsReaders(file, place).catch(() => false));
   return (await Promise.all(checks)).includes(false);

@@ -46,6 +46,13 @@ test('the reason decides, whatever the message says', () => {
   expect(describeError({ code, reason: 'future' }, released)).toBe(released);
 });
 
+test('a size limit is in decimal units', () => {
+  const error = { reason: 'file_too_large', params: { limit_bytes: 2 ** 30 } };
+  expect(describeError({ code: 'PAYLOAD_TOO_LARGE', ...error }, 'More than 1.0 GiB.')).toBe(
+    'The file exceeds the limit of 1.1 GB.',
+  );
+});
+
 test('a refusal does not speak of ACL entries', () => {
   const detail = 'You do not have permission to do this. An ACL entry can deny access.';
   for (const reason of ['access_denied', undefined]) {

@@ -42,6 +42,8 @@ export function describeError(
   // The errors of a batch's items have no code of their own for a lock.
   if (reason === 'file_locked') return errors.locked;
   if (reason === 'access_denied') return errorsText.codes.PERMISSION_DENIED;
+  if (reason === 'file_too_large' && typeof params?.limit_bytes === 'number')
+    return errorsText.fileTooLarge(formatBytes(params.limit_bytes));
   if (reason === 'delete_at_source') return errorsText.deleteAtSource;
   if (reason === 'source_inactive') return errorsText.sourceInactive;
   return (

@@ -14,8 +14,9 @@ import { change } from './process';
 import { StatusCard } from './StatusCard';
 
 const text = desktopText.settings;
-const KIB = 1024;
-const LIMIT_KIB = { min: 10, max: 100_000_000 };
+const KB = 1000;
+/** A stored limit need not be a multiple of 1,000 bytes, and saving the form must keep it. */
+const LIMIT_KB = { min: 10, max: 1_000_000_000, step: 'any' };
 
 function Network({ state }: { state: Snapshot }) {
   const { settings } = state;
@@ -24,12 +25,12 @@ function Network({ state }: { state: Snapshot }) {
       label={text[name]}
       name={name}
       placeholder={formsText.noLimit}
-      defaultValue={bytes && Math.round(bytes / KIB)}
-      {...LIMIT_KIB}
+      defaultValue={bytes && bytes / KB}
+      {...LIMIT_KB}
     />
   );
   const save = (form: FormData) => {
-    const limit = (name: string) => (formNumber(form, name) ?? 0) * KIB || null;
+    const limit = (name: string) => Math.round((formNumber(form, name) ?? 0) * KB) || null;
     return saveSettings(state, {
       upload_bytes_per_second: limit('upload'),
       download_bytes_per_second: limit('download'),

@@ -293,6 +293,7 @@ function Folder({ place }: { place: Place }) {
       />
       {dialog === 'folder' && (
         <NameDialog
+          place={place}
           title={filesText.newFolder}
           submitLabel={commonText.create}
           onClose={onClose}

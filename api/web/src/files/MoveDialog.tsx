@@ -100,7 +100,11 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
       </FolderBrowser>
       {here && canCreate && (
         <div className="choices picker-notices">
-          <DestinationNotice place={here} moved={mode === 'move' ? items : undefined} />
+          <DestinationNotice
+            place={here}
+            subject={subject}
+            moved={mode === 'move' ? items : undefined}
+          />
         </div>
       )}
       {mode === 'move' && here && canCreate && (
@@ -108,6 +112,7 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
       )}
       {isNaming && (
         <NameDialog
+          place={place}
           title={filesText.newFolder}
           submitLabel={commonText.create}
           onClose={() => setNaming(false)}

@@ -206,7 +206,9 @@ async function moveIfConfirmed(...request: Parameters<typeof confirmMove>): Prom
   // Of several items with one name, the preview covers only the first.
   const names = new Set(items.map(({ name }) => name.normalize().toLowerCase()));
   const concurrency = names.size < items.length ? 1 : CONCURRENT_REQUESTS;
-  return applyToEach(items, (item) => moveItem(item, place), [[...LISTS, 'folder']], concurrency);
+  const move = (item: Item) =>
+    moveItem(item, place).catch((error) => rethrowClash(error, place, item.name));
+  return applyToEach(items, move, [[...LISTS, 'folder']], concurrency);
 }
 
 /** Returns items from `place` to the folders that they were listed in. */
@@ -274,6 +276,13 @@ export async function copyItems(
     placeName,
   );
   offerUndo(message, () => trashItems(copies));
+}
+
+/** Throws a request's error again, or a better one if a name with other capitals caused it. */
+export async function rethrowClash(error: unknown, place: Place, name: string): Promise<never> {
+  if (!(error instanceof ApiError && error.code === 'NAME_CONFLICT')) throw error;
+  const clash = import('./caseClash').then((module) => module.explainCaseClash(place, name));
+  throw (await clash.catch(() => undefined)) ?? error;
 }
 
 /** Throws if the name is refused, so that the dialog can show why. */

@@ -245,6 +245,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
     <Suspense>
       {dialog?.kind === 'rename' && (
         <NameDialog
+          place={parentOf(dialog.item)}
           title={filesText.rename}
           submitLabel={filesText.rename}
           item={dialog.item}

@@ -4,7 +4,7 @@ import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { isFile, splitPath } from '../files/items';
 import { formatBytes, formatDateTime } from '../format';
-import { uploadText as text } from '../messages';
+import { errorsText, uploadText as text } from '../messages';
 import { LastAuthor } from '../sharing/Visitor';
 import type { Choice, Clash } from './plan';
 import type { Question } from './uploads';
@@ -14,9 +14,11 @@ const ROWS_MAX = 100;
 
 function Versions({ entry, item }: Clash) {
   const chosenAt = formatDateTime(new Date(entry.lastModified).toISOString());
+  const isSpelledAlike = item.name.normalize() === splitPath(entry.path)[1].normalize();
   return (
     <span className="grow">
       <span>{entry.path}</span>
+      {!isSpelledAlike && <span className="small">{errorsText.caseClash(item.name)}</span>}
       <span className="small muted">{text.chosen(chosenAt, formatBytes(entry.size))}</span>
       <span className="small muted">
         {isFile(item)

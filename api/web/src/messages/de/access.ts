@@ -31,8 +31,8 @@ export const accessText = {
   reasons: {
     public: 'Der Teamordner ist öffentlich',
     item_owner: 'Eigentümer des Elements',
-    share_manager: 'Eigentümer oder Admin des Teamordners',
-    share_setting: 'Im Teamordner dürfen Mitwirkende teilen',
+    share_manager: 'Eigentümer oder Verwalter des Teamordners',
+    share_setting: 'Im Teamordner darf teilen, wer bearbeiten kann',
     administrator: 'Administratorrolle (protokolliert)',
   },
 
@@ -68,6 +68,8 @@ export const accessText = {
   more: (count: number) => `${count} weitere`,
   guestNamed: (name: string) => `${name} (Gast)`,
   guestsOf: (name: string) => `Die Gäste von „${name}“`,
+  otherGuestsOf: (name: string) => `alle weiteren Gäste von „${name}“`,
+  otherReadersOf: (name: string) => `alle weiteren mit Zugriff auf „${name}“`,
   readersOf: (name: string) => `Jeder mit Zugriff auf „${name}“`,
   anyoneWithLink: (name: string) => `Jeder mit dem Link zu „${name}“`,
   restrictedLinkTo: (name: string) =>

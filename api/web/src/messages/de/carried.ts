@@ -12,7 +12,7 @@ export const carriedText = {
   since: 'Seit',
   hasOtherEntries: 'Eventuell weitere Einträge',
   cannotRelease:
-    'Wenn Sie ein Element nicht auswählen können, bitten Sie einen Admin des Teamordners, die Einschränkung aufzuheben.',
+    'Wenn Sie ein Element nicht auswählen können, bitten Sie einen Verwalter des Teamordners, die Einschränkung aufzuheben.',
   selectGuesses: 'Alle Vermutungen auswählen',
   noGuesses: 'Es gibt keine Vermutungen, die Sie gemeinsam aufheben können.',
   release: 'Aufheben…',

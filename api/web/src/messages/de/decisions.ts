@@ -71,7 +71,7 @@ export const decisionsText = {
     },
     advice: {
       not_allowed:
-        'Bitten Sie einen Admin des Teamordners um die Berechtigung für diese Änderungen.',
+        'Bitten Sie einen Verwalter des Teamordners um die Berechtigung für diese Änderungen.',
       quota: 'Leeren Sie den Papierkorb in der Web-App oder bitten Sie um ein größeres Kontingent.',
       refused: 'Ihre Änderungen bleiben auf diesem Computer erhalten.',
       failed: 'Prüfen Sie die Berechtigungen dieser Elemente auf diesem Computer.',

@@ -271,8 +271,8 @@ export const desktopText = {
     network: 'Netzwerk',
     networkHint:
       'Die Limits gelten für alle Ordner zusammen. Für volle Geschwindigkeit leer lassen.',
-    upload: 'Upload-Limit (KiB/s)',
-    download: 'Download-Limit (KiB/s)',
+    upload: 'Upload-Limit (kB/s)',
+    download: 'Download-Limit (kB/s)',
     proxy: 'Proxy',
     proxyModes: {
       system: 'Proxy-Einstellungen des Computers verwenden',

@@ -10,6 +10,9 @@ export const errorsText = {
   invalidEmail: 'Diese E-Mail-Adresse ist ungültig.',
   wrongPassword: 'Das Passwort ist falsch.',
   wrongCode: 'Der Code ist falsch oder wurde schon verwendet.',
+  fileTooLarge: (limit: string) => `Die Datei ist größer als die erlaubten ${limit}.`,
+  caseClash: (name: string) =>
+    `„${name}“ existiert hier bereits. Groß- und Kleinschreibung unterscheidet Namen nicht.`,
   deleteAtSource:
     'Die Berechtigungen vom Dateiserver erlauben Ihnen nicht, dies hier zu löschen oder zu ' +
     'verschieben. Tun Sie es auf dem Dateiserver, oder fragen Sie dessen Administrator.',

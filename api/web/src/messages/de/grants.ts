@@ -9,7 +9,7 @@ export const grantsText = {
   contentWarning: (rule: string) => `Diese Datei entspricht der Inhaltsregel „${rule}“.`,
   guest: 'Gast',
   sharedBy: (name: string, date: string) => `Geteilt von ${name} am ${date}`,
-  contributorsShare: 'Mitwirkende können teilen und Links erstellen',
+  contributorsShare: 'Wer bearbeiten kann, darf teilen und Links erstellen',
   contributorsShareHint:
     'Bis zum eigenen Zugriff. Ausschalten stoppt ihre Links; Personen behalten Zugriff.',
   inside: 'Darin geteilt',
@@ -28,7 +28,7 @@ export const grantsText = {
   askForAccess: 'Zugriff anfordern',
   askToEdit: 'Bearbeitung anfordern',
   wantedAccess: 'Zugriff',
-  requestHint: 'Optional. Eigentümer und Admins sehen sie mit Ihrem Namen.',
+  requestHint: 'Optional. Eigentümer und Verwalter sehen sie mit Ihrem Namen.',
   sendRequest: 'Anfrage senden',
   requestSent: 'Anfrage gesendet. Bei einer Antwort werden Sie benachrichtigt.',
   marks: {

@@ -30,7 +30,7 @@ export const noticesText = {
     more_readers:
       'Dort könnten mehr Benutzer das Element lesen als zuvor. Bitten Sie einen Administrator, es zur Veröffentlichung zuzulassen.',
     restricted:
-      'Das Element oder sein Ordner hat eigene Berechtigungen. Entfernen Sie diese und schalten Sie die Vererbung ein.',
+      'Das Element oder sein Ordner hat eigene Berechtigungen. Entfernen Sie diese und jede Einschränkung.',
     conflict_copy:
       'Es ist eine Konfliktkopie, deren Original dort nicht im selben Ordner liegt. Geben Sie ihr einen neuen Namen.',
     folder:

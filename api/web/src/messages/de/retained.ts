@@ -8,7 +8,7 @@ export const retainedText = {
   hint: 'Sie können auch wiederherstellen, was andere endgültig gelöscht oder verschoben haben.',
   purgeWarning: (subject: string) => `Damit löschen Sie ${subject} mit allen Versionen.`,
   adminsCanRestore:
-    'Sie können das nicht rückgängig machen. Eigentümer und Admins des Teamordners können es ' +
+    'Sie können das nicht rückgängig machen. Eigentümer und Verwalter des Teamordners können es ' +
     'in der Regel, solange der Papierkorb aufbewahrt wird.',
   emptyWarning:
     'Das umfasst die aufbewahrten Kopien dessen, was andere gelöscht oder verschoben haben.',

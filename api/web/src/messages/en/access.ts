@@ -29,8 +29,8 @@ export const accessText = {
   reasons: {
     public: 'The team folder is public',
     item_owner: 'Owner of the item',
-    share_manager: 'Owner or admin of the team folder',
-    share_setting: 'The team folder lets contributors share',
+    share_manager: 'Owner or manager of the team folder',
+    share_setting: 'The team folder lets members who can edit share',
     administrator: 'Administrator role (audited)',
   },
 
@@ -66,6 +66,8 @@ export const accessText = {
   more: (count: number) => `${count} more`,
   guestNamed: (name: string) => `${name} (guest)`,
   guestsOf: (name: string) => `The guests of “${name}”`,
+  otherGuestsOf: (name: string) => `any other guests of “${name}”`,
+  otherReadersOf: (name: string) => `anyone else with access to “${name}”`,
   readersOf: (name: string) => `Everyone with access to “${name}”`,
   anyoneWithLink: (name: string) => `Anyone with the link to “${name}”`,
   restrictedLinkTo: (name: string) => `Anyone admitted by the protected link to “${name}”`,

@@ -10,7 +10,7 @@ export const carriedText = {
   from: 'From',
   since: 'Since',
   hasOtherEntries: 'May have other entries',
-  cannotRelease: 'To release an item that you cannot select, ask an admin of the team folder.',
+  cannotRelease: 'To release an item that you cannot select, ask a manager of the team folder.',
   selectGuesses: 'Select all guesses',
   noGuesses: 'There are no guesses that you can release together.',
   release: 'Release…',

@@ -68,7 +68,7 @@ export const decisionsText = {
       link: 'Symbolic links and special files',
     },
     advice: {
-      not_allowed: 'Ask an admin of the team folder for permission to make these changes.',
+      not_allowed: 'Ask a manager of the team folder for permission to make these changes.',
       quota: 'Empty the trash in the web app, or ask for a larger quota.',
       refused: 'Your changes are kept on this computer.',
       failed: 'Check the permissions of these items on this computer.',

@@ -255,8 +255,8 @@ export const desktopText = {
     signOutHint: 'Syncing stops until you sign in again. Your files stay on this computer.',
     network: 'Network',
     networkHint: 'Limits apply to all folders together. Leave them empty for full speed.',
-    upload: 'Upload limit (KiB/s)',
-    download: 'Download limit (KiB/s)',
+    upload: 'Upload limit (kB/s)',
+    download: 'Download limit (kB/s)',
     proxy: 'Proxy',
     proxyModes: {
       system: 'Use this computer’s proxy settings',

@@ -9,6 +9,9 @@ export const errorsText = {
   invalidEmail: 'This is not a valid e-mail address.',
   wrongPassword: 'The password is wrong.',
   wrongCode: 'The code is wrong or was already used.',
+  fileTooLarge: (limit: string) => `The file exceeds the limit of ${limit}.`,
+  caseClash: (name: string) =>
+    `“${name}” already exists here, and capitals do not make a name different.`,
   deleteAtSource:
     'The permissions from the file server do not let you delete or move this here. Do it on ' +
     'the file server, or ask its administrator.',

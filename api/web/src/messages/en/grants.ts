@@ -8,7 +8,7 @@ export const grantsText = {
   contentWarning: (rule: string) => `This file matches the content rule “${rule}”.`,
   guest: 'Guest',
   sharedBy: (name: string, date: string) => `Shared by ${name} on ${date}`,
-  contributorsShare: 'Contributors can share and create links',
+  contributorsShare: 'Members who can edit may share and create links',
   contributorsShareHint:
     'Up to their own access. Turning this off stops their links; people keep access.',
   inside: 'Shared inside',
@@ -27,7 +27,7 @@ export const grantsText = {
   askForAccess: 'Ask for access',
   askToEdit: 'Ask to edit',
   wantedAccess: 'Access',
-  requestHint: 'Optional. The item’s owner and admins see it with your name.',
+  requestHint: 'Optional. The item’s owner and managers see it with your name.',
   sendRequest: 'Send request',
   requestSent: 'Request sent. You get a notice if someone answers it.',
   marks: {

@@ -26,7 +26,7 @@ export const noticesText = {
   keptBackReasons: {
     private: 'It may have been private there. Ask an administrator to release it.',
     more_readers: 'More users could read it there than before. Ask an administrator to release it.',
-    restricted: 'It or its folder has its own permissions. Remove them and turn inheritance on.',
+    restricted: 'It or its folder has its own permissions. Remove them, and any restriction.',
     conflict_copy:
       'It is a conflict copy whose original is not beside it there. Give it a new name.',
     folder: 'Its folder is kept back. Ask an administrator to release the folder.',

@@ -7,7 +7,7 @@ export const retainedText = {
   hint: 'You can also restore what others deleted permanently or moved away.',
   purgeWarning: (subject: string) => `This deletes ${subject} with all versions.`,
   adminsCanRestore:
-    'You cannot undo this. The team folder’s owner and admins normally can, for as long as the ' +
+    'You cannot undo this. The team folder’s owner and managers normally can, for as long as the ' +
     'trash is kept.',
   emptyWarning: 'This includes the recovery copies of what others deleted or moved away.',
 };

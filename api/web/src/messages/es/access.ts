@@ -30,8 +30,8 @@ export const accessText = {
   reasons: {
     public: 'La carpeta de equipo es pública',
     item_owner: 'Propietario del elemento',
-    share_manager: 'Propietario o administrador de la carpeta de equipo',
-    share_setting: 'La carpeta de equipo permite compartir a los colaboradores',
+    share_manager: 'Propietario o gestor de la carpeta de equipo',
+    share_setting: 'La carpeta de equipo permite compartir a quien puede editar',
     administrator: 'Rol de administrador (auditado)',
   },
 
@@ -67,6 +67,8 @@ export const accessText = {
   more: (count: number) => `${count} más`,
   guestNamed: (name: string) => `${name} (invitado)`,
   guestsOf: (name: string) => `Los invitados de «${name}»`,
+  otherGuestsOf: (name: string) => `cualquier otro invitado de «${name}»`,
+  otherReadersOf: (name: string) => `cualquier otra persona con acceso a «${name}»`,
   readersOf: (name: string) => `Cualquiera con acceso a «${name}»`,
   anyoneWithLink: (name: string) => `Cualquiera con el enlace a «${name}»`,
   restrictedLinkTo: (name: string) =>

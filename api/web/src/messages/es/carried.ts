@@ -12,7 +12,7 @@ export const carriedText = {
   since: 'Desde',
   hasOtherEntries: 'Puede tener otras entradas',
   cannotRelease:
-    'Para liberar un elemento que no puedes seleccionar, pídeselo a un administrador de la carpeta de equipo.',
+    'Para liberar un elemento que no puedes seleccionar, pídeselo a un gestor de la carpeta de equipo.',
   selectGuesses: 'Seleccionar todas las suposiciones',
   noGuesses: 'No hay suposiciones que puedas liberar en bloque.',
   release: 'Liberar…',

@@ -70,8 +70,7 @@ export const decisionsText = {
       link: 'Enlaces simbólicos y archivos especiales',
     },
     advice: {
-      not_allowed:
-        'Pide a un administrador de la carpeta de equipo permiso para hacer estos cambios.',
+      not_allowed: 'Pide a un gestor de la carpeta de equipo permiso para hacer estos cambios.',
       quota: 'Vacía la papelera en la aplicación web o pide una cuota mayor.',
       refused: 'Tus cambios se conservan en este equipo.',
       failed: 'Comprueba los permisos de estos elementos en este equipo.',

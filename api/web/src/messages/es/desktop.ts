@@ -278,8 +278,8 @@ export const desktopText = {
     networkHint:
       'Los límites se aplican al conjunto de carpetas. Déjalos vacíos para usar la velocidad ' +
       'máxima.',
-    upload: 'Límite de subida (KiB/s)',
-    download: 'Límite de descarga (KiB/s)',
+    upload: 'Límite de subida (kB/s)',
+    download: 'Límite de descarga (kB/s)',
     proxy: 'Proxy',
     proxyModes: {
       system: 'Usar el proxy de este equipo',

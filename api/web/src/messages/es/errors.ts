@@ -9,6 +9,9 @@ export const errorsText = {
   invalidEmail: 'Esta dirección de correo no es válida.',
   wrongPassword: 'La contraseña es incorrecta.',
   wrongCode: 'El código es incorrecto o ya se usó.',
+  fileTooLarge: (limit: string) => `El archivo supera el límite de ${limit}.`,
+  caseClash: (name: string) =>
+    `«${name}» ya existe aquí, y las mayúsculas no distinguen los nombres.`,
   deleteAtSource:
     'Los permisos del servidor de archivos no te permiten eliminar ni mover esto aquí. Hazlo ' +
     'en el servidor de archivos o pídeselo a su administrador.',

@@ -9,7 +9,7 @@ export const grantsText = {
   contentWarning: (rule: string) => `Este archivo coincide con la regla de contenido «${rule}».`,
   guest: 'Invitado',
   sharedBy: (name: string, date: string) => `Compartido por ${name} el ${date}`,
-  contributorsShare: 'Los colaboradores pueden compartir y crear enlaces',
+  contributorsShare: 'Quien puede editar puede compartir y crear enlaces',
   contributorsShareHint:
     'Hasta su propio acceso. Al desactivarlo cesan sus enlaces, no los accesos dados.',
   inside: 'Compartido dentro',
@@ -28,7 +28,7 @@ export const grantsText = {
   askForAccess: 'Solicitar acceso',
   askToEdit: 'Solicitar edición',
   wantedAccess: 'Acceso',
-  requestHint: 'Opcional. El propietario y los administradores lo ven con tu nombre.',
+  requestHint: 'Opcional. El propietario y los gestores lo ven con tu nombre.',
   sendRequest: 'Enviar solicitud',
   requestSent: 'Solicitud enviada. Recibirás un aviso si alguien responde.',
   marks: {

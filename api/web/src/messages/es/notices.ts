@@ -28,7 +28,8 @@ export const noticesText = {
     private: 'Puede que allí fuera privado. Pide a un administrador que autorice su publicación.',
     more_readers:
       'Allí podrían leerlo más usuarios que antes. Pide a un administrador que autorice su publicación.',
-    restricted: 'El elemento o su carpeta tiene permisos propios. Quítalos y activa la herencia.',
+    restricted:
+      'El elemento o su carpeta tiene permisos propios. Quítalos, junto con cualquier restricción.',
     conflict_copy:
       'Es una copia en conflicto cuyo original no está allí en la misma carpeta. Dale un nombre nuevo.',
     folder:

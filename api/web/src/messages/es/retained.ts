@@ -8,7 +8,7 @@ export const retainedText = {
   hint: 'También puedes restaurar lo que otros eliminaron definitivamente o movieron.',
   purgeWarning: (subject: string) => `Vas a eliminar ${subject} con todas sus versiones.`,
   adminsCanRestore:
-    'No podrás deshacerlo. El propietario y los administradores de la carpeta de ' +
+    'No podrás deshacerlo. El propietario y los gestores de la carpeta de ' +
     'equipo normalmente sí, mientras se conserve la papelera.',
   emptyWarning: 'Esto incluye las copias de recuperación de lo que otros eliminaron o movieron.',
 };

@@ -31,8 +31,8 @@ export const accessText = {
   reasons: {
     public: 'Le dossier d’équipe est public',
     item_owner: 'Propriétaire de l’élément',
-    share_manager: 'Propriétaire ou admin du dossier d’équipe',
-    share_setting: 'Le dossier d’équipe permet aux contributeurs de partager',
+    share_manager: 'Propriétaire ou gestionnaire du dossier d’équipe',
+    share_setting: 'Le dossier d’équipe permet à qui peut modifier de partager',
     administrator: 'Rôle d’administrateur (journalisé)',
   },
 
@@ -69,6 +69,8 @@ export const accessText = {
   more: (count: number) => `${count} de plus`,
   guestNamed: (name: string) => `${name} (invité)`,
   guestsOf: (name: string) => `Les invités de «\u00a0${name}\u00a0»`,
+  otherGuestsOf: (name: string) => `tout autre invité de «\u00a0${name}\u00a0»`,
+  otherReadersOf: (name: string) => `toute autre personne ayant accès à «\u00a0${name}\u00a0»`,
   readersOf: (name: string) => `Toute personne ayant accès à «\u00a0${name}\u00a0»`,
   anyoneWithLink: (name: string) => `Toute personne ayant le lien vers «\u00a0${name}\u00a0»`,
   restrictedLinkTo: (name: string) =>

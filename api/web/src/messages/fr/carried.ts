@@ -12,7 +12,7 @@ export const carriedText = {
   since: 'Depuis',
   hasOtherEntries: 'Autres entrées possibles',
   cannotRelease:
-    'Pour un élément que vous ne pouvez pas sélectionner, adressez-vous à un administrateur du dossier d’équipe.',
+    'Pour un élément que vous ne pouvez pas sélectionner, adressez-vous à un gestionnaire du dossier d’équipe.',
   selectGuesses: 'Sélectionner toutes les suppositions',
   noGuesses: 'Il n’y a aucune supposition que vous puissiez lever en bloc.',
   release: 'Lever…',

@@ -72,7 +72,7 @@ export const decisionsText = {
     },
     advice: {
       not_allowed:
-        'Demandez à un administrateur du dossier d’équipe l’autorisation de faire ces ' +
+        'Demandez à un gestionnaire du dossier d’équipe l’autorisation de faire ces ' +
         'modifications.',
       quota: 'Videz la corbeille dans l’application web ou demandez un quota plus élevé.',
       refused: 'Vos modifications sont conservées sur cet ordinateur.',

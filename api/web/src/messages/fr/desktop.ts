@@ -286,8 +286,8 @@ export const desktopText = {
     network: 'Réseau',
     networkHint:
       'Les limites valent pour l’ensemble des dossiers. Laissez vide pour un débit maximal.',
-    upload: 'Limite d’import (KiB/s)',
-    download: 'Limite de téléchargement (KiB/s)',
+    upload: 'Limite d’import (ko/s)',
+    download: 'Limite de téléchargement (ko/s)',
     proxy: 'Proxy',
     proxyModes: {
       system: 'Utiliser le proxy de cet ordinateur',

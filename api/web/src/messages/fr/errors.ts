@@ -9,6 +9,9 @@ export const errorsText = {
   invalidEmail: 'Cette adresse e-mail n’est pas valide.',
   wrongPassword: 'Le mot de passe est incorrect.',
   wrongCode: 'Le code est incorrect ou a déjà servi.',
+  fileTooLarge: (limit: string) => `Le fichier dépasse la limite de ${limit}.`,
+  caseClash: (name: string) =>
+    `«\u00a0${name}\u00a0» existe déjà ici, et les majuscules ne distinguent pas les noms.`,
   deleteAtSource:
     'Les autorisations du serveur de fichiers ne vous permettent pas de supprimer ou de ' +
     'déplacer cet élément ici. Faites-le sur le serveur de fichiers, ou demandez à son ' +

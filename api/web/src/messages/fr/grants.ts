@@ -10,7 +10,7 @@ export const grantsText = {
     `Ce fichier correspond à la règle de contenu «\u00a0${rule}\u00a0».`,
   guest: 'Invité',
   sharedBy: (name: string, date: string) => `Partagé par ${name} le ${date}`,
-  contributorsShare: 'Les contributeurs peuvent partager et créer des liens',
+  contributorsShare: 'Qui peut modifier peut aussi partager et créer des liens',
   contributorsShareHint:
     'Dans la limite de leur accès. Désactiver arrête leurs liens, pas les accès donnés.',
   inside: 'Partagé à l’intérieur',
@@ -29,7 +29,7 @@ export const grantsText = {
   askForAccess: 'Demander l’accès',
   askToEdit: 'Demander à modifier',
   wantedAccess: 'Accès',
-  requestHint: 'Facultatif. Le propriétaire et les admins le voient avec votre nom.',
+  requestHint: 'Facultatif. Le propriétaire et les gestionnaires le voient avec votre nom.',
   sendRequest: 'Envoyer la demande',
   requestSent: 'Demande envoyée. Vous recevrez un avis en cas de réponse.',
   marks: {

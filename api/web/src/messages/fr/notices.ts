@@ -30,7 +30,7 @@ export const noticesText = {
     more_readers:
       'Plus d’utilisateurs qu’avant pourraient l’y lire. Demandez à un administrateur d’autoriser sa publication.',
     restricted:
-      'Cet élément ou son dossier a ses propres autorisations. Supprimez-les et activez l’héritage.',
+      'Cet élément ou son dossier a ses propres autorisations. Supprimez-les, ainsi que toute restriction.',
     conflict_copy:
       'C’est une copie de conflit dont l’original n’y est pas dans le même dossier. Donnez-lui un nouveau nom.',
     folder:

@@ -8,7 +8,7 @@ export const retainedText = {
   hint: 'Vous pouvez aussi restaurer ce que d’autres ont supprimé définitivement ou déplacé.',
   purgeWarning: (subject: string) => `Vous allez supprimer ${subject}, toutes versions comprises.`,
   adminsCanRestore:
-    'Vous ne pourrez pas annuler cette action. Le propriétaire et les admins du ' +
+    'Vous ne pourrez pas annuler cette action. Le propriétaire et les gestionnaires du ' +
     'dossier d’équipe le peuvent en principe, tant que la corbeille est conservée.',
   emptyWarning: 'Cela inclut les copies de secours de ce que d’autres ont supprimé ou déplacé.',
 };

@@ -31,7 +31,7 @@ export const accessText = {
     public: 'De teammap is openbaar',
     item_owner: 'Eigenaar van het item',
     share_manager: 'Eigenaar of beheerder van de teammap',
-    share_setting: 'In de teammap mogen bijdragers delen',
+    share_setting: 'In de teammap mag delen wie kan bewerken',
     administrator: 'Beheerdersrol (wordt vastgelegd)',
   },
 
@@ -67,6 +67,8 @@ export const accessText = {
   more: (count: number) => `nog ${count}`,
   guestNamed: (name: string) => `${name} (gast)`,
   guestsOf: (name: string) => `De gasten van ‘${name}’`,
+  otherGuestsOf: (name: string) => `eventuele andere gasten van ‘${name}’`,
+  otherReadersOf: (name: string) => `alle anderen met toegang tot ‘${name}’`,
   readersOf: (name: string) => `Iedereen met toegang tot ‘${name}’`,
   anyoneWithLink: (name: string) => `Iedereen met de link naar ‘${name}’`,
   restrictedLinkTo: (name: string) =>

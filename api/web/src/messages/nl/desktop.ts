@@ -262,8 +262,8 @@ export const desktopText = {
       'De synchronisatie stopt tot je weer inlogt. Je bestanden blijven op deze computer.',
     network: 'Netwerk',
     networkHint: 'Limieten gelden voor alle mappen samen. Laat ze leeg voor volle snelheid.',
-    upload: 'Uploadlimiet (KiB/s)',
-    download: 'Downloadlimiet (KiB/s)',
+    upload: 'Uploadlimiet (kB/s)',
+    download: 'Downloadlimiet (kB/s)',
     proxy: 'Proxy',
     proxyModes: {
       system: 'Proxy-instellingen van deze computer',

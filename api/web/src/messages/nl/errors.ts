@@ -10,6 +10,9 @@ export const errorsText = {
   invalidEmail: 'Dit is geen geldig e-mailadres.',
   wrongPassword: 'Het wachtwoord is onjuist.',
   wrongCode: 'De code is onjuist of al gebruikt.',
+  fileTooLarge: (limit: string) => `Het bestand is groter dan de limiet van ${limit}.`,
+  caseClash: (name: string) =>
+    `‘${name}’ bestaat hier al, en hoofdletters maken een naam niet anders.`,
   deleteAtSource:
     'Met de rechten van de bestandsserver kun je dit hier niet verwijderen of verplaatsen. ' +
     'Doe het op de bestandsserver, of vraag het aan de beheerder daarvan.',

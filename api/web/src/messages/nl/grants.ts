@@ -9,7 +9,7 @@ export const grantsText = {
   contentWarning: (rule: string) => `Dit bestand voldoet aan de inhoudsregel ‘${rule}’.`,
   guest: 'Gast',
   sharedBy: (name: string, date: string) => `Gedeeld door ${name} op ${date}`,
-  contributorsShare: 'Bijdragers kunnen delen en links maken',
+  contributorsShare: 'Wie kan bewerken, mag delen en links maken',
   contributorsShareHint: 'Tot hun eigen toegang. Uitzetten stopt hun links; mensen houden toegang.',
   inside: 'Hierin gedeeld',
   insideIncomplete: 'Er zijn te veel vermeldingen om ze allemaal te tonen.',

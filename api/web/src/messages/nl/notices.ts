@@ -28,7 +28,7 @@ export const noticesText = {
     private: 'Het was daar mogelijk privé. Vraag een beheerder om het vrij te geven.',
     more_readers:
       'Meer gebruikers dan voorheen zouden het daar kunnen lezen. Vraag een beheerder om het vrij te geven.',
-    restricted: 'Het item of de map heeft eigen machtigingen. Verwijder die en zet overname aan.',
+    restricted: 'Het item of de map heeft eigen machtigingen. Verwijder die en elke beperking.',
     conflict_copy:
       'Het is een conflictkopie waarvan het origineel daar niet in dezelfde map staat. Geef de kopie een nieuwe naam.',
     folder: 'De map wordt tegengehouden. Vraag een beheerder om de map vrij te geven.',

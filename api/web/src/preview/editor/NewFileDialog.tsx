@@ -35,6 +35,7 @@ export default function NewFileDialog({ kind, place, onClose }: NewFileDialogPro
   };
   return (
     <NameDialog
+      place={place}
       title={newFileText[kind]}
       submitLabel={commonText.create}
       item={{ type: 'file', name: newFileText.untitled + EXTENSIONS[kind] }}
