@@ -191,7 +191,7 @@ fn mail_is_in_the_language_of_the_recipient_or_else_the_sender() {
     assert_eq!(owner.send("PUT", &quota, Some(json!({"limit_bytes": 2_048}))).0, 200);
     let upload = owner.runtime.block_on(owner.api.upload(&owner.share, "a", "", &[0; 1_536]));
     assert_eq!(upload.expect("a response").0, 201);
-    assert!(smtp.wait_for(Owner::EMAIL).body.contains("1,5 KiB von 2 KiB belegt."));
+    assert!(smtp.wait_for(Owner::EMAIL).body.contains("1,5 kB von 2 kB belegt."));
 }
 
 #[test]

@@ -33,7 +33,9 @@ impl Problem {
     /// A message that the catalogue lacks, as from a newer server, follows a general one.
     pub(crate) fn translated(&self, language: Language) -> Self {
         if language == Language::English {
-            return self.clone();
+            let message = language.try_translate(&self.message).map(Message::verbatim);
+            let message = message.unwrap_or_else(|| self.message.clone());
+            return Self { message, ..self.clone() };
         }
         let message = language
             .try_translate(&self.message)

@@ -26,7 +26,7 @@ use api_types::v1::error::{
 use api_types::v1::reason::{self, Reason, WithReason};
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode, header};
-use node_base::{ConflictId, TenantId};
+use node_base::{ConflictId, TenantId, Timestamp};
 
 pub use self::reasons::document_reasons;
 use crate::present;
@@ -394,7 +394,7 @@ impl From<Refusal> for ApiError {
             Refusal::Link(refusal) => return link::refusal_error(refusal),
             Refusal::FileLocked { holder, until } => Self::locked(format!(
                 "The item, or a folder above or an item below it, is locked by {} until {until}. \
-                 Try again later, or ask a share admin to break the lock.",
+                 Try again later, or ask a manager of the share to break the lock.",
                 holder.as_deref().unwrap_or("another user")
             )),
             Refusal::EditorLockMismatch { .. } => {
@@ -427,9 +427,8 @@ const fn code_and_message(refusal: &Refusal) -> (ErrorCode, &'static str) {
     match refusal {
         Refusal::PermissionDenied => (
             Code::PermissionDenied,
-            "You do not have permission to do this. In a share, your role limits what you can do, \
-             only an admin can manage it, and an ACL entry can deny access. Ask the owner for \
-             access.",
+            "You do not have permission to do this. Your role may not allow it, or the item may be \
+             restricted. Ask the owner for access.",
         ),
         Refusal::RoleMissing => (
             Code::PermissionDenied,
@@ -515,9 +514,7 @@ const fn code_and_message(refusal: &Refusal) -> (ErrorCode, &'static str) {
         Refusal::Throttled { .. } => {
             (Code::RateLimited, "Too many failed attempts. Try again later.")
         }
-        Refusal::OwnerOnly => {
-            (Code::OwnerOnly, "Only the owner or a tenant administrator can do this.")
-        }
+        Refusal::OwnerOnly => (Code::OwnerOnly, "Only the owner or an administrator can do this."),
         Refusal::NameConflict { .. } => {
             (Code::NameConflict, "This name already exists here. Choose another name.")
         }
@@ -606,8 +603,9 @@ fn compliance(refusal: ComplianceRefusal) -> ApiError {
         ComplianceRefusal::Retention { until } => ApiError::new(
             ErrorCode::RetentionBlockedDeletion,
             format!(
-                "A retention policy keeps this content until {until}. It can be moved to the \
-                 trash, but not permanently deleted before then."
+                "A retention policy keeps this content until {}. It can be moved to the trash, but \
+                 not permanently deleted before then.",
+                written_time(until)
             ),
         ),
         ComplianceRefusal::RestoreRunning => ApiError::new(
@@ -615,6 +613,12 @@ fn compliance(refusal: ComplianceRefusal) -> ApiError {
             "Another restore is running in this share. Wait for it to finish, or cancel its job.",
         ),
     }
+}
+
+/// Formats a time for a message that the web app shows as it is.
+fn written_time(at: Timestamp) -> String {
+    let written = api_language::Language::English.date_and_time(at.millis());
+    written.map_or_else(|| at.to_string(), |(date, time)| format!("{date} at {time} (UTC)"))
 }
 
 /// Formats a number of bytes in binary units.
@@ -626,7 +630,9 @@ fn size(bytes: u64) -> String {
 mod tests {
     use api_ops::meta::Refusal;
     use api_ops::meta::outcome::{Expired, QuotaLevel, QuotaUsage};
+    use api_ops::meta::table::budget::BudgetKind;
     use api_types::v1::error::{ASK_QUOTA_OWNER, ErrorCode};
+    use node_base::Timestamp;
 
     use super::ApiError;
 
@@ -653,6 +659,20 @@ mod tests {
             let text = body.sentence();
             assert!(text.contains(owner) && text.ends_with(ASK_QUOTA_OWNER), "{text}");
             assert!(!text.contains("trash"), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_member_meets_no_term_of_administration() {
+        let filled = Some(QuotaUsage { used_bytes: 1, limit_bytes: 1 });
+        let (level, resets_at) = (QuotaLevel::Tenant, Timestamp::from_millis(0));
+        let budget = Refusal::BudgetExceeded { level, kind: BudgetKind::EgressBytes, resets_at };
+        let text = |refusal: Refusal| ApiError::from(refusal).body("r", None).sentence();
+        assert!(text(budget.clone()).contains("resets on 1 January 1970 at 00:00 (UTC)."));
+        let quota = Refusal::QuotaExceeded { level, filled };
+        for text in [Refusal::PermissionDenied, Refusal::OwnerOnly, quota, budget].map(text) {
+            let terms = ["ACL", "inherit", "principal", "tenant"];
+            assert!(!terms.iter().any(|term| text.contains(term)), "{text}");
         }
     }
 

@@ -83,12 +83,16 @@ impl Page<'_> {
                 }
                 body class=(if self.is_wide { "wide" } else { "narrow" }) {
                     header.brand {
-                        @if let Some(logo) = &brand.logo {
-                            img src=(brand::logo_url(logo)) alt="";
-                        } @else {
-                            (Icon::Logo)
+                        @match &brand.logo {
+                            Some(logo) if logo.is_wordmark() => {
+                                img src=(brand::logo_url(logo)) alt=(brand.title());
+                            }
+                            Some(logo) => {
+                                img src=(brand::logo_url(logo)) alt="";
+                                (brand.title())
+                            }
+                            None => { (Icon::Logo) (brand.title()) }
                         }
-                        (brand.title())
                     }
                     main { (content) }
                     @if language != Language::English {

@@ -49,6 +49,8 @@ pub struct Message {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Source {
     Verbatim,
+    /// A number of bytes.
+    Size(u64),
     Template(String, Vec<(&'static str, Message)>),
     Joined(Vec<Message>),
     /// The English text names a command, and this alternative does not.
@@ -68,6 +70,11 @@ impl Message {
     /// Text that is never translated, such as a name.
     pub fn verbatim(text: impl Display) -> Self {
         Self::of(text.to_string(), Source::Verbatim)
+    }
+
+    /// A size, which the app shows as [`Language::size`] does, also in English.
+    pub fn size(bytes: u64, in_terminal: impl Display) -> Self {
+        Self::of(in_terminal.to_string(), Source::Size(bytes))
     }
 
     /// Joins messages with colons.
@@ -128,10 +135,20 @@ impl Message {
     pub fn edit(&mut self, edit: fn(String) -> String) {
         self.english = edit(std::mem::take(&mut self.english).into()).into();
         match &mut *self.source {
-            Source::Verbatim => {}
+            Source::Verbatim | Source::Size(_) => {}
             Source::Template(_, values) => values.iter_mut().for_each(|(_, it)| it.edit(edit)),
             Source::Joined(parts) => parts.iter_mut().for_each(|it| it.edit(edit)),
             Source::Terminal(plain) => plain.edit(edit),
+        }
+    }
+
+    fn has_size(&self) -> bool {
+        match &*self.source {
+            Source::Verbatim => false,
+            Source::Size(_) => true,
+            Source::Template(_, values) => values.iter().any(|(_, it)| it.has_size()),
+            Source::Joined(parts) => parts.iter().any(Self::has_size),
+            Source::Terminal(plain) => plain.has_size(),
         }
     }
 }
@@ -142,7 +159,8 @@ impl Language {
         self.try_translate(message).unwrap_or_else(|| message.to_string())
     }
 
-    /// Like [`Self::translate`], but returns `None` for English and if no part is in the catalogue.
+    /// Like [`Self::translate`], but returns `None` if no part is in the catalogue, and for English
+    /// without a size.
     pub fn try_translate(self, message: &Message) -> Option<String> {
         self.render(message, false)
     }
@@ -151,11 +169,15 @@ impl Language {
         let needs_capital = needs_capital || message.starts_with(char::is_uppercase);
         let text = match &*message.source {
             Source::Verbatim => return None,
+            Source::Size(bytes) => self.size(*bytes),
             Source::Terminal(plain) => self.render(plain, needs_capital)?,
             Source::Template(key, values) => {
                 let bare = key.trim_end_matches('.');
                 let keys = [key.as_str(), bare, &format!("{bare}.")];
-                let template = keys.iter().find_map(|key| self.lookup(key))?.trim_end_matches('.');
+                let template = match self {
+                    Self::English => message.has_size().then_some(bare)?,
+                    _ => keys.iter().find_map(|key| self.lookup(key))?.trim_end_matches('.'),
+                };
                 let template = if needs_capital { &capitalized(template) } else { template };
                 let values = values.iter().map(|(name, value)| (*name, self.translate(value)));
                 fill_with(template, &Vec::from_iter(values))

@@ -35,10 +35,21 @@ fn messages_have_plurals_and_fall_back_to_english() {
 
 #[test]
 fn sizes_and_dates_follow_the_language() {
-    let sizes = [0, 1_000, 1_536, 34_816, 150_000, 1_048_575, u64::MAX].map(|it| German.size(it));
-    assert_eq!(sizes, ["0 B", "1.000 B", "1,5 KiB", "34 KiB", "146 KiB", "1 MiB", "16.384 PiB"]);
-    let (date, time) = German.date_and_time(90_060_000).unwrap();
-    assert_eq!([date, time], ["02.01.1970", "01:01 UTC"]);
+    let sizes = [0, 999, 1_536, 34_000, 150_400, 999_999, u64::MAX].map(|it| German.size(it));
+    assert_eq!(sizes, ["0 B", "999 B", "1,5 kB", "34 kB", "150 kB", "1 MB", "18.447 PB"]);
+    assert_eq!(French.size(2_500_000), "2,5 Mo");
+    let december = 334 * 86_400_000 + 3_660_000;
+    for (language, expected) in [
+        (English, "1 December 1970"),
+        (German, "1. Dezember 1970"),
+        (French, "1er décembre 1970"),
+        (Dutch, "1 december 1970"),
+        (Spanish, "1 de diciembre de 1970"),
+    ] {
+        let (date, time) = language.date_and_time(december).unwrap();
+        assert_eq!([date, time], [expected, "01:01"]);
+    }
+    assert_eq!(French.date_and_time(86_400_000).unwrap().0, "2 janvier 1970");
     assert_eq!(German.date_and_time(i64::MAX), None);
 }
 
@@ -63,6 +74,17 @@ fn a_message_is_translated_from_its_template_and_its_names_are_kept() {
     let nested = message!("cannot sign in: {reason}", reason = full());
     assert!(German.translate(&nested).ends_with("der Datenträger ist voll"));
     assert_eq!(German.try_translate(&Message::from("A new rule.").with_subject("Quit")), None);
+}
+
+#[test]
+fn a_size_is_decimal_in_the_app_and_binary_on_the_command_line() {
+    let [free, limit] = [Message::size(0, "0 B"), Message::size(1_536, "1.5 KiB")];
+    let message = message!("{free} of {limit} is free", free, limit).with_subject("a");
+    assert_eq!(message.as_str(), "a: 0 B of 1.5 KiB is free");
+    assert_eq!(English.translate(&message), "a: 0 B of 1.5 kB is free");
+    assert!(French.translate(&message).contains("1,5 ko"));
+    let reworded = message!("writing {path}", path = "a").with_english("Reworded.".to_owned());
+    assert_eq!(English.try_translate(&reworded), None);
 }
 
 proptest! {

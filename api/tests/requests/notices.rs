@@ -391,8 +391,8 @@ fn times_are_in_the_zone_of_the_reader_or_else_the_sender() {
         let california = zone(&[(0, -420), (2_000_000_000_000, -480), (i64::MAX, -420)]);
         fixture.call("PUT", token, "/users/me/time-zone", california).await.expect(200);
         for (recipient, time) in [
-            (json!({"principal_id": fixture.bob.to_string()}), "2040-01-16 at 13:29 UTC+5:30."),
-            (json!({"email": "gus@example.net"}), "2040-01-15 at 23:59 UTC-8."),
+            (json!({"principal_id": fixture.bob.to_string()}), "16 January 2040 at 13:29."),
+            (json!({"email": "gus@example.net"}), "15 January 2040 at 23:59 (UTC-8)."),
         ] {
             let end = "2040-01-16T07:59:59Z";
             let grant = json!({"recipients": [recipient], "role": "reader", "expires_at": end});

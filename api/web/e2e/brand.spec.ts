@@ -124,11 +124,22 @@ test(
 );
 
 test('a wide logo is shown without the name', async ({ page, startNode, createUser }) => {
-  const admin = await createUser({ role: 'super_admin' }, await startNode());
+  const node = await startNode();
+  const admin = await createUser({ role: 'super_admin' }, node);
   const { tenant_id } = await admin.api<Schemas['Me']>('GET', '/users/me');
   const brand = { name: 'Northwind', logo: gradient(0, 320, 64).toString('base64') };
   await admin.api('PATCH', `/admin/tenants/${tenant_id}/brand`, brand);
+  const expectLogoAlone = async () => {
+    await expect(page.locator('.brand').getByRole('img', { name: 'Northwind' })).toBeVisible();
+    await expect(page.locator('.brand')).toHaveText('');
+  };
   await admin.signIn(page);
-  await expect(page.locator('.brand').getByRole('img', { name: 'Northwind' })).toBeVisible();
-  await expect(page.locator('.brand')).toHaveText('');
+  await expectLogoAlone();
+  await admin.putFiles({ 'Offer/prices.txt': 'prices' });
+  await page.goto(await createLink(admin, '/Offer', 'DOWNLOAD'));
+  await expectLogoAlone();
+  await page.context().clearCookies();
+  await page.goto(node.url);
+  await expect(page.getByLabel('Password')).toBeVisible();
+  await expectLogoAlone();
 });

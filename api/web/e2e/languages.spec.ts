@@ -17,7 +17,7 @@ test(
       link_type: 'DOWNLOAD',
     });
     await page.goto(link.url);
-    await expect(page.locator('.facts span')).toHaveText(['Geteilt von Test User', '1,5 KiB']);
+    await expect(page.locator('.facts span')).toHaveText(['Geteilt von Test User', '1,5 kB']);
     await expect(page.locator('[lang=de] footer')).toContainText(
       'von einem Sprachmodell übersetzt.',
     );

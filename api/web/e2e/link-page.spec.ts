@@ -165,7 +165,7 @@ for (const width of [1280, 360]) {
       await expect(page.getByRole('listitem')).toContainText([
         /chosen.txt.*Received/,
         /report.txt.*Received/,
-        /large.txt.*exceeds the limit of 1,000 B/,
+        /large.txt.*exceeds the limit of 1 kB/,
         /<img src=x>.exe.*Only these file types/,
         /Scan "10".txt.*Rename the file/,
       ]);

@@ -96,7 +96,7 @@ test('every kind of mail is readable in light and dark, and without images', asy
     expires_at: `${year}-07-16T06:59:59Z`,
   });
   const shared = await read(GUEST, /shared "Clients"/, 'shared');
-  expect(shared.body).toContain(`${year}-07-15 at 23:59 UTC-7`);
+  expect(shared.body).toContain(`15 July ${year} at 23:59 (UTC-7)`);
   expect(shared.from).toMatch(/Ann Lee via Birch.*<files@example.com>/);
   expect(shared.reply_to).toBe(ann.email);
   await expect(reader.locator('img')).toHaveJSProperty('naturalWidth', 320);
@@ -151,11 +151,22 @@ test('every kind of mail is readable in light and dark, and without images', asy
   await read(bob.email, /monthly budget/, 'budget');
   await ann.api('POST', `/admin/users/${bob.id}/welcome`, {});
   await read(bob.email, /Choose a new/, 'password-link');
-  for (const language of ['en', 'de', 'fr', 'nl', 'es']) {
+  const wide = { logo: png(0, 320, 64).toString('base64') };
+  await ann.api('PATCH', `/admin/tenants/${tenant_id}/brand`, wide);
+  for (const [language, role] of [
+    ['en', 'Can view'],
+    ['de', 'Kann ansehen'],
+    ['fr', 'Peut consulter'],
+    ['nl', 'Kan bekijken'],
+    ['es', 'Puede ver'],
+  ] as const) {
     const email = `${language}@example.net`;
     await ann.api('PUT', '/users/me/language', { language });
     await ann.api('POST', `/shares/${team.id}/invitations`, { email, role: 'reader' });
     expect((await read(email, /Sales/, `invitation-${language}`)).reply_to).toBe(ann.email);
     await expect(reader.locator('html')).toHaveAttribute('lang', language);
+    await expect(reader.locator('.card')).toContainText(role);
+    await expect(reader.getByRole('img', { name: COMPANY })).toBeVisible();
+    await expect(reader.getByText(COMPANY, { exact: true })).toHaveCount(0);
   }
 });

@@ -402,7 +402,7 @@ pub enum Invalid {
     TooLong { max: u64 },
     #[error("is not a valid e-mail address")]
     Email,
-    #[error("is not a user or group of this tenant")]
+    #[error("is not a user or group of this organization")]
     UnknownPrincipal,
     #[error("{0}")]
     Rule(String),

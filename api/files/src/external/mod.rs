@@ -101,7 +101,7 @@ fn visitor_error(state: &FileState, error: OpError) -> ApiError {
             error
         }
         Refusal::FileTooLarge { limit } => {
-            let size = bytesize::ByteSize(limit).display().iec();
+            let size = bytesize::ByteSize(limit).display().si();
             let message = format!("The file exceeds this link's limit of {size} ({limit} bytes).");
             ApiError::new(ErrorCode::PayloadTooLarge, message)
                 .because(Reason::new(FILE_TOO_LARGE).with("limit_bytes", limit))

@@ -38,15 +38,14 @@ pub(super) fn budget_exceeded(
         QuotaLevel::Share => "share",
         QuotaLevel::User | QuotaLevel::Sponsor => "user",
         QuotaLevel::Group => "group",
-        QuotaLevel::Tenant => "tenant",
+        QuotaLevel::Tenant => "organization",
         QuotaLevel::Partner => "partner",
     };
-    let resets_at = resets_at.to_string();
-    let (date, _) = resets_at.split_once('T').unwrap_or_default();
     let sentence = format!(
-        "This exceeds the {owner}'s budget for {}, which resets on {date} at 00:00 UTC. An \
-         administrator can raise it.",
-        kind.label()
+        "This exceeds the {owner}'s budget for {}, which resets on {}. An administrator can raise \
+         it.",
+        kind.label(),
+        super::written_time(resets_at)
     );
     let mut error = ApiError::new(ErrorCode::BudgetExceeded, sentence);
     error.more.level = Some(crate::error::level(level));

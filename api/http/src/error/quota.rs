@@ -54,7 +54,7 @@ fn quota_error(
         QuotaLevel::Share => ("the share's quota", None),
         QuotaLevel::User => ("your quota", None),
         QuotaLevel::Group => ("the group's quota", None),
-        QuotaLevel::Tenant => ("the tenant's quota", None),
+        QuotaLevel::Tenant => ("the organization's quota", None),
         QuotaLevel::Partner => ("the partner's quota", None),
     };
     let free = filled.map(|QuotaUsage { used_bytes, limit_bytes }| {

@@ -237,7 +237,7 @@ fn sign_in_failure(refusal: Refusal) -> ApiError {
              administrator to link it to this identity provider",
         ),
         Refusal::NotFound(_) => not_created(
-            "the tenant for this identity provider does not exist. Contact your administrator",
+            "this identity provider's organization does not exist. Contact your administrator",
         ),
         other => not_created(&format!(
             "the access token's claims were rejected ({other}). Contact your administrator"

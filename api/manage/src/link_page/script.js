@@ -63,9 +63,9 @@ for (const media of document.querySelectorAll(".view-only :is(img, audio, video)
 
 /** @param {number} bytes */
 function formatSize(bytes) {
-  const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
+  const units = (lang === "fr" ? "o ko Mo Go To Po" : "B kB MB GB TB PB").split(" ");
   let value = bytes;
-  for (; Math.round(value) >= 1024 && units.length > 1; units.shift()) value /= 1024;
+  for (; Math.round(value) >= 1000 && units.length > 1; units.shift()) value /= 1000;
   const maximumFractionDigits = value < 100 ? 1 : 0;
   return `${value.toLocaleString(locale, { maximumFractionDigits })} ${units[0]}`;
 }

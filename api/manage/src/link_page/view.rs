@@ -1,13 +1,11 @@
 //! The parts that the link's pages share.
 
-use api_http::language::{self, Language, tr, tr_count, tr_html};
+use api_http::language::{self, tr, tr_count, tr_html};
 use api_http::page::Icon;
 use api_http::preview::Preview;
 use api_types::Time;
 use api_types::v1::links::LinkInfo;
 use maud::{Markup, html};
-use time::OffsetDateTime;
-use time::macros::format_description;
 
 /// Returns the name of what is shared.
 pub(super) fn title(info: &LinkInfo) -> &str {
@@ -25,14 +23,11 @@ pub(super) fn shared_by(name: &str) -> Markup {
 /// Returns a time in UTC, which the script replaces with local time.
 pub(super) fn date(time: Time, with_time: bool) -> Markup {
     let language = language::current();
-    let Some((mut date, clock)) = language.date_and_time(time.0.millis()) else { return html! {} };
-    let day = format_description!("[day padding:none] [month repr:short] [year]");
-    let utc = OffsetDateTime::from_unix_timestamp(time.0.millis().div_euclid(1_000)).ok();
-    if let Some(utc) = utc.filter(|_| language == Language::English) {
-        date = utc.format(day).unwrap_or(date);
-    }
+    let Some((date, clock)) = language.date_and_time(time.0.millis()) else { return html! {} };
     html! {
-        time datetime=(time.0) data-with-time[with_time] { (date) @if with_time { ", " (clock) } }
+        time datetime=(time.0) data-with-time[with_time] {
+            (date) @if with_time { ", " (clock) " (UTC)" }
+        }
     }
 }
 

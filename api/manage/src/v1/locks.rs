@@ -229,7 +229,7 @@ async fn mark_closed(
 
 /// Remove a lock
 ///
-/// The holder can release a lock. With `force`, an admin of the share can break anybody's.
+/// The holder can release a lock. With `force`, a manager of the share can break anybody's.
 #[route(delete, path = "/shares/{id}/locks/{lock_id}", tag = "locks",
     params(("id" = String, Path), ("lock_id" = String, Path), UnlockQuery),
     responses((status = 204, description = "The lock was removed.")))]
@@ -242,10 +242,10 @@ async fn remove_lock(
     let (share, lock) = (path_id(&share, ResourceKind::Lock)?, path_id(&lock, ResourceKind::Lock)?);
     let files = state.ops.files(&call);
     let (removed, advice) = if query.force {
-        (files.break_lock(share, lock).await, "Only an admin of the share can break a lock.")
+        (files.break_lock(share, lock).await, "Only a manager of the share can break a lock.")
     } else {
         let advice =
-            "Another user holds this lock. Ask them or an admin of the share to remove it.";
+            "Another user holds this lock. Ask them or a manager of the share to remove it.";
         (files.unlock(share, lock).await, advice)
     };
     let denied = api_types::v1::error::ErrorCode::PermissionDenied;

@@ -1,7 +1,7 @@
 //! The HTML part of a message.
 //!
 //! Mail programs support little CSS, so the layout uses tables and inline styles. The style sheet
-//! only adds the dark scheme. Nothing is loaded from a server, and the logo is decoration.
+//! only adds the dark scheme. Nothing is loaded from a server.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use raft_meta::query::brand::{Brand, Scheme, palette};
@@ -21,8 +21,8 @@ const COLUMN: &str = "max-width:560px;table-layout:fixed;text-align:left;color:#
     line-height:1.5;word-wrap:break-word";
 const CARD: &str =
     "padding:28px 28px 12px;background:#ffffff;border:1px solid #dfe2e8;border-radius:12px";
-const LOGO: &str =
-    "margin-right:12px;padding:4px;background:#ffffff;border-radius:6px;vertical-align:middle";
+const LOGO: &str = "margin-right:12px;padding:4px;background:#ffffff;color:#1b2230;\
+    border-radius:6px;vertical-align:middle";
 const NOTE: &str = "margin:0 0 16px;font-size:14px;color:#566072";
 const INSET: &str = "margin:0 0 16px;padding:12px 16px;background:#f4f5f7;border-radius:8px";
 const CODE: &str = ";font:600 28px Menlo,Consolas,monospace;letter-spacing:4px;text-align:center";
@@ -78,8 +78,10 @@ fn column(letter: &Letter, context: &MailContext, logo: Option<&Logo>, color: Co
     html! {
         table class="column" role="presentation" width="100%" cellspacing="0" style=(COLUMN) {
             tr { td style="padding:0 4px 16px;font-size:18px;font-weight:600" {
-                @if let Some(logo) = logo { (render_logo(logo)) }
-                span style="vertical-align:middle" { (context.title()) }
+                @if let Some(logo) = logo { (render_logo(logo, context.title())) }
+                @if !logo.is_some_and(Logo::is_wordmark) {
+                    span style="vertical-align:middle" { (context.title()) }
+                }
             } }
             tr { td class="card" style=(CARD) {
                 h1 style="margin:0 0 16px;font-size:21px;line-height:1.3" { (letter.subject) }
@@ -96,11 +98,12 @@ fn column(letter: &Letter, context: &MailContext, logo: Option<&Logo>, color: Co
     }
 }
 
-fn render_logo(logo: &Logo) -> Markup {
+fn render_logo(logo: &Logo, name: &str) -> Markup {
     let size = [logo.width, logo.height].map(f64::from);
     let scale = (LOGO_WIDTH_MAX / size[0]).min(LOGO_HEIGHT_MAX / size[1]).min(1.0);
     let [width, height] = size.map(|side| (side * scale).round().max(1.0) as u32);
-    html! { img src="cid:logo@scaidrive" alt="" width=(width) height=(height) style=(LOGO); }
+    let alt = if logo.is_wordmark() { name } else { "" };
+    html! { img src="cid:logo@scaidrive" alt=(alt) width=(width) height=(height) style=(LOGO); }
 }
 
 fn render_block(block: &Block, color: Color) -> Markup {

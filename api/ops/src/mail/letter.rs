@@ -48,6 +48,8 @@ impl Block {
 pub(super) struct MailContext {
     pub(super) language: Language,
     pub(super) offsets: Vec<UtcOffset>,
+    /// The offsets are those of the recipient.
+    pub(super) is_own_zone: bool,
     /// `None` until the tenant has been named.
     pub(super) company: Option<String>,
     /// Without a trailing slash.
@@ -68,8 +70,8 @@ impl MailContext {
         Block::Button(self.language.tr("Open ScaiDrive"), self.url("/"))
     }
 
-    /// Formats a time as `2027-01-15 at 23:59 UTC-8`. The offset keeps it correct for a reader in
-    /// another zone.
+    /// Formats a time as `15 January 2027 at 23:59`. A zone that may not be the reader's follows,
+    /// as in `(UTC-8)`.
     pub(super) fn time(&self, at: Timestamp) -> String {
         let offset = self.offsets.iter().rfind(|offset| offset.start_ms <= at.millis());
         let minutes = offset.map_or(0, |offset| i64::from(offset.minutes));
@@ -77,9 +79,10 @@ impl MailContext {
         let (date, time) = self.language.date_and_time(local).unwrap_or_default();
         let sign = if minutes < 0 { '-' } else { '+' };
         let time = match (minutes.abs() / 60, minutes.abs() % 60) {
-            (0, 0) => time,
-            (hours, 0) => format!("{time}{sign}{hours}"),
-            (hours, minutes) => format!("{time}{sign}{hours}:{minutes:02}"),
+            _ if self.is_own_zone => time,
+            (0, 0) => format!("{time} (UTC)"),
+            (hours, 0) => format!("{time} (UTC{sign}{hours})"),
+            (hours, minutes) => format!("{time} (UTC{sign}{hours}:{minutes:02})"),
         };
         self.language.tr_with("{date} at {time}", &[("date", &date), ("time", &time)])
     }

@@ -35,12 +35,12 @@ fn link(context: &MailContext, mail: &ResolvedMail, path: &str) -> String {
 fn describe_access(language: Language, role: Option<LimitedRole>, can_edit: bool) -> String {
     let text = match role {
         Some(LimitedRole::Editor) => {
-            language.tr("You can view and change it, but not delete anything.")
+            language.tr("You can view and edit it, but not delete anything.")
         }
         Some(LimitedRole::Uploader) => {
             language.tr("You can upload files to it, but not see what it contains.")
         }
-        None if can_edit => language.tr("You can view and change it."),
+        None if can_edit => language.tr("You can view and edit it."),
         None => language.tr("You can view and download it."),
     };
     text.to_owned()
@@ -59,7 +59,7 @@ fn describe_kept_back(language: Language, reason: KeptBackReason) -> &'static st
         KeptBackReason::MoreReaders => language
             .tr("More users could read it there than before. Ask an administrator to release it."),
         KeptBackReason::Restricted => language
-            .tr("It or its folder has its own permissions. Remove them and turn inheritance on."),
+            .tr("It or its folder has its own permissions. Remove them, and any restriction."),
         KeptBackReason::ConflictCopy => language
             .tr("It is a conflict copy whose original is not beside it there. Give it a new name."),
         KeptBackReason::Folder => {

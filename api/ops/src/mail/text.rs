@@ -38,9 +38,16 @@ impl Envelope {
         public_url: &str,
     ) -> Result<Self, TableError> {
         let brand = brand::of_tenant(tables, tenant)?;
+        let own_offsets = mail_details::utc_offsets(tables, tenant, to, None)?;
+        let is_own_zone = !own_offsets.is_empty();
+        let offsets = match is_own_zone {
+            true => own_offsets,
+            false => mail_details::utc_offsets(tables, tenant, to, sender)?,
+        };
         let context = MailContext {
             language: language.and_then(Language::from_tag).unwrap_or_default(),
-            offsets: mail_details::utc_offsets(tables, tenant, to, sender)?,
+            offsets,
+            is_own_zone,
             company: brand.name.as_deref().map(line),
             public_url: public_url.trim_end_matches('/').to_owned(),
             unsubscribe_url: None,
@@ -171,7 +178,7 @@ fn write_letter(
                 false => language.tr("{who} invited you to {share}"),
             };
             let (who, share) = (line(inviter), quoted(language, share_name));
-            let mut blocks = vec![Block::Text(describe_role(language, *role).to_owned())];
+            let mut blocks = vec![Block::Text(describe_role(language, *role))];
             blocks.extend(Block::quote(message.as_deref()));
             blocks.extend(how_to_accept(tables, (tenant, to), context)?);
             let time = context.time(*expires_at);
@@ -208,12 +215,23 @@ fn how_to_accept(
     Ok([button("/shares"), Block::Note(hint.to_owned())])
 }
 
-fn describe_role(language: Language, role: Role) -> &'static str {
-    match role {
-        Role::Reader => language.tr("You will be able to view and download its files."),
-        Role::Contributor => language.tr("You will be able to view, add and change its files."),
-        _ => language.tr("You will be able to manage its files and members."),
-    }
+/// Names the role as the web app does, and explains it.
+fn describe_role(language: Language, role: Role) -> String {
+    let (name, meaning) = match role {
+        Role::Reader => (
+            language.tr("Can view"),
+            language.tr("You will be able to view and download its files."),
+        ),
+        Role::Contributor => (
+            language.tr("Can edit"),
+            language.tr("You will be able to view, add and change its files."),
+        ),
+        _ => (
+            language.tr("Can manage"),
+            language.tr("You will be able to manage its files and members."),
+        ),
+    };
+    format!("{} {meaning}", language.tr_with("Your role: {role}.", &[("role", &name)]))
 }
 
 /// Returns `None` if nothing is paused any more, or the recipient has lost the role.

@@ -152,7 +152,7 @@ fn describe_kept_back(reason: KeptBackReason, language: Language) -> Option<&'st
         KeptBackReason::MoreReaders => language
             .tr("More users could read it there than before. Ask an administrator to release it."),
         KeptBackReason::Restricted => language
-            .tr("It or its folder has its own permissions. Remove them and turn inheritance on."),
+            .tr("It or its folder has its own permissions. Remove them, and any restriction."),
         KeptBackReason::ConflictCopy => language
             .tr("It is a conflict copy whose original is not beside it there. Give it a new name."),
         KeptBackReason::Folder => {

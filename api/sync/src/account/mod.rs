@@ -80,7 +80,7 @@ impl SignInRequest {
     fn ca_file(&self) -> Result<Option<Vec<u8>>, Failure> {
         let problem = match &self.certificate {
             None => return Ok(None),
-            Some(pem) if pem.len() > CERTIFICATES_MAX => "the chosen file is larger than 1 MiB",
+            Some(pem) if pem.len() > CERTIFICATES_MAX => "the chosen file is larger than 1 MB",
             Some(pem) if pem.contains("PRIVATE KEY") => "the chosen file contains a private key",
             Some(pem) if api_client::has_certificate(pem.as_bytes()) => {
                 return Ok(Some(pem.clone().into_bytes()));
@@ -118,8 +118,8 @@ impl Account {
     pub fn set_limits(&self, upload: Option<u64>, download: Option<u64>) -> Result<(), Failure> {
         if upload.into_iter().chain(download).any(|limit| limit < LIMIT_MIN) {
             let text = message!(
-                "a bandwidth limit must be at least {count} KiB/s",
-                count = LIMIT_MIN.div_ceil(1024)
+                "a bandwidth limit must be at least {count} kB/s",
+                count = LIMIT_MIN.div_ceil(1_000)
             );
             return Err(Failure::usage(text));
         }

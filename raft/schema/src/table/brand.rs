@@ -83,4 +83,10 @@ impl Logo {
             && self.bytes.len() <= LOGO_BYTES_MAX
             && [self.width, self.height].iter().all(|edge| (1..=LOGO_EDGE_MAX).contains(edge))
     }
+
+    /// A logo that is at least twice as wide as it is high is taken to spell out the name, which
+    /// pages and mail then leave out. The web app has the same rule.
+    pub const fn is_wordmark(&self) -> bool {
+        self.width / 2 >= self.height
+    }
 }

@@ -14,7 +14,7 @@ impl SkipCause {
                 "sync with --once --upload PATH, or with --once --keep-local PATH; . means all"
             }
             Self::KeptLocal => "to upload it, sync with --once --upload PATH; . means all",
-            Self::NotAllowed => "ask an admin of the share for permission, or undo your change",
+            Self::NotAllowed => "ask a manager of the share for permission, or undo your change",
             Self::Quota => "free some space in the share, or ask for a larger quota",
             Self::Refused | Self::Failed => "correct the cause; sync tries again",
             Self::NameNotAllowed | Self::NameNotSupported | Self::NameClash | Self::NameTaken => {

@@ -26,8 +26,8 @@ const SENTENCES: &[(&str, &str)] = &[
     (reason::IN_TRASH, "The item, or its folder or share, is in the trash. Restore it first."),
     (
         reason::ACCESS_DENIED,
-        "You do not have permission to do this. In a share, your role limits what you can do, only \
-         an admin can manage it, and an ACL entry can deny access. Ask the owner for access.",
+        "You do not have permission to do this. Your role may not allow it, or the item may be \
+         restricted. Ask the owner for access.",
     ),
     (
         reason::DELETE_AT_SOURCE,
@@ -140,7 +140,7 @@ fn template(reason: &Reason) -> Option<Message> {
         }),
         reason::FILE_LOCKED => message!(
             "The item, or a folder above or an item below it, is locked by {who} until {until}. \
-             Try again later, or ask a share admin to break the lock.",
+             Try again later, or ask a manager of the share to break the lock.",
             who = reason.text("holder").map_or_else(|| "another user".into(), Message::verbatim),
             until = reason.text("until")?
         ),
@@ -184,7 +184,7 @@ fn quota(reason: &Reason) -> Option<Message> {
         "user" => "your quota",
         "share" => "the share's quota",
         "group" => "the group's quota",
-        "tenant" => "the tenant's quota",
+        "tenant" => "the organization's quota",
         "partner" => "the partner's quota",
         _ => return None,
     };
@@ -208,6 +208,6 @@ fn quota(reason: &Reason) -> Option<Message> {
     })
 }
 
-fn size(reason: &Reason, param: &str) -> Option<ByteSize> {
-    reason.number(param).map(ByteSize)
+fn size(reason: &Reason, param: &str) -> Option<Message> {
+    reason.number(param).map(|bytes| Message::size(bytes, ByteSize(bytes)))
 }

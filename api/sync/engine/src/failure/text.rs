@@ -40,8 +40,8 @@ impl Cause {
             Self::DiskTooSmall { path, needed, free } => message!(
                 "{path} needs {needed}, but its disk has only {free} free",
                 path = path.display(),
-                needed = ByteSize(*needed),
-                free = ByteSize(*free)
+                needed = Message::size(*needed, ByteSize(*needed)),
+                free = Message::size(*free, ByteSize(*free))
             ),
             Self::AlreadySynced(path) => {
                 message!("{path} is already synced", path = path.display())

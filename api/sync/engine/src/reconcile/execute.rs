@@ -90,7 +90,7 @@ impl Done {
         let refusal = refusal.and_then(|(_, failure)| failure.as_mut());
         for failure in self.problems[known..].iter_mut().chain(refusal).filter(is_denied) {
             failure.hint = Some(
-                "your local changes are kept. Ask an admin of the share for write permission, or \
+                "your local changes are kept. Ask a manager of the share for write permission, or \
                  move them out of the synced folder to get the server's version back"
                     .into(),
             );

@@ -239,7 +239,7 @@ impl MoveFailures {
                 if unnamed.is_some() { undone.with_subject(step.path()) } else { undone };
             if failure.exit == Exit::NotAllowed {
                 failure = failure.hint(
-                    "your files are kept under their old names. To move them, ask an admin of the \
+                    "your files are kept under their old names. To move them, ask a manager of the \
                      share for permission",
                 );
             }

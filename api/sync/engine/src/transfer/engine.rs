@@ -523,7 +523,7 @@ impl From<TransferError> for Failure {
                 ..Self::new(Exit::Conflict, error.message())
             }
             .hint(
-                "your local files are kept. Rename them, or ask an admin of the share for access",
+                "your local files are kept. Rename them, or ask a manager of the share for access",
             ),
             TransferError::Unreadable(_) => Self::new(Exit::NotAllowed, error.message()),
             TransferError::NoFolder(_) => Self::new(Exit::Failed, error.message()),
