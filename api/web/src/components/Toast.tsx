@@ -75,9 +75,23 @@ function ToastView({ id, message, action, isError, persistent }: Toast) {
   );
 }
 
+/** Publishes the height of the toasts, for which a phone's sheets leave room. */
+function trackHeight(toaster: HTMLElement) {
+  const observer = new ResizeObserver(() =>
+    document.body.style.setProperty('--toaster-height', `${toaster.offsetHeight}px`),
+  );
+  observer.observe(toaster);
+  return () => observer.disconnect();
+}
+
 export function Toaster() {
   return createPortal(
-    <section className="toaster" aria-label={commonText.notifications} aria-live="polite">
+    <section
+      ref={trackHeight}
+      className="toaster"
+      aria-label={commonText.notifications}
+      aria-live="polite"
+    >
       {useStore(toasts).map((entry) => (
         <ToastView key={entry.id} {...entry} />
       ))}
