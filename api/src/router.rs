@@ -11,7 +11,7 @@ use api_http::routing::Routes;
 use api_identity::state::IdentityState;
 use api_identity::{oidc, scim};
 use api_manage::state::ApiState;
-use api_manage::{link_page, unsubscribe_page, v1};
+use api_manage::{link_page, unsubscribe_page, v1, web_manifest};
 use axum::Router;
 use axum::extract::FromRef;
 use axum::middleware::from_fn_with_state;
@@ -57,6 +57,7 @@ pub fn router_with_app(state: ApiState, app: WebApp) -> Router {
         .merge(wopi::routes().with_state(WopiState::from_ref(&state)))
         .merge(link_page::routes())
         .merge(unsubscribe_page::routes())
+        .merge(web_manifest::routes())
         .layer(from_fn_with_state(layer_state, layer::around_public))
         .with_state(state)
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use api_http::page::Page;
 use api_manage::state::ApiState;
 use axum::extract::State;
-use axum::response::{IntoResponse, Response};
+use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{any, get};
 use axum::{Extension, Router};
 use bytes::Bytes;
@@ -24,6 +24,8 @@ const RESERVED: [&str; 9] =
 /// Content codings and the suffixes of files that have them, in order of preference.
 const CODINGS: [(&str, &str); 2] = [("br", ".br"), ("gzip", ".gz")];
 const INDEX: &str = "index.html";
+/// The view to which other apps post the files that the user shares.
+const SHARE_TARGET: &str = "receive";
 
 /// The files of a built web app, by their path without a leading slash.
 #[derive(Clone, Default)]
@@ -70,6 +72,7 @@ impl WebApp {
             // The names of assets contain a hash of their content.
             set(header::CACHE_CONTROL, "public, max-age=31536000, immutable");
         } else {
+            // The layer adds `no-cache`, so a browser finds an upgraded page or `sw.js` at once.
             set(header::ETAG, &format!("\"{}\"", node_base::sha256(body)));
         }
         Some(response)
@@ -140,6 +143,10 @@ async fn view(
     headers: HeaderMap,
 ) -> Response {
     let path = uri.path().trim_start_matches('/');
+    if method == Method::POST && path == SHARE_TARGET {
+        // Only the service worker keeps shared files, because any site can post here.
+        return Redirect::to(&format!("{}/{path}", state.path_prefix())).into_response();
+    }
     let is_reserved = RESERVED.contains(&path.split('/').next().unwrap_or_default());
     let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
     let wants_page = accepted.is_some_and(|accepted| accepted.contains("text/html"));

@@ -194,7 +194,12 @@ mod tests {
                 "/srv/drive2" | "/unmounted" => "",
                 _ => return Err(ErrorKind::NotFound.into()),
             };
-            let entry = |name: &str| Entry { name: name.to_owned(), is_folder: true, len: 0 };
+            let entry = |name: &str| Entry {
+                name: name.to_owned(),
+                is_folder: true,
+                is_file: false,
+                len: 0,
+            };
             Ok(names.split_whitespace().map(entry).collect())
         };
         for (dir, is_accepted) in [

@@ -53,7 +53,10 @@ pub(crate) fn run(settings: &Settings, json: bool) -> Result<(), Failure> {
     start_log(&settings.log)?;
     let runtime = node_os::runtime("scaidrived")
         .map_err(|error| Failure::because("cannot start the runtime", &error))?;
-    let ended = block_on(&runtime, serve(settings, json));
+    let mut settings = settings.clone();
+    let installers = &mut settings.http.installers_dir;
+    *installers = installers.take().or_else(crate::web::packaged_installers);
+    let ended = block_on(&runtime, serve(&settings, json));
     // A hung drive must not keep the process from printing its error and exiting.
     runtime.shutdown_timeout(EXIT_TIMEOUT);
     ended

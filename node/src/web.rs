@@ -1,7 +1,7 @@
-//! Loads the web app that the node serves.
+//! Finds the web app and the installers that the node serves.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use node_assembly::WebApp;
@@ -26,6 +26,12 @@ pub(crate) fn load(directory: Option<&Path>) -> Result<WebApp, Failure> {
     let (mut files, mut bytes_left) = (Vec::new(), DIRECTORY_BYTES_MAX);
     read_files(directory, "", &mut bytes_left, &mut files).map_err(|error| invalid(&error))?;
     Ok(files.into_iter().collect())
+}
+
+/// Returns the directory in which the package of this program has its installers.
+pub(crate) fn packaged_installers() -> Option<PathBuf> {
+    let program = std::env::current_exe().ok()?;
+    Some(program.parent()?.parent()?.join("share/scaidrive/installers"))
 }
 
 #[cfg(feature = "web")]

@@ -1,5 +1,7 @@
 //! Downloads, with range and conditional requests.
 
+mod local_file;
+
 use std::ops::Range;
 
 use api_ops::audit::ReadKind;
@@ -17,6 +19,7 @@ use node_base::Timestamp;
 use node_base::limits::RANGES_MAX;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
+pub use self::local_file::send_local_file;
 use crate::compression::stored_frames;
 use crate::error::ApiError;
 use crate::etag::EntityTags;

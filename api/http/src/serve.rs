@@ -58,6 +58,8 @@ pub struct ServeSettings {
     pub waiting_per_user_max: usize,
     /// A build of the web app to serve instead of the embedded one.
     pub web_dir: Option<std::path::PathBuf>,
+    /// The directory with the desktop app's installers.
+    pub installers_dir: Option<std::path::PathBuf>,
     /// The origins whose web pages may call the API.
     pub cors_origins: crate::cors::CorsOrigins,
 }
@@ -73,6 +75,7 @@ impl Default for ServeSettings {
             connections_max: 10_000,
             waiting_per_user_max: 500,
             web_dir: None,
+            installers_dir: None,
             cors_origins: crate::cors::CorsOrigins::default(),
         }
     }

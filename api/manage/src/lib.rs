@@ -25,6 +25,7 @@ pub mod socket;
 pub mod state;
 pub mod unsubscribe_page;
 pub mod v1;
+pub mod web_manifest;
 
 pub use admin::accounts::file as import_file;
 pub use audit_export::as_text;

@@ -148,6 +148,11 @@ impl Fixture {
 
     /// Returns a second router with its own caches, which looks like another node to clients.
     pub(crate) fn other_node(&self) -> Self {
+        self.node_with(URL, ServeSettings::default())
+    }
+
+    /// Like [`Self::other_node`], with other settings. It accepts the same tokens.
+    pub(crate) fn node_with(&self, public_url: &str, settings: ServeSettings) -> Self {
         let (world, ops) = (self.world.clone(), self.state.ops.clone());
         let own = Some(OwnIssuer::new(URL, api_ops::secrets::Secrets::new(ops.clone())));
         let state = ApiState::new(Parts {
@@ -162,8 +167,8 @@ impl Fixture {
             ops,
             metrics: Metrics::new(),
             editor: api_dav::wopi::Editor::default(),
-            settings: ServeSettings::default(),
-            public_url: URL.to_owned(),
+            settings,
+            public_url: public_url.to_owned(),
             trusted_proxies: api_http::proxy::TrustedProxies::default(),
             release: release(),
         });

@@ -4,6 +4,7 @@
 
 mod access;
 mod accounts;
+mod apps;
 mod attributes;
 mod body_limits;
 mod change_feed;

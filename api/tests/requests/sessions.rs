@@ -111,6 +111,35 @@ fn a_browser_signs_in_renews_and_signs_out() {
     });
 }
 
+/// The web app erases its offline files on these responses.
+#[test]
+fn a_browser_can_tell_that_an_administrator_has_ended_its_session() {
+    run(|fixture| async move {
+        let root = fixture.token(fixture.root).await;
+        let user = format!("/admin/users/{}", fixture.ann);
+        for is_suspended in [false, true] {
+            let mut browser = Browser::signed_in(&fixture, "ann@example.com", PASSWORD).await;
+            browser.get(&fixture, "/users/me/offline-policy").await.expect(200);
+            if is_suspended {
+                let suspend = format!("{user}/suspend");
+                fixture.call("POST", &root, &suspend, Some(json!({}))).await.expect(200);
+            } else {
+                let listed = fixture.get(&root, &format!("{user}/devices")).await.json();
+                let id = listed["devices"][0]["id"].as_str().unwrap();
+                let revoke = format!("{user}/devices/{id}/revoke");
+                // A browser cannot report a wipe, and erases its files on any revocation.
+                fixture.call("POST", &root, &revoke, Some(json!({"wipe": true}))).await.expect(422);
+                let revoked = fixture.call("POST", &root, &revoke, Some(json!({}))).await;
+                assert!(revoked.status.is_success(), "{}", revoked.text());
+            }
+            let refused = browser.get(&fixture, "/users/me/offline-policy").await;
+            assert!(matches!(refused.status.as_u16(), 401 | 403), "{}", refused.text());
+            browser.call(&fixture, "POST", "/auth/session/refresh", json!({})).await.expect(401);
+            assert!(!browser.is_signed_in(&fixture).await);
+        }
+    });
+}
+
 #[test]
 fn a_callback_url_signs_no_other_browser_in() {
     run(|fixture| async move {

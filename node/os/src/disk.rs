@@ -165,7 +165,8 @@ impl Disk for RealDisk {
                 metadata => metadata?,
             };
             let name = entry.file_name().to_string_lossy().into_owned();
-            entries.push(Entry { name, is_folder: metadata.is_dir(), len: metadata.len() });
+            let (is_folder, is_file) = (metadata.is_dir(), metadata.is_file());
+            entries.push(Entry { name, is_folder, is_file, len: metadata.len() });
         }
         entries.sort();
         Ok(entries)

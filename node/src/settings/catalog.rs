@@ -124,6 +124,13 @@ pub(super) const ENTRIES: &[Entry] = &[
         "Directory with a build of the web app, read at startup and served instead of the embedded \
          one.",
     ),
+    optional(
+        "http.installers_dir",
+        "\"/srv/scaidrive/installers\"",
+        "Directory with the desktop app's installers, which the web app offers for download. \
+         Unset, it is share/scaidrive/installers beside the program's bin directory, which the \
+         packages fill.",
+    ),
     entry(
         "http.cors_origins",
         "Origins whose web pages may call the API with a token, such as https://app.example.com, \

@@ -94,7 +94,12 @@ pub fn names(world: &World, root: &Path) {
     assert_eq!(failed(disk.list(&a).map(drop)), Err(ErrorKind::NotFound));
     assert_eq!(failed(disk.sync_folder(&a)), Err(ErrorKind::NotFound));
 
-    let entry = |name: &str, is_folder, len| Entry { name: name.to_owned(), is_folder, len };
+    let entry = |name: &str, is_folder: bool, len| Entry {
+        name: name.to_owned(),
+        is_folder,
+        is_file: !is_folder,
+        len,
+    };
     let mut listed = disk.list(root).expect("listed");
     // A folder's length depends on the file system.
     listed.iter_mut().filter(|entry| entry.is_folder).for_each(|entry| entry.len = 0);

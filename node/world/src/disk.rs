@@ -66,6 +66,8 @@ pub trait File: Send + Sync {
 pub struct Entry {
     pub name: String,
     pub is_folder: bool,
+    /// False for a folder, a symbolic link, a pipe or a device.
+    pub is_file: bool,
     pub len: u64,
 }
 

@@ -38,6 +38,7 @@ pub mod lock;
 pub mod mail;
 pub mod maintenance;
 pub mod notice;
+pub mod offline;
 pub mod output;
 pub mod partial_restore;
 pub mod people;
@@ -141,6 +142,7 @@ pub enum Command {
     Cors(cors::CorsCommand),
     Attribute(attribute::AttributeCommand),
     Brand(brand::BrandCommand),
+    Offline(offline::OfflineCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -174,6 +176,7 @@ impl Command {
             Self::Mail(command) => command.spec(),
             Self::Guest(command) => command.spec(),
             Self::Notice(command) => command.spec(),
+            Self::Offline(command) => command.spec(),
             Self::Identity(command) => command.spec(),
             Self::Connector(command) => command.spec(),
             Self::Credential(command) => command.spec(),

@@ -40,7 +40,10 @@ pub(crate) async fn run(api: JsonClient) {
                 Box::pin(change_quota(&api, &resources)).await;
                 Box::pin(set_default_quota(&api)).await;
             }
-            11 => Box::pin(change_tenant(&api)).await,
+            11 => {
+                Box::pin(change_tenant(&api)).await;
+                Box::pin(set_offline_policy(&api)).await;
+            }
             12 => Box::pin(browse_and_change_partner(&api, &mut resources)).await,
             _ => Box::pin(delete(&api, &mut resources)).await,
         }
@@ -174,6 +177,19 @@ async fn set_default_quota(api: &JsonClient) {
     api.record_fields(&done, path, &body);
     api.record_exists(&done, path, true);
     api.read_fields(path, &["user_limit_bytes"]).await;
+}
+
+async fn set_offline_policy(api: &JsonClient) {
+    if api.actor().shared.upgrade().level < feature::OFFLINE_POLICY {
+        return;
+    }
+    let (is_allowed, days) = (api.actor().happens(0.5), 1 + api.draw_below(365));
+    let path = "/admin/tenant/offline-policy";
+    let body = json!({"is_allowed": is_allowed, "expiry_days": days});
+    let done = api.change(Method::PUT, path, &body).await;
+    api.record_fields(&done, path, &body);
+    api.record_exists(&done, path, true);
+    api.read_fields(path, &["is_allowed", "expiry_days"]).await;
 }
 
 async fn change_quota(api: &JsonClient, resources: &Resources) {

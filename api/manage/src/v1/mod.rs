@@ -26,6 +26,7 @@ mod directory_sync;
 mod encryption;
 mod groups;
 mod guests;
+mod installers;
 mod invitations;
 mod jobs;
 mod language;
@@ -39,6 +40,7 @@ mod move_copy;
 mod names;
 mod notices;
 mod offboarding;
+mod offline_policy;
 mod open_uploads;
 mod passwords;
 mod permissions;
@@ -116,6 +118,8 @@ pub fn routes() -> Routes<ApiState> {
         .merge(tenant_sign_in::routes())
         .merge(brand::routes())
         .merge(cors::routes())
+        .merge(offline_policy::routes())
+        .merge(installers::routes())
         .merge(legal_holds::routes())
         .merge(retention::routes())
         .merge(offboarding::routes())

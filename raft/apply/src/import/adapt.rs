@@ -107,6 +107,7 @@ pub(super) fn check_values(
     require::<table::cors::CorsPolicies>(tables, &|_, row| {
         crate::rules::cors::check_origins(&row.origins).is_ok()
     })?;
+    require::<table::offline::OfflinePolicies>(tables, &|_, row| row.check().is_ok())?;
     require::<Groups>(tables, &|_, row| are_keys([&row.name]))?;
     require::<Invitations>(tables, &|_, row| are_keys([&row.email]))?;
     require::<account_link::SignInNames>(tables, &|_, name| are_keys([&name]))?;

@@ -21,6 +21,7 @@ use raft_schema::table::chunk::Chunks;
 use raft_schema::table::cluster::ActiveLevels;
 use raft_schema::table::cors::CorsPolicies;
 use raft_schema::table::listing::ListingBackfill;
+use raft_schema::table::offline::OfflinePolicies;
 use raft_schema::table::people::{AccountStatus, Tenants};
 use raft_schema::table::quota::Usages;
 use raft_schema::table::sign_in::{SignInPolicies, TenantSignIns};
@@ -48,6 +49,7 @@ fn recount(
                     SignInPolicies::NAME,
                     CorsPolicies::NAME,
                     TenantBrands::NAME,
+                    OfflinePolicies::NAME,
                 ]
                 .contains(&table) => {}
             Subject::Usage(target, counter) => {

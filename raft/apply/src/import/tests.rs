@@ -182,14 +182,16 @@ fn a_tenant_appears_at_once_with_correct_counters() {
 }
 
 #[test]
-fn cors_origins_and_the_sign_in_policy_move_with_the_tenant() {
+fn cors_origins_and_the_sign_in_and_offline_policies_move_with_the_tenant() {
     let (mut fixture, mut cluster) = (source().0.fixture, Cluster::new());
     let (tenant, origin) = (fixture.tenant, "https://app.example.com");
     let policy = table::sign_in::SignInPolicy { is_sign_out_local: true, ..Default::default() };
+    let offline = table::offline::OfflinePolicy { is_allowed: false, expiry_days: 7 };
     for command in [
         raft_schema::command::cors::SetCorsOrigins { origins: vec![origin.to_owned()] }
             .into_command(),
         raft_schema::command::sign_in::SetPolicy { tenant, policy }.into_command(),
+        raft_schema::command::offline::SetOfflinePolicy { policy: offline }.into_command(),
     ] {
         fixture.run(fixture.root, command).unwrap();
     }
@@ -200,6 +202,7 @@ fn cors_origins_and_the_sign_in_policy_move_with_the_tenant() {
     cluster.finish(lease, &prepared).unwrap();
     assert!(raft_meta::query::cors::is_listed(&cluster.0.tables, origin).unwrap());
     assert_eq!(raft_meta::query::sign_in::policy(&cluster.0.tables, tenant).unwrap(), policy);
+    assert_eq!(raft_meta::query::offline::policy(&cluster.0.tables, tenant).unwrap(), offline);
 }
 
 #[test]

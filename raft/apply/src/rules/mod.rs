@@ -44,6 +44,7 @@ pub(crate) mod maintenance;
 pub(crate) mod nodes;
 pub(crate) mod notice;
 mod offboarding;
+mod offline;
 mod partial_restore;
 pub(crate) mod people;
 pub(crate) mod permission;
@@ -284,6 +285,7 @@ fn run(txn: &mut Txn<'_>, command: &Command) -> Result<CommandOutput, Abort> {
         Command::Conversion(command) => conversion::run(txn, command),
         Command::Brand(command) => brand::run(txn, command),
         Command::Cors(command) => cors::run(txn, command),
+        Command::Offline(command) => offline::run(txn, command),
         Command::Save(command) => save::run(txn, command),
         Command::SecondFactor(command) => second_factor::run(txn, command),
         Command::Deletion(command) => deletion::run(txn, command),

@@ -55,6 +55,7 @@ pub mod maintenance;
 pub mod names;
 pub mod notice;
 pub mod offboarding;
+pub mod offline;
 pub mod outcome;
 pub mod outside_access;
 pub mod page;

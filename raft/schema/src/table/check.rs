@@ -45,6 +45,7 @@ const MODULES: &[&[TableInfo]] = &[
     super::mail::TABLES,
     super::notice::TABLES,
     super::offboarding::TABLES,
+    super::offline::TABLES,
     super::partial_restore::TABLES,
     people::TABLES,
     super::provisioning::TABLES,

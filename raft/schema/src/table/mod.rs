@@ -52,6 +52,7 @@ pub mod lock;
 pub mod mail;
 pub mod notice;
 pub mod offboarding;
+pub mod offline;
 pub mod owner;
 pub mod partial_restore;
 pub mod people;

@@ -309,9 +309,9 @@ impl Disk for SimDisk {
             .map(|(path, node)| {
                 let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
                 match node {
-                    Inode::Folder => Entry { name, is_folder: true, len: 0 },
+                    Inode::Folder => Entry { name, is_folder: true, is_file: false, len: 0 },
                     Inode::File(content) => {
-                        Entry { name, is_folder: false, len: lock(content).len() }
+                        Entry { name, is_folder: false, is_file: true, len: lock(content).len() }
                     }
                 }
             })
