@@ -213,12 +213,13 @@ test('signing out hides every tab, and unfinished work waits for its user', asyn
   await page.route('**/files/batch?*', (route) => route.abort());
   await drop(page, [info.outputPath('pay.txt')]);
   await expect(page.getByText('Waiting for the server.')).toBeVisible();
-  const signOut = async () => {
+  const signOut = async (isAsked = false) => {
     await button(tab, 'Account menu').click();
     await choose(tab, 'Sign out');
+    if (isAsked) await button(tab, 'Sign out and cancel uploads').click();
     await tab.waitForURL('**/signed-out');
   };
-  await signOut();
+  await signOut(true);
   await idle.waitForURL('**/signed-out');
   await expect(page.getByText('You are signed out')).toBeVisible();
   await page.unrouteAll();

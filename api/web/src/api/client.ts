@@ -1,8 +1,11 @@
 import createClient from 'openapi-fetch';
 
 import { toHex } from '../hex';
+import { eraseUnasked } from '../installed/erase';
+import { localOwner, readLocal } from '../installed/local';
 import { createStore } from '../store';
 import { BASE } from './base';
+import { offline } from './connection';
 import { ApiError } from './errors';
 import type { components, paths } from '../../generated/schema';
 
@@ -38,11 +41,13 @@ export function lockTab(): void {
 /** Returns whether the tab's user is signed in. Locks the tab if another user is. */
 export async function confirmTabUser(): Promise<boolean> {
   if (!tabUser) return true;
+  if (readLocal('signOut')) return false;
   const wasLocked = tabLocked.get();
   const response = await reach(`${BASE}/api/v1/users/me`, {});
   if (response.status === 401) return false;
   if (!response.ok) throw await ApiError.from(response);
   const isSame = ((await response.json()) as Schemas['Me']).id === tabUser;
+  if (!isSame && localOwner() === tabUser) await eraseUnasked();
   if (!isSame) lockTab();
   // The response to a request from before the sign-out unlocks nothing.
   else if (wasLocked) tabLocked.set(false);
@@ -51,7 +56,8 @@ export async function confirmTabUser(): Promise<boolean> {
 
 /** Keeps a request from being sent under the sign-in of the browser's next user. */
 export async function requireTabUser(): Promise<void> {
-  if (sessionExpired.get()) await confirmTabUser();
+  // A tab that started offline has not seen whose cookies the browser has.
+  if (sessionExpired.get() || offline.get()) await confirmTabUser();
   if (tabLocked.get()) throw new ApiError(401);
 }
 

@@ -1,12 +1,32 @@
 import { queryOptions } from '@tanstack/react-query';
 
+import { eraseLocalContent } from '../installed/erase';
+import { readLocal, writeLocal } from '../installed/local';
 import { BASE } from './base';
 import { api, inTurn, tabLocked, unwrap } from './client';
 
 /** Carries `signed-in` and `signed-out` to the browser's other tabs. */
 export const sessionChannel = new BroadcastChannel(`${BASE}/session`);
 
-export function fetchSession() {
+/** Ends the session at the server, and returns the identity provider's sign-out page. */
+async function endSession(): Promise<string | null> {
+  // A renewal in another tab would restore the cookies.
+  const { response } = await inTurn(() => api.DELETE('/api/v1/auth/session'));
+  writeLocal('signOut');
+  return response.headers.get('Location');
+}
+
+/** Completes a sign-out that could not reach the server. Only the server can remove its cookies. */
+export async function finishSignOut(): Promise<void> {
+  const page = readLocal('signOut') && (await endSession());
+  if (typeof page !== 'string') return;
+  location.assign(page);
+  // Going on to the sign-in page would cancel that navigation.
+  await new Promise(() => undefined);
+}
+
+export async function fetchSession() {
+  await finishSignOut();
   return inTurn(() => unwrap(api.GET('/api/v1/auth/session')));
 }
 
@@ -17,10 +37,15 @@ export function signInUrl(returnTo = location.pathname + location.search): strin
 }
 
 export async function signOut(): Promise<void> {
-  // A renewal in another tab would restore the cookies.
-  const { response } = await inTurn(() => api.DELETE('/api/v1/auth/session'));
+  const isNoted = writeLocal('signOut', true);
+  await eraseLocalContent();
+  const page = await endSession().catch((error: unknown) => {
+    if (!isNoted) throw error;
+  });
   sessionChannel.postMessage('signed-out');
+  // Without the server and the service worker, no page would load.
+  if (page === undefined && !navigator.serviceWorker?.controller) return tabLocked.set(true);
   // Back can restore this page from the browser's cache.
   addEventListener('pagehide', () => tabLocked.set(true), { once: true });
-  location.assign(response.headers.get('Location') ?? `${BASE}/signed-out`);
+  location.assign(page ?? `${BASE}/signed-out`);
 }

@@ -1,9 +1,11 @@
 import type { UseQueryResult } from '@tanstack/react-query';
-import { CircleAlert, LoaderCircle, type LucideIcon } from 'lucide-react';
+import { CircleAlert, CloudOff, LoaderCircle, type LucideIcon } from 'lucide-react';
 import type { ReactNode } from 'react';
 
+import { offline } from '../api/connection';
 import { ApiError, errorMessage } from '../api/errors';
-import { commonText } from '../messages';
+import { commonText, offlineText } from '../messages';
+import { useStore } from '../store';
 import { Button } from './Button';
 
 export function Loading() {
@@ -36,7 +38,14 @@ export function EmptyState({ icon: Icon, title, hint, children }: EmptyStateProp
   );
 }
 
+export function OfflineState() {
+  return <EmptyState icon={CloudOff} title={offlineText.youAreOffline} hint={offlineText.hint} />;
+}
+
 export function ErrorState({ error, onRetry }: { error: unknown; onRetry?: () => unknown }) {
+  // A screen whose code cannot be loaded fails with a `TypeError`.
+  const isUnreachable = error instanceof ApiError ? error.status === 0 : error instanceof TypeError;
+  if (useStore(offline) && isUnreachable) return <OfflineState />;
   const info = error instanceof ApiError ? error.body?.error : undefined;
   return (
     <div className="state-error" role="alert">

@@ -4,6 +4,7 @@ import type { DragEvent, MouseEvent, ReactNode } from 'react';
 import { IconButton } from '../components/Button';
 import { usePhone } from '../components/phone';
 import { commonText, filesText } from '../messages';
+import { OfflineMark } from '../offline/actions';
 import { SharingMarks } from '../sharing/SharingMarks';
 import { hasModifier } from '../shell/keys';
 import { useVersionDrop } from '../upload/version';
@@ -130,6 +131,7 @@ function Marks({ item, isFavorite, onOpen }: ItemProps) {
       {onOpen && <SharingMarks id={item.id} />}
       <LockMark item={item} />
       <OpenMark item={item} />
+      <OfflineMark id={item.id} />
       {isFavorite && (
         <Star size={14} className="item-star" role="img" aria-label={filesText.favorite} />
       )}

@@ -326,10 +326,10 @@ export async function setFavorite(resources: Resource[], isFavorite: boolean): P
   await refreshFiles();
 }
 
-export function download(url: string): void {
+export function download(url: string, name = ''): void {
   const link = document.createElement('a');
   link.href = url;
-  link.download = '';
+  link.download = name;
   link.click();
 }
 

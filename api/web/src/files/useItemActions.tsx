@@ -18,11 +18,14 @@ import {
 import { type KeyboardEvent, lazy, Suspense, useState } from 'react';
 import { useLocation } from 'wouter';
 
+import { offline } from '../api/connection';
 import { useMe } from '../api/queries';
 import type { MenuAction, MenuEntry } from '../components/Menu';
 import { toast } from '../components/Toast';
-import { filesText, grantsText, restoreText, sharedItemsText } from '../messages';
+import { filesText, grantsText, offlineText, restoreText, sharedItemsText } from '../messages';
 import { useFollowAction } from '../notices/follows';
+import { useOfflineAction } from '../offline/actions';
+import { offlineFiles } from '../offline/marks';
 import { RequestDialog } from '../sharing/AskForAccess';
 import { useLinkActions } from '../sharing/useLinkActions';
 import { hasModifier } from '../shell/keys';
@@ -91,12 +94,17 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
   const edit = useEditorAction(isFile(one) ? one : undefined);
   const locking = useLockActions(total > 0 ? folder : undefined, one, may?.can_write);
   const follow = useFollowAction(one);
+  const keepOffline = useOfflineAction(items);
   const leave = useLeaveAction(folder ? undefined : one);
   const linking = useLinkActions(one && shareTarget(one), may);
   const isFavorite = items.every((item) => favorites?.has(item.id));
 
-  const open = (item: Item) =>
-    isFile(item) ? setParams({ preview: item.id }) : navigate(openUrl(item));
+  const open = (item: Item) => {
+    if (!offline.get())
+      return isFile(item) ? setParams({ preview: item.id }) : navigate(openUrl(item));
+    if (offlineFiles.get()[item.id]?.stored) navigate(`/offline?preview=${item.id}`);
+    else toast(offlineText.unavailable(item.name));
+  };
   // A recipient cannot delete or move the shared item itself. No folder's listing has such an item.
   const shared = useQuery({ ...sharedItemsQuery, enabled: !folder && items.length > 0 }).data;
   const isReceived = !folder && !!shared?.some((item) => selection.has(item));
@@ -161,6 +169,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
       icon: isFavorite ? StarOff : Star,
       onSelect: () => void setFavorite(items, !isFavorite),
     },
+    keepOffline,
     follow,
     'separator',
     { label: filesText.copyTo, icon: Copy, onSelect: () => setDialog({ kind: 'copy', items }) },

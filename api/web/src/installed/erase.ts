@@ -1,9 +1,10 @@
 // Deletes the app's stores by name. `Clear-Site-Data` would hit the origin's other applications.
-import { promisifyRequest } from 'idb-keyval';
+import { keys, promisifyRequest } from 'idb-keyval';
 
 import {
   localOwner,
   OFFLINE_DATABASE,
+  openUserStore,
   RECEIVED_CACHE,
   uploadsDatabase,
   writeLocal,
@@ -50,4 +51,19 @@ export async function eraseLocalContent(): Promise<void> {
     () => removeKeys(sessionStorage, /^upload-[0-9a-f]{32}$/),
   ];
   await Promise.allSettled(steps.map(async (step) => step()));
+}
+
+/** Returns whether any tab has saved uploads that are not finished. */
+export async function hasSavedUploads(): Promise<boolean> {
+  const owner = localOwner() ?? '';
+  const saved = await keys(openUserStore(owner, uploadsDatabase(owner), 'jobs')).catch(() => []);
+  return saved.length > 0;
+}
+
+/** Erases everything when the user cannot be asked. Their next start reports lost uploads. */
+export async function eraseUnasked(): Promise<void> {
+  const owner = localOwner();
+  if (await hasSavedUploads()) writeLocal(`cancelled:${owner}`, true);
+  // Another tab may have done it meanwhile, and stored the next user's content.
+  if (localOwner() === owner) await eraseLocalContent();
 }

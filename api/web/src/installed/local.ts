@@ -22,6 +22,8 @@ export function writeLocal(key: Key, value?: unknown): boolean {
   try {
     if (value === undefined) localStorage.removeItem(PREFIX + key);
     else localStorage.setItem(PREFIX + key, JSON.stringify(value));
+    // The browser sends this event only to the other tabs.
+    dispatchEvent(new StorageEvent('storage', { key: PREFIX + key }));
     return true;
   } catch {
     return false;

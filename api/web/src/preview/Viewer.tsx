@@ -10,6 +10,7 @@ import { kindOf } from '../files/kinds';
 import { thumbnailUrl } from '../files/paths';
 import { formatBytes } from '../format';
 import { previewText } from '../messages';
+import { localContent } from './local';
 import { NoPreview } from './NoPreview';
 import { Photo } from './Photo';
 import { ENCODINGS, inlineUrl, TEXT_BYTES_MAX, useText } from './text';
@@ -76,7 +77,7 @@ const openedMedia = new Set<string>();
  */
 function useRecordedReopening(url: string | undefined): void {
   useEffect(() => {
-    if (!url) return;
+    if (!url || localContent(url)) return;
     if (openedMedia.has(url))
       request(url)
         .then((response) => response.body?.cancel())

@@ -1,6 +1,7 @@
 import { queryOptions, useQuery } from '@tanstack/react-query';
 
 import { request } from '../api/client';
+import { localContent } from './local';
 
 /** Only the start of a longer file is shown. */
 export const TEXT_BYTES_MAX = 512 << 10;
@@ -13,11 +14,13 @@ export const ENCODINGS = (
 ).split(' ');
 
 export function inlineUrl(url: string): string {
+  if (localContent(url)) return url;
   return `${url}${url.includes('?') ? '&' : '?'}disposition=inline`;
 }
 
 async function fetchText(url: string) {
-  const response = await request(inlineUrl(url));
+  const local = localContent(url);
+  const response = local ? new Response(local.file) : await request(inlineUrl(url));
   const reader = response.body?.getReader();
   const parts: Uint8Array<ArrayBuffer>[] = [];
   let size = 0;
@@ -32,7 +35,7 @@ async function fetchText(url: string) {
   const bytes = new Uint8Array(await new Blob(parts).slice(0, TEXT_BYTES_MAX).arrayBuffer());
   const isTruncated = size > TEXT_BYTES_MAX;
   // The server names none for binary data, or for a media type such as that of a video.
-  const named = response.headers.get('x-text-encoding') ?? 'utf-8';
+  const named = local?.encoding ?? response.headers.get('x-text-encoding') ?? 'utf-8';
   const encoding = bytes.includes(0) && !named.startsWith('utf-16') ? null : named;
   const decode = (label: string) => new TextDecoder(label).decode(bytes, { stream: isTruncated });
   return { text: encoding && decode(encoding), bytes, encoding, decode, isTruncated };

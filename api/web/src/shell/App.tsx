@@ -2,23 +2,28 @@ import './shell.css';
 
 import { useQuery } from '@tanstack/react-query';
 import { CircleCheck, LogOut } from 'lucide-react';
-import type { ReactNode } from 'react';
+import { type ReactNode, useEffect } from 'react';
 import { createPortal } from 'react-dom';
 import { Route, Router, Switch } from 'wouter';
 
 import { AccessQuestion } from '../access/confirm';
 import { BASE } from '../api/base';
 import { setTabUser, tabLocked } from '../api/client';
+import { offline } from '../api/connection';
+import { ApiError } from '../api/errors';
 import { adoptLanguage } from '../api/language';
 import { meQuery, queryClient } from '../api/queries';
-import { sessionQuery, signInUrl, signOut } from '../api/session';
+import { finishSignOut, sessionQuery, signInUrl, signOut } from '../api/session';
 import { reportTimeZone } from '../api/timeZone';
 import { Button } from '../components/Button';
 import { navigateOverGuard } from '../components/sheets';
 import { EmptyState, ErrorState, Loading } from '../components/States';
 import { Toaster, toastError } from '../components/Toast';
 import { SourceWarningDialog } from '../files/SourceWarning';
+import { readLocal } from '../installed/local';
 import { commonText, shellText } from '../messages';
+import { claimStorage, eraseAfterRefusal, hasProfile, restoreProfile } from '../offline/account';
+import { watchOfflineFiles } from '../offline/marks';
 import { useStore } from '../store';
 import { uploads } from '../upload/uploads';
 import { brandQuery } from './brand';
@@ -34,22 +39,50 @@ function Standalone({ children }: { children: ReactNode }) {
   );
 }
 
-/** Loads the user. Returns false if it leaves for the sign-in page or another language. */
-async function start(): Promise<boolean> {
-  if (!(await queryClient.fetchQuery(sessionQuery)).signed_in) {
+/** How long a start waits for the server before it shows the offline files. */
+const SERVER_WAIT_MS = 8000;
+
+function fetchFirstSession() {
+  if (!hasProfile()) return queryClient.fetchQuery(sessionQuery);
+  const late = new Promise<never>((_, fail) => {
+    if (readLocal('offline')) setTimeout(() => fail(new ApiError(0)), SERVER_WAIT_MS);
+  });
+  return Promise.race([queryClient.fetchQuery({ ...sessionQuery, retry: false }), late]);
+}
+
+/** Returns the user's id, or nothing if the app leaves for the sign-in page or another language. */
+async function loadUser(): Promise<string | undefined> {
+  if (!(await fetchFirstSession()).signed_in) {
+    await eraseAfterRefusal();
     location.replace(signInUrl());
-    return false;
+    return undefined;
   }
   const isReloading = adoptLanguage().catch(() => false);
   const brand = queryClient.prefetchQuery(brandQuery);
   const me = await queryClient.fetchQuery(meQuery);
-  await brand;
-  if (await isReloading) return false;
+  await Promise.all([brand, claimStorage(me.id)]);
+  if (await isReloading) return undefined;
   // The next start tries again.
   reportTimeZone().catch(() => undefined);
-  setTabUser(me.id);
-  uploads.start(me.id);
-  startLiveUpdates();
+  return me.id;
+}
+
+/** Continues as the last user if the server is out of reach. */
+function startOffline(error: unknown): string {
+  const isOutage = error instanceof ApiError && (error.isTransient || error.status >= 500);
+  const userId = isOutage && restoreProfile();
+  if (!userId) throw error;
+  offline.set(true);
+  return userId;
+}
+
+async function start(): Promise<boolean> {
+  const userId = await loadUser().catch(startOffline);
+  if (!userId) return false;
+  setTabUser(userId);
+  uploads.start(userId);
+  watchOfflineFiles();
+  startLiveUpdates(userId);
   // Without this, a file that is dropped beside the list would replace the app.
   addEventListener('dragover', (event) => {
     if (event.defaultPrevented || !event.dataTransfer?.types.includes('Files')) return;
@@ -59,6 +92,18 @@ async function start(): Promise<boolean> {
   return true;
 }
 
+/** Calls `action` whenever the device gets a connection. */
+function useOnline(action: (() => void) | undefined): void {
+  useEffect(() => {
+    if (!action) return;
+    addEventListener('online', action);
+    return () => removeEventListener('online', action);
+  }, [action]);
+}
+
+const reload = () => location.reload();
+const retrySignOut = () => void finishSignOut().catch(() => undefined);
+
 function SignedIn() {
   const started = useQuery({
     queryKey: ['start'],
@@ -66,12 +111,13 @@ function SignedIn() {
     staleTime: 'static',
     retry: false,
   });
+  useOnline(started.isError ? reload : undefined);
   if (started.data) return <Shell />;
   return (
     <Standalone>
       {started.isError ? (
         <div className="state">
-          <ErrorState error={started.error} onRetry={() => location.reload()} />
+          <ErrorState error={started.error} onRetry={reload} />
           <Button variant="ghost" onClick={() => void signOut().catch(toastError)}>
             {shellText.signOut}
           </Button>
@@ -84,10 +130,14 @@ function SignedIn() {
 }
 
 function SignedOut({ returnTo, target }: { returnTo: string; target?: string }) {
+  useOnline(retrySignOut);
+  useEffect(retrySignOut, []);
+  // The app's start finishes a sign-out before it leads to the sign-in page.
+  const href = readLocal('signOut') ? `${BASE}/` : signInUrl(BASE + returnTo);
   return (
     <Standalone>
       <EmptyState icon={LogOut} title={shellText.signedOut} hint={shellText.signedOutHint}>
-        <a className="button button-primary" href={signInUrl(BASE + returnTo)} target={target}>
+        <a className="button button-primary" href={href} target={target}>
           {shellText.signIn}
         </a>
       </EmptyState>

@@ -1,7 +1,8 @@
-import { Camera, Menu as MenuIcon, NotebookPen, Plus } from 'lucide-react';
+import { Camera, FileUp, Menu as MenuIcon, NotebookPen, Plus } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { Link, useLocation, useRoute } from 'wouter';
 
+import { offline } from '../api/connection';
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { ContextMenu, type MenuEntry } from '../components/Menu';
@@ -14,6 +15,7 @@ import { folderUrl } from '../files/paths';
 import { commonText, filesText, newFileText, shellText } from '../messages';
 import { useStore } from '../store';
 import { uploaderTo } from '../upload/checked';
+import { chooseFiles } from '../upload/pick';
 import { useBrand } from './brand';
 import { type Destination, Navigation, useDestinations } from './Navigation';
 
@@ -35,7 +37,8 @@ function AddSheet({ place, actions, onClose }: AddSheetProps) {
   const name = useTrail(place).trail.at(-1)?.name || filesText.folder;
   const offered = actions.filter((one) => !!one && one !== 'separator' && 'label' in one);
   const find = (wanted: string) => offered.find(({ label }) => label === wanted);
-  const note = find(newFileText.markdown);
+  const isOnline = !useStore(offline);
+  const note = isOnline && find(newFileText.markdown);
   const camera = () => {
     const send = uploaderTo(place, name, { showsReaders: true });
     takePhoto((file) => send([{ path: file.name, file }]));
@@ -47,12 +50,17 @@ function AddSheet({ place, actions, onClose }: AddSheetProps) {
       items={[
         find(filesText.uploadFiles),
         { label: shellText.takePhoto, icon: Camera, onSelect: camera },
-        find(filesText.newFolder),
+        isOnline && find(filesText.newFolder),
         note && { ...note, label: shellText.newNote, icon: NotebookPen },
       ]}
       onClose={onClose}
     />
   );
+}
+
+function uploadToOwnFiles(place: Place): MenuEntry {
+  const onSelect = () => chooseFiles('files', uploaderTo(place, shellText.myFiles));
+  return { label: filesText.uploadFiles, icon: FileUp, onSelect };
 }
 
 /** Adds to the open folder. On any other page, it first opens the user's own files. */
@@ -62,7 +70,10 @@ function AddButton() {
   const actions = useStore(createActions);
   const ownId = useOwnShareId();
   const place = params ? { shareId: params.shareId, folderId: params.folderId ?? ROOT } : undefined;
-  const target = place ? actions && path : ownId && folderUrl({ shareId: ownId, folderId: ROOT });
+  const own = ownId ? { shareId: ownId, folderId: ROOT } : undefined;
+  // Without a connection no other folder can be opened, so the files go to the user's own.
+  const fallback = useStore(offline) && !actions ? own : undefined;
+  const target = fallback ? path : place ? actions && path : own && folderUrl(own);
   const [openAt, setOpenAt] = useState<string>();
   useEffect(() => setOpenAt((at) => (at === path ? at : undefined)), [path]);
   return (
@@ -76,11 +87,18 @@ function AddButton() {
         onClick={() => {
           if (!target) return void toast(shellText.openFolderToAdd);
           setOpenAt(target);
-          if (!place) navigate(target);
+          if (!place && !fallback) navigate(target);
         }}
       >
         <Plus size={26} aria-hidden />
       </Button>
+      {openAt === path && fallback && (
+        <AddSheet
+          place={fallback}
+          actions={[uploadToOwnFiles(fallback)]}
+          onClose={() => setOpenAt(undefined)}
+        />
+      )}
       {openAt === path && place && actions && (
         <AddSheet place={place} actions={actions} onClose={() => setOpenAt(undefined)} />
       )}

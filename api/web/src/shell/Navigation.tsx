@@ -2,6 +2,7 @@ import './navigation.css';
 
 import { useQuery } from '@tanstack/react-query';
 import {
+  CircleArrowDown,
   Clock,
   FolderOpen,
   GitCompareArrows,
@@ -28,6 +29,8 @@ import { useMyShares, useTeamFolders } from '../files/queries';
 import { formatBytes } from '../format';
 import { shellText } from '../messages';
 import { activateConsoleMessages } from '../messages/active';
+import { offlineFiles } from '../offline/marks';
+import { useStore } from '../store';
 import { ErrorBoundary } from './ErrorBoundary';
 
 const AdminNavigation = lazy(() =>
@@ -73,6 +76,7 @@ export interface Destination {
     | 'sharedWithMe'
     | 'recent'
     | 'favorites'
+    | 'offlineFiles'
     | 'links'
     | 'conflicts'
     | 'trash'
@@ -98,6 +102,7 @@ export function useDestinations(): Destination[][] {
   const inFiles = shareId === ownId ? '/files' : isMember || !me.is_guest ? '/shares' : '/shared';
   const section = first !== 'files' ? `/${first}` : shares && inFiles;
   const conflicts = useConflictCount(first === 'conflicts');
+  const hasOffline = Object.keys(useStore(offlineFiles)).length > 0;
   const to = (id: Destination['id'], href: string, icon: LucideIcon, count?: number) => ({
     ...{ id, href, icon, count },
     label: shellText[id],
@@ -111,6 +116,7 @@ export function useDestinations(): Destination[][] {
       to('sharedWithMe', '/shared', Inbox),
       to('recent', '/recent', Clock),
       to('favorites', '/favorites', Star),
+      (hasOffline || first === 'offline') && to('offlineFiles', '/offline', CircleArrowDown),
     ],
     [
       !me.is_guest && to('links', '/links', Link2),

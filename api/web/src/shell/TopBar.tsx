@@ -11,6 +11,7 @@ import { Dialog, FormDialog } from '../components/Dialog';
 import { Menu } from '../components/Menu';
 import { usePhone } from '../components/phone';
 import { toastError } from '../components/Toast';
+import { hasSavedUploads } from '../installed/erase';
 import { commonText, shellText } from '../messages';
 import { NoticeBell } from '../notices/NoticeBell';
 import { SearchBox } from '../search/SearchBox';
@@ -68,7 +69,7 @@ function Brand() {
 }
 
 async function leave(): Promise<void> {
-  await uploads.stop();
+  uploads.remove();
   await signOut();
 }
 
@@ -80,6 +81,8 @@ export function TopBar() {
   const [path, navigate] = useLocation();
   const [dialog, setDialog] = useState<'shortcuts' | 'signOut'>();
   const close = () => setDialog(undefined);
+  const askOrLeave = async () =>
+    uploads.isUnfinished() || (await hasSavedUploads()) ? setDialog('signOut') : leave();
   useEffect(() => setDialog(undefined), [path]);
   useGlobalKeys((event) => event.key === '?' && setDialog('shortcuts'));
   return (
@@ -123,8 +126,7 @@ export function TopBar() {
           {
             label: shellText.signOut,
             icon: LogOut,
-            onSelect: () =>
-              uploads.isUnfinished() ? setDialog('signOut') : void leave().catch(toastError),
+            onSelect: () => void askOrLeave().catch(toastError),
           },
         ]}
       />

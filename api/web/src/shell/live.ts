@@ -1,16 +1,20 @@
 // Keeps what is on screen current, and the sign-in alive.
 import { BASE } from '../api/base';
 import { confirmTabUser, lockTab, renewSession, type Schemas, sessionExpired } from '../api/client';
-import { invalidate } from '../api/queries';
+import { offline } from '../api/connection';
+import { invalidate, queryClient } from '../api/queries';
 import { fetchSession, sessionChannel } from '../api/session';
-import { createStore } from '../store';
+import { toast } from '../components/Toast';
+import { readLocal, writeLocal } from '../installed/local';
+import { offlineText } from '../messages';
+import { claimStorage, eraseAfterRefusal, saveProfile } from '../offline/account';
+import { refreshOfflineFiles } from '../offline/marks';
+import { uploads } from '../upload/uploads';
 
 const REFRESH_EVERY_MS = 700;
 const RECONNECT_MS = 2000;
 /** Images and downloads cannot repeat a request after a 401, so the sign-in is renewed early. */
 const RENEW_AT_FRACTION = 0.8;
-
-export const offline = createStore(false);
 
 const stale = new Set<string>();
 let isRefreshing = false;
@@ -32,6 +36,12 @@ async function refresh(keys: string[]): Promise<void> {
 const CONTENT = ['files', 'quota'];
 const EVERYTHING = [...CONTENT, 'shares', 'permissions', 'notices'];
 
+function refreshEverything(): void {
+  void refresh(EVERYTHING);
+  refreshOfflineFiles();
+}
+
+let userId = '';
 let events: EventSource | undefined;
 let timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -46,18 +56,27 @@ function listen(): void {
   if (document.hidden) return;
   // With the override, an administrator would be audited for each share in which anything changes.
   events = new EventSource(`${BASE}/api/v1/sync/events?inbox=true&admin_override=false`);
-  events.onopen = () => void refresh(EVERYTHING);
-  events.addEventListener('force_sync', () => void refresh(EVERYTHING));
+  events.onopen = refreshEverything;
+  events.addEventListener('force_sync', refreshEverything);
   events.addEventListener('inbox', () => void refresh(['notices']));
   events.addEventListener('change', ({ data }: MessageEvent<string>) => {
     const change = (JSON.parse(data) as { data: Schemas['Change'] }).data;
     const isAccess = change.resource_type === 'share' || change.change_type === 'permissions';
     void refresh(isAccess ? EVERYTHING : CONTENT);
+    refreshOfflineFiles(change.resource_type === 'file' ? change.resource_id : undefined);
   });
   events.onerror = () => {
     events?.close();
     schedule(connect, RECONNECT_MS);
   };
+}
+
+function reportCancelledUploads(): void {
+  if (!readLocal(`cancelled:${userId}`)) return;
+  writeLocal(`cancelled:${userId}`);
+  // A tab that stayed open still has the files, and continues.
+  if (!uploads.isUnfinished())
+    toast(offlineText.uploadsCancelled, { isError: true, persistent: true });
 }
 
 async function connect(): Promise<void> {
@@ -66,7 +85,11 @@ async function connect(): Promise<void> {
     const isSignedIn = session.signed_in && (await confirmTabUser());
     offline.set(false);
     sessionExpired.set(!isSignedIn);
+    if (!session.signed_in) await eraseAfterRefusal();
     if (!isSignedIn) return schedule(connect, 2 * RECONNECT_MS);
+    await claimStorage(userId);
+    reportCancelledUploads();
+    saveProfile(session).catch(() => undefined);
     const renew = () => renewSession().then(connect, connect);
     schedule(renew, Math.max(5, session.expires_in ?? 300) * 1000 * RENEW_AT_FRACTION);
     listen();
@@ -76,7 +99,16 @@ async function connect(): Promise<void> {
   }
 }
 
-export function startLiveUpdates(): void {
+/** Loads what failed, or came from the saved profile, while the server was out of reach. */
+function recover(): void {
+  void refresh(['me', 'brand']);
+  void queryClient.refetchQueries({ type: 'active', predicate: ({ state }) => !!state.error });
+}
+
+export function startLiveUpdates(user: string): void {
+  userId = user;
+  offline.subscribe(() => offline.get() || recover());
+  for (const type of ['online', 'offline']) addEventListener(type, () => void connect());
   void connect();
   sessionChannel.onmessage = ({ data }: MessageEvent<string>) =>
     data === 'signed-out' ? lockTab() : void connect();

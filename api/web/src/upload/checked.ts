@@ -1,4 +1,5 @@
 import { confirmOutsiders, uploadAction } from '../access/confirm';
+import { offline } from '../api/connection';
 import type { Place } from '../files/items';
 import { resourceOf } from '../files/queries';
 import { filesText } from '../messages';
@@ -19,6 +20,8 @@ export function uploaderTo(
   const seen = showsReaders ? shownOutsiders(id) : [];
   return (picked) => {
     if (!picked[0]) return;
+    // The queue asks when the connection is back.
+    if (offline.get()) return uploads.add(place, picked, { name, outsiders: seen }, versionOf);
     const action = uploadAction(filesText.subject(picked.length, picked[0].path), name);
     void confirmOutsiders([id], action, seen).then(
       (outsiders) => outsiders && uploads.add(place, picked, { name, outsiders }, versionOf),

@@ -210,7 +210,11 @@ export async function plan(
 ): Promise<void> {
   const [first] = entries;
   if (first?.versionOf) return planVersion(first, first.versionOf, signal);
-  const may = queryClient.getQueryData(permissionsQuery(resourceOf(place)).queryKey);
+  // After a reload, the folder's permissions are not loaded yet.
+  const permissions = { ...permissionsQuery(resourceOf(place)), retry: false };
+  const may = await persist(signal, () => queryClient.ensureQueryData(permissions)).catch(
+    () => undefined,
+  );
   if (first?.target?.attempt || isUploadOnly(may)) return planUnseen(place, entries, signal);
   const destination = new Destination(place);
   const clashes = await findClashes(destination, entries, signal);

@@ -1,7 +1,8 @@
 // Keeps unfinished jobs in IndexedDB. Uploads work without it, but then do not survive a reload.
-import { clear, createStore, delMany, get, keys, set, type UseStore } from 'idb-keyval';
+import { delMany, get, keys, set, type UseStore } from 'idb-keyval';
 
 import type { Place } from '../files/items';
+import { openUserStore, uploadsDatabase } from '../installed/local';
 import { uploadText } from '../messages';
 import type { Accepted, Entry, Job, SavedEntry } from './entry';
 
@@ -16,10 +17,13 @@ interface SavedJob {
 }
 
 let store: UseStore | undefined;
+/** The jobs that this tab runs, or waits to take over. */
+const known = new Set<string>();
 const ignore = () => undefined;
 
 export function openSavedJobs(userId: string): void {
-  store = createStore(`uploads-${userId}`, 'jobs');
+  store = openUserStore(userId, uploadsDatabase(userId), 'jobs');
+  known.clear();
 }
 
 /** Waits until no other tab runs the job, and keeps others from running it. */
@@ -32,16 +36,21 @@ function lock(id: string): Promise<() => void> {
   });
 }
 
-export async function saveNewJob(job: Job): Promise<void> {
+/** With `keepsAll`, the content is stored whatever its size. Returns whether it was stored. */
+export async function saveNewJob(job: Job, keepsAll: boolean): Promise<boolean> {
+  known.add(job.id);
   if (!navigator.locks) sessionStorage.setItem(`upload-${job.id}`, 'mine');
   job.release = await lock(job.id);
   const bytes = job.entries.reduce((sum, entry) => sum + entry.size, 0);
   const isSmall = job.entries.length <= COPIED_FILES_MAX && bytes <= COPIED_BYTES_MAX;
   const files = new Map(job.entries.map(({ index, file }) => [index, file]));
-  await Promise.allSettled([
-    store && isSmall && set(`files/${job.id}`, files, store),
+  const isOpen = job.entries.some(({ status }) => status !== 'done');
+  const isCopied = isOpen && (isSmall || keepsAll);
+  const [copied] = await Promise.allSettled([
+    store && isCopied && set(`files/${job.id}`, files, store),
     saveJob(job),
   ]);
+  return copied.status === 'fulfilled';
 }
 
 /** Stores the unfinished entries of a job, or removes it if there are none. */
@@ -83,12 +92,8 @@ export async function restoreJobs(adopt: (job: Job) => void): Promise<void> {
     adopt(job);
   };
   const saved = (await keys<string>(store).catch(ignore)) ?? [];
-  for (const key of saved.filter((name) => name.startsWith('job/')))
-    restore(key.slice(4)).catch(ignore);
-}
-
-export async function forgetJobs(): Promise<void> {
-  const current = store;
-  store = undefined;
-  if (current) await clear(current).catch(ignore);
+  for (const id of saved.filter((key) => key.startsWith('job/')).map((key) => key.slice(4))) {
+    if (!known.has(id)) restore(id).catch(ignore);
+    known.add(id);
+  }
 }

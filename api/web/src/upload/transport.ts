@@ -1,4 +1,5 @@
 import { CSRF_HEADER, renewSession, requireTabUser, sessionExpired } from '../api/client';
+import { offline } from '../api/connection';
 import { ApiError, UserError } from '../api/errors';
 import { uploadText } from '../messages';
 import { createStore } from '../store';
@@ -17,10 +18,12 @@ function pause(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resume) => {
     const end = () => {
       clearTimeout(timer);
+      unsubscribe();
       signal.removeEventListener('abort', end);
       resume();
     };
     const timer = setTimeout(end, ms);
+    const unsubscribe = offline.subscribe(end);
     signal.addEventListener('abort', end);
   });
 }

@@ -1,17 +1,18 @@
 // The upload queue. Entries are mutable, and `revision` tells the panel when to read them again.
 import { randomId } from '../api/client';
+import { offline } from '../api/connection';
 import { errorMessage } from '../api/errors';
 import { toast } from '../components/Toast';
-import { isSamePlace, type Place, splitPath } from '../files/items';
+import { isSamePlace, numberedName, type Place, splitPath } from '../files/items';
 import { refreshFiles } from '../files/queries';
-import { browsingText } from '../messages';
+import { browsingText, offlineText } from '../messages';
 import { createStore } from '../store';
-import { type Accepted, type Entry, type Job, SMALL_MAX } from './entry';
+import { type Accepted, type Entry, foldName, type Job, SMALL_MAX } from './entry';
 import { reviewExposures } from './exposure';
 import { abandonSession, sendLargeFile } from './large';
 import type { Picked } from './pick';
 import { type Choice, type Clash, plan } from './plan';
-import { forgetJobs, openSavedJobs, restoreJobs, saveJob, saveNewJob } from './saved';
+import { openSavedJobs, restoreJobs, saveJob, saveNewJob } from './saved';
 import { sendSmallFiles } from './small';
 import { splitSystemFiles } from './systemFiles';
 import { interruptions } from './transport';
@@ -181,14 +182,42 @@ function reattach(picked: Picked[], candidates: Entry[]): Picked[] {
 
 const missing = () => entries().filter(lacksFile);
 
+/**
+ * Numbers files whose names other waiting uploads take, as a camera's `image.jpg` does, and drops
+ * those that wait already. The jobs start together later, and would not see each other's files.
+ */
+function avoidWaitingNames(place: Place, picked: Picked[]): Picked[] {
+  const others = entries().filter(
+    (entry) => isActive(entry) && isSamePlace(entry.job.place, place),
+  );
+  const byPath = new Map(others.map((entry) => [foldName(entry.path), entry]));
+  const taken = new Set([...others, ...picked].map(({ path }) => foldName(path)));
+  return picked.flatMap(({ path, file }) => {
+    if (!byPath.has(foldName(path))) return [{ path, file }];
+    const [parent, name] = splitPath(path);
+    for (let number = 2, free = path; ; number++) {
+      const other = byPath.get(foldName(free));
+      if (!file || (other?.size === file.size && other.lastModified === file.lastModified))
+        return [];
+      free = (parent && `${parent}/`) + numberedName(name, number);
+      if (taken.has(foldName(free))) continue;
+      taken.add(foldName(free));
+      return [{ path: free, file }];
+    }
+  });
+}
+
 function enqueue(place: Place, picked: Picked[], accepted: Accepted, versionOf?: string): void {
-  const fresh = reattach(
+  const isOffline = offline.get();
+  const unattached = reattach(
     picked,
     missing().filter(
       (entry) => isSamePlace(entry.job.place, place) && entry.versionOf === versionOf,
     ),
   );
-  const job: Job = { id: randomId(), place, entries: [], accepted, checkedAt: interruptions.get() };
+  const fresh = isOffline && !versionOf ? avoidWaitingNames(place, unattached) : unattached;
+  const checkedAt = isOffline ? undefined : interruptions.get();
+  const job: Job = { id: randomId(), place, entries: [], accepted, checkedAt };
   job.entries = fresh.map(({ path, file }, index) => ({
     ...{ job, index, path, file, versionOf, isFolder: !file, size: file?.size ?? 0 },
     ...{ lastModified: file?.lastModified ?? 0, status: 'queued' as const, sent: 0 },
@@ -196,7 +225,9 @@ function enqueue(place: Place, picked: Picked[], accepted: Accepted, versionOf?:
   if (fresh.length > 0) {
     if (!uploads.isUnfinished()) jobs = [];
     jobs.push(job);
-    void saveNewJob(job);
+    void saveNewJob(job, isOffline).then((isSaved) => {
+      if (isOffline && !isSaved) toast(offlineText.uploadNotSaved, { isError: true });
+    });
   }
   advance();
 }
@@ -209,10 +240,14 @@ export const uploads = {
   /** Takes over the uploads that this user's closed or reloaded tabs left unfinished. */
   start(userId: string): void {
     openSavedJobs(userId);
-    void restoreJobs((job) => {
-      jobs.push(job);
-      advance();
-    });
+    const restore = () =>
+      void restoreJobs((job) => {
+        jobs.push(job);
+        advance();
+      });
+    restore();
+    // Another tab may have queued uploads during the outage, and be closed by now.
+    offline.subscribe(restore);
     addEventListener('beforeunload', (event) => {
       save();
       if (uploads.isBusy()) event.preventDefault();
@@ -271,11 +306,5 @@ export const uploads = {
     save();
     jobs = jobs.filter((job) => job.entries.length > 0);
     advance();
-  },
-
-  /** Cancels everything and leaves no file of this user in the browser. */
-  async stop(): Promise<void> {
-    uploads.remove();
-    await forgetJobs();
   },
 };

@@ -42,6 +42,7 @@ export { lostFilesText } from './lostFiles';
 export { newFileText } from './newFile';
 export { noticesText } from './notices';
 export { belongingsText, leaversText, offboardingText } from './offboarding';
+export { offlineText } from './offline';
 export { outsideText } from './outside';
 export { overviewText } from './overview';
 export { peopleText, restrictionText } from './people';

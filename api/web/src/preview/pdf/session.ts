@@ -6,6 +6,7 @@ import type { PDFViewer } from 'pdfjs-dist/legacy/web/pdf_viewer.mjs';
 
 import { BASE } from '../../api/base';
 import { locale, pdfText, previewText } from '../../messages';
+import { localContent } from '../local';
 
 export interface PdfSession {
   pdf: PdfJs.PDFDocumentProxy;
@@ -65,10 +66,11 @@ export async function openPdf(
   signal: AbortSignal,
 ): Promise<PdfSession> {
   const { library, components } = await loadLibrary();
+  const bytes = await localContent(url)?.file.arrayBuffer();
   signal.throwIfAborted();
   const data = `${BASE}/assets/pdf-${library.version}`;
   const task = library.getDocument({
-    url,
+    ...(bytes ? { data: bytes } : { url }),
     password,
     isEvalSupported: false,
     disableAutoFetch: true,

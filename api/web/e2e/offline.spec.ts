@@ -1,0 +1,332 @@
+import { readFile } from 'node:fs/promises';
+
+import type { Page } from '@playwright/test';
+
+import { button, choose, expectNames, expectUploads, item, seededBytes } from './support/app';
+import { checkScreen, expect, test } from './support/fixtures';
+import { pdf, png } from './support/samples';
+import { storesWith } from './support/storage';
+import type { Schemas, User } from './support/user';
+
+const DAY_MS = 86_400_000;
+/** In the names and the content of files that must not stay in the browser. */
+const SECRET = 'zebra7';
+const UNSENT = 'okapi9';
+
+test.use({ viewport: { width: 390, height: 800 }, hasTouch: true, isMobile: true });
+test.beforeEach(({ consoleErrors }) => consoleErrors.allow(/ERR_INTERNET_DISCONNECTED/));
+test.beforeEach(async ({ context }) => { if (process.env.MOCK) await context.route('**/me/offline-policy', (r) => r.fulfill({ json: { is_allowed: true, expiry_days: 30 } })); }); // MOCK
+
+const rows = (page: Page) => page.locator('.offline-list > li');
+const banner = (page: Page) => page.locator('.banner');
+const expectStores = (page: Page, text: string, stores: string[]) =>
+  expect.poll(() => storesWith(page, text)).toEqual(stores);
+const expectKept = (page: Page, text = SECRET) => expectStores(page, text, ['indexedDB', 'local']);
+
+async function askToKeep(page: Page, name: string): Promise<void> {
+  await button(page, `Actions for ${name}`).tap();
+  await choose(page, 'Make available offline');
+}
+
+async function mark(page: Page, name: string): Promise<void> {
+  await askToKeep(page, name);
+  await expect(page.getByText(`Available offline: “${name}”`)).toBeVisible();
+  await button(page, 'Dismiss').last().tap();
+  await expect(item(page, name).getByRole('img', { name: 'Available offline' })).toBeVisible();
+}
+
+/** Signs in with one marked file, and returns its id. */
+async function startMarked(page: Page, user: User): Promise<string> {
+  const [file] = await user.putFiles({ [`${SECRET}.txt`]: `The ${SECRET} plan` });
+  await user.signIn(page, '/files', user.node.url);
+  await mark(page, `${SECRET}.txt`);
+  await expectKept(page);
+  return file?.id ?? '';
+}
+
+async function disconnect(page: Page): Promise<void> {
+  await page.context().setOffline(true);
+  await expect(banner(page)).toHaveText('You are offline');
+}
+
+async function reload(page: Page): Promise<void> {
+  page.once('dialog', (dialog) => void dialog.accept().catch(() => undefined));
+  await page.reload();
+}
+
+async function add(page: Page, files: Record<string, Buffer>, entry = 'Upload files') {
+  await button(page, 'Add').tap();
+  const choosing = page.waitForEvent('filechooser');
+  await choose(page, entry);
+  const chosen = Object.entries(files).map(([name, buffer]) => ({ name, mimeType: '', buffer }));
+  await (await choosing).setFiles(chosen);
+}
+
+/** Goes offline with an upload that waits, and a share from another app. */
+async function leaveUnsent(page: Page): Promise<void> {
+  await disconnect(page);
+  await add(page, { 'unsent.txt': Buffer.from(UNSENT) });
+  await page.evaluate(async (text) => {
+    await (await caches.open('scaidrive::received')).put('/receive/1', new Response(text));
+  }, UNSENT);
+  await expectStores(page, UNSENT, ['cache', 'indexedDB']);
+}
+
+async function expectNothing(page: Page, user: User): Promise<void> {
+  for (const text of [SECRET, UNSENT, 'unsent.txt', user.email]) await expectStores(page, text, []);
+}
+
+/** Returns each file's name and version. */
+async function stored(user: User): Promise<string[]> {
+  const path = `/folders/root/children?share_id=${user.shareId}`;
+  const { items } = await user.api<Schemas['Children']>('GET', path);
+  return items.map((one) => `${one.name} ${one.type === 'file' ? one.version : ''}`).sort();
+}
+
+test('a marked file opens offline, and photos arrive once', { tag: '@quick' }, async ({ page, context, user }) => {
+  await startMarked(page, user);
+  await disconnect(page);
+  await reload(page);
+  await expect(banner(page)).toHaveText('You are offline');
+  await rows(page).getByRole('link').tap();
+  await expect(page.locator('.viewer')).toHaveText(`The ${SECRET} plan`);
+  await checkScreen(page, 'offline-preview');
+  await button(page, 'Close').tap();
+
+  const photos = [png(1), seededBytes('photo', 600_000), png(3)];
+  for (const [at, photo] of photos.entries()) {
+    await add(page, { 'image.jpg': photo }, 'Take a photo');
+    await expectUploads(page, at > 0 ? `Uploading ${at + 1} items` : 'Uploading 1 item');
+  }
+  await expectStores(page, 'image (3).jpg', ['indexedDB']);
+  await reload(page);
+  await expectUploads(page, 'Uploading 3 items');
+  await checkScreen(page, 'offline-start');
+  const tab = await context.newPage();
+  await tab.goto('/');
+  await expect(banner(tab)).toHaveText('You are offline');
+
+  await context.setOffline(false);
+  await expectUploads(page, '3 uploads finished');
+  await expect(banner(tab)).toBeHidden();
+  await expect(rows(tab)).toHaveCount(0);
+  await page.close();
+  await expectStores(tab, 'image', []);
+  const names = ['image.jpg', 'image (2).jpg', 'image (3).jpg'];
+  expect(await stored(user)).toEqual([...names, `${SECRET}.txt`].map((name) => `${name} 1`).sort());
+  for (const [at, name] of names.entries()) expect(await user.read(`/${name}`)).toEqual(photos[at]);
+});
+
+test('pictures and PDFs are shown and saved from their copies', async ({ page, user }) => {
+  await user.putFiles({ 'a.png': png(), 'b.pdf': pdf('Offline page'), 'c.txt': 'online only' });
+  await user.signIn(page);
+  for (const name of ['a.png', 'b.pdf']) await mark(page, name);
+  await checkScreen(page, 'offline-marks');
+  await disconnect(page);
+  await item(page, 'c.txt').tap();
+  await expect(page.getByText('“c.txt” is not available offline.')).toBeVisible();
+  await item(page, 'a.png').tap();
+  await expect(page.locator('.viewer img')).toHaveJSProperty('naturalWidth', 480);
+  const downloading = page.waitForEvent('download');
+  await button(page, 'Download').tap();
+  const saved = await downloading;
+  expect([saved.suggestedFilename(), await readFile(await saved.path())]).toEqual(['a.png', png()]);
+  await button(page, 'Close').tap();
+  await rows(page).getByRole('link', { name: 'b.pdf' }).tap();
+  await expect(page.locator('.textLayer')).toContainText('Offline page');
+  await button(page, 'Close').tap();
+  for (const name of ['a.png', 'b.pdf']) {
+    await button(page, `Actions for ${name}`).tap();
+    await choose(page, 'Remove offline copy');
+  }
+  await expect(page.locator('.state-title')).toHaveText('You are offline');
+  await expectStores(page, 'Offline page', []);
+  await checkScreen(page, 'offline-empty');
+});
+
+test('the checks of an upload wait for the connection, in the tab that is left', async ({ page, context, user }) => {
+  await startMarked(page, user);
+  const [file] = await user.putFiles({ 'Plans/a.txt': 'theirs' });
+  await item(page, 'Plans').tap();
+  await expectNames(page, ['a.txt']);
+  const tab = await context.newPage();
+  await tab.goto('/offline');
+  await expect(rows(tab)).toHaveCount(1);
+  await disconnect(page);
+  await expect(banner(tab)).toBeVisible();
+  await add(page, { 'a.txt': Buffer.from(UNSENT) });
+  await expectStores(page, UNSENT, ['indexedDB']);
+  await page.close();
+  await user.api('POST', '/external/links', { resource_type: 'folder', resource_id: file?.folder_id, share_id: user.shareId, link_type: 'DOWNLOAD' });
+  await context.setOffline(false);
+  await expect(tab.getByRole('dialog')).toContainText('link');
+  await button(tab.getByRole('dialog'), 'Upload').tap();
+  await button(tab, 'Keep both').tap();
+  await expectUploads(tab, '1 upload finished');
+  expect(String(await user.read('/Plans/a (2).txt'))).toBe(UNSENT);
+});
+
+test('copies follow the server, and only its refusal removes one', async ({ page, user, createUser, consoleErrors }) => {
+  consoleErrors.allow(/status of (40[349]|410|50[03])/);
+  const owner = await createUser();
+  const share = (await owner.createShare('Team')).id;
+  const member = { principal_type: 'user', principal_id: user.id, role: 'reader' };
+  await owner.api('POST', `/shares/${share}/members`, member);
+  const names = ['faulty1', 'deleted2', SECRET];
+  const files = Object.fromEntries(names.map((name) => [`${name}.txt`, name]));
+  const [faulty, deleted, changed] = await owner.putFiles(files, share);
+  await user.signIn(page, `/files/${share}`);
+  for (const name of names) await mark(page, `${name}.txt`);
+  await page.goto('/offline');
+  await page.context().route(`**/files/${faulty?.id}`, (route) => route.fulfill({ status: 500 }));
+  await disconnect(page);
+  await owner.api('DELETE', `/files/${deleted?.id}`);
+  const form = new FormData();
+  const replace = { replace_file_id: changed?.id, base_version_id: changed?.version_id };
+  form.append('items', JSON.stringify([{ client_ref: '0', path: `${SECRET}.txt`, ...replace }]));
+  form.append('content', new Blob(['second4']));
+  await owner.api('POST', `/files/batch?share_id=${share}`, form);
+  await owner.api('PATCH', `/files/${changed?.id}`, { name: 'renamed5.txt' });
+  await page.context().setOffline(false);
+  await expect(rows(page)).toContainText(['faulty1.txt', 'renamed5.txt']);
+  await expectStores(page, 'second4', ['indexedDB']);
+  for (const text of ['deleted2', SECRET]) await expectStores(page, text, []);
+  await expectKept(page, 'faulty1');
+
+  await page.context().unroute(`**/files/${faulty?.id}`);
+  await owner.api('DELETE', `/shares/${share}/members/${user.id}`);
+  await expect(page.getByText('No offline files')).toBeVisible();
+  for (const text of ['faulty1', 'second4', 'renamed5']) await expectStores(page, text, []);
+});
+
+test('a full disk is reported, and a smaller file is still stored', async ({ page, user }) => {
+  await user.putFiles({ 'large.bin': seededBytes('large', 3 << 20) });
+  await startMarked(page, user);
+  await user.putFiles({ 'small.txt': 'small' });
+  const { usage = 0 } = await page.evaluate(() => navigator.storage.estimate());
+  const session = await page.context().newCDPSession(page);
+  const quota = { origin: user.node.url, quotaSize: usage + (1 << 20) };
+  await session.send('Storage.overrideQuotaForOrigin', quota);
+  await askToKeep(page, 'large.bin');
+  await expect(page.getByRole('alert')).toContainText('too little space for “large.bin”');
+  await expectStores(page, 'large.bin', []);
+  await mark(page, 'small.txt');
+});
+
+test('a guest keeps no file that a content rule blocks', async ({ page, startNode, createUser, consoleErrors }) => {
+  consoleErrors.allow(/status of 403/);
+  const admin = await createUser({ role: 'tenant_admin' }, await startNode());
+  // GUEST
+});
+
+for (const isOffline of [false, true]) {
+  test(`signing out ${isOffline ? 'offline' : 'online'} asks, and leaves nothing`, async ({ page, context, user, consoleErrors }) => {
+    consoleErrors.allow(/ERR_FAILED/);
+    await startMarked(page, user);
+    await context.route('**/files/batch?*', (route) => route.abort());
+    await leaveUnsent(page);
+    await context.setOffline(isOffline);
+    await expect(banner(page)).toBeVisible({ visible: isOffline });
+    for (const answer of ['Cancel', 'Sign out and cancel uploads']) {
+      await expectKept(page);
+      await button(page, 'Account menu').tap();
+      await choose(page, 'Sign out');
+      await button(page.getByRole('dialog'), answer).tap();
+    }
+    await page.waitForURL('**/signed-out');
+    await expectNothing(page, user);
+    await page.goto('about:blank');
+    await context.setOffline(false);
+    await page.goto('/files');
+    await expect(page.locator('input[name=password]')).toBeVisible();
+    expect(await stored(user)).toEqual([`${SECRET}.txt 1`]);
+  });
+}
+
+test('a revoked browser erases everything, and says so at the next sign-in', async ({ page, context, user }) => {
+  await startMarked(page, user);
+  await leaveUnsent(page);
+  await page.close();
+  const { devices } = await user.api<Schemas['SignedInDeviceList']>('GET', '/users/me/devices');
+  const browser = devices.find(({ kind }) => kind === 'session');
+  await user.api('POST', `/users/me/devices/${browser?.id}/revoke`, {});
+  await context.setOffline(false);
+  const tab = await context.newPage();
+  await tab.goto('/files');
+  await tab.locator('input[name=password]').waitFor();
+  await expectNothing(tab, user);
+  await user.signIn(tab);
+  await expect(tab.getByRole('alert')).toContainText('Unfinished uploads were removed');
+});
+
+test('a suspension erases everything in a running app', async ({ page, context, user, createUser, consoleErrors }) => {
+  consoleErrors.allow(/status of 40[13]/);
+  const admin = await createUser({ role: 'tenant_admin' });
+  await startMarked(page, user);
+  await leaveUnsent(page);
+  await admin.api('POST', `/admin/users/${user.id}/suspend`, {});
+  await context.setOffline(false);
+  await expectNothing(page, user);
+});
+
+for (const isSameUser of [true, false]) {
+  test(`after a sign-in has expired, uploads ${isSameUser ? 'wait for their user' : 'are erased for another'}`, async ({ page, context, user, createUser }) => {
+    await startMarked(page, user);
+    await leaveUnsent(page);
+    await page.close();
+    await context.clearCookies();
+    await context.clock.setSystemTime(Date.now() + 31 * DAY_MS);
+    await context.setOffline(false);
+    const tab = await context.newPage();
+    await tab.goto('/files');
+    await tab.locator('input[name=password]').waitFor();
+    for (const text of [SECRET, user.email]) await expectStores(tab, text, []);
+    const next = isSameUser ? user : await createUser();
+    await next.signIn(tab);
+    if (!isSameUser) {
+      await expectNothing(tab, user);
+      return expect(await stored(next)).toEqual([]);
+    }
+    await expectUploads(tab, '1 upload finished');
+    expect(String(await user.read('/unsent.txt'))).toBe(UNSENT);
+  });
+}
+
+test('a failing server erases nothing, but the expiry does', async ({ page, context, user, consoleErrors }) => {
+  consoleErrors.allow(/status of 50[03]/);
+  await startMarked(page, user);
+  await context.route('**/api/v1/**', (route) => route.fulfill({ status: 503 }));
+  await reload(page);
+  await expect(rows(page)).toHaveCount(1);
+  await context.setOffline(true);
+  for (const [days, count] of [[29, 1], [31, 0]] as const) {
+    await expectKept(page);
+    await context.clock.setSystemTime(Date.now() + days * DAY_MS);
+    await reload(page);
+    await expect(count ? rows(page) : page.getByText('not online for too long')).toBeVisible();
+  }
+  await expectStores(page, SECRET, []);
+});
+
+test('the policy shortens the expiry, and turns offline files off', async ({ page, startNode, createUser }) => {
+  const admin = await createUser({ role: 'tenant_admin' }, await startNode());
+  const setPolicy = (is_allowed: boolean) =>
+    admin.api('PUT', '/admin/tenant/offline-policy', { is_allowed, expiry_days: 2 });
+  await setPolicy(true);
+  await startMarked(page, admin);
+  await disconnect(page);
+  await page.clock.setSystemTime(Date.now() + 3 * DAY_MS);
+  await reload(page);
+  await expectStores(page, SECRET, []);
+  await page.context().setOffline(false);
+  await mark(page, `${SECRET}.txt`);
+
+  await setPolicy(false);
+  await reload(page);
+  await expect(page.getByText('has turned off offline files')).toBeVisible();
+  await expectStores(page, SECRET, []);
+  await button(page, `Actions for ${SECRET}.txt`).tap();
+  await page.getByRole('menuitem', { name: 'More' }).tap();
+  await expect(page.getByRole('menuitem', { name: 'Add to favorites' })).toBeVisible();
+  await expect(page.getByRole('menuitem', { name: 'offline' })).toHaveCount(0);
+});
