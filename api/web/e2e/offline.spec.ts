@@ -3,8 +3,9 @@ import { readFile } from 'node:fs/promises';
 import type { Page } from '@playwright/test';
 
 import { button, choose, expectNames, expectUploads, item, seededBytes } from './support/app';
-import { checkScreen, expect, test } from './support/fixtures';
+import { checkScreen, expect } from './support/fixtures';
 import { pdf, png } from './support/samples';
+import { test } from './support/smtp';
 import { storesWith } from './support/storage';
 import type { Schemas, User } from './support/user';
 
@@ -38,7 +39,7 @@ async function mark(page: Page, name: string): Promise<void> {
 /** Signs in with one marked file, and returns its id. */
 async function startMarked(page: Page, user: User): Promise<string> {
   const [file] = await user.putFiles({ [`${SECRET}.txt`]: `The ${SECRET} plan` });
-  await user.signIn(page, '/files', user.node.url);
+  await user.signIn(page);
   await mark(page, `${SECRET}.txt`);
   await expectKept(page);
   return file?.id ?? '';
@@ -111,7 +112,7 @@ test('a marked file opens offline, and photos arrive once', { tag: '@quick' }, a
   await expect(banner(tab)).toBeHidden();
   await expect(rows(tab)).toHaveCount(0);
   await page.close();
-  await expectStores(tab, 'image', []);
+  await expectStores(tab, 'image (3).jpg', []);
   const names = ['image.jpg', 'image (2).jpg', 'image (3).jpg'];
   expect(await stored(user)).toEqual([...names, `${SECRET}.txt`].map((name) => `${name} 1`).sort());
   for (const [at, name] of names.entries()) expect(await user.read(`/${name}`)).toEqual(photos[at]);
@@ -200,23 +201,41 @@ test('copies follow the server, and only its refusal removes one', async ({ page
 });
 
 test('a full disk is reported, and a smaller file is still stored', async ({ page, user }) => {
-  await user.putFiles({ 'large.bin': seededBytes('large', 3 << 20) });
-  await startMarked(page, user);
-  await user.putFiles({ 'small.txt': 'small' });
-  const { usage = 0 } = await page.evaluate(() => navigator.storage.estimate());
+  await user.putFiles({ 'large.bin': seededBytes('large', 21 << 20), 'small.txt': 'small' });
+  // Chromium remembers the free space, so the limit comes before the first write.
   const session = await page.context().newCDPSession(page);
-  const quota = { origin: user.node.url, quotaSize: usage + (1 << 20) };
+  const quota = { origin: user.node.url, quotaSize: 20 << 20 };
   await session.send('Storage.overrideQuotaForOrigin', quota);
+  await user.signIn(page);
   await askToKeep(page, 'large.bin');
   await expect(page.getByRole('alert')).toContainText('too little space for “large.bin”');
   await expectStores(page, 'large.bin', []);
   await mark(page, 'small.txt');
 });
 
-test('a guest keeps no file that a content rule blocks', async ({ page, startNode, createUser, consoleErrors }) => {
+test('a guest keeps no file that a content rule blocks', async ({ page, smtp, startNode, createUser, consoleErrors }) => {
   consoleErrors.allow(/status of 403/);
-  const admin = await createUser({ role: 'tenant_admin' }, await startNode());
-  // GUEST
+  const admin = await createUser({ role: 'tenant_admin' }, await startNode({ env: smtp.env }));
+  const [file] = await admin.putFiles({ [`Out/${SECRET}.txt`]: `The ${SECRET} plan`, 'Out/open3.txt': 'open3' });
+  const email = 'eve@example.net';
+  const grant = { recipients: [{ email }], role: 'reader' };
+  await admin.api('POST', `/sharing/folder/${file?.folder_id}/grants`, grant);
+  const invitation = await smtp.find(email, /shared/);
+  await page.goto(/http\S+\/oidc\/guest\S+/.exec(invitation.body)?.[0] ?? '');
+  await button(page, 'Send code').tap();
+  const { body } = await smtp.find(email, /sign-in code/);
+  await page.getByLabel('Code').fill(/\b\d{6,8}\b/.exec(body)?.[0] ?? '');
+  await button(page, 'Verify').tap();
+  for (const name of ['open3.txt', `${SECRET}.txt`]) await mark(page, name);
+
+  const rule = { name: 'Plans', rule_type: 'keyword', pattern: SECRET, action: 'block_external' };
+  await admin.api('POST', '/enterprise/dlp/rules', rule);
+  await reload(page);
+  await expectStores(page, SECRET, []);
+  await askToKeep(page, `${SECRET}.txt`);
+  await expect(page.getByRole('alert')).toContainText(`Could not store “${SECRET}.txt”.`);
+  await expectStores(page, SECRET, []);
+  await expectKept(page, 'open3');
 });
 
 for (const isOffline of [false, true]) {

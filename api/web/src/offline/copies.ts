@@ -51,12 +51,14 @@ export const readCopy = (id: string) => get<Copy>(id, store);
 
 export async function remove(ids: string[]): Promise<void> {
   if (ids.length === 0) return;
+  // If the page closes midway, the list still names what is left. A download can end in between.
+  await delMany(ids, store).catch(ignore);
   edit((files) => ids.forEach((id) => delete files[id]));
   await delMany(ids, store).catch(ignore);
 }
 
 async function removeAndSay(files: OfflineFile[], say: (subject: string) => string) {
-  if (files.length > 0) toast(say(subject(files)));
+  if (files.length > 0) toast(say(subject(files)), { persistent: true });
   await remove(files.map(({ id }) => id));
 }
 
@@ -218,7 +220,7 @@ async function check(ids: string[]): Promise<void> {
     update(id, checkedNow(file, policy.expiry_days));
     if (marked.stored?.versionId !== file.version_id || !present.includes(id)) void download(file);
   }
-  if (lost.length > 0) toast(offlineText.lost(subject(lost)));
+  if (lost.length > 0) toast(offlineText.lost(subject(lost)), { persistent: true });
 }
 
 const due = new Set<string>();
@@ -240,4 +242,4 @@ export async function refresh(ids: string[]): Promise<void> {
 
 removeExpired();
 setInterval(removeExpired, EXPIRE_EVERY_MS);
-document.addEventListener('visibilitychange', removeExpired);
+document.addEventListener('visibilitychange', () => document.hidden || removeExpired());
