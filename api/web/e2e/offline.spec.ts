@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 
 import type { Page } from '@playwright/test';
 
-import { button, choose, expectNames, expectUploads, item, seededBytes } from './support/app';
+import { act, button, choose, expectNames, expectUploads, item, seededBytes } from './support/app';
 import { checkScreen, expect } from './support/fixtures';
 import { pdf, png } from './support/samples';
 import { test } from './support/smtp';
@@ -16,7 +16,12 @@ const UNSENT = 'okapi9';
 
 test.use({ viewport: { width: 390, height: 800 }, hasTouch: true, isMobile: true });
 test.beforeEach(({ consoleErrors }) => consoleErrors.allow(/ERR_INTERNET_DISCONNECTED/));
-test.beforeEach(async ({ context }) => { if (process.env.MOCK) await context.route('**/me/offline-policy', (r) => r.fulfill({ json: { is_allowed: true, expiry_days: 30 } })); }); // MOCK
+test.beforeEach(async ({ context }) => {
+  if (process.env.MOCK)
+    await context.route('**/me/offline-policy', (r) =>
+      r.fulfill({ json: { is_allowed: true, expiry_days: 30 } }),
+    );
+}); // MOCK
 
 const rows = (page: Page) => page.locator('.offline-list > li');
 const banner = (page: Page) => page.locator('.banner');
@@ -84,39 +89,46 @@ async function stored(user: User): Promise<string[]> {
   return items.map((one) => `${one.name} ${one.type === 'file' ? one.version : ''}`).sort();
 }
 
-test('a marked file opens offline, and photos arrive once', { tag: '@quick' }, async ({ page, context, user }) => {
-  await startMarked(page, user);
-  await disconnect(page);
-  await reload(page);
-  await expect(banner(page)).toHaveText('You are offline');
-  await rows(page).getByRole('link').tap();
-  await expect(page.locator('.viewer')).toHaveText(`The ${SECRET} plan`);
-  await checkScreen(page, 'offline-preview');
-  await button(page, 'Close').tap();
+test(
+  'a marked file opens offline, and photos arrive once',
+  { tag: '@quick' },
+  async ({ page, context, user }) => {
+    await startMarked(page, user);
+    await disconnect(page);
+    await reload(page);
+    await expect(banner(page)).toHaveText('You are offline');
+    await rows(page).getByRole('link').tap();
+    await expect(page.locator('.viewer')).toHaveText(`The ${SECRET} plan`);
+    await checkScreen(page, 'offline-preview');
+    await button(page, 'Close').tap();
 
-  const photos = [png(1), seededBytes('photo', 600_000), png(3)];
-  for (const [at, photo] of photos.entries()) {
-    await add(page, { 'image.jpg': photo }, 'Take a photo');
-    await expectUploads(page, at > 0 ? `Uploading ${at + 1} items` : 'Uploading 1 item');
-  }
-  await expectStores(page, 'image (3).jpg', ['indexedDB']);
-  await reload(page);
-  await expectUploads(page, 'Uploading 3 items');
-  await checkScreen(page, 'offline-start');
-  const tab = await context.newPage();
-  await tab.goto('/');
-  await expect(banner(tab)).toHaveText('You are offline');
+    const photos = [png(1), seededBytes('photo', 600_000), png(3)];
+    for (const [at, photo] of photos.entries()) {
+      await add(page, { 'image.jpg': photo }, 'Take a photo');
+      await expectUploads(page, at > 0 ? `Uploading ${at + 1} items` : 'Uploading 1 item');
+    }
+    await expectStores(page, 'image (3).jpg', ['indexedDB']);
+    await reload(page);
+    await expectUploads(page, 'Uploading 3 items');
+    await checkScreen(page, 'offline-start');
+    const tab = await context.newPage();
+    await tab.goto('/');
+    await expect(banner(tab)).toHaveText('You are offline');
 
-  await context.setOffline(false);
-  await expectUploads(page, '3 uploads finished');
-  await expect(banner(tab)).toBeHidden();
-  await expect(rows(tab)).toHaveCount(0);
-  await page.close();
-  await expectStores(tab, 'image (3).jpg', []);
-  const names = ['image.jpg', 'image (2).jpg', 'image (3).jpg'];
-  expect(await stored(user)).toEqual([...names, `${SECRET}.txt`].map((name) => `${name} 1`).sort());
-  for (const [at, name] of names.entries()) expect(await user.read(`/${name}`)).toEqual(photos[at]);
-});
+    await context.setOffline(false);
+    await expectUploads(page, '3 uploads finished');
+    await expect(banner(tab)).toBeHidden();
+    await expect(rows(tab)).toHaveCount(0);
+    await page.close();
+    await expectStores(tab, 'image (3).jpg', []);
+    const names = ['image.jpg', 'image (2).jpg', 'image (3).jpg'];
+    expect(await stored(user)).toEqual(
+      [...names, `${SECRET}.txt`].map((name) => `${name} 1`).sort(),
+    );
+    for (const [at, name] of names.entries())
+      expect(await user.read(`/${name}`)).toEqual(photos[at]);
+  },
+);
 
 test('pictures and PDFs are shown and saved from their copies', async ({ page, user }) => {
   await user.putFiles({ 'a.png': png(), 'b.pdf': pdf('Offline page'), 'c.txt': 'online only' });
@@ -145,7 +157,11 @@ test('pictures and PDFs are shown and saved from their copies', async ({ page, u
   await checkScreen(page, 'offline-empty');
 });
 
-test('the checks of an upload wait for the connection, in the tab that is left', async ({ page, context, user }) => {
+test('the checks of an upload wait for the connection, in the tab that is left', async ({
+  page,
+  context,
+  user,
+}) => {
   await startMarked(page, user);
   const [file] = await user.putFiles({ 'Plans/a.txt': 'theirs' });
   await item(page, 'Plans').tap();
@@ -158,7 +174,12 @@ test('the checks of an upload wait for the connection, in the tab that is left',
   await add(page, { 'a.txt': Buffer.from(UNSENT) });
   await expectStores(page, UNSENT, ['indexedDB']);
   await page.close();
-  await user.api('POST', '/external/links', { resource_type: 'folder', resource_id: file?.folder_id, share_id: user.shareId, link_type: 'DOWNLOAD' });
+  await user.api('POST', '/external/links', {
+    resource_type: 'folder',
+    resource_id: file?.folder_id,
+    share_id: user.shareId,
+    link_type: 'DOWNLOAD',
+  });
   await context.setOffline(false);
   await expect(tab.getByRole('dialog')).toContainText('link');
   await button(tab.getByRole('dialog'), 'Upload').tap();
@@ -167,7 +188,12 @@ test('the checks of an upload wait for the connection, in the tab that is left',
   expect(String(await user.read('/Plans/a (2).txt'))).toBe(UNSENT);
 });
 
-test('copies follow the server, and only its refusal removes one', async ({ page, user, createUser, consoleErrors }) => {
+test('copies follow the server, and only its refusal removes one', async ({
+  page,
+  user,
+  createUser,
+  consoleErrors,
+}) => {
   consoleErrors.allow(/status of (40[349]|410|50[03])/);
   const owner = await createUser();
   const share = (await owner.createShare('Team')).id;
@@ -201,10 +227,10 @@ test('copies follow the server, and only its refusal removes one', async ({ page
 });
 
 test('a full disk is reported, and a smaller file is still stored', async ({ page, user }) => {
-  await user.putFiles({ 'large.bin': seededBytes('large', 21 << 20), 'small.txt': 'small' });
+  await user.putFiles({ 'large.bin': seededBytes('large', 8 << 20), 'small.txt': 'small' });
   // Chromium remembers the free space, so the limit comes before the first write.
   const session = await page.context().newCDPSession(page);
-  const quota = { origin: user.node.url, quotaSize: 20 << 20 };
+  const quota = { origin: user.node.url, quotaSize: 7.5 * 2 ** 20 };
   await session.send('Storage.overrideQuotaForOrigin', quota);
   await user.signIn(page);
   await askToKeep(page, 'large.bin');
@@ -213,10 +239,19 @@ test('a full disk is reported, and a smaller file is still stored', async ({ pag
   await mark(page, 'small.txt');
 });
 
-test('a guest keeps no file that a content rule blocks', async ({ page, smtp, startNode, createUser, consoleErrors }) => {
+test('a guest keeps no file that a content rule blocks', async ({
+  page,
+  smtp,
+  startNode,
+  createUser,
+  consoleErrors,
+}) => {
   consoleErrors.allow(/status of 403/);
   const admin = await createUser({ role: 'tenant_admin' }, await startNode({ env: smtp.env }));
-  const [file] = await admin.putFiles({ [`Out/${SECRET}.txt`]: `The ${SECRET} plan`, 'Out/open3.txt': 'open3' });
+  const [file] = await admin.putFiles({
+    [`Out/${SECRET}.txt`]: `The ${SECRET} plan`,
+    'Out/open3.txt': 'open3',
+  });
   const email = 'eve@example.net';
   const grant = { recipients: [{ email }], role: 'reader' };
   await admin.api('POST', `/sharing/folder/${file?.folder_id}/grants`, grant);
@@ -239,7 +274,12 @@ test('a guest keeps no file that a content rule blocks', async ({ page, smtp, st
 });
 
 for (const isOffline of [false, true]) {
-  test(`signing out ${isOffline ? 'offline' : 'online'} asks, and leaves nothing`, async ({ page, context, user, consoleErrors }) => {
+  test(`signing out ${isOffline ? 'offline' : 'online'} asks, and leaves nothing`, async ({
+    page,
+    context,
+    user,
+    consoleErrors,
+  }) => {
     consoleErrors.allow(/ERR_FAILED/);
     await startMarked(page, user);
     await context.route('**/files/batch?*', (route) => route.abort());
@@ -262,7 +302,11 @@ for (const isOffline of [false, true]) {
   });
 }
 
-test('a revoked browser erases everything, and says so at the next sign-in', async ({ page, context, user }) => {
+test('a revoked browser erases everything, and says so at the next sign-in', async ({
+  page,
+  context,
+  user,
+}) => {
   await startMarked(page, user);
   await leaveUnsent(page);
   await page.close();
@@ -278,7 +322,13 @@ test('a revoked browser erases everything, and says so at the next sign-in', asy
   await expect(tab.getByRole('alert')).toContainText('Unfinished uploads were removed');
 });
 
-test('a suspension erases everything in a running app', async ({ page, context, user, createUser, consoleErrors }) => {
+test('a suspension erases everything in a running app', async ({
+  page,
+  context,
+  user,
+  createUser,
+  consoleErrors,
+}) => {
   consoleErrors.allow(/status of 40[13]/);
   const admin = await createUser({ role: 'tenant_admin' });
   await startMarked(page, user);
@@ -289,7 +339,12 @@ test('a suspension erases everything in a running app', async ({ page, context, 
 });
 
 for (const isSameUser of [true, false]) {
-  test(`after a sign-in has expired, uploads ${isSameUser ? 'wait for their user' : 'are erased for another'}`, async ({ page, context, user, createUser }) => {
+  test(`after a sign-in has expired, uploads ${isSameUser ? 'wait for their user' : 'are erased for another'}`, async ({
+    page,
+    context,
+    user,
+    createUser,
+  }) => {
     await startMarked(page, user);
     await leaveUnsent(page);
     await page.close();
@@ -311,14 +366,22 @@ for (const isSameUser of [true, false]) {
   });
 }
 
-test('a failing server erases nothing, but the expiry does', async ({ page, context, user, consoleErrors }) => {
+test('a failing server erases nothing, but the expiry does', async ({
+  page,
+  context,
+  user,
+  consoleErrors,
+}) => {
   consoleErrors.allow(/status of 50[03]/);
   await startMarked(page, user);
   await context.route('**/api/v1/**', (route) => route.fulfill({ status: 503 }));
   await reload(page);
   await expect(rows(page)).toHaveCount(1);
   await context.setOffline(true);
-  for (const [days, count] of [[29, 1], [31, 0]] as const) {
+  for (const [days, count] of [
+    [29, 1],
+    [31, 0],
+  ] as const) {
     await expectKept(page);
     await context.clock.setSystemTime(Date.now() + days * DAY_MS);
     await reload(page);
@@ -327,7 +390,11 @@ test('a failing server erases nothing, but the expiry does', async ({ page, cont
   await expectStores(page, SECRET, []);
 });
 
-test('the policy shortens the expiry, and turns offline files off', async ({ page, startNode, createUser }) => {
+test('the policy shortens the expiry, and turns offline files off', async ({
+  page,
+  startNode,
+  createUser,
+}) => {
   const admin = await createUser({ role: 'tenant_admin' }, await startNode());
   const setPolicy = (is_allowed: boolean) =>
     admin.api('PUT', '/admin/tenant/offline-policy', { is_allowed, expiry_days: 2 });
@@ -348,4 +415,43 @@ test('the policy shortens the expiry, and turns offline files off', async ({ pag
   await page.getByRole('menuitem', { name: 'More' }).tap();
   await expect(page.getByRole('menuitem', { name: 'Add to favorites' })).toBeVisible();
   await expect(page.getByRole('menuitem', { name: 'offline' })).toHaveCount(0);
+});
+
+test.describe('on a computer', () => {
+  test.use({ viewport: { width: 1366, height: 800 }, hasTouch: false, isMobile: false });
+
+  test('several files are marked at once, and a large upload survives a reload', async ({
+    page,
+    user,
+  }) => {
+    await user.putFiles({ 'Plans/a.txt': 'a', 'Plans/b.txt': 'b' });
+    await user.signIn(page, `/files/${user.shareId}/${(await user.item('/Plans')).id}`);
+    const link = page
+      .getByRole('navigation', { name: 'Main' })
+      .getByRole('link', { name: 'Offline' });
+    await expectNames(page, ['a.txt', 'b.txt']);
+    await expect(link).toHaveCount(0);
+    await page.getByRole('grid').press('Control+a');
+    await act(page, 'a.txt', 'Make available offline');
+    await expect(page.getByText('Available offline: 2 items')).toBeVisible();
+    await link.click();
+    await expect(rows(page)).toHaveCount(2);
+    await disconnect(page);
+    const choosing = page.waitForEvent('filechooser');
+    await button(page, 'Upload to My files').click();
+    // Online, the browser would keep no copy of more than 100 files.
+    const files = Array.from({ length: 101 }, (_, at) => ({
+      name: `${at}.txt`,
+      mimeType: '',
+      buffer: Buffer.from(UNSENT + at),
+    }));
+    await (await choosing).setFiles(files);
+    await expectStores(page, UNSENT, ['indexedDB']);
+    await reload(page);
+    await expectUploads(page, 'Uploading 101 items');
+    await checkScreen(page, 'offline-desktop');
+    await page.context().setOffline(false);
+    await expectUploads(page, '101 uploads finished');
+    expect(String(await user.read('/100.txt'))).toBe(`${UNSENT}100`);
+  });
 });

@@ -53,11 +53,17 @@ export async function eraseLocalContent(): Promise<void> {
   await Promise.allSettled(steps.map(async (step) => step()));
 }
 
-/** Returns whether any tab has saved uploads that are not finished. */
+/** Returns whether any tab has saved unfinished uploads, or files from another app wait. */
 export async function hasSavedUploads(): Promise<boolean> {
   const owner = localOwner() ?? '';
   const saved = await keys(openUserStore(owner, uploadsDatabase(owner), 'jobs')).catch(() => []);
-  return saved.length > 0;
+  if (saved.length > 0) return true;
+  try {
+    const received = (await caches.has(RECEIVED_CACHE)) && (await caches.open(RECEIVED_CACHE));
+    return received && (await received.keys()).length > 0;
+  } catch {
+    return false;
+  }
 }
 
 /** Erases everything when the user cannot be asked. Their next start reports lost uploads. */

@@ -13,12 +13,12 @@ import { offline } from '../api/connection';
 import { ApiError } from '../api/errors';
 import { adoptLanguage } from '../api/language';
 import { meQuery, queryClient } from '../api/queries';
-import { finishSignOut, sessionQuery, signInUrl, signOut } from '../api/session';
+import { finishSignOut, sessionQuery, signInUrl } from '../api/session';
 import { reportTimeZone } from '../api/timeZone';
 import { Button } from '../components/Button';
 import { navigateOverGuard } from '../components/sheets';
 import { EmptyState, ErrorState, Loading } from '../components/States';
-import { Toaster, toastError } from '../components/Toast';
+import { Toaster } from '../components/Toast';
 import { SourceWarningDialog } from '../files/SourceWarning';
 import { readLocal } from '../installed/local';
 import { commonText, shellText } from '../messages';
@@ -29,6 +29,7 @@ import { uploads } from '../upload/uploads';
 import { brandQuery } from './brand';
 import { startLiveUpdates } from './live';
 import { Shell } from './Shell';
+import { useSignOut } from './useSignOut';
 
 function Standalone({ children }: { children: ReactNode }) {
   return (
@@ -111,6 +112,7 @@ function SignedIn() {
     staleTime: 'static',
     retry: false,
   });
+  const signOut = useSignOut();
   useOnline(started.isError ? reload : undefined);
   if (started.data) return <Shell />;
   return (
@@ -118,9 +120,10 @@ function SignedIn() {
       {started.isError ? (
         <div className="state">
           <ErrorState error={started.error} onRetry={reload} />
-          <Button variant="ghost" onClick={() => void signOut().catch(toastError)}>
+          <Button variant="ghost" onClick={signOut.start}>
             {shellText.signOut}
           </Button>
+          {signOut.dialog}
         </div>
       ) : (
         <Loading />

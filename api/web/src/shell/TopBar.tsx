@@ -4,21 +4,18 @@ import { Link, useLocation } from 'wouter';
 
 import { BASE } from '../api/base';
 import { useMe } from '../api/queries';
-import { signOut } from '../api/session';
 import { Avatar } from '../components/Avatar';
 import { Button } from '../components/Button';
-import { Dialog, FormDialog } from '../components/Dialog';
+import { Dialog } from '../components/Dialog';
 import { Menu } from '../components/Menu';
 import { usePhone } from '../components/phone';
-import { toastError } from '../components/Toast';
-import { hasSavedUploads } from '../installed/erase';
 import { commonText, shellText } from '../messages';
 import { NoticeBell } from '../notices/NoticeBell';
 import { SearchBox } from '../search/SearchBox';
-import { uploads } from '../upload/uploads';
 import { useBrand, useBrandColor } from './brand';
 import { useGlobalKeys } from './keys';
 import logo from './logo.svg';
+import { useSignOut } from './useSignOut';
 
 function Shortcuts({ onClose }: { onClose: () => void }) {
   return (
@@ -68,21 +65,15 @@ function Brand() {
   );
 }
 
-async function leave(): Promise<void> {
-  uploads.remove();
-  await signOut();
-}
-
 export function TopBar() {
   const me = useMe();
   const isPhone = usePhone();
   useBrandColor();
   const name = me.display_name ?? me.name ?? me.email ?? commonText.you;
   const [path, navigate] = useLocation();
-  const [dialog, setDialog] = useState<'shortcuts' | 'signOut'>();
+  const [dialog, setDialog] = useState<'shortcuts'>();
   const close = () => setDialog(undefined);
-  const askOrLeave = async () =>
-    uploads.isUnfinished() || (await hasSavedUploads()) ? setDialog('signOut') : leave();
+  const signOut = useSignOut();
   useEffect(() => setDialog(undefined), [path]);
   useGlobalKeys((event) => event.key === '?' && setDialog('shortcuts'));
   return (
@@ -126,22 +117,12 @@ export function TopBar() {
           {
             label: shellText.signOut,
             icon: LogOut,
-            onSelect: () => void askOrLeave().catch(toastError),
+            onSelect: signOut.start,
           },
         ]}
       />
       {dialog === 'shortcuts' && <Shortcuts onClose={close} />}
-      {dialog === 'signOut' && (
-        <FormDialog
-          title={shellText.signOut}
-          submitLabel={shellText.signOutAnyway}
-          danger
-          onSubmit={leave}
-          onClose={close}
-        >
-          <p>{shellText.signOutWithUploads}</p>
-        </FormDialog>
-      )}
+      {signOut.dialog}
     </header>
   );
 }

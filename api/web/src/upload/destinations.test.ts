@@ -32,7 +32,7 @@ vi.mock('./transport', async (original) => ({
     return Promise.resolve({ results: [{ client_ref: '0', status: 'created' }] });
   },
 }));
-vi.mock('./saved');
+vi.mock('./saved', () => ({ saveJob: () => undefined, saveNewJob: () => Promise.resolve(true) }));
 
 afterEach(() => uploads.remove());
 
