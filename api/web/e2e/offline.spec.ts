@@ -16,12 +16,6 @@ const UNSENT = 'okapi9';
 
 test.use({ viewport: { width: 390, height: 800 }, hasTouch: true, isMobile: true });
 test.beforeEach(({ consoleErrors }) => consoleErrors.allow(/ERR_INTERNET_DISCONNECTED/));
-test.beforeEach(async ({ context }) => {
-  if (process.env.MOCK)
-    await context.route('**/me/offline-policy', (r) =>
-      r.fulfill({ json: { is_allowed: true, expiry_days: 30 } }),
-    );
-}); // MOCK
 
 const rows = (page: Page) => page.locator('.offline-list > li');
 const banner = (page: Page) => page.locator('.banner');
@@ -339,7 +333,8 @@ test('a suspension erases everything in a running app', async ({
 });
 
 for (const isSameUser of [true, false]) {
-  test(`after a sign-in has expired, uploads ${isSameUser ? 'wait for their user' : 'are erased for another'}`, async ({
+  const outcome = isSameUser ? 'wait for their user' : 'are erased for another';
+  test(`after a sign-in has expired, uploads ${outcome}`, async ({
     page,
     context,
     user,

@@ -10,7 +10,7 @@ export function storesWith(page: Page, text: string): Promise<string[]> {
     const has = async (value: unknown): Promise<boolean> => {
       if (value instanceof Blob) return has([await value.text(), (value as File).name]);
       if (value instanceof ArrayBuffer || ArrayBuffer.isView(value))
-        return has(new TextDecoder().decode(value as ArrayBuffer));
+        return has(new TextDecoder().decode(value));
       if (typeof value !== 'object' || value === null) return String(value).includes(wanted);
       const parts: unknown[] = value instanceof Map ? [...value] : Object.entries(value).flat();
       return (await Promise.all(parts.map(has))).includes(true);

@@ -50,7 +50,7 @@ export async function eraseLocalContent(): Promise<void> {
     () => removeKeys(localStorage, /^opened:usr_/),
     () => removeKeys(sessionStorage, /^upload-[0-9a-f]{32}$/),
   ];
-  await Promise.allSettled(steps.map(async (step) => step()));
+  await Promise.allSettled(steps.map((step) => new Promise((done) => done(step()))));
 }
 
 /** Returns whether any tab has saved unfinished uploads, or files from another app wait. */

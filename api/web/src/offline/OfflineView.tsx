@@ -28,7 +28,7 @@ export function useIsPageUnavailable(): boolean {
   return isOffline && loadedPath !== path;
 }
 
-/** The page "Offline". It is in the first load, because nothing can be fetched when it is needed. */
+/** The page "Offline". It is in the first load, because it is needed without a network. */
 export function OfflineView() {
   const isOffline = useStore(offline);
   const shareId = useOwnShareId();

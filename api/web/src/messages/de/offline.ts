@@ -1,7 +1,7 @@
 // Model-translated from ../en, and not reviewed by a native speaker.
 export const offlineText = {
   youAreOffline: 'Sie sind offline',
-  hint: 'Die App verbindet sich von selbst wieder. Dateien, die Sie hinzufügen, werden dann hochgeladen.',
+  hint: 'Die App verbindet sich von selbst wieder. Hinzugefügte Dateien werden dann hochgeladen.',
   keep: 'Offline verfügbar machen',
   remove: 'Offline-Kopie entfernen',
   available: 'Offline verfügbar',
