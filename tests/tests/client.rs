@@ -114,6 +114,29 @@ fn removing_entries_neither_lifts_a_denial_first_nor_stops_half_way() {
 }
 
 #[test]
+fn a_restriction_keeps_out_the_member_who_created_the_folder() {
+    let (_home, server, ann) = team();
+    let bob = Client::new(&server, "bob@example.com");
+    ann.run(&words("share add Team bob@example.com --role contributor"));
+    bob.run(&words("mkdir Team:/hr"));
+    bob.run(&words("mkdir Team:/hr/inner"));
+    let preview = ann.run(&words("access preview inherit Team:/hr off")).output;
+    let row = preview.lines().find(|row| row.starts_with("bob@")).expect("Bob loses access");
+    assert!(row.contains("manage-permissions"), "{row}");
+    ann.run(&words("acl inherit Team:/hr off"));
+    for path in ["hr", "hr/inner"] {
+        let explain = format!("acl explain Team:/{path} bob@example.com");
+        prints(&ann, &explain, "manage-permissions\tdenied");
+        let report = ann.run(&words(&format!("access item Team:/{path}"))).output;
+        assert!(!report.contains("bob@"), "{report}");
+    }
+    assert!(!ann.run(&words("acl list Team:/hr")).output.contains("deny"));
+    ann.run(&words("acl inherit Team:/hr on"));
+    bob.run(&words("acl inherit Team:/hr/inner off"));
+    bob.run(&words("acl inherit Team:/hr/inner on"));
+}
+
+#[test]
 fn the_owner_takes_access_to_a_restricted_folder_by_its_id() {
     let (_home, server, ann) = team();
     let bob = Client::new(&server, "bob@example.com");

@@ -5,6 +5,7 @@ use api_types::v1::access::{
     AccessPreview, AccessPreviewRequest, AccessReportFormat, AccessReportQuery, ItemAccessReport,
     ReaderComparison, ReaderComparisonQuery, UserAccessReport,
 };
+use api_types::v1::permissions::InheritanceQuery;
 
 use crate::call::Call;
 use crate::error::CallError;
@@ -73,6 +74,19 @@ impl Client {
         &self,
         request: &AccessPreviewRequest,
     ) -> Result<AccessPreview, CallError> {
-        self.ask(Call::post(&["permissions", "preview"]).unkeyed().json(request)?).await
+        self.preview_access_with(request, InheritanceQuery::default()).await
+    }
+
+    /// Like [`Client::preview_access`], with options for the changes that turn inheritance off.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn preview_access_with(
+        &self,
+        request: &AccessPreviewRequest,
+        query: InheritanceQuery,
+    ) -> Result<AccessPreview, CallError> {
+        let call = Call::post(&["permissions", "preview"]).unkeyed().query(&query);
+        self.ask(call.json(request)?).await
     }
 }

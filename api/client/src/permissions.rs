@@ -3,8 +3,8 @@
 use api_types::v1::PageQuery;
 use api_types::v1::ResourceType;
 use api_types::v1::permissions::{
-    Acl, AclEntry, AddAclEntry, Effective, EffectiveQuery, RemoveAclEntry, SetInheritance,
-    TransferOwnership,
+    Acl, AclEntry, AddAclEntry, Effective, EffectiveQuery, InheritanceQuery, RemoveAclEntry,
+    SetInheritance, TransferOwnership,
 };
 use api_types::v1::predecessors::{
     CarriedRestriction, CarriedRestrictionList, ReleaseRestrictions, RestrictionOrigin,
@@ -104,8 +104,22 @@ impl Client {
         id: &str,
         change: &SetInheritance,
     ) -> Result<SetInheritance, CallError> {
+        self.set_inheritance_with(kind, id, change, InheritanceQuery::default()).await
+    }
+
+    /// Like [`Client::set_inheritance`], with options.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn set_inheritance_with(
+        &self,
+        kind: ResourceType,
+        id: &str,
+        change: &SetInheritance,
+        query: InheritanceQuery,
+    ) -> Result<SetInheritance, CallError> {
         let call = Call::put(&["permissions", "acl", segment(kind), id, "inheritance"]);
-        self.ask(call.json(change)?).await
+        self.ask(call.query(&query).json(change)?).await
     }
 
     /// Returns a user's permissions on a resource, and what decided each.

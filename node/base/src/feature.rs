@@ -254,3 +254,5 @@ pub const MIRRORED_MOVES: u32 = 6;
 pub const KEPT_BACK_ITEMS: u32 = 6;
 /// A tenant can turn the web app's offline files off, and set their expiry.
 pub const OFFLINE_POLICY: u32 = 6;
+/// A restriction can end the right of the items' owners to manage permissions.
+pub const OWNER_LIMITS: u32 = 6;

@@ -48,7 +48,7 @@ pub fn trustee(trustee: Trustee) -> (PrincipalType, Option<String>) {
         Trustee::User(user) => (PrincipalType::User, Some(user.to_string())),
         Trustee::Group(group) => (PrincipalType::Group, Some(group.to_string())),
         Trustee::Everyone => (PrincipalType::Everyone, None),
-        Trustee::CreatorOwner => (PrincipalType::CreatorOwner, None),
+        Trustee::CreatorOwner | Trustee::OwnersExcept(_) => (PrincipalType::CreatorOwner, None),
     }
 }
 

@@ -29,6 +29,8 @@ pub fn sharing((view, effect): (rows::Sharing, rows::SharingEffect)) -> SharingD
     shown.effective_grants = effect.grants.into_iter().map(effective_grant).collect();
     shown.outside_access = outside(effect.outside);
     shown.is_restricted = effect.is_restricted;
+    shown.limits_owners = effect.limits_owners;
+    shown.can_limit_owners = effect.can_limit_owners;
     shown.is_limited_to_existing_access = effect.is_limited_to_existing_access;
     shown.can_hide_history = effect.can_hide_history;
     shown.grantable_limited_roles = effect.limited_roles.into_iter().map(limited_role).collect();

@@ -19,6 +19,7 @@ use api_types::v1::access::{
 };
 use api_types::v1::audit_trail::AuditExportFormat;
 use api_types::v1::folders;
+use api_types::v1::permissions::InheritanceQuery;
 use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
@@ -121,10 +122,11 @@ async fn get_user_access(
 /// make gets the error that it would get. Other users and links are listed only if the caller has
 /// MANAGE_PERMISSIONS on every changed resource and destination.
 #[route(post, path = "/permissions/preview", tag = "permissions",
-    request_body = AccessPreviewRequest,
+    params(InheritanceQuery), request_body = AccessPreviewRequest,
     responses((status = 200, description = "The changes in access.", body = AccessPreview)))]
 async fn preview_access(
     State(state): State<ApiState>,
+    Query(query): Query<InheritanceQuery>,
     AuthenticatedJson(call, request): AuthenticatedJson<AccessPreviewRequest>,
 ) -> Result<Json<AccessPreview>, ApiError> {
     if !(1..=CHANGES_MAX).contains(&request.changes.len()) {
@@ -136,7 +138,8 @@ async fn preview_access(
         let message = format!("must be between 1 and {PREVIEW_PAGE_MAX}");
         return Err(ApiError::invalid("body", &["limit"], message));
     }
-    let changes = request.changes.into_iter().map(change).collect::<Result<Vec<_>, _>>()?;
+    let changes = request.changes.into_iter().map(|wanted| change(wanted, query));
+    let changes = changes.collect::<Result<Vec<_>, _>>()?;
     let machine = state.ops.state_machine();
     let preview = state
         .ops
@@ -175,9 +178,9 @@ fn folder_or_share(field: &str, text: &str) -> Result<Target, ApiError> {
     }
 }
 
-fn change(change: AccessChange) -> Result<Change, ApiError> {
+fn change(change: AccessChange, query: InheritanceQuery) -> Result<Change, ApiError> {
     let target = target_of("body", change.resource_type, &change.resource_id)?;
-    let mut commands = acl_commands(target, &change)?;
+    let mut commands = acl_commands(target, &change, query)?;
     commands.extend(share_commands(target, &change)?);
     match (commands.pop(), change.move_to, commands.is_empty()) {
         (Some(command), None, true) => Ok(Change::Permissions { target, command: command.into() }),
@@ -204,7 +207,11 @@ fn principal(text: &str) -> Result<Principal, ApiError> {
     }
 }
 
-fn acl_commands(target: Target, change: &AccessChange) -> Result<Vec<Command>, ApiError> {
+fn acl_commands(
+    target: Target,
+    change: &AccessChange,
+    query: InheritanceQuery,
+) -> Result<Vec<Command>, ApiError> {
     let mut commands = Vec::new();
     if let Some(new) = &change.add_entry {
         commands.push(new_entry(target, new)?.into_command());
@@ -216,8 +223,12 @@ fn acl_commands(target: Target, change: &AccessChange) -> Result<Vec<Command>, A
     if let Some(set) = change.set_inheritance {
         let (inherit, copy_inherited, keep_caller) =
             (set.inherit_from_parent, set.copy_inherited, set.keep_caller);
-        let command = permission::SetInheritance { target, inherit, copy_inherited, keep_caller };
-        commands.push(command.into_command());
+        commands.push(if query.limit_owners && !inherit {
+            permission::Restrict { target, copy_inherited, keep_caller }.into_command()
+        } else {
+            permission::SetInheritance { target, inherit, copy_inherited, keep_caller }
+                .into_command()
+        });
     }
     if let Some(new) = &change.update_grant {
         let (principal, role) = (principal(&new.principal_id)?, present::share::role_row(new.role));

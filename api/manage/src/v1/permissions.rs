@@ -17,7 +17,8 @@ use api_ops::{Call, OpError};
 use api_types::v1::ResourceType;
 use api_types::v1::permissions::{
     Acl, AclEntry, AddAclEntry, AppliesTo, Check, CheckBatch, CheckResult, CheckResults, Checked,
-    Effective, EffectiveQuery, PrincipalType, RemoveAclEntry, SetInheritance, TransferOwnership,
+    Effective, EffectiveQuery, InheritanceQuery, PrincipalType, RemoveAclEntry, SetInheritance,
+    TransferOwnership,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -318,7 +319,7 @@ async fn principal_name(
                 Trustee::Group(group) => {
                     people::group(tables, tenant, group)?.map(|group| group.name)
                 }
-                Trustee::Everyone | Trustee::CreatorOwner => None,
+                Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => None,
             })
         })
         .await
@@ -358,21 +359,24 @@ async fn remove_acl_entries(
 
 /// Turn permission inheritance on or off
 #[route(put, path = "/permissions/acl/{resource_type}/{resource_id}/inheritance",
-    tag = "permissions", request_body = SetInheritance,
+    tag = "permissions", params(InheritanceQuery), request_body = SetInheritance,
     responses((status = 200, description = "The applied setting.", body = SetInheritance)))]
 async fn set_inheritance(
     State(state): State<ApiState>,
     Path((kind, id)): Path<(String, String)>,
+    Query(query): Query<InheritanceQuery>,
     AuthenticatedJson(call, set): AuthenticatedJson<SetInheritance>,
 ) -> Result<Json<SetInheritance>, ApiError> {
     let target = target_in_path(&kind, &id)?;
-    let command = command::permission::SetInheritance {
-        target,
-        inherit: set.inherit_from_parent,
-        copy_inherited: set.copy_inherited,
-        keep_caller: set.keep_caller,
-    };
-    state.ops.propose(&call, command).await?;
+    let SetInheritance { inherit_from_parent: inherit, copy_inherited, keep_caller } = set;
+    if query.limit_owners && !inherit {
+        let command = command::permission::Restrict { target, copy_inherited, keep_caller };
+        state.ops.propose(&call, command).await?;
+    } else {
+        let command =
+            command::permission::SetInheritance { target, inherit, copy_inherited, keep_caller };
+        state.ops.propose(&call, command).await?;
+    }
     // The ACL is not returned, because the caller may just have lost access to it.
     Ok(Json(set))
 }

@@ -73,7 +73,9 @@ fn lost_access(LossView { view, holder, name }: LossView) -> LostAccess {
         AccessHolder::Trustee(Trustee::User(id)) => ("user", Some(id.to_string())),
         AccessHolder::Trustee(Trustee::Group(id)) => ("group", Some(id.to_string())),
         AccessHolder::Trustee(Trustee::Everyone) => ("everyone", None),
-        AccessHolder::Trustee(Trustee::CreatorOwner) => ("creator_owner", None),
+        AccessHolder::Trustee(Trustee::CreatorOwner | Trustee::OwnersExcept(_)) => {
+            ("creator_owner", None)
+        }
         AccessHolder::Link(id) => ("link", Some(id.to_string())),
         AccessHolder::Others => ("others", None),
     };

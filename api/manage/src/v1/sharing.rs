@@ -390,7 +390,8 @@ async fn list_access_requests(
 ///
 /// `marks` counts only the grants and links that the caller can list. `outside_access` counts all
 /// guests and links, for every caller with a permission on the item except guests, and also accepts
-/// the ids of shares. Unknown ids are left out.
+/// the ids of shares. `restricted` is for every caller with a permission on the item. Unknown ids
+/// are left out.
 #[route(post, path = "/sharing-marks", tag = "permissions",
     request_body = SharingMarksRequest,
     responses((status = 200, description = "The items that are shared.",
@@ -411,9 +412,11 @@ async fn get_sharing_marks(
     let shares = request.ids.iter().flat_map(|id| id.parse().map(Target::Share));
     let targets: Vec<Target> = items.iter().copied().map(Target::Item).chain(shares).collect();
     let found = state.ops.query(&call, move |tables, viewer| {
-        Ok((grant::marks(tables, viewer, &items)?, outside_access::list(tables, viewer, &targets)?))
+        let marks = grant::marks(tables, viewer, &items)?;
+        let outside = outside_access::list(tables, viewer, &targets)?;
+        Ok((marks, outside, grant::restricted_among(tables, viewer, &items)?))
     });
-    let (marks, outside) = found.await?;
+    let (marks, outside, restricted) = found.await?;
     let marks = marks.into_iter().map(|(id, marks)| SharingMark {
         id: present::item::item_id(id),
         has_people: marks.people,
@@ -422,6 +425,7 @@ async fn get_sharing_marks(
     });
     let mut list = SharingMarkList::default();
     list.marks = marks.collect();
+    list.restricted = restricted.into_iter().map(present::item::item_id).collect();
     for (target, access) in outside {
         let id = present::permission::target(target).1;
         list.outside_access.insert(id, present::sharing::outside(access));

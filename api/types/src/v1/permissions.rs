@@ -221,6 +221,18 @@ pub struct SetInheritance {
     pub keep_caller: bool,
 }
 
+/// Options for turning inheritance off.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct InheritanceQuery {
+    /// When inheritance is turned off, or is off already, also end the right of owners to manage
+    /// the item and what inherits from it. The caller keeps that right on items that they can read.
+    /// Turning inheritance on gives it back. Requires that every node is upgraded.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub limit_owners: bool,
+}
+
 fn yes() -> bool {
     true
 }

@@ -337,6 +337,12 @@ pub struct SharingDetails {
     /// Whether the resource inherits no access from the folder or share above it.
     #[serde(default)]
     pub is_restricted: bool,
+    /// Whether a restriction, here or above, has ended the right of owners to manage their items.
+    #[serde(default)]
+    pub limits_owners: bool,
+    /// False until every node is upgraded. Meanwhile, `limit_owners` is refused.
+    #[serde(default)]
+    pub can_limit_owners: bool,
     /// Whether the caller can give recipients only the access that they have to the parent folder.
     #[serde(default)]
     pub is_limited_to_existing_access: bool,
@@ -357,6 +363,9 @@ pub struct SharingMarkList {
     /// The files, folders and shares that outsiders can read, by id. Absent if there are none.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub outside_access: BTreeMap<String, OutsideAccess>,
+    /// The ids of the files and folders that inherit no access. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub restricted: Vec<String>,
 }
 
 /// Which outsiders can read a resource, including through groups and the folders above it.

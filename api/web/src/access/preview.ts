@@ -26,9 +26,18 @@ export const previewKey = (changes: string, limit = FIRST_ENTRIES) => [
   limit,
 ];
 
+/** The query that makes a restriction end the rights of owners, once every node can do that. */
+export async function restrictionQuery({ resource_type, resource_id }: Change) {
+  const params = { path: { resource_type, resource_id } };
+  const pending = api.GET('/api/v1/sharing/{resource_type}/{resource_id}', { params });
+  return { limit_owners: (await unwrap(pending)).can_limit_owners };
+}
+
 export async function fetchPreview(changes: Change[], limit = FIRST_ENTRIES): Promise<Preview> {
   const body = { changes: changes.slice(0, CHANGES_MAX), limit };
-  const preview = await unwrap(api.POST('/api/v1/permissions/preview', { body }));
+  const restriction = changes.find((one) => one.set_inheritance?.inherit_from_parent === false);
+  const params = { query: restriction && (await restrictionQuery(restriction)) };
+  const preview = await unwrap(api.POST('/api/v1/permissions/preview', { params, body }));
   return { ...preview, is_complete: preview.is_complete && changes.length <= CHANGES_MAX };
 }
 

@@ -3,16 +3,25 @@ import './folderPeople.css';
 import { useQuery } from '@tanstack/react-query';
 import { LockKeyhole, Users } from 'lucide-react';
 
-import type { Schemas } from '../api/client';
+import { api, type Schemas, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import { Avatar } from '../components/Avatar';
 import { Button } from '../components/Button';
 import { permissionsQuery, type Resource } from '../files/queries';
 import { outsideText as text } from '../messages';
-import { ownSharingQuery } from './restricted';
+import { useMarks } from './SharingMarks';
 import { shareQuery } from './target';
 
 const AVATARS_MAX = 4;
+const STALE_MS = 60_000;
+
+function fetchOwnSharing({ type, id }: Resource) {
+  const params = {
+    path: { resource_type: type, resource_id: id },
+    query: { admin_override: false },
+  };
+  return unwrap(api.GET('/api/v1/sharing/{resource_type}/{resource_id}', { params }));
+}
 
 /** Returns each user and group with current access once. */
 function peopleOf({ grants, effective_grants = [] }: Schemas['Sharing'], isPublic = false) {
@@ -28,7 +37,7 @@ function peopleOf({ grants, effective_grants = [] }: Schemas['Sharing'], isPubli
   return [...people.values()].sort((one, other) => one.name.localeCompare(other.name));
 }
 
-/** A restriction, and the people that the share dialog lists for this user. A guest sees none. */
+/** A restriction, and the people that the share dialog lists. A guest sees no people. */
 export function FolderPeople({ resource, onOpen }: { resource: Resource; onOpen: () => void }) {
   const me = useMe();
   // With the override, drawing the header would add to an administrator's audit trail.
@@ -36,7 +45,9 @@ export function FolderPeople({ resource, onOpen }: { resource: Resource; onOpen:
     ({ allowed, reason }) => allowed && reason !== 'administrator',
   );
   const sharing = useQuery({
-    ...ownSharingQuery(resource),
+    queryKey: ['shares', 'people', resource.id],
+    queryFn: () => fetchOwnSharing(resource),
+    staleTime: STALE_MS,
     enabled: !me.is_guest && !!hasOwnAccess,
   }).data;
   // Only the folders below a public share list a grant to everyone.
@@ -45,7 +56,7 @@ export function FolderPeople({ resource, onOpen }: { resource: Resource; onOpen:
     enabled: !!sharing && resource.type === 'share',
   }).data;
   const people = sharing ? peopleOf(sharing, share?.is_public) : [];
-  const padlock = sharing?.is_restricted && (
+  const padlock = useMarks(resource.id)?.isRestricted && (
     <span
       className="badge folder-restricted"
       role="img"

@@ -254,7 +254,12 @@ function GrantList(props: Omit<RowProps, 'grant'>) {
       level={3}
     >
       {canRestrict && !sharing.is_restricted && <RestrictionEffect sharing={sharing} />}
-      {sharing.is_restricted && <p className="notice small">{restrictionText.isRestricted}</p>}
+      {sharing.is_restricted && (
+        <p className="notice small">
+          {restrictionText.isRestricted}
+          {canRestrict && !sharing.limits_owners && ` ${restrictionText.ownersManage}`}
+        </p>
+      )}
       <ul className="plain-list rows">
         {rowsOf(sharing.grants).map((grant) => (
           <GrantRow

@@ -29,7 +29,7 @@ import {
   removeEntry,
 } from './entries';
 import { EntryDialog } from './EntryDialog';
-import { RestrictButton } from './Restriction';
+import { OwnerRights, RestrictButton } from './Restriction';
 import {
   ACCESS_KEYS,
   ACL_PATH,
@@ -212,6 +212,7 @@ export function Permissions({ target }: { target: Target }) {
             {hasParent && !list.inherit_from_parent && (
               <p className="notice">{restrictionText.isRestricted}</p>
             )}
+            {hasParent && <OwnerRights target={target} />}
             <div className="row wrap">
               <Button variant="primary" icon={Plus} onClick={() => edit()}>
                 {text.addEntry}

@@ -7,7 +7,7 @@ import { useState } from 'react';
 import { WithPreview } from '../access/AccessPreview';
 import { confirmAccessChange, confirmChanges } from '../access/confirm';
 import { listNames } from '../access/outcomes';
-import { changeOf } from '../access/preview';
+import { changeOf, restrictionQuery } from '../access/preview';
 import { api, type Schemas } from '../api/client';
 import { useMe } from '../api/queries';
 import { Button } from '../components/Button';
@@ -24,8 +24,9 @@ const NAMES_MAX = 5;
 
 const titleOf = ({ type }: Target) => (type === 'file' ? text.file : text.folder);
 
-function setInheritance(target: Target, body: Schemas['SetInheritance']) {
-  return api.PUT(`${ACL_PATH}/inheritance`, { params: resourceParams(target), body });
+async function setInheritance(target: Target, body: Schemas['SetInheritance']) {
+  const query = body.inherit_from_parent ? {} : await restrictionQuery(changeOf(target, {}));
+  return api.PUT(`${ACL_PATH}/inheritance`, { params: { ...resourceParams(target), query }, body });
 }
 
 function RestrictDialog({ target, onClose }: { target: Target; onClose: () => void }) {
@@ -131,6 +132,21 @@ export function RestrictAtOnce(props: { target: Target; sharing: Schemas['Sharin
     >
       {sharing.is_restricted ? text.remove : titleOf(target)}
     </Button>
+  );
+}
+
+/** For the Advanced page. It says what owning an item still allows, and offers to end that. */
+export function OwnerRights({ target }: { target: Target }) {
+  const sharing = useQuery(sharingQuery(target)).data;
+  if (sharing?.limits_owners) return <p className="notice">{text.ownersLimited}</p>;
+  if (!sharing?.is_restricted) return null;
+  const limit = () =>
+    void runAction(ACCESS_KEYS, setInheritance(target, { inherit_from_parent: false }));
+  return (
+    <div className="notice notice-warning row wrap">
+      <p className="grow">{text.ownersManage}</p>
+      {sharing.can_limit_owners && <Button onClick={limit}>{text.limitOwners}</Button>}
+    </div>
   );
 }
 

@@ -3,9 +3,8 @@ import { Globe, Link2, LockKeyhole, Users } from 'lucide-react';
 
 import { batched } from '../api/batch';
 import { api, type Schemas, unwrap } from '../api/client';
-import { meQuery, queryClient, useMe } from '../api/queries';
+import { meQuery, queryClient } from '../api/queries';
 import { grantsText, outsideText as text } from '../messages';
-import { useIsRestricted } from './restricted';
 
 export const MARKS_KEY = ['files', 'marks'];
 
@@ -14,8 +13,9 @@ type OutsideAccess = Schemas['OutsideAccess'];
 const fetchMarks = batched((ids) => unwrap(api.POST('/api/v1/sharing-marks', { body: { ids } })));
 
 async function fetchMarksOf(id: string) {
-  const { marks, outside_access } = await fetchMarks(id);
-  return { own: marks.find((one) => one.id === id), outside: outside_access?.[id] };
+  const { marks, outside_access, restricted } = await fetchMarks(id);
+  const own = marks.find((one) => one.id === id);
+  return { own, outside: outside_access?.[id], isRestricted: restricted?.includes(id) };
 }
 
 function marksQuery(id: string) {
@@ -27,8 +27,9 @@ function marksQuery(id: string) {
   });
 }
 
-function useMarks(id: string) {
-  return useQuery({ ...marksQuery(id), enabled: !useMe().is_guest }).data;
+/** A guest learns only whether the item is restricted. */
+export function useMarks(id: string) {
+  return useQuery(marksQuery(id)).data;
 }
 
 export function describeLinks(outside?: OutsideAccess) {
@@ -86,10 +87,10 @@ export function OutsideNotice({ id, guestHint }: { id: string; guestHint?: strin
 
 /** The icons beside the name of an item that is shared or restricted. */
 export function SharingMarks({ id }: { id: string }) {
-  const { own, outside } = useMarks(id) ?? {};
+  const { own, outside, isRestricted } = useMarks(id) ?? {};
   const { marks } = grantsText;
   const shown = [
-    [LockKeyhole, useIsRestricted(id) && text.restricted],
+    [LockKeyhole, isRestricted && text.restricted],
     [Users, own?.has_people && marks.has_people],
     [Globe, outside?.has_guests ? text.guests : own?.has_guests && marks.has_guests],
     [Link2, describeLinks(outside) || (own?.has_links && marks.has_links)],

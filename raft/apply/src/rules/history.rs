@@ -30,7 +30,10 @@ fn is_recorded(txn: &Txn<'_>, tenant: TenantId) -> Result<bool, TableError> {
 fn can_be_guest(txn: &Txn<'_>, tenant: TenantId, trustee: Trustee) -> Result<bool, TableError> {
     match trustee {
         Trustee::User(user) => is_guest(txn.reader(), tenant, user),
-        Trustee::Group(_) | Trustee::Everyone | Trustee::CreatorOwner => Ok(true),
+        Trustee::Group(_)
+        | Trustee::Everyone
+        | Trustee::CreatorOwner
+        | Trustee::OwnersExcept(_) => Ok(true),
     }
 }
 
@@ -69,7 +72,7 @@ fn principal_of(trustee: Trustee) -> Option<Principal> {
     match trustee {
         Trustee::User(user) => Some(Principal::User(user)),
         Trustee::Group(group) => Some(Principal::Group(group)),
-        Trustee::Everyone | Trustee::CreatorOwner => None,
+        Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => None,
     }
 }
 

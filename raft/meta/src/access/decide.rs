@@ -3,17 +3,27 @@
 //! The first matching entry that names a permission decides it. Results compose from the item up
 //! through its ancestors, so a nearer ACL always wins over an inherited one.
 
-use node_base::PermissionSet;
 use node_base::plant::{self, Bug};
+use node_base::{Permission, PermissionSet};
 use raft_schema::table::acl::{AppliesTo, Effect, Entry, Trustee};
 
 use super::{ShareAccess, Viewer};
+
+/// What the owner limits leave of the viewer's rights as an owner. The strictest one counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+enum OwnerRights {
+    #[default]
+    Unlimited,
+    WhileReading,
+    Ended,
+}
 
 /// The permissions that are decided so far, and which of them are allowed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Decision {
     pub(super) allowed: PermissionSet,
     decided: PermissionSet,
+    owner_rights: OwnerRights,
 }
 
 impl Decision {
@@ -29,11 +39,21 @@ impl Decision {
         Self {
             allowed: self.allowed | (farther.allowed & !self.decided),
             decided: self.decided | farther.decided,
+            owner_rights: self.owner_rights.max(farther.owner_rights),
         }
     }
 
-    pub(super) fn bits(self) -> [u8; 2] {
-        [self.allowed.bits(), self.decided.bits()]
+    pub(super) fn bits(self) -> [u8; 3] {
+        [self.allowed.bits(), self.decided.bits(), self.owner_rights as u8]
+    }
+
+    /// Returns whether owning the item would give the viewer rights beyond the ACLs.
+    pub(super) fn honours_ownership(self) -> bool {
+        match self.owner_rights {
+            OwnerRights::Unlimited => true,
+            OwnerRights::WhileReading => self.allowed.contains(Permission::Read),
+            OwnerRights::Ended => false,
+        }
     }
 
     pub(super) fn is_undecided(self, permissions: PermissionSet) -> bool {
@@ -74,6 +94,7 @@ pub(super) fn applies(entry: &Entry, viewer: &Viewer, level: Level) -> bool {
             }
             Trustee::Everyone => true,
             Trustee::CreatorOwner => level == Level::Above { is_owner: true },
+            Trustee::OwnersExcept(_) => false,
         }
 }
 
@@ -91,8 +112,14 @@ pub(super) fn decide(
 ) -> Decision {
     let mut decision = Decision::default();
     decision.record(access.withheld, Effect::Deny);
-    for entry in entries.iter().filter(|entry| applies(entry, viewer, level)) {
-        decision.record(permissions_of(entry, access), entry.effect);
+    for entry in entries {
+        if let Trustee::OwnersExcept(user) = entry.trustee {
+            let is_exempt = user == viewer.user();
+            let left = if is_exempt { OwnerRights::WhileReading } else { OwnerRights::Ended };
+            decision.owner_rights = decision.owner_rights.max(left);
+        } else if applies(entry, viewer, level) {
+            decision.record(permissions_of(entry, access), entry.effect);
+        }
     }
     decision
 }

@@ -62,7 +62,7 @@ pub fn explain(
     let acls = AclReader::now(tables, viewer);
     let access = ShareAccess::of(&acls, chain.share_id, &chain.share)?;
     let rules = collect_rules(&acls, &access, chain)?;
-    let is_owner = chain.item().is_some_and(|item| item.owner == viewer.user());
+    let is_owner = viewer.has_owner_rights(tables, chain)?;
     let listed = viewer.verdict(tables, chain)?.listed;
     let explained = |permission| {
         let (allowed, by) = find_reason(&rules, viewer, &access, (is_owner, listed), permission);

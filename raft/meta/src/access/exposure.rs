@@ -155,6 +155,7 @@ impl ExposureCheck {
             match (trustee, id) {
                 (Trustee::User(user), _) => users.extend([user]),
                 (Trustee::CreatorOwner, ItemId::File(_)) => users.extend([item.owner]),
+                (Trustee::OwnersExcept(_), _) => {}
                 (Trustee::Group(id), _) => {
                     let keys = table::some::<GroupMembers>(tables, &(tenant, id), READERS_MAX + 1)?;
                     users.extend(keys.into_iter().map(|key| key.2));

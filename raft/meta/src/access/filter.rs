@@ -174,8 +174,8 @@ impl Inherited {
         let own = decide(&entries, acls.viewer, &self.access, Level::Own);
         let inherited = self.decisions[usize::from(is_owner)];
         let decision = if inherits { own.then(inherited) } else { own };
-        let can_share =
-            self.contributors_can_share || is_owner && self.is_own_file_link(acls, id)?;
+        let can_share = self.contributors_can_share
+            || is_owner && decision.honours_ownership() && self.is_own_file_link(acls, id)?;
         let decision = with_sharing(decision, can_share);
         let in_reach = self.reaches(acls, id) && !self.ends_link(acls, &entries, inherits)?;
         Ok(finish(acls.viewer, &self.access, decision, is_owner, in_reach))
@@ -223,7 +223,8 @@ fn finish(
     is_owner: bool,
     in_reach: bool,
 ) -> Verdict {
-    let manages = access.manages || (is_owner && access.is_member());
+    let manages =
+        access.manages || (is_owner && access.is_member() && decision.honours_ownership());
     let implied = if manages { Permission::ManagePermissions.into() } else { PermissionSet::NONE };
     let allowed = decision.allowed | implied;
     let listed = match viewer.actor() {
@@ -254,6 +255,16 @@ pub(super) fn verdict(acls: &AclReader<'_>, chain: &Chain) -> Result<Verdict, Ta
         ));
     };
     inherit_from(acls, chain, above)?.verdict(acls, *id, item)
+}
+
+/// Returns whether no owner limit keeps the viewer from having an owner's rights on the target.
+pub(super) fn honours_ownership(acls: &AclReader<'_>, chain: &Chain) -> Result<bool, TableError> {
+    let Some(((id, item), above)) = chain.items.split_first() else { return Ok(true) };
+    let inherited = inherit_from(acls, chain, above)?;
+    let (entries, inherits) = acls.of_item(*id, item)?;
+    let own = decide(&entries, acls.viewer, &inherited.access, Level::Own);
+    let [_, as_owner] = inherited.decisions;
+    Ok(if inherits { own.then(as_owner) } else { own }.honours_ownership())
 }
 
 fn inherit_from(

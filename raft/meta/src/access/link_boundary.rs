@@ -286,7 +286,7 @@ impl Readers {
     /// then private even if the list names every current member, as it does in a personal share.
     fn is_private(&self, own: &[Rule]) -> bool {
         let is_shared = |rule: &Rule| match rule.trustee {
-            Trustee::User(_) | Trustee::CreatorOwner => false,
+            Trustee::User(_) | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => false,
             Trustee::Group(_) => self.allowed.contains(&rule.trustee),
             Trustee::Everyone => true,
         };
@@ -339,7 +339,7 @@ impl Readers {
                 }
                 found.push(Trustee::Everyone);
             }
-            Trustee::Everyone | Trustee::CreatorOwner => {}
+            Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => {}
         }
         Ok(found)
     }

@@ -7,7 +7,8 @@
 //!
 //! These rules apply beyond the ACLs:
 //!
-//! - The share's owner and admins, and a member who owns the item, may always change its ACL.
+//! - The share's owner and admins may always change an ACL. So may a member who owns the item,
+//!   unless an owner limit applies ([`Trustee::OwnersExcept`]).
 //! - A tenant's administrators bypass all ACLs. A token's scopes cap every result.
 //! - ACLs that a connector imports from a file server cannot be edited, so they are capped by the
 //!   roles of a user whose membership was reduced ([`RoleLimits`]).
@@ -34,7 +35,7 @@ use raft_schema::caller::{Scope, Scopes, TokenLimit, UserCaller};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table;
-use raft_schema::table::acl::{Membership, Target, Trustee};
+use raft_schema::table::acl::{Acls, Entry, Membership, Target, Trustee};
 use raft_schema::table::change::PreviousAcl;
 use raft_schema::table::connector::RoleLimits;
 use raft_schema::table::item::ItemId;
@@ -264,6 +265,12 @@ impl Viewer {
         filter::verdict(&AclReader::now(tables, self), chain)
     }
 
+    /// Returns whether the viewer owns the chain's item, and no owner limit ends what that allows.
+    pub fn has_owner_rights(&self, tables: &dyn Reader, chain: &Chain) -> Result<bool, TableError> {
+        Ok(chain.item().is_some_and(|item| item.owner == self.user())
+            && filter::honours_ownership(&AclReader::now(tables, self), chain)?)
+    }
+
     /// Returns whether the viewer could READ the chain's target if `target`, which is in the chain,
     /// still had the permissions `before`.
     pub fn could_read(
@@ -341,6 +348,25 @@ pub fn administers_share(
     }
     Ok(viewer.bypasses_acls()
         || ShareAccess::of(&AclReader::now(tables, viewer), chain.share_id, &chain.share)?.manages)
+}
+
+/// Returns the owner limits that apply to the chain's target, its own first.
+pub fn owner_limits(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    chain: &Chain,
+) -> Result<Vec<Entry>, TableError> {
+    let mut limits = Vec::new();
+    for (id, item) in &chain.items {
+        if item.has_own_entries {
+            let entries = table::get::<Acls>(tables, &(tenant, Target::Item(*id)))?;
+            limits.extend(entries.into_iter().flatten().filter(Entry::is_owner_limit));
+        }
+        if !item.inherits {
+            break;
+        }
+    }
+    Ok(limits)
 }
 
 /// Returns the permissions that no ACL in the chain's share can give the viewer.

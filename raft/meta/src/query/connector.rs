@@ -428,8 +428,11 @@ fn target_item(
     let mut acl = None;
     if item.has_own_acl() {
         let list = table::get::<Acls>(tables, &(view.tenant, Target::Item(id)))?;
-        // The source cannot end an entry.
-        let lasting = list.into_iter().flatten().filter(|entry| entry.expires_at().is_none());
+        // The source can neither end an entry nor limit owners.
+        let lasting = list
+            .into_iter()
+            .flatten()
+            .filter(|entry| entry.expires_at().is_none() && !entry.is_owner_limit());
         let entries = lasting.map(|entry| ImportedEntry {
             layer: entry.layer,
             effect: entry.effect,

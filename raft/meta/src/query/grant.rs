@@ -1,6 +1,7 @@
 //! Lists the grants (memberships and ACL allow entries) and access requests of an item or share.
 
 pub mod limited;
+mod marks;
 mod restricted;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,24 +13,21 @@ use raft_schema::outcome::Refusal;
 use raft_schema::table::acl::{
     Acls, AclsByTrustee, AppliesTo, Effect, Entry, ItemsWithAcl, Target, Trustee,
 };
-use raft_schema::table::item::{ItemId, Items};
-use raft_schema::table::link::{LinksByTarget, OwnFileLinkShares};
+use raft_schema::table::link::OwnFileLinkShares;
 use raft_schema::table::people::{Groups, Principal, UserStatus, Users};
 use raft_schema::table::share::{Member, Members};
 use raft_schema::table::sharing::{AccessRequest, AccessRequests, LimitedRole, REQUEST_KEPT};
 use raft_schema::table::{self, level};
 use raft_schema::tables::{Reader, TableError};
 
-use super::link::{self, LinkState, LinkStatus};
 use super::outside_access::{OutsideAccess, OutsideAccessCheck};
 use super::page::{Page, Pager};
-use super::{Denied, guest, item};
+use super::{Denied, guest, item, link};
 use crate::access::{self, Viewer};
 
+pub use marks::{Marks, marks, restricted_among};
 pub use raft_schema::table::acl::Grant;
 
-/// The newest links of one item that [`marks`] examines.
-const LINKS_MAX: usize = 50;
 /// The ACLs that [`inner`] examines, and the grants that it finds.
 const INNER_MAX: usize = 10_000;
 
@@ -235,7 +233,7 @@ pub fn identity(
         }),
         Trustee::Group(id) => table::get::<Groups>(tables, &(tenant, id))?
             .map(|group| Identity { name: Some(group.name), ..Identity::default() }),
-        Trustee::Everyone | Trustee::CreatorOwner => None,
+        Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => None,
     };
     Ok(found.unwrap_or_default())
 }
@@ -369,10 +367,14 @@ impl EffectiveGrant {
 
 /// What the grants of a [`Sharing`] amount to.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[allow(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub struct SharingEffect {
     pub grants: Vec<EffectiveGrant>,
     pub outside: OutsideAccess,
     pub is_restricted: bool,
+    /// Whether an owner limit applies, its own or an inherited one.
+    pub limits_owners: bool,
+    pub can_limit_owners: bool,
     /// Whether the viewer can give a recipient only what they have on the parent folder.
     pub is_limited_to_existing_access: bool,
     pub can_hide_history: bool,
@@ -396,7 +398,7 @@ pub fn sharing_with_effect(
         let principal = match grant.trustee {
             Trustee::User(user) => Principal::User(user),
             Trustee::Group(group) => Principal::Group(group),
-            Trustee::Everyone | Trustee::CreatorOwner => continue,
+            Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => continue,
         };
         let is_shown = manages || viewer.is(principal) || grant.granted_by == Some(viewer.user());
         if !is_shown || grant.expires_at.is_some_and(|end| end <= viewer.now()) {
@@ -429,6 +431,8 @@ pub fn sharing_with_effect(
         grants: grants.into_values().collect(),
         outside: check.evaluate(&chain)?,
         is_restricted: chain.item().is_some_and(|item| !item.inherits),
+        limits_owners: !access::owner_limits(tables, tenant, &chain)?.is_empty(),
+        can_limit_owners: level::active(tables)? >= feature::OWNER_LIMITS,
         is_limited_to_existing_access: can_hide_history
             && manages
             && !chain.share.contributors_can_share
@@ -458,6 +462,7 @@ fn reaching(
         found.extend(grants.into_iter().map(|grant| (grant, source(at))));
         has_denials |= table::get::<Acls>(tables, &(tenant, at))?.iter().flatten().any(|it| {
             it.effect == Effect::Deny
+                && !it.is_owner_limit()
                 && (source(at).is_none() || it.applies_to != AppliesTo::ThisOnly)
         });
         if !inherits {
@@ -631,62 +636,4 @@ pub fn requests(
     let mut pager = Pager::new(offset, limit);
     views.into_iter().for_each(|view| pager.push(view));
     Ok(pager.page())
-}
-
-/// How an item itself is shared.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Marks {
-    /// With a group, or with a user of the tenant other than the viewer.
-    pub people: bool,
-    pub guests: bool,
-    pub links: bool,
-}
-
-/// Returns the marks of those items that have any. They count only the grants and active links that
-/// the viewer could list, and an administrator's override does not apply.
-pub fn marks(
-    tables: &dyn Reader,
-    viewer: &Viewer,
-    items: &[ItemId],
-) -> Result<Vec<(ItemId, Marks)>, TableError> {
-    let (tenant, me, mut found) = (viewer.tenant(), viewer.user(), Vec::new());
-    for &id in items.iter().filter(|_| !viewer.is_guest()) {
-        let key = (tenant, Target::Item(id));
-        let links = table::some::<LinksByTarget>(tables, &key, usize::MAX)?;
-        let has_acl = table::get_part::<Items, _>(tables, &(tenant, id), |it| it.has_own_entries)?;
-        if links.is_empty() && has_acl != Some(true) {
-            continue;
-        }
-        let Some(chain) = Chain::of(tables, tenant, id)? else { continue };
-        let verdict = viewer.verdict(tables, &chain)?;
-        if !(verdict.listed & verdict.cap).contains(Permission::Read) {
-            continue;
-        }
-        let manages = verdict.listed.contains(Permission::ManagePermissions);
-        let mut marks = Marks::default();
-        for entry in table::get::<Acls>(tables, &key)?.unwrap_or_default() {
-            let counts = (entry.effect, entry.layer) == (Effect::Allow, 0)
-                && entry.is_live(viewer.now())
-                && (manages || entry.grant.is_some_and(|grant| grant.granted_by == me));
-            match entry.trustee {
-                _ if !counts || entry.trustee == Trustee::User(me) => {}
-                Trustee::User(user) if table::guest::is_guest(tables, tenant, user)? => {
-                    marks.guests = true
-                }
-                Trustee::CreatorOwner => {}
-                Trustee::User(_) | Trustee::Group(_) | Trustee::Everyone => marks.people = true,
-            }
-        }
-        for (_, _, link) in links.into_iter().rev().take(LINKS_MAX) {
-            if let Some(state) = LinkState::read(tables, viewer.now(), (tenant, link))?
-                && state.status() == LinkStatus::Active
-                && link::manages(tables, viewer, &state)?
-            {
-                marks.links = true;
-                break;
-            }
-        }
-        found.extend((marks != Marks::default()).then_some((id, marks)));
-    }
-    Ok(found)
 }

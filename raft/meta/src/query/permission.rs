@@ -176,8 +176,11 @@ fn add_entries(
     entries: &mut Vec<EntryView>,
 ) -> Result<(), TableError> {
     let list = table::get::<Acls>(tables, &(viewer.tenant(), target))?.unwrap_or_default();
-    let reaches =
-        |entry: &Entry| inherited_from.is_none() || entry.applies_to != AppliesTo::ThisOnly;
+    // An owner limit is part of the restriction, and is not edited as an entry.
+    let reaches = |entry: &Entry| {
+        !entry.is_owner_limit()
+            && (inherited_from.is_none() || entry.applies_to != AppliesTo::ThisOnly)
+    };
     for entry in list.into_iter().filter(reaches).filter(|entry| entry.is_live(viewer.now())) {
         let permissions = match entry.membership {
             Some(membership) => granted_by(tables, viewer, chain, membership)?,
@@ -262,7 +265,7 @@ fn name(
     let principal = match trustee {
         Trustee::User(user) => Principal::User(user),
         Trustee::Group(group) => Principal::Group(group),
-        Trustee::Everyone | Trustee::CreatorOwner => return Ok(None),
+        Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => return Ok(None),
     };
     Ok(share::shown(tables, viewer, principal)?.map(|(name, _)| name))
 }

@@ -37,6 +37,10 @@ commands! {
         ReleaseRestrictions { share: node_base::ShareId, items: Vec<crate::table::item::ItemId> }
             -> (), feature_level 6, by User, escalates_to Nothing, tenant_alive ViaCaller,
             guests Refused, scoped_tokens Refused;
+        /// Turns inheritance off if it is on, and adds an owner limit that exempts the caller.
+        Restrict { target: Target, copy_inherited: bool, keep_caller: bool } -> (),
+            feature_level 6, by User, escalates_to Nothing, tenant_alive ViaCaller,
+            guests Refused, scoped_tokens Refused;
     }
 }
 

@@ -69,6 +69,10 @@ pub enum Trustee {
     Everyone,
     /// The owner of whatever inherits the entry.
     CreatorOwner,
+    /// Marks an *owner limit*, which is inherited like any entry but decides no permission. Where
+    /// it applies, owning an item gives rights only to this user, who made the restriction, and
+    /// only while they can read the item. Windows has OWNER RIGHTS for this. From feature level 6.
+    OwnersExcept(node_base::UserId),
 }
 
 impl Part for Trustee {
@@ -78,6 +82,7 @@ impl Part for Trustee {
             Self::Group(group) => (1, group.to_bytes()),
             Self::Everyone => (2, [0; 16]),
             Self::CreatorOwner => (3, [0; 16]),
+            Self::OwnersExcept(user) => (4, user.to_bytes()),
         };
         bytes.push(kind);
         bytes.extend(id);
@@ -90,6 +95,7 @@ impl Part for Trustee {
             ([1], id) => Some(Self::Group(GroupId::from_bytes(id))),
             ([2], _) => Some(Self::Everyone),
             ([3], _) => Some(Self::CreatorOwner),
+            ([4], id) => Some(Self::OwnersExcept(UserId::from_bytes(id))),
             _ => None,
         }
     }
@@ -136,6 +142,25 @@ pub struct Entry {
 }
 
 impl Entry {
+    /// Returns the entry for [`Trustee::OwnersExcept`]. It is a deny entry, because whatever
+    /// derives one ACL from another keeps those.
+    pub fn owner_limit(id: AceId, except: node_base::UserId) -> Self {
+        Self {
+            id,
+            trustee: Trustee::OwnersExcept(except),
+            effect: Effect::Deny,
+            permissions: node_base::Permission::ManagePermissions.into(),
+            applies_to: AppliesTo::ThisAndChildren,
+            layer: 0,
+            membership: None,
+            grant: None,
+        }
+    }
+
+    pub fn is_owner_limit(&self) -> bool {
+        matches!(self.trustee, Trustee::OwnersExcept(_))
+    }
+
     pub fn expires_at(&self) -> Option<Timestamp> {
         self.grant?.expires_at
     }

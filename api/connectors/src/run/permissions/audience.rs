@@ -49,7 +49,7 @@ impl Memberships {
             Trustee::User(id) => user == Some(id),
             Trustee::Group(id) => self.groups.get(&id).is_some_and(|all| all.contains(&user)),
             Trustee::Everyone => true,
-            Trustee::CreatorOwner => false,
+            Trustee::CreatorOwner | Trustee::OwnersExcept(_) => false,
         }
     }
 
@@ -58,6 +58,7 @@ impl Memberships {
             Trustee::User(id) => BTreeSet::from([Some(id)]),
             Trustee::Group(id) => self.groups.get(&id).cloned().unwrap_or_default(),
             Trustee::Everyone | Trustee::CreatorOwner => self.users.clone(),
+            Trustee::OwnersExcept(_) => BTreeSet::new(),
         }
     }
 

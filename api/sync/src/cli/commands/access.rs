@@ -7,7 +7,9 @@ use api_types::v1::access::{
     AccessPreviewRequest, AccessReportQuery, AccessRoleChange, AccessUser,
 };
 use api_types::v1::folders::Target;
-use api_types::v1::permissions::{AceType, PermissionName, RemoveAclEntry, SetInheritance};
+use api_types::v1::permissions::{
+    AceType, InheritanceQuery, PermissionName, RemoveAclEntry, SetInheritance,
+};
 use api_types::v1::shares::{AddMember, MemberType, RoleName};
 
 use super::acl::{ALL, MEMBERSHIP, Resource, Trustee, new_entry, permission_list};
@@ -250,13 +252,19 @@ async fn membership(
 }
 
 async fn preview(cli: &Cli, client: &Client, changes: Vec<AccessChange>) -> Result<(), Failure> {
+    let query = match changes.iter().find(|change| change.set_inheritance.is_some()) {
+        Some(AccessChange { resource_type, resource_id, .. }) => {
+            Box::pin(super::acl::restriction_options(client, *resource_type, resource_id)).await
+        }
+        None => InheritanceQuery::default(),
+    };
     let mut request = AccessPreviewRequest { changes, limit: Some(PREVIEW_PAGE), offset: None };
-    let mut preview = client.preview_access(&request).await?;
+    let mut preview = client.preview_access_with(&request, query).await?;
     for offset in
         (PREVIEW_PAGE..u32::try_from(preview.total).unwrap_or(0)).step_by(PREVIEW_PAGE as usize)
     {
         request.offset = Some(offset);
-        preview.entries.extend(client.preview_access(&request).await?.entries);
+        preview.entries.extend(client.preview_access_with(&request, query).await?.entries);
     }
     if cli.output.json {
         cli.output.document(&preview)?;

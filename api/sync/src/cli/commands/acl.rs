@@ -6,8 +6,8 @@ use api_client::Client;
 use api_types::v1::folders::FolderQuery;
 use api_types::v1::links::{LinkStatus, LinkType, LinksQuery};
 use api_types::v1::permissions::{
-    AceType, AclEntry, AddAclEntry, AppliesTo, EffectiveQuery, Explained, PermissionName,
-    PrincipalType, Reason, RemoveAclEntry, SetInheritance,
+    AceType, AclEntry, AddAclEntry, AppliesTo, EffectiveQuery, Explained, InheritanceQuery,
+    PermissionName, PrincipalType, Reason, RemoveAclEntry, SetInheritance,
 };
 use api_types::v1::shares::MemberType;
 use api_types::v1::{Item, ResourceType};
@@ -388,12 +388,35 @@ async fn inherit(
     }
     let change =
         SetInheritance { inherit_from_parent: on, copy_inherited: copy, keep_caller: true };
-    let change = client.set_inheritance(resource.kind, &resource.id, &change).await?;
+    let query = match on {
+        true => InheritanceQuery::default(),
+        false => Box::pin(restriction_options(client, resource.kind, &resource.id)).await,
+    };
+    let change = client.set_inheritance_with(resource.kind, &resource.id, &change, query).await?;
     if !on {
+        if !query.limit_owners {
+            cli.output.message(
+                "warning: members can still change the permissions of the items that they own \
+                 there; repeat this command when the server is upgraded",
+            );
+        }
         Box::pin(warn_about_links(cli, client, &resource)).await;
     }
     let state = if on { "on" } else { "off" };
     cli.output.show(&change, || vec![format!("inheritance is {state} for {path}")])
+}
+
+/// Returns the options that limit owners, if the server can do that.
+pub(super) async fn restriction_options(
+    client: &Client,
+    kind: ResourceType,
+    id: &str,
+) -> InheritanceQuery {
+    let mut query = InheritanceQuery::default();
+    // A failed request must not weaken the restriction. An older server ignores the option.
+    let sharing = client.sharing_details(kind, id).await.ok();
+    query.limit_owners = sharing.is_none_or(|sharing| sharing.can_limit_owners);
+    query
 }
 
 /// Says what a restriction means for links. If one still opens the item, names those on it and

@@ -38,7 +38,7 @@ export const restrictionText = {
   done: (name: string) => `„${name}“ wurde eingeschränkt.`,
   question: 'Wer behält den Zugriff?',
   onlyAdded: 'Nur Sie und hier hinzugefügte Personen',
-  onlyAddedHint: 'Eigentümer und Admins des Teamordners können das weiterhin ändern.',
+  onlyAddedHint: 'Eigentümer und Verwalter des Teamordners können das weiterhin ändern.',
   everyone: 'Alle, die jetzt Zugriff haben',
   everyoneHint: 'Danach können Sie hier Personen entfernen oder Rollen herabstufen.',
   restrictedFolder: 'Eingeschränkter Ordner',
@@ -56,6 +56,12 @@ export const restrictionText = {
   isRestricted:
     'Eingeschränkt: Rollen im Teamordner und in übergeordneten Ordnern geben hier keinen ' +
     'Zugriff.',
+  ownersLimited:
+    'Eigentümer können hier die Berechtigungen ihrer Elemente nicht ändern, außer wer die ' +
+    'Einschränkung gesetzt hat.',
+  ownersManage:
+    'Mitglieder können hier weiterhin ändern, wer Zugriff auf ihre eigenen Elemente hat.',
+  limitOwners: 'Dieses Recht entziehen',
   noEntriesHint:
     'Niemand hat Zugriff. Fügen Sie einen Eintrag hinzu oder heben Sie die Einschränkung ' + 'auf.',
 };

@@ -124,10 +124,10 @@ export const permissionsText = {
   changeOwner: 'Eigentümer ändern',
   newOwner: 'Neuer Eigentümer',
   shareOwnerHint:
-    'Der bisherige Eigentümer wird Admin. Nur der neue kann den Teamordner zurückübertragen.',
+    'Der bisherige Eigentümer wird Verwalter. Nur der neue kann den Teamordner zurückübertragen.',
   itemOwnerHint:
-    'Der Eigentümer kann die Berechtigungen immer ändern. Eine Datei zählt zum Kontingent ' +
-    'ihres Eigentümers.',
+    'Der Eigentümer kann die Berechtigungen ändern, sofern keine Einschränkung das ' +
+    'verhindert. Eine Datei zählt zum Kontingent ihres Eigentümers.',
   entries: 'Berechtigungseinträge',
   entriesHint: 'Pro Berechtigung entscheidet der erste passende Eintrag von oben.',
   noEntries: 'Keine Einträge',
@@ -168,7 +168,7 @@ export const permissionsText = {
   reasons: {
     no_entry: 'Kein Eintrag erlaubt es',
     administrator: 'Administratorrolle (protokolliert)',
-    owner: 'Eigentümer des Elements oder Admin des Teamordners',
+    owner: 'Eigentümer des Elements oder Verwalter des Teamordners',
     scope: 'Die Scopes dieser Anmeldung',
   },
 };

@@ -37,7 +37,7 @@ export const restrictionText = {
   done: (name: string) => `Restricted “${name}”.`,
   question: 'Who keeps access?',
   onlyAdded: 'Only you and the people added here',
-  onlyAddedHint: 'The team folder’s owner and admins can still change this.',
+  onlyAddedHint: 'The team folder’s owner and managers can still change this.',
   everyone: 'Everyone who has access now',
   everyoneHint: 'You can then remove people or lower their roles here.',
   restrictedFolder: 'Restricted folder',
@@ -51,5 +51,10 @@ export const restrictionText = {
     'Other people and groups keep their roles. People who are added to the team folder later get ' +
     'no access here.',
   isRestricted: 'Restricted: roles in the team folder and the folders above give no access here.',
+  ownersLimited:
+    'Owning an item here does not allow changing its permissions, except for the person who ' +
+    'restricted it.',
+  ownersManage: 'Members can still change who has access to the items that they own here.',
+  limitOwners: 'End this right',
   noEntriesHint: 'Nobody has access. Add an entry or remove the restriction.',
 };

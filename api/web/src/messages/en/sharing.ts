@@ -119,9 +119,10 @@ export const permissionsText = {
   owner: 'Owner',
   changeOwner: 'Change owner',
   newOwner: 'New owner',
-  shareOwnerHint: 'The current owner becomes an admin. Only the new owner can transfer it back.',
+  shareOwnerHint: 'The current owner becomes a manager. Only the new owner can transfer it back.',
   itemOwnerHint:
-    'The owner can always edit the permissions. A file counts toward its owner’s quota.',
+    'The owner can edit the permissions, unless a restriction ends that. A file counts toward ' +
+    'its owner’s quota.',
   entries: 'Permission entries',
   entriesHint: 'For each permission, the first matching entry from the top decides.',
   noEntries: 'No entries',
@@ -161,7 +162,7 @@ export const permissionsText = {
   reasons: {
     no_entry: 'No entry allows it',
     administrator: 'Administrator role (audited)',
-    owner: 'Owner of the item, or admin of the team folder',
+    owner: 'Owner of the item, or manager of the team folder',
     scope: 'The scopes of this sign-in',
   },
 };

@@ -40,8 +40,7 @@ export const restrictionText = {
   done: (name: string) => `Restringiste «${name}».`,
   question: '¿Quién conserva el acceso?',
   onlyAdded: 'Solo tú y las personas añadidas aquí',
-  onlyAddedHint:
-    'El propietario y los administradores de la carpeta de equipo aún pueden cambiarlo.',
+  onlyAddedHint: 'El propietario y los gestores de la carpeta de equipo aún pueden cambiarlo.',
   everyone: 'Todos los que tienen acceso ahora',
   everyoneHint: 'Después podrás quitar personas o reducir su rol aquí.',
   restrictedFolder: 'Carpeta restringida',
@@ -58,5 +57,10 @@ export const restrictionText = {
   isRestricted:
     'Restringido: los roles de la carpeta de equipo y de las carpetas superiores no ' +
     'dan acceso aquí.',
+  ownersLimited:
+    'Ser propietario de un elemento no permite cambiar aquí sus permisos, salvo a quien puso ' +
+    'la restricción.',
+  ownersManage: 'Los miembros aún pueden cambiar quién accede a sus propios elementos aquí.',
+  limitOwners: 'Retirar este derecho',
   noEntriesHint: 'Nadie tiene acceso. Añade una entrada o quita la restricción.',
 };

@@ -125,11 +125,10 @@ export const permissionsText = {
   changeOwner: 'Cambiar propietario',
   newOwner: 'Nuevo propietario',
   shareOwnerHint:
-    'El propietario actual pasará a ser administrador. Solo el nuevo podrá devolverle la ' +
-    'propiedad.',
+    'El propietario actual pasará a ser gestor. Solo el nuevo podrá devolverle la ' + 'propiedad.',
   itemOwnerHint:
-    'El propietario siempre puede editar los permisos. Un archivo cuenta para la cuota de ' +
-    'su propietario.',
+    'El propietario puede editar los permisos, salvo que una restricción lo impida. Un ' +
+    'archivo cuenta para la cuota de su propietario.',
   entries: 'Entradas de permiso',
   entriesHint: 'Para cada permiso decide la primera entrada aplicable, desde arriba.',
   noEntries: 'No hay entradas',
@@ -169,7 +168,7 @@ export const permissionsText = {
   reasons: {
     no_entry: 'Ninguna entrada lo permite',
     administrator: 'Rol de administrador (auditado)',
-    owner: 'Propietario del elemento o administrador de la carpeta de equipo',
+    owner: 'Propietario del elemento o gestor de la carpeta de equipo',
     scope: 'Los ámbitos de esta sesión',
   },
 };

@@ -40,7 +40,8 @@ export const restrictionText = {
   done: (name: string) => `Vous avez restreint «\u00a0${name}\u00a0».`,
   question: 'Qui garde l’accès\u00a0?',
   onlyAdded: 'Seulement vous et les personnes ajoutées ici',
-  onlyAddedHint: 'Le propriétaire et les admins du dossier d’équipe peuvent toujours changer cela.',
+  onlyAddedHint:
+    'Le propriétaire et les gestionnaires du dossier d’équipe peuvent toujours changer cela.',
   everyone: 'Tous ceux qui y ont accès actuellement',
   everyoneHint: 'Vous pourrez ensuite retirer des personnes ou réduire leur rôle ici.',
   restrictedFolder: 'Dossier restreint',
@@ -56,5 +57,10 @@ export const restrictionText = {
   isRestricted:
     'Restreint\u00a0: les rôles dans le dossier d’équipe et les dossiers parents ne ' +
     'donnent pas accès ici.',
+  ownersLimited:
+    'Ici, posséder un élément ne permet pas de modifier ses autorisations, sauf pour l’auteur ' +
+    'de la restriction.',
+  ownersManage: 'Les membres peuvent encore modifier l’accès aux éléments qu’ils possèdent ici.',
+  limitOwners: 'Retirer ce droit',
   noEntriesHint: 'Personne n’a accès. Ajoutez une entrée ou levez la restriction.',
 };

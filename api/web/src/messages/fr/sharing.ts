@@ -127,10 +127,10 @@ export const permissionsText = {
   changeOwner: 'Changer de propriétaire',
   newOwner: 'Nouveau propriétaire',
   shareOwnerHint:
-    'Le propriétaire actuel devient admin. Seul le nouveau pourra lui rendre la propriété.',
+    'Le propriétaire actuel devient gestionnaire. Seul le nouveau pourra lui rendre la propriété.',
   itemOwnerHint:
-    'Le propriétaire peut toujours modifier les autorisations. Un fichier compte dans le ' +
-    'quota de son propriétaire.',
+    'Le propriétaire peut modifier les autorisations, sauf si une restriction l’en empêche. ' +
+    'Un fichier compte dans le quota de son propriétaire.',
   entries: 'Entrées d’autorisation',
   entriesHint:
     'Pour chaque autorisation, la première entrée applicable en partant du haut l’emporte.',
@@ -172,7 +172,7 @@ export const permissionsText = {
   reasons: {
     no_entry: 'Aucune entrée ne l’autorise',
     administrator: 'Rôle d’administrateur (journalisé)',
-    owner: 'Propriétaire de l’élément ou admin du dossier d’équipe',
+    owner: 'Propriétaire de l’élément ou gestionnaire du dossier d’équipe',
     scope: 'Les portées de cette session',
   },
 };

@@ -52,5 +52,10 @@ export const restrictionText = {
     'Andere mensen en groepen houden hun rol. Wie later aan de teammap wordt toegevoegd, ' +
     'krijgt hier geen toegang.',
   isRestricted: 'Beperkt: rollen in de teammap en bovenliggende mappen geven hier geen toegang.',
+  ownersLimited:
+    'Eigenaren kunnen hier de rechten van hun items niet wijzigen, behalve wie de beperking ' +
+    'heeft ingesteld.',
+  ownersManage: 'Leden kunnen hier nog wijzigen wie toegang heeft tot hun eigen items.',
+  limitOwners: 'Dit recht intrekken',
   noEntriesHint: 'Niemand heeft toegang. Voeg een regel toe of hef de beperking op.',
 };

@@ -127,8 +127,8 @@ export const permissionsText = {
     'De huidige eigenaar wordt beheerder. Alleen de nieuwe eigenaar kan de teammap ' +
     'teruggeven.',
   itemOwnerHint:
-    'De eigenaar kan de rechten altijd bewerken. Een bestand telt mee voor het quotum van ' +
-    'de eigenaar.',
+    'De eigenaar kan de rechten bewerken, tenzij een beperking dat verhindert. Een bestand ' +
+    'telt mee voor het quotum van de eigenaar.',
   entries: 'Rechtenregels',
   entriesHint: 'Per recht beslist de bovenste regel die van toepassing is.',
   noEntries: 'Geen regels',

@@ -38,11 +38,11 @@ pub(crate) fn plan(txn: &mut Txn<'_>, id: ItemId) -> Result<Chain, Abort> {
     Ok(chain)
 }
 
-/// Keeps a recipient from removing the very item that was shared with them, unless they own it.
+/// Keeps a recipient from removing the very item that was shared with them, except as its owner.
 pub(crate) fn require_not_shared_item(txn: &Txn<'_>, chain: &Chain) -> Result<(), Abort> {
-    let (_, user) = txn.author()?;
-    if chain.item().is_none_or(|item| !item.has_own_entries || item.owner == user)
+    if chain.item().is_none_or(|item| !item.has_own_entries)
         || txn.user().is_err()
+        || txn.viewer()?.has_owner_rights(txn.reader(), chain)?
         || !second_stage::retains(txn, chain)?
     {
         return Ok(());

@@ -201,7 +201,7 @@ fn names(
             Trustee::User(id) => principal_name(txn.reader(), tenant, Principal::User(id))?,
             Trustee::Group(id) => principal_name(txn.reader(), tenant, Principal::Group(id))?,
             Trustee::Everyone => Some("everyone".to_owned()),
-            Trustee::CreatorOwner => Some("creator_owner".to_owned()),
+            Trustee::CreatorOwner | Trustee::OwnersExcept(_) => Some("creator_owner".to_owned()),
         });
     }
     names.extend((trustees.len() > NAMES_MAX).then(|| format!("+{}", trustees.len() - NAMES_MAX)));

@@ -10,7 +10,7 @@ use raft_meta::query::partial_restore::{self as restores, plan, purged};
 use raft_schema::chain::Chain;
 use raft_schema::command::partial_restore::{Action, ApplyRestrictedBatch, Batch, StartRestore};
 use raft_schema::command::permission::{
-    AddEntry, RemoveEntries, SetInheritance, TransferOwnership,
+    AddEntry, RemoveEntries, Restrict, SetInheritance, TransferOwnership,
 };
 use raft_schema::command::{
     EntryFilter, FileDestination, JobLease, JobReport, TypedCommand, TypedOutput, item, job,
@@ -271,6 +271,33 @@ fn restored_items_are_at_no_step_more_open_than_in_the_backup() {
         restricted += report.issues.iter().filter(|it| it.kind == IssueKind::Restricted).count();
     }
     assert!(restricted >= 5, "{restricted}");
+}
+
+#[test]
+fn a_restored_item_keeps_out_its_owner_if_it_was_restricted_before_or_after_the_backup() {
+    for (is_in_backup, is_purged) in [(true, true), (true, false), (false, true), (false, false)] {
+        let mut scene = Scene { access: Some(purged::AccessHistory::new(0)), ..Scene::new() };
+        let (bob, item) = (scene.tree.fixture.bob, scene.item("/a/b"));
+        for path in ["/a/b", PATHS[3]] {
+            let target = Target::Item(scene.item(path));
+            scene.admin(TransferOwnership { target, new_owner: Principal::User(bob) });
+        }
+        scene.backup = scene.live().clone();
+        let target = Target::Item(item);
+        scene.admin(Restrict { target, copy_inherited: false, keep_caller: true });
+        if is_in_backup {
+            scene.backup = scene.live().clone();
+        }
+        match is_purged {
+            true => scene.purge("/a/b"),
+            false => scene.admin(item::Delete { item }),
+        }
+        scene.restore("/a/b");
+        for path in ["/a/b", PATHS[3]] {
+            let mask = scene.tree.fixture.mask(bob, Some(scene.item(path)));
+            assert!(mask.is_empty(), "{path}: {is_in_backup}, {is_purged}");
+        }
+    }
 }
 
 #[test]

@@ -104,7 +104,7 @@ pub(super) fn prepare_entry(
             end_with_caller(txn, chain, entries, wanted)?;
             return Ok(None);
         }
-        (Effect::Deny, _) => return Ok(None),
+        (Effect::Deny, _) | (_, Trustee::OwnersExcept(_)) => return Ok(None),
     };
     guest::check_grant(txn, chain, principal)?;
     let own =
@@ -140,7 +140,7 @@ pub(crate) fn names(entry: &Entry, viewer: &Viewer) -> bool {
     match entry.trustee {
         Trustee::User(user) => viewer.is(Principal::User(user)),
         Trustee::Group(group) => viewer.is(Principal::Group(group)),
-        Trustee::Everyone | Trustee::CreatorOwner => false,
+        Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => false,
     }
 }
 

@@ -22,7 +22,7 @@ pub(crate) fn import(txn: &mut Txn<'_>, item: ItemId, acl: &ImportedAcl) -> Resu
         match entry.trustee {
             Trustee::User(id) => require_known(txn.reader(), tenant, Principal::User(id))?,
             Trustee::Group(id) => require_known(txn.reader(), tenant, Principal::Group(id))?,
-            Trustee::Everyone | Trustee::CreatorOwner => {}
+            Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => {}
         }
         entries.push(Entry {
             id: txn.new_id(),

@@ -118,6 +118,7 @@ impl EffectiveAcl {
 
 fn includes(wider: &Entry, entry: &Entry) -> bool {
     [entry.trustee, Trustee::Everyone].contains(&wider.trustee)
+        && wider.is_owner_limit() == entry.is_owner_limit()
         && [entry.applies_to, AppliesTo::ThisAndChildren].contains(&wider.applies_to)
         && (entry.permissions & !wider.permissions).is_empty()
         && wider.outlasts(entry)
@@ -154,7 +155,11 @@ pub(super) fn acl(txn: &Txn<'_>, source: &Chain, item: &Chain) -> Result<Option<
     let viewer_of = |user| Viewer::of_user(txn.reader(), txn.now, tenant, user);
     let writers = allowed_at(&ours.entries, &viewer_of(writer)?, txn.now)[0];
     let for_writer = |permissions| grant::while_held(txn, &[source, item], writer, permissions);
-    let private = || Ok(Some(to_rights(for_writer(writers)?, false)));
+    let private = || {
+        let limits = theirs.entries.iter().chain(&ours.entries).filter(|it| it.is_owner_limit());
+        let limits = limits.map(|limit| Entry { id: no_id(), ..limit.clone() });
+        Ok(Some(to_rights(limits.chain(for_writer(writers)?).collect(), false)))
+    };
     let Some(mut users) = users_of(txn, tenant, &wider_for)? else { return private() };
     users.extend([writer, row.owner, source_row.owner]);
     let combined = [entries.as_slice(), inherited].concat();
@@ -286,7 +291,7 @@ fn users_of(
                 let all = table::some::<Users>(tables, &(tenant,), limit)?;
                 users.extend(all.into_iter().map(|key| key.1));
             }
-            Trustee::CreatorOwner => {}
+            Trustee::CreatorOwner | Trustee::OwnersExcept(_) => {}
         }
         if users.len() > USERS_MAX {
             return Ok(None);

@@ -55,6 +55,7 @@ fn from_folder(txn: &Txn<'_>, chain: &Chain, trustee: Trustee) -> Result<Permiss
             Ok(FolderFilter::of(tables, &user, &chain.parent())?.inherited_masks()[0])
         }
         Trustee::CreatorOwner => Ok(EDIT),
+        Trustee::OwnersExcept(_) => Ok(PermissionSet::NONE),
         Trustee::Group(_) | Trustee::Everyone => {
             allowed(txn, chain, &access::copy::inherited(tables, txn.now, tenant, chain)?, trustee)
         }

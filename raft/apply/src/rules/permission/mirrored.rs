@@ -218,7 +218,9 @@ fn denies_contents(
     tenant: TenantId,
     folder: Target,
 ) -> Result<bool, TableError> {
-    let denies = |it: &Entry| it.effect == Effect::Deny && it.applies_to != AppliesTo::ThisOnly;
+    let denies = |it: &Entry| {
+        it.effect == Effect::Deny && it.applies_to != AppliesTo::ThisOnly && !it.is_owner_limit()
+    };
     Ok(table::get::<Acls>(tables, &(tenant, folder))?.iter().flatten().any(denies))
 }
 

@@ -13,6 +13,7 @@ pub(crate) mod item_owner;
 pub(crate) mod mirrored;
 pub(crate) mod own_end;
 pub(crate) mod owner;
+mod owner_limit;
 pub(crate) mod removed;
 pub(crate) mod restored;
 pub(crate) mod restrict;
@@ -61,7 +62,12 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &PermissionCommand) -> Result<Comm
         PermissionCommand::RemoveEntries { target, which } => remove_entries(txn, *target, *which),
         PermissionCommand::SetInheritance { target, inherit, copy_inherited, keep_caller } => {
             let keep = Keep { inherited: *copy_inherited, caller: *keep_caller };
-            set_inheritance(txn, *target, *inherit, keep)
+            let setting = if *inherit { Inheritance::On } else { Inheritance::Off };
+            set_inheritance(txn, *target, setting, keep)
+        }
+        PermissionCommand::Restrict { target, copy_inherited, keep_caller } => {
+            let keep = Keep { inherited: *copy_inherited, caller: *keep_caller };
+            set_inheritance(txn, *target, Inheritance::OffLimitingOwners, keep)
         }
         PermissionCommand::TransferOwnership { target, new_owner } => {
             owner::transfer(txn, *target, *new_owner)
@@ -153,6 +159,9 @@ impl NewEntry {
                 "principal_type",
                 "cannot be creator_owner: nothing inherits from a file",
             )),
+            (Trustee::OwnersExcept(_), _) => {
+                Err(field::rule("principal_type", "cannot be an owner limit: restrict the item"))
+            }
             _ => Ok(()),
         }
     }
@@ -203,6 +212,7 @@ pub(crate) fn trustee_text(trustee: Trustee) -> String {
         Trustee::Group(group) => group.to_string(),
         Trustee::Everyone => "everyone".to_owned(),
         Trustee::CreatorOwner => "creator_owner".to_owned(),
+        Trustee::OwnersExcept(user) => format!("owners_except:{user}"),
     }
 }
 
@@ -249,7 +259,7 @@ fn add_entry(
     match wanted.trustee {
         Trustee::User(user) => require_known(txn.reader(), tenant, Principal::User(user))?,
         Trustee::Group(group) => require_known(txn.reader(), tenant, Principal::Group(group))?,
-        Trustee::Everyone | Trustee::CreatorOwner => {}
+        Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => {}
     }
     match (wanted.effect, wanted.trustee) {
         (Effect::Deny, _) if wanted.applies_to != AppliesTo::ThisOnly => {
@@ -327,10 +337,20 @@ struct Keep {
     caller: bool,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Inheritance {
+    /// Also removes the item's own owner limits.
+    On,
+    /// The owner limits that the item inherited become its own.
+    Off,
+    /// Replaces the owner limits with one that exempts the caller, also if inheritance is off.
+    OffLimitingOwners,
+}
+
 fn set_inheritance(
     txn: &mut Txn<'_>,
     target: Target,
-    inherit: bool,
+    setting: Inheritance,
     keep: Keep,
 ) -> Result<CommandOutput, Abort> {
     let chain = manageable(txn, target)?;
@@ -341,7 +361,17 @@ fn set_inheritance(
         let message = "cannot be set on a share, which has no parent to inherit from";
         return Err(field::rule("inherit_from_parent", message).into());
     }
-    if acl.inherits == inherit {
+    let inherit = setting == Inheritance::On;
+    let inherited = acl.inherits;
+    let own_limits = acl.entries.iter().filter(|entry| entry.is_owner_limit());
+    let keeps_limits = match setting {
+        Inheritance::On => own_limits.count() == 0,
+        Inheritance::Off => true,
+        Inheritance::OffLimitingOwners => {
+            own_limits.map(|entry| entry.trustee).eq([Trustee::OwnersExcept(user)])
+        }
+    };
+    if inherited == inherit && keeps_limits {
         return Ok(CommandOutput::Done);
     }
     if inherit {
@@ -351,23 +381,30 @@ fn set_inheritance(
     }
     acl.inherits = inherit;
     let mut starts = Vec::new();
-    if !inherit && keep.inherited {
+    let stops_inheriting = inherited && !inherit;
+    if stops_inheriting && keep.inherited {
         let copies = access::copy::reaching(txn.reader(), txn.now, &chain, tenant)?;
         let copied = copies.iter().map(|copy| copy.entry.trustee);
         let new = copied.filter(|trustee| acl.entries.iter().all(|it| it.trustee != *trustee));
         starts = history::present_starts(txn, tenant, &chain, new)?;
         access::copy::adopt(&mut acl.entries, copies, || txn.new_id())?;
-    } else if !inherit && keep.caller {
+    } else if stops_inheriting && keep.caller {
         let kept = item_owner::kept_permissions(txn, &chain)?;
         grant::keep_access(txn, &[&chain], user, kept, &mut acl.entries)?;
     }
-    change(txn, &chain, acl)?;
-    history::keep_starts(txn, &starts)?;
-    let payload = vec![
+    match setting {
+        Inheritance::On => owner_limit::replace(txn, &mut acl.entries, None),
+        Inheritance::Off => owner_limit::keep(txn, &[&chain], &mut acl.entries)?,
+        Inheritance::OffLimitingOwners => owner_limit::replace(txn, &mut acl.entries, Some(user)),
+    }
+    let mut payload = vec![
         ("inherit_from_parent", inherit.to_string()),
         ("copy_inherited", keep.inherited.to_string()),
     ];
-    let old = [("old_inherit_from_parent", (!inherit).to_string())];
+    payload.extend(owner_limit::audit_field(&acl.entries));
+    change(txn, &chain, acl)?;
+    history::keep_starts(txn, &starts)?;
+    let old = [("old_inherit_from_parent", inherited.to_string())];
     let payload = audit::with_details(txn, payload, old)?;
     record(txn, tenant, "permission.inheritance_set", target, payload)?;
     Ok(CommandOutput::Done)
@@ -467,6 +504,7 @@ fn private_acl(
     let (_, user) = txn.author()?;
     let mut acl = Acl { entries: Vec::new(), inherits: false };
     grant::keep_access(txn, chains, user, permissions, &mut acl.entries)?;
+    owner_limit::keep(txn, chains, &mut acl.entries)?;
     Ok(acl)
 }
 

@@ -96,9 +96,7 @@ pub(crate) fn require_none(txn: &Txn<'_>, chain: &Chain, name: &str) -> Result<(
 /// Refuses to move an item to where the caller could read it after their access to it has ended.
 pub(crate) fn check_move(txn: &Txn<'_>, source: &Chain, folder: &Chain) -> Result<(), Abort> {
     let Some((id, item)) = source.items.first() else { return Ok(()) };
-    let is_own_file = matches!(id, ItemId::File(_)) && item.owner == txn.author()?.1;
-    if is_own_file
-        || access::ExposureCheck::has_same_acls(&source.parent(), folder)
+    if access::ExposureCheck::has_same_acls(&source.parent(), folder)
         || txn.level()? < feature::MOVE_ACCESS_CHECK
     {
         return Ok(());
@@ -107,6 +105,10 @@ pub(crate) fn check_move(txn: &Txn<'_>, source: &Chain, folder: &Chain) -> Resul
     moved.items.insert(0, (*id, item.clone()));
     for end in ends(txn, &[source], &viewer)? {
         let later = Viewer::of_user(tables, end, viewer.tenant(), viewer.user())?;
+        // The owner of a file could give themselves access again anyway.
+        if matches!(id, ItemId::File(_)) && later.has_owner_rights(tables, source)? {
+            continue;
+        }
         let gained = later.mask(tables, &moved)? & !later.mask(tables, source)?;
         if gained.contains(Permission::Read) {
             let rule = format!(

@@ -14,7 +14,7 @@ use raft_schema::tables::{Reader, TableError};
 use raft_schema::{field, table};
 
 use super::acl_store::{announce, before, membership_before};
-use super::{chain, record, require_known};
+use super::{chain, owner_limit, record, require_known};
 use crate::rules::compliance::binding;
 use crate::rules::item::index;
 use crate::rules::quota::{self, Delta};
@@ -29,6 +29,7 @@ pub(super) fn transfer(
     let chain = chain(txn.reader(), tenant, target)?;
     let owner = chain.item().map_or(chain.share.owner, |item| Principal::User(item.owner));
     share::require_owner(txn, &chain, owner)?;
+    require_owner_rights(txn, &chain)?;
     if chain.is_trashed() {
         return Err(Refusal::Trashed.into());
     }
@@ -63,6 +64,16 @@ pub(super) fn transfer(
     Ok(CommandOutput::Done)
 }
 
+/// Under an owner limit, the owner of an item gives it away only if they manage it anyway.
+fn require_owner_rights(txn: &Txn<'_>, chain: &Chain) -> Result<(), Abort> {
+    let (tables, viewer) = (txn.reader(), txn.viewer()?);
+    let is_allowed = chain.item().is_none()
+        || viewer.bypasses_acls()
+        || viewer.has_owner_rights(tables, chain)?
+        || viewer.mask(tables, chain)?.contains(Permission::ManagePermissions);
+    if is_allowed { Ok(()) } else { Err(Refusal::PermissionDenied.into()) }
+}
+
 fn transfer_item(
     txn: &mut Txn<'_>,
     tenant: TenantId,
@@ -91,6 +102,9 @@ pub(crate) fn set_owner(
     item.revision = txn.index;
     index::put(txn, tenant, id, &item)?;
     let before = before(txn.reader(), tenant, chain)?;
+    if item.has_own_entries {
+        owner_limit::transfer(txn, tenant, chain, (old, user))?;
+    }
     announce(txn, tenant, chain, PreviousAcl { owner: Some(old), ..before })
 }
 

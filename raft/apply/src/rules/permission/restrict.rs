@@ -13,7 +13,7 @@ use raft_schema::tables::{Reader, TableError};
 
 use super::acl_store::{Acl, load_acl, save};
 use super::intersect::{self, own_depths};
-use super::{change, manageable, mirrored, own_end, private_acl, record};
+use super::{change, manageable, mirrored, own_end, owner_limit, private_acl, record};
 use crate::rules::item::tree::leaf;
 use crate::rules::{Abort, Txn};
 
@@ -173,6 +173,7 @@ fn store(
     let is_only_source = !row.has_own_acl()
         || earlier.is_some_and(|it| it.is_only_source && it.predecessor == predecessor);
     let mut payload = vec![("inherit_from_parent", acl.inherits.to_string())];
+    payload.extend(owner_limit::audit_field(&acl.entries));
     match age {
         Age::Existing => change(txn, item, acl)?,
         Age::New | Age::Trashed => save(txn, tenant, item, acl)?,

@@ -141,7 +141,7 @@ impl Succession {
         if self.is_readable(txn, &chain)? {
             return Ok(chain);
         }
-        if let Some(private) = self.find_abandoned(&chain) {
+        if let Some(private) = self.find_abandoned(txn, &chain)? {
             self.allow(txn, private, PermissionSet::ALL, AppliesTo::ThisAndChildren, None)?;
         } else {
             // What others keep in the leaver's folder is not handed over.
@@ -182,12 +182,16 @@ impl Succession {
 
     /// A deleted user's entries are gone. Returns their private folder or file in a chain, if its
     /// ACL is now empty or the successor owns the share.
-    fn find_abandoned(&self, chain: &Chain) -> Option<Target> {
-        let (id, item) = chain.items.iter().find(|(_, item)| !item.inherits)?;
+    fn find_abandoned(&self, txn: &Txn<'_>, chain: &Chain) -> Result<Option<Target>, TableError> {
+        let Some((id, item)) = chain.items.iter().find(|(_, item)| !item.inherits) else {
+            return Ok(None);
+        };
+        let entries = table::get::<Acls>(txn.reader(), &(self.tenant, Target::Item(*id)))?;
+        let is_empty = entries.iter().flatten().all(Entry::is_owner_limit);
         let is_abandoned = self.is_leaver_deleted
             && item.owner == self.leaver.user()
-            && (!item.has_own_entries || self.successor.is(chain.share.owner));
-        is_abandoned.then_some(Target::Item(*id))
+            && (is_empty || self.successor.is(chain.share.owner));
+        Ok(is_abandoned.then_some(Target::Item(*id)))
     }
 
     fn allow(

@@ -18,7 +18,9 @@ use crate::rules::{Abort, Txn};
 const ACLS_MAX: usize = 10_000;
 
 fn denies(entry: &Entry, permissions: PermissionSet) -> bool {
-    entry.effect == Effect::Deny && !(entry.permissions & permissions).is_empty()
+    entry.effect == Effect::Deny
+        && !entry.is_owner_limit()
+        && !(entry.permissions & permissions).is_empty()
 }
 
 /// Checks that the caller has the permissions on all that a grant would reach. Returns when the

@@ -97,7 +97,7 @@ fn approvers(txn: &Txn<'_>, tenant: TenantId, chain: &Chain) -> Result<Vec<Princ
         candidates.extend(managing.filter_map(|entry| match entry.trustee {
             Trustee::User(user) => Some(Principal::User(user)),
             Trustee::Group(group) => Some(Principal::Group(group)),
-            Trustee::Everyone | Trustee::CreatorOwner => None,
+            Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => None,
         }));
         if !item.inherits {
             break;

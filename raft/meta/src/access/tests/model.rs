@@ -204,6 +204,18 @@ impl Model {
         roles
     }
 
+    /// Returns the user that each owner limit on or above a node exempts.
+    fn exempt_owners(&self, at: Option<usize>) -> Vec<UserId> {
+        let Some(node) = at.map(|at| &self.nodes[at]) else { return Vec::new() };
+        let mut users = self.exempt_owners(node.parent.filter(|_| node.inherits));
+        for entry in &node.entries {
+            if let Trustee::OwnersExcept(id) = entry.trustee {
+                users.push(id);
+            }
+        }
+        users
+    }
+
     /// Merges all applicable entries into one list, and takes the first that names each permission.
     pub(super) fn reference(&self, who: u8, at: Option<usize>) -> PermissionSet {
         let item_owner = at.map(|at| self.nodes[at].owner);
@@ -222,6 +234,7 @@ impl Model {
                     Trustee::Group(id) => self.is_one_of(who, Principal::Group(id)),
                     Trustee::Everyone => true,
                     Trustee::CreatorOwner => distance > 0 && item_owner == Some(who),
+                    Trustee::OwnersExcept(_) => false,
                 };
                 let mask = match entry.membership {
                     None => entry.permissions,
@@ -265,7 +278,11 @@ impl Model {
             .collect();
         let owns_share = self.is_one_of(who, self.owner);
         let administers = roles.iter().any(|(_, role)| matches!(role, Role::Admin | Role::Owner));
-        if owns_share || administers || (item_owner == Some(who) && !roles.is_empty()) {
+        let exempt = self.exempt_owners(at);
+        let is_limited = !exempt.is_empty()
+            && (exempt.iter().any(|id| *id != user(who)) || !mask.contains(Permission::Read));
+        let manages_as_owner = item_owner == Some(who) && !roles.is_empty() && !is_limited;
+        if owns_share || administers || manages_as_owner {
             mask = mask | Permission::ManagePermissions.into();
         }
         if self.admins.contains(&who) { PermissionSet::ALL } else { mask }
@@ -331,7 +348,12 @@ pub(super) fn models() -> impl Strategy<Value = Model> {
         1 => Just(Some(Timestamp::from_millis(NOW.millis() + 1))),
     ];
     let members = vec((principals(), 0..3usize, ends), 0..4);
-    let nodes = vec((any::<proptest::sample::Index>(), 0..3u8, 0..4u8, entries()), 1..6);
+    let limited =
+        (entries(), proptest::option::weighted(0.2, 0..3u8)).prop_map(|(mut all, who)| {
+            all.extend(who.map(|who| Entry::owner_limit(AceId::from(0), user(who))));
+            all
+        });
+    let nodes = vec((any::<proptest::sample::Index>(), 0..3u8, 0..4u8, limited), 1..6);
     let groups = vec((0..3u8, 0..2u8), 0..4);
     (principals(), any::<bool>(), members, groups, vec(0..3u8, 0..1), entries(), nodes).prop_map(
         |(owner, is_public, members, groups, admins, root, nodes)| Model {

@@ -76,7 +76,7 @@ impl Classes {
         self.named.extend(match trustee {
             Trustee::User(user) => Some(Principal::User(user)),
             Trustee::Group(group) => Some(Principal::Group(group)),
-            Trustee::Everyone | Trustee::CreatorOwner => None,
+            Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => None,
         });
     }
 

@@ -184,7 +184,7 @@ pub fn principal_of(entry: &Entry) -> Option<Principal> {
     match entry.trustee {
         Trustee::User(user) => Some(Principal::User(user)),
         Trustee::Group(group) => Some(Principal::Group(group)),
-        Trustee::Everyone | Trustee::CreatorOwner => None,
+        Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => None,
     }
 }
 

@@ -231,6 +231,11 @@ impl AccessChanges {
             }
             "permission.inheritance_set" | "permission.imported" | "permission.carried_over" => {
                 self.stops_inheriting = field(event, "inherit_from_parent")? == "false";
+                let exempt = field(event, "owners_except").and_then(|user| user.parse().ok());
+                if exempt.is_some() || !self.stops_inheriting {
+                    self.entries.retain(|entry| !entry.is_owner_limit());
+                }
+                self.entries.extend(exempt.map(|user| Entry::owner_limit(0.into(), user)));
             }
             "share.member_removed" | "share.member_expired" => {
                 let member = principal(field(event, "principal_id")?)?;

@@ -160,6 +160,7 @@ impl Memberships {
         let (mut open, mut confirmed) = (entry.permissions, PermissionSet::NONE);
         for other in acl {
             let covers = match (entry.trustee, other.trustee) {
+                _ if entry.is_owner_limit() != other.is_owner_limit() => continue,
                 (_, Trustee::Everyone)
                     if other.effect == Effect::Allow && self.1.contains(&entry.trustee) =>
                 {

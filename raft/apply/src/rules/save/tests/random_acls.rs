@@ -42,6 +42,9 @@ fn check(changes: &[AclChange], source: &str, target: &str) {
         let target = Target::Item(script.id(PATHS[path]));
         let scopes = [AppliesTo::ThisOnly, AppliesTo::ChildrenOnly];
         let command = match kind {
+            0 | 1 if scope < 2 => {
+                PermissionCommand::Restrict { target, copy_inherited: kind == 0, keep_caller: true }
+            }
             0 | 1 => PermissionCommand::SetInheritance {
                 target,
                 inherit: false,

@@ -3,6 +3,7 @@
 mod contributors;
 mod expiry;
 mod own_end;
+mod owner_limits;
 mod recipients;
 mod requests;
 

@@ -280,6 +280,12 @@ impl World {
         let entries = entries.unwrap().unwrap_or_default();
         let command = match self.dice.below(10) {
             0..=2 => return self.member_change(),
+            4 if self.dice.one_in(2) => permission::Restrict {
+                target,
+                copy_inherited: self.dice.one_in(2),
+                keep_caller: self.dice.one_in(2),
+            }
+            .into_command(),
             3 | 4 => permission::SetInheritance {
                 target,
                 inherit: self.chain(target).item().is_some_and(|item| !item.inherits),
