@@ -197,7 +197,7 @@ test(
     await step('connects a device', async () => {
       await follow(page, 'Get the app');
       await page.getByRole('tab', { name: 'Windows' }).click();
-      await expect(page.getByRole('link', { name: 'Download the Nextcloud app' })).toBeVisible();
+      await expect(page.getByRole('textbox', { name: 'Folder for installers' })).toBeVisible();
       await checkScreen(page, 'checklist-connect');
       await button(page, 'Create an app password').click();
       // This request stands for the file manager in which she enters the three values.

@@ -1,8 +1,7 @@
 import { useMutation } from '@tanstack/react-query';
-import { ExternalLink, KeyRound } from 'lucide-react';
+import { KeyRound } from 'lucide-react';
 import { useSearchParams } from 'wouter';
 
-import { BASE } from '../api/base';
 import { api, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import { Button } from '../components/Button';
@@ -13,31 +12,14 @@ import { CopyField } from '../forms/Fields';
 import { Section } from '../forms/Forms';
 import { connectText as text } from '../messages';
 import { useSetParams } from '../shell/params';
-
-type Platform = keyof typeof text.platforms;
+import { GetApp, isAppleMobile, type Platform, SERVER, Steps } from './GetApp';
 
 const PLATFORMS = Object.keys(text.platforms) as Platform[];
-const NEXTCLOUD_APPS = 'https://nextcloud.com/install/';
-/** The platforms for which the desktop app has an installer. */
-const BUILD_COMMANDS: Partial<Record<Platform, string>> = {
-  windows: 'cargo xtask dist windows',
-  linux: 'cargo xtask dist desktop',
-};
 
 function guessPlatform(): Platform {
   const agent = navigator.userAgent;
-  if (/Android|iPhone|iPad/.test(agent)) return 'phone';
+  if (/Android|iPhone|iPad/.test(agent) || isAppleMobile()) return 'phone';
   return agent.includes('Windows') ? 'windows' : agent.includes('Mac') ? 'macos' : 'linux';
-}
-
-function Steps({ steps }: { steps: string[] }) {
-  return (
-    <ol className="steps">
-      {steps.map((step) => (
-        <li key={step}>{step}</li>
-      ))}
-    </ol>
-  );
 }
 
 function AppPassword({ platform }: { platform: Platform }) {
@@ -58,45 +40,17 @@ function AppPassword({ platform }: { platform: Platform }) {
 }
 
 function Instructions({ platform }: { platform: Platform }) {
-  const { email, admin_role } = useMe();
-  const build = BUILD_COMMANDS[platform];
-  const server = location.origin + BASE;
-  const isPhone = platform === 'phone';
+  const { email } = useMe();
   // GNOME's file manager takes dav:// and davs:// for http:// and https://.
-  const webdav = `${platform === 'linux' ? server.replace(/^http/, 'dav') : server}/dav/`;
+  const webdav = `${platform === 'linux' ? SERVER.replace(/^http/, 'dav') : SERVER}/dav/`;
   const commands = [
-    `scaidrive login ${server}`,
+    `scaidrive login ${SERVER}`,
     'mkdir ScaiDrive',
     'scaidrive sync ScaiDrive SHARE --install',
   ];
   return (
     <div className="stack">
-      <Section
-        card
-        title={isPhone ? text.app : text.sync}
-        description={isPhone ? text.appHint : text.syncHint}
-      >
-        {build && <p>{text.ownApp}</p>}
-        <Steps steps={text.syncSteps[platform]} />
-        <div className="row">
-          <a
-            className="button button-primary"
-            href={NEXTCLOUD_APPS}
-            target="_blank"
-            rel="noreferrer"
-          >
-            <ExternalLink size={16} aria-hidden />
-            {text.download}
-          </a>
-        </div>
-        <CopyField label={text.serverAddress} value={server} />
-        {build && admin_role === 'super_admin' && (
-          <details className="disclosure">
-            <summary>{text.build}</summary>
-            <CopyField label={text.commands} hint={text.buildHint} value={build} />
-          </details>
-        )}
-      </Section>
+      <GetApp platform={platform} />
       <Section card title={text.drive} description={text.driveHint}>
         <Steps steps={text.driveSteps[platform]} />
         <CopyField label={text.webdavAddress} value={webdav} />

@@ -27,6 +27,8 @@ const hasMissedWipe = (device: Device) =>
 
 function revokeWarning(device: Device): string {
   if (device.is_current) return text.revokeCurrent;
+  const isBrowser = device.kind === 'session' && device.wipe_support === 'unsupported';
+  if (isBrowser && device.user_agent?.startsWith('Mozilla/')) return text.revokeBrowser;
   return text.revokeWarning + (device.wipe_support === 'deletes_all' ? ` ${text.wipeFirst}` : '');
 }
 

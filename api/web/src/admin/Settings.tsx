@@ -13,6 +13,7 @@ import { changedFields, formBytes, formNumber } from '../forms/values';
 import { adminText, formsText, mailServerText, sharingText } from '../messages';
 import { CompanyBrand } from './Brand';
 import { CorsOrigins } from './CorsOrigins';
+import { OfflinePolicy } from './OfflinePolicy';
 import { useActsAs } from './roles';
 
 const text = adminText.settings;
@@ -168,6 +169,7 @@ export function Settings() {
             <Storage tenant={tenant} />
             <LinkPolicy settings={tenant.settings} />
             <SecondFactorPolicy />
+            <OfflinePolicy />
             <RateLimits />
             <CorsOrigins />
             <Mail />

@@ -220,6 +220,12 @@ export const adminText = {
     linksOn: 'Externe Links und Gäste erlauben',
     linkPassword: 'Passwort für jeden Link verlangen',
     linkLifetime: 'Max. Gültigkeit (Tage)',
+    offline: 'Offline-Dateien',
+    offlineHint:
+      'Personen können Dateien in der Web-App speichern und ohne Verbindung nutzen. Beim ' +
+      'Ausschalten löscht jedes Gerät diese Kopien, sobald es sich wieder verbindet.',
+    offlineOn: 'Offline-Dateien erlauben',
+    offlineExpiry: 'Tage ohne Verbindung bis zum Ablauf',
     rateLimits: 'Anfragelimits',
     rateLimitsHint:
       'Einheiten pro Minute. Eine Anfrage kostet 1 (Metadaten) bis 20 Einheiten (semantische ' +

@@ -155,6 +155,7 @@ export const auditEventsText = {
   'offboarding.completed': 'Offboarding abgeschlossen',
   'offboarding.skipped': 'Beim Offboarding übersprungen',
   'offboarding.started': 'Offboarding gestartet',
+  'offline_policy.set': 'Offline-Richtlinie festgelegt',
   'ownership.transferred': 'Eigentum übertragen',
   'partner.created': 'Partner erstellt',
   'partner.updated': 'Partner geändert',

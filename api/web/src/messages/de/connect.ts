@@ -19,10 +19,39 @@ export const connectText = {
   app: 'App verwenden',
   appHint: 'Dateien ansehen, hochladen und offline nutzen.',
   download: 'Nextcloud-App herunterladen',
-  ownApp:
-    'Stellt Ihr Unternehmen die ScaiDrive-App bereit, geben Sie dort die Serveradresse ein. Sonst:',
-  build: 'ScaiDrive-App für Ihr Unternehmen erstellen',
-  buildHint: 'Führen Sie dies im Quellcode-Ordner aus und verteilen Sie das Paket aus target/dist.',
+  downloadFor: (system: string) => `Für ${system} herunterladen`,
+  version: (version: string, size: string) => `Version ${version}, ${size}`,
+  installSteps: [
+    'Öffnen Sie die heruntergeladene Datei, um die App zu installieren.',
+    'Starten Sie ScaiDrive und geben Sie die Serveradresse ein.',
+    'Melden Sie sich im neuen Browserfenster an.',
+  ],
+  otherSystems: 'Andere Systeme:',
+  askAdministrator:
+    'Dieser Server hat noch kein Installationspaket für dieses System. Fragen Sie Ihren ' +
+    'Administrator danach.',
+  askOperator:
+    'Dieser Server hat noch kein Installationspaket für dieses System. Fragen Sie den ' +
+    'Betreiber des Servers danach.',
+  addInstaller:
+    'Dieser Server hat noch kein Installationspaket für dieses System. Fügen Sie eines hinzu, ' +
+    'um es hier allen anzubieten.',
+  build: 'Befehl zum Erstellen',
+  buildHint: 'Führen Sie dies im Quellcode-Ordner aus. Das Paket liegt danach in target/dist.',
+  directory: 'Ordner für Installationspakete',
+  directoryHint:
+    'Kopieren Sie das Paket auf jedem Knoten in diesen Ordner. Ein Neustart ist nicht nötig.',
+  nextcloudInstead: 'Stattdessen die Nextcloud-App verwenden',
+  cameraUpload: 'Fotos mit der Nextcloud-App automatisch hochladen',
+  install: 'App installieren',
+  installed: 'Die App ist auf diesem Gerät installiert.',
+  openOnPhone: 'Öffnen Sie die Serveradresse im Browser Ihres Handys und melden Sie sich an.',
+  installOnAndroid:
+    'Öffnen Sie unter Android das Browsermenü und wählen Sie „App installieren“ oder „Zum ' +
+    'Startbildschirm hinzufügen“.',
+  installOnApple:
+    'Tippen Sie auf dem iPhone oder iPad in Safari auf „Teilen“ und dann auf „Zum ' +
+    'Home-Bildschirm“.',
   syncSteps: {
     windows: NEXTCLOUD_DESKTOP,
     macos: NEXTCLOUD_DESKTOP,

@@ -23,6 +23,9 @@ export const devicesText = {
   revokeTitle: (name: string) => `„${name}“ widerrufen?`,
   revokeWarning:
     'Das Gerät verliert sofort den Zugriff. Es behält seine Dateien und kann sich neu anmelden.',
+  revokeBrowser:
+    'Der Browser verliert sofort den Zugriff und löscht seine Offline-Dateien, sobald er die ' +
+    'App wieder mit Verbindung öffnet.',
   revokeCurrent: 'Das ist der Browser, den Sie gerade verwenden. Sie werden abgemeldet.',
   wipe: 'Aus der Ferne löschen',
   wipeTitle: (name: string) => `„${name}“ aus der Ferne löschen?`,

@@ -204,6 +204,12 @@ export const adminText = {
     linksOn: 'Allow external links and guests',
     linkPassword: 'Require a password on every link',
     linkLifetime: 'Longest lifetime (days)',
+    offline: 'Offline files',
+    offlineHint:
+      'People can keep files in the web app for use without a connection. Turning this off ' +
+      'erases those copies when each device next connects.',
+    offlineOn: 'Allow offline files',
+    offlineExpiry: 'Days without a connection until they expire',
     rateLimits: 'Rate limits',
     rateLimitsHint:
       'Units per minute. A request costs from 1 unit (metadata) to 20 (semantic search).',

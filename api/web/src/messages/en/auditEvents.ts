@@ -155,6 +155,7 @@ export const auditEventsText = {
   'offboarding.completed': 'Offboarding completed',
   'offboarding.skipped': 'Offboarding skipped',
   'offboarding.started': 'Offboarding started',
+  'offline_policy.set': 'Offline policy set',
   'ownership.transferred': 'Ownership transferred',
   'partner.created': 'Partner created',
   'partner.updated': 'Partner updated',

@@ -18,10 +18,32 @@ export const connectText = {
   app: 'Use the app',
   appHint: 'Browse, upload and keep files offline.',
   download: 'Download the Nextcloud app',
-  ownApp:
-    'If your company provides the ScaiDrive app, open it and enter the server address. Otherwise:',
-  build: 'Build the ScaiDrive app for your company',
-  buildHint: 'Run this in the source code’s folder, and hand out the installer from target/dist.',
+  downloadFor: (system: string) => `Download for ${system}`,
+  version: (version: string, size: string) => `Version ${version}, ${size}`,
+  installSteps: [
+    'Open the downloaded file to install the app.',
+    'Start ScaiDrive and enter the server address.',
+    'Sign in in the browser window that opens.',
+  ],
+  otherSystems: 'Other systems:',
+  askAdministrator:
+    'This server has no installer for this system yet. Ask your administrator for it.',
+  askOperator:
+    'This server has no installer for this system yet. Ask the server’s operator for it.',
+  addInstaller:
+    'This server has no installer for this system yet. Add one to offer it to everyone here.',
+  build: 'Command that builds it',
+  buildHint: 'Run this in the source code’s folder. It writes the installer to target/dist.',
+  directory: 'Folder for installers',
+  directoryHint: 'Copy the installer into this folder on every node. No restart is needed.',
+  nextcloudInstead: 'Use the Nextcloud app instead',
+  cameraUpload: 'Upload photos automatically with the Nextcloud app',
+  install: 'Install the app',
+  installed: 'The app is installed on this device.',
+  openOnPhone: 'Open the server address in your phone’s browser, and sign in.',
+  installOnAndroid:
+    'On Android, open the browser’s menu and choose “Install app” or “Add to Home screen”.',
+  installOnApple: 'On an iPhone or iPad, tap Share in Safari, then “Add to Home Screen”.',
   syncSteps: {
     windows: NEXTCLOUD_DESKTOP,
     macos: NEXTCLOUD_DESKTOP,

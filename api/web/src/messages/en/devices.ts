@@ -19,6 +19,9 @@ export const devicesText = {
   revoke: 'Revoke',
   revokeTitle: (name: string) => `Revoke “${name}”?`,
   revokeWarning: 'The device loses access at once. Its files stay on it, and it can sign in again.',
+  revokeBrowser:
+    'The browser loses access at once, and erases its offline files when it next opens the app ' +
+    'with a connection.',
   revokeCurrent: 'This is the browser that you are using. You will be signed out.',
   wipe: 'Wipe',
   wipeTitle: (name: string) => `Wipe “${name}”?`,

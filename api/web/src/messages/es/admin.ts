@@ -220,6 +220,12 @@ export const adminText = {
     linksOn: 'Permitir enlaces externos e invitados',
     linkPassword: 'Exigir contraseña en todos los enlaces',
     linkLifetime: 'Duración máxima (días)',
+    offline: 'Archivos sin conexión',
+    offlineHint:
+      'Las personas pueden guardar archivos en la app web para usarlos sin conexión. Si lo ' +
+      'desactivas, cada dispositivo borra esas copias la próxima vez que se conecte.',
+    offlineOn: 'Permitir archivos sin conexión',
+    offlineExpiry: 'Días sin conexión hasta que caducan',
     rateLimits: 'Límites de solicitudes',
     rateLimitsHint:
       'Unidades por minuto. Una solicitud cuesta entre 1 unidad (metadatos) y 20 (búsqueda ' +

@@ -155,6 +155,7 @@ export const auditEventsText = {
   'offboarding.completed': 'Baja completada',
   'offboarding.skipped': 'Elemento omitido en la baja',
   'offboarding.started': 'Baja iniciada',
+  'offline_policy.set': 'Política de archivos sin conexión definida',
   'ownership.transferred': 'Propiedad transferida',
   'partner.created': 'Socio creado',
   'partner.updated': 'Socio actualizado',

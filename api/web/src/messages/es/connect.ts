@@ -19,10 +19,35 @@ export const connectText = {
   app: 'Usar la app',
   appHint: 'Explora, sube y guarda archivos para usarlos sin conexión.',
   download: 'Descargar la app de Nextcloud',
-  ownApp:
-    'Si tu empresa ofrece la app ScaiDrive, ábrela y escribe la dirección del servidor. Si no:',
-  build: 'Compilar la app ScaiDrive para tu empresa',
-  buildHint: 'Ejecuta esto en la carpeta del código fuente y distribuye el paquete de target/dist.',
+  downloadFor: (system: string) => `Descargar para ${system}`,
+  version: (version: string, size: string) => `Versión ${version}, ${size}`,
+  installSteps: [
+    'Abre el archivo descargado para instalar la app.',
+    'Inicia ScaiDrive y escribe la dirección del servidor.',
+    'Inicia sesión en la ventana del navegador que se abre.',
+  ],
+  otherSystems: 'Otros sistemas:',
+  askAdministrator:
+    'Este servidor aún no tiene instalador para este sistema. Pídeselo a tu administrador.',
+  askOperator:
+    'Este servidor aún no tiene instalador para este sistema. Pídeselo al operador del servidor.',
+  addInstaller:
+    'Este servidor aún no tiene instalador para este sistema. Añade uno para ofrecerlo aquí a ' +
+    'todos.',
+  build: 'Comando para compilarlo',
+  buildHint: 'Ejecuta esto en la carpeta del código fuente. El instalador queda en target/dist.',
+  directory: 'Carpeta de instaladores',
+  directoryHint: 'Copia el instalador en esta carpeta en cada nodo. No hace falta reiniciar.',
+  nextcloudInstead: 'Usar la app de Nextcloud en su lugar',
+  cameraUpload: 'Subir fotos automáticamente con la app de Nextcloud',
+  install: 'Instalar la app',
+  installed: 'La app está instalada en este dispositivo.',
+  openOnPhone: 'Abre la dirección del servidor en el navegador de tu teléfono e inicia sesión.',
+  installOnAndroid:
+    'En Android, abre el menú del navegador y elige «Instalar aplicación» o «Añadir a pantalla ' +
+    'de inicio».',
+  installOnApple:
+    'En un iPhone o iPad, toca Compartir en Safari y luego «Añadir a pantalla de inicio».',
   syncSteps: {
     windows: NEXTCLOUD_DESKTOP,
     macos: NEXTCLOUD_DESKTOP,

@@ -24,6 +24,9 @@ export const devicesText = {
   revokeWarning:
     'El dispositivo perderá el acceso de inmediato. Conserva sus archivos y puede volver a ' +
     'iniciar sesión.',
+  revokeBrowser:
+    'El navegador pierde el acceso de inmediato y borra sus archivos sin conexión la próxima ' +
+    'vez que abra la app con conexión.',
   revokeCurrent: 'Es el navegador que estás usando. Se cerrará tu sesión.',
   wipe: 'Borrar',
   wipeTitle: (name: string) => `¿Borrar «${name}»?`,

@@ -221,6 +221,13 @@ export const adminText = {
     linksOn: 'Autoriser les liens externes et les invités',
     linkPassword: 'Exiger un mot de passe pour chaque lien',
     linkLifetime: 'Durée maximale (jours)',
+    offline: 'Fichiers hors ligne',
+    offlineHint:
+      'Chacun peut garder des fichiers dans l’application web pour les utiliser sans ' +
+      'connexion. Si vous désactivez cette option, chaque appareil efface ces copies à sa ' +
+      'prochaine connexion.',
+    offlineOn: 'Autoriser les fichiers hors ligne',
+    offlineExpiry: 'Jours sans connexion avant expiration',
     rateLimits: 'Limites de débit',
     rateLimitsHint:
       'Unités par minute. Une requête coûte de 1 unité (métadonnées) à 20 (recherche ' +

@@ -155,6 +155,7 @@ export const auditEventsText = {
   'offboarding.completed': 'Procédure de départ terminée',
   'offboarding.skipped': 'Élément ignoré lors du départ',
   'offboarding.started': 'Procédure de départ lancée',
+  'offline_policy.set': 'Règle des fichiers hors ligne définie',
   'ownership.transferred': 'Propriété transférée',
   'partner.created': 'Partenaire créé',
   'partner.updated': 'Partenaire modifié',

@@ -19,9 +19,39 @@ export const connectText = {
   app: 'Utiliser l’application',
   appHint: 'Parcourez, importez et gardez des fichiers hors ligne.',
   download: 'Télécharger l’application Nextcloud',
-  ownApp: 'Si votre entreprise fournit ScaiDrive, saisissez-y l’adresse du serveur. Sinon\u00a0:',
-  build: 'Compiler l’application ScaiDrive pour votre entreprise',
-  buildHint: 'Exécutez ceci dans le dossier des sources, puis distribuez le paquet de target/dist.',
+  downloadFor: (system: string) => `Télécharger pour ${system}`,
+  version: (version: string, size: string) => `Version ${version}, ${size}`,
+  installSteps: [
+    'Ouvrez le fichier téléchargé pour installer l’application.',
+    'Lancez ScaiDrive et saisissez l’adresse du serveur.',
+    'Connectez-vous dans le navigateur qui s’ouvre.',
+  ],
+  otherSystems: 'Autres systèmes\u00a0:',
+  askAdministrator:
+    'Ce serveur n’a pas encore d’installateur pour ce système. Demandez-le à votre administrateur.',
+  askOperator:
+    'Ce serveur n’a pas encore d’installateur pour ce système. Demandez-le à l’exploitant du ' +
+    'serveur.',
+  addInstaller:
+    'Ce serveur n’a pas encore d’installateur pour ce système. Ajoutez-en un pour le proposer ' +
+    'ici à tous.',
+  build: 'Commande de compilation',
+  buildHint:
+    'Exécutez ceci dans le dossier des sources. L’installateur est écrit dans target/dist.',
+  directory: 'Dossier des installateurs',
+  directoryHint:
+    'Copiez l’installateur dans ce dossier sur chaque nœud. Aucun redémarrage n’est nécessaire.',
+  nextcloudInstead: 'Utiliser plutôt l’application Nextcloud',
+  cameraUpload: 'Importer les photos automatiquement avec l’application Nextcloud',
+  install: 'Installer l’application',
+  installed: 'L’application est installée sur cet appareil.',
+  openOnPhone:
+    'Ouvrez l’adresse du serveur dans le navigateur de votre téléphone et connectez-vous.',
+  installOnAndroid:
+    'Sur Android, ouvrez le menu du navigateur et choisissez «\u00a0Installer ' +
+    'l’application\u00a0» ou «\u00a0Ajouter à l’écran d’accueil\u00a0».',
+  installOnApple:
+    'Sur iPhone ou iPad, touchez Partager dans Safari, puis «\u00a0Sur l’écran d’accueil\u00a0».',
   syncSteps: {
     windows: NEXTCLOUD_DESKTOP,
     macos: NEXTCLOUD_DESKTOP,

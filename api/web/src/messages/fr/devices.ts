@@ -20,6 +20,9 @@ export const devicesText = {
   revoke: 'Révoquer',
   revokeTitle: (name: string) => `Révoquer «\u00a0${name}\u00a0»\u00a0?`,
   revokeWarning: 'L’appareil perd aussitôt l’accès. Il garde ses fichiers et peut se reconnecter.',
+  revokeBrowser:
+    'Le navigateur perd aussitôt l’accès et efface ses fichiers hors ligne dès qu’il rouvre ' +
+    'l’application avec une connexion.',
   revokeCurrent: 'Il s’agit du navigateur que vous utilisez. Votre session sera fermée.',
   wipe: 'Effacer',
   wipeTitle: (name: string) => `Effacer «\u00a0${name}\u00a0»\u00a0?`,

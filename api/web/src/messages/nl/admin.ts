@@ -216,6 +216,12 @@ export const adminText = {
     linksOn: 'Externe links en gasten toestaan',
     linkPassword: 'Wachtwoord vereisen voor elke link',
     linkLifetime: 'Max. geldigheid (dagen)',
+    offline: 'Offline bestanden',
+    offlineHint:
+      'Mensen kunnen bestanden in de webapp bewaren voor gebruik zonder verbinding. Zet je dit ' +
+      'uit, dan wist elk apparaat die kopieën zodra het weer verbinding maakt.',
+    offlineOn: 'Offline bestanden toestaan',
+    offlineExpiry: 'Dagen zonder verbinding tot ze verlopen',
     rateLimits: 'Verzoeklimieten',
     rateLimitsHint:
       'Eenheden per minuut. Een verzoek kost 1 (metadata) tot 20 eenheden (zoeken op ' +

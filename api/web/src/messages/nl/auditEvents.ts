@@ -155,6 +155,7 @@ export const auditEventsText = {
   'offboarding.completed': 'Offboarding voltooid',
   'offboarding.skipped': 'Overgeslagen bij offboarding',
   'offboarding.started': 'Offboarding gestart',
+  'offline_policy.set': 'Offlinebeleid ingesteld',
   'ownership.transferred': 'Eigendom overgedragen',
   'partner.created': 'Partner gemaakt',
   'partner.updated': 'Partner gewijzigd',

@@ -19,9 +19,34 @@ export const connectText = {
   app: 'De app gebruiken',
   appHint: 'Bestanden bekijken, uploaden en offline bewaren.',
   download: 'Nextcloud-app downloaden',
-  ownApp: 'Levert je bedrijf de ScaiDrive-app, open die dan en voer het serveradres in. Anders:',
-  build: 'De ScaiDrive-app voor je bedrijf bouwen',
-  buildHint: 'Voer dit uit in de map met de broncode en verspreid het pakket uit target/dist.',
+  downloadFor: (system: string) => `Downloaden voor ${system}`,
+  version: (version: string, size: string) => `Versie ${version}, ${size}`,
+  installSteps: [
+    'Open het gedownloade bestand om de app te installeren.',
+    'Start ScaiDrive en voer het serveradres in.',
+    'Log in via het browservenster dat opent.',
+  ],
+  otherSystems: 'Andere systemen:',
+  askAdministrator:
+    'Deze server heeft nog geen installatiebestand voor dit systeem. Vraag je beheerder erom.',
+  askOperator:
+    'Deze server heeft nog geen installatiebestand voor dit systeem. Vraag de serverbeheerder ' +
+    'erom.',
+  addInstaller:
+    'Deze server heeft nog geen installatiebestand voor dit systeem. Voeg er een toe om het ' +
+    'hier aan iedereen aan te bieden.',
+  build: 'Opdracht om het te bouwen',
+  buildHint: 'Voer dit uit in de map met de broncode. Het bestand komt in target/dist.',
+  directory: 'Map voor installatiebestanden',
+  directoryHint: 'Kopieer het bestand op elke node naar deze map. Opnieuw starten is niet nodig.',
+  nextcloudInstead: 'In plaats daarvan de Nextcloud-app gebruiken',
+  cameraUpload: 'Foto’s automatisch uploaden met de Nextcloud-app',
+  install: 'App installeren',
+  installed: 'De app is op dit apparaat geïnstalleerd.',
+  openOnPhone: 'Open het serveradres in de browser van je telefoon en log in.',
+  installOnAndroid:
+    'Open op Android het browsermenu en kies ‘App installeren’ of ‘Toevoegen aan startscherm’.',
+  installOnApple: 'Tik op een iPhone of iPad in Safari op Deel en daarna op ‘Zet op beginscherm’.',
   syncSteps: {
     windows: NEXTCLOUD_DESKTOP,
     macos: NEXTCLOUD_DESKTOP,

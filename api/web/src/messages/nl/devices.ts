@@ -21,6 +21,9 @@ export const devicesText = {
   revokeTitle: (name: string) => `‘${name}’ intrekken?`,
   revokeWarning:
     'Het apparaat verliest direct de toegang. Het houdt zijn bestanden en kan opnieuw inloggen.',
+  revokeBrowser:
+    'De browser verliest direct de toegang en wist zijn offline bestanden zodra hij de app ' +
+    'weer met verbinding opent.',
   revokeCurrent: 'Dit is de browser die je nu gebruikt. Je wordt uitgelogd.',
   wipe: 'Wissen',
   wipeTitle: (name: string) => `‘${name}’ wissen?`,
