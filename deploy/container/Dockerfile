@@ -13,6 +13,10 @@ RUN npm run build
 FROM rust:1.95-slim-bookworm AS build
 WORKDIR /source
 COPY . .
+# The desktop installers that `cargo xtask dist` has built, if any. The web app offers them.
+RUN mkdir -p target/dist /out/usr/local/share/scaidrive/installers \
+    && find target/dist -type f -name 'scaidrive-desktop*' \
+        -exec install -m 0644 -t /out/usr/local/share/scaidrive/installers {} +
 COPY --from=web /source/api/web/dist /web
 ENV SCAIDRIVE_WEB_DIST=/web
 # Leave out debug information.

@@ -27,10 +27,11 @@ pub(crate) fn build(project: &Project, arguments: &[String]) -> Result<(), Failu
     let (mut packages, mut profile, mut prebuilt) = (Vec::new(), DIST_PROFILE, None);
     let (mut certificate, mut password, mut timestamp) = (None, None, None);
     let mut sign_command = None;
+    let mut has_server = false;
     let mut arguments = arguments.iter().map(String::as_str);
     while let Some(argument) = arguments.next() {
         match argument {
-            "server" => packages.push(SERVER),
+            "server" => has_server = true,
             "desktop" => packages.push(DESKTOP),
             "windows" => packages.push(WINDOWS),
             "--profile" => profile = arguments.next().ok_or(Failure::Usage)?,
@@ -52,10 +53,11 @@ pub(crate) fn build(project: &Project, arguments: &[String]) -> Result<(), Failu
         (None, None, None) => None,
         _ => return Err(Failure::Usage),
     };
-    if packages.is_empty() {
-        packages = vec![SERVER, DESKTOP];
+    if packages.is_empty() && !has_server {
+        (packages, has_server) = (vec![DESKTOP], true);
     }
-    for (compile, pack) in packages {
+    // The server comes last, because its packages contain the installers.
+    for (compile, pack) in packages.into_iter().chain(has_server.then_some(SERVER)) {
         let binaries = match prebuilt {
             Some(folder) => PathBuf::from(folder),
             None => compile(project, profile)?,

@@ -32,10 +32,14 @@ pub(super) fn pack(
     }
     run(Command::new("chmod").args(["--recursive", "u=rwX,go=rX"]).arg(root))?;
 
-    let deb = staging.packages.join(format!("{name}_{version}_{architecture}.deb"));
+    let deb = staging.packages.join(file_name(name, architecture));
     output(Command::new("dpkg-deb").args(["--root-owner-group", "--build"]).arg(root).arg(&deb))?;
     println!("{}", deb.display());
     staging.sign_detached(&deb)
+}
+
+pub(super) fn file_name(name: &str, architecture: &str) -> String {
+    format!("{name}_{}_{architecture}.deb", debian_version(VERSION))
 }
 
 /// Debian sorts a version with `~` before the release, and would read `-dev` as a later revision.

@@ -20,6 +20,16 @@ const SHARED: [(&str, &str); 4] = [
 /// The states that have a badge in Nautilus.
 const EMBLEMS: [&str; 4] = ["synced", "syncing", "paused", "problem"];
 
+fn windows_installer() -> String {
+    format!("scaidrive-desktop-{VERSION}-x86_64-setup.exe")
+}
+
+/// Returns the file names that this version's installers can have. A node offers the same names.
+pub(super) fn installer_names() -> [String; 3] {
+    let [amd64, arm64] = ["amd64", "arm64"].map(|cpu| debian::file_name("scaidrive-desktop", cpu));
+    [windows_installer(), amd64, arm64]
+}
+
 pub(super) fn compile(project: &Project, profile: &str) -> Result<PathBuf, Failure> {
     // Unlike --package, --bin keeps the features of the server's build, and reuses its libraries.
     run(cargo(&["build", "--locked", "--profile", profile])
@@ -66,7 +76,7 @@ pub(super) fn make_installer(staging: &Staging) -> Result<PathBuf, Failure> {
     for name in BINARIES {
         staging.sign_program(&staging.folder.join(format!("{name}.exe")))?;
     }
-    let installer = staging.packages.join(format!("scaidrive-desktop-{VERSION}-x86_64-setup.exe"));
+    let installer = staging.packages.join(windows_installer());
     let mut makensis = Command::new("makensis");
     staging.sign_uninstaller(makensis.args(["-V2", "-WX", &format!("-DVERSION={VERSION}")]));
     run(makensis

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::staging::{Staging, VERSION, create_folder, read, write};
-use super::{debian, notices};
+use super::{debian, desktop, notices};
 use crate::failure::Failure;
 use crate::project::{output, run};
 
@@ -28,6 +28,8 @@ const DOCUMENTS: [&str; 8] = [
     "deploy/runbooks",
 ];
 const UNIT: &str = "lib/systemd/system/scaidrived.service";
+/// Where a node looks for installers unless `http.installers_dir` is set.
+const INSTALLERS: &str = "share/scaidrive/installers";
 
 pub(super) fn pack(staging: &Staging, binaries: &Path) -> Result<(), Failure> {
     let name = format!("scaidrive-{VERSION}-{}-linux", std::env::consts::ARCH);
@@ -74,7 +76,21 @@ fn install(staging: &Staging, binaries: &Path, prefix: &Path) -> Result<(), Fail
     let notices = notices::collect(&staging.sources, &["--package=node", "--package=api-sync"])?;
     write(&documents.join(notices::FILE), &notices)?;
     staging.copy("deploy/systemd/scaidrived.service", &prefix.join(UNIT))?;
+    copy_installers(&staging.packages, &prefix.join(INSTALLERS))?;
     run(Command::new("chmod").args(["--recursive", "u=rwX,go=rX"]).arg(prefix))
+}
+
+/// Copies the installers of this version that have been built, also by an earlier run.
+fn copy_installers(packages: &Path, target: &Path) -> Result<(), Failure> {
+    create_folder(target)?;
+    for name in desktop::installer_names() {
+        let source = packages.join(&name);
+        if source.is_file() {
+            fs::copy(&source, target.join(&name)).map_err(Failure::file(&source))?;
+            println!("the server offers {name}");
+        }
+    }
+    Ok(())
 }
 
 /// Returns the systemd unit without its header on manual installation, for binaries in `/usr/bin`.
@@ -85,7 +101,28 @@ fn packaged_unit(unit: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::packaged_unit;
+    use std::fs;
+
+    use super::{copy_installers, desktop, packaged_unit};
+
+    #[test]
+    fn the_server_gets_only_the_installers_of_its_version() {
+        let packages = std::env::temp_dir().join(format!("installers-{}", std::process::id()));
+        fs::create_dir_all(&packages).unwrap();
+        let [windows, debian, _] = desktop::installer_names();
+        for name in
+            [windows.as_str(), &debian, "scaidrive-desktop_0.1.0_amd64.deb", "scaidrive-desktop"]
+        {
+            fs::write(packages.join(name), name).unwrap();
+        }
+        let target = packages.join("installers");
+        copy_installers(&packages, &target).unwrap();
+        assert_eq!(fs::read_dir(&target).unwrap().count(), 2);
+        for name in [windows, debian] {
+            assert_eq!(fs::read_to_string(target.join(&name)).unwrap(), name);
+        }
+        fs::remove_dir_all(&packages).unwrap();
+    }
 
     #[test]
     fn the_packaged_unit_starts_the_packaged_binary() {
