@@ -31,7 +31,16 @@ pub(crate) fn load(directory: Option<&Path>) -> Result<WebApp, Failure> {
 /// Returns the directory in which the package of this program has its installers.
 pub(crate) fn packaged_installers() -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
-    Some(program.parent()?.parent()?.join("share/scaidrive/installers"))
+    program.parent().map(installers_for)
+}
+
+/// Outside an installation prefix, other users may be able to write above the program's directory.
+fn installers_for(programs: &Path) -> PathBuf {
+    if programs.ends_with("bin") {
+        programs.with_file_name("share").join("scaidrive/installers")
+    } else {
+        programs.join("installers")
+    }
 }
 
 #[cfg(feature = "web")]
@@ -71,4 +80,22 @@ fn read_files(
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::installers_for;
+
+    #[test]
+    fn the_default_installers_are_in_the_prefix_or_beside_the_program() {
+        for (programs, expected) in [
+            ("/usr/bin", "/usr/share/scaidrive/installers"),
+            ("/usr/local/bin", "/usr/local/share/scaidrive/installers"),
+            ("/srv/build", "/srv/build/installers"),
+        ] {
+            assert_eq!(installers_for(Path::new(programs)), Path::new(expected));
+        }
+    }
 }
