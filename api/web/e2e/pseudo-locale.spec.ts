@@ -49,6 +49,7 @@ const APP = {
   '/search?q=ж': [],
   '/conflicts': [],
   '/links': [],
+  '/receive': [],
   '/account': ['Create app password', 'Set up', 'Access report'],
   '/connect': ['Windows > Phone or tablet'],
 };

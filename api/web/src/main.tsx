@@ -9,10 +9,12 @@ import { createRoot } from 'react-dom/client';
 import { queryClient } from './api/queries';
 import { watchHistory } from './components/sheets';
 import { watchInstallation } from './installed/install';
+import { keepAwakeDuringUploads } from './installed/wakeLock';
 import { App } from './shell/App';
 
 watchHistory();
 watchInstallation();
+keepAwakeDuringUploads();
 createRoot(document.getElementById('root') ?? document.body).render(
   <StrictMode>
     <QueryClientProvider client={queryClient}>

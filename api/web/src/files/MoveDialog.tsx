@@ -1,5 +1,4 @@
 import { useQuery } from '@tanstack/react-query';
-import { FolderPlus } from 'lucide-react';
 import { useState } from 'react';
 
 import { MovePreview } from '../access/AccessPreview';
@@ -7,16 +6,16 @@ import { type Findings, moveWarning } from '../access/confirm';
 import { DestinationNotice } from '../access/DestinationNotice';
 import { movesOf, type Preview, previewKey } from '../access/preview';
 import { queryClient } from '../api/queries';
-import { Button, IconButton } from '../components/Button';
+import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { commonText, filesText, sharedItemsText } from '../messages';
 import { shownOutsiders } from '../sharing/SharingMarks';
 import type { Crumb } from './Breadcrumbs';
 import { FolderBrowser } from './FolderBrowser';
-import { type Item, type Place, placeOf, ROOT } from './items';
-import { NameDialog } from './NameDialog';
-import { canMoveTo, copyItems, createFolder, moveItems } from './operations';
-import { permissionsQuery, refreshFiles, resourceOf } from './queries';
+import { type Item, type Place, ROOT } from './items';
+import { NewSubfolder } from './NewSubfolder';
+import { canMoveTo, copyItems, moveItems } from './operations';
+import { permissionsQuery, resourceOf } from './queries';
 import { confiningShares } from './sharedItems';
 
 interface MoveDialogProps {
@@ -42,7 +41,6 @@ function shownFindings(moved: Item[], place: Place): Findings {
 
 export default function MoveDialog({ mode, items, start, onClose }: MoveDialogProps) {
   const [trail, setTrail] = useState(start);
-  const [isNaming, setNaming] = useState(false);
   const here = trail.at(-1);
   const place = here ?? { shareId: '', folderId: ROOT };
   const canCreate = useQuery({ ...permissionsQuery(resourceOf(place)), enabled: !!here }).data
@@ -85,15 +83,7 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
         onChange={setTrail}
         hiddenIds={moving}
         isOffered={isConfined ? isOffered : undefined}
-        action={
-          canCreate && (
-            <IconButton
-              icon={FolderPlus}
-              label={filesText.newFolder}
-              onClick={() => setNaming(true)}
-            />
-          )
-        }
+        action={canCreate && <NewSubfolder trail={trail} onChange={setTrail} />}
       >
         {isConfined && <p className="notice">{sharedItemsText.staysInShare}</p>}
         {canCreate === false && <p className="notice notice-warning">{filesText.cannotAddHere}</p>}
@@ -109,19 +99,6 @@ export default function MoveDialog({ mode, items, start, onClose }: MoveDialogPr
       )}
       {mode === 'move' && here && canCreate && (
         <MovePreview items={items.filter((item) => canMoveTo(item, here))} place={here} />
-      )}
-      {isNaming && (
-        <NameDialog
-          place={place}
-          title={filesText.newFolder}
-          submitLabel={commonText.create}
-          onClose={() => setNaming(false)}
-          onSubmit={async (name) => {
-            const folder = await createFolder(place, name);
-            setTrail([...trail, { ...placeOf(folder), name: folder.name }]);
-            void refreshFiles();
-          }}
-        />
       )}
     </Dialog>
   );

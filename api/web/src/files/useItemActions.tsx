@@ -22,6 +22,7 @@ import { offline } from '../api/connection';
 import { useMe } from '../api/queries';
 import type { MenuAction, MenuEntry } from '../components/Menu';
 import { toast } from '../components/Toast';
+import { sendAction } from '../installed/sendAction';
 import { filesText, grantsText, offlineText, restoreText, sharedItemsText } from '../messages';
 import { useFollowAction } from '../notices/follows';
 import { useOfflineAction } from '../offline/actions';
@@ -172,6 +173,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
     keepOffline,
     follow,
     'separator',
+    isFile(one) && sendAction(one),
     { label: filesText.copyTo, icon: Copy, onSelect: () => setDialog({ kind: 'copy', items }) },
     isReceived && rename,
     isFile(one) && may?.can_write && newVersionAction(one),

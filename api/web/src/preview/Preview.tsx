@@ -30,6 +30,7 @@ import { download } from '../files/operations';
 import { contentUrl } from '../files/paths';
 import { itemQuery, permissionsQuery } from '../files/queries';
 import { ShareDialog, shareTarget } from '../files/useItemActions';
+import { sendAction } from '../installed/sendAction';
 import {
   commentsText,
   commonText,
@@ -109,6 +110,7 @@ function Actions({ file, version, side, onSide }: ActionsProps) {
     icon: Download,
     onSelect: () => download(contentUrl(file.id, version)),
   };
+  const copies = [sendAction(file, version), save].filter((action) => !!action);
   return (
     <>
       {labelled.map((action) => (
@@ -143,17 +145,20 @@ function Actions({ file, version, side, onSide }: ActionsProps) {
           onClick={onSelect}
         />
       ))}
-      <IconButton
-        className="hide-on-phone"
-        icon={save.icon}
-        label={save.label}
-        onClick={save.onSelect}
-      />
+      {copies.map(({ label, icon, onSelect }) => (
+        <IconButton
+          key={label}
+          className="hide-on-phone"
+          icon={icon}
+          label={label}
+          onClick={onSelect}
+        />
+      ))}
       <Menu
         trigger={
           <IconButton className="phone-only" icon={Ellipsis} label={filesText.moreActions} />
         }
-        items={[...labelled, save, ...panels]}
+        items={[...labelled, ...copies, ...panels]}
       />
       <Suspense>
         {isSharing && <ShareDialog target={shareTarget(file)} onClose={() => setSharing(false)} />}

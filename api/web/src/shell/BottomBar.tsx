@@ -12,6 +12,7 @@ import { createActions } from '../files/createActions';
 import { useOwnShareId } from '../files/FolderPage';
 import { type Place, ROOT } from '../files/items';
 import { folderUrl } from '../files/paths';
+import { photoName } from '../installed/names';
 import { commonText, filesText, newFileText, shellText } from '../messages';
 import { useStore } from '../store';
 import { uploaderTo } from '../upload/checked';
@@ -41,7 +42,7 @@ function AddSheet({ place, actions, onClose }: AddSheetProps) {
   const note = isOnline && find(newFileText.markdown);
   const camera = () => {
     const send = uploaderTo(place, name, { showsReaders: true });
-    takePhoto((file) => send([{ path: file.name, file }]));
+    takePhoto((file) => send([{ path: photoName(file), file, isOnlyCopy: true }]));
   };
   return (
     <ContextMenu

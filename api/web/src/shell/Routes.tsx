@@ -21,6 +21,7 @@ const SearchPage = lazy(() => import('../search/SearchPage'));
 const ConflictsPage = lazy(() => import('../conflicts/ConflictsPage'));
 const LinksPage = lazy(() => import('../sharing/LinksPage'));
 const NoticesPage = lazy(() => import('../notices/NoticesPage'));
+const ReceivePage = lazy(() => import('../installed/ReceivePage'));
 const AccountPage = lazy(() =>
   activateConsoleMessages().then(() => import('../account/AccountPage')),
 );
@@ -64,6 +65,7 @@ export function Routes() {
       <Route path="/notifications/:tab?" component={NoticesPage} />
       <Route path="/account/*?" component={AccountPage} />
       {!isGuest && <Route path="/start" component={StartPage} />}
+      <Route path="/receive" component={ReceivePage} />
       <Route path="/connect" component={ConnectPage} />
       <Route path="/admin/*?" component={AdminPage} />
       <Route component={NotFound} />

@@ -1,4 +1,12 @@
-import { BookOpen, Keyboard, Laptop, ListChecks, LogOut, UserRound } from 'lucide-react';
+import {
+  BookOpen,
+  Keyboard,
+  Laptop,
+  ListChecks,
+  LogOut,
+  MonitorDown,
+  UserRound,
+} from 'lucide-react';
 import { Fragment, useEffect, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 
@@ -9,9 +17,11 @@ import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
 import { Menu } from '../components/Menu';
 import { usePhone } from '../components/phone';
+import { install, installPrompt } from '../installed/install';
 import { commonText, shellText } from '../messages';
 import { NoticeBell } from '../notices/NoticeBell';
 import { SearchBox } from '../search/SearchBox';
+import { useStore } from '../store';
 import { useBrand, useBrandColor } from './brand';
 import { useGlobalKeys } from './keys';
 import logo from './logo.svg';
@@ -68,6 +78,7 @@ function Brand() {
 export function TopBar() {
   const me = useMe();
   const isPhone = usePhone();
+  const canInstall = !!useStore(installPrompt);
   useBrandColor();
   const name = me.display_name ?? me.name ?? me.email ?? commonText.you;
   const [path, navigate] = useLocation();
@@ -98,6 +109,7 @@ export function TopBar() {
         items={[
           { label: shellText.account, icon: UserRound, onSelect: () => navigate('/account') },
           { label: shellText.connect, icon: Laptop, onSelect: () => navigate('/connect') },
+          canInstall && { label: shellText.installApp, icon: MonitorDown, onSelect: install },
           !me.is_guest && {
             label: shellText.getStarted,
             icon: ListChecks,

@@ -50,7 +50,7 @@ test.each<[path: string, links: string[], choice: Choice | undefined, asks: bool
   [linked, writes] = [links, 0];
   const outsiders = links.includes('to') ? [{ id: 'to', sentence: outsideText.openLink }] : [];
   const picked = [{ path, file: new File(['pay'], 'pay.txt') }];
-  uploads.add({ shareId: 'team', folderId: 'to' }, picked, { name: 'To', outsiders });
+  void uploads.add({ shareId: 'team', folderId: 'to' }, picked, { name: 'To', outsiders });
   for (const isConfirmed of asks ? [false, true] : [true]) {
     if (choice) (await until(() => questions.get()[0])).answer([choice]);
     await until(() => question.get() ?? !uploads.isBusy());

@@ -2,6 +2,8 @@
 export interface Picked {
   path: string;
   file?: File;
+  /** It came from the camera or another app, so the user cannot choose it again. */
+  isOnlyCopy?: boolean;
 }
 
 /** Opens the system's file dialog. */

@@ -207,7 +207,8 @@ function avoidWaitingNames(place: Place, picked: Picked[]): Picked[] {
   });
 }
 
-function enqueue(place: Place, picked: Picked[], accepted: Accepted, versionOf?: string): void {
+/** With `isOnlyCopy` or offline, resolves to whether the files would survive a reload. */
+function enqueue(place: Place, picked: Picked[], accepted: Accepted, versionOf?: string) {
   const isOffline = offline.get();
   const unattached = reattach(
     picked,
@@ -222,14 +223,17 @@ function enqueue(place: Place, picked: Picked[], accepted: Accepted, versionOf?:
     ...{ job, index, path, file, versionOf, isFolder: !file, size: file?.size ?? 0 },
     ...{ lastModified: file?.lastModified ?? 0, status: 'queued' as const, sent: 0 },
   }));
+  let saved = Promise.resolve(false);
   if (fresh.length > 0) {
     if (!uploads.isUnfinished()) jobs = [];
     jobs.push(job);
-    void saveNewJob(job, isOffline).then((isSaved) => {
+    saved = saveNewJob(job, isOffline || picked.some(({ isOnlyCopy }) => isOnlyCopy));
+    void saved.then((isSaved) => {
       if (isOffline && !isSaved) toast(offlineText.uploadNotSaved, { isError: true });
     });
   }
   advance();
+  return saved;
 }
 
 export const uploads = {
@@ -255,15 +259,16 @@ export const uploads = {
   },
 
   /** With `versionOf`, the one picked file becomes the next version of that file. */
-  add(place: Place, picked: Picked[], accepted: Accepted, versionOf?: string): void {
+  add(place: Place, picked: Picked[], accepted: Accepted, versionOf?: string): Promise<boolean> {
     const { kept, skipped } = splitSystemFiles(picked);
-    enqueue(place, kept, accepted, versionOf);
-    if (skipped.length === 0) return;
+    const saved = enqueue(place, kept, accepted, versionOf);
+    if (skipped.length === 0) return saved;
     const action = {
       label: browsingText.uploadAnyway,
-      onSelect: () => enqueue(place, skipped, accepted),
+      onSelect: () => void enqueue(place, skipped, accepted),
     };
     toast(browsingText.systemFilesSkipped(skipped.length), { action });
+    return saved;
   },
 
   /** Continues uploads with files that were chosen again, and returns whether any matched. */

@@ -48,6 +48,7 @@ export const filesText = {
   deleteKey: 'Entf',
   newFolder: 'Neuer Ordner',
   upload: 'Hochladen',
+  sendCopy: 'Kopie senden',
   uploadFiles: 'Dateien hochladen',
   uploadFolder: 'Ordner hochladen',
   dropHint: (folder: string) => `Zum Hochladen in „${folder}“ ablegen`,

@@ -3,6 +3,7 @@ export const shellText = {
   navigation: 'Hauptmenü',
   skipToContent: 'Zum Inhalt springen',
   add: 'Hinzufügen',
+  installApp: 'App installieren',
   takePhoto: 'Foto aufnehmen',
   newNote: 'Neue Notiz',
   home: 'Start',

@@ -49,6 +49,7 @@ export const filesText = {
   deleteKey: 'Del',
   newFolder: 'New folder',
   upload: 'Upload',
+  sendCopy: 'Send a copy',
   uploadFiles: 'Upload files',
   uploadFolder: 'Upload a folder',
   dropHint: (folder: string) => `Drop to upload to “${folder}”`,

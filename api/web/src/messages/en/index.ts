@@ -34,6 +34,7 @@ export { filesText } from './files';
 export { formsText } from './forms';
 export { grantsText } from './grants';
 export { guestsText } from './guests';
+export { installedText } from './installed';
 export { languageText } from './language';
 export { linkActionsText } from './linkActions';
 export { linksText } from './links';

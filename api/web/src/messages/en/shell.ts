@@ -2,6 +2,7 @@ export const shellText = {
   navigation: 'Main',
   skipToContent: 'Skip to content',
   add: 'Add',
+  installApp: 'Install app',
   takePhoto: 'Take a photo',
   newNote: 'New note',
   home: 'Home',

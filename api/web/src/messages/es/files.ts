@@ -50,6 +50,7 @@ export const filesText = {
   deleteKey: 'Supr',
   newFolder: 'Nueva carpeta',
   upload: 'Subir',
+  sendCopy: 'Enviar una copia',
   uploadFiles: 'Subir archivos',
   uploadFolder: 'Subir una carpeta',
   dropHint: (folder: string) => `Suelta para subir a «${folder}»`,

@@ -3,6 +3,7 @@ export const shellText = {
   navigation: 'Principal',
   skipToContent: 'Saltar al contenido',
   add: 'Añadir',
+  installApp: 'Instalar la aplicación',
   takePhoto: 'Hacer una foto',
   newNote: 'Nueva nota',
   home: 'Inicio',

@@ -50,6 +50,7 @@ export const filesText = {
   deleteKey: 'Suppr',
   newFolder: 'Nouveau dossier',
   upload: 'Importer',
+  sendCopy: 'Envoyer une copie',
   uploadFiles: 'Importer des fichiers',
   uploadFolder: 'Importer un dossier',
   dropHint: (folder: string) => `Déposez pour importer dans «\u00a0${folder}\u00a0»`,

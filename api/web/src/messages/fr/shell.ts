@@ -3,6 +3,7 @@ export const shellText = {
   navigation: 'Principale',
   skipToContent: 'Aller au contenu',
   add: 'Ajouter',
+  installApp: 'Installer l’application',
   takePhoto: 'Prendre une photo',
   newNote: 'Nouvelle note',
   home: 'Accueil',

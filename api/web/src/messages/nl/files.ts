@@ -48,6 +48,7 @@ export const filesText = {
   deleteKey: 'Del',
   newFolder: 'Nieuwe map',
   upload: 'Uploaden',
+  sendCopy: 'Kopie versturen',
   uploadFiles: 'Bestanden uploaden',
   uploadFolder: 'Map uploaden',
   dropHint: (folder: string) => `Laat los om te uploaden naar ‘${folder}’`,

@@ -3,6 +3,7 @@ export const shellText = {
   navigation: 'Hoofdmenu',
   skipToContent: 'Naar de inhoud',
   add: 'Toevoegen',
+  installApp: 'App installeren',
   takePhoto: 'Foto maken',
   newNote: 'Nieuwe notitie',
   home: 'Start',

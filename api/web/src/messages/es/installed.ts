@@ -1,0 +1,21 @@
+// Model-translated from ../en, and not reviewed by a native speaker.
+export const installedText = {
+  title: 'Subir desde otra aplicación',
+  confirm: 'No se sube nada hasta que confirmes. Cancela si no lo has enviado tú.',
+  files: 'Archivos para subir',
+  leaveOut: (name: string) => `Excluir «${name}»`,
+  destination: 'Elige una carpeta',
+  empty: 'No ha llegado ningún archivo',
+  gone: 'Estos archivos ya no están en espera aquí',
+  tooMany: (count: number) => `Otra aplicación puede enviar como máximo ${count} archivos a la vez`,
+  tooLarge: (size: string) => `Otra aplicación puede enviar como máximo ${size} a la vez`,
+  notStored: 'Este dispositivo no ha podido guardar los archivos',
+  chooseHint: 'Elige los archivos aquí.',
+  choose: 'Elegir archivos',
+  photo: 'Foto',
+  note: 'Nota',
+  preparing: (name: string) => `Preparando «${name}»…`,
+  ready: (name: string) => `«${name}» está listo para enviar.`,
+  send: 'Enviar',
+  cannotSend: (name: string) => `Este navegador no puede enviar «${name}» a otra aplicación.`,
+};
