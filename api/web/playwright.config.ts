@@ -14,6 +14,9 @@ function findChromium(...preferred: string[]) {
   return { launchOptions: { executablePath: found, args: ['--disable-gpu'] } };
 }
 
+/** The headless shell needs less CPU time, but has no PDF viewer and cannot install an app. */
+const NEED_FULL_BROWSER = ['link-page.spec.ts', 'installable.spec.ts'];
+
 export default defineConfig({
   testDir: 'e2e',
   workers: 1,
@@ -21,10 +24,9 @@ export default defineConfig({
   expect: { timeout: 40_000 },
   forbidOnly: true,
   reporter: 'list',
-  // The headless shell needs less CPU time, but lacks the PDF viewer that link pages embed.
   projects: [
-    { name: 'app', testIgnore: 'link-page.spec.ts', use: findChromium('chromium-headless-shell') },
-    { name: 'link pages', testMatch: 'link-page.spec.ts', use: findChromium() },
+    { name: 'app', testIgnore: NEED_FULL_BROWSER, use: findChromium('chromium-headless-shell') },
+    { name: 'full browser', testMatch: NEED_FULL_BROWSER, use: findChromium() },
   ],
   use: {
     viewport: { width: 1280, height: 800 },
