@@ -70,6 +70,8 @@ test('a form on another origin uploads nothing', async ({ page, context, user, c
 });
 
 test('a share survives signing in, and a link becomes a note', async ({ page, context, user }) => {
+  await share(page, '/receive', { fields: { text: 'From the sign-in that ends' } });
+  await rows(page).waitFor();
   await page.goto('/signed-in');
   await context.clearCookies();
   const fields = { title: 'Recipe', text: 'Try this', url: 'https://example.com/soup' };
@@ -78,6 +80,8 @@ test('a share survives signing in, and a link becomes a note', async ({ page, co
   await page.locator('input[name=password]').fill(user.password);
   await page.locator('form button').first().tap();
   await expect(rows(page)).toHaveText([/IMG_0042/, /Recipe\.md/]);
+  // The new share's file and summary. The earlier share went with the revoked sign-in.
+  expect(await staged(page)).toHaveLength(2);
   await checkScreen(page, 'receive-note');
   await button(page, `Leave out “${PHOTO.name}”`).tap();
   await button(page, 'Upload').tap();
@@ -126,4 +130,22 @@ test('a large shared file survives a reload during its upload', async ({ page, u
   await page.goto('/files');
   await expectUploads(page, '1 upload finished');
   expect((await user.item('video.mp4')).size).toBe(size);
+});
+
+test('a photo that is shared offline arrives later', async ({
+  page,
+  context,
+  user,
+  consoleErrors,
+}) => {
+  consoleErrors.allow(/net::ERR_|Failed to fetch|fetching the script/);
+  await context.setOffline(true);
+  await share(page, '/receive', { files: [PHOTO] });
+  await expect(page.getByText('The upload to “My files” starts when')).toBeVisible();
+  await checkScreen(page, 'receive-offline');
+  await button(page, 'Upload').tap();
+  await expectNoneStaged(page);
+  await context.setOffline(false);
+  await expectUploads(page, '1 upload finished');
+  expect(await user.read(PHOTO.name)).toEqual(Buffer.from(png()));
 });

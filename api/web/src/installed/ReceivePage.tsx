@@ -7,6 +7,7 @@ import { useLocation, useSearchParams } from 'wouter';
 
 import { DestinationNotice } from '../access/DestinationNotice';
 import { BASE } from '../api/base';
+import { offline } from '../api/connection';
 import { useMe } from '../api/queries';
 import { Button, IconButton } from '../components/Button';
 import { Page } from '../components/Page';
@@ -21,6 +22,7 @@ import { folderUrl } from '../files/paths';
 import { isOwnShare, permissionsQuery, resourceOf, useMyShares } from '../files/queries';
 import { formatBytes } from '../format';
 import { commonText, filesText, installedText } from '../messages';
+import { useStore } from '../store';
 import { chooseFiles, type Picked } from '../upload/pick';
 import { noteOf, safeName } from './names';
 import { BYTES_MAX, eraseReceived, FILES_MAX, readReceived } from './received';
@@ -95,6 +97,30 @@ function OfferedList({ offered, onChange }: ListProps) {
   );
 }
 
+interface DestinationProps {
+  trail: Crumb[];
+  onChange: (trail: Crumb[]) => void;
+  canCreate: boolean | undefined;
+  subject: string;
+}
+
+function Destination({ canCreate, subject, ...choice }: DestinationProps) {
+  const here = choice.trail.at(-1);
+  return (
+    <>
+      <h2>{installedText.destination}</h2>
+      <div className="picker-inline">
+        <FolderBrowser {...choice} action={canCreate && <NewSubfolder {...choice} />}>
+          {canCreate === false && (
+            <p className="notice notice-warning">{filesText.cannotAddHere}</p>
+          )}
+        </FolderBrowser>
+      </div>
+      {here && canCreate && <DestinationNotice place={here} subject={subject} />}
+    </>
+  );
+}
+
 interface ConfirmationProps extends ListProps {
   /** Erases the staged files. */
   erase: () => Promise<void>;
@@ -109,6 +135,7 @@ function Confirmation({ offered, onChange, erase }: ConfirmationProps) {
   const here = trail.at(-1);
   const resource = resourceOf(here ?? { shareId: '', folderId: ROOT });
   const canCreate = useQuery({ ...permissionsQuery(resource), enabled: !!here }).data?.can_create;
+  const isOffline = useStore(offline);
   const upload = useMutation({
     networkMode: 'always',
     onError: toastError,
@@ -124,26 +151,18 @@ function Confirmation({ offered, onChange, erase }: ConfirmationProps) {
       <p className="muted">{installedText.confirm}</p>
       {offered.length > 1 && <h2>{subject}</h2>}
       <OfferedList offered={offered} onChange={onChange} />
-      <h2>{installedText.destination}</h2>
-      <div className="picker-inline">
-        <FolderBrowser
-          trail={trail}
-          onChange={setTrail}
-          action={canCreate && <NewSubfolder trail={trail} onChange={setTrail} />}
-        >
-          {canCreate === false && (
-            <p className="notice notice-warning">{filesText.cannotAddHere}</p>
-          )}
-        </FolderBrowser>
-      </div>
-      {here && canCreate && <DestinationNotice place={here} subject={subject} />}
+      {isOffline && here ? (
+        <p>{installedText.waitsFor(here.name)}</p>
+      ) : (
+        <Destination trail={trail} onChange={setTrail} canCreate={canCreate} subject={subject} />
+      )}
       <div className="dialog-actions">
         <Button disabled={upload.isPending} onClick={cancel}>
           {commonText.cancel}
         </Button>
         <Button
           variant="primary"
-          disabled={!canCreate}
+          disabled={!(canCreate ?? (isOffline && here))}
           busy={upload.isPending}
           onClick={() => here && upload.mutate(here)}
         >

@@ -12,6 +12,8 @@ import {
 
 /** A frozen tab delays a deletion, which the browser then finishes by itself. */
 const DELETE_WAIT_MS = 5000;
+/** Long enough to sign in, with a second factor. */
+const ARRIVAL_MS = 15 * 60_000;
 
 async function deleteDatabase(name: string): Promise<void> {
   await Promise.race([
@@ -38,15 +40,32 @@ export async function eraseCopies(): Promise<void> {
   await deleteDatabase(OFFLINE_DATABASE).catch(() => undefined);
 }
 
+/**
+ * Returns the id of a share that another app has just opened this page with. It does not belong to
+ * the sign-in that has ended, and must survive the next one.
+ */
+function arrivingShare(): string | undefined {
+  const id =
+    location.pathname.endsWith('/receive') && new URLSearchParams(location.search).get('id');
+  return id && Math.abs(Date.now() - parseInt(id)) < ARRIVAL_MS ? id : undefined;
+}
+
+async function deleteReceived(spared: string | undefined): Promise<unknown> {
+  if (!spared) return caches.delete(RECEIVED_CACHE);
+  const cache = await caches.open(RECEIVED_CACHE);
+  const others = (await cache.keys()).filter(({ url }) => !url.includes(`/${spared}/`));
+  return Promise.all(others.map((key) => cache.delete(key)));
+}
+
 /** Deletes every store of user content, also what has not been uploaded. It never rejects. */
-export async function eraseLocalContent(): Promise<void> {
+export async function eraseLocalContent(sparedShare?: string): Promise<void> {
   const owner = localOwner();
   writeLocal('owner');
   const steps = [
     eraseCopies,
     () => deleteUploads(owner),
     // Plain HTTP has no Cache Storage.
-    () => caches.delete(RECEIVED_CACHE),
+    () => deleteReceived(sparedShare),
     () => removeKeys(localStorage, /^opened:usr_/),
     () => removeKeys(sessionStorage, /^upload-[0-9a-f]{32}$/),
   ];
@@ -71,5 +90,5 @@ export async function eraseUnasked(): Promise<void> {
   const owner = localOwner();
   if (await hasSavedUploads()) writeLocal(`cancelled:${owner}`, true);
   // Another tab may have done it meanwhile, and stored the next user's content.
-  if (localOwner() === owner) await eraseLocalContent();
+  if (localOwner() === owner) await eraseLocalContent(arrivingShare());
 }

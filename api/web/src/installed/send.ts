@@ -23,13 +23,14 @@ async function fetchFile(url: string, name: string): Promise<File | undefined> {
   }
 }
 
-async function openSheet(file: File, url: string): Promise<void> {
+/** `save` downloads the file, which is offered if the browser refuses to send it. */
+export async function openSheet(file: File, save: () => void): Promise<void> {
   try {
     await navigator.share({ files: [file] });
   } catch (error) {
     if (error instanceof DOMException && error.name === 'AbortError') return;
     // Chromium's `canShare` accepts types and sizes that its `share` refuses.
-    const action = { label: filesText.download, onSelect: () => download(url) };
+    const action = { label: filesText.download, onSelect: save };
     toast(installedText.cannotSend(file.name), { action, isError: true });
   }
 }
@@ -38,8 +39,9 @@ export async function send({ id, name }: FileItem, version?: number): Promise<vo
   const url = contentUrl(id, version);
   const file = await fetchFile(url, name);
   if (!file) return;
-  if (navigator.userActivation?.isActive) return openSheet(file, url);
+  const open = () => openSheet(file, () => download(url));
+  if (navigator.userActivation?.isActive) return open();
   // The sheet opens only within seconds of a tap, so a long download needs another.
-  const action = { label: installedText.send, onSelect: () => void openSheet(file, url) };
+  const action = { label: installedText.send, onSelect: () => void open() };
   toast(installedText.ready(name), { action, persistent: true });
 }

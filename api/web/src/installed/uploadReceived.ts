@@ -1,4 +1,5 @@
 import { confirmOutsiders, uploadAction } from '../access/confirm';
+import { offline } from '../api/connection';
 import type { Crumb } from '../files/Breadcrumbs';
 import { resourceOf } from '../files/queries';
 import { filesText } from '../messages';
@@ -31,7 +32,9 @@ export async function uploadReceived(
 ): Promise<boolean> {
   const { id } = resourceOf(place);
   const action = uploadAction(filesText.subject(picked.length, picked[0]?.path ?? ''), name);
-  const outsiders = await confirmOutsiders([id], action, shownOutsiders(id));
+  const seen = shownOutsiders(id);
+  // The queue asks when the connection is back.
+  const outsiders = offline.get() ? seen : await confirmOutsiders([id], action, seen);
   if (!outsiders) return false;
   uploads
     .add(place, picked, { name, outsiders })

@@ -19,6 +19,7 @@ import { download } from '../files/operations';
 import { revealUrl } from '../files/paths';
 import { itemQuery } from '../files/queries';
 import { formatBytes } from '../format';
+import { openSheet } from '../installed/send';
 import { commonText, filesText, locale, offlineText } from '../messages';
 import { type LocalContent, showLocally } from '../preview/local';
 import { Viewer } from '../preview/Viewer';
@@ -45,11 +46,7 @@ function save(content: LocalContent): void {
 
 const canSend = (file: File) => !!navigator.canShare?.({ files: [file] });
 
-function send({ file }: LocalContent): void {
-  navigator.share({ files: [file] }).catch((error: Error) => {
-    if (error.name !== 'AbortError') toastError(error);
-  });
-}
+const send = (content: LocalContent) => void openSheet(content.file, () => save(content));
 
 function Content({ content }: { content: LocalContent }) {
   const [url, setUrl] = useState<string>();
@@ -78,7 +75,7 @@ function CopyPreview({ file, onClose }: { file: OfflineFile; onClose: () => void
             <Dialog.Title className="truncate">{file.name}</Dialog.Title>
             <span className="grow" />
             {content && canSend(content.file) && (
-              <IconButton icon={Share} label={offlineText.send} onClick={() => send(content)} />
+              <IconButton icon={Share} label={filesText.sendCopy} onClick={() => send(content)} />
             )}
             {content && (
               <IconButton

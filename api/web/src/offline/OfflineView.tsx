@@ -25,7 +25,8 @@ export function useIsPageUnavailable(): boolean {
   const isOffline = useStore(offline);
   const [loadedPath, setLoadedPath] = useState<string>();
   if (!isOffline && loadedPath !== path) setLoadedPath(path);
-  return isOffline && loadedPath !== path;
+  // What another app shares can wait in the queue.
+  return isOffline && loadedPath !== path && path !== '/receive';
 }
 
 /** The page "Offline". It is in the first load, because it is needed without a network. */

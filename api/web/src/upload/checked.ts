@@ -21,7 +21,7 @@ export function uploaderTo(
   return (picked) => {
     if (!picked[0]) return;
     // The queue asks when the connection is back.
-    if (offline.get()) return uploads.add(place, picked, { name, outsiders: seen }, versionOf);
+    if (offline.get()) return void uploads.add(place, picked, { name, outsiders: seen }, versionOf);
     const action = uploadAction(filesText.subject(picked.length, picked[0].path), name);
     void confirmOutsiders([id], action, seen).then(
       (outsiders) => outsiders && uploads.add(place, picked, { name, outsiders }, versionOf),

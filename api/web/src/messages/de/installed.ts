@@ -7,6 +7,8 @@ export const installedText = {
   files: 'Dateien zum Hochladen',
   leaveOut: (name: string) => `„${name}“ weglassen`,
   destination: 'Ordner auswählen',
+  waitsFor: (folder: string) =>
+    `Das Hochladen nach „${folder}“ beginnt, sobald Sie wieder online sind.`,
   empty: 'Es sind keine Dateien angekommen',
   gone: 'Diese Dateien liegen hier nicht mehr bereit',
   tooMany: (count: number) => `Eine andere App kann höchstens ${count} Dateien auf einmal senden`,

@@ -10,7 +10,6 @@ export const offlineText = {
   empty: 'Keine Offline-Dateien',
   emptyHint: 'Wählen Sie im Menü einer Datei unter „Mehr“ den Eintrag „Offline verfügbar machen“.',
   upload: 'In „Meine Dateien“ hochladen',
-  send: 'An eine andere App senden',
   waiting: 'Noch nicht heruntergeladen',
   noSpace: 'Auf diesem Gerät ist zu wenig Platz.',
   outdated: 'Eine neuere Version konnte noch nicht heruntergeladen werden.',

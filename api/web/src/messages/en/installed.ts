@@ -4,6 +4,7 @@ export const installedText = {
   files: 'Files to upload',
   leaveOut: (name: string) => `Leave out “${name}”`,
   destination: 'Choose a folder',
+  waitsFor: (folder: string) => `The upload to “${folder}” starts when you are online again.`,
   empty: 'No files arrived',
   gone: 'These files are no longer waiting here',
   tooMany: (count: number) => `Another app can send at most ${count} files at once`,

@@ -9,7 +9,6 @@ export const offlineText = {
   empty: 'No offline files',
   emptyHint: 'Choose “Make available offline” under More in a file’s menu.',
   upload: 'Upload to My files',
-  send: 'Send to another app',
   waiting: 'Not downloaded yet',
   noSpace: 'This device has too little space.',
   outdated: 'A newer version could not be downloaded yet.',

@@ -5,6 +5,7 @@ export const installedText = {
   files: 'Archivos para subir',
   leaveOut: (name: string) => `Excluir «${name}»`,
   destination: 'Elige una carpeta',
+  waitsFor: (folder: string) => `La subida a «${folder}» empezará cuando vuelvas a tener conexión.`,
   empty: 'No ha llegado ningún archivo',
   gone: 'Estos archivos ya no están en espera aquí',
   tooMany: (count: number) => `Otra aplicación puede enviar como máximo ${count} archivos a la vez`,

@@ -10,7 +10,6 @@ export const offlineText = {
   empty: 'No hay archivos sin conexión',
   emptyHint: 'Elige «Guardar para usar sin conexión» en Más, en el menú de un archivo.',
   upload: 'Subir a Mis archivos',
-  send: 'Enviar a otra aplicación',
   waiting: 'Aún no se ha descargado',
   noSpace: 'Falta espacio en este dispositivo.',
   outdated: 'Aún no se ha podido descargar una versión más reciente.',

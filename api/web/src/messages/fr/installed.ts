@@ -6,6 +6,8 @@ export const installedText = {
   files: 'Fichiers à importer',
   leaveOut: (name: string) => `Exclure «\u00a0${name}\u00a0»`,
   destination: 'Choisir un dossier',
+  waitsFor: (folder: string) =>
+    `L’importation vers «\u00a0${folder}\u00a0» commencera au retour de la connexion.`,
   empty: 'Aucun fichier n’est arrivé',
   gone: 'Ces fichiers ne sont plus en attente ici',
   tooMany: (count: number) =>

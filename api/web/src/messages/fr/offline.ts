@@ -11,7 +11,6 @@ export const offlineText = {
   emptyHint:
     'Choisissez «\u00a0Rendre disponible hors ligne\u00a0» sous Plus, dans le menu d’un fichier.',
   upload: 'Importer dans Mes fichiers',
-  send: 'Envoyer à une autre application',
   waiting: 'Pas encore téléchargé',
   noSpace: 'L’espace manque sur cet appareil.',
   outdated: 'Une version plus récente n’a pas encore pu être téléchargée.',

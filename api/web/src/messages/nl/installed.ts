@@ -6,6 +6,7 @@ export const installedText = {
   files: 'Bestanden om te uploaden',
   leaveOut: (name: string) => `‘${name}’ weglaten`,
   destination: 'Kies een map',
+  waitsFor: (folder: string) => `Het uploaden naar ‘${folder}’ begint zodra je weer online bent.`,
   empty: 'Er zijn geen bestanden aangekomen',
   gone: 'Deze bestanden staan hier niet meer klaar',
   tooMany: (count: number) => `Een andere app kan hoogstens ${count} bestanden tegelijk versturen`,

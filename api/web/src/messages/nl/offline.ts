@@ -10,7 +10,6 @@ export const offlineText = {
   empty: 'Geen offline bestanden',
   emptyHint: 'Kies ‘Offline beschikbaar maken’ onder Meer in het menu van een bestand.',
   upload: 'Uploaden naar Mijn bestanden',
-  send: 'Naar een andere app sturen',
   waiting: 'Nog niet gedownload',
   noSpace: 'Dit apparaat heeft te weinig ruimte.',
   outdated: 'Een nieuwere versie kon nog niet worden gedownload.',
