@@ -73,4 +73,7 @@ test('the first load has one translation, and stays under 250 KB', async ({ page
     console.log(`First load in ${language}: ${compressed} bytes of compressed JavaScript`);
     expect(compressed).toBeLessThan(250_000);
   }
+  // This screen brings its own translations.
+  await page.goto('/receive');
+  await expect(page.getByText('Es sind keine Dateien angekommen')).toBeVisible();
 });
