@@ -49,7 +49,7 @@ test('a form on another origin uploads nothing', async ({ page, context, user, c
     if (sent.method() !== 'GET' && /\/(files|uploads)/.test(sent.url())) writes.push(sent.url());
   });
   try {
-    consoleErrors.allow(/frame-ancestors|404.*receive/);
+    consoleErrors.allow(/frame-ancestors/);
     const action = `${user.node.url}/receive`;
     await page.goto(`http://127.0.0.1:${port}`);
     const answered = page.waitForResponse(action);
