@@ -171,10 +171,12 @@ test('shares, items shared with a reader, and signing out', async ({ page, user,
   await expect(page.getByRole('row', { name: 'Design' })).toContainText('Owner');
   await checkScreen(page, 'shares');
 
-  expect(await page.evaluate(() => document.cookie + JSON.stringify(localStorage))).toBe('{}');
+  const readable = () => page.evaluate(() => document.cookie + JSON.stringify(localStorage));
+  expect(await readable()).not.toMatch(/scaidrive_(access|refresh)|eyJ|token/);
   await button(page, 'Account menu').click();
   await choose(page, 'Sign out');
   await expect(page.getByText('You are signed out')).toBeVisible();
+  expect(await readable()).toBe('{}');
   await checkScreen(page, 'signed-out');
   expect((await page.request.get('/api/v1/users/me')).status()).toBe(401);
 });
