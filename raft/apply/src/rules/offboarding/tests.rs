@@ -7,6 +7,8 @@ use proptest::test_runner::RngSeed;
 use raft_meta::query::partial_restore::links;
 use raft_schema::chain::Chain;
 use raft_schema::command::link::Create;
+use raft_schema::command::maintenance::{Expire, Release};
+use raft_schema::command::people::DeleteUser;
 use raft_schema::command::sharing::{Recipient, ShareWith};
 use raft_schema::command::{
     Command, DirectoryCommand, FileDestination, ItemCommand, JobCommand, JobLease, LeaseStatus,
@@ -257,4 +259,44 @@ fn a_running_job_excludes_another_and_fails_without_its_successor() {
     let job = table::get::<Jobs>(&tree.fixture.tables, &(job,)).unwrap().unwrap();
     assert_eq!(job.state, JobState::Failed);
     assert!(start(&mut Fixture::at_first_level()).is_err());
+}
+
+#[test]
+fn a_restriction_passes_to_the_successor_and_still_keeps_out_other_owners() {
+    for is_deleted in [false, true] {
+        let mut tree = Tree::new();
+        let Fixture { ann, bob, cleo, root, .. } = tree.fixture;
+        let share = tree.fixture.project(root, "Other");
+        tree.fixture.share = share;
+        for user in [ann, bob, cleo] {
+            tree.fixture.allow_password(user);
+            let (principal, role) = (Principal::User(user), Role::Contributor);
+            let add = ShareCommand::AddMember { share, principal, role, expires_at: None };
+            tree.fixture.run(root, Command::Share(add)).unwrap();
+        }
+        let folder = tree.folder(None, "private");
+        let to = FileDestination::New { place: tree.place(Some(folder)), name: "a.txt".to_owned() };
+        tree.commit(bob, to, 1).unwrap();
+        let file = tree.items().into_iter().find(|(_, item)| item.owner == bob).unwrap().0;
+        let (target, folder) = (Target::Item(ItemId::Folder(folder)), ItemId::Folder(folder));
+        let restrict =
+            PermissionCommand::Restrict { target, copy_inherited: false, keep_caller: true };
+        tree.fixture.run(ann, Command::Permission(restrict)).unwrap();
+        if is_deleted {
+            tree.fixture.run(root, DeleteUser { user: ann }.into_command()).unwrap();
+            for _ in 0..3 {
+                tree.fixture.run_node(Expire { limit: 100 }.into_command()).unwrap();
+                tree.fixture.run_node(Release { limit: 100 }.into_command()).unwrap();
+            }
+            tree.check();
+        }
+        assert!(tree.fixture.mask(bob, Some(file)).is_empty(), "{is_deleted}");
+        let offboard = JobCommand::Offboard { user: ann, successor: cleo, revokes_links: false };
+        tree.fixture.run(root, Command::Job(offboard)).unwrap();
+        work(&mut tree, 1_000);
+        let successors = tree.fixture.mask(cleo, Some(folder));
+        assert!(successors.contains(Permission::ManagePermissions), "{is_deleted}");
+        assert!(reads(&tree, cleo, file), "{is_deleted}");
+        assert!(tree.fixture.mask(bob, Some(file)).is_empty(), "{is_deleted}");
+    }
 }

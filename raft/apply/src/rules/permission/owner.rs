@@ -100,11 +100,12 @@ pub(crate) fn set_owner(
 ) -> Result<(), Abort> {
     let old = std::mem::replace(&mut item.owner, user);
     item.revision = txn.index;
-    index::put(txn, tenant, id, &item)?;
     let before = before(txn.reader(), tenant, chain)?;
     if item.has_own_entries {
         owner_limit::transfer(txn, tenant, chain, (old, user))?;
     }
+    // The listing index groups items by their ACL, so it is written last.
+    index::put(txn, tenant, id, &item)?;
     announce(txn, tenant, chain, PreviousAcl { owner: Some(old), ..before })
 }
 

@@ -4,12 +4,16 @@ use node_base::{FolderId, Permission, PermissionSet, Role, UserId};
 use raft_meta::query::grant;
 use raft_meta::query::link::{LinkState, LinkStatus};
 use raft_schema::command::item::{CreateFolder, Delete, Move, Restore};
-use raft_schema::command::link;
-use raft_schema::command::permission::{Restrict, SetInheritance, TransferOwnership};
+use raft_schema::command::permission::{
+    RemoveEntries, Restrict, SetInheritance, TransferOwnership,
+};
 use raft_schema::command::share::AddMember;
 use raft_schema::command::sharing::{RemoveGrant, SetContributorSharing};
+use raft_schema::command::{EntryFilter, link};
 use raft_schema::outcome::Refusal;
+use raft_schema::table;
 use raft_schema::table::acl::{Effect, Target, Trustee};
+use raft_schema::table::cluster::ActiveLevels;
 use raft_schema::table::item::ItemId;
 use raft_schema::table::link::{LinkKind, LinkSecrets};
 use raft_schema::table::people::Principal;
@@ -108,6 +112,7 @@ fn a_contributor_controls_their_restriction_while_they_can_read_and_can_hand_it_
     let hers = new_folder(&mut scene, cleo, Some(plans));
     assert_eq!(scene.mask(cleo, hers), EDIT);
     scene.run(bob, give(ItemId::Folder(plans), cleo)).unwrap();
+    scene.tree.check();
     assert_eq!(masks(&scene, bob), [EDIT; 3]);
     assert_eq!(masks(&scene, cleo), [EDIT | manage(), EDIT, EDIT]);
     let principal = Principal::User(cleo);
@@ -194,4 +199,47 @@ fn everyone_who_sees_a_restricted_item_learns_that_it_is_restricted() {
     });
     assert!(found[..4].iter().all(|ids| *ids == [ItemId::Folder(plans)]), "{found:?}");
     assert!(found[4].is_empty());
+}
+
+#[test]
+fn the_requests_of_released_clients_do_not_remove_the_limit() {
+    let mut scene = owned_by_bob();
+    let Scene { ann, plans, bob, .. } = scene;
+    let target = folder(plans);
+    scene.run(ann, restrict(target)).unwrap();
+    scene.run(ann, inherit(target, false)).unwrap();
+    for trustee in [Trustee::CreatorOwner, Trustee::Everyone, Trustee::User(ann)] {
+        let which = EntryFilter::Of(trustee, Effect::Deny);
+        assert!(matches!(
+            scene.run(ann, RemoveEntries { target, which }),
+            Err(Refusal::NotFound(_))
+        ));
+    }
+    let which = EntryFilter::Of(Trustee::User(ann), Effect::Allow);
+    scene.run(ann, RemoveEntries { target, which }).unwrap();
+    scene.run(ann, entry(target, Trustee::User(bob), Effect::Allow, EDIT)).unwrap();
+    assert_eq!(masks(&scene, bob), [EDIT; 3]);
+    scene.tree.check();
+}
+
+#[test]
+fn below_level_6_only_inheritance_can_be_turned_off() {
+    let mut scene = owned_by_bob();
+    let Scene { ann, bob, plans, .. } = scene;
+    table::put::<ActiveLevels>(&mut scene.tree.fixture.tables, &(), &5).unwrap();
+    let refused = scene.run(ann, restrict(folder(plans)));
+    assert!(matches!(refused, Err(Refusal::LevelTooLow { needed: 6, .. })), "{refused:?}");
+    scene.run(ann, inherit(folder(plans), false)).unwrap();
+    assert_eq!(masks(&scene, bob), [manage(); 3]);
+}
+
+#[test]
+fn an_owner_does_not_regain_a_folder_by_moving_its_parent_to_their_own_share() {
+    let mut scene = owned_by_bob();
+    let Scene { ann, bob, plans, drafts, file, .. } = scene;
+    scene.run(ann, restrict(folder(drafts))).unwrap();
+    let mut to = scene.tree.place(None);
+    to.share = scene.tree.fixture.project(bob, "Other");
+    assert!(scene.run(bob, Move { item: ItemId::Folder(plans), to, name: None }).is_err());
+    assert_eq!(scene.mask(bob, file), NONE);
 }
