@@ -461,3 +461,23 @@ fn a_version_above_the_current_one_needs_its_counter() {
         assert_refused(prepare(tables, tenant), "version number is too high");
     }
 }
+
+#[test]
+fn an_owner_limit_moves_with_the_tenant() {
+    use raft_schema::command::permission::{Restrict, TransferOwnership};
+    let ((tree, folder), mut cluster) = (source(), Cluster::new());
+    let (mut fixture, item) = (tree.fixture, ItemId::Folder(folder));
+    let Fixture { tenant, ann, bob, .. } = fixture;
+    let (target, new_owner) = (Target::Item(item), table::people::Principal::User(bob));
+    fixture.run(ann, TransferOwnership { target, new_owner }.into_command()).unwrap();
+    let restrict = Restrict { target, copy_inherited: false, keep_caller: true };
+    fixture.run(ann, restrict.into_command()).unwrap();
+    let prepared = prepare(&fixture.tables, tenant).unwrap();
+    let lease = cluster.start(tenant, "moved").unwrap();
+    cluster.store(lease, &prepared).unwrap();
+    cluster.finish(lease, &prepared).unwrap();
+    assert_eq!(recount(&cluster.0.tables, tenant).unwrap(), []);
+    fixture.tables = cluster.0.tables;
+    let masks = [ann, bob].map(|user| fixture.mask(user, Some(item)));
+    assert_eq!(masks, [node_base::PermissionSet::ALL, node_base::PermissionSet::NONE]);
+}

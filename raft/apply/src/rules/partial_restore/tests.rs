@@ -1,6 +1,7 @@
 //! Restores from a copy of the metadata, one action per batch.
 
 mod history;
+mod owner_limits;
 
 use node_base::{Duration, GroupId, Permission, PermissionSet, Role, UserId};
 use raft_meta::access::Viewer;

@@ -1,5 +1,6 @@
 //! Replaces an item's ACL with one that a connector has read from an external file server.
 
+use node_base::limits::ACL_ENTRIES_MAX;
 use raft_schema::command::connector::ImportedAcl;
 use raft_schema::table::acl::{Entry, Target, Trustee};
 use raft_schema::table::item::ItemId;
@@ -40,6 +41,11 @@ pub(crate) fn import(txn: &mut Txn<'_>, item: ItemId, acl: &ImportedAcl) -> Resu
         ("inherit_from_parent", acl.inherits.to_string()),
     ];
     let old = super::load_acl(txn.reader(), tenant, &chain)?;
+    // A connector does not see owner limits, which last as long as the item does not inherit.
+    if !acl.inherits {
+        let room = ACL_ENTRIES_MAX.saturating_sub(entries.len());
+        entries.extend(old.entries.iter().filter(|it| it.is_owner_limit()).take(room).cloned());
+    }
     let old = [
         ("old_entries", old.entries.len().to_string()),
         ("old_inherit_from_parent", old.inherits.to_string()),

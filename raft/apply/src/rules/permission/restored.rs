@@ -43,7 +43,7 @@ pub(crate) fn store(
     }
     // A saved ACL above the limit may have been truncated.
     if entries.len().max(own.len()) > limits::ACL_ENTRIES_MAX {
-        (entries, issue) = (vec![deny_everything()], Some(IssueKind::Closed));
+        (entries, issue) = (closed(&entries), Some(IssueKind::Closed));
     }
     let mut acl =
         if issue.is_some() { to_rights(entries, inherits) } else { Acl { entries, inherits } };
@@ -166,6 +166,13 @@ fn cap_memberships(
         entries.extend([denial, entry.clone()]);
     }
     Ok(!raised.is_empty())
+}
+
+/// Returns what replaces an ACL that is too long. Without its limits, an owner could reopen it.
+fn closed(entries: &[Entry]) -> Vec<Entry> {
+    let kept = entries.iter().filter(|it| it.is_owner_limit()).take(limits::ACL_ENTRIES_MAX - 1);
+    let kept = kept.map(|limit| Entry { layer: 0, ..limit.clone() });
+    kept.chain([deny_everything()]).collect()
 }
 
 fn deny_everything() -> Entry {

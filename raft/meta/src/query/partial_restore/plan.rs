@@ -359,6 +359,10 @@ fn merge(mut entries: Vec<Entry>) -> Vec<Entry> {
         }
         is_same
     });
-    entries.truncate(limits::ACL_ENTRIES_MAX + 1);
+    if entries.len() > limits::ACL_ENTRIES_MAX {
+        // Owner limits still apply then, so they must not be cut off.
+        entries.sort_by_key(|entry| !entry.is_owner_limit());
+        entries.truncate(limits::ACL_ENTRIES_MAX + 1);
+    }
     entries
 }

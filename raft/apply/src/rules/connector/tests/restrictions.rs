@@ -277,3 +277,24 @@ fn a_moved_item_does_not_inherit_from_its_new_folder_even_during_a_run() {
         assert_eq!([fixture.ann, fixture.bob].map(reads), [true, false]);
     }
 }
+
+#[test]
+fn an_owner_stays_out_of_a_restricted_item_whose_acl_a_run_rewrites() {
+    let mut fixture = Fixture::new();
+    let (row, ann, bob) = (settings(&fixture), fixture.ann, fixture.bob);
+    let id = connect(&mut fixture, row).unwrap();
+    let place = ParentRef { share: fixture.share, parent: None };
+    let created = fixture.run(bob, CreateFolder { place, name: "pay".to_owned() }.into_command());
+    let item = ItemView::from_output(created.unwrap()).unwrap().id;
+    let target = Target::Item(item);
+    let restrict = PermissionCommand::Restrict { target, copy_inherited: false, keep_caller: true };
+    fixture.run(ann, Command::Permission(restrict)).unwrap();
+    let run = start_run(&mut fixture, id, RunMode::Manual);
+    for inherits in [false, true] {
+        let acl = Some(ImportedAcl { inherits, entries: Vec::new() });
+        apply(&mut fixture, run, ConnectorChange { acl, ..ChangeAction::Keep(item).into() })
+            .unwrap();
+        let manages = fixture.mask(bob, Some(item)).contains(Permission::ManagePermissions);
+        assert_eq!(manages, inherits);
+    }
+}

@@ -13,7 +13,7 @@ use raft_schema::table::acl::{AppliesTo, Effect, Entry, Trustee};
 use raft_schema::table::people::UserGroups;
 use raft_schema::tables::TableError;
 
-use super::{cap_memberships, deny_everything, has_effect, live_inherited};
+use super::{cap_memberships, closed, deny_everything, has_effect, live_inherited};
 use crate::rules::Txn;
 use crate::rules::permission::acl_store::{Acl, granted_by, load_acl, save};
 use crate::rules::permission::intersect::to_rights;
@@ -106,7 +106,7 @@ fn replace(
     let mut acl = to_rights(ordered.entries, ordered.inherits);
     let is_closed = acl.entries.len() > limits::ACL_ENTRIES_MAX;
     if is_closed {
-        acl.entries = vec![deny_everything()];
+        acl.entries = closed(&acl.entries);
     }
     for entry in &mut acl.entries {
         entry.id = txn.new_id();
