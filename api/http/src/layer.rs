@@ -162,6 +162,8 @@ async fn run<F: Future<Output = Response>>(
     // Sign-in routes read their query strings by the rules of OAuth.
     let is_rest = path.is_some_and(|it| it.starts_with("/api/v1/") && !it.contains("/auth/"));
     let query = request.uri().query().filter(|_| is_rest).map(str::to_owned);
+    let is_web_app = request.headers().contains_key(header::COOKIE)
+        && path.is_some_and(|it| it.starts_with("/api/v1/"));
     let repeats_prefix = request.uri().path().starts_with("/api/v1/api/v1");
     let response = match check_header_sizes(&request) {
         Ok(()) if repeats_prefix => {
@@ -190,7 +192,7 @@ async fn run<F: Future<Output = Response>>(
         keep_url_secret(&mut response);
     }
     response.headers_mut().extend(warning.header().map(|value| (header::WARNING, value)));
-    add_common_headers(&mut response, &id);
+    add_common_headers(&mut response, &id, is_web_app);
     let path = path.unwrap_or("unmatched");
     let took = state.world.now().since(started);
     if is_admin_call {
@@ -277,14 +279,19 @@ fn check_if_none_match(
     Response::from_parts(parts, Body::empty())
 }
 
-fn add_common_headers(response: &mut Response, id: &str) {
+fn add_common_headers(response: &mut Response, id: &str, is_web_app: bool) {
     let headers = response.headers_mut();
     if let Ok(value) = HeaderValue::from_str(id) {
         headers.insert("x-request-id", value);
     }
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     // Only the client may cache a response, and it must revalidate.
-    headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("private, no-cache"));
+    let revalidated = HeaderValue::from_static("private, no-cache");
+    let caching = headers.entry(header::CACHE_CONTROL).or_insert(revalidated);
+    // The web app cannot erase the browser's cache at a sign-out or a wipe.
+    if is_web_app && *caching == "private, no-cache" {
+        *caching = HeaderValue::from_static("private, no-store");
+    }
 }
 
 /// Returns the client's `X-Request-Id` if that is valid, otherwise a random id.
