@@ -1,9 +1,10 @@
 import { readFile } from 'node:fs/promises';
 
-import type { Page } from '@playwright/test';
+import type { BrowserContext, Page } from '@playwright/test';
 
 import { act, button, choose, expectNames, expectUploads, item, seededBytes } from './support/app';
 import { checkScreen, expect } from './support/fixtures';
+import { choose as chooseInRow, dialog, row, submit } from './support/forms';
 import { pdf, png } from './support/samples';
 import { test } from './support/smtp';
 import { storesWith } from './support/storage';
@@ -50,7 +51,7 @@ async function disconnect(page: Page): Promise<void> {
 }
 
 async function reload(page: Page): Promise<void> {
-  page.once('dialog', (dialog) => void dialog.accept().catch(() => undefined));
+  page.once('dialog', (question) => void question.accept().catch(() => undefined));
   await page.reload();
 }
 
@@ -67,7 +68,8 @@ async function leaveUnsent(page: Page): Promise<void> {
   await disconnect(page);
   await add(page, { 'unsent.txt': Buffer.from(UNSENT) });
   await page.evaluate(async (text) => {
-    await (await caches.open('scaidrive::received')).put('/receive/1', new Response(text));
+    const cache = await caches.open('scaidrive::received');
+    await cache.put(`/receive/${Date.now()}-1/0`, new Response(text));
   }, UNSENT);
   await expectStores(page, UNSENT, ['cache', 'indexedDB']);
 }
@@ -296,27 +298,104 @@ for (const isOffline of [false, true]) {
   });
 }
 
-test('a revoked browser erases everything, and says so at the next sign-in', async ({
-  page,
-  context,
-  user,
-}) => {
-  await startMarked(page, user);
-  await leaveUnsent(page);
-  await page.close();
-  const { devices } = await user.api<Schemas['SignedInDeviceList']>('GET', '/users/me/devices');
-  const browser = devices.find(({ kind }) => kind === 'session');
-  await user.api('POST', `/users/me/devices/${browser?.id}/revoke`, {});
+const DEVICES = '/users/me/devices';
+
+async function browserOf(user: User) {
+  const { devices } = await user.api<Schemas['SignedInDeviceList']>('GET', DEVICES);
+  return devices.find(({ kind }) => kind === 'session');
+}
+
+const revoke = async (user: User, body: Schemas['RevokeDevice']) =>
+  user.api('POST', `${DEVICES}/${(await browserOf(user))?.id}/revoke`, body);
+const WIPE = { wipe: true, accept_data_loss: true };
+const expectWiped = (user: User) =>
+  expect.poll(async () => (await browserOf(user))?.status).toBe('wiped');
+
+/** Opens the app in a new tab, which the server sends to the sign-in page. */
+async function openRefused(context: BrowserContext): Promise<Page> {
   await context.setOffline(false);
   const tab = await context.newPage();
   await tab.goto('/files');
   await tab.locator('input[name=password]').waitFor();
-  await expectNothing(tab, user);
-  await user.signIn(tab);
-  await expect(tab.getByRole('alert')).toContainText('Unfinished uploads were removed');
+  return tab;
+}
+
+for (const isWiped of [false, true]) {
+  const outcome = isWiped ? 'until it is wiped' : 'and sends them after the next sign-in';
+  test(`a revoked browser keeps its uploads, ${outcome}`, async ({ page, context, user }) => {
+    await startMarked(page, user);
+    await leaveUnsent(page);
+    await page.close();
+    await revoke(user, {});
+    let tab = await openRefused(context);
+    for (const text of [SECRET, user.email]) await expectStores(tab, text, []);
+    await expectStores(tab, UNSENT, ['cache', 'indexedDB']);
+    if (!isWiped) {
+      await user.signIn(tab);
+      await expectUploads(tab, '1 upload finished');
+      return expect(String(await user.read('/unsent.txt'))).toBe(UNSENT);
+    }
+    await expect(revoke(user, { wipe: true })).rejects.toThrow('accept_data_loss');
+    await revoke(user, WIPE);
+    tab = await openRefused(context);
+    await expectNothing(tab, user);
+    await expectWiped(user);
+    await user.signIn(tab);
+    await expect(tab.getByRole('alert')).toContainText('Unfinished uploads were removed');
+  });
+}
+
+test('a wipe from another browser empties every open tab', async ({
+  page,
+  context,
+  browser,
+  user,
+  createUser,
+  consoleErrors,
+}) => {
+  consoleErrors.allow(/status of 401/);
+  await startMarked(page, user);
+  const tab = await context.newPage();
+  await tab.goto('/offline');
+  await expect(rows(tab)).toHaveCount(1);
+  await leaveUnsent(page);
+  const admin = await createUser({ role: 'tenant_admin' });
+  const other = await browser.newPage({ baseURL: user.node.url });
+  await admin.signIn(other, `/admin/users?search=${user.email}`);
+  await chooseInRow(other, user.name, 'Devices');
+  const device = row(dialog(other, /^Devices of/), 'Session');
+  await device.getByRole('button').click();
+  await other.getByRole('menuitem', { name: 'Wipe' }).click();
+  await expect(dialog(other, /^Wipe/)).toContainText('uploads that the browser has not sent');
+  await checkScreen(other, 'wipe-browser');
+  await submit(dialog(other, /^Wipe/), 'Wipe', { 'I accept that unsent changes are lost': true });
+  await expect(device).toContainText('Wipe pending');
+
+  await context.setOffline(false);
+  for (const one of [page, tab]) {
+    await one.waitForURL('**/signed-out');
+    await expectNothing(one, user);
+  }
+  await expectWiped(user);
+  await other.reload();
+  await chooseInRow(other, user.name, 'Devices');
+  await expect(device).toContainText('Wiped');
+  await other.close();
+  expect(await stored(user)).toEqual([`${SECRET}.txt 1`]);
 });
 
-test('a suspension erases everything in a running app', async ({
+test('a sign-out without a connection completes a wipe', async ({ page, context, user }) => {
+  await startMarked(page, user);
+  await disconnect(page);
+  await button(page, 'Account menu').tap();
+  await choose(page, 'Sign out');
+  await page.waitForURL('**/signed-out');
+  await revoke(user, WIPE);
+  await context.setOffline(false);
+  await expectWiped(user);
+});
+
+test('a suspension erases only the copies in a running app', async ({
   page,
   context,
   user,
@@ -328,13 +407,38 @@ test('a suspension erases everything in a running app', async ({
   await startMarked(page, user);
   await leaveUnsent(page);
   await admin.api('POST', `/admin/users/${user.id}/suspend`, {});
+  const checked = page.waitForResponse('**/auth/wipe/check');
   await context.setOffline(false);
-  await expectNothing(page, user);
+  await checked;
+  await expectStores(page, SECRET, []);
+  await expectStores(page, UNSENT, ['cache', 'indexedDB']);
+});
+
+test('the HTTP cache keeps no content, thumbnail or name', async ({
+  page,
+  user,
+  consoleErrors,
+}) => {
+  consoleErrors.allow(/ERR_CACHE_MISS/);
+  const [file] = await user.putFiles({ 'a.png': png() });
+  await user.signIn(page);
+  const found = await page.evaluate(async (id) => {
+    const cached = [];
+    for (const path of ['', '/content', '/thumbnail', '/preview']) {
+      const url = `/api/v1/files/${id}${path}`;
+      const response = await fetch(url);
+      await response.blob();
+      const again = fetch(url, { cache: 'only-if-cached', mode: 'same-origin' });
+      cached.push([response.status, await again.then(({ ok }) => ok).catch(() => false)]);
+    }
+    return cached;
+  }, file?.id);
+  expect(found).toEqual(Array(4).fill([200, false]));
 });
 
 for (const isSameUser of [true, false]) {
   const outcome = isSameUser ? 'wait for their user' : 'are erased for another';
-  test(`after a sign-in has expired, uploads ${outcome}`, async ({
+  test(`after the cookies are cleared, uploads ${outcome}`, async ({
     page,
     context,
     user,
@@ -344,11 +448,7 @@ for (const isSameUser of [true, false]) {
     await leaveUnsent(page);
     await page.close();
     await context.clearCookies();
-    await context.clock.setSystemTime(Date.now() + 31 * DAY_MS);
-    await context.setOffline(false);
-    const tab = await context.newPage();
-    await tab.goto('/files');
-    await tab.locator('input[name=password]').waitFor();
+    const tab = await openRefused(context);
     for (const text of [SECRET, user.email]) await expectStores(tab, text, []);
     const next = isSameUser ? user : await createUser();
     await next.signIn(tab);

@@ -70,7 +70,7 @@ test('a form on another origin uploads nothing', async ({ page, context, user, c
 });
 
 test('a share survives signing in, and a link becomes a note', async ({ page, context, user }) => {
-  await share(page, '/receive', { fields: { text: 'From the sign-in that ends' } });
+  await share(page, '/receive', { fields: { text: 'From before the sign-in' } });
   await rows(page).waitFor();
   await page.goto('/signed-in');
   await context.clearCookies();
@@ -80,8 +80,8 @@ test('a share survives signing in, and a link becomes a note', async ({ page, co
   await page.locator('input[name=password]').fill(user.password);
   await page.locator('form button').first().tap();
   await expect(rows(page)).toHaveText([/IMG_0042/, /Recipe\.md/]);
-  // The new share's file and summary. The earlier share went with the revoked sign-in.
-  expect(await staged(page)).toHaveLength(2);
+  // The new share's file and summary. The earlier share, a summary, still waits for its user.
+  expect(await staged(page)).toHaveLength(3);
   await checkScreen(page, 'receive-note');
   await button(page, `Leave out “${PHOTO.name}”`).tap();
   await button(page, 'Upload').tap();

@@ -5,6 +5,7 @@ use api_http::extract::{JsonBody, path_id};
 use api_http::limits::Cost;
 use api_http::response::Done;
 use api_http::routing::{Routes, route, routes};
+use api_identity::auth::OpenWipe;
 use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::Call;
 use api_ops::meta::command::identity::RevokeSession;
@@ -18,6 +19,7 @@ use api_types::v1::devices::{
 };
 use axum::Json;
 use axum::extract::{Path, State};
+use http::request::Parts;
 use node_base::{SessionId, UserId};
 
 use super::app_passwords::require_admin;
@@ -35,9 +37,9 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(routes!(report_wipe))
 }
 
-fn present(id: SessionId, row: Session, is_current: bool) -> SignedInDevice {
+fn present(id: SessionId, row: Session, is_current: bool, can_wipe: bool) -> SignedInDevice {
     let name = row.name();
-    let wipe_support = match (&row.device, row.is_wipeable()) {
+    let wipe_support = match (&row.device, can_wipe) {
         (Some(_), _) => WipeSupport::KeepsUnsent,
         (None, true) => WipeSupport::DeletesAll,
         (None, false) => WipeSupport::Unsupported,
@@ -87,7 +89,8 @@ async fn list(
         let current = caller.transpose()?.flatten();
         let mut devices = Vec::new();
         for (id, row) in sessions {
-            let mut device = present(id, row, current == Some(id));
+            let can_wipe = query::can_wipe(tables, &row)?;
+            let mut device = present(id, row, current == Some(id), can_wipe);
             if device.wipe_support == WipeSupport::DeletesAll
                 && query::has_missed_wipe(tables, (viewer.tenant(), user, id))?
             {
@@ -107,7 +110,7 @@ async fn revoke(
     request: RevokeDevice,
 ) -> Result<Json<SignedInDevice>, ApiError> {
     let session: SessionId = path_id(id, ResourceKind::Device)?;
-    // Afterwards, a browser's session is gone, and the caller may have revoked their own.
+    // Afterwards, a program's session is gone, and the caller may have revoked their own.
     let before = list(state, &Call::new(call.actor.clone()), user).await?;
     let (wipe, may_lose_data) = (request.wipe, request.accept_data_loss);
     state.ops.propose(call, RevokeSession { user, session, wipe, may_lose_data }).await?;
@@ -184,19 +187,34 @@ async fn revoke_user_device(
     revoke(&state, &call, (path_id(&id, ResourceKind::User)?, &device_id), request).await
 }
 
+/// Returns the unfinished wipe of a token, or of the session cookie if the token is empty.
+async fn open_wipe(
+    state: &ApiState,
+    parts: &Parts,
+    token: String,
+) -> Result<Option<OpenWipe>, ApiError> {
+    let token = if token.is_empty() {
+        api_identity::session::access_token(parts, state.as_ref())?.unwrap_or_default()
+    } else {
+        token
+    };
+    state.identity.open_wipe(&token).await
+}
+
 /// Check for a wipe order
 ///
-/// For a client whose sign-in is rejected. An unknown token has no order.
+/// For a client whose sign-in is rejected. An unknown token has no order. A browser sends an empty
+/// token, which stands for its session cookie.
 #[route(post, path = "/auth/wipe/check", tag = "sign-in", security(()),
     request_body = WipeCheck,
     responses((status = 200, description = "Whether to wipe.", body = WipeOrder)))]
 async fn check_wipe(
     State(state): State<ApiState>,
+    parts: Parts,
     JsonBody(check): JsonBody<WipeCheck>,
 ) -> Result<Json<WipeOrder>, ApiError> {
-    Ok(Json(WipeOrder {
-        wipe: state.identity.open_wipe(&check.token).await?.is_some_and(|wipe| wipe.is_pending),
-    }))
+    let wipe = open_wipe(&state, &parts, check.token).await?;
+    Ok(Json(WipeOrder { wipe: wipe.is_some_and(|wipe| wipe.is_pending) }))
 }
 
 /// Check which versions a wipe may remove
@@ -232,9 +250,10 @@ async fn find_stored_versions(
     responses((status = 204, description = "No wipe is pending for the token.")))]
 async fn report_wipe(
     State(state): State<ApiState>,
+    parts: Parts,
     JsonBody(ReportWipe { token, report }): JsonBody<ReportWipe>,
 ) -> Result<Done, ApiError> {
-    if let Some(wipe) = state.identity.open_wipe(&token).await? {
+    if let Some(wipe) = open_wipe(&state, &parts, token).await? {
         let WipeReport { removed_files, kept_files, kept_paths, is_complete } = report;
         let report = rows::WipeReport { removed_files, kept_files, kept_paths, is_complete };
         state.identity.finish_wipe(wipe, Some(report)).await?;

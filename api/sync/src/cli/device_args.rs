@@ -33,7 +33,7 @@ pub(crate) enum DeviceCommand {
     Wipe {
         /// Its name or id
         device: String,
-        /// Wipe a Nextcloud client, which also deletes the changes that it has not uploaded
+        /// Wipe a browser or Nextcloud client, which also deletes what it has not uploaded
         #[arg(long)]
         accept_data_loss: bool,
         /// Do not ask for confirmation

@@ -18,7 +18,7 @@ pub(crate) struct OffboardArguments {
     /// Remove the synced files from the user's devices when they next connect
     #[arg(long)]
     pub(crate) wipe: bool,
-    /// Also wipe Nextcloud clients, which delete the changes that they have not uploaded
+    /// Also wipe browsers and Nextcloud clients, which delete what they have not uploaded
     #[arg(long, requires = "wipe")]
     pub(crate) accept_data_loss: bool,
     /// Show what would change, and change nothing

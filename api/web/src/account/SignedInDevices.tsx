@@ -25,10 +25,14 @@ const refreshes = ['devices', 'credentials'];
 const hasMissedWipe = (device: Device) =>
   device.kind === 'app_password' && device.wipe_support === 'unsupported';
 
+const isBrowser = (device: Device) =>
+  device.kind === 'session' &&
+  device.wipe_support !== 'keeps_unsent' &&
+  !!device.user_agent?.startsWith('Mozilla/');
+
 function revokeWarning(device: Device): string {
   if (device.is_current) return text.revokeCurrent;
-  const isBrowser = device.kind === 'session' && device.wipe_support === 'unsupported';
-  if (isBrowser && device.user_agent?.startsWith('Mozilla/')) return text.revokeBrowser;
+  if (isBrowser(device)) return text.revokeBrowser;
   return text.revokeWarning + (device.wipe_support === 'deletes_all' ? ` ${text.wipeFirst}` : '');
 }
 
@@ -48,6 +52,7 @@ function WipeDialog(props: { device: Device; all: Device[]; revoke: Revoke; onCl
   const passwords = all
     .filter((it) => it.kind === 'app_password' && it.status === 'active' && it.id !== device.id)
     .map((it) => it.name);
+  const warning = hasMissedWipe(device) ? text.missedWipe : text.wipeWarning;
   return (
     <EditDialog
       danger
@@ -56,11 +61,13 @@ function WipeDialog(props: { device: Device; all: Device[]; revoke: Revoke; onCl
       {...{ refreshes, onClose }}
       onSubmit={(form) => revoke({ wipe: true, accept_data_loss: form.has('accept_data_loss') })}
     >
-      <p>{hasMissedWipe(device) ? text.missedWipe : text.wipeWarning}</p>
+      <p>{isBrowser(device) ? text.revokeBrowser : warning}</p>
       {device.wipe_support !== 'keeps_unsent' ? (
         <>
-          <p>{text.androidWipe}</p>
-          <p className="notice notice-danger">{text.deletesAll}</p>
+          {!isBrowser(device) && <p>{text.androidWipe}</p>}
+          <p className="notice notice-danger">
+            {isBrowser(device) ? text.wipeBrowser : text.deletesAll}
+          </p>
           <Checkbox name="accept_data_loss" label={text.acceptLoss} required />
         </>
       ) : (

@@ -39,18 +39,20 @@ async function fetchLatest(id: string): Promise<Offboarding | null> {
   }
 }
 
-/** Orders a wipe of each of the user's sync clients, and returns their number. */
+/** Orders a wipe of each of the user's sync clients and browsers, and returns their number. */
 async function orderWipes(id: string): Promise<number> {
   const { devices } = await unwrap(api.GET(DEVICES, { params: { path: { id } } }));
   const clients = devices.filter(
-    (one) => one.wipe_support === 'keeps_unsent' && one.status !== 'wiped',
+    ({ kind, wipe_support: support, status }) =>
+      status !== 'wiped' &&
+      (support === 'keeps_unsent' || (support === 'deletes_all' && kind === 'session')),
   );
   const orders = clients
     .filter((one) => one.status !== 'wipe_pending')
-    .map(({ id: device_id }) =>
+    .map(({ id: device_id, wipe_support }) =>
       api.POST(`${DEVICES}/{device_id}/revoke`, {
         params: { path: { id, device_id } },
-        body: { wipe: true },
+        body: { wipe: true, accept_data_loss: wipe_support === 'deletes_all' },
       }),
     );
   await Promise.all(orders);

@@ -105,7 +105,7 @@ export async function request(input: Request | string, init: RequestInit = {}): 
   const headers = { ...Object.fromEntries(new Headers(isUrl ? init.headers : input.headers)) };
   const attempt = () =>
     reach(isUrl ? input : input.clone(), { ...init, headers: { ...headers, ...CSRF_HEADER } });
-  if (!(isUrl ? input : input.url).endsWith(SESSION)) await requireTabUser();
+  if (!/\/auth\/(session|wipe\/\w+)$/.test(isUrl ? input : input.url)) await requireTabUser();
   let response = await attempt();
   if (response.status === 401 && (await renewSession())) response = await attempt();
   if (!response.ok) throw await ApiError.from(response);

@@ -5,7 +5,7 @@ import { readLocal, writeLocal } from '../installed/local';
 import { BASE } from './base';
 import { api, inTurn, tabLocked, unwrap } from './client';
 
-/** Carries `signed-in` and `signed-out` to the browser's other tabs. */
+/** Carries `signed-in`, `signed-out` and `wiped` to the browser's other tabs. */
 export const sessionChannel = new BroadcastChannel(`${BASE}/session`);
 
 /** Ends the session at the server, and returns the identity provider's sign-out page. */
@@ -16,10 +16,19 @@ async function endSession(): Promise<string | null> {
   return response.headers.get('Location');
 }
 
+/** Closes the wipe order of the cookie's session, if there is one. */
+export function reportWipe(removed_files: number): Promise<unknown> {
+  const report = { removed_files, kept_files: 0, is_complete: true };
+  return api.POST('/api/v1/auth/wipe/report', { body: { token: '', report } });
+}
+
 /** Completes a sign-out that could not reach the server. Only the server can remove its cookies. */
 export async function finishSignOut(): Promise<void> {
-  const page = readLocal('signOut') && (await endSession());
-  if (typeof page !== 'string') return;
+  if (!readLocal('signOut')) return;
+  // Everything is erased, and a wipe that was ordered meanwhile cannot be found without the cookie.
+  await reportWipe(0).catch(() => undefined);
+  const page = await endSession();
+  if (page === null) return;
   location.assign(page);
   // Going on to the sign-in page would cancel that navigation.
   await new Promise(() => undefined);

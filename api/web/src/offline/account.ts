@@ -1,13 +1,10 @@
 // Ties what this browser keeps to a sign-in.
-import type { Schemas } from '../api/client';
+import { api, type Schemas, unwrap } from '../api/client';
 import { meQuery, mySharesQuery, queryClient } from '../api/queries';
 import { isOwnShare } from '../files/queries';
 import { eraseCopies, eraseUnasked } from '../installed/erase';
 import { localOwner, readLocal, writeLocal } from '../installed/local';
 import { brandQuery } from '../shell/brand';
-
-/** The server ends a password's session after 30 days without use. */
-const PASSWORD_SESSION_MS = 29 * 86_400_000;
 
 /** What the app needs to start without the server. */
 interface Profile {
@@ -15,8 +12,6 @@ interface Profile {
   /** Only the user's own, as the destination of uploads. */
   shares: Schemas['MyShare'][];
   brand?: Schemas['Brand'];
-  /** The sign-in cannot expire before this time. */
-  validUntil: number;
 }
 
 export const hasProfile = () => !!readLocal('profile');
@@ -27,19 +22,13 @@ export async function claimStorage(userId: string): Promise<void> {
   if (!readLocal('signOut')) writeLocal('owner', userId);
 }
 
-export async function saveProfile(session: Schemas['SessionStatus']): Promise<void> {
-  // An identity provider does not say how long it will renew a sign-in.
-  const validMs = session.can_change_password
-    ? PASSWORD_SESSION_MS
-    : (session.expires_in ?? 0) * 900;
-  const validUntil = Date.now() + validMs;
+export async function saveProfile(): Promise<void> {
   const me = await queryClient.ensureQueryData(meQuery);
   const all = await queryClient.ensureQueryData(mySharesQuery);
   const shares = all.filter((share) => isOwnShare(share, me.id));
   const branded = queryClient.getQueryData(brandQuery.queryKey);
   const brand = branded && { ...branded, logo: null };
-  if (localOwner() === me.id)
-    writeLocal('profile', { me, shares, brand, validUntil } satisfies Profile);
+  if (localOwner() === me.id) writeLocal('profile', { me, shares, brand } satisfies Profile);
 }
 
 /** Fills the queries that the shell needs from the profile, and returns its user's id. */
@@ -53,12 +42,17 @@ export function restoreProfile(): string | undefined {
   return profile.me.id;
 }
 
+export const loadWipe = () => import('./wipe');
+
 /**
- * Erases content after the server has refused the sign-in. The server gives no reason, but a
- * sign-in that ends early was revoked. One that may have expired keeps its waiting uploads.
+ * Erases the offline copies after the server has refused the sign-in. Unsent work may be the user's
+ * only copy, so it goes only if a wipe was ordered. Returns whether one was.
  */
-export async function eraseAfterRefusal(): Promise<void> {
-  const profile = readLocal<Profile>('profile');
-  if (profile && Date.now() < profile.validUntil) await eraseUnasked();
-  else if (profile || readLocal('offline')) await eraseCopies();
+export async function eraseAfterRefusal(): Promise<boolean> {
+  const copies = Object.keys(readLocal<object>('offline') ?? {}).length;
+  if (hasProfile() || copies > 0) await eraseCopies();
+  // The empty token stands for the cookie.
+  const order = await unwrap(api.POST('/api/v1/auth/wipe/check', { body: { token: '' } }));
+  if (order.wipe) await (await loadWipe()).wipe(copies);
+  return order.wipe;
 }

@@ -7,7 +7,7 @@ import { fetchSession, sessionChannel } from '../api/session';
 import { toast } from '../components/Toast';
 import { readLocal, writeLocal } from '../installed/local';
 import { offlineText } from '../messages';
-import { claimStorage, eraseAfterRefusal, saveProfile } from '../offline/account';
+import { claimStorage, eraseAfterRefusal, loadWipe, saveProfile } from '../offline/account';
 import { refreshOfflineFiles } from '../offline/marks';
 import { uploads } from '../upload/uploads';
 
@@ -79,17 +79,19 @@ function reportCancelledUploads(): void {
     toast(offlineText.uploadsCancelled, { isError: true, persistent: true });
 }
 
+const leaveWipedTab = async () => (await loadWipe()).leaveWipedTab();
+
 async function connect(): Promise<void> {
   try {
     const session = await fetchSession();
     const isSignedIn = session.signed_in && (await confirmTabUser());
     offline.set(false);
     sessionExpired.set(!isSignedIn);
-    if (!session.signed_in) await eraseAfterRefusal();
+    if (!session.signed_in && (await eraseAfterRefusal())) return await leaveWipedTab();
     if (!isSignedIn) return schedule(connect, 2 * RECONNECT_MS);
     await claimStorage(userId);
     reportCancelledUploads();
-    saveProfile(session).catch(() => undefined);
+    saveProfile().catch(() => undefined);
     const renew = () => renewSession().then(connect, connect);
     schedule(renew, Math.max(5, session.expires_in ?? 300) * 1000 * RENEW_AT_FRACTION);
     listen();
@@ -111,7 +113,7 @@ export function startLiveUpdates(user: string): void {
   for (const type of ['online', 'offline']) addEventListener(type, () => void connect());
   void connect();
   sessionChannel.onmessage = ({ data }: MessageEvent<string>) =>
-    data === 'signed-out' ? lockTab() : void connect();
+    data === 'signed-out' ? lockTab() : void (data === 'wiped' ? leaveWipedTab() : connect());
   sessionChannel.postMessage('signed-in');
   document.addEventListener('visibilitychange', () =>
     document.hidden ? events?.close() : void connect(),

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
-use node_base::{Duration, FileId, SessionId, Sha256, TenantId, Timestamp, UserId, VersionId};
+use node_base::{
+    Duration, FileId, SessionId, Sha256, TenantId, Timestamp, UserId, VersionId, feature,
+};
 use raft_schema::caller::UserCaller;
 use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table;
@@ -31,6 +33,13 @@ const KEPT: Duration = Duration::from_secs(90 * 24 * 3_600);
 pub fn of_app_password(key: CredentialKey, row: &Credential) -> Option<Session> {
     let kind = SessionKind::AppPassword { id: key.2, name: row.name.clone() };
     (row.kind == CredentialKind::AppPassword).then(|| Session::new(kind, row.created_at))
+}
+
+/// Returns whether a wipe can be ordered. That includes a browser from the level of offline files.
+pub fn can_wipe(tables: &dyn Reader, row: &Session) -> Result<bool, TableError> {
+    let is_browser = matches!(row.kind, SessionKind::BuiltIn { .. } | SessionKind::Provider)
+        && row.client.user_agent.as_deref().is_some_and(|agent| agent.starts_with("Mozilla/"));
+    Ok(row.is_wipeable() || is_browser && super::level::active(tables)? >= feature::OFFLINE_POLICY)
 }
 
 /// Returns whether a row can be dropped: it gives no access, and there is nothing to wipe.

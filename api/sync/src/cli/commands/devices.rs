@@ -47,6 +47,7 @@ pub(super) async fn run(cli: &Cli, arguments: DevicesArguments) -> Result<(), Fa
     output.show(&device, || vec![format!("revoked {}{next}", device.name)])?;
     match (device.wipe_support, device.status) {
         _ if has_missed_wipe(&device) => output.message(&format!("warning: {MISSED_WIPE}")),
+        _ if device.kind == DeviceKind::Session => {}
         (WipeSupport::DeletesAll, DeviceStatus::Revoked) => output.message(WIPE_NOW),
         (WipeSupport::DeletesAll, DeviceStatus::WipePending) => output.message(ANDROID_WIPE),
         _ => {}
@@ -72,8 +73,11 @@ fn warn_of_app_passwords(output: Output, devices: &[SignedInDevice], wiped_id: &
 
 fn wipe_warning(device: &SignedInDevice, accepts_data_loss: bool) -> Result<String, Failure> {
     let name = &device.name;
-    let loss =
-        format!("if a Nextcloud client uses {name}, it also deletes changes that are not uploaded");
+    let loss = if device.kind == DeviceKind::Session {
+        format!("{name} erases its offline files, and also uploads that it has not sent")
+    } else {
+        format!("if a Nextcloud client uses {name}, it also deletes changes that are not uploaded")
+    };
     match device.wipe_support {
         WipeSupport::KeepsUnsent => {
             Ok(format!("{name} removes its synced files, and keeps what the server lacks"))

@@ -8,7 +8,7 @@ use api_types::v1::Item;
 use api_types::v1::belongings::{
     BELONGINGS_MAX, Belonging, BelongingAction, BelongingRef, TransferBelongings,
 };
-use api_types::v1::devices::{DeviceStatus, RevokeDevice, SignedInDevice, WipeSupport};
+use api_types::v1::devices::{DeviceKind, DeviceStatus, RevokeDevice, SignedInDevice, WipeSupport};
 use api_types::v1::offboarding::{
     Offboarding, OffboardingCounts, OffboardingPreview, OffboardingShare, StartOffboarding,
 };
@@ -133,14 +133,17 @@ async fn order_wipes(
 }
 
 fn describe_wipe(device: &SignedInDevice, order: RevokeDevice) -> String {
-    let name = &device.name;
+    let (name, is_browser) = (&device.name, device.kind == DeviceKind::Session);
     match device.status {
         _ if has_missed_wipe(device) => format!("cannot be wiped: {name} ({MISSED_WIPE})"),
-        DeviceStatus::WipePending if device.wipe_support == WipeSupport::DeletesAll => {
+        DeviceStatus::WipePending
+            if !is_browser && device.wipe_support == WipeSupport::DeletesAll =>
+        {
             format!("wipe pending: {name} ({ANDROID_WIPE})")
         }
         DeviceStatus::WipePending => format!("wipe pending: {name}"),
         _ if needs_order(device, order) => format!("to wipe: {name}"),
+        _ if is_browser => format!("not wiped: {name} (a browser needs --accept-data-loss)"),
         _ => format!("not wiped: {name} (a Nextcloud client needs --accept-data-loss)"),
     }
 }

@@ -32,6 +32,7 @@ export const devicesText = {
   wipeWarning:
     'Das Gerät verliert sofort den Zugriff und entfernt seine synchronisierten Dateien bei ' +
     'der nächsten Verbindung. Auf dem Server wird nichts gelöscht.',
+  wipeBrowser: 'Die Fernlöschung entfernt auch Uploads, die der Browser noch nicht gesendet hat.',
   keepsUnsent: 'Dateien, die der Server nicht hat, bleiben auf dem Gerät und stehen im Bericht.',
   deletesAll:
     'Ein Nextcloud-Client löscht auch Änderungen, die er nicht hochgeladen hat. Andere ' +

@@ -17,7 +17,8 @@ export const offboardingText = {
     'abgemeldeten Geräten. Nextcloud-Clients löschen Sie vorher unter „Geräte“, denn danach' +
     ' ist deren Desktop-Client nicht mehr erreichbar.' +
     ' Nicht erfasst werden Geräte mit einem eingetauschten Token und solche, die sich erst' +
-    ' nach dem Stand einer wiederhergestellten Sicherung angemeldet haben.',
+    ' nach dem Stand einer wiederhergestellten Sicherung angemeldet haben.' +
+    ' Browser löschen auch noch nicht gesendete Uploads.',
   wipesOrdered: (count: string) => `Geräte, die gelöscht werden: ${count}`,
   wipeFailed: 'Eine Löschung ließ sich nicht anordnen. Ordnen Sie sie unter „Geräte“ an.',
   offboarded: 'Ausgeschieden',

@@ -28,6 +28,7 @@ export const devicesText = {
   wipeWarning:
     'The device loses access at once, and removes its synced files when it next connects. ' +
     'Nothing is deleted on the server.',
+  wipeBrowser: 'A wipe also erases uploads that the browser has not sent.',
   keepsUnsent:
     'Files that the server does not have stay on the device, and are listed in the report.',
   deletesAll:

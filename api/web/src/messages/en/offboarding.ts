@@ -14,7 +14,8 @@ export const offboardingText = {
     'Synced files are removed when each device next connects, even a signed-out one. Wipe' +
     ' Nextcloud clients under Devices first: afterwards, a wipe misses their desktop client.' +
     ' A wipe misses devices that use an exchanged token, or that signed in after a' +
-    ' restored backup was made.',
+    ' restored backup was made.' +
+    ' Browsers also erase uploads that they have not sent.',
   wipesOrdered: (count: string) => `Devices that will be wiped: ${count}`,
   wipeFailed: 'A wipe could not be ordered. Order it under Devices.',
   offboarded: 'Off-boarded',

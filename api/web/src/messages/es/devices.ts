@@ -33,6 +33,7 @@ export const devicesText = {
   wipeWarning:
     'El dispositivo perderá el acceso de inmediato y eliminará sus archivos sincronizados ' +
     'cuando vuelva a conectarse. En el servidor no se elimina nada.',
+  wipeBrowser: 'El borrado también elimina las subidas que el navegador no haya enviado.',
   keepsUnsent:
     'Los archivos que el servidor no tiene se quedan en el dispositivo y aparecen en el informe.',
   deletesAll:

@@ -16,7 +16,8 @@ export const offboardingText = {
     'haya cerrado sesión. Borra antes los clientes de Nextcloud en Dispositivos: después,' +
     ' el de escritorio ya no se puede borrar.' +
     ' No se borran los dispositivos que usan un token intercambiado ni los que iniciaron' +
-    ' sesión después de crearse una copia de seguridad restaurada.',
+    ' sesión después de crearse una copia de seguridad restaurada.' +
+    ' Los navegadores también borran las subidas sin enviar.',
   wipesOrdered: (count: string) => `Dispositivos que se borrarán: ${count}`,
   wipeFailed: 'No se pudo ordenar un borrado. Ordénalo en Dispositivos.',
   offboarded: 'De baja',

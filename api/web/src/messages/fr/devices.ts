@@ -29,6 +29,7 @@ export const devicesText = {
   wipeWarning:
     'L’appareil perd aussitôt l’accès et supprime ses fichiers synchronisés à sa prochaine ' +
     'connexion. Rien n’est supprimé sur le serveur.',
+  wipeBrowser: 'L’effacement supprime aussi les fichiers que le navigateur n’a pas encore envoyés.',
   keepsUnsent:
     'Les fichiers absents du serveur restent sur l’appareil et figurent dans le rapport.',
   deletesAll:

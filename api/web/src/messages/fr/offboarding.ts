@@ -17,7 +17,8 @@ export const offboardingText = {
     'appareil, même déconnecté. Effacez d’abord les clients Nextcloud sous Appareils, car' +
     ' celui de bureau ne pourra plus l’être ensuite.' +
     ' Les appareils qui utilisent un jeton échangé, ou connectés après la création' +
-    ' d’une sauvegarde restaurée, ne sont pas effacés.',
+    ' d’une sauvegarde restaurée, ne sont pas effacés.' +
+    ' Les navigateurs effacent aussi les fichiers non envoyés.',
   wipesOrdered: (count: string) => `Appareils qui seront effacés\u00a0: ${count}`,
   wipeFailed: 'Un effacement n’a pas pu être demandé. Demandez-le sous Appareils.',
   offboarded: 'Départ traité',

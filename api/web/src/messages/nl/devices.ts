@@ -30,6 +30,7 @@ export const devicesText = {
   wipeWarning:
     'Het apparaat verliest direct de toegang en verwijdert zijn gesynchroniseerde bestanden ' +
     'bij de volgende verbinding. Op de server wordt niets verwijderd.',
+  wipeBrowser: 'Wissen verwijdert ook uploads die de browser nog niet heeft verzonden.',
   keepsUnsent:
     'Bestanden die de server niet heeft, blijven op het apparaat en staan in het rapport.',
   deletesAll:

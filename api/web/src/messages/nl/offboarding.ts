@@ -16,7 +16,8 @@ export const offboardingText = {
     'afgemelde apparaten. Wis Nextcloud-clients eerst onder Apparaten: daarna is de' +
     ' desktopclient niet meer te wissen.' +
     ' Apparaten met een ingewisseld token, of die zijn aangemeld na het maken van een' +
-    ' teruggezette back-up, worden niet gewist.',
+    ' teruggezette back-up, worden niet gewist.' +
+    ' Browsers wissen ook uploads die nog niet zijn verzonden.',
   wipesOrdered: (count: string) => `Apparaten die worden gewist: ${count}`,
   wipeFailed: 'Een wisopdracht is mislukt. Geef die opnieuw onder Apparaten.',
   offboarded: 'Uit dienst',

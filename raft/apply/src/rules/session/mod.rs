@@ -234,7 +234,7 @@ pub(super) fn revoke(
     let row = query::of_user(txn.reader(), txn.now, (key.0, user))?.remove(&id);
     let row = row.ok_or(Refusal::NotFound(ResourceKind::Device))?;
     if let Some(may_lose_data) = wipe {
-        wipe::check(&row, may_lose_data)?;
+        wipe::check(txn, &row, may_lose_data)?;
     }
     cut_off(txn, key, row)?;
     wipe.map_or(Ok(()), |may_lose_data| wipe::order(txn, key, may_lose_data))
@@ -283,7 +283,13 @@ pub(super) fn sign_out(txn: &mut Txn<'_>, token: SessionKey) -> Result<(), Table
     let key = (token.0, token.1, query::of_token(txn.reader(), token)?);
     match table::get::<Sessions>(txn.reader(), &key)? {
         Some(row) if matches!(row.kind, SessionKind::BuiltIn { .. } | SessionKind::Provider) => {
-            end(txn, key, row)
+            // A browser that signs out has erased its content, so nothing is left to wipe.
+            let is_erased = row.ended_at.is_none() && !row.is_wipeable();
+            end(txn, key, row)?;
+            if is_erased && txn.level()? >= feature::OFFLINE_POLICY {
+                table::delete::<Sessions>(txn.tables, &key)?;
+            }
+            Ok(())
         }
         _ => Ok(()),
     }
@@ -346,7 +352,7 @@ fn end(txn: &mut Txn<'_>, key: SessionKey, row: Session) -> Result<(), TableErro
         }
         SessionKind::AppPassword { .. } => return Ok(()),
     }
-    if row.is_wipeable() {
+    if query::can_wipe(txn.reader(), &row)? {
         table::put::<Sessions>(txn.tables, &key, &Session { ended_at: Some(txn.now), ..row })
     } else {
         table::delete::<Sessions>(txn.tables, &key)
@@ -380,7 +386,7 @@ pub(super) fn forget(txn: &mut Txn<'_>, user: (TenantId, UserId)) -> Result<(), 
         }
     }
     for (key, row) in table::all::<Sessions>(txn.reader(), &user)? {
-        if keeps_devices && row.is_wipeable() {
+        if keeps_devices && query::can_wipe(txn.reader(), &row)? {
             let ended_at = row.ended_at.or(Some(txn.now));
             table::put::<Sessions>(txn.tables, &key, &Session { ended_at, ..row })?;
         } else if !matches!(row.wipe, Some(Wipe::Pending { .. })) {

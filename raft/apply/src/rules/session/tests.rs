@@ -3,7 +3,7 @@ use raft_meta::query;
 use raft_schema::caller::UserCaller;
 use raft_schema::command::TypedCommand;
 use raft_schema::command::audit::ClientInfo;
-use raft_schema::command::identity::{FinishWipe, RecordSession, RevokeSession};
+use raft_schema::command::identity::{FinishWipe, RecordSession, RevokeSession, SignOut};
 use raft_schema::command::people::DeleteUser;
 use raft_schema::command::sync::RegisterDevice;
 use raft_schema::outcome::{Outcome, Refusal};
@@ -58,6 +58,29 @@ fn every_token_of_a_session_ends_with_it_however_many_there_were() {
     }
     assert_eq!(record(&mut fixture, 1, 300, false), Err(Refusal::SignedOut));
     assert!(register(&mut fixture, 200).is_ok());
+}
+
+#[test]
+fn a_browser_can_be_wiped_unless_it_has_signed_out() {
+    let mut fixture = Fixture::new();
+    let (tenant, user) = (fixture.tenant, fixture.ann);
+    for (session, agent) in [(1_u128, "Mozilla/5.0"), (2, "Mozilla/5.0"), (3, "curl/8")] {
+        let client = ClientInfo { user_agent: Some(agent.to_owned()), ..ClientInfo::default() };
+        let token = Some(((session + 100).into(), fixture.now.after(HOUR)));
+        let key = (tenant, user, session.into());
+        let command = RecordSession { key, is_new: true, client, token };
+        fixture.run_node(command.into_command()).unwrap();
+    }
+    assert!(revoke(&mut fixture, 1, true).is_err(), "the loss of uploads must be accepted");
+    revoke(&mut fixture, 1, false).unwrap();
+    fixture.run_node(SignOut { token: (tenant, user, 102.into()) }.into_command()).unwrap();
+    for (session, is_ordered) in [(1_u128, true), (2, false), (3, false)] {
+        let command =
+            RevokeSession { user, session: session.into(), wipe: true, may_lose_data: true };
+        assert_eq!(fixture.run(fixture.root, command.into_command()).is_ok(), is_ordered);
+        let order = query::session::open_wipe(&fixture.tables, (session + 100).into()).unwrap();
+        assert_eq!(order.is_some(), is_ordered);
+    }
 }
 
 #[test]

@@ -15,15 +15,19 @@ use crate::rules::{Abort, Txn};
 const PATHS_MAX: usize = 100;
 const PATH_BYTES_MAX: usize = 512;
 
-pub(super) fn check(row: &Session, may_lose_data: bool) -> Result<(), Refusal> {
-    if !row.is_wipeable() {
+pub(super) fn check(txn: &Txn<'_>, row: &Session, may_lose_data: bool) -> Result<(), Abort> {
+    if !query::can_wipe(txn.reader(), row)? {
         let rule = "is not possible: this device syncs no folder; revoke it without a wipe";
-        return Err(field::rule("wipe", rule));
+        return Err(field::rule("wipe", rule).into());
     }
     if row.device.is_none() && !may_lose_data {
-        let rule = "must be true: this is not a ScaiDrive client, and Nextcloud's clients also \
-                    delete changes that they have not sent";
-        return Err(field::rule("accept_data_loss", rule));
+        let rule = if row.is_wipeable() {
+            "must be true: this is not a ScaiDrive client, and Nextcloud's clients also delete \
+             changes that they have not sent"
+        } else {
+            "must be true: a browser also deletes uploads that it has not sent"
+        };
+        return Err(field::rule("accept_data_loss", rule).into());
     }
     Ok(())
 }
