@@ -1,12 +1,13 @@
 //! Shares a folder with a guest, and with a colleague until a date. The guest tries to reach what
-//! is open to everyone, and the colleague keeps trying after the end.
+//! is open to everyone, and the colleague keeps trying after the end. Also restricts a folder,
+//! whose owner then tries to get back in.
 //!
 //! Nodes' clocks may be wrong, so the workload takes its time from the Raft log: once a write is
 //! dated at or after the end, every later request is too late.
 
 use api_types::v1::reason;
 use http::Method;
-use node_base::{Duration, NodeId, Timestamp};
+use node_base::{Duration, NodeId, Timestamp, feature};
 use serde_json::json;
 
 use super::accounts::{client_for, count, new_person};
@@ -68,7 +69,7 @@ pub(crate) async fn run(api: JsonClient) {
     for _ in 0..ROUNDS {
         let (guest, colleague) =
             (Box::pin(invite_guest(&fixture)), Box::pin(grant_briefly(&fixture)));
-        futures_util::future::join(guest, colleague).await;
+        futures_util::future::join3(guest, colleague, Box::pin(restrict_owned(&fixture))).await;
         if !api.actor().pause().await {
             return;
         }
@@ -143,6 +144,45 @@ async fn grant_briefly(fixture: &Fixture) -> Option<()> {
     Some(())
 }
 
+/// Restricts a folder that a contributor owns, and then removes the restriction.
+async fn restrict_owned(fixture: &Fixture) -> Option<()> {
+    let Fixture { owner, share } = fixture;
+    (owner.actor().shared.upgrade().level >= feature::OWNER_LIMITS).then_some(())?;
+    let creator = new_person(owner, "creator").await;
+    let (own, about) = (client_for(owner, &creator), (owner, &creator));
+    let user = creator.user.to_string();
+    let member = json!({"principal_type": "user", "principal_id": user, "role": "contributor"});
+    let members = format!("/shares/{share}/members");
+    owner.change(Method::POST, &members, &member).await.is_done().then_some(())?;
+    let as_creator = Fixture { owner: own.clone(), share: share.clone() };
+    let (outer, _) = as_creator.create_folder("root").await?;
+    let (inner, _) = as_creator.create_folder(&outer).await?;
+    let [outer_acl, inner_acl] = [&outer, &inner].map(|id| format!("/permissions/acl/folder/{id}"));
+    let (inheritance, copies) = (format!("{outer_acl}/inheritance"), owner.actor().happens(0.5));
+    let off = json!({"inherit_from_parent": false, "copy_inherited": copies});
+    let restrict = format!("{inheritance}?limit_owners=true");
+    owner.change(Method::PUT, &restrict, &off).await.is_done().then_some(())?;
+
+    let on = json!({"inherit_from_parent": true});
+    let entry = json!({
+        "principal_type": "user", "principal_id": user, "ace_type": "allow",
+        "permissions": ["READ"],
+    });
+    let managed = [
+        own.change(Method::POST, &inner_acl, &entry).await.is_done(),
+        own.change(Method::PUT, &inheritance, &on).await.is_done(),
+    ];
+    count(about, "restricted folders were managed by their owner", &managed, 0..=0);
+    let (reads, expected) = ([can_read(&own, &inner).await?], usize::from(copies));
+    count(about, "restricted folders were open to their owner", &reads, expected..=expected);
+
+    owner.change(Method::PUT, &inheritance, &on).await.is_done().then_some(())?;
+    let added = own.change(Method::POST, &inner_acl, &entry).await.status?;
+    let is_refused = [matches!(added, 403 | 404)];
+    count(about, "owners were refused after the end of a restriction", &is_refused, 0..=0);
+    Some(())
+}
+
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
@@ -206,6 +246,25 @@ mod tests {
         found.extend(accounts::check(&shared.observations().accounts));
         assert_eq!(found.len(), usize::from(expected.is_some()), "{change:?}: {found:?}");
         assert!(expected.is_none_or(|text| found[0].what.contains(text)), "{change:?}: {found:?}");
+    }
+
+    #[test]
+    fn the_owner_of_a_restricted_folder_is_checked_from_both_sides() {
+        let shared = Arc::new(SharedState::default());
+        Simulation::new(1, simulator_world::Options::default()).run(async |sim| {
+            let cluster = Cluster::new(&sim, &fault_free(Seed(1), 1, 0));
+            cluster.start_all();
+            let person = Box::pin(sign_in(&cluster, node_assembly::FIRST_EMAIL)).await;
+            let client = Client::new(&cluster, &person, &shared.recorder, &shared.deadline);
+            let admin = JsonClient::new(Actor { client, shared: Arc::clone(&shared) });
+            shared.upgrade().level = node_base::LEVELS.newest;
+            let fixture = Box::pin(Fixture::set_up(&admin)).await.expect("a share");
+            for _ in 0..4 {
+                Box::pin(super::restrict_owned(&fixture)).await.expect("the round completes");
+            }
+        });
+        let found = accounts::check(&shared.observations().accounts);
+        assert!(found.is_empty(), "{found:?}");
     }
 
     #[test]

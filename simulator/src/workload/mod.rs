@@ -25,7 +25,7 @@
 //! | [`manual_backups`] | creates backups through the admin socket, and restores them |
 //! | [`backups`] | backs up to a faulty target, and restores what is complete or verified |
 //! | [`accounts`] | races for account links and one-time codes; directory sync; revocation |
-//! | [`grants`] | shares a folder with a guest and until a date; both try to reach more |
+//! | [`grants`] | a guest, a temporary recipient and a restricted owner try to reach more |
 //! | [`domains`] | tries to give one mail domain to two tenants |
 //! | [`tenants`] | fills a tenant and deletes it while its user writes |
 //! | [`transfers`] | exports a tenant, deletes it and imports it again; runs with [`tenants`] |
