@@ -126,6 +126,36 @@ test(
   },
 );
 
+test('a version that is gone does not end the mark', async ({ page, user, consoleErrors }) => {
+  consoleErrors.allow(/404.*\/content/);
+  const [file] = await user.putFiles({ 'plan.txt': 'first' });
+  await user.signIn(page);
+  await page.route(/\/content\?version=1/, async (route) => {
+    const replace = { replace_file_id: file?.id, base_version_id: file?.version_id };
+    const form = new FormData();
+    form.append('items', JSON.stringify([{ client_ref: '0', path: 'plan.txt', ...replace }]));
+    form.append('content', new Blob([SECRET]));
+    await user.api('POST', `/files/batch?share_id=${user.shareId}`, form);
+    await route.continue({ url: route.request().url().replace('version=1', 'version=99') });
+  });
+  await mark(page, 'plan.txt');
+  await expectStores(page, SECRET, ['indexedDB']);
+});
+
+test('a new folder causes no check of the marked files', async ({ page, user, consoleErrors }) => {
+  consoleErrors.allow(/410.*\/files\//);
+  const id = await startMarked(page, user);
+  const [other] = await user.putFiles({ 'other.txt': 'other' });
+  await mark(page, 'other.txt');
+  const urls: string[] = [];
+  page.on('request', (request) => urls.push(request.url()));
+  await user.putFiles({ 'New/a.txt': 'a' });
+  // Changes are handled in order, so the removal of this copy follows any check.
+  await user.api('DELETE', `/files/${other?.id}`);
+  await expectStores(page, 'other.txt', []);
+  expect(urls.filter((url) => url.endsWith(`/files/${id}`))).toEqual([]);
+});
+
 test('pictures and PDFs are shown and saved from their copies', async ({ page, user }) => {
   await user.putFiles({ 'a.png': png(), 'b.pdf': pdf('Offline page'), 'c.txt': 'online only' });
   await user.signIn(page);

@@ -220,6 +220,16 @@ test('a warning names people and items', async ({ page, node, user, createUser }
   await expect(dialog(page, 'Restore “quote.txt”?')).toContainText('Anyone with the link to');
 });
 
+test('a restore asks about a guest who came after the deletion', async ({ page, user }) => {
+  const { id } = await user.createShare('Sales');
+  const [costs] = await user.putFiles({ 'Acme/costs.txt': 'costs' }, id);
+  await user.api('DELETE', `/files/${costs?.id}`);
+  await grant(user, `folder/${(await user.item('/Acme', id)).id}`, 'gus@example.net');
+  await user.signIn(page, `/trash?share=${id}`);
+  await act(page, 'costs.txt', 'Restore');
+  await expect(dialog(page, 'Restore “costs.txt”?')).toContainText('gus@example.net (guest) will');
+});
+
 test('a member who may not share is sent to the owner', async ({ page, user, createUser }) => {
   const ann = await createUser({ name: 'Ann Lee' });
   const { share, url } = await createTeam(ann, user);

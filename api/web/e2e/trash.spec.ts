@@ -67,6 +67,22 @@ test('the trash is filtered, and emptied where the user may', async ({
   expect(await owner.api('GET', `/trash?share_id=${board.id}`)).toMatchObject({ total: 1 });
 });
 
+test('a change reads the trash of only its team folder again', async ({ page, user }) => {
+  const [sales, board] = [await user.createShare('Sales'), await user.createShare('Board')];
+  const files = await user.putFiles({ 'a.txt': 'a', 'b.txt': 'b' }, sales.id);
+  await user.signIn(page, '/trash');
+  await user.api('DELETE', `/files/${files[0]?.id}`);
+  await expect(page.locator('.item')).toHaveCount(1);
+  // The first deletion may have come before the change feed, whose start reads everything.
+  await user.api('DELETE', `/files/${files[1]?.id}`);
+  await expect(page.locator('.item')).toHaveCount(2);
+  const urls: string[] = [];
+  page.on('request', (request) => urls.push(request.url()));
+  await user.api('POST', `/trash/file/${files[0]?.id}/restore`);
+  await expect(page.locator('.item')).toHaveCount(1);
+  expect(urls.filter((url) => url.includes(`/trash?share_id=${board.id}`))).toEqual([]);
+});
+
 test('a refused deletion says that the folder has a restricted item', async ({
   page,
   user,

@@ -2,7 +2,7 @@ import './trash.css';
 
 import { useQuery } from '@tanstack/react-query';
 import { ArchiveRestore, Trash2 } from 'lucide-react';
-import { useCallback, useMemo, useState } from 'react';
+import { useCallback, useEffect, useMemo, useState } from 'react';
 import { useSearchParams } from 'wouter';
 
 import type { Schemas } from '../api/client';
@@ -30,12 +30,12 @@ import { type ItemColumn, Location, locationColumn, sizeColumn } from './columns
 import { ItemList } from './ItemList';
 import { LostAccess } from './LostAccess';
 import { purgeItems, restoreItems } from './operations';
-import { useMyShares } from './queries';
+import { forgetTrash, SHARED, useMyShares } from './queries';
 import { useSelection } from './selection';
 import { useSharedItems } from './sharedItems';
 import { useItemSource } from './source';
 import { Toolbar } from './Toolbar';
-import { fetchTrash, fetchTrashPage, SHARED, TRASH_PAGE } from './trash';
+import { fetchTrash, fetchTrashPage, recallTrashPage, TRASH_PAGE } from './trash';
 
 type Entry = Schemas['TrashEntry'];
 
@@ -112,9 +112,11 @@ function Trash({ locations }: { locations: TrashLocation[] }) {
   const source = useItemSource({
     key: ['trash', ids],
     pageSize: TRASH_PAGE,
-    fetchPage: (offset) => fetchTrash(ids, offset, TRASH_PAGE),
+    fetchPage: (offset) => fetchTrash(ids, offset, TRASH_PAGE, recallTrashPage),
     fetchMany: async (offset, count) => (await fetchTrash(ids, offset, count)).items,
   });
+  // The change feed does not announce what others purge, or what expires.
+  useEffect(() => () => forgetTrash(), []);
   const locationOf = (entry: Entry) => locations.find(({ id }) => id === entry.share_id);
   const mayEmpty = (entry?: Entry) => !!entry && !!locationOf(entry)?.mayEmpty;
   const selection = useSelection(source);

@@ -139,7 +139,7 @@ export async function trashItems(items: Item[]): Promise<void> {
 
 /**
  * Returns the ids of the restored items. Asks first if outsiders other than the `earlier` ones can
- * open their folders. Without `earlier`, it asks only about new links.
+ * open their folders. Without `earlier`, it asks about those added since the deletion.
  */
 export async function restoreItems(
   items: Schemas['TrashEntry'][],

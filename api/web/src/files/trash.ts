@@ -1,12 +1,11 @@
 // The server lists the trash of one share at a time. This joins those lists.
 import { api, type Schemas, unwrap } from '../api/client';
 import { ApiError } from '../api/errors';
+import { SHARED, trashPages } from './queries';
 
 type TrashList = Schemas['TrashList'];
 type FetchPage = (location: string, limit: number, offset: number) => Promise<TrashList>;
 
-/** Stands for all shares of which the user can read only what was shared. */
-export const SHARED = 'shared';
 /** The most entries that the server returns at once. */
 export const TRASH_PAGE = 100;
 
@@ -15,6 +14,15 @@ export const fetchTrashPage: FetchPage = (location, limit, offset) => {
   return location === SHARED
     ? unwrap(api.GET('/api/v1/users/me/shared-items/trash', { params: { query } }))
     : unwrap(api.GET('/api/v1/trash', { params: { query: { share_id: location, ...query } } }));
+};
+
+/** Returns the page that was read before, unless `forgetTrash` has dropped it. */
+export const recallTrashPage: FetchPage = (location, limit, offset) => {
+  const pages = trashPages.get(location) ?? new Map<number, Promise<TrashList>>();
+  const page = pages.get(offset) ?? fetchTrashPage(location, limit, offset);
+  trashPages.set(location, pages.set(offset, page));
+  page.catch(() => pages.delete(offset));
+  return page;
 };
 
 /** Returns `count` entries from `offset` of the trash of all locations, newest first. */

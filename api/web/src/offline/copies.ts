@@ -107,13 +107,24 @@ async function storeCopy(file: ServerFile): Promise<void> {
   else await remove([id]);
 }
 
+/** The version can be gone by its turn, or hidden from a guest. That does not end the access. */
+async function storeNewest(file: ServerFile): Promise<void> {
+  try {
+    await storeCopy(file);
+  } catch (error) {
+    const newest = isAccessLost(error) && (await fetchFile(file.id));
+    if (!newest || newest.version_id === file.version_id) throw error;
+    await storeNewest(newest);
+  }
+}
+
 let downloads: Promise<unknown> = Promise.resolve();
 
 const isDiskFull = (error: unknown) => (error as Error | null)?.name === 'QuotaExceededError';
 
 /** Downloads one file at a time, in one tab. Resolves with the error, if there is one. */
 function download(file: ServerFile): Promise<unknown> {
-  const run = () => storeCopy(file);
+  const run = () => storeNewest(file);
   downloads = downloads
     .then<unknown>(() => navigator.locks?.request(`offline-${file.id}`, run) ?? run())
     .catch(async (error: unknown) => {

@@ -5,6 +5,7 @@ import { offline } from '../api/connection';
 import { invalidate, queryClient } from '../api/queries';
 import { fetchSession, sessionChannel } from '../api/session';
 import { toast } from '../components/Toast';
+import { forgetTrash } from '../files/queries';
 import { readLocal, writeLocal } from '../installed/local';
 import { offlineText } from '../messages';
 import { claimStorage, eraseAfterRefusal, loadWipe, saveProfile } from '../offline/account';
@@ -37,6 +38,7 @@ const CONTENT = ['files', 'quota'];
 const EVERYTHING = [...CONTENT, 'shares', 'permissions', 'notices'];
 
 function refreshEverything(): void {
+  forgetTrash();
   void refresh(EVERYTHING);
   refreshOfflineFiles();
 }
@@ -62,7 +64,10 @@ function listen(): void {
   events.addEventListener('change', ({ data }: MessageEvent<string>) => {
     const change = (JSON.parse(data) as { data: Schemas['Change'] }).data;
     const isAccess = change.resource_type === 'share' || change.change_type === 'permissions';
+    forgetTrash(isAccess ? undefined : change.share_id);
     void refresh(isAccess ? EVERYTHING : CONTENT);
+    // A new item affects no copy, and a sync client can create thousands of folders.
+    if (change.change_type === 'created') return;
     refreshOfflineFiles(change.resource_type === 'file' ? change.resource_id : undefined);
   });
   events.onerror = () => {

@@ -1,21 +1,27 @@
 import { afterEach, expect, test, vi } from 'vitest';
 
 import { question } from '../access/confirm';
+import { ApiError } from '../api/errors';
 import { outsideText } from '../messages';
 import type { Choice } from './plan';
 import { questions, uploads } from './uploads';
 
 const children: Record<string, object[]> = {
-  to: [{ type: 'folder', id: 'sub', name: 'sub' }],
+  to: ['sub', 'closed'].map((id) => ({ type: 'folder', id, name: id })),
   sub: [{ type: 'file', id: 'pay', name: 'pay.txt' }],
 };
 let linked: string[] = [];
 let writes = 0;
+let refusals = 0;
 
 vi.mock('../api/client', () => ({
   api: {
-    GET: (_: string, { params }: { params: { path: { id: string } } }) =>
-      Promise.resolve({ items: children[params.path.id], total: 1 }),
+    GET(_: string, { params }: { params: { path: { id: string } } }) {
+      const items = children[params.path.id];
+      if (params.path.id !== 'closed') return Promise.resolve({ items, total: items?.length });
+      refusals++;
+      return Promise.reject(new ApiError(403));
+    },
     POST: () =>
       Promise.resolve({
         marks: [],
@@ -62,4 +68,14 @@ test.each<[path: string, links: string[], choice: Choice | undefined, asks: bool
     expect(writes).toBe(Number(isConfirmed && choice !== 'skip'));
     uploads.resume();
   }
+});
+
+test('a subfolder that cannot be listed fails only the files that go into it', async () => {
+  [linked, refusals] = [[], 0];
+  const paths = ['closed/a.txt', 'new.txt', 'closed/b.txt'];
+  const picked = paths.map((path) => ({ path, file: new File(['a'], 'a.txt') }));
+  void uploads.add({ shareId: 'team', folderId: 'to' }, picked, { name: 'To', outsiders: [] });
+  await until(() => !uploads.isBusy());
+  expect(uploads.entries().map(({ status }) => status)).toEqual(['failed', 'done', 'failed']);
+  expect(refusals).toBe(1);
 });

@@ -32,6 +32,12 @@ const LISTED_MAX = 20_000;
 
 type Lookup = (name: string) => Promise<Item | undefined>;
 
+/** Returns a lookup that repeats a refusal, so that the server is not asked for each file. */
+function refusing(error: unknown): Lookup {
+  if (!(error instanceof ApiError && [403, 404].includes(error.status))) throw error;
+  return () => Promise.reject(error);
+}
+
 /** The folder that a job uploads to, with what is known of its contents. */
 class Destination {
   private readonly lookups = new Map<string, Lookup>();
@@ -41,7 +47,7 @@ class Destination {
 
   async find(path: string): Promise<Item | undefined> {
     const [parent, name] = splitPath(path);
-    const lookup = this.lookups.get(parent) ?? (await this.openFolder(parent));
+    const lookup = this.lookups.get(parent) ?? (await this.openFolder(parent).catch(refusing));
     this.lookups.set(parent, lookup);
     return lookup(name);
   }
@@ -147,6 +153,14 @@ function skip(entry: Entry, skipped: Entry['skipped']): void {
   Object.assign(entry, { status: 'done', skipped });
 }
 
+/** Returns a handler that fails one entry, so that the others of its job go on. */
+const failOnly = (entry: Entry, signal: AbortSignal) => (error: unknown) => {
+  signal.throwIfAborted();
+  Object.assign(entry, { status: 'failed', message: errorMessage(error) });
+};
+
+const isOpen = ({ status }: Entry) => status !== 'done' && status !== 'failed';
+
 /**
  * Ends the entries that the server has already, marks those whose name another entry takes, and
  * returns the ones that the user has to decide on.
@@ -169,7 +183,8 @@ async function findClashes(destination: Destination, entries: Entry[], signal: A
   const rivals = new Map<string, { item?: Item; group: Entry[] }>();
   for (const entry of entries) {
     const path = entry.target?.path ?? entry.path;
-    const item = await find(path);
+    const item = (await find(path).catch(failOnly(entry, signal))) ?? undefined;
+    if (!isOpen(entry)) continue;
     if (entry.isFolder) {
       if (item?.type === 'folder') skip(entry, 'identical');
     } else if (hasArrived(entry, item)) entry.status = 'done';
@@ -188,7 +203,7 @@ async function findClashes(destination: Destination, entries: Entry[], signal: A
     if (item && holder) clashes.push({ entry: holder, item });
   }
   // An earlier upload of the same files has numbered them.
-  for (const entry of entries.filter(({ isNamesake, target }) => isNamesake && !target)) {
+  for (const entry of entries.filter((one) => one.isNamesake && !one.target && isOpen(one))) {
     for (let number = 2; ; number++) {
       const item = await find(numberedPath(entry.path, number));
       if (!item || (await skipIfIdentical(entry, item))) break;
@@ -225,7 +240,7 @@ export async function plan(
     else if (choices[at] === 'keep' || !isFile(item)) decided.set(entry, undefined);
     else decided.set(entry, { fileId: item.id, versionId: item.version_id });
   }
-  const open = entries.filter(({ status }) => status !== 'done');
+  const open = entries.filter(isOpen);
   for (const entry of open) {
     entry.reaches = await persist(signal, () => destination.foldersAbove(entry.path));
     const id = (decided.get(entry) ?? entry.target?.replaces)?.fileId;
@@ -253,9 +268,6 @@ export async function plan(
   for (const entry of open) {
     // A session is tied to the target that it was opened for.
     if (!entry.target) abandonSession(entry);
-    await persist(signal, () => assign(entry)).catch((error) => {
-      signal.throwIfAborted();
-      Object.assign(entry, { status: 'failed', message: errorMessage(error) });
-    });
+    await persist(signal, () => assign(entry)).catch(failOnly(entry, signal));
   }
 }

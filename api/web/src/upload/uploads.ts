@@ -94,7 +94,7 @@ async function planJob(job: Job): Promise<void> {
   job.planning = new AbortController();
   const { signal } = job.planning;
   const confirm = () => {
-    const open = pending.filter(({ status }) => status !== 'done');
+    const open = pending.filter(({ status }) => status !== 'done' && status !== 'failed');
     const hasReached = open.some(({ reaches }) => reaches?.length);
     return open.length > 0 ? recheckInTurn(job, signal, hasReached) : Promise.resolve();
   };
