@@ -55,10 +55,10 @@ async function reload(page: Page): Promise<void> {
   await page.reload();
 }
 
-async function add(page: Page, files: Record<string, Buffer>, entry = 'Upload files') {
+async function add(page: Page, files: Record<string, Buffer>) {
   await button(page, 'Add').tap();
   const choosing = page.waitForEvent('filechooser');
-  await choose(page, entry);
+  await choose(page, 'Upload files');
   const chosen = Object.entries(files).map(([name, buffer]) => ({ name, mimeType: '', buffer }));
   await (await choosing).setFiles(chosen);
 }
@@ -100,7 +100,7 @@ test(
 
     const photos = [png(1), seededBytes('photo', 600_000), png(3)];
     for (const [at, photo] of photos.entries()) {
-      await add(page, { 'image.jpg': photo }, 'Take a photo');
+      await add(page, { 'image.jpg': photo });
       await expectUploads(page, at > 0 ? `Uploading ${at + 1} items` : 'Uploading 1 item');
     }
     await expectStores(page, 'image (3).jpg', ['indexedDB']);
