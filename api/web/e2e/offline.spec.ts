@@ -214,6 +214,91 @@ test('the checks of an upload wait for the connection, in the tab that is left',
   expect(String(await user.read('/Plans/a (2).txt'))).toBe(UNSENT);
 });
 
+test('leaving asks only about uploads that it would stop or lose', async ({
+  page,
+  context,
+  user,
+}) => {
+  const isAsked = () =>
+    page.evaluate(() => !dispatchEvent(new Event('beforeunload', { cancelable: true })));
+  await user.signIn(page);
+  await context.route('**/files/batch?*', () => undefined);
+  await add(page, { 'a.txt': Buffer.from(UNSENT) });
+  await expectStores(page, UNSENT, ['indexedDB']);
+  expect(await isAsked()).toBe(true);
+  await disconnect(page);
+  await expect.poll(isAsked).toBe(false);
+  await page.evaluate(() => {
+    IDBObjectStore.prototype.put = () => {
+      throw new DOMException('', 'QuotaExceededError');
+    };
+  });
+  await add(page, { 'b.txt': Buffer.from('b') });
+  await expect(page.getByRole('alert')).toBeVisible();
+  expect(await isAsked()).toBe(true);
+});
+
+test('going back from the question about a name keeps the upload', async ({ page, user }) => {
+  await user.putFiles({ 'a.txt': 'theirs' });
+  await user.signIn(page);
+  await add(page, { 'a.txt': Buffer.from(UNSENT), 'b.txt': Buffer.from('b') });
+  await button(page, 'Keep both').waitFor();
+  await page.goBack();
+  await expectUploads(page, '1 upload paused');
+  expect(await stored(user)).toEqual(['a.txt 1', 'b.txt 1']);
+  await reload(page);
+  await button(page, 'Resume a.txt').tap();
+  await button(page, 'Keep both').tap();
+  await expectUploads(page, '1 upload finished');
+  expect(String(await user.read('/a (2).txt'))).toBe(UNSENT);
+});
+
+for (const isPurged of [false, true]) {
+  test(`an upload to a ${isPurged ? 'purged' : 'deleted'} folder can go elsewhere`, async ({
+    page,
+    context,
+    user,
+    consoleErrors,
+  }) => {
+    consoleErrors.allow(/status of 4(04|09|10)/);
+    const [file] = await user.putFiles({ 'Gone/a.txt': 'a' });
+    await user.signIn(page, `/files/${user.shareId}/${file?.folder_id}`);
+    await expectNames(page, ['a.txt']);
+    await disconnect(page);
+    await add(page, { 'b.txt': Buffer.from(UNSENT) });
+    await user.api('DELETE', `/folders/${file?.folder_id}?recursive=true`);
+    if (isPurged) await user.api('DELETE', `/trash/folder/${file?.folder_id}`);
+    await context.setOffline(false);
+    await expect(page.locator('.uploads li')).toContainText(
+      isPurged ? '“Gone” was deleted' : '“Gone” is in the trash.',
+    );
+    await page.goto('/files');
+    await button(page, 'Upload to another folder').tap();
+    await button(page.getByRole('dialog'), 'My files').tap();
+    await expect(button(page.getByRole('dialog'), 'Upload')).toBeEnabled();
+    await checkScreen(page, 'uploads-redirect');
+    await button(page.getByRole('dialog'), 'Upload').tap();
+    await expectUploads(page, '1 upload finished');
+    expect(String(await user.read('/b.txt'))).toBe(UNSENT);
+    await expectStores(page, UNSENT, []);
+  });
+}
+
+test('finished uploads take one row, and toasts stay above it', async ({ page, user }) => {
+  await user.signIn(page);
+  await add(page, { 'a.txt': Buffer.from('a') });
+  await expectUploads(page, '1 upload finished');
+  await askToKeep(page, 'a.txt');
+  await expect(page.getByText('Available offline: “a.txt”')).toBeVisible();
+  const toast = await page.locator('.toaster').boundingBox();
+  const panel = await page.locator('.uploads').boundingBox();
+  expect.soft((toast?.y ?? 0) + (toast?.height ?? 0)).toBeLessThanOrEqual(panel?.y ?? 0);
+  await expect(page.locator('.uploads li')).toHaveCount(0);
+  await checkScreen(page, 'uploads-toast');
+  await button(page, 'Show the list').tap();
+  await expect(page.locator('.uploads li')).toHaveCount(1);
+});
+
 test('copies follow the server, and only its refusal removes one', async ({
   page,
   user,

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 
 import type { Page } from '@playwright/test';
 
-import { button, expectNames, expectUploads } from './support/app';
+import { button, choose, expectNames, expectUploads } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
 import { install, PHONE, readCaches, share } from './support/installed';
 import { freePort } from './support/node';
@@ -87,6 +87,17 @@ test('a share survives signing in, and a link becomes a note', async ({ page, co
   await button(page, 'Upload').tap();
   await expectNames(page, ['Recipe.md']);
   expect(String(await user.read('Recipe.md'))).toBe(`# Recipe\n\nTry this\n\n${fields.url}\n`);
+});
+
+test('a share that arrives after a sign-out waits for the sign-in', async ({ page, user }) => {
+  await button(page, 'Account menu').tap();
+  await choose(page, 'Sign out');
+  await page.waitForURL('**/signed-out');
+  await share(page, '/receive', { files: [PHOTO] });
+  await page.locator('input[name=email]').fill(user.email);
+  await page.locator('input[name=password]').fill(user.password);
+  await page.locator('form button').first().tap();
+  await expect(rows(page)).toHaveText([/IMG_0042/]);
 });
 
 test('shares have limits and expire, and an empty one offers the picker', async ({ page }) => {

@@ -65,7 +65,7 @@ test('a folder that is uploaded again asks only about files that differ', async 
     /Yours: .*\d{4}.*Stored: .*\d{4}.*Bob Baker/,
   );
   await checkScreen(page, 'upload-differs');
-  await button(question, 'Close').click();
+  await button(question, 'Skip').click();
   await expectUploads(page, 'Nothing was uploaded');
   await expect(summary).toHaveText('3 items were already there. You skipped 2 files.');
 

@@ -75,14 +75,20 @@ function ToastView({ id, message, action, isError, persistent }: Toast) {
   );
 }
 
-/** Publishes the height of the toasts, for which a phone's sheets leave room. */
-function trackHeight(toaster: HTMLElement) {
+/** Returns a ref that keeps an element's height in a CSS property, so that others can avoid it. */
+export const publishHeight = (property: string) => (element: HTMLElement) => {
+  const { style } = document.body;
   const observer = new ResizeObserver(() =>
-    document.body.style.setProperty('--toaster-height', `${toaster.offsetHeight}px`),
+    style.setProperty(property, `${element.offsetHeight}px`),
   );
-  observer.observe(toaster);
-  return () => observer.disconnect();
-}
+  observer.observe(element);
+  return () => {
+    observer.disconnect();
+    style.removeProperty(property);
+  };
+};
+
+const trackHeight = publishHeight('--toaster-height');
 
 export function Toaster() {
   return createPortal(

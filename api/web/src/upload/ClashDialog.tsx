@@ -52,7 +52,7 @@ export default function ClashDialog({ clashes, answer }: Omit<Question, 'id'>) {
   return (
     <Dialog
       title={text.existsTitle(open.length, splitPath(open[0]?.entry.path ?? '')[1])}
-      onClose={() => decide('skip', open)}
+      onClose={() => decide('later', open)}
       footer={
         <>
           <Button {...choose('skip')}>{text.skip}</Button>

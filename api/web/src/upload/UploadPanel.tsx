@@ -15,7 +15,8 @@ import { lazy, Suspense, useEffect, useReducer, useRef, useState } from 'react';
 import { Button, IconButton } from '../components/Button';
 import { FormDialog } from '../components/Dialog';
 import { Meter } from '../components/Meter';
-import { toast } from '../components/Toast';
+import { usePhone } from '../components/phone';
+import { publishHeight, toast } from '../components/Toast';
 import { FileIcon } from '../files/FileIcon';
 import { splitPath } from '../files/items';
 import { formatBytes, formatDuration } from '../format';
@@ -27,6 +28,9 @@ import { waiting } from './transport';
 import { questions, revision, uploads } from './uploads';
 
 const ClashDialog = lazy(() => import('./ClashDialog'));
+const RedirectDialog = lazy(() => import('./RedirectDialog'));
+
+const trackHeight = publishHeight('--uploads-height');
 
 const ROWS_MAX = 50;
 const ORDER: Status[] = ['failed', 'missing', 'uploading', 'paused', 'queued', 'done'];
@@ -90,6 +94,21 @@ function Question() {
   return <Suspense>{question && <ClashDialog key={question.id} {...question} />}</Suspense>;
 }
 
+/** Offers another destination for failed uploads, whose files may exist only in the browser. */
+function Redirect({ failed }: { failed: Entry[] }) {
+  const [isOpen, setOpen] = useState(false);
+  const entries = failed.filter(({ file }) => file);
+  if (entries.length === 0) return null;
+  return (
+    <div>
+      <Button onClick={() => setOpen(true)}>{uploadText.redirect}</Button>
+      <Suspense>
+        {isOpen && <RedirectDialog entries={entries} onClose={() => setOpen(false)} />}
+      </Suspense>
+    </div>
+  );
+}
+
 /** Renders twice a second while uploads run, and returns their recent speed in bytes a second. */
 function useSpeed(isBusy: boolean, sent: number): number {
   const [ticks, tick] = useReducer((count: number) => count + 1, 0);
@@ -121,7 +140,8 @@ function supply(kind: 'files' | 'folder'): void {
 export function UploadPanel() {
   useStore(revision);
   const isWaiting = useStore(waiting) > 0;
-  const [isOpen, setOpen] = useState(true);
+  const isPhone = usePhone();
+  const [chosenOpen, setOpen] = useState<boolean>();
   const [isAsking, setAsking] = useState(false);
   const entries = uploads.entries();
   const having = (status: Status) =>
@@ -142,6 +162,8 @@ export function UploadPanel() {
   const speed = useSpeed(isBusy, sent);
   if (entries.length === 0) return null;
 
+  const hasNews = entries.some(({ status, message }) => status !== 'done' || message);
+  const isOpen = chosenOpen ?? (hasNews || !isPhone);
   const title = isBusy
     ? uploadText.uploading(uploading + queued)
     : paused + missing > 0
@@ -161,7 +183,7 @@ export function UploadPanel() {
   const progress = uploadText.progress(formatBytes(sent), formatBytes(total));
   const timeLeft = speed > 0 ? uploadText.timeLeft(formatDuration((total - sent) / speed)) : '';
   return (
-    <section className="uploads" aria-label={uploadText.uploads}>
+    <section ref={trackHeight} className="uploads" aria-label={uploadText.uploads}>
       <div className="uploads-header">
         <div className="row">
           <h2 className="grow truncate">{title}</h2>
@@ -209,6 +231,7 @@ export function UploadPanel() {
           <p className="small muted">{isWaiting ? uploadText.waiting : progress + timeLeft}</p>
         )}
         {summary && <p className="small muted uploads-summary">{summary}</p>}
+        {failed > 0 && <Redirect failed={having('failed')} />}
         {missing > 0 && (
           <div className="row wrap">
             <p className="small">{uploadText.missingHint}</p>

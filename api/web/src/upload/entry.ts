@@ -1,4 +1,6 @@
+import { ApiError, type ErrorCode, errorMessage } from '../api/errors';
 import type { Place } from '../files/items';
+import { uploadText } from '../messages';
 import type { Outsider } from '../sharing/SharingMarks';
 
 /** `missing`: the page was reloaded, and the user has to choose the file again. */
@@ -81,6 +83,8 @@ export interface Job {
   checking?: Promise<void>;
   /** Set while the destination is being checked. */
   planning?: AbortController;
+  /** The browser has a copy of the files. */
+  isStored?: boolean;
   /** Lets other tabs take the job over. */
   release?: () => void;
 }
@@ -93,6 +97,23 @@ export const foldName = (name: string): string => name.normalize().toLowerCase()
 export function contentOf(entry: Entry): File {
   if (!entry.file) throw new Error('An entry without a file was started');
   return entry.file;
+}
+
+/** Names a destination that is gone. The general messages would seem to be about the upload. */
+export function describeLoss({ job, target }: Entry, code?: ErrorCode): string | undefined {
+  const name = job.accepted?.name;
+  if (!name || target?.replaces) return undefined;
+  if (code === 'TRASHED') return uploadText.destinationTrashed(name);
+  // With a target, it may be the upload session that is gone.
+  return code === 'NOT_FOUND' && !target ? uploadText.destinationGone(name) : undefined;
+}
+
+export function fail(failed: Entry[], error: unknown): void {
+  const code = error instanceof ApiError ? error.code : undefined;
+  for (const entry of failed) {
+    entry.status = 'failed';
+    entry.message = describeLoss(entry, code) ?? errorMessage(error);
+  }
 }
 
 /** The fields that a batch item and an upload session have in common. */

@@ -1,6 +1,6 @@
 // Decides where each file of a job goes, before any content is sent.
 import { api, unwrap } from '../api/client';
-import { ApiError, errorMessage, UserError } from '../api/errors';
+import { ApiError, UserError } from '../api/errors';
 import { queryClient } from '../api/queries';
 import { isFile, type Item, numberedName, type Place, ROOT, splitPath } from '../files/items';
 import { createFolder } from '../files/operations';
@@ -13,13 +13,14 @@ import {
   resourceOf,
 } from '../files/queries';
 import { uploadText } from '../messages';
-import { type Entry, foldName as fold, type Reached, SMALL_MAX, type Target } from './entry';
+import { type Entry, fail, foldName as fold, type Reached, SMALL_MAX, type Target } from './entry';
 import type { createComparison } from './identical';
 import { abandonSession } from './large';
 import { persist } from './transport';
 import { planUnseen } from './unseen';
 
-export type Choice = 'replace' | 'keep' | 'skip';
+/** `later`: the user closed the question. */
+export type Choice = 'replace' | 'keep' | 'skip' | 'later';
 
 /** A chosen file, and the different item that has its name. */
 export interface Clash {
@@ -156,7 +157,7 @@ function skip(entry: Entry, skipped: Entry['skipped']): void {
 /** Returns a handler that fails one entry, so that the others of its job go on. */
 const failOnly = (entry: Entry, signal: AbortSignal) => (error: unknown) => {
   signal.throwIfAborted();
-  Object.assign(entry, { status: 'failed', message: errorMessage(error) });
+  fail([entry], error);
 };
 
 const isOpen = ({ status }: Entry) => status !== 'done' && status !== 'failed';
@@ -235,12 +236,14 @@ export async function plan(
   const clashes = await findClashes(destination, entries, signal);
   const choices = clashes.length > 0 ? await ask(clashes) : [];
   const decided = new Map<Entry, Target['replaces']>();
+  const postponed = new Set<Entry>();
   for (const [at, { entry, item }] of clashes.entries()) {
     if (choices[at] === 'skip') skip(entry, 'declined');
+    else if (choices[at] === 'later') postponed.add(Object.assign(entry, { status: 'paused' }));
     else if (choices[at] === 'keep' || !isFile(item)) decided.set(entry, undefined);
     else decided.set(entry, { fileId: item.id, versionId: item.version_id });
   }
-  const open = entries.filter(isOpen);
+  const open = entries.filter((entry) => isOpen(entry) && !postponed.has(entry));
   for (const entry of open) {
     entry.reaches = await persist(signal, () => destination.foldersAbove(entry.path));
     const id = (decided.get(entry) ?? entry.target?.replaces)?.fileId;

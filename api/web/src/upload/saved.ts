@@ -50,6 +50,7 @@ export async function saveNewJob(job: Job, keepsAll: boolean): Promise<boolean> 
     store && isCopied && set(`files/${job.id}`, files, store),
     saveJob(job),
   ]);
+  job.isStored = isCopied && copied.status === 'fulfilled';
   return copied.status === 'fulfilled';
 }
 
@@ -83,6 +84,7 @@ export async function restoreJobs(adopt: (job: Job) => void): Promise<void> {
     if (!saved) return release();
     const files = await get<Map<number, File | undefined>>(`files/${id}`, store).catch(ignore);
     const job: Job = { id, place: saved.place, accepted: saved.accepted, entries: [], release };
+    job.isStored = !!files;
     job.entries = saved.entries.map(({ failure, ...entry }): Entry => {
       const file = files?.get(entry.index);
       const status = !file && !entry.isFolder ? 'missing' : entry.isPaused ? 'paused' : 'queued';

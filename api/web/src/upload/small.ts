@@ -3,7 +3,7 @@ import { randomId, type Schemas } from '../api/client';
 import { describeError, errorMessage } from '../api/errors';
 import type { Place } from '../files/items';
 import { uploadText } from '../messages';
-import { contentOf, type Entry, type Guard, versionFields } from './entry';
+import { contentOf, describeLoss, type Entry, type Guard, versionFields } from './entry';
 import { persist, read, send } from './transport';
 import { tryNextName } from './unseen';
 
@@ -47,6 +47,7 @@ export async function sendSmallFiles(
     if (!entry || (error?.code === 'NAME_CONFLICT' && tryNextName(entry))) continue;
     entry.status = status === 'rejected' ? 'failed' : 'done';
     if (status === 'conflict') entry.message = uploadText.conflicted;
-    else if (error) entry.message = describeError(error, error.detail);
+    else if (error)
+      entry.message = describeLoss(entry, error.code) ?? describeError(error, error.detail);
   }
 }

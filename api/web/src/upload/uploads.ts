@@ -1,13 +1,12 @@
 // The upload queue. Entries are mutable, and `revision` tells the panel when to read them again.
 import { randomId } from '../api/client';
 import { offline } from '../api/connection';
-import { errorMessage } from '../api/errors';
 import { toast } from '../components/Toast';
 import { isSamePlace, numberedName, type Place, splitPath } from '../files/items';
 import { refreshFiles } from '../files/queries';
 import { browsingText, offlineText } from '../messages';
 import { createStore } from '../store';
-import { type Accepted, type Entry, foldName, type Job, SMALL_MAX } from './entry';
+import { type Accepted, type Entry, fail, foldName, type Job, SMALL_MAX } from './entry';
 import { reviewExposures } from './exposure';
 import { abandonSession, sendLargeFile } from './large';
 import type { Picked } from './pick';
@@ -59,11 +58,6 @@ function ask(clashes: Clash[]): Promise<Choice[]> {
     };
     questions.set([...questions.get(), { id: randomId(), clashes, answer }]);
   });
-}
-
-function fail(failed: Entry[], error: unknown): void {
-  for (const entry of failed)
-    Object.assign(entry, { status: 'failed', message: errorMessage(error) });
 }
 
 /**
@@ -254,7 +248,9 @@ export const uploads = {
     offline.subscribe(restore);
     addEventListener('beforeunload', (event) => {
       save();
-      if (uploads.isBusy()) event.preventDefault();
+      // Offline, leaving delays nothing. Without locks, no other tab could take a job over.
+      const canWait = ({ job }: Entry) => offline.get() && job.isStored && !!navigator.locks;
+      if (!entries().filter(isActive).every(canWait)) event.preventDefault();
     });
   },
 

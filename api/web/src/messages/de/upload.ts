@@ -57,6 +57,10 @@ export const uploadText = {
   unreadable:
     'Die Datei ist nicht lesbar oder wurde nach der Auswahl geändert. Laden Sie sie erneut ' +
     'hoch.',
+  redirect: 'In anderen Ordner hochladen',
+  destinationTrashed: (name: string) => `„${name}“ liegt im Papierkorb.`,
+  destinationGone: (name: string) =>
+    `„${name}“ wurde gelöscht, oder Sie haben keinen Zugriff mehr.`,
   fileInTheWay: (name: string) =>
     `Der Ordner „${name}“ lässt sich nicht erstellen: Eine Datei heißt bereits so.`,
   conflicted:

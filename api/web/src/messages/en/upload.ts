@@ -52,6 +52,9 @@ export const uploadText = {
   chooseFolder: 'Choose folder',
   noMatch: 'These are not the files that were being uploaded, or they have changed since.',
   unreadable: 'The file cannot be read, or it changed after you chose it. Upload it again.',
+  redirect: 'Upload to another folder',
+  destinationTrashed: (name: string) => `“${name}” is in the trash.`,
+  destinationGone: (name: string) => `“${name}” was deleted, or you lost access.`,
   fileInTheWay: (name: string) => `The folder “${name}” cannot be created: a file has that name.`,
   conflicted: 'Someone else changed this file meanwhile. Your upload is under Conflicts.',
 };

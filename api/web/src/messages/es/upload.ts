@@ -53,6 +53,9 @@ export const uploadText = {
   chooseFolder: 'Elegir carpeta',
   noMatch: 'Estos no son los archivos que se estaban subiendo, o cambiaron desde entonces.',
   unreadable: 'El archivo no se puede leer o cambió después de elegirlo. Vuelve a subirlo.',
+  redirect: 'Subir a otra carpeta',
+  destinationTrashed: (name: string) => `«${name}» está en la papelera.`,
+  destinationGone: (name: string) => `«${name}» se ha eliminado o ya no tienes acceso.`,
   fileInTheWay: (name: string) =>
     `No se puede crear la carpeta «${name}»: hay un archivo con ese nombre.`,
   conflicted: 'Otra persona modificó este archivo mientras tanto. Tu subida está en Conflictos.',

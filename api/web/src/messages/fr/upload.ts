@@ -57,6 +57,10 @@ export const uploadText = {
   chooseFolder: 'Choisir un dossier',
   noMatch: 'Ces fichiers ne sont pas ceux de l’import, ou ils ont changé depuis.',
   unreadable: 'Le fichier est illisible ou a changé depuis sa sélection. Importez-le de nouveau.',
+  redirect: 'Importer dans un autre dossier',
+  destinationTrashed: (name: string) => `«\u00a0${name}\u00a0» est dans la corbeille.`,
+  destinationGone: (name: string) =>
+    `«\u00a0${name}\u00a0» n’existe plus, ou vous n’y avez plus accès.`,
   fileInTheWay: (name: string) =>
     `Impossible de créer le dossier «\u00a0${name}\u00a0»\u00a0: un fichier porte ce nom.`,
   conflicted: 'Quelqu’un a modifié ce fichier entre-temps. Votre import se trouve dans Conflits.',

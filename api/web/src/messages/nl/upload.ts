@@ -51,6 +51,9 @@ export const uploadText = {
   chooseFolder: 'Map kiezen',
   noMatch: 'Dit zijn niet de bestanden van de upload, of ze zijn intussen gewijzigd.',
   unreadable: 'Het bestand is onleesbaar of is gewijzigd nadat je het koos. Upload het opnieuw.',
+  redirect: 'Uploaden naar een andere map',
+  destinationTrashed: (name: string) => `‘${name}’ staat in de prullenbak.`,
+  destinationGone: (name: string) => `‘${name}’ is verwijderd, of je hebt geen toegang meer.`,
   fileInTheWay: (name: string) =>
     `De map ‘${name}’ kan niet worden gemaakt: er is al een bestand met die naam.`,
   conflicted:
