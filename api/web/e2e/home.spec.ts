@@ -40,3 +40,24 @@ test('a member starts with team folders and recent work', async ({ page, user, c
   await folders.getByRole('link', { name: 'Support' }).click();
   await expect(page.getByRole('heading', { level: 1 })).toHaveText('Support');
 });
+
+test('a large upload leaves room, and a phone shows folders', async ({
+  page,
+  user,
+  createUser,
+}) => {
+  const dan = await createUser({ name: 'Dan' });
+  const { id } = await dan.createShare('Team');
+  const grant = { recipients: [{ principal_id: user.id }], role: 'contributor' };
+  await dan.api('POST', `/sharing/share/${id}/grants`, grant);
+  await user.putFiles({ 'mine.txt': 'x' });
+  const many = Array.from({ length: 40 }, (_, at) => [`Archive/${at}.txt`, 'x'] as const);
+  await dan.putFiles(Object.fromEntries(many), id);
+  await page.setViewportSize({ width: 390, height: 800 });
+  await user.signIn(page, '/');
+  await expect(page.locator('.item')).toHaveText([
+    ...Array<RegExp>(3).fill(/Team \/ Archive.*Dan/),
+    /mine\.txt.*My files/,
+  ]);
+  await checkScreen(page, 'home-large-upload');
+});

@@ -116,3 +116,21 @@ test('a refused deletion says that the folder has a restricted item', async ({
   await act(page, 'Rules', 'Delete');
   await expect(page.getByText(/“Rules”. You do not have permission to do this. Ask/)).toBeVisible();
 });
+
+test('a member learns whose items Empty trash includes', async ({ page, user, createUser }) => {
+  const dan = await createUser({ name: 'Dan' });
+  const { id } = await dan.createShare('Team');
+  const grant = { recipients: [{ principal_id: user.id }], role: 'contributor' };
+  await dan.api('POST', `/sharing/share/${id}/grants`, grant);
+  const [plan] = await dan.putFiles({ 'plan.txt': 'x' }, id);
+  const [mine] = await user.putFiles({ 'mine.txt': 'x' });
+  await dan.fetch('DELETE', `/files/${plan?.id}`);
+  await user.fetch('DELETE', `/files/${mine?.id}`);
+  await page.setViewportSize({ width: 390, height: 800 });
+  await user.signIn(page, '/trash');
+  await expect(page.locator('.item', { hasText: 'plan.txt' })).toContainText('· Dan · Team');
+  await button(page, 'Empty trash').click();
+  const question = page.getByRole('dialog');
+  await expect(question).toContainText('In Team, the owner and managers normally can');
+  await expect(question).toContainText('This includes 1 item that other people deleted.');
+});

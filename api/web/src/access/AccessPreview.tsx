@@ -7,6 +7,7 @@ import type { Schemas } from '../api/client';
 import { errorMessage } from '../api/errors';
 import { Button } from '../components/Button';
 import type { Item, Place } from '../files/items';
+import { findClashes } from '../files/takenNames';
 import { Identity } from '../forms/Identity';
 import { useDebounced } from '../useDebounced';
 import { accessText as text, commonText, filesText } from '../messages';
@@ -183,7 +184,22 @@ export function WithPreview({ changes, children }: { changes: Change[]; children
   );
 }
 
+/** Leaves out items whose names are taken. They are checked once the user has decided on them. */
 export function MovePreview({ items, place }: { items: Item[]; place: Place }) {
-  const subject = filesText.subject(items.length, items[0]?.name ?? '');
-  return <AccessPreview changes={movesOf(items, place)} subject={subject} />;
+  const { data: clashing } = useQuery({
+    queryKey: ['taken-names', place.shareId, place.folderId, items.map(({ id }) => id)],
+    queryFn: async () => (await findClashes(items, place)).map(({ item }) => item.id),
+    enabled: items.length > 0,
+    gcTime: 0,
+  });
+  if (items.length === 0) return null;
+  if (!clashing) return <p className="small muted access-preview">{text.checking}</p>;
+  const free = items.filter(({ id }) => !clashing.includes(id));
+  const subject = filesText.subject(free.length, free[0]?.name ?? '');
+  return (
+    <>
+      {clashing.length > 0 && <p className="notice small picker-notices">{text.nameTaken}</p>}
+      <AccessPreview changes={movesOf(free, place)} subject={subject} />
+    </>
+  );
 }

@@ -37,6 +37,8 @@ function respond(route: string, from?: string): unknown {
   switch (route.replace('/api/v1/', '')) {
     case 'GET connectors/affected-sources':
       return { sources: [] };
+    case 'GET folders/{id}/children':
+      return { items: [] };
     case 'GET files/{id}':
       return { ...file, folder_id: folder };
     case 'GET permissions/effective':

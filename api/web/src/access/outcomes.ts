@@ -38,7 +38,8 @@ function outcomesOf(change: Schemas['AccessDelta'], subject: string) {
 }
 
 function linkName({ place, has_password, has_allow_list }: Schemas['AccessLink']): string {
-  const name = place.path.split('/').at(-1) || (place.share_name ?? '…');
+  const name = place.path.split('/').at(-1) || place.share_name;
+  if (!name || name === '…') return text.linkToHidden;
   return has_password || has_allow_list ? text.restrictedLinkTo(name) : text.anyoneWithLink(name);
 }
 

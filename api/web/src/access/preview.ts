@@ -1,5 +1,5 @@
 import { api, type Schemas, unwrap } from '../api/client';
-import { type Item, type Place, ROOT } from '../files/items';
+import { type MovedItem, type Place, ROOT } from '../files/items';
 
 export type Change = Schemas['AccessChange'];
 export type Preview = Schemas['AccessPreview'];
@@ -14,9 +14,9 @@ export function changeOf(resource: { type: Change['resource_type']; id: string }
   return { resource_type: resource.type, resource_id: resource.id, ...edit };
 }
 
-export function movesOf(items: Item[], { shareId, folderId }: Place): Change[] {
+export function movesOf(items: MovedItem[], { shareId, folderId }: Place): Change[] {
   const move_to = folderId === ROOT ? { target_share_id: shareId } : { target_folder_id: folderId };
-  return items.map((item) => changeOf(item, { move_to }));
+  return items.map((item) => changeOf(item, { move_to: { ...move_to, name: item.newName } }));
 }
 
 /** `changes` is in JSON. */

@@ -192,6 +192,7 @@ function DesktopCells(props: CellsProps) {
 function PhoneCells(props: CellsProps) {
   const { item, columns, selection } = props;
   const fact = (kind: ItemColumn['kind']) => columns.find((one) => one.kind === kind)?.cell(item);
+  const location = fact('location');
   const actions = columns.filter(({ kind }) => kind === 'action');
   return (
     <>
@@ -203,9 +204,10 @@ function PhoneCells(props: CellsProps) {
           </div>
           <div className="item-facts">
             {noteOf(props) || (
-              <span className="item-date-size">
+              <span className="item-date-size truncate">
                 <span>{fact('time')}</span>
-                <span>{fact('size')}</span>
+                <span>{location}</span>
+                <span>{(location && fact('person')) || fact('size')}</span>
               </span>
             )}
             <Marks {...props} />

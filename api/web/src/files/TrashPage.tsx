@@ -14,6 +14,7 @@ import { Select } from '../components/Field';
 import type { MenuEntry } from '../components/Menu';
 import { Page } from '../components/Page';
 import { Person } from '../components/Person';
+import { usePhone } from '../components/phone';
 import { EmptyState, Loaded } from '../components/States';
 import { Time } from '../components/Time';
 import { toastError } from '../components/Toast';
@@ -60,6 +61,24 @@ function RetainedNote({ entry }: { entry: Entry }) {
   );
 }
 
+/** Stands in for the columns that have no room. */
+function Note({ entry }: { entry: Entry }) {
+  const isPhone = usePhone();
+  return (
+    <span className="item-note trash-location muted truncate">
+      {isPhone && entry.deleted_at && (
+        <>
+          <Time value={entry.deleted_at} />
+          {' · '}
+          <Person id={entry.deleted_by} />
+          {' · '}
+        </>
+      )}
+      <Location item={entry} />
+    </span>
+  );
+}
+
 const columnsWith = (restore: (entries: Entry[]) => Promise<void>): ItemColumn[] => [
   { ...locationColumn, header: trashText.originalLocation },
   {
@@ -71,14 +90,7 @@ const columnsWith = (restore: (entries: Entry[]) => Promise<void>): ItemColumn[]
     header: trashText.deletedBy,
     kind: 'person',
     cell: (item: Entry) => <Person id={item.deleted_by} />,
-    note: (item: Entry) =>
-      item.retained ? (
-        <RetainedNote entry={item} />
-      ) : (
-        <span className="item-note trash-location muted truncate">
-          <Location item={item} />
-        </span>
-      ),
+    note: (item: Entry) => (item.retained ? <RetainedNote entry={item} /> : <Note entry={item} />),
   },
   sizeColumn,
   {
@@ -106,8 +118,37 @@ interface TrashLocation {
   isAdmin: boolean;
 }
 
-function Trash({ locations }: { locations: TrashLocation[] }) {
+/** Says what a permanent deletion includes, and who can still undo it. */
+function PurgeWarning(props: { entries: Entry[]; isAll?: boolean; locations: TrashLocation[] }) {
+  const { entries, isAll, locations } = props;
   const me = useMe();
+  const subject = isAll
+    ? filesText.items(entries.length)
+    : filesText.subject(entries.length, entries[0]?.name ?? '');
+  const affected = locations.filter(({ id }) => entries.some((entry) => entry.share_id === id));
+  const final = affected.filter(({ isAdmin }) => isAdmin);
+  const recoverable = affected.filter(({ isAdmin }) => !isAdmin);
+  const namesOf = (some: TrashLocation[]) => some.map(({ name }) => name).join(', ');
+  const ofOthers = entries.filter((one) => one.deleted_by && one.deleted_by !== me.id).length;
+  const recovery =
+    final.length > 0
+      ? retainedText.adminsCanRestoreIn(namesOf(recoverable))
+      : retainedText.adminsCanRestore;
+  return (
+    <>
+      <p>
+        {me.is_admin || (final.length > 0 && recoverable.length === 0)
+          ? trashText.purgeWarning(subject)
+          : `${retainedText.purgeWarning(subject)} ${recovery}`}
+      </p>
+      {isAll && <p>{trashText.emptiedIn(namesOf(affected))}</p>}
+      {isAll && ofOthers > 0 && <p>{retainedText.ofOthers(filesText.items(ofOthers))}</p>}
+      {isAll && entries.some((entry) => entry.retained) && <p>{retainedText.emptyWarning}</p>}
+    </>
+  );
+}
+
+function Trash({ locations }: { locations: TrashLocation[] }) {
   const ids = locations.map(({ id }) => id);
   const source = useItemSource({
     key: ['trash', ids],
@@ -147,13 +188,6 @@ function Trash({ locations }: { locations: TrashLocation[] }) {
     { label: trashText.restore, icon: ArchiveRestore, onSelect: restore },
     { label: trashText.purge, icon: Trash2, danger: true, onSelect: purge },
   ];
-  const chosen = doomed?.entries ?? [];
-  const subject = doomed?.isAll
-    ? filesText.items(chosen.length)
-    : filesText.subject(chosen.length, chosen[0]?.name ?? '');
-  // Promises no recovery unless it applies to every entry.
-  const isFinal = me.is_admin || chosen.some((entry) => locationOf(entry)?.isAdmin);
-  const affected = locations.filter(({ id }) => chosen.some((entry) => entry.share_id === id));
   return (
     <>
       <LostAccess ids={recovered} />
@@ -189,21 +223,11 @@ function Trash({ locations }: { locations: TrashLocation[] }) {
           onClose={() => setDoomed(undefined)}
           onSubmit={() => {
             selection.clear();
-            void purgeItems(chosen);
+            void purgeItems(doomed.entries);
             return Promise.resolve();
           }}
         >
-          <p>
-            {isFinal
-              ? trashText.purgeWarning(subject)
-              : `${retainedText.purgeWarning(subject)} ${retainedText.adminsCanRestore}`}
-          </p>
-          {doomed.isAll && (
-            <p>{trashText.emptiedIn(affected.map(({ name }) => name).join(', '))}</p>
-          )}
-          {doomed.isAll && chosen.some((entry) => entry.retained) && (
-            <p>{retainedText.emptyWarning}</p>
-          )}
+          <PurgeWarning {...doomed} locations={locations} />
         </FormDialog>
       )}
     </>

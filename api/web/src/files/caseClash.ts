@@ -5,13 +5,17 @@ import { foldName } from '../upload/entry';
 import type { Item, Place } from './items';
 import { fetchChildren, fetchRemaining } from './queries';
 
-/** A larger folder is not listed just to explain an error. */
+/** A larger folder is not listed in full just to compare names. */
 const LISTED_MAX = 5000;
+
+export async function fetchNeighbours(place: Place): Promise<Item[]> {
+  const first = await fetchChildren(place, { limit: 1000 });
+  return fetchRemaining(place, {}, first, ({ length }) => length >= LISTED_MAX);
+}
 
 /** Returns an error that names the item whose name differs from `name` only in case, if any. */
 export async function explainCaseClash(place: Place, name: string): Promise<UserError | undefined> {
-  const first = await fetchChildren(place, { limit: 1000 });
-  const items = await fetchRemaining(place, {}, first, ({ length }) => length >= LISTED_MAX);
+  const items = await fetchNeighbours(place);
   const similar = items.filter((item) => foldName(item.name) === foldName(name));
   const isExact = (item: Item) => item.name.normalize() === name.normalize();
   if (!similar[0] || similar.some(isExact)) return undefined;

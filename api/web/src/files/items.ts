@@ -4,6 +4,9 @@ import { locale } from '../messages';
 export type Item = Schemas['Item'];
 export type FileItem = Extract<Item, { type: 'file' }>;
 
+/** An item on its way to another folder, where it may get another name. */
+export type MovedItem = Item & { newName?: string };
+
 export const ROOT = 'root';
 
 /** A folder, or the root of a share. */

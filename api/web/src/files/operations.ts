@@ -22,7 +22,15 @@ import {
   trashText,
 } from '../messages';
 import type { Outsider } from '../sharing/SharingMarks';
-import { isSamePlace, type Item, numberedName, parentOf, type Place, ROOT } from './items';
+import {
+  isSamePlace,
+  type Item,
+  type MovedItem,
+  numberedName,
+  parentOf,
+  type Place,
+  ROOT,
+} from './items';
 import { contentUrl, zipUrl } from './paths';
 import {
   favoritesQuery,
@@ -189,9 +197,19 @@ function targetOf({ shareId, folderId }: Place) {
   return folderId === ROOT ? { target_share_id: shareId } : { target_folder_id: folderId };
 }
 
-async function moveItem(item: Item, place: Place): Promise<Item> {
-  await api.POST(`${routeOf(item)}/move`, { params: paramsOf(item), body: targetOf(place) });
-  return item;
+type Move = MovedItem & { replaced?: Item };
+
+/** A file is replaced only after its successor has arrived, so a refused move loses nothing. */
+async function moveItem(item: MovedItem, place: Place, replaced?: Item): Promise<Move> {
+  const params = paramsOf(item);
+  await api
+    .POST(`${routeOf(item)}/move`, { params, body: { ...targetOf(place), name: item.newName } })
+    .catch((error) => rethrowClash(error, place, item.name));
+  if (replaced) {
+    await api.DELETE(routeOf(replaced), { params: paramsOf(replaced) });
+    await api.PATCH(routeOf(item), { params, body: { name: item.name } });
+  }
+  return { ...item, replaced };
 }
 
 export function canMoveTo(item: Item, place: Place): boolean {
@@ -199,29 +217,40 @@ export function canMoveTo(item: Item, place: Place): boolean {
 }
 
 /** Returns the items that were moved. */
-async function moveIfConfirmed(...request: Parameters<typeof confirmMove>): Promise<Item[]> {
-  const [items, place] = request;
+async function moveIfConfirmed(...request: Parameters<typeof confirmMove>): Promise<Move[]> {
+  const [wanted, place, action, seen] = request;
+  if (wanted.length === 0) return [];
+  const { items, replaced } = await (await import('./takenNames')).settleNames(wanted, place);
   // Access is checked last, so that no other dialog stands between the check and the move.
-  if (!(await confirmRemoval(items, place)) || !(await confirmMove(...request))) return [];
-  // Of several items with one name, the preview covers only the first.
-  const names = new Set(items.map(({ name }) => name.normalize().toLowerCase()));
-  const concurrency = names.size < items.length ? 1 : CONCURRENT_REQUESTS;
-  const move = (item: Item) =>
-    moveItem(item, place).catch((error) => rethrowClash(error, place, item.name));
-  return applyToEach(items, move, [[...LISTS, 'folder']], concurrency);
+  const isConfirmed =
+    items.length > 0 &&
+    (replaced.size === 0 || (await confirmRemoval([...replaced.values()]))) &&
+    (await confirmRemoval(items, place)) &&
+    (await confirmMove(items, place, { ...action, subject: subject(items) }, seen));
+  if (!isConfirmed) return [];
+  const move = (item: Item) => moveItem(item, place, replaced.get(item.id));
+  return applyToEach(items, move, [[...LISTS, 'folder']]);
 }
 
 /** Returns items from `place` to the folders that they were listed in. */
-async function moveBack(items: Item[], place: Place): Promise<void> {
+async function moveBack(items: Move[], place: Place): Promise<void> {
   const parent = place.folderId === ROOT ? null : place.folderId;
   const origins = new Map(items.map(parentOf).map((origin) => [resourceOf(origin).id, origin]));
   for (const origin of origins.values()) {
     const group = items
       .filter((item) => isSamePlace(parentOf(item), origin))
-      .map((item) => ({ ...item, share_id: place.shareId, folder_id: parent, parent_id: parent }));
+      .map((item) => ({
+        ...item,
+        share_id: place.shareId,
+        folder_id: parent,
+        parent_id: parent,
+        newName: item.newName && item.name,
+      }));
     const title = outsideText.titles.moveBack(subject(group));
     const action = { title, subject: subject(group), submitLabel: commonText.undo };
-    await moveIfConfirmed(group, origin, action);
+    const back = new Set((await moveIfConfirmed(group, origin, action)).map(({ id }) => id));
+    const replaced = group.flatMap((item) => (back.has(item.id) && item.replaced) || []);
+    if (replaced.length > 0) await restoreItems(replaced);
   }
 }
 

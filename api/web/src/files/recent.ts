@@ -10,6 +10,9 @@ import { type ItemSource, useItemSource } from './source';
 
 type Author = 'me' | 'others' | 'anyone';
 
+const BURST_SHOWN = 3;
+const BURST_MS = 5 * 60_000;
+
 function fetchChanged(filter: { by_others?: boolean; include?: string }): Promise<Item[]> {
   return fetchAll(
     (page) => api.GET('/api/v1/users/me/recent', { params: { query: { ...page, ...filter } } }),
@@ -17,12 +20,25 @@ function fetchChanged(filter: { by_others?: boolean; include?: string }): Promis
   );
 }
 
+/** Keeps the newest few of the files that one person changed in a row, as in a large upload. */
+function withoutBursts(newestFirst: Item[]): Item[] {
+  const times = new Map<unknown, number[]>();
+  return newestFirst.filter((item) => {
+    const author = isFile(item) && item.modified_by;
+    const later = times.get(author) ?? [];
+    const time = Date.parse(item.modified_at);
+    const isInBurst = (later.at(-BURST_SHOWN) ?? Infinity) - time < BURST_MS;
+    times.set(author, [...later, time]);
+    return !isInBurst;
+  });
+}
+
 async function fetchRecent(userId: string, by: Author): Promise<Item[]> {
   if (by === 'others') return fetchChanged({ by_others: true });
   const opened = openedFiles(userId);
   const lists = await Promise.all([
     fetchChanged({ include: [...opened.keys()].join() }),
-    by === 'anyone' ? fetchChanged({ by_others: true }) : [],
+    by === 'anyone' ? fetchChanged({ by_others: true }).then(withoutBursts) : [],
   ]);
   const items = [...new Map(lists.flat().map((item) => [item.id, item])).values()];
   const usedAt = (item: Item) =>

@@ -4,6 +4,7 @@ import { useInfiniteQuery } from '@tanstack/react-query';
 import { UserMinus } from 'lucide-react';
 import type { ReactNode } from 'react';
 
+import { confirmAccessChange } from '../access/confirm';
 import { api, fetchAll, type Schemas, unwrap } from '../api/client';
 import { ApiError } from '../api/errors';
 import { Button, IconButton } from '../components/Button';
@@ -11,7 +12,7 @@ import { toast } from '../components/Toast';
 import { formatDate } from '../format';
 import { type Dialogs, EditDialog, runAction, Section } from '../forms/Forms';
 import { Identity } from '../forms/Identity';
-import { commonText, grantsText, sharingText as text } from '../messages';
+import { accessText, commonText, formsText, grantsText, sharingText as text } from '../messages';
 import { nameOf, SHARING_PATH } from './grants';
 import { RestrictedRow } from './TakeAccess';
 import { describeGrant } from './roles';
@@ -22,9 +23,11 @@ type InnerGrant = Schemas['InnerGrant'];
 const INNER_PATH = `${SHARING_PATH}/inner-grants` as const;
 const PAGE_SIZE = 20;
 
+const entriesOf = ({ principal_type, principal_id }: InnerGrant['grant']) =>
+  ({ principal_type, principal_id, ace_type: 'allow' }) as const;
+
 function remove({ resource_type, resource_id, grant }: InnerGrant): Promise<unknown> {
-  const { principal_type, principal_id } = grant;
-  const body = { principal_type, principal_id, ace_type: 'allow' } as const;
+  const body = entriesOf(grant);
   // Unlike the route for grants, this one also reaches the entries on a share's root.
   return api.DELETE(ACL_PATH, { params: { path: { resource_type, resource_id } }, body });
 }
@@ -55,11 +58,19 @@ const keyOf = ({ resource_id, grant }: InnerGrant) =>
 
 function RemoveButton({ inner }: { inner: InnerGrant }) {
   const name = nameOf(inner.grant);
+  const removeIfConfirmed = async () => {
+    const { resource_type: type, resource_id: id, path, grant } = inner;
+    const item = { type, id, name: path };
+    const action = { title: accessText.titles.remove(name), submitLabel: formsText.remove };
+    if (!(await confirmAccessChange(item, { remove_entries: entriesOf(grant) }, action))) return;
+    await remove(inner);
+    toast(text.removed(name));
+  };
   return (
     <IconButton
       icon={UserMinus}
       label={grantsText.stopSharing(inner.path, name)}
-      onClick={() => void runAction(ACCESS_KEYS, remove(inner), () => toast(text.removed(name)))}
+      onClick={() => void runAction(ACCESS_KEYS, removeIfConfirmed())}
     />
   );
 }

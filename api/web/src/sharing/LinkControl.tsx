@@ -10,17 +10,33 @@ import { Checkbox } from '../components/Field';
 import { Loaded } from '../components/States';
 import { toast } from '../components/Toast';
 import { runAction, useDialogs, useOptimisticValue } from '../forms/Forms';
-import { commonText, linkActionsText as text, linksText, peopleText } from '../messages';
+import {
+  commonText,
+  linkActionsText as text,
+  linksText,
+  peopleText,
+  sharingText,
+} from '../messages';
 import { copyAddress, dismissCopied } from './copyAddress';
-import { sharingQuery } from './grants';
-import { describeAudience, itemLinksQuery, linkPolicyQuery, mainLink, opensItem } from './itemLink';
+import {
+  describeAudience,
+  isMoreOpen,
+  itemLinksQuery,
+  linkPolicyQuery,
+  mainLink,
+  opensItem,
+  useLinkReaders,
+} from './itemLink';
 import { createLink, CreateLinkDialog, EditLinkDialog } from './LinkDialog';
-import { describeLinks } from './SharingMarks';
+import { fetchLinkedFolder } from './linkedFolder';
 import type { Target } from './target';
 
 type Link = Schemas['Link'];
 
 const KEYS = ['links'];
+
+/** The message about the last choice must not outlast the next one. */
+let dismissNote: (() => void) | undefined;
 
 async function setDisabled(links: Link[], disabled: boolean): Promise<void> {
   for (const { id } of links)
@@ -34,21 +50,35 @@ async function turnOff(links: Link[]): Promise<void> {
   dismissCopied();
   await setDisabled(links, true);
   const undo = () => void runAction(KEYS, setDisabled(links, false));
-  toast(text.turnedOff, { action: { label: commonText.undo, onSelect: undo } });
+  dismissNote = toast(text.turnedOff, { action: { label: commonText.undo, onSelect: undo } });
+}
+
+/** Returns a new link, and says if it lacks a protection of the one that was turned off. */
+async function turnOn(target: Target, earlier: Link | undefined, edit: (link: Link) => void) {
+  // The server gives the link the longest lifetime that the policy allows.
+  const link = await createLink(target, { link_type: 'DOWNLOAD' });
+  if (earlier && isMoreOpen(link, earlier)) {
+    const action = { label: text.settings, onSelect: () => edit(link) };
+    dismissNote = toast(peopleText.newLinkIsOpen, { action });
+  }
+  return link;
 }
 
 /** Says that a link opens the item, although the user's choice here does not. */
-function OtherLinks({ target }: { target: Target }) {
-  // Under `links`, so that a change to a link refreshes it.
-  const queryKey = ['links', 'reach', target.id];
-  const query = useQuery({ ...sharingQuery(target), queryKey, gcTime: 0 });
-  const readers = describeLinks(query.data?.outside_access);
+function OtherLinks({ target, onOpen, readers }: Props & { readers: string }) {
+  const { data: folder, isPending } = useQuery({
+    queryKey: ['links', 'above', target.id],
+    queryFn: () => fetchLinkedFolder(target),
+    gcTime: 0,
+  });
   return (
-    readers && (
-      <p className="notice notice-warning small">
-        {readers} {peopleText.otherLinks}
+    <div className="notice notice-warning small row wrap">
+      <p className="grow">
+        {folder ? peopleText.folderLink(folder.name) : readers}{' '}
+        {!folder && !isPending && peopleText.otherLinks}
       </p>
-    )
+      {folder && <Button onClick={() => onOpen(folder)}>{sharingText.title(folder.name)}</Button>}
+    </div>
   );
 }
 
@@ -56,19 +86,26 @@ interface Props {
   target: Target;
   canLink: boolean;
   onShowAll: () => void;
+  /** Turns to the sharing of a folder above. */
+  onOpen: (folder: Target) => void;
 }
 
 function Choice(props: Props & { links: Link[]; policy: Schemas['LinkPolicy'] }) {
   const { target, canLink, onShowAll, links, policy } = props;
   const dialogs = useDialogs();
-  const link = mainLink(links, useMe().id);
+  const me = useMe();
+  const link = mainLink(links, me.id);
+  const readers = useLinkReaders(target);
   const active = links.filter(opensItem);
   const copy = (one?: Link) => void copyAddress(target, one, dialogs);
+  const edit = (one: Link) =>
+    dialogs.open((onClose) => <EditLinkDialog link={one} {...{ policy, onClose }} />);
   const isSaved = active.length > 0;
   const [isOpen, setOpen] = useOptimisticValue(isSaved, KEYS, async (opens) => {
+    dismissNote?.();
     if (!opens) return turnOff(active);
-    // The server gives the link the longest lifetime that the policy allows.
-    if (!policy.password_required) return copy(await createLink(target, { link_type: 'DOWNLOAD' }));
+    const earlier = links.find((one) => one.created_by === me.id && one.link_type !== 'UPLOAD');
+    if (!policy.password_required) return copy(await turnOn(target, earlier, edit));
     dialogs.open((onClose) => (
       <CreateLinkDialog
         types={['DOWNLOAD', 'VIEW']}
@@ -86,8 +123,6 @@ function Choice(props: Props & { links: Link[]; policy: Schemas['LinkPolicy'] })
     // A link that is still being created could not be turned off.
     onChange: () => isSaving || setOpen(value),
   });
-  const edit = (one: Link) =>
-    dialogs.open((onClose) => <EditLinkDialog link={one} {...{ policy, onClose }} />);
   return (
     <div className="choices link-control">
       <div className="row wrap">
@@ -104,7 +139,7 @@ function Choice(props: Props & { links: Link[]; policy: Schemas['LinkPolicy'] })
       </div>
       <div className="row wrap">
         <p className="small muted grow">
-          {describeAudience(link)} {!isOpen && refusal}
+          {(link || !readers) && describeAudience(link)} {!isOpen && refusal}
         </p>
         {link && (
           <Button variant="ghost" className="accent" onClick={() => edit(link)}>
@@ -117,7 +152,7 @@ function Choice(props: Props & { links: Link[]; policy: Schemas['LinkPolicy'] })
           </Button>
         )}
       </div>
-      {!link && !isSaving && <OtherLinks target={target} />}
+      {!link && !isSaving && readers && <OtherLinks {...props} readers={readers} />}
       {dialogs.element}
     </div>
   );

@@ -3,6 +3,7 @@ import { CalendarClock, History, UserMinus } from 'lucide-react';
 import type { ReactNode } from 'react';
 
 import { confirmAccessChange } from '../access/confirm';
+import { changeOf, fetchPreview } from '../access/preview';
 import { api, type Schemas } from '../api/client';
 import { useMe } from '../api/queries';
 import { Button } from '../components/Button';
@@ -37,7 +38,7 @@ import { AskToShare } from './AskToShare';
 import { CarriedRestrictions } from './CarriedRestrictions';
 import { type Grant, grantsOf, hasEnded, nameOf, SHARING_PATH, sharingQuery } from './grants';
 import { InnerGrants, offerToRemoveInner } from './InnerGrants';
-import { RestrictAtOnce, RestrictionEffect, restrictToRole } from './Restriction';
+import { RemainingLinks, RestrictAtOnce, RestrictionEffect, restrictToRole } from './Restriction';
 import {
   describeGrant,
   grantOptions,
@@ -89,22 +90,47 @@ function GrantIdentity({ grant, effective }: RowProps) {
   return <Identity type={principal_type} name={name} detail={detail} />;
 }
 
+/** Whether the user would lose a right if this manager's role were lowered. */
+async function reliesOn(target: Target, principal_id: string): Promise<boolean> {
+  const change = changeOf(target, { update_grant: { principal_id, role: 'contributor' } });
+  return !!(await fetchPreview([change])).own?.lost.length;
+}
+
 function RoleSelect({ target, sharing, grant, role }: Props & { grant: Grant; role: GrantRole }) {
   const principal_id = grant.principal_id ?? '';
-  const [shown, setShown] = useOptimisticValue(role, ACCESS_KEYS, (next) =>
-    grantsOf(target).change(principal_id, roleFields(next)),
-  );
+  const me = useMe();
+  const dialogs = useDialogs();
+  const isOwn = [me, ...me.groups].some(({ id }) => id === principal_id);
+  const [shown, setShown] = useOptimisticValue(role, ACCESS_KEYS, async (next) => {
+    const change = () => grantsOf(target).change(principal_id, roleFields(next));
+    if (!isOwn || role !== 'admin' || !(await reliesOn(target, principal_id))) return change();
+    dialogs.open((onClose) => (
+      <EditDialog
+        danger
+        title={peopleText.lowerOwnTitle}
+        submitLabel={peopleText.lowerOwn}
+        refreshes={ACCESS_KEYS}
+        onSubmit={change}
+        onClose={onClose}
+      >
+        <p>{peopleText.lowerOwnHint}</p>
+      </EditDialog>
+    ));
+  });
   const options = grantOptions(sharing, role).filter(
     ({ value }) => value !== 'admin' || !grant.is_guest,
   );
   return (
-    <Select
-      label={text.roleOf(nameOf(grant))}
-      hideLabel
-      options={options}
-      value={shown}
-      onChange={(event) => setShown(event.target.value as GrantRole)}
-    />
+    <>
+      <Select
+        label={text.roleOf(nameOf(grant))}
+        hideLabel
+        options={options}
+        value={shown}
+        onChange={(event) => setShown(event.target.value as GrantRole)}
+      />
+      {dialogs.element}
+    </>
   );
 }
 
@@ -253,10 +279,11 @@ function GrantList(props: Omit<RowProps, 'grant'>) {
       actions={canRestrict && <RestrictAtOnce {...{ target, sharing }} />}
       level={3}
     >
-      {canRestrict && !sharing.is_restricted && <RestrictionEffect sharing={sharing} />}
+      {canRestrict && !sharing.is_restricted && <RestrictionEffect {...{ target, sharing }} />}
       {sharing.is_restricted && (
         <p className="notice small">
           {restrictionText.isRestricted}
+          <RemainingLinks target={target} />
           {canRestrict && !sharing.limits_owners && ` ${restrictionText.ownersManage}`}
         </p>
       )}

@@ -16,8 +16,8 @@ import { toast } from '../components/Toast';
 import { EditDialog, runAction, useDialogs } from '../forms/Forms';
 import { accessText, commonText, restrictionText as text } from '../messages';
 import { type Grants, grantsOf, hasEnded, nameOf, sharingQuery } from './grants';
+import { useLinkReaders } from './itemLink';
 import { type GrantRole, isLimited, roleFields } from './roles';
-import { describeLinks } from './SharingMarks';
 import { ACCESS_KEYS, ACL_PATH, resourceParams, type Target } from './target';
 
 const NAMES_MAX = 5;
@@ -32,7 +32,7 @@ async function setInheritance(target: Target, body: Schemas['SetInheritance']) {
 function RestrictDialog({ target, onClose }: { target: Target; onClose: () => void }) {
   const [copies, setCopies] = useState(false);
   const body = { inherit_from_parent: false, copy_inherited: copies, keep_caller: !copies };
-  const isLinked = !!describeLinks(useQuery(sharingQuery(target)).data?.outside_access);
+  const isLinked = !!useLinkReaders(target);
   const radio = (value: boolean) => ({
     type: 'radio',
     name: 'inherited',
@@ -102,7 +102,9 @@ async function restrict(target: Target, { grants }: Schemas['Sharing'], userId: 
 }
 
 /** Names those who would be shut out by `RestrictAtOnce`. */
-export function RestrictionEffect({ sharing }: { sharing: Schemas['Sharing'] }) {
+export function RestrictionEffect(props: { target: Target; sharing: Schemas['Sharing'] }) {
+  const { target, sharing } = props;
+  const isLinked = !!useLinkReaders(target);
   const current = sharing.grants.filter((one) => !hasEnded(one));
   const added = current.filter((one) => !one.inherited_from).map((one) => one.principal_id);
   const kept = new Set([useMe().id, ...added]);
@@ -110,9 +112,14 @@ export function RestrictionEffect({ sharing }: { sharing: Schemas['Sharing'] }) 
   const names = [...new Set(others.map(nameOf))];
   const sentences = [
     names.length > 0 && text.effect(listNames(names, NAMES_MAX)),
-    describeLinks(sharing.outside_access) && text.links,
+    isLinked && text.links,
   ].filter(Boolean);
   return sentences.length > 0 && <p className="small muted">{sentences.join(' ')}</p>;
+}
+
+/** Says that a restricted item can still be opened through its own links. */
+export function RemainingLinks({ target }: { target: Target }) {
+  return useLinkReaders(target) ? ` ${text.links}` : null;
 }
 
 export function RestrictAtOnce(props: { target: Target; sharing: Schemas['Sharing'] }) {

@@ -59,7 +59,10 @@ function Advanced({ target, tab: chosen, mine, canLink, onChange, onClose }: Adv
   );
 }
 
-export default function ShareDialog({ target, tab: first = 'people', onClose }: ShareDialogProps) {
+export default function ShareDialog(props: ShareDialogProps) {
+  const { tab: first = 'people', onClose } = props;
+  const [above, setAbove] = useState<Target>();
+  const target = above ?? props.target;
   const effective = useQuery(effectiveQuery(target));
   const sharing = useQuery({ ...sharingQuery(target), enabled: !useMe().is_guest }).data;
   // The owner of a file may be able to link to it without the Share permission.
@@ -79,7 +82,7 @@ export default function ShareDialog({ target, tab: first = 'people', onClose }: 
   );
   return (
     <Dialog title={sharingText.title(target.name)} size="wide" footer={footer} onClose={onClose}>
-      <div className="share-dialog">
+      <div key={target.id} className="share-dialog">
         <Loaded query={effective}>
           {(mine) =>
             isMain ? (
@@ -87,6 +90,7 @@ export default function ShareDialog({ target, tab: first = 'people', onClose }: 
                 <LinkControl
                   target={target}
                   canLink={canLink && mine.can_read}
+                  onOpen={setAbove}
                   onShowAll={() => setTab('links')}
                 />
               </People>

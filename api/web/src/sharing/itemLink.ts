@@ -1,12 +1,14 @@
 // The link that "Copy link" copies: the item's external link if it has one, or else its address.
 
-import { queryOptions } from '@tanstack/react-query';
+import { queryOptions, useQuery } from '@tanstack/react-query';
 
 import { BASE } from '../api/base';
 import { api, fetchAll, type Schemas, unwrap } from '../api/client';
 import { itemUrl } from '../files/paths';
 import { formatDateTime } from '../format';
 import { linkActionsText as text, peopleText } from '../messages';
+import { sharingQuery } from './grants';
+import { describeLinks } from './SharingMarks';
 import type { Target } from './target';
 
 type Link = Schemas['Link'];
@@ -32,6 +34,14 @@ export function itemLinksQuery({ id }: Target) {
   });
 }
 
+/** Says who can open the item through any link, also one on a folder above. */
+export function useLinkReaders(target: Target) {
+  // Under `links`, so that a change to a link refreshes it.
+  const queryKey = ['links', 'reach', target.id];
+  const query = useQuery({ ...sharingQuery(target), queryKey, gcTime: 0 });
+  return describeLinks(query.data?.outside_access);
+}
+
 /** A file request does not show the item. */
 export const opensItem = (link: Link) => link.status === 'active' && link.link_type !== 'UPLOAD';
 
@@ -40,6 +50,20 @@ function isGeneral(link: Link): boolean {
   const limit = link.max_views ?? link.max_downloads ?? link.max_files;
   const recipients = link.allowed_emails.length + link.allowed_ips.length;
   return limit == null && recipients === 0 && !link.custom_message;
+}
+
+/** Whether `link` lacks a protection that the `earlier` one had. */
+export function isMoreOpen(link: Link, earlier: Link): boolean {
+  const protections = (one: Link) => [
+    one.password_required,
+    one.require_email,
+    one.link_type === 'VIEW',
+    !!one.expires_at,
+    (one.max_views ?? one.max_downloads) != null,
+    one.allowed_emails.length + one.allowed_ips.length > 0,
+  ];
+  const kept = protections(link);
+  return protections(earlier).some((had, at) => had && !kept[at]);
 }
 
 export function mainLink(links: Link[], userId: string): Link | undefined {

@@ -19,6 +19,7 @@ import { Button } from '../components/Button';
 import { navigateOverGuard } from '../components/sheets';
 import { EmptyState, ErrorState, Loading } from '../components/States';
 import { Toaster } from '../components/Toast';
+import { NameQuestion } from '../files/nameQuestion';
 import { SourceWarningDialog } from '../files/SourceWarning';
 import { readLocal } from '../installed/local';
 import { commonText, shellText } from '../messages';
@@ -179,6 +180,7 @@ export function App() {
           <SignedIn />
         </Route>
       </Switch>
+      <NameQuestion />
       <SourceWarningDialog />
       <AccessQuestion />
       <Toaster />

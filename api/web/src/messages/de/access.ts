@@ -71,6 +71,7 @@ export const accessText = {
   otherGuestsOf: (name: string) => `alle weiteren Gäste von „${name}“`,
   otherReadersOf: (name: string) => `alle weiteren mit Zugriff auf „${name}“`,
   readersOf: (name: string) => `Jeder mit Zugriff auf „${name}“`,
+  linkToHidden: 'Jede Person mit einem Link auf ein eingeschränktes Element',
   anyoneWithLink: (name: string) => `Jeder mit dem Link zu „${name}“`,
   restrictedLinkTo: (name: string) =>
     `Jeder zugelassene Besucher des geschützten Links zu „${name}“`,
@@ -92,4 +93,11 @@ export const accessText = {
     `Ausgelassen, da nicht hierher verschiebbar: ${plural(count, 'Element', 'Elemente')}.`,
   incomplete: 'Die Änderung ist zu groß für eine vollständige Prüfung. Es kann sich mehr ändern.',
   assumesOwnership: 'Einige Änderungen im Inhalt gelten nur für Benutzer mit eigenen Elementen.',
+  nameTaken:
+    'Ein Name ist hier schon vergeben. Im nächsten Schritt können Sie beide Elemente behalten' +
+    ' oder Ihres überspringen.',
+  namesTaken: (count: number) => `${count} Namen sind schon vergeben`,
+  replaceHint:
+    'Wenn Sie eine Datei ersetzen, kommt sie mit ihren Versionen, Kommentaren und Links in ' +
+    'den Papierkorb.',
 };

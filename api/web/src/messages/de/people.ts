@@ -25,6 +25,14 @@ export const peopleText = {
   otherLinks: 'Links anderer Personen und Links auf übergeordnete Ordner zählen mit.',
   onlyFor: (list: string) => `Er funktioniert nur für ${list}.`,
   hasLimit: 'Er ist nur begrenzt oft nutzbar.',
+  folderLink: (name: string) => `Der Link auf „${name}“ öffnet auch dieses Element.`,
+  newLinkIsOpen:
+    'Dies ist ein neuer Link. Er hat weder das Passwort noch die Beschränkungen des früheren.',
+  lowerOwnTitle: 'Eigene Rolle herabstufen?',
+  lowerOwn: 'Meine Rolle herabstufen',
+  lowerOwnHint:
+    'Sie können dann den Zugriff hier nicht mehr verwalten und Ihre Rolle in dieser Liste ' +
+    'nicht wieder anheben.',
 };
 
 export const restrictionText = {

@@ -12,4 +12,8 @@ export const retainedText = {
     'in der Regel, solange der Papierkorb aufbewahrt wird.',
   emptyWarning:
     'Das umfasst die aufbewahrten Kopien dessen, was andere gelöscht oder verschoben haben.',
+  adminsCanRestoreIn: (places: string) =>
+    `Sie können das nicht rückgängig machen. In ${places} können es Eigentümer und Verwalter ` +
+    'in der Regel, solange der Papierkorb aufbewahrt wird.',
+  ofOthers: (items: string) => `Davon haben andere Personen ${items} gelöscht.`,
 };

@@ -69,6 +69,7 @@ export const accessText = {
   otherGuestsOf: (name: string) => `any other guests of “${name}”`,
   otherReadersOf: (name: string) => `anyone else with access to “${name}”`,
   readersOf: (name: string) => `Everyone with access to “${name}”`,
+  linkToHidden: 'Anyone with a link to a restricted item',
   anyoneWithLink: (name: string) => `Anyone with the link to “${name}”`,
   restrictedLinkTo: (name: string) => `Anyone admitted by the protected link to “${name}”`,
   changes: 'Changes in access',
@@ -87,4 +88,8 @@ export const accessText = {
   rejected: (count: number) => `Left out: ${plural(count, 'item')} that cannot be moved here.`,
   incomplete: 'This change is too large to check completely. More may change than is shown.',
   assumesOwnership: 'Some changes inside hold only for users who own items there.',
+  nameTaken:
+    'A name is already taken here. In the next step, you can keep both items or skip yours.',
+  namesTaken: (count: number) => `${count} names are already taken`,
+  replaceHint: 'If you replace a file, it goes to the trash with its versions, comments and links.',
 };

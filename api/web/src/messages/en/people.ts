@@ -24,6 +24,14 @@ export const peopleText = {
   otherLinks: 'Other people’s links and links to folders above count too.',
   onlyFor: (list: string) => `It works only for ${list}.`,
   hasLimit: 'It works a limited number of times.',
+  folderLink: (name: string) => `The link on “${name}” also opens this item.`,
+  newLinkIsOpen:
+    'This is a new link. It does not have the password or the limits of the earlier one.',
+  lowerOwnTitle: 'Lower your own role?',
+  lowerOwn: 'Lower my role',
+  lowerOwnHint:
+    'You will no longer be able to manage access here, or to raise your role again from this ' +
+    'list.',
 };
 
 export const restrictionText = {

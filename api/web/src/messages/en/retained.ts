@@ -10,4 +10,8 @@ export const retainedText = {
     'You cannot undo this. The team folder’s owner and managers normally can, for as long as the ' +
     'trash is kept.',
   emptyWarning: 'This includes the recovery copies of what others deleted or moved away.',
+  adminsCanRestoreIn: (places: string) =>
+    `You cannot undo this. In ${places}, the owner and managers normally can, for as long as ` +
+    'the trash is kept.',
+  ofOthers: (items: string) => `This includes ${items} that other people deleted.`,
 };

@@ -70,6 +70,7 @@ export const accessText = {
   otherGuestsOf: (name: string) => `cualquier otro invitado de «${name}»`,
   otherReadersOf: (name: string) => `cualquier otra persona con acceso a «${name}»`,
   readersOf: (name: string) => `Cualquiera con acceso a «${name}»`,
+  linkToHidden: 'Cualquiera con un enlace a un elemento restringido',
   anyoneWithLink: (name: string) => `Cualquiera con el enlace a «${name}»`,
   restrictedLinkTo: (name: string) =>
     `Cualquier visitante admitido por el enlace protegido a «${name}»`,
@@ -90,4 +91,10 @@ export const accessText = {
     `Sin contar lo que no se puede mover aquí: ${plural(count, 'elemento', 'elementos')}.`,
   incomplete: 'El cambio es demasiado grande para comprobarlo entero. Pueden cambiar más accesos.',
   assumesOwnership: 'Algunos cambios solo valen para los usuarios con elementos propios allí.',
+  nameTaken:
+    'Aquí ya hay un nombre en uso. En el siguiente paso puedes conservar ambos elementos u ' +
+    'omitir el tuyo.',
+  namesTaken: (count: number) => `${count} nombres ya están en uso`,
+  replaceHint:
+    'Si reemplazas un archivo, va a la papelera con sus versiones, comentarios y enlaces.',
 };

@@ -27,6 +27,11 @@ export const peopleText = {
   otherLinks: 'También cuentan los enlaces de otras personas y los de carpetas superiores.',
   onlyFor: (list: string) => `Solo funciona para ${list}.`,
   hasLimit: 'Su número de usos es limitado.',
+  folderLink: (name: string) => `El enlace a «${name}» también abre este elemento.`,
+  newLinkIsOpen: 'Este enlace es nuevo. No tiene la contraseña ni los límites del anterior.',
+  lowerOwnTitle: '¿Bajar tu propio rol?',
+  lowerOwn: 'Bajar mi rol',
+  lowerOwnHint: 'Ya no podrás gestionar el acceso aquí ni volver a subir tu rol desde esta lista.',
 };
 
 export const restrictionText = {

@@ -11,4 +11,8 @@ export const retainedText = {
     'No podrás deshacerlo. El propietario y los gestores de la carpeta de ' +
     'equipo normalmente sí, mientras se conserve la papelera.',
   emptyWarning: 'Esto incluye las copias de recuperación de lo que otros eliminaron o movieron.',
+  adminsCanRestoreIn: (places: string) =>
+    `No podrás deshacerlo. En ${places}, el propietario y los gestores normalmente sí, ` +
+    'mientras se conserve la papelera.',
+  ofOthers: (items: string) => `Esto incluye ${items} que eliminaron otras personas.`,
 };

@@ -72,6 +72,7 @@ export const accessText = {
   otherGuestsOf: (name: string) => `tout autre invité de «\u00a0${name}\u00a0»`,
   otherReadersOf: (name: string) => `toute autre personne ayant accès à «\u00a0${name}\u00a0»`,
   readersOf: (name: string) => `Toute personne ayant accès à «\u00a0${name}\u00a0»`,
+  linkToHidden: 'Toute personne ayant un lien vers un élément restreint',
   anyoneWithLink: (name: string) => `Toute personne ayant le lien vers «\u00a0${name}\u00a0»`,
   restrictedLinkTo: (name: string) =>
     `Toute personne admise par le lien protégé vers «\u00a0${name}\u00a0»`,
@@ -93,4 +94,11 @@ export const accessText = {
     `Sans compter ${plural(count, 'élément impossible', 'éléments impossibles')} à déplacer ici.`,
   incomplete: 'Ce changement est trop vaste pour être vérifié. D’autres accès peuvent changer.',
   assumesOwnership: 'Certains changements ne valent que pour ceux qui y possèdent des éléments.',
+  nameTaken:
+    'Un nom est déjà pris ici. À l’étape suivante, vous pourrez garder les deux éléments ou ' +
+    'ignorer le vôtre.',
+  namesTaken: (count: number) => `${count} noms sont déjà pris`,
+  replaceHint:
+    'Si vous remplacez un fichier, il va dans la corbeille avec ses versions, ses ' +
+    'commentaires et ses liens.',
 };

@@ -27,6 +27,11 @@ export const peopleText = {
   otherLinks: 'Les liens d’autres personnes et ceux des dossiers parents comptent aussi.',
   onlyFor: (list: string) => `Il ne fonctionne que pour ${list}.`,
   hasLimit: 'Son nombre d’utilisations est limité.',
+  folderLink: (name: string) => `Le lien vers «\u00a0${name}\u00a0» ouvre aussi cet élément.`,
+  newLinkIsOpen: 'Ce lien est nouveau. Il n’a ni le mot de passe ni les limites du précédent.',
+  lowerOwnTitle: 'Abaisser votre propre rôle\u00a0?',
+  lowerOwn: 'Abaisser mon rôle',
+  lowerOwnHint: 'Vous ne pourrez plus gérer l’accès ici, ni relever votre rôle depuis cette liste.',
 };
 
 export const restrictionText = {

@@ -11,4 +11,8 @@ export const retainedText = {
     'Vous ne pourrez pas annuler cette action. Le propriétaire et les gestionnaires du ' +
     'dossier d’équipe le peuvent en principe, tant que la corbeille est conservée.',
   emptyWarning: 'Cela inclut les copies de secours de ce que d’autres ont supprimé ou déplacé.',
+  adminsCanRestoreIn: (places: string) =>
+    `Vous ne pourrez pas annuler cette action. Dans ${places}, le propriétaire et les ` +
+    'gestionnaires le peuvent en principe, tant que la corbeille est conservée.',
+  ofOthers: (items: string) => `D’autres personnes y ont mis ${items}.`,
 };

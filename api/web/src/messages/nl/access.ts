@@ -70,6 +70,7 @@ export const accessText = {
   otherGuestsOf: (name: string) => `eventuele andere gasten van ‘${name}’`,
   otherReadersOf: (name: string) => `alle anderen met toegang tot ‘${name}’`,
   readersOf: (name: string) => `Iedereen met toegang tot ‘${name}’`,
+  linkToHidden: 'Iedereen met een link naar een beperkt item',
   anyoneWithLink: (name: string) => `Iedereen met de link naar ‘${name}’`,
   restrictedLinkTo: (name: string) =>
     `Elke toegelaten bezoeker van de beveiligde link naar ‘${name}’`,
@@ -91,4 +92,11 @@ export const accessText = {
     `Weggelaten, want niet hierheen te verplaatsen: ${plural(count, 'item', 'items')}.`,
   incomplete: 'Deze wijziging is te groot om volledig te controleren. Er kan meer veranderen.',
   assumesOwnership: 'Sommige wijzigingen gelden alleen voor gebruikers met eigen items daarin.',
+  nameTaken:
+    'Een naam is hier al in gebruik. In de volgende stap kun je beide items behouden of het ' +
+    'jouwe overslaan.',
+  namesTaken: (count: number) => `${count} namen zijn al in gebruik`,
+  replaceHint:
+    'Als je een bestand vervangt, gaat het met zijn versies, opmerkingen en links naar de ' +
+    'prullenbak.',
 };

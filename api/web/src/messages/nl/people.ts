@@ -25,6 +25,14 @@ export const peopleText = {
   otherLinks: 'Links van anderen en links naar bovenliggende mappen tellen ook mee.',
   onlyFor: (list: string) => `Hij werkt alleen voor ${list}.`,
   hasLimit: 'Hij werkt een beperkt aantal keer.',
+  folderLink: (name: string) => `De link naar ‘${name}’ opent ook dit item.`,
+  newLinkIsOpen:
+    'Dit is een nieuwe link. Hij heeft niet het wachtwoord of de beperkingen van de vorige.',
+  lowerOwnTitle: 'Je eigen rol verlagen?',
+  lowerOwn: 'Mijn rol verlagen',
+  lowerOwnHint:
+    'Je kunt de toegang hier dan niet meer beheren en je rol in deze lijst niet meer ' +
+    'verhogen.',
 };
 
 export const restrictionText = {

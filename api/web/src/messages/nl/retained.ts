@@ -11,4 +11,8 @@ export const retainedText = {
     'Je kunt dit niet ongedaan maken. De eigenaar en beheerders van de teammap normaal ' +
     'gesproken wel, zolang de prullenbak wordt bewaard.',
   emptyWarning: 'Dit omvat de herstelkopieën van wat anderen verwijderden of verplaatsten.',
+  adminsCanRestoreIn: (places: string) =>
+    `Je kunt dit niet ongedaan maken. In ${places} kunnen de eigenaar en beheerders dat ` +
+    'normaal gesproken wel, zolang de prullenbak wordt bewaard.',
+  ofOthers: (items: string) => `Anderen hebben hiervan ${items} verwijderd.`,
 };
