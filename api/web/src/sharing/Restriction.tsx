@@ -112,7 +112,7 @@ export function RestrictionEffect(props: { target: Target; sharing: Schemas['Sha
   const names = [...new Set(others.map(nameOf))];
   const sentences = [
     names.length > 0 && text.effect(listNames(names, NAMES_MAX)),
-    isLinked && text.links,
+    isLinked && `${text.afterwards} ${text.links}`,
   ].filter(Boolean);
   return sentences.length > 0 && <p className="small muted">{sentences.join(' ')}</p>;
 }

@@ -58,6 +58,7 @@ export const restrictionText = {
   links:
     'Links auf dieses Element funktionieren weiter. ' +
     'Ein Link auf einen übergeordneten Ordner lässt es aus.',
+  afterwards: 'Nach dem Einschränken:',
   lowerHint:
     'Andere Personen und Gruppen behalten ihre Rollen. Wer später zum Teamordner hinzugefügt ' +
     'wird, erhält hier keinen Zugriff.',

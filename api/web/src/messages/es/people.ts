@@ -56,6 +56,7 @@ export const restrictionText = {
     'afectadas.',
   links:
     'Los enlaces a este elemento siguen funcionando. Un enlace a una carpeta superior lo omite.',
+  afterwards: 'Tras restringir:',
   lowerHint:
     'Las demás personas y grupos conservan su rol. Quien se añada después a la ' +
     'carpeta de equipo no tendrá acceso aquí.',

@@ -56,6 +56,7 @@ export const restrictionText = {
     'De regels die jou het lezen weigeren worden verwijderd, ook voor anderen voor wie ze ' +
     'gelden.',
   links: 'Links naar dit item blijven werken. Een link naar een bovenliggende map laat het weg.',
+  afterwards: 'Na het beperken:',
   lowerHint:
     'Andere mensen en groepen houden hun rol. Wie later aan de teammap wordt toegevoegd, ' +
     'krijgt hier geen toegang.',
