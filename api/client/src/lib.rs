@@ -26,6 +26,7 @@ mod download;
 mod error;
 mod failover;
 mod history;
+mod import;
 mod items;
 mod jobs;
 mod links;
@@ -172,6 +173,7 @@ struct Inner {
     /// The server has no path lookup.
     lacks_lookup: AtomicBool,
     keeps_reasons: AtomicBool,
+    is_importing: AtomicBool,
     /// For each address, whether its last response advertised compressed request bodies.
     accepts_zstd: Vec<AtomicBool>,
     /// Whether the last response about an upload session advertised compressed chunks.
@@ -245,6 +247,7 @@ impl Client {
             failed_renewals: AtomicUsize::new(0),
             lacks_lookup: AtomicBool::new(false),
             keeps_reasons: AtomicBool::new(false),
+            is_importing: AtomicBool::new(false),
             retry_policy: settings.patience,
             machine,
             counters: Arc::default(),

@@ -237,6 +237,9 @@ impl Client {
         let mut headers = Vec::new();
         headers.extend(token.map(|token| ("authorization", format!("Bearer {token}"))));
         headers.extend_from_slice(&call.headers);
+        if self.0.is_importing.load(Ordering::Relaxed) {
+            headers.push((api_types::v1::import::IMPORT_HEADER, "true".to_owned()));
+        }
         if let Some((_, kind)) = call.payload.parts() {
             headers.push(("content-type", kind.to_owned()));
             headers.push(("content-length", call.payload.len().to_string()));

@@ -25,5 +25,6 @@ pub(crate) fn call(parts: &Parts, grant: &EditorGrant, client: &str) -> Call {
         delegation: None,
         exchange: None,
         knows_only_paths: false,
+        is_importing: false,
     })
 }

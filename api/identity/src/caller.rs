@@ -11,6 +11,7 @@ use api_http::json::parse_body;
 use api_http::request::RequestTenant;
 use api_ops::meta::{IdempotencyKey, UserCaller};
 use api_ops::{Call, Consistency};
+use api_types::v1::import::IMPORT_HEADER;
 use axum::extract::{FromRequest, FromRequestParts, Request};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -35,7 +36,9 @@ async fn authenticate(parts: &mut Parts, state: &IdentityState) -> Result<Call, 
     let token = access_token(parts, state)?;
     let digest = node_base::sha256(token.as_bytes());
     let user = state.identity.authenticate_with_digest(&token, digest).await?;
-    let mut call = Call::new(for_request(parts, user)?);
+    let mut user = for_request(parts, user)?;
+    user.is_importing = parts.headers.get(IMPORT_HEADER).is_some_and(|value| value == "true");
+    let mut call = Call::new(user);
     api_http::limits::admit_by_digest(&parts.extensions, state, &call, Some(digest)).await?;
     call.consistency = consistency(parts.uri.query().unwrap_or_default())?;
     call.if_revision = EntityTags::if_match(&parts.headers).and_then(EntityTags::revisions);

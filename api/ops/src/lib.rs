@@ -46,6 +46,7 @@ pub mod mail;
 mod meter;
 mod node;
 pub mod notices;
+pub mod password_hash;
 pub mod problems;
 mod quota_admin;
 mod reencode;

@@ -19,18 +19,18 @@ use crate::fixture::{Fixture, PASSWORD, URL, run};
 
 const GUEST: &str = "gus@example.net";
 const NEW: &str = "a password of my own";
-const START: &str = "/api/v1/auth/session/start";
+pub(super) const START: &str = "/api/v1/auth/session/start";
 
 /// A browser that follows redirects until it reaches a page of the issuer or a path of the app.
 #[derive(Default)]
-struct Tab {
+pub(super) struct Tab {
     cookies: BTreeMap<String, String>,
     /// The page's HTML, or else the path.
     page: String,
 }
 
 impl Tab {
-    async fn at(fixture: &Fixture, url: &str) -> Self {
+    pub(super) async fn at(fixture: &Fixture, url: &str) -> Self {
         let mut tab = Self::default();
         tab.go(fixture, url.trim_start_matches(URL), None).await;
         tab
@@ -57,7 +57,7 @@ impl Tab {
     }
 
     /// Sends the page's form with its hidden fields.
-    async fn submit(&mut self, fixture: &Fixture, typed: &[(&str, &str)]) -> &mut Self {
+    pub(super) async fn submit(&mut self, fixture: &Fixture, typed: &[(&str, &str)]) -> &mut Self {
         let page = self.page.replace("&amp;", "&");
         let hidden = page.split("type=\"hidden\" name=\"").skip(1).map(|rest| {
             let (name, rest) = rest.split_once("\" value=\"").unwrap();
@@ -88,20 +88,20 @@ impl Tab {
         recovery
     }
 
-    async fn email(&mut self, fixture: &Fixture) -> Value {
+    pub(super) async fn email(&mut self, fixture: &Fixture) -> Value {
         self.go(fixture, "/api/v1/users/me", None).await;
         serde_json::from_str::<Value>(&self.page).unwrap()["email"].clone()
     }
 
     #[track_caller]
-    fn shows(&mut self, text: &str) -> &mut Self {
+    pub(super) fn shows(&mut self, text: &str) -> &mut Self {
         let main = self.page.split("<main>").last().unwrap_or_default();
         assert!(main.contains(text), "no {text:?} in {main}");
         self
     }
 
     #[track_caller]
-    fn is_at(&self, path: &str) {
+    pub(super) fn is_at(&self, path: &str) {
         assert_eq!(self.page.split("<main>").last(), Some(path));
     }
 }

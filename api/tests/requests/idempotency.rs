@@ -287,6 +287,7 @@ async fn delayed_attempt(desk: &Desk, key: &str) -> Outcome {
             delegation: None,
             exchange: None,
             knows_only_paths: false,
+            is_importing: false,
         }),
         idempotency_key: Some(IdempotencyKey::new(key.to_owned(), sha256(b"whatever it said"))),
         if_revision: None,

@@ -20,6 +20,7 @@ mod files;
 mod fixture;
 mod full_drives;
 mod idempotency;
+mod import;
 mod import_files;
 mod input;
 mod issuer;

@@ -30,6 +30,7 @@ pub(super) fn call(desk: &Desk, user: UserId) -> Call {
         delegation: None,
         exchange: None,
         knows_only_paths: false,
+        is_importing: false,
     })
 }
 

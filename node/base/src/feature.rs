@@ -256,3 +256,7 @@ pub const KEPT_BACK_ITEMS: u32 = 6;
 pub const OFFLINE_POLICY: u32 = 6;
 /// A restriction can end the right of the items' owners to manage permissions.
 pub const OWNER_LIMITS: u32 = 6;
+/// A browser's sign-in can be wiped.
+pub const BROWSER_WIPES: u32 = 6;
+/// Data can be imported from another system. Addresses in `.invalid` get no mail.
+pub const IMPORTS: u32 = 6;

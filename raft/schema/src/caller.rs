@@ -82,6 +82,7 @@ impl Caller {
     fn level(&self) -> u32 {
         match self {
             Self::Node(_) => FIRST_LEVEL,
+            Self::User(user) if user.is_importing => feature::IMPORTS,
             Self::User(user) if user.knows_only_paths => feature::RESTRICTION_FACTS,
             Self::User(user) if user.exchange.is_some() => feature::TOKEN_BINDINGS,
             Self::User(user) if user.is_narrowed() => feature::TOKEN_LIMITS,
@@ -141,6 +142,10 @@ pub struct UserCaller {
     /// like `password_epoch`.
     #[serde(skip)]
     pub knows_only_paths: bool,
+    /// It is an administrator's import from another system, which notifies no one. This is stored
+    /// like `password_epoch`.
+    #[serde(skip)]
+    pub is_importing: bool,
 }
 
 /// What ends an exchanged token, apart from its source.
@@ -181,6 +186,7 @@ impl UserCaller {
             delegation: None,
             exchange: None,
             knows_only_paths: false,
+            is_importing: false,
         }
     }
 
@@ -341,6 +347,8 @@ const WITH_LIMIT: u8 = 5;
 const WITH_EXCHANGE: u8 = 6;
 /// Version 7 is any earlier version with this byte before it. Its caller knows only paths.
 const WITH_ONLY_PATHS: u8 = 7;
+/// Version 8 is any earlier version with this byte before it. Its caller is in import mode.
+const WITH_IMPORT_MODE: u8 = 8;
 
 impl Proposal {
     pub fn of_node(node: NodeId, at: Timestamp, seed: IdSeed, command: Command) -> Self {
@@ -358,8 +366,8 @@ impl Proposal {
     }
 
     /// Returns the proposal without the newest field of its caller, for a cluster at a lower level.
-    /// Such a cluster has no rows to check that field against. A limit or a delegation is never
-    /// dropped, so that cluster refuses the command.
+    /// Such a cluster has no rows to check that field against. A limit, a delegation or import mode
+    /// is never dropped, so that cluster refuses the command.
     pub fn with_older_caller(&self) -> Option<Self> {
         if let Caller::Link(visitor @ LinkVisitor { name: Some(_), .. }) = &self.caller {
             let older = LinkVisitor { name: None, ..visitor.clone() };
@@ -367,6 +375,7 @@ impl Proposal {
         }
         let Caller::User(user) = &self.caller else { return None };
         let older = match (user.token, user.password_epoch) {
+            _ if user.is_importing => return None,
             _ if user.knows_only_paths => UserCaller { knows_only_paths: false, ..user.clone() },
             _ if user.exchange.is_some() => UserCaller { exchange: None, ..user.clone() },
             _ if user.is_narrowed() => return None,
@@ -381,6 +390,9 @@ impl Proposal {
         let mut bytes = self.encode_up_to_version_6();
         if matches!(&self.caller, Caller::User(user) if user.knows_only_paths) {
             bytes.insert(0, WITH_ONLY_PATHS);
+        }
+        if matches!(&self.caller, Caller::User(user) if user.is_importing) {
+            bytes.insert(0, WITH_IMPORT_MODE);
         }
         bytes
     }
@@ -419,10 +431,13 @@ impl Proposal {
     /// Decodes a proposal of this or an earlier release. Fails on corrupt bytes or an unknown
     /// version.
     pub fn decode(bytes: &[u8]) -> Result<Self, FormatError> {
+        let imported = bytes.strip_prefix(&[WITH_IMPORT_MODE]);
+        let bytes = imported.unwrap_or(bytes);
         let inner = bytes.strip_prefix(&[WITH_ONLY_PATHS]);
         let mut proposal = Self::decode_up_to_version_6(inner.unwrap_or(bytes))?;
         if let Caller::User(user) = &mut proposal.caller {
             user.knows_only_paths = inner.is_some();
+            user.is_importing = imported.is_some();
         }
         Ok(proposal)
     }
@@ -554,6 +569,15 @@ mod tests {
             let caller = Caller::User(super::UserCaller { knows_only_paths: true, ..user.clone() });
             let proposal = Proposal { caller, ..older.clone() };
             prop_assert_eq!((proposal.level(), proposal.with_older_caller()), (6, Some(older)));
+            prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
+        }
+
+        #[test]
+        fn import_mode_needs_level_6_and_is_never_dropped(which: Index, knows_only_paths: bool) {
+            let mut proposal = Proposal::decode(which.get::<Vec<u8>>(&ALL)).unwrap();
+            let Caller::User(user) = &mut proposal.caller else { unreachable!() };
+            (user.is_importing, user.knows_only_paths) = (true, knows_only_paths);
+            prop_assert_eq!((proposal.level(), proposal.with_older_caller()), (6, None));
             prop_assert_eq!(Proposal::decode(&proposal.encode()).unwrap(), proposal);
         }
 

@@ -30,6 +30,7 @@ pub mod directory_sync;
 pub mod editor;
 pub mod guest;
 pub mod identity;
+pub mod import;
 pub mod item;
 pub mod job;
 pub mod keys;
@@ -143,6 +144,7 @@ pub enum Command {
     Attribute(attribute::AttributeCommand),
     Brand(brand::BrandCommand),
     Offline(offline::OfflineCommand),
+    Import(import::ImportCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -178,6 +180,7 @@ impl Command {
             Self::Notice(command) => command.spec(),
             Self::Offline(command) => command.spec(),
             Self::Identity(command) => command.spec(),
+            Self::Import(command) => command.spec(),
             Self::Connector(command) => command.spec(),
             Self::Credential(command) => command.spec(),
             Self::Conversion(command) => command.spec(),

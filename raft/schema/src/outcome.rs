@@ -98,6 +98,7 @@ pub enum CommandOutput {
     AccountCode(crate::command::account::CodeOutcome),
     ImportedUsers(Vec<crate::command::account::RowOutcome>),
     Granted(Vec<crate::command::sharing::Granted>),
+    Import(crate::command::import::ImportOutcome),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]

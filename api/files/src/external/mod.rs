@@ -47,8 +47,6 @@ const COOKIE: &str = "scaidrive_link";
 const SESSION_TOKENS_MAX: usize = 4;
 /// Items on one page of a listing.
 const PAGE_MAX: u32 = 1_000;
-/// Characters of a token. Short codes have fewer.
-const TOKEN_LENGTH: usize = 32;
 
 /// The sender of a request to a link.
 #[derive(Debug, Clone)]
@@ -166,16 +164,15 @@ pub async fn start_session(
     Ok(Some(LinkSession { session_token, next: None }))
 }
 
-/// Sets a session's cookies: one for the link's API routes, and one for its page.
+/// Sets a session's cookies: one for the link's API routes, and one for each address of its page.
 pub fn set_session_cookies(
     state: &FileState,
     key: &str,
     session: &LinkSession,
     headers: &mut HeaderMap,
 ) {
-    let page = if key.len() == TOKEN_LENGTH { "share" } else { "s" };
     let secure = if state.public_url.starts_with("https://") { "; Secure" } else { "" };
-    for route in ["api/v1/external", page] {
+    for route in ["api/v1/external", "share", "s"] {
         let cookie = format!(
             "{COOKIE}={}; Path={}/{route}/{key}; Max-Age={}; HttpOnly; SameSite=Lax{secure}",
             session.session_token,

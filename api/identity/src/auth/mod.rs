@@ -103,6 +103,7 @@ impl VerifiedToken {
             delegation: None,
             exchange: None,
             knows_only_paths: false,
+            is_importing: false,
         }
     }
 }
@@ -172,7 +173,7 @@ impl Authenticator {
         self.providers.iter().any(|provider| provider.settings.issuer == issuer)
     }
 
-    /// Authenticates an e-mail address with an app password or API key.
+    /// Authenticates an e-mail address or imported user name with an app password or API key.
     ///
     /// # Errors
     /// 401 unless the secret is valid and belongs to that user, 403 for a suspended user.
@@ -194,7 +195,11 @@ impl Authenticator {
         let id = found.key.1.to_string();
         let mut names = [&found.email, &id].into_iter().chain(&found.former_email);
         if !names.any(|known| known.to_lowercase() == name) {
-            return Err(invalid("The user name must be the e-mail address of the account."));
+            let user = (found.key.0, found.key.1);
+            let login = self.ops.read_local(move |tables| query::import::login(tables, user));
+            if Box::pin(login).await?.is_none_or(|login| login.to_lowercase() != name) {
+                return Err(invalid("The user name must be the e-mail address of the account."));
+            }
         }
         Ok(caller_of(&found))
     }

@@ -13,8 +13,8 @@ use api_ops::meta::table::identity::{DIRECTORY_PHC, Password};
 use api_ops::meta::{Reader, Refusal, TableError, query};
 use api_ops::{OpError, Ops};
 use argon2::Argon2;
+use argon2::password_hash::PasswordHasher;
 use argon2::password_hash::phc::PasswordHash;
-use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use futures_util::future::join_all;
 use node_base::{Duration, TenantId, Timestamp, UserId, limits};
 
@@ -78,11 +78,11 @@ struct Candidate {
     entry: Option<Vec<u8>>,
 }
 
-/// Returns the accounts with this address that have a password, at most one per tenant.
+/// Returns the accounts with this address or user name that have a password, one per tenant.
 fn candidates(tables: &dyn Reader, email: &str) -> Result<Vec<Candidate>, TableError> {
     let mut found = Vec::new();
     for (tenant, _) in query::directory::tenants(tables)? {
-        let user = query::people::user_by_email(tables, tenant, email)?;
+        let user = query::import::user_by_address_or_login(tables, tenant, email)?;
         // Earlier releases could store a password for a service account.
         let Some((user, _)) = user.filter(|(_, row)| !row.is_service_account) else { continue };
         let password = query::directory_sign_in::usable_password(tables, (tenant, user))?;
@@ -105,7 +105,7 @@ fn is_contested(tables: &dyn Reader, own: TenantId, email: &str) -> Result<bool,
         return Ok(false);
     }
     for (tenant, _) in query::directory::tenants(tables)? {
-        let has_account = match query::people::user_by_email(tables, tenant, email)? {
+        let has_account = match query::import::user_by_address_or_login(tables, tenant, email)? {
             Some((user, row)) => {
                 !row.is_guest() || query::identity::password(tables, tenant, user)?.is_some()
             }
@@ -351,10 +351,7 @@ impl OwnIssuer {
         let is_match = move || {
             // The closure holds the permit, because it keeps running if the client disconnects.
             let _permit = permit;
-            let hash = PasswordHash::new(&phc);
-            hash.is_ok_and(|hash| {
-                Argon2::default().verify_password(password.as_bytes(), &hash).is_ok()
-            })
+            api_ops::password_hash::matches(&password, &phc)
         };
         ops.world.blocking(is_match).await
     }

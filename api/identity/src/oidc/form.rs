@@ -93,8 +93,10 @@ impl SignInForm<'_> {
         html! {
             @if has_email && !self.error.is_empty() { (hidden("retry", "true")) }
             label for="email" { (tr("E-mail")) }
-            input #email name="email" value=(self.email.trim()) type="email"
-                autocomplete="username" required autofocus[!has_email];
+            // An imported user name works too, which a field of type `email` would reject.
+            input #email name="email" value=(self.email.trim()) type="text" inputmode="email"
+                autocapitalize="none" spellcheck="false" autocomplete="username"
+                required autofocus[!has_email];
             label for="password" { (tr("Password")) }
             input #password name="password" type="password"
                 autocomplete="current-password" required autofocus[has_email];

@@ -8,6 +8,7 @@ mod browse;
 mod drop_zone;
 mod gallery;
 mod gate;
+mod nextcloud;
 mod rendition;
 mod view;
 
@@ -45,7 +46,7 @@ static SCRIPT: LazyLock<InlineSource> =
     LazyLock::new(|| InlineSource::new(include_str!("script.js").to_owned()));
 
 pub fn routes() -> Router<ApiState> {
-    ["/share", "/s"].into_iter().fold(Router::new(), |router, root| {
+    ["/share", "/s"].into_iter().fold(nextcloud::routes(), |router, root| {
         let page = Cost::METADATA.for_visitors().of(get(show));
         let page = page.merge(Cost::WRITE.for_visitors().of(post(gate::submit)));
         router
@@ -73,7 +74,7 @@ pub fn routes() -> Router<ApiState> {
 /// Whether a request's path belongs to the link page.
 #[inline]
 pub fn is_page_path(path: &str) -> bool {
-    path.starts_with("/share/") || path.starts_with("/s/")
+    path.starts_with("/share/") || path.starts_with("/s/") || path.starts_with("/index.php/s/")
 }
 
 /// A request for a page of one link.

@@ -26,6 +26,7 @@ mod directory_sync;
 mod encryption;
 mod groups;
 mod guests;
+mod import;
 mod installers;
 mod invitations;
 mod jobs;
@@ -126,6 +127,7 @@ pub fn routes() -> Routes<ApiState> {
         .merge(belongings::routes())
         .merge(signed_in_devices::routes())
         .merge(tenant_transfers::routes())
+        .merge(import::routes())
         .merge(restores::routes())
         .merge(file_routes())
 }

@@ -134,7 +134,8 @@ impl LinkOps<'_> {
         Ok(Box::new(change))
     }
 
-    fn link_secrets(self) -> LinkSecrets {
+    /// Returns random secrets for a link.
+    pub fn link_secrets(self) -> LinkSecrets {
         // Without the characters that are easily confused when a code is typed.
         const ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
         let letters: [u8; SHORT_CODE_LENGTH] = self.random_bytes();

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use argon2::Argon2;
+use argon2::password_hash::PasswordHasher;
 use argon2::password_hash::phc::PasswordHash;
-use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use node_base::Duration;
 use raft_meta::Refusal;
 use raft_meta::outcome::Invalid;
@@ -14,6 +14,7 @@ use unicode_normalization::UnicodeNormalization;
 use super::LinkRuntime;
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::password_hash::matches;
 
 /// Bytes of a password.
 pub(super) const PASSWORD_MAX: usize = 1_024;
@@ -67,10 +68,9 @@ pub(super) async fn hash(ops: &Ops, password: &str) -> Result<String, OpError> {
 
 /// Returns whether a password matches a hash. The caller holds its turn.
 pub(super) async fn verify(ops: &Ops, password: &str, hash: String) -> bool {
-    let password: String = password.nfc().collect();
-    let verify = move || {
-        PasswordHash::new(&hash)
-            .is_ok_and(|hash| Argon2::default().verify_password(password.as_bytes(), &hash).is_ok())
-    };
+    let (normalized, typed): (String, _) = (password.nfc().collect(), password.to_owned());
+    // An imported hash is of the password as it was typed.
+    let verify =
+        move || matches(&normalized, &hash) || (typed != normalized && matches(&typed, &hash));
     ops.world.blocking(verify).await
 }

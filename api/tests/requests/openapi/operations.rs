@@ -28,6 +28,10 @@ const TAGGED: &[&str] = &[
 
 /// The scope by the start of a path: for reading, and for other methods. The first match applies.
 const SCOPES: &[(&str, &str, &str)] = &[
+    ("/admin/import/access/", "tenant:admin", "tenant:admin"),
+    ("/admin/import/favorites", "tenant:admin", "tenant:admin"),
+    ("/admin/import/links/", "tenant:admin", "tenant:admin"),
+    ("/admin/import/", "admin:*", "admin:*"),
     ("/admin/partners/{id}/tenants", "partner:admin", "partner:admin"),
     ("/admin/partners/{id}/brand", "partner:admin", "partner:admin"),
     ("/admin/tenants/{id}/brand", "tenant:admin", "tenant:admin"),

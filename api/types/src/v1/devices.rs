@@ -36,10 +36,10 @@ pub enum DeviceStatus {
 pub enum WipeSupport {
     /// A ScaiDrive client. It removes only what the server has.
     KeepsUnsent,
-    /// An app password. A Nextcloud client removes all local files, including unsent changes.
-    /// Other programs ignore the wipe.
+    /// A browser or an app password. The web app and Nextcloud's clients remove all local files,
+    /// including unsent changes. Other programs ignore the wipe.
     DeletesAll,
-    /// A browser, or a program that syncs no folder.
+    /// A program that syncs no folder, or one that has missed an order to wipe.
     Unsupported,
 }
 

@@ -39,6 +39,7 @@ pub mod folders;
 #[cfg(test)]
 mod golden;
 pub mod guests;
+pub mod import;
 pub mod jobs;
 pub mod language;
 pub mod links;

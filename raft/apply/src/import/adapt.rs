@@ -49,6 +49,9 @@ fn are_keys<'a>(texts: impl IntoIterator<Item = &'a String>) -> bool {
 }
 
 fn is_affordable(phc: &str) -> bool {
+    if phc.starts_with("$2") {
+        return crate::rules::import::password_hash::check(phc).is_ok();
+    }
     phc.split(['$', ',']).all(|part| {
         ARGON2_MAX.iter().all(|(name, max)| {
             part.strip_prefix(name).is_none_or(|cost| cost.parse().is_ok_and(|it: u64| it <= *max))
@@ -111,6 +114,7 @@ pub(super) fn check_values(
     require::<Groups>(tables, &|_, row| are_keys([&row.name]))?;
     require::<Invitations>(tables, &|_, row| are_keys([&row.email]))?;
     require::<account_link::SignInNames>(tables, &|_, name| are_keys([&name]))?;
+    require::<table::import::Logins>(tables, &|_, name| are_keys([&name]))?;
     require::<account_link::AccountLinks>(tables, &|_, row| {
         are_keys([&row.identity.issuer, &row.identity.subject, &row.email])
     })?;

@@ -122,7 +122,8 @@ pub(crate) fn record_for(
         client: ClientInfo::default(),
     });
     let assistant = super::tool_call::assistant_name(txn)?.map(|name| ("assistant", name));
-    let payload = draft.payload.into_iter().chain(assistant);
+    let import = super::import::is_active(txn).then(|| ("import", true.text()));
+    let payload = draft.payload.into_iter().chain(assistant).chain(import);
     let payload = payload.map(|(name, value)| (name.to_owned(), value));
     let event = BufferedEvent {
         tenant,

@@ -10,12 +10,13 @@ use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
 use raft_schema::command::permission::OverrideScope;
 use raft_schema::outcome::Refusal;
+use raft_schema::table::acl::Target;
 use raft_schema::table::audit::{Category, Severity};
 use raft_schema::table::people::AdminRole;
 use raft_schema::table::{self, Table};
 
 use crate::rules::audit::{self, Draft};
-use crate::rules::{Abort, Txn};
+use crate::rules::{Abort, Txn, import};
 
 pub(crate) fn require(
     txn: &mut Txn<'_>,
@@ -92,6 +93,15 @@ fn audit_override(
     permission: Permission,
     extent: OverrideScope,
 ) -> Result<(), Abort> {
+    // An import changes a share's items by the thousand, so one event stands for the whole share.
+    let (target, extent) = if import::is_active(txn) && permission != Permission::Read {
+        if !import::note_override(txn, chain, permission)? {
+            return Ok(());
+        }
+        (Target::Share(chain.share_id), OverrideScope::Below)
+    } else {
+        (chain.target(), extent)
+    };
     let extent = match extent {
         OverrideScope::Itself => "itself",
         OverrideScope::Below => "below",
@@ -100,7 +110,7 @@ fn audit_override(
         category: Category::Authorization,
         severity: Severity::Warning,
         action: "permission.overridden",
-        resource: Some(id_text(chain.target())),
+        resource: Some(id_text(target)),
         payload: vec![("permission", permission.name().to_owned()), ("extent", extent.to_owned())],
     };
     audit::record(txn, txn.author()?.0, draft)

@@ -42,17 +42,18 @@ pub(crate) fn append(
         Some(_) => version_number(txn.reader(), tenant, draft.target)?,
         None => None,
     };
-    let by = match txn.caller {
-        Caller::User(user) => Some(user.user),
-        Caller::Link(visitor) => Some(visitor.creator),
-        Caller::Node(_) | Caller::System(_) => None,
+    let (by, device) = match txn.caller {
+        Caller::User(user) if user.is_importing => (None, raft_meta::query::import::device()),
+        Caller::User(user) => (Some(user.user), txn.device.cloned()),
+        Caller::Link(visitor) => (Some(visitor.creator), None),
+        Caller::Node(_) | Caller::System(_) => (None, None),
     };
     let change = Change {
         id: txn.new_id(),
         target: draft.target,
         kind: draft.kind,
         by,
-        device: txn.device.cloned(),
+        device,
         at: txn.now,
         parent: draft.parent,
         name: draft.name,

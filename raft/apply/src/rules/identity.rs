@@ -91,6 +91,16 @@ pub(super) fn set_password(
     phc: &str,
 ) -> Result<CommandOutput, Abort> {
     user::check_phc(phc)?;
+    set_checked_password(txn, tenant, id, phc)
+}
+
+/// Like [`set_password`], for a hash whose form the caller has checked.
+pub(super) fn set_checked_password(
+    txn: &mut Txn<'_>,
+    tenant: TenantId,
+    id: UserId,
+    phc: &str,
+) -> Result<CommandOutput, Abort> {
     let row = table::get::<Users>(txn.reader(), &(tenant, id))?;
     let row = row.filter(|row| row.status != UserStatus::Deleted);
     let row = row.ok_or(Refusal::NotFound(ResourceKind::User))?;

@@ -33,6 +33,7 @@ pub(crate) mod guest;
 pub(crate) mod history;
 pub(crate) mod idempotency;
 pub(crate) mod identity;
+pub(crate) mod import;
 pub(crate) mod item;
 pub(crate) mod job;
 mod keys;
@@ -229,6 +230,7 @@ fn apply_to(
     let outcome = txn.attempt(|txn| {
         check_caller(txn, &proposal.command)?;
         levels::require(txn, proposal.level())?;
+        import::check_mode(txn)?;
         token_limit::check_command(txn, &proposal.command)?;
         deletion::require_tenant(txn, &proposal.command)?;
         credential::delegation::check(txn, &proposal.command)?;
@@ -278,6 +280,7 @@ fn run(txn: &mut Txn<'_>, command: &Command) -> Result<CommandOutput, Abort> {
         Command::Guest(command) => guest::run(txn, command),
         Command::Notice(command) => notice::run(txn, command),
         Command::Identity(command) => identity::run(txn, command),
+        Command::Import(command) => import::run(txn, command),
         Command::Connector(command) => connector::run(txn, command),
         Command::Credential(command) => credential::run(txn, command),
         Command::Dav(command) => dav::run(txn, command),

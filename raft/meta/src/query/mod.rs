@@ -40,6 +40,7 @@ pub mod folder_size;
 pub mod fsck;
 pub mod grant;
 pub mod guest;
+pub mod import;
 pub mod item;
 pub mod job;
 pub mod keys;

@@ -39,7 +39,7 @@ pub fn of_app_password(key: CredentialKey, row: &Credential) -> Option<Session> 
 pub fn can_wipe(tables: &dyn Reader, row: &Session) -> Result<bool, TableError> {
     let is_browser = matches!(row.kind, SessionKind::BuiltIn { .. } | SessionKind::Provider)
         && row.client.user_agent.as_deref().is_some_and(|agent| agent.starts_with("Mozilla/"));
-    Ok(row.is_wipeable() || is_browser && super::level::active(tables)? >= feature::OFFLINE_POLICY)
+    Ok(row.is_wipeable() || is_browser && super::level::active(tables)? >= feature::BROWSER_WIPES)
 }
 
 /// Returns whether a row can be dropped: it gives no access, and there is nothing to wipe.

@@ -44,7 +44,7 @@ pub struct ChunksPage {
 }
 
 /// Returns a page of the versions within the viewer's history: the current one, then the others by
-/// descending number. Requires READ.
+/// descending number. An imported version has the date from its old system. Requires READ.
 ///
 /// # Errors
 /// Refused when the file is missing, unreadable or in the trash.
@@ -68,7 +68,13 @@ pub fn list(
         }
         ControlFlow::Continue(())
     })?;
-    Ok(pager.page())
+    let mut page = pager.page();
+    let dates = super::import::version_dates(tables, (viewer.tenant(), file))?;
+    for NumberedVersion { version, .. } in &mut page.items {
+        let imported = dates.iter().find(|(id, _)| *id == version.id);
+        version.created_at = imported.map_or(version.created_at, |(_, at)| *at);
+    }
+    Ok(page)
 }
 
 /// Refused as [`list`] is, and if the version does not exist.

@@ -100,6 +100,7 @@ outputs! {
     super::account::CodeOutcome { CommandOutput::AccountCode(outcome) => outcome }
     Vec<super::account::RowOutcome> { CommandOutput::ImportedUsers(rows) => rows }
     AceId { CommandOutput::Entry(id) => id }
+    super::import::ImportOutcome { CommandOutput::Import(outcome) => outcome }
     Vec<super::sharing::Granted> { CommandOutput::Granted(granted) => granted }
     DeviceId { CommandOutput::Device(id) => id }
     ConflictId { CommandOutput::Conflict(id) => id }

@@ -36,6 +36,7 @@ const MODULES: &[&[TableInfo]] = &[
     super::guest::TABLES,
     super::history::TABLES,
     identity::TABLES,
+    super::import::TABLES,
     item::TABLES,
     super::link::TABLES,
     listing::TABLES,

@@ -42,6 +42,7 @@ pub mod guest;
 pub mod history;
 pub mod hooks;
 pub mod identity;
+pub mod import;
 pub mod item;
 pub mod job;
 pub mod keys;

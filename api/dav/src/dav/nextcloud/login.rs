@@ -15,7 +15,7 @@ use api_identity::session::SessionCookies;
 use api_identity::state::IdentityState;
 use api_ops::meta::Refusal;
 use api_ops::meta::command::credential::{CreateAppPassword, NewCredential};
-use api_ops::meta::query::{credential, dav};
+use api_ops::meta::query::{credential, dav, import};
 use api_ops::{Call, OpError};
 use axum::body::Body;
 use axum::extract::State;
@@ -110,7 +110,11 @@ async fn poll(
         return Ok((StatusCode::NOT_FOUND, Json(json!([]))).into_response());
     };
     let server = state.public_url.trim_end_matches('/');
-    let reply = json!({"server": server, "loginName": found.email, "appPassword": password});
+    // A client that moves over from Nextcloud expects the name under which it knows the account.
+    let user = (found.key.0, found.key.1);
+    let login = state.ops.read_local(move |tables| import::login(tables, user)).await?;
+    let name = login.unwrap_or(found.email);
+    let reply = json!({"server": server, "loginName": name, "appPassword": password});
     Ok(([(header::CACHE_CONTROL, "no-store")], Json(reply)).into_response())
 }
 

@@ -1,5 +1,6 @@
 //! Adds, edits, deletes and resolves threaded comments on files. Commenting requires READ.
 
+pub(crate) mod imported;
 mod mention;
 mod store;
 #[cfg(test)]

@@ -29,7 +29,7 @@ use super::version;
 use crate::rules::permission::restrict::Age;
 use crate::rules::quota::{self, Delta};
 use crate::rules::save::{document, split_move, successor};
-use crate::rules::{Abort, Txn, content, feed};
+use crate::rules::{Abort, Txn, content, feed, import};
 
 /// Fully stored content, with one reference to it.
 #[derive(Debug, Clone)]
@@ -175,12 +175,13 @@ pub(crate) fn create(
     let size = prepared.size;
     let version = new_version(txn, user, prepared);
     let file = file_body(&version, 1);
-    let item = new_item(txn, folder, name, Body::File(file))?;
+    let owner = import::new_owner(txn, folder)?;
+    let item = Item { owner, ..new_item(txn, folder, name, Body::File(file))? };
     super::index::insert(txn, tenant, ItemId::File(id), &item)?;
     version::put(txn, (tenant, id, 1), &version)?;
     list_new(txn, tenant, ItemId::File(id), &item, policy(folder))?;
     let delta = Delta { bytes: signed(size), files: 1, ..Delta::default() };
-    quota::charge(txn, tenant, item.share, user, delta)?;
+    quota::charge(txn, tenant, item.share, owner, delta)?;
     feed::append(
         txn,
         tenant,

@@ -15,7 +15,7 @@ use super::tree::{
 use crate::rules::permission::restrict::Age;
 use crate::rules::quota::{self, Delta};
 use crate::rules::save::successor;
-use crate::rules::{Abort, Txn, feed};
+use crate::rules::{Abort, Txn, feed, import};
 
 pub(crate) fn folder(txn: &mut Txn<'_>, place: ParentRef, text: &str) -> Result<ItemView, Abort> {
     let mut chain = destination_of(txn, place)?;
@@ -31,15 +31,15 @@ pub(crate) fn insert(
     above: &Chain,
     name: Name,
 ) -> Result<(ItemId, Item), Abort> {
-    let (tenant, user) = txn.author()?;
+    let ((tenant, _), owner) = (txn.author()?, import::new_owner(txn, above)?);
     require_free(txn, above, &name, None)?;
     check_path(txn, above, &name, None)?;
     super::depth::check_new_folder(txn, above)?;
     let id = ItemId::Folder(txn.new_id());
-    let mut item = new_item(txn, above, name, Body::Folder)?;
+    let mut item = Item { owner, ..new_item(txn, above, name, Body::Folder)? };
     super::index::insert(txn, tenant, id, &item)?;
     list_new(txn, tenant, id, &item, policy(above))?;
-    quota::charge(txn, tenant, item.share, user, Delta { folders: 1, ..Delta::default() })?;
+    quota::charge(txn, tenant, item.share, owner, Delta { folders: 1, ..Delta::default() })?;
     feed::append(txn, tenant, item.share, feed_draft(id, &item, ChangeKind::Created))?;
     record_new_folder(txn, tenant, (id, &item), above)?;
     if successor::inherit(txn, id, (above, &item.name), Age::New)? {

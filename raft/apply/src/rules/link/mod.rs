@@ -2,6 +2,7 @@
 //! creator's permissions. Their commands are in `visit`.
 
 mod drop_zone;
+pub(crate) mod imported;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -125,16 +126,20 @@ fn create(
     if link.settings.expires_at.is_none() {
         link.settings.expires_at = policy.max_lifetime_days.map(|max| txn.now.after(days(max)));
     }
-    count_link(txn, (tenant, creator), 1)?;
-    put_keys(txn, (tenant, id), secrets)?;
-    table::put::<Links>(txn.tables, &(tenant, id), &link)?;
-    table::put::<LinksByTarget>(txn.tables, &(tenant, root, id), &())?;
-    table::put::<LinksByCreator>(txn.tables, &(tenant, creator, id), &())?;
+    insert(txn, (tenant, id), &link)?;
     let payload = vec![("link_type", kind_name(kind))];
     let payload = audit::with_changes(txn, payload, None, Some(&link.settings))?;
     belonging::inherit(txn, Belonging::Link(id))?;
     record(txn, "link.created", (tenant, id), root, payload)?;
     Ok(CommandOutput::Link(id))
+}
+
+fn insert(txn: &mut Txn<'_>, (tenant, id): (TenantId, LinkId), link: &Link) -> Result<(), Abort> {
+    count_link(txn, (tenant, link.creator), 1)?;
+    put_keys(txn, (tenant, id), &link.secrets)?;
+    table::put::<Links>(txn.tables, &(tenant, id), link)?;
+    table::put::<LinksByTarget>(txn.tables, &(tenant, link.root, id), &())?;
+    Ok(table::put::<LinksByCreator>(txn.tables, &(tenant, link.creator, id), &())?)
 }
 
 fn kind_name(kind: LinkKind) -> String {

@@ -71,14 +71,25 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &MailCommand) -> Result<CommandOut
     Ok(CommandOutput::Done)
 }
 
-/// Queues a message. Returns false if mail is not configured or the tenant is over its allowance.
+/// Returns whether a message stays unsent: its address is a placeholder (RFC 2606), or an import
+/// has caused it without asking for it.
+fn is_withheld(txn: &Txn<'_>, mail: &Mail) -> Result<bool, TableError> {
+    let is_asked_for =
+        matches!(mail.content, MailContent::Invitation { .. } | MailContent::Account(_));
+    let is_placeholder = mail.to.to_ascii_lowercase().ends_with(".invalid");
+    Ok((is_placeholder && txn.level()? >= feature::IMPORTS)
+        || (super::import::is_active(txn) && !is_asked_for))
+}
+
+/// Queues a message. Returns false if mail is not configured, the message is withheld, or the
+/// tenant is over its allowance.
 pub(crate) fn enqueue(
     txn: &mut Txn<'_>,
     tenant: TenantId,
     sender: Option<UserId>,
     mut mail: Mail,
 ) -> Result<bool, TableError> {
-    if !query::mail::is_configured(txn.reader())? {
+    if !query::mail::is_configured(txn.reader())? || is_withheld(txn, &mail)? {
         return Ok(false);
     }
     let class = (tenant, mail.content.class());

@@ -87,7 +87,7 @@ pub(crate) fn send(
 ) -> Result<(), Abort> {
     let Caller::User(caller) = txn.caller else { return Ok(()) };
     let (tenant, author) = (caller.tenant, caller.user);
-    if txn.level()? < feature::NOTICES {
+    if caller.is_importing || txn.level()? < feature::NOTICES {
         return Ok(());
     }
     let is_reachable = match recipient {

@@ -386,6 +386,7 @@ pub(crate) fn delete(txn: &mut Txn<'_>, user: UserId) -> Result<CommandOutput, A
         table::put::<DeletedAddresses>(txn.tables, &(tenant, field::folded(&row.email)), &txn.now)?;
     }
     super::account_link::set_sign_in_name(txn, tenant, user, None)?;
+    crate::rules::import::forget_login(txn, (tenant, user))?;
     let principal = Principal::User(user);
     super::provisioning::forget(txn, tenant, principal)?;
     for ((_, _, of), ()) in table::all::<PrincipalShares>(txn.reader(), &(tenant, principal))? {
@@ -409,7 +410,6 @@ pub(super) fn set_favorite(
     favorite: bool,
 ) -> Result<CommandOutput, Abort> {
     let (tenant, user) = txn.author()?;
-    let key = (tenant, user, target);
     if !favorite {
         drop_favorite(txn, tenant, user, target)?;
         return Ok(CommandOutput::Done);
@@ -419,17 +419,27 @@ pub(super) fn set_favorite(
     let viewer = txn.viewer()?;
     let verdict = viewer.verdict(txn.reader(), &chain)?;
     authorize::require_verdict(txn, verdict, &chain, node_base::Permission::Read)?;
+    add_favorite(txn, tenant, user, target)?;
+    Ok(CommandOutput::Done)
+}
+
+/// The caller has checked that the user can read the target.
+pub(crate) fn add_favorite(
+    txn: &mut Txn<'_>,
+    tenant: TenantId,
+    user: UserId,
+    target: Target,
+) -> Result<(), Abort> {
     let favorites = table::all::<Favorites>(txn.reader(), &(tenant, user))?;
     if favorites.len() >= FAVORITES_MAX {
         let too_many = Invalid::TooMany { max: FAVORITES_MAX as u64 };
         return Err(Refusal::invalid("resource_id", too_many).into());
     }
-    table::put::<Favorites>(txn.tables, &key, &txn.now)?;
-    table::put::<FavoredBy>(txn.tables, &(tenant, target, user), &())?;
-    Ok(CommandOutput::Done)
+    table::put::<Favorites>(txn.tables, &(tenant, user, target), &txn.now)?;
+    Ok(table::put::<FavoredBy>(txn.tables, &(tenant, target, user), &())?)
 }
 
-fn drop_favorite(
+pub(crate) fn drop_favorite(
     txn: &mut Txn<'_>,
     tenant: TenantId,
     user: UserId,

@@ -8,6 +8,7 @@ pub(crate) mod denials;
 pub(crate) mod expiry;
 pub(crate) mod grant;
 mod import;
+pub(crate) mod imported_access;
 mod intersect;
 pub(crate) mod item_owner;
 pub(crate) mod mirrored;

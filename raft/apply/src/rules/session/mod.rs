@@ -286,7 +286,7 @@ pub(super) fn sign_out(txn: &mut Txn<'_>, token: SessionKey) -> Result<(), Table
             // A browser that signs out has erased its content, so nothing is left to wipe.
             let is_erased = row.ended_at.is_none() && !row.is_wipeable();
             end(txn, key, row)?;
-            if is_erased && txn.level()? >= feature::OFFLINE_POLICY {
+            if is_erased && txn.level()? >= feature::BROWSER_WIPES {
                 table::delete::<Sessions>(txn.tables, &key)?;
             }
             Ok(())

@@ -40,7 +40,7 @@ pub(super) fn run(txn: &mut Txn<'_>, new: &New<'_>) -> Result<CommandOutput, Abo
     media_type::check(new.mime_type)?;
     check_size(txn, new.size)?;
     let owner = match destination {
-        Destination::New { .. } => user,
+        Destination::New { .. } => crate::rules::import::new_owner(txn, &chain)?,
         Destination::Replace { .. } => chain.item().map_or(user, |item| item.owner),
     };
     let promised = Reservation { share: chain.share_id, owner, size: new.size };

@@ -179,6 +179,7 @@ impl Model {
             delegation: None,
             exchange: None,
             knows_only_paths: false,
+            is_importing: false,
         };
         Viewer::of(tables, NOW, &caller).expect("memory")
     }

@@ -72,6 +72,7 @@ fn add(
     let known = scan.changes.iter().position(|(target, ..)| *target == change.target);
     let is_news = matches!(change.target, Target::Item(_))
         && change.kind != ChangeKind::Permissions
+        && !crate::query::import::is_imported(change)
         && (change.by != Some(viewer.user()) || visibility.sender(change)?.is_some())
         && (known.is_none() || matches!(change.kind, ChangeKind::Deleted | ChangeKind::Restored));
     if !is_news {
