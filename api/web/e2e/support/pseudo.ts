@@ -40,6 +40,8 @@ export async function findClipped(): Promise<string[]> {
       const [box, style] = [parent.getBoundingClientRect(), getComputedStyle(parent)];
       if (style.clipPath !== 'none' || parent.matches('.skip-link, .table-scroll, .tab-list'))
         return false;
+      // A path can have any length, so a phone's row shortens it.
+      if (parent.matches('.item-date-size > .truncate')) return false;
       scrolls ||= style.overflowY === 'auto';
       if (
         style.overflowX !== 'visible' ||

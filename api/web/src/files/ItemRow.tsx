@@ -204,9 +204,9 @@ function PhoneCells(props: CellsProps) {
           </div>
           <div className="item-facts">
             {noteOf(props) || (
-              <span className="item-date-size truncate">
+              <span className="item-date-size">
                 <span>{fact('time')}</span>
-                <span>{location}</span>
+                <span className="truncate">{location}</span>
                 <span>{(location && fact('person')) || fact('size')}</span>
               </span>
             )}
