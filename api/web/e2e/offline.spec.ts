@@ -460,6 +460,18 @@ for (const isWiped of [false, true]) {
   });
 }
 
+test('an upload that waits survives a password reset', async ({ page, context, user }) => {
+  await startMarked(page, user);
+  await leaveUnsent(page);
+  await page.close();
+  await user.node.command(['user', 'passwd', user.email, '--password-stdin'], user.password);
+  const tab = await openRefused(context);
+  await expectStores(tab, SECRET, []);
+  await user.signIn(tab);
+  await expectUploads(tab, '1 upload finished');
+  await expectNames(tab, ['unsent.txt', `${SECRET}.txt`]);
+});
+
 test('a wipe from another browser empties every open tab', async ({
   page,
   context,
