@@ -110,6 +110,8 @@ impl Client {
             .env_remove("XDG_CONFIG_HOME")
             .env_remove("XDG_STATE_HOME")
             .env_remove("XDG_DATA_HOME")
+            // With it, rclone 1.60 cannot open any S3 remote.
+            .env_remove("AWS_CA_BUNDLE")
             .env("SCAIDRIVE_URL", &self.url)
             .env("SCAIDRIVE_TOKEN", &self.token)
             .envs(self.device.map(|name| ("SCAIDRIVE_DEVICE", name)))

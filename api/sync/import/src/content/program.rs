@@ -1,0 +1,158 @@
+//! Runs the user's `rclone`, with the user's own configuration.
+
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::io::{self, BufRead, BufReader, Read};
+use std::path::Path;
+use std::process::Stdio;
+
+use api_sync_engine::{Exit, Failure};
+use serde::Deserialize;
+
+/// The longest line of a listing or a log.
+const LINE_BYTES_MAX: u64 = 1 << 20;
+/// The most items whose messages are kept from one run.
+const MESSAGES_MAX: usize = 10_000;
+const MESSAGE_CHARS_MAX: usize = 300;
+
+/// A configured remote with a path, such as `dropbox:Projects`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct RemoteName(String);
+
+impl RemoteName {
+    /// Refuses connection strings. They can hold secrets, which would end up in the manifest and
+    /// the report, and commands, which a manifest must not run.
+    pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
+        let is_plain = |it: char| it.is_alphanumeric() || "_-.+@ ".contains(it);
+        let is_name = |name: &str| name.chars().all(is_plain) && !name.starts_with('-');
+        match text.split_once(':') {
+            Some((name, path)) if !name.is_empty() && is_name(name) => {
+                let trimmed = path.trim_end_matches('/');
+                let path = if trimmed.is_empty() && !path.is_empty() { "/" } else { trimmed };
+                Ok(Self(format!("{name}:{path}")))
+            }
+            _ => Err(Failure::usage("an rclone remote is written NAME: or NAME:PATH")
+                .hint("create it with rclone config, and see the names with rclone listremotes")),
+        }
+    }
+
+    pub(crate) fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    pub(crate) fn join(&self, path: &str) -> String {
+        let is_root = self.0.split_once(':').is_some_and(|(_, it)| matches!(it, "" | "/"));
+        format!("{}{}{path}", self.0, if is_root || path.is_empty() { "" } else { "/" })
+    }
+}
+
+/// How a run ended, and what it logged.
+#[derive(Debug, Default)]
+pub(crate) struct Outcome {
+    pub(crate) is_success: bool,
+    /// The last error. A run that succeeds at a later attempt has one too.
+    pub(crate) error: Option<String>,
+    /// The last warning or error about each file or folder.
+    pub(crate) items: BTreeMap<String, String>,
+}
+
+impl Outcome {
+    pub(crate) fn reason(&self) -> String {
+        format!("rclone failed: {}", self.error.as_deref().unwrap_or("it gave no reason"))
+    }
+
+    fn add(&mut self, line: &[u8]) {
+        #[derive(Deserialize)]
+        struct Logged {
+            level: String,
+            msg: String,
+            #[serde(default)]
+            object: String,
+            #[serde(default, rename = "objectType")]
+            object_type: String,
+        }
+        let shorten = |text: &str| text.trim().chars().take(MESSAGE_CHARS_MAX).collect::<String>();
+        let Ok(logged) = serde_json::from_slice::<Logged>(line) else {
+            // Older releases log a fatal error as text, after the date and the time.
+            let text = String::from_utf8_lossy(line);
+            if let Some(start) = text.find("Failed to ").or_else(|| text.find("Error: ")) {
+                self.error = Some(shorten(&text[start..]));
+            }
+            return;
+        };
+        match logged.level.as_str() {
+            "debug" | "info" => return,
+            "notice" | "warning" if !logged.msg.starts_with("Failed to ") => {}
+            _ => self.error = Some(shorten(&logged.msg)),
+        }
+        let is_item = !logged.object.is_empty() && !logged.object_type.ends_with(".Fs");
+        if is_item && self.items.len() < MESSAGES_MAX {
+            self.items.insert(logged.object, shorten(&logged.msg));
+        }
+    }
+}
+
+/// Runs rclone, and passes each line of its output to `on_line`. Its log goes to the file `log`,
+/// because a second pipe would need a second thread.
+#[expect(clippy::disallowed_types, reason = "the user's rclone is no part of a node")]
+#[expect(clippy::disallowed_methods, reason = "a child process needs a real file")]
+pub(crate) fn run(
+    options: &[&OsStr],
+    places: &[&OsStr],
+    log: &Path,
+    on_line: &mut dyn FnMut(&[u8]) -> Result<(), Failure>,
+) -> Result<Outcome, Failure> {
+    let log_failure = |error: io::Error| Failure::file("writing", log, &error);
+    let mut command = std::process::Command::new("rclone");
+    command.args(options).args(["--use-json-log", "--ask-password=false", "--"]).args(places);
+    // Each of these would take the log away, or mix other text into the output.
+    for name in ["RCLONE_LOG_FILE", "RCLONE_SYSLOG", "RCLONE_PROGRESS", "SCAIDRIVE_TOKEN"] {
+        command.env_remove(name);
+    }
+    command.stdin(Stdio::null()).stdout(Stdio::piped());
+    command.stderr(std::fs::File::create(log).map_err(log_failure)?);
+    let mut child = command.spawn().map_err(|error| not_started(&error))?;
+    let read = child.stdout.take().map_or(Ok(()), |output| read_lines(output, on_line));
+    if read.is_err() {
+        // It may have ended already.
+        drop(child.kill());
+    }
+    let status = child.wait().map_err(|error| not_started(&error))?;
+    read?;
+    let mut outcome = Outcome { is_success: status.success(), ..Outcome::default() };
+    read_lines(std::fs::File::open(log).map_err(log_failure)?, &mut |line| {
+        outcome.add(line);
+        Ok(())
+    })?;
+    Ok(outcome)
+}
+
+#[expect(clippy::disallowed_types, reason = "the user's rclone is no part of a node")]
+pub(crate) fn require() -> Result<(), Failure> {
+    let mut command = std::process::Command::new("rclone");
+    command.arg("version").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    command.status().map(drop).map_err(|error| not_started(&error))
+}
+
+fn not_started(error: &io::Error) -> Failure {
+    Failure::new(Exit::Failed, format!("cannot run rclone: {error}"))
+        .hint("install rclone, and put it on the PATH")
+}
+
+fn read_lines(
+    from: impl Read,
+    on_line: &mut dyn FnMut(&[u8]) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let (mut reader, mut line) = (BufReader::new(from), Vec::new());
+    loop {
+        line.clear();
+        // A longer line arrives in pieces, which are not valid JSON.
+        match reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line) {
+            Ok(0) => return Ok(()),
+            Ok(_) => on_line(&line)?,
+            Err(error) => {
+                return Err(Failure::new(Exit::Failed, format!("reading from rclone: {error}")));
+            }
+        }
+    }
+}
