@@ -84,15 +84,17 @@ pub(super) async fn place_folders(
     }
     for batch in missing.chunks(BATCH_ITEMS_MAX) {
         let changes = (0..batch.len()).filter_map(|at| creation(&folders, batch, at)).collect();
-        for result in apply(&engine.client, &place.share.id, changes).await?.results {
+        // The share's own strategy could create the folder under another name.
+        let applied = apply(&engine.client, &place.share.id, Strategy::ServerWins, changes).await?;
+        for result in applied.results {
             let at: Option<usize> = result.value.client_ref.parse().ok();
             let Some(path) = at.and_then(|at| batch.get(at)).copied() else { continue };
             // The failure of its parent is reported already.
             if !folders.contains_key(split(path).0) {
                 continue;
             }
-            match created_id(path, result.value, result.reason.as_ref()) {
-                Ok(id) => drop(folders.insert(path.to_owned(), id)),
+            match created_item(path, result.value, result.reason.as_ref()) {
+                Ok(item) => drop(folders.insert(path.to_owned(), item.id().to_owned())),
                 Err(failure) if failure.exit == Exit::Unavailable => return Err(failure),
                 Err(failure) => drop(problems.insert(path.to_owned(), failure.with_subject(path))),
             }
@@ -147,16 +149,16 @@ fn creation(folders: &BTreeMap<String, String>, batch: &[&str], at: usize) -> Op
 }
 
 /// Applies changes, and registers the device if the server does not know it yet.
-async fn apply(
+pub async fn apply(
     client: &Client,
     share_id: &str,
+    strategy: Strategy,
     changes: Vec<ApplyChange>,
 ) -> Result<ItemResults<ApplyResult>, CallError> {
     let apply = Apply {
         device_id: DEVICE.to_owned(),
         share_id: share_id.to_owned(),
-        // The share's own strategy could create the folder under another name.
-        conflict_resolution: Some(Strategy::ServerWins),
+        conflict_resolution: Some(strategy),
         changes,
     };
     match client.apply_with_reasons(&apply).await {
@@ -174,9 +176,14 @@ async fn apply(
     }
 }
 
-fn created_id(path: &str, result: ApplyResult, reason: Option<&Reason>) -> Result<String, Failure> {
+/// Returns the item that a change has created.
+pub fn created_item(
+    path: &str,
+    result: ApplyResult,
+    reason: Option<&Reason>,
+) -> Result<Item, Failure> {
     match (result.status, result.resource) {
-        (ApplyStatus::Applied, Some(folder)) => Ok(folder.id().to_owned()),
+        (ApplyStatus::Applied, Some(item)) => Ok(item),
         (ApplyStatus::Applied, None) => Err(TransferError::Unreadable(path.to_owned()).into()),
         (ApplyStatus::Conflict | ApplyStatus::Rejected, _) => Err(result
             .error

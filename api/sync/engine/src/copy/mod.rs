@@ -5,9 +5,11 @@ mod folders;
 mod get;
 pub mod partial;
 mod put;
+pub mod send;
 
 use futures_util::{Stream, StreamExt};
 
+pub use self::folders::{apply, created_item};
 pub use self::get::{get, read_content};
 pub use self::put::put;
 use crate::failure::Failure;

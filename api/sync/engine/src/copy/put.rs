@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use api_sync_core::Local;
 use api_types::v1::folders::ROOT;
@@ -11,6 +10,7 @@ use futures_util::future::LocalBoxFuture;
 use futures_util::{StreamExt, stream};
 
 use super::folders::{Listed, all_below, place_folders, place_hidden_folders, split};
+use super::send::{IN_FLIGHT, LARGE_IN_FLIGHT, MEDIUM_IN_FLIGHT, Sessions, batches};
 use super::{clashes, gather};
 use crate::failure::{Exit, Failure, SkipCause};
 use crate::host::Host;
@@ -20,19 +20,10 @@ use crate::local::ignore_files::{IgnoreFiles, RemoteIgnoreFile, read_in};
 use crate::local::scan::{self, Scan, SkippedItem};
 use crate::place::{Found, Place, create_folders};
 use crate::reconcile::ignore_file::{fetch_above, fetch_or_warn, waiting_failure};
-use crate::state::{Chunk, Edit, State};
+use crate::state::Chunk;
 use crate::transfer::chunking::SMALL_MAX;
 use crate::transfer::engine::{Engine, TransferError};
 use crate::transfer::upload::{self, Destination, LARGE_MIN, Small, Source};
-
-/// The limits of one batch of small files, and of concurrent batches.
-const BATCH_FILES: usize = 250;
-const BATCH_BYTES: u64 = 4 << 20;
-const IN_FLIGHT: usize = 12;
-/// Files with a session that are sent at once. A shorter one is a single request of chunks and
-/// mostly waits for round trips; a large one has several requests in flight by itself.
-const MEDIUM_IN_FLIGHT: usize = 16;
-const LARGE_IN_FLIGHT: usize = 2;
 
 const IN_SHARE: &str = "in the share";
 
@@ -138,19 +129,6 @@ struct Plan {
     problems: Vec<Failure>,
 }
 
-/// Opens the stored upload sessions. If they are locked or not writable, uploads start over.
-fn open_transfers(host: &Host) -> Option<Arc<State>> {
-    let folder = host.state_folder();
-    let opened = folder.and_then(|folder| Ok(State::open(host, &folder.join("transfers.redb"))?));
-    match opened {
-        Ok(state) => Some(Arc::new(state)),
-        Err(failure) => {
-            tracing::debug!(reason = failure.line(), "interrupted uploads cannot be resumed");
-            None
-        }
-    }
-}
-
 /// Reports and returns the arguments whose names differ, but not for the share. Folders with
 /// identical names are merged.
 fn refuse_clashing_arguments<'a>(
@@ -244,7 +222,7 @@ async fn plan_one(
     match kind {
         Some(Kind::File { seen, executable }) => {
             let (path, disk, stamp) = (file.display().to_string(), resolved.clone(), seen.stamp);
-            let source = Source { path, disk, stamp, executable };
+            let source = Source { path, disk, stamp, executable, modified: None };
             plan.work.push(place_file(engine, target, source, name).await?);
             Ok(())
         }
@@ -482,6 +460,7 @@ async fn plan_folder(
             disk: disk_root.join(scan.on_disk(path)),
             stamp: file.stamp,
             executable: file.executable,
+            modified: None,
         };
         plan.work.push(PlannedUpload {
             source,
@@ -504,42 +483,24 @@ async fn send_all(
     let (small, single): (Vec<PlannedUpload>, Vec<PlannedUpload>) =
         work.into_iter().partition(is_small);
     let share_id = &target.share.id;
-    let batches = batches(small).into_iter();
+    let batches = batches(small, |work| work.source.stamp.size).into_iter();
     let sent = batches.map(|batch| send_batch(engine, share_id, batch));
     gather(Box::pin(stream::iter(sent).buffer_unordered(IN_FLIGHT)), problems).await;
     if problems.iter().any(|problem| problem.exit == Exit::Unavailable) {
         return;
     }
-    let state = &if single.is_empty() { None } else { open_transfers(&engine.host) };
+    let sessions =
+        &if single.is_empty() { Sessions::default() } else { Sessions::open(&engine.host) };
     let (medium, large): (Vec<PlannedUpload>, Vec<PlannedUpload>) =
         single.into_iter().partition(|work| work.source.stamp.size < LARGE_MIN);
     for (files, in_flight) in [(medium, MEDIUM_IN_FLIGHT), (large, LARGE_IN_FLIGHT)] {
         let sent = files.into_iter().map(|work| async move {
             let path = work.source.path.clone();
-            let sent = send_large(engine, share_id, work, state.as_ref()).await;
+            let sent = send_large(engine, share_id, work, sessions).await;
             sent.err().map(|error| (path, error)).into_iter().collect()
         });
         gather(Box::pin(stream::iter(sent).buffer_unordered(in_flight)), problems).await;
     }
-}
-
-fn batches(work: Vec<PlannedUpload>) -> Vec<Vec<PlannedUpload>> {
-    let mut batches: Vec<Vec<PlannedUpload>> = Vec::new();
-    let mut bytes = 0;
-    for work in work {
-        let size = work.source.stamp.size;
-        match batches.last_mut() {
-            Some(batch) if batch.len() < BATCH_FILES && bytes + size <= BATCH_BYTES => {
-                bytes += size;
-                batch.push(work);
-            }
-            _ => {
-                bytes = size;
-                batches.push(vec![work]);
-            }
-        }
-    }
-    batches
 }
 
 /// Uploads the changed files of a batch, and returns the failures.
@@ -634,7 +595,7 @@ async fn send_large(
     engine: &Engine,
     share_id: &str,
     work: PlannedUpload,
-    state: Option<&Arc<State>>,
+    sessions: &Sessions,
 ) -> Result<(), TransferError> {
     if is_large_uploaded(engine, &work).await {
         engine.count_file(work.source.stamp.size);
@@ -642,21 +603,13 @@ async fn send_large(
         return Ok(());
     }
     let key = key(share_id, &work);
-    let resume = state.and_then(|state| state.upload(&key).ok()?);
-    let keep = |resume| {
-        let kept = state.map(|state| state.write(&[Edit::Upload { path: key.clone(), resume }]));
-        if let Some(Err(error)) = kept {
-            tracing::debug!(%error, "this upload cannot be resumed if it is interrupted");
-        }
-        Ok(())
-    };
     let destination = Destination {
         share_id: share_id.to_owned(),
         replaces: work.replaces(),
         folder_id: Some(work.folder).filter(|id| id != ROOT),
         name: work.name,
     };
-    upload::send(engine, &work.source, &destination, resume, &keep).await.map(drop)
+    sessions.send(engine, &key, &work.source, &destination).await.map(drop)
 }
 
 /// Returns the key of an unfinished upload: its destination and source.

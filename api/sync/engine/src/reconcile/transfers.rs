@@ -272,7 +272,7 @@ impl Executor<'_> {
     }
 
     fn source(&self, path: &str, stamp: Stamp, executable: bool) -> Source {
-        Source { path: path.to_owned(), disk: self.disk(path), stamp, executable }
+        Source { path: path.to_owned(), disk: self.disk(path), stamp, executable, modified: None }
     }
 
     /// Returns the base entry for an item that both sides have.

@@ -21,6 +21,7 @@ use api_types::v1::uploads::{
 use api_types::{Hash, Time};
 use bytes::Bytes;
 use futures_util::stream::{self, Stream, StreamExt};
+use node_base::Timestamp;
 use tokio::sync::mpsc;
 
 pub use self::batch::{Small, send_small};
@@ -64,6 +65,14 @@ pub struct Source {
     pub disk: PathBuf,
     pub stamp: Stamp,
     pub executable: bool,
+    /// The modification time to send, if it is not that of the file on the disk.
+    pub modified: Option<Timestamp>,
+}
+
+impl Source {
+    fn modified_at(&self) -> Timestamp {
+        self.modified.unwrap_or_else(|| disk::modified_at(&self.stamp))
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -99,7 +108,7 @@ impl Sent {
             version_id,
             size: source.stamp.size,
             checksum: Some(hashes.file),
-            modified: Some(disk::modified_at(&source.stamp)),
+            modified: Some(source.modified_at()),
             executable: Some(source.executable),
         };
         Self { file, folder_id, name, chunks: hashes.chunks }
@@ -409,7 +418,7 @@ impl Sender<'_> {
             checksum_sha256: None,
             replace_file_id: replaces.as_ref().map(|(id, _)| id.clone()),
             base_version_id: replaces.as_ref().map(|(_, version_id)| version_id.clone()),
-            client_modified_at: Some(Time(disk::modified_at(&stamp))),
+            client_modified_at: Some(Time(self.source.modified_at())),
             executable: Some(self.source.executable),
         };
         let response = self.engine.client.create_upload(&upload).await?;

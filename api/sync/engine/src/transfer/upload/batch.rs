@@ -7,7 +7,7 @@ use node_base::buffer::BufferPool;
 
 use super::{Sent, Source, current_stamp, read_error};
 use crate::host::Host;
-use crate::local::disk::{self, Reader};
+use crate::local::disk::Reader;
 use crate::transfer::engine::{Engine, TransferError};
 use crate::transfer::{chunking, intent};
 
@@ -85,7 +85,7 @@ fn item(at: usize, small: &Small) -> BatchItem {
         folder_id: small.folder_id.clone(),
         replace_file_id: small.replaces.as_ref().map(|(id, _)| id.clone()),
         base_version_id: small.replaces.as_ref().map(|(_, version_id)| version_id.clone()),
-        client_modified_at: Some(Time(disk::modified_at(&small.source.stamp))),
+        client_modified_at: Some(Time(small.source.modified_at())),
         executable: Some(small.source.executable),
         attributes: None,
     }
