@@ -32,6 +32,8 @@ mod garage;
 mod health;
 mod https;
 mod identity;
+#[path = "import/main.rs"]
+mod import;
 mod integration;
 mod jobs;
 mod keys;

@@ -416,6 +416,12 @@ Examples:
   scaidrive offboard ann@example.com --to bob@example.com --dry-run
   scaidrive offboard ann@example.com --to bob@example.com --revoke-links")]
     Offboard(crate::cli::offboard_args::OffboardArguments),
+    /// Move a company in from Nextcloud, a directory or an rclone remote (administrators)
+    #[command(after_help = "Example:\n  scaidrive import run company.jsonl --dry-run")]
+    Import {
+        #[command(subcommand)]
+        command: crate::cli::import_args::ImportCommand,
+    },
     /// Adopt or end the keys, links and integrations of inactive users (administrators)
     #[command(after_help = "Example:\n  scaidrive belongings")]
     Belongings {

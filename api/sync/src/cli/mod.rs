@@ -12,6 +12,7 @@ pub(crate) mod compliance_args;
 pub(crate) mod connector_args;
 pub(crate) mod device_args;
 pub(crate) mod directory_args;
+pub(crate) mod import_args;
 pub(crate) mod input;
 pub(crate) mod link_args;
 pub(crate) mod offboard_args;

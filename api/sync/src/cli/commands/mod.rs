@@ -18,6 +18,8 @@ mod directory;
 mod docs;
 mod history;
 mod holds;
+mod import;
+pub(crate) mod import_sources;
 mod install;
 mod jobs;
 mod links;
@@ -177,6 +179,7 @@ async fn dispatch(cli: &Cli, command: Command) -> Result<(), Failure> {
         }
         Command::Rewind(arguments) => Box::pin(rewind::run(cli, arguments)).await,
         Command::Offboard(arguments) => Box::pin(offboard::run(cli, arguments)).await,
+        Command::Import { command } => Box::pin(import::run(cli, command)).await,
         Command::Belongings { command } => Box::pin(belongings::run(cli, command)).await,
         Command::Hold { command } => Box::pin(holds::run(cli, command)).await,
         Command::Retention { command } => Box::pin(retention::run(cli, command)).await,

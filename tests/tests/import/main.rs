@@ -1,0 +1,12 @@
+//! `scaidrive import`, against a real node.
+
+mod access;
+
+mod sources;
+
+mod bad_input;
+mod extras;
+mod kills;
+mod nextcloud;
+mod passes;
+mod support;
