@@ -21,7 +21,9 @@ export function grantRoleOf(grant: {
   permissions: Permission[];
 }): GrantRole | undefined {
   if (grant.role) return grant.role === 'owner' ? undefined : grant.role;
-  return LIMITED[grant.permissions.filter((one) => one !== 'SHARE').join()];
+  // An imported grant, or a share's setting, can add SHARE to a role.
+  const basic = grant.permissions.filter((one) => one !== 'SHARE');
+  return LIMITED[basic.join()] ?? roleOf(basic);
 }
 
 /** Names a grant's role. Only the Advanced pages list single permissions. */

@@ -1,0 +1,143 @@
+//! Temporary deny entries for the moments of a later pass at which an item's own ACL cannot
+//! protect it: before the item exists, while its folder moves, and while a user changes groups.
+
+use std::collections::BTreeMap;
+
+use api_sync_engine::Failure;
+use node_base::limits::ACL_ENTRIES_MAX;
+
+use super::acl::{self, Acl, Entries, Slot, Terms};
+use super::compare::visit_report;
+use super::plan::{Access, Principal, of_user};
+use super::source::{Source, ancestry};
+use super::write::{from_names, is_gone, resource_type};
+use crate::people::groups::MemberChange;
+use crate::{Pass, tree};
+
+/// Above this many users, a guard names their groups, and so keeps out more users than it must.
+const USERS_MAX: usize = ACL_ENTRIES_MAX / 4;
+
+#[derive(Default)]
+pub(super) struct Guards {
+    by_item: BTreeMap<String, Acl>,
+    /// For each group, the users who are bound by its deny entries while they join or leave it.
+    movers: BTreeMap<String, Vec<String>>,
+}
+
+impl Guards {
+    /// Closes the contents of each folder in which a more restricted item is about to be created,
+    /// to those whom the item keeps out.
+    pub(super) fn for_new_items(pass: &Pass, source: &Source) -> Result<Self, Failure> {
+        let mut guards = Self::default();
+        for point in &source.points {
+            if pass.journal.item(&point.item)?.is_some() {
+                continue;
+            }
+            let mut above = ancestry(pass, &point.item)?;
+            while let Some(first) = above.first()
+                && pass.journal.item(first)?.is_none()
+            {
+                above.remove(0);
+            }
+            let (Some(folder), Some(around)) = (above.first(), source.nearest(&above)) else {
+                continue;
+            };
+            let others =
+                source.points[around].access.iter().filter(|it| point.owner != Some(*it.0));
+            let excess = others.map(|(&user, &held)| {
+                (user, held & !of_user(&point.access, user) & point.relevant())
+            });
+            guards.add(folder, denials(source, excess.collect(), Slot::Hold));
+        }
+        Ok(guards)
+    }
+
+    /// Limits each folder that moves to those who have access in both places. It gets new folders
+    /// before its move, and still holds the items that leave it afterwards.
+    pub(super) async fn cover_moves(
+        &mut self,
+        pass: &Pass,
+        source: &Source,
+    ) -> Result<(), Failure> {
+        for folder in tree::moved_folders(pass)? {
+            let (placed, around) = (pass.journal.item(&folder)?, ancestry(pass, &folder)?);
+            let (Some(placed), Some(at)) = (placed, source.nearest(&around)) else { continue };
+            let mut present = BTreeMap::new();
+            let visited = visit_report(pass, resource_type(&placed), &placed.id, |entry| {
+                let permissions = from_names(&entry.access.contents_permissions);
+                present.extend(entry.user.map(|user| (user.id, permissions)));
+            });
+            match visited.await {
+                Err(error) if is_gone(&error) => continue,
+                other => other?,
+            }
+            let changes = source.users.iter().enumerate().map(|(user, named)| {
+                let held = named.id.as_ref().and_then(|id| present.get(id).copied());
+                let (held, coming) = (held.unwrap_or_default(), &source.points[at].access);
+                let coming = of_user(coming, user);
+                (user, (held | coming) & !(held & coming))
+            });
+            self.add(&folder, denials(source, changes.collect(), Slot::LateDeny));
+        }
+        Ok(())
+    }
+
+    /// Covers the users with several changes of groups. A single change is atomic.
+    pub(super) fn cover_members(&mut self, changes: &[MemberChange]) {
+        let mut groups: BTreeMap<&String, Vec<&String>> = BTreeMap::new();
+        for change in changes {
+            for user in change.joining.iter().chain(&change.leaving) {
+                groups.entry(user).or_default().push(&change.id);
+            }
+        }
+        for (user, groups) in groups.into_iter().filter(|(_, groups)| groups.len() > 1) {
+            for group in groups {
+                self.movers.entry(group.clone()).or_default().push(user.clone());
+            }
+        }
+    }
+
+    fn add(&mut self, item: &str, entries: Acl) {
+        for (key, terms) in entries {
+            acl::add(self.by_item.entry(item.to_owned()).or_default(), key, terms);
+        }
+    }
+
+    pub(super) fn items(&self) -> impl Iterator<Item = &String> {
+        self.by_item.keys()
+    }
+
+    /// Returns an item's entries together with its guards.
+    pub(super) fn add_to(&self, item: &str, mut entries: Acl) -> Acl {
+        for (key, terms) in self.by_item.get(item).into_iter().flatten() {
+            acl::add(&mut entries, key.clone(), *terms);
+        }
+        let mut guarded = entries.clone();
+        for ((principal, slot), terms) in entries.iter().filter(|(key, _)| key.1 != Slot::Allow) {
+            for user in self.movers.get(principal).into_iter().flatten() {
+                acl::add(&mut guarded, (user.clone(), *slot), *terms);
+            }
+        }
+        guarded
+    }
+}
+
+/// Returns entries that deny at least these permissions to these users.
+fn denials(source: &Source, mut users: Access, slot: Slot) -> Acl {
+    users.retain(|_, permissions| !permissions.is_empty());
+    let mut entries = Entries::new();
+    while users.len() > USERS_MAX {
+        let covered = |group: &usize| {
+            source.members[*group].iter().filter(|user| users.contains_key(*user)).count()
+        };
+        let groups = (0..source.groups.len()).filter(|group| source.groups[*group].id.is_some());
+        let Some(group) = groups.max_by_key(covered).filter(|it| covered(it) > 1) else { break };
+        for permissions in source.members[group].iter().filter_map(|user| users.remove(user)) {
+            acl::add(&mut entries, (Principal::Group(group), slot), Terms::lasting(permissions));
+        }
+    }
+    for (user, permissions) in users {
+        acl::add(&mut entries, (Principal::User(user), slot), Terms::lasting(permissions));
+    }
+    source.resolve(&entries)
+}

@@ -1,0 +1,195 @@
+//! Reads the manifest's grants, rules and answers into planned points. Its memory grows with the
+//! number of those records, not with that of the files.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use api_sync_engine::Failure;
+use node_base::{Permission, PermissionSet};
+
+use super::acl::{Acl, Entries, Terms};
+use super::plan::{self, Access, Point, Principal, Rule};
+use crate::Pass;
+use crate::journal::Kind;
+use crate::manifest::{self, Record};
+use crate::people::{self, groups};
+
+/// No tree is deeper, so a longer walk has met a cycle.
+const DEPTH_MAX: usize = 4_096;
+
+/// A user or group of the manifest.
+pub(super) struct Named {
+    pub(super) source_id: String,
+    /// The server's id.
+    pub(super) id: Option<String>,
+}
+
+#[derive(Default)]
+pub(super) struct Source {
+    pub(super) users: Vec<Named>,
+    pub(super) groups: Vec<Named>,
+    /// The positions of each group's users.
+    pub(super) members: Vec<BTreeSet<usize>>,
+    /// A point comes after the one above it.
+    pub(super) points: Vec<Point>,
+    pub(super) positions: BTreeMap<String, usize>,
+    /// The items that exist, but that the exporter could not read.
+    pub(super) unreadable: BTreeSet<String>,
+    /// The items whose records name something that the manifest lacks, and that thing.
+    pub(super) unknown: BTreeSet<(String, String)>,
+}
+
+#[derive(Default)]
+struct Reader {
+    source: Source,
+    users: BTreeMap<String, usize>,
+    groups: BTreeMap<String, usize>,
+    points: BTreeMap<String, Point>,
+    /// Most items have the same answer as another, which is then stored once.
+    answers: BTreeSet<Arc<Access>>,
+}
+
+fn permissions(names: &[manifest::Permission]) -> PermissionSet {
+    let convert = |name: &manifest::Permission| match name {
+        manifest::Permission::Read => Permission::Read,
+        manifest::Permission::Write => Permission::Write,
+        manifest::Permission::Create => Permission::Create,
+        manifest::Permission::Delete => Permission::Delete,
+        manifest::Permission::Share => Permission::Share,
+        manifest::Permission::Manage => Permission::ManagePermissions,
+    };
+    names.iter().map(convert).collect()
+}
+
+impl Reader {
+    fn point(&mut self, item: String) -> &mut Point {
+        self.points.entry(item).or_default()
+    }
+
+    fn principal(
+        &mut self,
+        item: &str,
+        user: Option<String>,
+        group: Option<String>,
+    ) -> Option<Principal> {
+        let (found, name) = match user {
+            Some(user) => (self.users.get(&user).copied().map(Principal::User), user),
+            None => {
+                let group = group?;
+                (self.groups.get(&group).copied().map(Principal::Group), group)
+            }
+        };
+        if found.is_none() {
+            self.source.unknown.insert((item.to_owned(), format!("the user or group {name}")));
+        }
+        found
+    }
+
+    fn read(&mut self, pass: &Pass, record: Record) -> Result<(), Failure> {
+        match record {
+            Record::User(user) => {
+                self.users.insert(user.id.clone(), self.source.users.len());
+                let id = people::user_id(pass, &user.id)?;
+                self.source.users.push(Named { source_id: user.id, id });
+            }
+            Record::Group(group) => {
+                let members = group.members.iter().filter_map(|user| self.users.get(user));
+                self.source.members.push(members.copied().collect());
+                self.groups.insert(group.id.clone(), self.source.groups.len());
+                let id = groups::group_id(pass, &group.id)?;
+                self.source.groups.push(Named { source_id: group.id, id });
+            }
+            Record::Share(share) => {
+                let owner = share.owner.and_then(|owner| self.users.get(&owner).copied());
+                self.point(share.id).owner = owner;
+            }
+            Record::Grant(grant) => {
+                if let Some(principal) = self.principal(&grant.item, grant.user, grant.group) {
+                    let end = grant.expires_at.map(|end| end.0);
+                    let terms = Terms { permissions: permissions(&grant.permissions), end };
+                    self.point(grant.item).grants.push((principal, terms));
+                }
+            }
+            Record::Rule(rule) => {
+                if let Some(principal) = self.principal(&rule.item, rule.user, rule.group) {
+                    let (allow, deny) = (permissions(&rule.allow), permissions(&rule.deny));
+                    self.point(rule.item).rules.push(Rule { principal, allow, deny });
+                }
+            }
+            Record::Access(answer) => {
+                let known = answer
+                    .users
+                    .iter()
+                    .filter_map(|(user, names)| Some((*self.users.get(user)?, permissions(names))));
+                let access = Arc::new(known.collect::<Access>());
+                let access = self.answers.get(&access).cloned().unwrap_or(access);
+                self.answers.insert(Arc::clone(&access));
+                self.point(answer.item).target = Some(access);
+            }
+            Record::Skipped(skipped) if skipped.keep => self.source.unreadable.extend(skipped.item),
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+/// Returns an item and those above it, the nearest first. It is empty for an unknown item.
+pub(super) fn ancestry(pass: &Pass, item: &str) -> Result<Vec<String>, Failure> {
+    let mut items = vec![item.to_owned()];
+    while let Some(last) = items.last().filter(|_| items.len() <= DEPTH_MAX) {
+        match pass.listed(last)?.map(|listed| listed.parent) {
+            Some(Some(parent)) => items.push(parent),
+            Some(None) => return Ok(items),
+            None => break,
+        }
+    }
+    Ok(Vec::new())
+}
+
+impl Source {
+    pub(super) fn load(pass: &Pass) -> Result<Self, Failure> {
+        let mut reader = Reader::default();
+        for record in pass.records()? {
+            reader.read(pass, record?)?;
+        }
+        let Reader { mut source, points, .. } = reader;
+        let mut ordered = Vec::new();
+        for (item, point) in points {
+            match ancestry(pass, &item)?.len() {
+                0 => drop(source.unknown.insert((item, "this item".to_owned()))),
+                depth => ordered.push((depth, Point { item, ..point })),
+            }
+        }
+        ordered.sort_by_key(|(depth, _)| *depth);
+        for (_, mut point) in ordered {
+            point.is_file = pass.listed(&point.item)?.is_some_and(|it| it.kind == Kind::File);
+            point.parent = source.nearest(&ancestry(pass, &point.item)?);
+            point.share = source.points.len();
+            if let Some(above) = point.parent.map(|parent| &source.points[parent]) {
+                (point.share, point.owner) = (above.share, above.owner);
+                point.target = point.target.or_else(|| above.target.clone());
+            }
+            source.positions.insert(point.item.clone(), source.points.len());
+            source.points.push(point);
+        }
+        plan::plan(&mut source.points, &source.members, pass.engine.world.wall());
+        Ok(source)
+    }
+
+    /// Returns the position of the first of these items that is a point.
+    pub(super) fn nearest(&self, items: &[String]) -> Option<usize> {
+        items.iter().find_map(|item| self.positions.get(item).copied())
+    }
+
+    /// Returns the entries by the server's ids, without those of principals that it lacks.
+    pub(super) fn resolve(&self, entries: &Entries<Principal>) -> Acl {
+        let resolve = |(&(principal, slot), terms): (&(Principal, _), &Terms)| {
+            let named = match principal {
+                Principal::User(user) => &self.users[user],
+                Principal::Group(group) => &self.groups[group],
+            };
+            Some(((named.id.clone()?, slot), *terms))
+        };
+        entries.iter().filter_map(resolve).collect()
+    }
+}

@@ -1,0 +1,248 @@
+//! Finds or creates the share for each share of the manifest, and sets quotas.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api_client::Call;
+use api_sync_engine::Failure;
+use api_types::Patch;
+use api_types::v1::ResourceType;
+use api_types::v1::credentials::{CreateServiceAccount, ServiceAccount, ServiceAccountList};
+use api_types::v1::shares::{CreateShare, PatchShare, Share as Present, ShareType};
+use bytesize::ByteSize;
+use serde::{Deserialize, Serialize};
+
+use super::{folded, free_name, label, list, origin, user_id};
+use crate::Pass;
+use crate::access::compare::{is_administrator, visit_report};
+use crate::findings::FindingKind::{Changed, Conflict, Failed, Renamed};
+use crate::manifest::{Record, Share, ShareKind};
+
+const TABLE: &str = "shares";
+/// Has one row, with the id of the service account that owns the team shares without an owner.
+const CUSTODIAN_TABLE: &str = "custodian";
+const CUSTODIAN_NAME: &str = "Imported team folders";
+
+/// What the last pass wrote for a share.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+struct Imported {
+    /// `None` while the share is being created.
+    id: Option<String>,
+    name: String,
+    /// It holds a user's files, but is not their personal share.
+    is_separate: bool,
+    source_quota: Option<u64>,
+    /// The share's quota, unless an administrator has changed it.
+    quota: Option<u64>,
+}
+
+/// Returns the id of the account that owns team shares. It has no key, so it cannot be used.
+pub(crate) fn custodian_id(pass: &Pass) -> Result<Option<String>, Failure> {
+    pass.journal.get(CUSTODIAN_TABLE, "id")
+}
+
+async fn custodian(pass: &Pass) -> Result<String, Failure> {
+    if let Some(id) = custodian_id(pass)? {
+        return Ok(id);
+    }
+    let path = ["admin", "service-accounts"];
+    let split = |page: ServiceAccountList| (page.service_accounts, page.total);
+    let all = list(pass, &path, split).await?;
+    let named = |name: &str| all.iter().find(|account| folded(&account.name) == name);
+    let is_unused = |it: &ServiceAccount| it.key_count == 0 && it.external_identity.is_none();
+    let name = free_name(CUSTODIAN_NAME, |name| named(name).is_none_or(is_unused));
+    let id = if let Some(account) = named(&folded(&name)) {
+        account.id.clone()
+    } else {
+        let scopes = Some(vec!["files:read".to_owned()]);
+        let new = CreateServiceAccount { name, scopes, ..CreateServiceAccount::default() };
+        pass.engine.client.ask::<ServiceAccount>(Call::post(&path).json(&new)?).await?.id
+    };
+    pass.journal.put(CUSTODIAN_TABLE, "id", &id)?;
+    Ok(id)
+}
+
+struct Shares<'a> {
+    pass: &'a Pass,
+    /// The users whose account existed before the import.
+    existing: &'a BTreeSet<String>,
+    by_owner: BTreeMap<String, Vec<Present>>,
+    /// The shares that stand for one of the manifest.
+    claimed: BTreeSet<String>,
+}
+
+pub(super) async fn import(pass: &Pass, existing: &BTreeSet<String>) -> Result<(), Failure> {
+    let mut shares = Shares { pass, existing, by_owner: BTreeMap::new(), claimed: BTreeSet::new() };
+    for share in pass.engine.client.shares().await? {
+        shares.by_owner.entry(share.owner_id.clone()).or_default().push(share);
+    }
+    for entry in pass.journal.scan::<Imported>(TABLE, "") {
+        let (share, row) = entry?;
+        if pass.is_complete && pass.listed(&share)?.is_none() {
+            pass.report(Changed, &row.name, "The manifest no longer has this share. It stays.");
+        }
+        shares.claimed.extend(row.id);
+    }
+    for record in pass.records()? {
+        let Record::Share(share) = record? else { continue };
+        shares.carry(&share).await.or_else(|failure| pass.fail(pass.path(&share.id), failure))?;
+    }
+    Ok(())
+}
+
+impl Shares<'_> {
+    async fn carry(&mut self, share: &Share) -> Result<(), Failure> {
+        let pass = self.pass;
+        let intent = pass.journal.get::<Imported>(TABLE, &share.id)?;
+        let row = match intent.clone().filter(|row| row.id.is_some()) {
+            Some(row) => self.rename(share, row).await?,
+            None if pass.options.dry_run => {
+                pass.count("shares", 1);
+                return Ok(());
+            }
+            None => {
+                let owner = match &share.owner {
+                    Some(owner) => user_id(pass, owner)?,
+                    None => Some(custodian(pass).await?),
+                };
+                let Some(owner) = owner else {
+                    let detail = "The share is not imported, because its owner has no account.";
+                    pass.report(Failed, pass.path(&share.id), detail);
+                    return Ok(());
+                };
+                let (row, id) = self.place(share, &owner, intent).await?;
+                pass.journal.set_share(&share.id, &id, Some(&owner))?;
+                pass.count("shares", 1);
+                self.claimed.insert(id.clone());
+                Imported { id: Some(id), ..row }
+            }
+        };
+        if row.is_separate {
+            let cause = "The owner's personal share is open to others, or holds another import.";
+            let detail = format!("{cause} These files are in the share {}.", row.name);
+            pass.report(Renamed, pass.path(&share.id), detail);
+        }
+        pass.journal.put(TABLE, &share.id, &row)
+    }
+
+    async fn rename(&self, share: &Share, mut row: Imported) -> Result<Imported, Failure> {
+        let (name, client) = (name_of(share), &self.pass.engine.client);
+        let is_renamed = share.kind == ShareKind::Team && name != row.name;
+        if let Some(id) = row.id.as_ref().filter(|_| is_renamed && !self.pass.options.dry_run) {
+            let mut present = self.by_owner.values().flatten();
+            if present.any(|it| it.id == *id && it.name == row.name) {
+                let patch = PatchShare { name: Patch::Set(name.clone()), ..PatchShare::default() };
+                client.tell(Call::patch(&["shares", id]).json(&patch)?).await?;
+                self.pass.count("shares", 1);
+            }
+            row.name = name;
+        }
+        Ok(row)
+    }
+
+    /// Returns the row and the id of a share that only `owner` can open.
+    async fn place(
+        &self,
+        share: &Share,
+        owner: &str,
+        intent: Option<Imported>,
+    ) -> Result<(Imported, String), Failure> {
+        let (pass, is_personal) = (self.pass, share.kind == ShareKind::Personal);
+        let owned = self.by_owner.get(owner).into_iter().flatten();
+        let mut free = owned.filter(|it| !self.claimed.contains(&it.id));
+        let mut row = Imported { name: name_of(share), ..Imported::default() };
+        if let Some(own) = free.clone().find(|it| it.share_type == ShareType::Personal)
+            && is_personal
+        {
+            let is_old = share.owner.as_ref().is_some_and(|user| self.existing.contains(user));
+            if !is_old || is_private(pass, own).await? {
+                row.quota = own.quota_bytes.filter(|_| !is_old);
+                return Ok((row, own.id.clone()));
+            }
+        }
+        if is_personal {
+            (row.name, row.is_separate) = (format!("{} (imported)", row.name), true);
+        }
+        let description = Some(origin(pass));
+        if let Some(intent) = intent
+            && let Some(own) =
+                free.find(|it| it.name == intent.name && it.description == description)
+        {
+            return Ok((Imported { quota: own.quota_bytes, ..intent }, own.id.clone()));
+        }
+        pass.journal.put(TABLE, &share.id, &row)?;
+        pass.journal.commit()?;
+        let new = CreateShare {
+            name: row.name.clone(),
+            share_type: if share.owner.is_some() { ShareType::Project } else { ShareType::Central },
+            owner_id: owner.to_owned(),
+            description,
+            quota_bytes: None,
+            is_public: false,
+            settings: None,
+        };
+        let created = pass.engine.client.create_share(&new).await?;
+        Ok((Imported { quota: created.quota_bytes, ..row }, created.id))
+    }
+}
+
+fn name_of(share: &Share) -> String {
+    let [name, owner] = [&share.name, &share.owner].map(|it| it.as_deref().unwrap_or_default());
+    label(&[name, owner, &share.id])
+}
+
+/// Returns whether only its owner and administrators can reach what is put into a share.
+async fn is_private(pass: &Pass, share: &Present) -> Result<bool, Failure> {
+    let mut is_private = !share.is_public;
+    visit_report(pass, ResourceType::Share, &share.id, |entry| {
+        let is_owner = entry.user.as_ref().is_some_and(|user| user.id == share.owner_id);
+        is_private &= is_owner || is_administrator(&entry);
+    })
+    .await?;
+    Ok(is_private)
+}
+
+/// Sets the quotas that have changed at the source. A user's goes onto their personal share, as
+/// it does not cover team folders at the source.
+///
+/// This follows the content, because old versions count here and may not count there.
+pub(crate) async fn set_quotas(pass: &Pass) -> Result<(), Failure> {
+    let mut of_users = BTreeMap::new();
+    for record in pass.records()? {
+        match record? {
+            Record::User(user) => of_users.extend(user.quota_bytes.map(|bytes| (user.id, bytes))),
+            Record::Share(share) => {
+                let owner = share.owner.as_ref().filter(|_| share.kind == ShareKind::Personal);
+                let quota = share.quota_bytes.or_else(|| of_users.get(owner?).copied());
+                let set = set_quota(pass, &share.id, quota).await;
+                set.or_else(|failure| pass.fail(pass.path(&share.id), failure))?;
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+async fn set_quota(pass: &Pass, share: &str, quota: Option<u64>) -> Result<(), Failure> {
+    let Some(mut row) = pass.journal.get::<Imported>(TABLE, share)? else { return Ok(()) };
+    let Some(id) = row.id.as_ref().filter(|_| quota != row.source_quota) else { return Ok(()) };
+    let present = pass.engine.client.share(id).await?;
+    if present.quota_bytes == row.quota || present.quota_bytes == quota {
+        let quota_bytes = quota.map_or(Patch::Clear, Patch::Set);
+        let patch = PatchShare { quota_bytes, ..PatchShare::default() };
+        pass.engine.client.tell(Call::patch(&["shares", id]).json(&patch)?).await?;
+        row.quota = quota;
+        if let Some(quota) = quota.filter(|quota| present.used_bytes > *quota) {
+            let (used, quota) = (ByteSize(present.used_bytes), ByteSize(quota));
+            let detail = format!(
+                "With its old versions, the share holds {used} and exceeds its quota of {quota}. \
+                 Raise the quota, or no file can be added."
+            );
+            pass.report(Conflict, pass.path(share), detail);
+        }
+    } else {
+        let detail = "The source has another quota. The one that was set in ScaiDrive stays.";
+        pass.report(Conflict, pass.path(share), detail);
+    }
+    row.source_quota = quota;
+    pass.journal.put(TABLE, share, &row)
+}
