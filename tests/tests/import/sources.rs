@@ -155,6 +155,18 @@ fn a_directory_arrives_and_later_passes_carry_its_changes() {
     let has_birth_times = fs::metadata(&site.source).unwrap().created().is_ok();
     site.check_passes(["directory", "source"], has_birth_times, &|| ());
 
+    // A renamed folder and a move to another share send nothing.
+    fs::rename(site.source.join("team/plans"), site.source.join("team/old plans")).unwrap();
+    fs::rename(site.source.join("team/moved.bin"), site.source.join("homes/ann/moved.bin"))
+        .unwrap();
+    site.export(["directory", "source"]);
+    let bytes = site.import()["bytes"].as_u64().unwrap_or(0);
+    assert!(bytes == 0 || !has_birth_times, "{bytes}");
+    site.assert_equal();
+
+    // Neither an emptied folder nor a removed row deletes anything.
+    let (map, _) = MAP.split_once("homes").unwrap();
+    fs::write(site.target.operator.path("map.csv"), map).unwrap();
     let away = site.target.operator.path("away");
     fs::rename(site.source.join("team"), &away).unwrap();
     fs::create_dir(site.source.join("team")).unwrap();

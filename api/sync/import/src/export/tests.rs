@@ -286,20 +286,20 @@ fn the_oddities_of_remotes_lose_nothing() {
     // A hash shows that nothing changed. Without one or a time, the content is read again.
     assert_eq!(first.files["d"], second.files["d"]);
     assert_ne!(first.files[" a\nb‛"].stamp, second.files[" a\nb‛"].stamp);
-    let cut = site.export_from(&Lines(&lines[..40], 3));
+    let cut = site.export_from(&Lines(&lines[..lines.find("Hashes").unwrap()], 3));
     assert!(cut.kept.contains("team:s"));
 }
 
 proptest! {
     #![proptest_config(ProptestConfig {
         rng_seed: RngSeed::Fixed(1),
-        cases: 24,
+        cases: 32,
         ..Default::default()
     })]
 
     #[test]
     fn any_history_gives_unique_ids_that_a_repeat_keeps(
-        states in vec(vec(("([ab]/){0,2}[abc]/?", 0..6_u8), 1..8), 2..5),
+        states in vec(vec(("([ab]/)?[abc]/?", 0..6_u8), 2..7), 4..8),
     ) {
         let mut site = Site::new();
         for state in states {

@@ -94,10 +94,10 @@ proptest! {
 
     #[test]
     fn no_table_maps_a_folder_outside_the_source(
-        rows in "[a.,;\"/\\\\@<>:é \n]{0,60}",
-        end in any::<Vec<u8>>(),
+        folder in "(\\.\\.|[a./\\\\]){1,6}",
+        rest in "[a.,;\"@<>:é \n]{0,6}",
     ) {
-        let table = [b"folder,share,readers\n", rows.as_bytes(), &end[..end.len() % 3]].concat();
+        let table = format!("folder,share,readers\n{folder},S,{rest}").into_bytes();
         for mapping in FolderMap::parse(&table).into_iter().flat_map(|map| map.mappings) {
             assert!(mapping.folder.iter().all(|name| !matches!(name.as_str(), "" | "." | "..")));
         }
