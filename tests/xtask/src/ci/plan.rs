@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 use std::process::Command;
-use std::{fs, io};
+use std::{env, fs, io};
 
 use super::inputs::{files_read_by, is_data_in};
 use super::output::Format;
@@ -51,6 +51,7 @@ impl<'a> Plan<'a> {
             ("_needs_root", project::output(Command::new("id").arg("-u"))?.trim() == "0"),
             ("_needs_vault", has("vault")),
             ("_needs_garage", has("garage")),
+            ("_needs_recordings", env::var_os("SCAIDRIVE_TEST_NEXTCLOUD_RECORDINGS").is_some()),
         ];
         let unmet = needs.into_iter().filter(|(_, is_met)| !is_met).map(|(suffix, _)| suffix);
         Ok(Self {
@@ -101,6 +102,7 @@ impl<'a> Plan<'a> {
         }
         let mut suites = longest;
         suites.extend(PYTHON_CHECKS.map(|(name, arguments)| self.python_check(name, arguments)));
+        suites.push(self.php_lints());
         suites.extend(self.web_suites());
         suites.extend(unit);
         suites.extend(self.doc_tests()?);
@@ -254,6 +256,14 @@ impl<'a> Plan<'a> {
         command.args(arguments).current_dir(&self.project.root);
         Suite::new(name, command, Priority::Background)
             .with_inputs(Vec::new(), |path| !path.ends_with(".rs") && !path.ends_with(".md"))
+    }
+
+    fn php_lints(&self) -> Suite {
+        const EXPORTER: &str = "api/sync/import/nextcloud/";
+        let mut command = Command::new("phpcs");
+        command.args(["-q", "-s"]).current_dir(self.project.root.join(EXPORTER));
+        Suite::new("PHP lints", command, Priority::Background)
+            .with_inputs(Vec::new(), |path| is_data_in(path, EXPORTER))
     }
 
     fn simulation(&self, name: &str, arguments: &[&str]) -> Suite {

@@ -1,0 +1,92 @@
+<?php
+
+declare(strict_types=1);
+
+namespace ScaiDrive\Nextcloud;
+
+/** Writes public links and shares by mail, neither of which may allow more than before. */
+final class Links
+{
+    private const MAIL = 4;
+
+    public function __construct(
+        private readonly Database $database,
+        private readonly People $people,
+        private readonly Manifest $manifest,
+    ) {
+    }
+
+    public function write(Row $share, string $item, string $path, Access $access): void
+    {
+        $owner = "user:{$share->text('uid_owner')}";
+        $bits = $share->int('permissions') & $access->direct($owner);
+        if (!$this->database->isOn('core/shareapi_allow_public_upload', true)) {
+            $bits &= ~Permissions::CREATE;
+        }
+        $hash = People::portableHash($share->text('password'));
+        $passwordEnd = $hash === null ? null : $share->time('password_expiration_time');
+        $end = min($share->time('expiration') ?? PHP_INT_MAX, $passwordEnd ?? PHP_INT_MAX);
+        $downloads = $this->downloadsLeft($share);
+        $problem = match (true) {
+            !$this->allowsLinks($share, $owner) => 'is inactive, because links are switched off.',
+            $share->text('token') === '' => 'has no address.',
+            ($bits & (Permissions::READ | Permissions::CREATE)) === 0 => 'allows nothing.',
+            $share->int('password_by_talk') !== 0 => 'needs a video call, which ScaiDrive lacks.',
+            $share->text('password') !== '' && $hash === null => 'has a password in an old format.',
+            $end <= time() => 'has a password that has expired.',
+            $downloads !== null && $downloads <= 0 => 'has reached its download limit.',
+            default => null,
+        };
+        if ($problem !== null) {
+            $this->manifest->skip($path, "A public link $problem");
+            return;
+        }
+        $kind = match (true) {
+            ($bits & Permissions::READ) === 0 => 'upload',
+            $share->int('hide_download') !== 0,
+            Sharing::downloadSetting($share) === false => 'view',
+            default => 'download',
+        };
+        $changes = Permissions::WRITE | Permissions::CREATE | Permissions::DELETE;
+        if ($kind !== 'upload' && ($bits & $changes) !== 0) {
+            $this->manifest->skip($path, 'A public link allowed changes. It is read-only now.');
+        }
+        // A link acts as its creator in ScaiDrive, but outlives a resharer's access in Nextcloud.
+        $creator = "user:{$share->text('uid_initiator')}";
+        $needed = Permissions::READ | Permissions::SHARE | $bits & Permissions::CREATE;
+        if (($access->of($creator) & $needed) !== $needed || $this->people->isDisabled($creator)) {
+            $creator = $owner;
+        }
+        $recipient = $share->int('share_type') === self::MAIL ? $share->text('share_with') : null;
+        $this->manifest->write('link', [
+            'id' => $share->text('id'),
+            'item' => $item,
+            'creator' => People::id($creator),
+            'token' => $share->text('token'),
+            'kind' => $kind,
+            'password_hash' => $hash,
+            'expires_at' => $end === PHP_INT_MAX ? null : Manifest::time($end),
+            'name' => $share->textOrNull('label') ?? $recipient,
+            'message' => $share->textOrNull('note'),
+            'max_downloads' => $kind === 'download' ? $downloads : null,
+            'created_at' => Manifest::time($share->int('stime')),
+        ]);
+    }
+
+    private function allowsLinks(Row $share, string $owner): bool
+    {
+        $excluded = $this->database->setting('core/shareapi_allow_links_exclude_groups');
+        $groups = $this->people->groupIds($owner);
+        return $this->database->isOn('core/shareapi_allow_links', true)
+            && array_intersect($groups, Row::decode($excluded)->values) === []
+            && ($share->int('share_type') !== self::MAIL
+                || $this->database->isOn('sharebymail/enabled', true));
+    }
+
+    private function downloadsLeft(Row $share): ?int
+    {
+        $sql = 'SELECT * FROM {shares_limits} WHERE id = ?';
+        $row = $this->database->first($sql, [$share->text('token')]);
+        return $row === null ? null : min($row->int('limit') - $row->int('downloads'), 2 ** 31);
+    }
+}
