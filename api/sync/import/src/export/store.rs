@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 const CACHE_BYTES: usize = 32 << 20;
-/// The prefix of the tables that last for one export.
+/// A table whose name starts with this lasts for one export.
 const SCRATCH: &str = "scratch.";
 
 pub(super) struct Store {
