@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 use tests::{Client, Hold, Proxy, wait};
 
-use super::support::{ANN, Source, Target};
+use super::support::{ANN, OPERATOR, Source, Target};
 
 /// Describes both shares without their ids, and without the date in a conflict copy's name.
 fn state(target: &Target) -> Vec<String> {
@@ -34,25 +34,20 @@ fn state(target: &Target) -> Vec<String> {
     state
 }
 
-/// Kills passes until one ends. Each is killed when the server has executed a write whose response
-/// has not arrived: the first one, or the first after a few others. Returns how many were killed.
+/// Kills a pass when the server has executed its first write, and the response has not arrived.
+/// Returns `false` if the pass ends without a write.
+fn kill_pass(target: &Target, source: &Source) -> bool {
+    let proxy = Proxy::start(&target.runtime, &target.server.url, None);
+    proxy.hold(Hold::WriteResponses);
+    let arguments = ["import", "run", &source.export(), "--server", &proxy.url];
+    let mut pass = target.operator.start(&arguments);
+    wait("the pass writes or ends", || proxy.has_held() || pass.exit_status().is_some());
+    proxy.has_held()
+}
+
+/// Returns how many passes were killed.
 fn import_with_kills(target: &Target, source: &Source) -> usize {
-    let manifest = source.export();
-    for kills in 0..60 {
-        let proxy = Proxy::start(&target.runtime, &target.server.url, None);
-        proxy.hold(Hold::WriteResponses);
-        let mut pass = target.operator.start(&["import", "run", &manifest, "--server", &proxy.url]);
-        wait("the pass writes or ends", || proxy.has_held() || pass.exit_status().is_some());
-        if kills % 4 == 3 {
-            proxy.release();
-            proxy.hold(Hold::WriteResponses);
-            wait("the pass writes or ends", || proxy.has_held() || pass.exit_status().is_some());
-        }
-        if pass.exit_status().is_some() {
-            return kills;
-        }
-    }
-    panic!("the passes make no progress");
+    (0..60).position(|_| !kill_pass(target, source)).expect("the passes make progress")
 }
 
 #[test]
@@ -72,6 +67,10 @@ fn killing_the_importer_and_the_node_doubles_nothing() {
     source.record("3")["tags"] = json!(["draft"]);
     calm.pass(&source, 0);
 
+    // Otherwise, each pass would be killed at the refusal that makes it register.
+    rough.post("/sync/devices", json!({ "device_id": "dev_scaidrive-put", "device_name": "put" }));
+    // The first two writes create the folders, so the node dies during the uploads.
+    assert!(kill_pass(&rough, &source) && kill_pass(&rough, &source));
     let proxy = Proxy::start(&rough.runtime, &rough.server.url, None);
     proxy.hold(Hold::WriteResponses);
     let mut pass =
@@ -80,15 +79,14 @@ fn killing_the_importer_and_the_node_doubles_nothing() {
     let server = rough.server.kill().ready();
     proxy.point_at(&server.url);
     proxy.set_online(false);
-    proxy.release();
     proxy.hold(Hold::WriteResponses);
     proxy.set_online(true);
-    rough.operator.follow(&server, super::support::OPERATOR);
+    rough.operator.follow(&server, OPERATOR);
     rough.server = server;
     wait("the pass writes again or ends", || proxy.has_held() || pass.exit_status().is_some());
     drop(pass);
 
-    let mut kills = 1 + import_with_kills(&rough, &source);
+    let mut kills = 3 + import_with_kills(&rough, &source);
     rough.pass(&source, 0);
     assert_eq!(state(&rough), state(&calm));
 

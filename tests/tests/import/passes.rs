@@ -123,7 +123,9 @@ fn a_later_pass_carries_changes_swaps_moves_between_shares_and_deletions() {
     assert_eq!(before, after);
     assert_eq!(target.item("A", "/y")["version"], 2);
     assert_eq!(target.item("B", "/Touched")["version"], 1);
-    assert_eq!(target.get(&format!("/trash?share_id={}", target.share("A")))["total"], 2);
+    let trash = target.get(&format!("/trash?share_id={}", target.share("A")));
+    let deleted = trash["items"].as_array().unwrap().iter().filter(|it| it["retained"].is_null());
+    assert_eq!(deleted.count(), 2, "{trash}");
     assert_idle(&target, &source);
 }
 

@@ -38,6 +38,11 @@ impl Target {
         self.runtime.block_on(self.api().json(path))
     }
 
+    pub(super) fn post(&self, path: &str, body: Value) {
+        let sent = self.runtime.block_on(self.api().send("POST", path, "", Some(body)));
+        assert!(sent.as_ref().is_some_and(|(status, _)| *status < 300), "{sent:?}");
+    }
+
     pub(super) fn import(&self, source: &Source, flags: &[&str]) -> Ran {
         let manifest = source.export();
         self.operator.try_run(&[&["import", "run", &manifest, "--json"], flags].concat())

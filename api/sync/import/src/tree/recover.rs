@@ -1,8 +1,10 @@
 //! Finds out which requests of a killed pass were executed, and records their results.
 
+use std::collections::BTreeSet;
+
 use api_client::Lookup;
 use api_sync_engine::Failure;
-use api_sync_engine::transfer::upload;
+use api_sync_engine::transfer::upload::{self, LARGE_MIN, fits_batch};
 use api_types::v1::Item;
 use api_types::v1::files::File;
 use api_types::v1::uploads::UploadStatus;
@@ -17,6 +19,7 @@ use crate::journal::Kind;
 
 impl Tree<'_> {
     pub(super) async fn recover(&self) -> Result<(), Failure> {
+        self.abandon_sessions().await?;
         // A folder may be below another one of the same request, so this goes level by level.
         let mut has_found = true;
         while std::mem::take(&mut has_found) {
@@ -40,6 +43,28 @@ impl Tree<'_> {
         };
         let intents = stream::iter(self.pass.journal.scan(INTENTS, ""));
         intents.try_for_each_concurrent(REQUESTS_IN_FLIGHT, recover).await
+    }
+
+    /// Ends the open sessions of interrupted uploads, which would reserve quota for a day. Those of
+    /// large files are resumed instead.
+    async fn abandon_sessions(&self) -> Result<(), Failure> {
+        let mut interrupted = BTreeSet::new();
+        for row in self.pass.journal.scan::<Intent>(INTENTS, "") {
+            if let (_, Intent { spot, action: Action::Upload(steps) }) = row? {
+                let sizes = steps.iter().map(|step| step.sent.0);
+                let sizes = sizes.filter(|size| !fits_batch(*size, false) && *size < LARGE_MIN);
+                interrupted.extend(sizes.map(|size| (Some(spot.name.clone()), size)));
+            }
+        }
+        if self.is_dry || interrupted.is_empty() {
+            return Ok(());
+        }
+        for open in self.client.open_uploads().await? {
+            if interrupted.contains(&(open.file_name, open.file_size)) {
+                upload::abandon(&self.pass.engine, &open.session_id).await;
+            }
+        }
+        Ok(())
     }
 
     /// Returns the item that had a name when its folder was listed.

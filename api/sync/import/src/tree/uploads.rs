@@ -300,7 +300,7 @@ impl Tree<'_> {
             matches!(error, TransferError::ChangedLocally(_) | TransferError::File { .. });
         let seen = self.pass.engine.host.seen(&job.sources[0].disk);
         let is_certain = is_local || error.is_refusal() || error.is_quota() || error.is_race();
-        let failure = match (&error, seen) {
+        let mut failure = match (&error, seen) {
             (TransferError::ChangedLocally(_), Some(seen)) if may_retry => {
                 job.sources[0].stamp = seen.stamp;
                 self.adapt(&mut job, 0);
@@ -337,6 +337,9 @@ impl Tree<'_> {
             job.advance(1);
             job.attempts = 0;
             return self.continue_with(job);
+        }
+        if job.entry.is_some() {
+            failure.message = format!("ScaiDrive has an older version: {}", failure.message).into();
         }
         self.fail(&job.id, failure)?;
         if is_certain {
