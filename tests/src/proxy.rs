@@ -13,13 +13,21 @@ use tokio::sync::watch;
 
 const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 /// Parts of the routes that change files or folders.
-const WRITE_ROUTES: [&str; 5] = ["/files", "/folders", "/trash", "/sync/apply", "/complete"];
+const WRITE_ROUTES: [&str; 7] = [
+    "/files",
+    "/folders",
+    "/trash",
+    "/sync/apply",
+    "/complete",
+    "/import/links",
+    "/import/comments",
+];
 const LARGE_BYTES: usize = 64 << 10;
 
 /// The traffic that a proxy holds back.
 #[derive(Clone, Debug)]
 pub enum Hold {
-    /// Requests that change files or folders.
+    /// Requests that change files or folders, or import a link or a comment.
     Writes,
     /// The responses to such requests, which the server has then executed.
     WriteResponses,

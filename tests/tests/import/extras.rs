@@ -1,7 +1,7 @@
 //! Links, comments and favorites, across passes.
 
 use serde_json::{Value, json};
-use tests::{Api, Client, TIMEOUT};
+use tests::{Api, Client, Hold, Proxy, TIMEOUT, wait};
 
 use super::support::{ANN, Source, Target};
 
@@ -74,6 +74,15 @@ impl Scene {
         self.as_ann("GET", path, None)["total"].clone()
     }
 
+    /// Kills a pass when the server has executed its first write, before the response arrives.
+    fn kill_a_pass(&self) {
+        let proxy = Proxy::start(&self.target.runtime, &self.target.server.url, None);
+        proxy.hold(Hold::WriteResponses);
+        let arguments = ["import", "run", &self.source.export(), "--server", &proxy.url];
+        let _pass = self.target.operator.start(&arguments);
+        wait("the pass writes", || proxy.has_held());
+    }
+
     /// Returns whether a link's old address gives the file without a password.
     fn is_open(&self, number: usize) -> bool {
         let url = format!("{}/index.php/s/{}/download", self.target.server.url, TOKENS[number]);
@@ -142,4 +151,22 @@ fn what_users_changed_here_stays_and_a_bad_link_stops_nothing_else() {
         (vec![json!("Mine"), json!("Gus: Hello")], false)
     );
     assert_eq!(scene.total("/users/me/favorites"), 0);
+}
+
+#[test]
+fn a_kill_doubles_no_comment_and_leaves_no_link_that_the_source_has_ended() {
+    let mut scene = Scene::new(Vec::new());
+    scene.target.pass(&scene.source, 0);
+    scene.source.rest = vec![link(0)];
+    scene.kill_a_pass();
+    assert!(scene.is_open(0));
+    scene.source.rest.clear();
+    scene.target.pass(&scene.source, 0);
+    assert!(!scene.is_open(0));
+
+    scene.source.rest = vec![comment("1", "bob", "Once")];
+    scene.kill_a_pass();
+    assert_eq!(scene.texts(), ["Once"]);
+    scene.target.pass(&scene.source, 0);
+    assert_eq!(scene.texts(), ["Once"]);
 }

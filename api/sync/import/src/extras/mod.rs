@@ -107,7 +107,9 @@ impl Ledger<'_> {
             self.pass.count(self.total, 1);
             Some(result.stamp)
         };
-        self.pass.journal.put(self.table, key, &Row { stamp, ..row })
+        self.pass.journal.put(self.table, key, &Row { stamp, ..row })?;
+        // Without its stamp, a later pass would take the value for a user's change.
+        self.pass.journal.commit()
     }
 
     /// Returns the rows that this pass's manifest lacks.
