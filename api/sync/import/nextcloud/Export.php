@@ -25,10 +25,15 @@ final class Export
         $links = new Links($database, $people, $manifest);
         $allowsDownloads = $options->has('--allow-downloads');
         $this->sharing = new Sharing($database, $people, $manifest, $links, $allowsDownloads);
-        $annotations = new Annotations($database, $people, $manifest);
-        $directory = $options->webdav === null ? $installation->dataDirectory : null;
-        $this->tree
-            = new Tree($database, $people, $manifest, $this->sharing, $annotations, $directory);
+        $this->tree = new Tree(
+            $installation,
+            $database,
+            $people,
+            $manifest,
+            $this->sharing,
+            new Annotations($database, $people, $manifest),
+            $options->webdav !== null,
+        );
         foreach ($database->all('storages') as $row) {
             $this->storages["#{$row->text('id')}"] = $row->int('numeric_id');
         }

@@ -9,20 +9,25 @@ final class Tree
 {
     private const PAGE_ENTRIES = 2000;
     private const DEPTH_MAX = 1000;
+    /** How a file starts under server-side encryption. */
+    private const HEADER = 'HBEGIN:oc_encryption_module:';
     private const COLUMNS = 'f.fileid, f.storage, f.path, f.name, f.mimetype, f.size, f.mtime,
         f.etag, f.encrypted, f.unencrypted_size';
 
     private readonly int $folderType;
+    /** Null if content comes over WebDAV. */
+    private readonly ?string $dataDirectory;
 
-    /** @param string|null $dataDirectory Null if content comes over WebDAV. */
     public function __construct(
+        private readonly Installation $installation,
         private readonly Database $database,
         private readonly People $people,
         private readonly Manifest $manifest,
         private readonly Sharing $sharing,
         private readonly Annotations $annotations,
-        private readonly ?string $dataDirectory,
+        bool $usesWebdav,
     ) {
+        $this->dataDirectory = $usesWebdav ? null : $installation->dataDirectory;
         $sql = "SELECT id FROM {mimetypes} WHERE mimetype = 'httpd/unix-directory'";
         $this->folderType = $database->first($sql)?->int('id')
             ?? throw new \RuntimeException('The database has no media type for folders.');
@@ -95,19 +100,27 @@ final class Tree
     ): ?Access {
         $root = $above->root;
         $isFolder = $entry->int('mimetype') === $this->folderType;
-        if ($isFolder && $entry->int('encrypted') > 0) {
-            $reason = "The folder is end-to-end encrypted. Copy it from its owner's device.";
-            $this->manifest->skip($root->shown($entry), $reason, $fields['id']);
-            return null;
-        }
         if (!$isFolder && $this->dataDirectory === null) {
             $reader = $this->chooseReader($this->sharing->applyRules($entry, $above), $reader);
-            if ($reader === null) {
-                $reason = 'No enabled user may read the file over WebDAV. Enable its owner, or '
-                    . 'allow a member to read it, and export again.';
-                $this->manifest->skip($root->shown($entry), $reason, $fields['id']);
-                return null;
-            }
+        }
+        $problem = match (true) {
+            $isFolder => $entry->int('encrypted') > 0
+                ? "The folder is end-to-end encrypted. Copy it from its owner's device."
+                : null,
+            $this->dataDirectory === null && $reader === null
+                => 'No enabled user may read the file over WebDAV. Enable its owner, or allow a '
+                    . 'member to read it, and export again.',
+            $this->dataDirectory === null && $entry->text('stored_path') !== $entry->text('path')
+                => "The file's path in Nextcloud's database is wrong. Run `occ files:repair-tree`, "
+                    . 'and export again.',
+            $this->wouldArriveEncrypted($root, $entry)
+                => 'The file is encrypted on the disk, and would arrive unreadable. Try '
+                    . '`occ encryption:fix-encrypted-version`, and export with --webdav.',
+            default => null,
+        };
+        if ($problem !== null) {
+            $this->manifest->skip($root->shown($entry), $problem, $fields['id']);
+            return null;
         }
         if (!$isFolder) {
             $fields += $this->describeFile($root, $entry, $versions, $reader);
@@ -155,6 +168,18 @@ final class Tree
             + ['stamp' => $file->textOrNull('etag'), 'versions' => $versions ?: null];
     }
 
+    /** Nextcloud decrypts only the files that its database marks, and a scan can lose the mark. */
+    private function wouldArriveEncrypted(Root $root, Row $file): bool
+    {
+        if ($file->int('encrypted') > 0) {
+            return $this->dataDirectory !== null;
+        }
+        $path = "{$this->installation->dataDirectory}/$root->storagePath{$file->text('path')}";
+        return $this->database->setting('core/default_encryption_module') !== ''
+            && is_file($path)
+            && @file_get_contents($path, length: strlen(self::HEADER)) === self::HEADER;
+    }
+
     /** Returns a user who can fetch the item over WebDAV, by preference that of its parent. */
     private function chooseReader(Access $access, ?string $preferred): ?string
     {
@@ -184,7 +209,12 @@ final class Tree
             $sql = "$select $after ORDER BY name, fileid LIMIT " . self::PAGE_ENTRIES;
             $parameters = [$folder->int('fileid'), $folder->int('storage'), ...$position];
             foreach ($this->database->rows($sql, $parameters) as $entry) {
-                $page[$entry->int('fileid')] = $entry;
+                // On MariaDB, moving a folder can leave the old path in a child's row.
+                $paths = [
+                    'path' => "{$folder->text('path')}/{$entry->text('name')}",
+                    'stored_path' => $entry->text('path'),
+                ];
+                $page[$entry->int('fileid')] = new Row($paths + $entry->values);
                 $position = [$entry->text('name'), $entry->text('name'), $entry->int('fileid')];
             }
             if ($page !== []) {

@@ -85,6 +85,10 @@ item(ANN, 'files/Vault', encrypted: 1);
 item(ANN, 'files/Vault/0a1b', 'cipher');
 item(NUMBERED, 'files/007', 'digits');
 item(LONG, 'files/long.txt', 'long');
+item(ANN, 'files/Handbook/moved.txt', 'has the path from before a move');
+$tables['filecache'][array_key_last($tables['filecache'])]['path'] = 'files/Before/moved.txt';
+item(ANN, 'files/unmarked.txt', 'HBEGIN:oc_encryption_module:OC_DEFAULT_MODULE:HEND');
+add('appconfig', appid: 'core', configkey: 'default_encryption_module', configvalue: 'DEFAULT');
 store('ann/files/unscanned.txt', 'only on the disk');
 
 $alpha = item(ANN, 'files/Projects/Alpha');

@@ -31,7 +31,7 @@ const ACCESS: [(&str, [&str; 5]); 13] = [
     ("Archive/minutes.txt", ["r", "r", "r", "", ""]),
 ];
 /// A path, and words from the reason why something there stays behind.
-const LEFT_BEHIND: [(&str, &str); 13] = [
+const LEFT_BEHIND: [(&str, &str); 14] = [
     ("ann", "trash"),
     ("ann/Handbook", "federated"),
     ("ann/Projects/Alpha", "read-only"),
@@ -39,6 +39,7 @@ const LEFT_BEHIND: [(&str, &str); 13] = [
     ("ann/Vault", "end-to-end"),
     ("ann/secret.txt", "forbids downloads"),
     ("ann/secret.txt", "not accepted"),
+    ("ann/unmarked.txt", "unreadable"),
     ("ann/unscanned.txt", "files:scan"),
     ("ann/files_trashbin/files/Old.d1700000000", "deleted"),
     ("bob", "second factor"),
@@ -176,6 +177,7 @@ fn encrypted_content_is_named_by_its_webdav_address() {
     let records = installation.export(&flags);
     assert_eq!(records[0]["content"]["url"], "https://cloud.example.com/remote.php/dav");
     let file = |name| of_type(&records, "file").find(|file| file["name"] == name).expect("a file");
+    assert!(is_reported(&records, "ann/Handbook/moved.txt", "repair-tree"));
     // The first member, Dan Doe, may not read it.
     let payroll = json!({"user": "ann", "path": "files/ann/Finance/Payroll/2026.csv"});
     assert_eq!(file("2026.csv")["content"], payroll);
