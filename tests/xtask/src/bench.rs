@@ -11,6 +11,7 @@ pub(crate) mod data;
 mod desktop_idle;
 mod files;
 pub(crate) mod http;
+mod import;
 mod jobs;
 mod link_downloads;
 mod listing;

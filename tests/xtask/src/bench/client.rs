@@ -299,7 +299,15 @@ impl Client {
         folder: &Path,
         remote: &str,
     ) -> Result<(Figure, Figure), Failure> {
-        let mut command = self.sync_command(folder, remote)?;
+        Self::measure(self.sync_command(folder, remote)?)
+    }
+
+    /// Runs a command, and returns its time and its peak memory.
+    pub(crate) fn time_and_memory(&self, arguments: &[&str]) -> Result<(Figure, Figure), Failure> {
+        Self::measure(self.command(arguments)?)
+    }
+
+    fn measure(mut command: Command) -> Result<(Figure, Figure), Failure> {
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
         let start = Instant::now();
         let child = command.spawn().map_err(Failure::io(describe(&command)))?;

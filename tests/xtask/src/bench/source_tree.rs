@@ -52,7 +52,7 @@ fn compare(binaries: &Path, scratch: &Path, tree: &Path) -> Result<Vec<Row>, Fai
 }
 
 /// Returns the tree that the variable names, or the sources of the crates that Cargo downloaded.
-fn source() -> PathBuf {
+pub(super) fn source() -> PathBuf {
     let path = |name: &str| env::var_os(name).map(PathBuf::from);
     let cargo = path("CARGO_HOME").or_else(|| Some(path("HOME")?.join(".cargo")));
     path(TREE_VARIABLE).unwrap_or_else(|| cargo.unwrap_or_default().join("registry/src"))
