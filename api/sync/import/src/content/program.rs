@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
-use std::process::Stdio;
+use std::process::{Child, Stdio};
 
 use api_sync_engine::{Exit, Failure};
 use serde::Deserialize;
+
+use crate::disk;
 
 /// The longest line of a listing or a log.
 const LINE_BYTES_MAX: u64 = 1 << 20;
@@ -61,6 +63,13 @@ impl Outcome {
         format!("rclone failed: {}", self.error.as_deref().unwrap_or("it gave no reason"))
     }
 
+    fn read(&mut self, log: impl Read) -> Result<(), Failure> {
+        read_lines(log, &mut |line| {
+            self.add(line);
+            Ok(())
+        })
+    }
+
     fn add(&mut self, line: &[u8]) {
         #[derive(Deserialize)]
         struct Logged {
@@ -92,46 +101,63 @@ impl Outcome {
     }
 }
 
-/// Runs rclone, and passes each line of its output to `on_line`. Its log goes to the file `log`,
-/// because a second pipe would need a second thread.
 #[expect(clippy::disallowed_types, reason = "the user's rclone is no part of a node")]
-#[expect(clippy::disallowed_methods, reason = "a child process needs a real file")]
-pub(crate) fn run(
+fn start(
     options: &[&OsStr],
     places: &[&OsStr],
-    log: &Path,
-    on_line: &mut dyn FnMut(&[u8]) -> Result<(), Failure>,
-) -> Result<Outcome, Failure> {
-    let log_failure = |error: io::Error| Failure::file("writing", log, &error);
+    (output, log): (Stdio, Stdio),
+) -> Result<Child, Failure> {
     let mut command = std::process::Command::new("rclone");
     command.args(options).args(["--use-json-log", "--ask-password=false", "--"]).args(places);
-    // Each of these would take the log away, or mix other text into the output.
-    for name in ["RCLONE_LOG_FILE", "RCLONE_SYSLOG", "RCLONE_PROGRESS", "SCAIDRIVE_TOKEN"] {
+    // These would take the log away, or mix other text into the output.
+    for name in ["RCLONE_LOG_FILE", "RCLONE_SYSLOG", "RCLONE_PROGRESS"] {
         command.env_remove(name);
     }
-    command.stdin(Stdio::null()).stdout(Stdio::piped());
-    command.stderr(std::fs::File::create(log).map_err(log_failure)?);
-    let mut child = command.spawn().map_err(|error| not_started(&error))?;
-    let read = child.stdout.take().map_or(Ok(()), |output| read_lines(output, on_line));
+    command.env_remove("SCAIDRIVE_TOKEN").stdin(Stdio::null()).stdout(output).stderr(log);
+    command.spawn().map_err(|error| not_started(&error))
+}
+
+/// Waits for a child whose pipe has been read, and returns whether it succeeded.
+fn finish(mut child: Child, read: Result<(), Failure>) -> Result<bool, Failure> {
     if read.is_err() {
         // It may have ended already.
         drop(child.kill());
     }
     let status = child.wait().map_err(|error| not_started(&error))?;
-    read?;
-    let mut outcome = Outcome { is_success: status.success(), ..Outcome::default() };
-    read_lines(std::fs::File::open(log).map_err(log_failure)?, &mut |line| {
-        outcome.add(line);
-        Ok(())
-    })?;
+    read.map(|()| status.success())
+}
+
+/// Runs rclone, and passes each line of its output to `on_line`. Its log goes to the file `log`,
+/// because a second pipe would need a second thread.
+pub(crate) fn list(
+    options: &[&OsStr],
+    place: &str,
+    log: &Path,
+    on_line: &mut dyn FnMut(&[u8]) -> Result<(), Failure>,
+) -> Result<Outcome, Failure> {
+    let log_failure = |error: io::Error| Failure::file("writing", log, &error);
+    let streams = (Stdio::piped(), disk::create(log).map_err(log_failure)?.into());
+    let mut child = start(options, &[place.as_ref()], streams)?;
+    let read = child.stdout.take().map_or(Ok(()), |output| read_lines(output, on_line));
+    let mut outcome = Outcome { is_success: finish(child, read)?, ..Outcome::default() };
+    outcome.read(disk::open(log).map_err(log_failure)?)?;
     Ok(outcome)
 }
 
-#[expect(clippy::disallowed_types, reason = "the user's rclone is no part of a node")]
-pub(crate) fn require() -> Result<(), Failure> {
-    let mut command = std::process::Command::new("rclone");
-    command.arg("version").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    command.status().map(drop).map_err(|error| not_started(&error))
+/// Runs a command that downloads. It logs its progress often, so that the broken pipe ends it soon
+/// after this process is killed.
+pub(super) fn copy(options: &[&OsStr], from: &str, to: &Path) -> Result<Outcome, Failure> {
+    let progress = ["--stats=100ms", "--stats-log-level=NOTICE"].map(OsStr::new);
+    let (options, places) = ([options, &progress].concat(), [from.as_ref(), to.as_os_str()]);
+    let mut child = start(&options, &places, (Stdio::null(), Stdio::piped()))?;
+    let mut outcome = Outcome::default();
+    let read = child.stderr.take().map_or(Ok(()), |log| outcome.read(log));
+    Ok(Outcome { is_success: finish(child, read)?, ..outcome })
+}
+
+pub(super) fn require() -> Result<(), Failure> {
+    let child = start(&["version".as_ref()], &[], (Stdio::null(), Stdio::null()))?;
+    finish(child, Ok(())).map(drop)
 }
 
 fn not_started(error: &io::Error) -> Failure {

@@ -80,9 +80,7 @@ impl Remote {
             written.map_err(|error| Failure::file("writing", &file, &error))?;
             let [copy, direct, from] =
                 ["copy", "--no-traverse", "--files-from-raw"].map(OsStr::new);
-            let places = [remote.as_str().as_ref(), tree.as_os_str()];
-            let log = folder.join("log");
-            program::run(&[copy, direct, from, file.as_os_str()], &places, &log, &mut |_| Ok(()))
+            program::copy(&[copy, direct, from, file.as_os_str()], remote.as_str(), &tree)
         };
         let _permit = self.processes.acquire().await;
         self.world.blocking(copy).await
@@ -121,9 +119,7 @@ impl Remote {
         let (from, disk) = (self.name.join(path), to.clone());
         let copy = move || {
             // If the file has become a folder, rclone would copy all of it.
-            let options = ["copyto", "--max-depth=1"].map(OsStr::new);
-            let places = [from.as_ref(), to.as_os_str()];
-            program::run(&options, &places, &to.with_extension("log"), &mut |_| Ok(()))
+            program::copy(&["copyto", "--max-depth=1"].map(OsStr::new), &from, &to)
         };
         let _permit = self.processes.acquire().await;
         let outcome = self.world.blocking(copy).await?;

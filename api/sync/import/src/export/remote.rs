@@ -87,7 +87,7 @@ impl<'a> RemoteLister<'a> {
     ) -> Result<Outcome, Failure> {
         let options: Vec<&OsStr> = options.iter().map(OsStr::new).collect();
         let place = self.remote.join(path);
-        let outcome = program::run(&options, &[place.as_ref()], &self.log, on_line);
+        let outcome = program::list(&options, &place, &self.log, on_line);
         drop(self.host.remove_private(&self.log));
         outcome
     }
