@@ -82,8 +82,9 @@ fn what_a_manifest_lacks_by_accident_is_not_deleted() {
     assert_says(&member.try_run(&["import", "run", &source.export()]), 3, &["administrator"]);
 
     source.remove("1");
-    let skipped = json!({ "type": "skipped", "reason": "unreadable", "path": "d", "item": "d", "keep": true });
-    source.rest.push(skipped);
+    source.rest.push(json!({
+        "type": "skipped", "reason": "unreadable", "path": "d", "item": "d", "keep": true,
+    }));
     assert_says(&target.import(&source, &[]), 0, &["left behind: d: unreadable"]);
     assert_eq!([target.tree("A"), target.tree("B")], all);
 }

@@ -174,7 +174,10 @@ impl Source {
 
     /// Writes the manifest, and returns its path.
     pub(super) fn export(&self) -> String {
-        let user = |id: &str| json!({ "type": "user", "id": id, "name": id, "email": format!("{id}@example.org") });
+        let user = |id: &str| {
+            let email = format!("{id}@example.org");
+            json!({ "type": "user", "id": id, "name": id, "email": email })
+        };
         let header = json!({
             "type": "manifest", "version": 1, "source": "old", "name": "Old",
             "created_at": "2021-01-01T00:00:00Z",
