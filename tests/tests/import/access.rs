@@ -98,7 +98,7 @@ impl Admin {
 
     /// Returns the share of this name and all that is in it, as `TYPE/ID` by name.
     fn items(&self, name: &str) -> BTreeMap<String, String> {
-        let shares = self.list("/shares?limit=100", "shares");
+        let shares = self.list(&format!("/shares?limit=100&search={name}"), "shares");
         let Some(share) = shares.iter().find(|it| it["name"] == name) else {
             return BTreeMap::new();
         };
@@ -203,8 +203,11 @@ fn check_random_source(site: &mut Site, seed: u64) {
 #[test]
 fn access_equals_a_random_source_after_each_pass_and_never_exceeds_it() {
     let mut site = Site::start(Vec::new());
-    let seeds = std::env::var("IMPORT_SEEDS").map_or(3, |text| text.parse().expect("a number"));
-    (0..seeds).for_each(|seed| check_random_source(&mut site, seed));
+    // In these two, folders move while others are created in them and while users change groups.
+    let seeds = std::env::var("IMPORT_SEEDS").unwrap_or_else(|_| "2,9".to_owned());
+    for seed in seeds.split(',') {
+        check_random_source(&mut site, seed.parse().expect("a number"));
+    }
 }
 
 #[test]

@@ -91,7 +91,7 @@ pub fn run<'a>(
             let detail = format!("the pass stopped early: {}", failure.line());
             pass.report(FindingKind::Failed, pass.header.name.clone(), detail);
         }
-        let reported = Box::pin(report::write(&pass)).await;
+        let reported = report::write(&pass);
         ended.and(committed).and(reported)?;
         summarize(&pass)
     })

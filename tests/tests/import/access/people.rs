@@ -4,8 +4,14 @@ use serde_json::{Value, json};
 use tests::smtp::Smtp;
 use tests::{Client, sign_in};
 
-use super::{Site, text};
+use super::{OPERATOR, Site, text};
+use crate::identity::sign_in_for_tokens;
 
+/// The hashes of `first-password` and `second-password`.
+const HASHES: [&str; 2] = [
+    "$2y$04$5IvhCkOpx0qwps9pqD/aqug4daQxp0HZ0JDaQRx46HXzt9wpus0US",
+    "$2y$04$h5wIfZkWAfstoOp9DFmb7.4S5aXFrmaVwLMJpNkbpGKEhwzzI3USW",
+];
 const EDIT: [&str; 4] = ["read", "write", "create", "delete"];
 
 pub(super) fn file(name: &str, parent: &str) -> Value {
@@ -97,6 +103,70 @@ fn each_user_gets_one_account_and_mail_waits_for_welcome() {
 }
 
 #[test]
+fn passwords_follow_the_source_until_they_are_changed_in_scaidrive() {
+    let site = Site::start(Vec::new());
+    let records = |hash: &str| {
+        let mut records: Vec<_> =
+            ["ann", "bob"].map(|id| user(id, &json!({"password_hash": hash}))).into();
+        records.push(user("eve", &json!({"password_hash": "$1$old"})));
+        records.extend(home("ann"));
+        records
+            .push(json!({"type": "grant", "item": "ann.txt", "user": "bob", "permissions": EDIT}));
+        records
+    };
+    let sign_in = |login, password: &str| {
+        assert!(sign_in_for_tokens(&site.server, login, password)["access_token"].is_string());
+    };
+    // A tenant's administrator carries the grants, and an operator adds the passwords later.
+    site.server.command(&["user", "role", OPERATOR, "tenant_admin"]);
+    site.import_cleanly("old", &records(HASHES[0]), &[]);
+    assert!(site.admin.access(&site.admin.items("ann")["ann.txt"]).contains_key("bob"));
+    site.assert_reported(&["note", "without a password: 3"]);
+    site.server.command(&["user", "role", OPERATOR, "super_admin"]);
+    site.import_cleanly("old", &records(HASHES[0]), &[]);
+    site.assert_reported(&["left_behind", "eve", "password"]);
+    sign_in("ann", "first-password");
+
+    let reset = format!("/admin/users/{}/password", site.id("bob"));
+    let chosen = text(&site.admin.send("POST", &reset, Some(json!({})))["password"]);
+    site.import_cleanly("old", &records(HASHES[1]), &[]);
+    sign_in("ann", "second-password");
+    sign_in("bob", &chosen);
+}
+
+#[test]
+fn a_share_stays_closed_if_a_restriction_needs_too_many_entries() {
+    let site = Site::start(Vec::new());
+    let users: Vec<String> = (0..=1_000).map(|number| format!("user{number}")).collect();
+    let folder = |id: &str| json!({"type": "folder", "id": id, "parent": "t", "name": id});
+    let mut records: Vec<_> = users.iter().map(|id| user(id, &json!({}))).collect();
+    records.extend([
+        json!({"type": "group", "id": "all", "name": "All", "members": users}),
+        json!({"type": "share", "id": "t", "kind": "team", "name": "Team"}),
+        folder("Board"),
+        json!({"type": "grant", "item": "t", "group": "all", "permissions": EDIT}),
+    ]);
+    let members = |item: &str| {
+        let access = site.admin.access(&site.admin.items("Team")[item]);
+        access.keys().filter(|name| name.starts_with("user")).count()
+    };
+    let single = |user| json!({"type": "rule", "item": "Board", "user": user, "deny": EDIT});
+    let too_many: Vec<_> = records.iter().cloned().chain(users.iter().map(single)).collect();
+    assert_eq!(site.import("old", &too_many, &[]).code, Some(1));
+    site.assert_reported(&["failed", "Team/Board", "1001 ACL entries"]);
+    assert_eq!(members("Team"), 0);
+
+    // The temporary entries for the second folder must name the group, or they would not fit.
+    let of_group = |item| json!({"type": "rule", "item": item, "group": "all", "deny": EDIT});
+    records.push(of_group("Board"));
+    site.import_cleanly("old", &records, &[]);
+    records.extend([folder("Payroll"), of_group("Payroll")]);
+    site.import_cleanly("old", &records, &[]);
+    assert_eq!(["Board", "Payroll"].map(members), [0, 0]);
+    assert_ne!(members("Team"), 0);
+}
+
+#[test]
 fn existing_groups_and_shares_open_nothing_that_is_imported() {
     let site = Site::start(Vec::new());
     let ann = Client::new(&site.server, "ann@example.org");
@@ -171,7 +241,7 @@ fn grants_are_ordinary_shares_and_keep_what_was_changed_in_scaidrive() {
         records
     };
     site.import_cleanly("old", &records(&[("bob", &EDIT), ("dan", &EDIT), ("eve", &EDIT)]), &[]);
-    site.assert_reported(&["note", super::OPERATOR, "every imported file"]);
+    site.assert_reported(&["note", OPERATOR, "every imported file"]);
     let folder = &site.admin.items("ann")["Plans"];
     let grants = site.admin.list(&format!("/sharing/{folder}"), "grants");
     let of_bob = grants.iter().find(|grant| grant["name"] == "bob").expect("a grant");

@@ -1,7 +1,7 @@
 //! Temporary deny entries for the moments of a later pass at which an item's own ACL cannot
 //! protect it: before the item exists, while its folder moves, and while a user changes groups.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use api_sync_engine::Failure;
 use node_base::limits::ACL_ENTRIES_MAX;
@@ -21,7 +21,7 @@ const USERS_MAX: usize = ACL_ENTRIES_MAX / 4;
 pub(super) struct Guards {
     by_item: BTreeMap<String, Acl>,
     /// For each group, the users who are bound by its deny entries while they join or leave it.
-    movers: BTreeMap<String, Vec<String>>,
+    movers: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl Guards {
@@ -82,18 +82,10 @@ impl Guards {
         Ok(())
     }
 
-    /// Covers the users with several changes of groups. A single change is atomic.
-    pub(super) fn cover_members(&mut self, changes: &[MemberChange]) {
-        let mut groups: BTreeMap<&String, Vec<&String>> = BTreeMap::new();
+    /// Binds users by the deny entries of a group that they leave early or join late.
+    pub(super) fn cover_members<'a>(&mut self, changes: impl Iterator<Item = &'a MemberChange>) {
         for change in changes {
-            for user in change.joining.iter().chain(&change.leaving) {
-                groups.entry(user).or_default().push(&change.id);
-            }
-        }
-        for (user, groups) in groups.into_iter().filter(|(_, groups)| groups.len() > 1) {
-            for group in groups {
-                self.movers.entry(group.clone()).or_default().push(user.clone());
-            }
+            self.movers.insert(change.id.clone(), &change.joining | &change.leaving);
         }
     }
 

@@ -2,9 +2,9 @@
 //! the last pass nor this one gives.
 //!
 //! 1. Each ACL becomes the strictest of its old and new form. That only takes access away.
-//! 2. Users leave and join groups, and content arrives and moves. Temporary deny entries cover
-//!    what the ACLs cannot yet.
-//! 3. Each ACL gets its new form, which only adds access.
+//! 2. Groups change as far as that takes access away. Content arrives and moves. Temporary deny
+//!    entries cover what the ACLs cannot yet.
+//! 3. Groups change as far as that gives access, and each ACL gets its new form.
 
 mod acl;
 pub(crate) mod compare;
@@ -29,9 +29,6 @@ use write::{Sweep, TABLE, Written};
 
 pub(crate) use compare::compare;
 
-/// A table of the scratch journal. It has a row if a group lacks a change of its members.
-const GROUPS_FAILED: &str = "access.groups-failed";
-
 /// The items that have or need entries.
 struct Items<'a> {
     pass: &'a Pass,
@@ -40,17 +37,26 @@ struct Items<'a> {
     shares: BTreeMap<String, Option<usize>>,
     /// The shares in which an earlier pass has given access.
     open: BTreeSet<Option<usize>>,
+    /// The principals with a grant that holds throughout this pass.
+    giving: BTreeSet<String>,
 }
 
 impl<'a> Items<'a> {
     fn load(pass: &'a Pass) -> Result<Self, Failure> {
         let source = Source::load(pass)?;
         let points = source.points.iter().map(|point| (point.item.clone(), Some(point.share)));
-        let mut items = Self { pass, shares: points.collect(), source, open: BTreeSet::new() };
+        let (open, giving) = (BTreeSet::new(), BTreeSet::new());
+        let mut items = Self { pass, shares: points.collect(), source, open, giving };
         for entry in pass.journal.scan::<Written>(TABLE, "") {
             let (item, row) = entry?;
-            let share = items.include(item)?;
-            items.open.extend(row.may_allow().then_some(share));
+            let share = items.include(item.clone())?;
+            let planned = items.planned(&item, &row.base.iter().cloned().collect());
+            for principal in row.allowed() {
+                items.open.insert(share);
+                if planned.contains_key(&(principal.clone(), Slot::Allow)) {
+                    items.giving.insert(principal.clone());
+                }
+            }
         }
         Ok(items)
     }
@@ -146,24 +152,28 @@ fn stop(message: &str) -> Failure {
     Failure::new(Exit::Failed, message.to_owned())
 }
 
-/// Applies revocations, new restrictions and changes of groups, before any content arrives.
+/// Applies revocations and new restrictions, before any content arrives.
 pub(crate) async fn narrow(pass: &Pass) -> Result<(), Failure> {
     if !pass.is_complete || pass.options.dry_run {
         return Ok(());
     }
     let mut items = Items::load(pass)?;
-    let changes = groups::member_changes(pass)?;
+    let mut changes = groups::member_changes(pass)?;
     if !items.open.is_empty() {
         let mut guards = Guards::for_new_items(pass, &items.source)?;
         guards.cover_moves(pass, &items.source).await?;
-        guards.cover_members(&changes);
+        guards.cover_members(changes.iter().filter(|change| items.giving.contains(&change.id)));
         items.secure(&guards).await?;
     }
-    if !groups::apply(pass, changes).await? {
-        if !items.open.is_empty() {
-            return Err(stop("the members of a group could not be changed; see the report"));
+    // Joining a group with grants, or leaving one without, could open an item that moves away.
+    for change in &mut changes {
+        match items.giving.contains(&change.id) {
+            true => change.joining.clear(),
+            false => change.leaving.clear(),
         }
-        pass.scratch.put(GROUPS_FAILED, "", &true)?;
+    }
+    if !groups::apply(pass, changes).await? && !items.open.is_empty() {
+        return Err(stop("the members of a group could not be changed; see the report"));
     }
     Ok(())
 }
@@ -177,7 +187,8 @@ pub(crate) async fn protect(pass: &Pass) -> Result<(), Failure> {
     if items.open.is_empty() {
         return Ok(());
     }
-    let guards = Guards::for_new_items(pass, &items.source)?;
+    let mut guards = Guards::for_new_items(pass, &items.source)?;
+    guards.cover_members(groups::member_changes(pass)?.iter().filter(|it| !it.joining.is_empty()));
     items.secure(&guards).await?;
     let wanted = |item: &str, base: &Acl| {
         let mut lasting = base.clone();
@@ -201,16 +212,20 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     if pass.options.dry_run {
         return Ok(());
     }
-    if pass.scratch.get::<bool>(GROUPS_FAILED, "")?.is_some() {
-        pass.report(Failed, "", "No access is given, because a group lacks some of its members.");
-        return Ok(());
-    }
     let mut closed = items.tighten(&Guards::default()).await?;
     closed.extend(items.with_unmoved_items()?);
     for share in closed.iter().flatten() {
         let detail = "This pass gives no access in this share, because a restriction or a move in \
                       it has failed. Correct that, and repeat the pass.";
         pass.report(Failed, pass.path(&items.source.points[*share].item), detail);
+    }
+    let changes = groups::member_changes(pass)?;
+    let must_wait = !changes.is_empty() && !closed.is_disjoint(&items.open);
+    if must_wait || !groups::apply(pass, changes).await? {
+        let detail = "This pass gives no access, because the members of groups could not be \
+                      changed safely. Correct the other failures, and repeat the pass.";
+        pass.report(Failed, "", detail);
+        return Ok(());
     }
     let ready = items.shares.iter().filter(|(_, share)| !closed.contains(*share));
     let ready: Vec<&str> = ready.map(|(item, _)| item.as_str()).collect();

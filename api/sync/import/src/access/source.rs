@@ -72,12 +72,10 @@ impl Reader {
         user: Option<String>,
         group: Option<String>,
     ) -> Option<Principal> {
-        let (found, name) = match user {
-            Some(user) => (self.users.get(&user).copied().map(Principal::User), user),
-            None => {
-                let group = group?;
-                (self.groups.get(&group).copied().map(Principal::Group), group)
-            }
+        let (found, name) = match (user, group) {
+            (Some(user), _) => (self.users.get(&user).copied().map(Principal::User), user),
+            (_, Some(group)) => (self.groups.get(&group).copied().map(Principal::Group), group),
+            (None, None) => return None,
         };
         if found.is_none() {
             self.source.unknown.insert((item.to_owned(), format!("the user or group {name}")));

@@ -53,9 +53,11 @@ pub(super) struct Written {
 }
 
 impl Written {
-    pub(super) fn may_allow(&self) -> bool {
+    /// Returns the principals whom the import may have given access here.
+    pub(super) fn allowed(&self) -> impl Iterator<Item = &String> {
         let pending = self.pending.iter().flat_map(|(base, _)| base);
-        self.base.iter().chain(pending).any(|(key, _)| key.1 == Slot::Allow)
+        let keys = self.base.iter().chain(pending).map(|(key, _)| key);
+        keys.filter(|key| key.1 == Slot::Allow).map(|key| &key.0)
     }
 }
 

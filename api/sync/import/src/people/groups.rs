@@ -146,11 +146,11 @@ pub(crate) fn member_changes(pass: &Pass) -> Result<Vec<MemberChange>, Failure> 
     Ok(changes)
 }
 
-/// Removes members from all groups before it adds any, so that no user holds an old and a new
-/// membership together. Returns whether every change was made.
+/// Removes members from all groups, and then adds the others. Returns whether all of that worked.
 pub(crate) async fn apply(pass: &Pass, mut changes: Vec<MemberChange>) -> Result<bool, Failure> {
+    let mut is_done = true;
     for change in &mut changes {
-        change.row.uncertain = &change.joining | &change.leaving;
+        change.row.uncertain.extend(&change.joining | &change.leaving);
         pass.journal.put(TABLE, &change.group, &change.row)?;
     }
     pass.journal.commit()?;
@@ -162,6 +162,7 @@ pub(crate) async fn apply(pass: &Pass, mut changes: Vec<MemberChange>) -> Result
                 for (user, result) in chunk.iter().zip(join_all(calls).await) {
                     if let Err(error) = result {
                         pass.fail(format!("Group {}", change.row.name), error)?;
+                        is_done = false;
                         continue;
                     }
                     change.row.uncertain.remove(*user);
@@ -174,7 +175,7 @@ pub(crate) async fn apply(pass: &Pass, mut changes: Vec<MemberChange>) -> Result
             pass.journal.put(TABLE, &change.group, &change.row)?;
         }
     }
-    Ok(changes.iter().all(|change| change.row.uncertain.is_empty()))
+    Ok(is_done)
 }
 
 async fn set_member(pass: &Pass, group: &str, user: &str, joins: bool) -> Result<(), CallError> {

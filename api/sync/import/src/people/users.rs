@@ -341,6 +341,12 @@ async fn set_password(
     if digest == row.hash_digest {
         return Ok(());
     }
+    if account.is_admin {
+        let detail = "The source's password is not set, because the account is an administrator \
+                      here, and other people may be able to set passwords at the source.";
+        report_user(pass, Changed, &user.id, detail);
+        return Ok(());
+    }
     let request = ImportPassword::new(hash.clone(), row.password_stamp.clone());
     match pass.engine.client.import_password(&account.id, &request).await {
         Ok(result) if result.status == ImportStatus::Kept => {
@@ -403,7 +409,9 @@ async fn set_profile(
         return Ok(());
     };
     let present = account.email.as_deref().unwrap_or_default();
-    if present == row.email || present == email {
+    // An address can reset the password, so it would hand over a role or a guest's shares too.
+    let has_more_here = account.is_admin || row.origin == Origin::Guest;
+    if (present == row.email && !has_more_here) || present == email {
         let change = PatchUser { email: Patch::Set(email.to_owned()), ..PatchUser::default() };
         match patch(change).await {
             Err(error) if error.status() == Some(409) => {

@@ -15,7 +15,7 @@ const PLACE: &str = "DATA";
 /// Makes spreadsheets read the file as UTF-8.
 const BYTE_ORDER_MARK: &str = "\u{feff}";
 
-pub(crate) async fn write(pass: &Pass) -> Result<(), Failure> {
+pub(crate) fn write(pass: &Pass) -> Result<(), Failure> {
     let Some(folder) = &pass.options.report else { return Ok(()) };
     let cannot = |error: io::Error| Failure::file("writing the report into", folder, &error);
     let findings = || {
