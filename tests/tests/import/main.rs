@@ -7,6 +7,7 @@ mod sources;
 mod bad_input;
 mod extras;
 mod kills;
+mod limits;
 mod nextcloud;
 mod passes;
 mod support;

@@ -9,7 +9,7 @@ use super::{Ledger, is_gone, resource};
 use crate::findings::FindingKind;
 use crate::manifest::{Link, LinkKind, Record};
 use crate::pass::Pass;
-use crate::people;
+use crate::{people, tree};
 
 fn ledger(pass: &Pass) -> Ledger<'_> {
     Ledger { pass, table: "extras.links", total: "links" }
@@ -41,6 +41,12 @@ pub(super) async fn narrow(pass: &Pass) -> Result<(), Failure> {
     // A link that has ended at the source ends here too, even if it was edited in ScaiDrive.
     for row in ledger.unlisted() {
         let (key, row) = row?;
+        // The export has not seen it end, and a revoked link cannot return.
+        if tree::is_unread(pass, &row.item)? {
+            let detail = "its public link stays as it is, because the export could not read it";
+            pass.report(FindingKind::Note, row.path, detail);
+            continue;
+        }
         if !pass.options.dry_run
             && let Err(error) = pass.engine.client.revoke_imported_link(&key).await
         {
@@ -81,7 +87,10 @@ pub(super) async fn import(pass: &Pass) -> Result<(), Failure> {
         match send(ledger, &key, &link).await? {
             Ok(()) => {}
             Err(Unsent::Unplaced) => ledger.report_unplaced(&link.item, "a public link"),
-            Err(Unsent::Refused(error)) => report_refusal(pass, &link, error)?,
+            Err(Unsent::Refused(error)) => {
+                let is_open = ledger.get(&key)?.is_some_and(|row| row.stamp.is_some());
+                report_refusal(pass, &link, is_open, error)?;
+            }
         }
     }
     Ok(())
@@ -119,14 +128,24 @@ async fn send(ledger: Ledger<'_>, key: &str, link: &Link) -> Result<Result<(), U
     }
 }
 
-fn report_refusal(pass: &Pass, link: &Link, error: api_client::CallError) -> Result<(), Failure> {
-    let path = pass.path(&link.item);
+/// `is_open` says that an earlier pass has imported the link.
+fn report_refusal(
+    pass: &Pass,
+    link: &Link,
+    is_open: bool,
+    error: api_client::CallError,
+) -> Result<(), Failure> {
+    let (path, is_refused) = (pass.path(&link.item), matches!(error.status(), Some(403 | 422)));
     let (kind, cause) = match error.status() {
         _ if is_gone(&error) => (FindingKind::LeftBehind, "its item was deleted here".to_owned()),
         Some(409) => (FindingKind::Failed, "a link to another item has its token".to_owned()),
         Some(403 | 422) => (FindingKind::Failed, Failure::from(error).line()),
         _ => return pass.fail(path, error),
     };
-    pass.report(kind, path, format!("the public link {} was not imported: {cause}", link.id));
+    let result = match is_open && is_refused {
+        true => "still works with its earlier password and end date, as its change was refused",
+        false => "was not imported",
+    };
+    pass.report(kind, path, format!("the public link {} {result}: {cause}", link.id));
     Ok(())
 }

@@ -154,6 +154,9 @@ impl Tree<'_> {
             self.pass.count("without_folder", 1);
             return Ok(None);
         }
+        if self.waits_for_stray(&file.id, &file.id)? {
+            return Ok(None);
+        }
         let (steps, locations) = steps(&file, imported);
         let wanted = Wanted { id: file.id, parent: file.parent, name: file.name };
         let (share_id, spot) = if let Some(entry) = &entry {

@@ -15,6 +15,7 @@ mod recover;
 mod review;
 mod rows;
 mod sites;
+mod strays;
 mod tags;
 mod uploads;
 
@@ -32,6 +33,7 @@ use tokio::sync::Semaphore;
 
 use self::rows::{Entry, Intent, entry};
 use crate::findings::FindingKind;
+use crate::intake::KEPT;
 use crate::journal::{ITEMS, Kind, Placed};
 use crate::manifest::Record;
 use crate::{Pass, access};
@@ -51,6 +53,7 @@ struct Tree<'a> {
     generation: Cell<u64>,
     /// Whether a move has failed.
     has_blocked: Cell<bool>,
+    has_strays: Cell<bool>,
     /// By share, the smallest new file that exceeded a quota.
     refused_bytes: RefCell<BTreeMap<String, u64>>,
     sessions: OnceCell<Sessions>,
@@ -65,6 +68,7 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     Box::pin(tree.create_folders()).await?;
     pass.journal.commit()?;
     Box::pin(access::protect(pass)).await?;
+    Box::pin(tree.review_strays()).await?;
     Box::pin(tree.move_items()).await?;
     Box::pin(tree.delete_items()).await?;
     if has_files {
@@ -94,6 +98,27 @@ pub(crate) fn moved_folders(pass: &Pass) -> Result<Vec<String>, Failure> {
     Ok(moved)
 }
 
+/// Whether the manifest lacks an item only because the export could not read it or a folder above.
+pub(crate) fn is_unread(pass: &Pass, id: &str) -> Result<bool, Failure> {
+    if pass.listed(id)?.is_some() {
+        return Ok(false);
+    }
+    let is_kept = |id: &str| pass.scratch.get::<bool>(KEPT, id).map(|row| row.is_some());
+    let mut at = id.to_owned();
+    for _ in 0..plan::ANCESTORS_MAX {
+        if is_kept(&at)? {
+            return Ok(true);
+        }
+        let parent = match pass.listed(&at)? {
+            Some(listed) => listed.parent,
+            None => entry(pass, &at)?.map(|entry| entry.spot.parent),
+        };
+        let Some(parent) = parent else { break };
+        at = parent;
+    }
+    is_kept("")
+}
+
 /// Whether the journal has items, and the server knows none of those that were tried.
 pub(crate) async fn is_elsewhere(pass: &Pass) -> Result<bool, Failure> {
     let (tree, mut tried) = (Tree::new(pass), 0);
@@ -121,6 +146,7 @@ impl<'a> Tree<'a> {
             is_dry: pass.options.dry_run,
             generation: Cell::new(0),
             has_blocked: Cell::new(false),
+            has_strays: Cell::new(false),
             refused_bytes: RefCell::default(),
             sessions: OnceCell::new(),
             medium_uploads: Semaphore::new(MEDIUM_IN_FLIGHT),

@@ -61,6 +61,10 @@ impl Tree<'_> {
                 );
                 self.report(FindingKind::Conflict, id, detail);
             }
+            if entry.spot.parent != wanted.parent {
+                let is_elsewhere = |item| Some(rows::parent_id(item)) != target.as_deref();
+                self.set_stray(id, item.as_ref().is_some_and(is_elsewhere))?;
+            }
             entry.spot.parent.clone_from(&wanted.parent);
             entry.spot.source_name.clone_from(&wanted.name);
             self.pass.scratch.remove(LEAVING, &entry.id)?;
@@ -76,6 +80,9 @@ impl Tree<'_> {
             );
             return Ok(false);
         }
+        if entry.spot.parent != wanted.parent && self.waits_for_stray(id, &wanted.parent)? {
+            return Ok(false);
+        }
         let spot = self.choose_spot(&site, wanted, Some(&entry.id)).await?;
         if spot.holds(item) {
             entry.spot = spot;
@@ -87,6 +94,7 @@ impl Tree<'_> {
                 self.pass.scratch.put(MOVED_IN_DRY_RUN, &entry.id, &true)?;
             }
         }
+        self.set_stray(id, false)?;
         self.pass.scratch.remove(LEAVING, &entry.id)?;
         Ok(true)
     }

@@ -24,7 +24,7 @@ pub(super) const DELETIONS: &str = "tree.deletions";
 pub(super) const DELETED_BELOW: &str = "tree.deleted_below";
 
 /// Limits a walk along the journal's parents, which a failed move can turn into a cycle.
-const ANCESTORS_MAX: usize = 1024;
+pub(super) const ANCESTORS_MAX: usize = 1024;
 
 /// Where the manifest has an item.
 #[derive(Serialize, Deserialize)]
