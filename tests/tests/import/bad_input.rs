@@ -6,7 +6,7 @@ use std::os::unix::fs::symlink;
 use serde_json::json;
 use tests::{Client, Ran};
 
-use super::support::{Source, Target, tree_of};
+use super::support::{OPERATOR, Source, Target, tree_of};
 
 fn assert_says(ran: &Ran, code: i32, parts: &[&str]) {
     assert_eq!(ran.code, Some(code), "{ran:?}");
@@ -80,6 +80,8 @@ fn what_a_manifest_lacks_by_accident_is_not_deleted() {
     assert_says(&target.operator.try_run(&["import", "run", "none"]), 4, &["none"]);
     let member = Client::new(&target.server, "bob@example.org");
     assert_says(&member.try_run(&["import", "run", &source.export()]), 3, &["administrator"]);
+    let token = target.server.command(&["token", "--user", OPERATOR, "--scope", "admin:*"]);
+    assert_says(&target.import(&source, &["--token", token.trim()]), 3, &["files:write"]);
 
     source.remove("1");
     source.rest.push(json!({

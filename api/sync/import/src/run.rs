@@ -66,10 +66,7 @@ pub fn run<'a>(
     Box::pin(async move {
         let (header, input) = intake::open(&options.manifest)?;
         let me = engine.client.me().await?;
-        if !me.is_admin {
-            return Err(Failure::new(Exit::NotAllowed, "only an administrator can import")
-                .hint("sign in as an operator, or as an administrator of the tenant"));
-        }
+        check_caller(&me)?;
         if !is_operator(&me) {
             on_notice(
                 "you are not signed in as an operator, so passwords, old user names, links, \
@@ -95,6 +92,19 @@ pub fn run<'a>(
         ended.and(committed).and(reported)?;
         summarize(&pass)
     })
+}
+
+/// A token that cannot see an item would make it look deleted.
+fn check_caller(me: &Me) -> Result<(), Failure> {
+    if !me.is_admin {
+        return Err(Failure::new(Exit::NotAllowed, "only an administrator can import")
+            .hint("sign in as an operator, or as an administrator of the tenant"));
+    }
+    if me.limit.is_some() || !me.scopes.iter().any(|it| it == "files:write") {
+        return Err(Failure::new(Exit::NotAllowed, "this token cannot read and write all files")
+            .hint("use a token that has the scope files:write, and is not limited to a folder"));
+    }
+    Ok(())
 }
 
 fn is_operator(me: &Me) -> bool {
