@@ -104,12 +104,12 @@ impl Tree<'_> {
             (Action::Move, Some(item), Some(entry)) if spot.holds(&item) => {
                 (entry.share_id, entry.spot) = (rows::share_id(&item).to_owned(), spot);
             }
-            (Action::ConflictCopy { session, step }, _, Some(entry)) => {
-                if self.is_completed(&session).await? {
-                    let base = entry.version_id().unwrap_or_default().to_owned();
-                    self.land(entry, &step, &base, None)?;
-                    self.report_copy(id, "a conflict copy");
-                }
+            (Action::ConflictCopy { session, step }, _, Some(entry))
+                if self.is_completed(&session).await? =>
+            {
+                let base = entry.version_id().unwrap_or_default().to_owned();
+                self.land(entry, &step, &base, None)?;
+                self.report_copy(id, "a conflict copy");
             }
             _ => {}
         }
