@@ -32,6 +32,7 @@ mod garage;
 mod health;
 mod https;
 mod identity;
+#[cfg(test)]
 #[path = "import/main.rs"]
 mod import;
 mod integration;
