@@ -141,9 +141,14 @@ final class Export
             $this->manifest->skip($uid, $reason, $id);
             return;
         }
+        $entry = $this->tree->find($storage, 'files');
+        if ($entry === null && (int) $this->people->preference($user, 'login/lastLogin') > 0) {
+            $reason = "The user has signed in, but Nextcloud's database has no home for them. "
+                . 'If they have files, run `occ files:scan`, and export again.';
+            $this->manifest->skip($uid, $reason, $id);
+        }
         // A user who has never signed in has no files.
-        $entry = $this->tree->find($storage, 'files')
-            ?? new Row(['fileid' => -2, 'path' => 'files']);
+        $entry ??= new Row(['fileid' => -2, 'path' => 'files']);
         $storagePath = substr($home, strlen($data)) . '/';
         $root = new Root($id, $uid, $user, $entry, $storagePath, 'files_versions');
         $root->users = [$user => Permissions::ALL | Permissions::MANAGE];

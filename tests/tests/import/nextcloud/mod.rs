@@ -168,6 +168,15 @@ fn a_share_without_downloads_is_carried_only_on_request() {
 }
 
 #[test]
+fn a_home_that_the_database_lacks_does_not_count_as_emptied() {
+    let records = Installation::new(Database::Sqlite, &["company"]).export(&[]);
+    let is_kept =
+        |id| of_type(&records, "skipped").any(|it| it["item"] == id && it["keep"] == true);
+    // Only Bob has signed in.
+    assert_eq!(["home:bob", "home:aaron"].map(is_kept), [true, false]);
+}
+
+#[test]
 fn encrypted_content_is_named_by_its_webdav_address() {
     let installation = Installation::new(Database::Sqlite, &["encrypted"]);
     let refused = installation.try_export(&[]);
