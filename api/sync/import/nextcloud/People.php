@@ -113,19 +113,27 @@ final class People
     public function write(Manifest $manifest): void
     {
         foreach ($this->users as $user => $row) {
-            $hash = self::portableHash($row->text('password'));
+            $hasSignedIn = $row->int('login/lastLogin') > 0;
+            // Nextcloud gives an invited user a random password, and mails a link to replace it.
+            $isInvited = !$hasSignedIn && $row->text('core/lostpassword') !== '';
+            $hash = $isInvited ? null : self::portableHash($row->text('password'));
             $manifest->write('user', [
                 'id' => self::id($user),
                 'name' => $this->displayName($user),
                 'email' => trim($row->text('settings/email')) ?: null,
                 'login' => $row->textOrNull('user_ldap/uid') ?? self::id($user),
+                // At the next sign-in of a user from before this preference, it becomes -1.
+                'stamp' => $hasSignedIn ? $row->textOrNull('login/firstLogin') ?? '-1' : null,
                 'password_hash' => $hash,
                 'quota_bytes' => $this->quota($row),
                 'is_disabled' => $this->isDisabled($user),
                 'is_admin' => $this->includes('group:admin', $user),
                 'language' => $row->textOrNull('core/lang'),
             ]);
-            if ($hash === null) {
+            if ($isInvited) {
+                $reason = 'The user was invited by mail, and has not chosen a password yet.';
+                $manifest->skip(self::id($user), $reason);
+            } elseif ($hash === null) {
                 $manifest->skip(self::id($user), $row->text('password') === ''
                     ? 'The password is kept by LDAP or another sign-in service, not by Nextcloud.'
                     : 'The password has an old format. The user needs a new one.');
@@ -168,7 +176,8 @@ final class People
                 = ['name' => $row->text('displayname'), 'password' => $row->text('password')];
         }
         $sql = "SELECT * FROM {preferences} WHERE configkey IN
-            ('email', 'quota', 'enabled', 'lang', 'lastLogin', 'uid', 'isDeleted', 'homePath')";
+            ('email', 'quota', 'enabled', 'lang', 'lastLogin', 'uid', 'isDeleted', 'homePath',
+            'firstLogin', 'lostpassword')";
         foreach ($this->database->rows($sql) as $row) {
             if (isset($users[$user = "user:{$row->text('userid')}"])) {
                 $users[$user]["{$row->text('appid')}/{$row->text('configkey')}"]

@@ -14,6 +14,7 @@ use crate::findings::FindingKind;
 use crate::journal::Kind;
 use crate::manifest::{Header, Line, Reader, Record, Skipped, VERSION};
 use crate::pass::{ITEMS_FILE, LISTED, Listed, Pass, RECORDS_FILE};
+use crate::people::Successors;
 
 /// The scratch table of items that still exist at the source, with all that is below them.
 /// The empty key stands for any item.
@@ -60,12 +61,20 @@ pub(crate) fn read(pass: &Pass, mut input: Input) -> Result<bool, Failure> {
     let mut intake = Intake { pass, items, records, has_gaps: false, has_ambiguous: false };
     let (manifest, mut count, mut end) = (&pass.options.manifest, 1_u64, None);
     let unreadable = |error| Failure::file("reading", manifest, &error);
+    let mut successors = Successors::default();
     while let Some(line) = input.read().map_err(unreadable)? {
         let place = || format!("{}, line {}", manifest.display(), input.number());
         end = None;
         match line {
             Line::Record(Record::End(last)) => end = Some((last.records, count)),
-            Line::Record(record) => intake.take(record, input.text(), &place)?,
+            Line::Record(record) => match successors.take(pass, &record, input.text())? {
+                None => intake.take(record, input.text(), &place)?,
+                Some(line) => {
+                    let text = line.to_string();
+                    let record = serde_json::from_value(line).map_err(|it| unreadable(it.into()));
+                    intake.take(record?, text.as_bytes(), &place)?;
+                }
+            },
             Line::Unknown(kind) => {
                 let detail = format!("this program does not know records of the type \"{kind}\"");
                 pass.report(FindingKind::LeftBehind, place(), detail);

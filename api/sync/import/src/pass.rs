@@ -129,8 +129,9 @@ impl Pass {
             Exit::Conflict => Some("run the import again"),
             _ => failure.hint.as_deref(),
         };
-        let hint = hint.map(|hint| format!("; {hint}")).unwrap_or_default();
-        self.report(FindingKind::Failed, path, failure.line() + &hint);
+        let line = failure.line();
+        let advised = hint.map(|hint| format!("{}; {hint}", line.trim_end_matches('.')));
+        self.report(FindingKind::Failed, path, advised.unwrap_or(line));
         Ok(())
     }
 }

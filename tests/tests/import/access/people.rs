@@ -103,6 +103,72 @@ fn each_user_gets_one_account_and_mail_waits_for_welcome() {
 }
 
 #[test]
+fn a_successor_with_a_leavers_id_gets_nothing_of_the_leaver() {
+    let site = Site::start(Vec::new());
+    // The leaver's stamp, and whether a pass runs while no user has the id.
+    for (id, stamp, has_gap) in
+        [("ann", None, true), ("bob", Some("1"), true), ("eve", Some("1"), false)]
+    {
+        let mut old = vec![user(id, &json!({"stamp": stamp, "password_hash": HASHES[0]}))];
+        old.extend(home(id));
+        site.import_cleanly(id, &old, &[]);
+        if has_gap {
+            site.import_cleanly(id, &[], &[]);
+        }
+        let (name, email) = (format!("new-{id}"), format!("new-{id}@example.org"));
+        let mut new = old.clone();
+        new[0] = user(id, &json!({"name": name, "email": email, "password_hash": HASHES[1]}));
+        new[2] = file("new.txt", &format!("home:{id}"));
+        for flags in [&["--dry-run"][..], &[]] {
+            site.import_cleanly(id, &new, flags);
+            site.assert_reported(&["changed", id, "another person"]);
+        }
+        site.import_cleanly(id, &new, &[]);
+        assert_eq!(site.account(&format!("{id}@example.org"))["status"], "suspended");
+        let (left, own) = (site.admin.items(id), site.admin.items(&name));
+        assert!(left.len() == 2 && own.len() == 2 && own.contains_key("new.txt"), "{own:?}");
+        assert!(!site.admin.access(&left[&format!("{id}.txt")]).contains_key(&name));
+        assert!(
+            sign_in_for_tokens(&site.server, id, "second-password")["access_token"].is_string()
+        );
+    }
+}
+
+#[test]
+fn the_same_person_returns_to_their_account_with_a_first_address() {
+    let site = Site::start(Vec::new());
+    site.import_cleanly("old", &[user("dan", &json!({"stamp": "1", "email": null}))], &[]);
+    let id = site.account("dan@imported.invalid")["id"].clone();
+    site.import_cleanly("old", &[], &[]);
+    site.import_cleanly("old", &[user("dan", &json!({"stamp": "1"}))], &[]);
+    assert!(!site.report().contains("Another user"), "{}", site.report());
+    site.assert_reported(&["changed", "dan", "is back"]);
+    let account = site.account("dan@example.org");
+    assert_eq!((&account["id"], &account["status"]), (&id, &json!("active")));
+}
+
+#[test]
+fn an_imported_quota_does_not_stop_a_later_pass() {
+    let site = Site::start(Vec::new());
+    let mut records = vec![user("ann", &json!({"quota_bytes": 5}))];
+    records.extend(home("ann"));
+    site.import_cleanly("old", &records, &[]);
+    let share = site.admin.items("ann")["ann"].replace("share/", "/shares/");
+    for (name, quota, code) in [("b", 5, 5), ("c", 100, 0), ("d", 100, 0)] {
+        records[0]["quota_bytes"] = json!(quota);
+        records.push(file(name, "home:ann"));
+        assert_eq!(site.import("old", &records, &[]).code, Some(code), "{}", site.report());
+        assert!(site.admin.items("ann").contains_key(name));
+        assert_eq!(site.admin.get(&share)["quota_bytes"], quota);
+    }
+    // A quota that an administrator has set is never lifted.
+    site.admin.send("PATCH", &share, Some(json!({"quota_bytes": 17})));
+    records.push(file("e", "home:ann"));
+    assert_eq!(site.import("old", &records, &[]).code, Some(7), "{}", site.report());
+    assert_eq!(site.admin.get(&share)["quota_bytes"], 17);
+}
+
+#[test]
 fn passwords_follow_the_source_until_they_are_changed_in_scaidrive() {
     let site = Site::start(Vec::new());
     let records = |hash: &str| {

@@ -168,6 +168,20 @@ fn a_share_without_downloads_is_carried_only_on_request() {
 }
 
 #[test]
+fn an_invited_user_has_no_password_and_the_first_sign_in_identifies_a_user() {
+    let records = Installation::new(Database::Sqlite, &["company"]).export(&[]);
+    let user = |id| of_type(&records, "user").find(|it| it["id"] == id).expect("a user");
+    // Bob has asked for a link too, but has signed in before.
+    let has_password = ["aaron", "ann", "bob"].map(|id| user(id)["password_hash"].is_string());
+    assert_eq!(has_password, [false, true, true]);
+    assert!(is_reported(&records, "aaron", "invited"));
+    assert_eq!(
+        [&user("ann")["stamp"], &user("bob")["stamp"]],
+        [&Value::Null, &json!("1600000000")]
+    );
+}
+
+#[test]
 fn a_home_that_the_database_lacks_does_not_count_as_emptied() {
     let records = Installation::new(Database::Sqlite, &["company"]).export(&[]);
     let is_kept =

@@ -3,6 +3,7 @@
 
 pub(crate) mod groups;
 pub(crate) mod shares;
+mod successors;
 mod users;
 
 use api_client::{Call, CallError};
@@ -14,6 +15,7 @@ use serde::de::DeserializeOwned;
 use crate::Pass;
 use crate::findings::{Finding, FindingKind};
 
+pub(crate) use successors::Successors;
 pub(crate) use users::{user_id, welcome};
 
 /// The requests that are sent at once.
@@ -24,7 +26,8 @@ const LABEL_MAX: usize = 230;
 pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     let existing = users::import(pass).await?;
     groups::import(pass).await?;
-    shares::import(pass, &existing).await
+    shares::import(pass, &existing).await?;
+    shares::lift_quotas(pass).await
 }
 
 /// Fetches all rows of a list. `split` extracts a page's rows and the total.

@@ -33,6 +33,9 @@ struct Imported {
     source_quota: Option<u64>,
     /// The share's quota, unless an administrator has changed it.
     quota: Option<u64>,
+    /// A pass has removed that quota, and must set it again.
+    #[serde(default)]
+    is_lifted: bool,
 }
 
 /// Returns the id of the account that owns team shares. It has no key, so it cannot be used.
@@ -201,8 +204,38 @@ async fn is_private(pass: &Pass, share: &Present) -> Result<bool, Failure> {
     Ok(is_private)
 }
 
-/// Sets the quotas that have changed at the source. A user's goes onto their personal share, as
-/// it does not cover team folders at the source.
+/// Removes the quotas that an earlier pass has set, until [`set_quotas`]. They would refuse files
+/// that the source has accepted.
+pub(super) async fn lift_quotas(pass: &Pass) -> Result<(), Failure> {
+    if pass.options.dry_run {
+        return Ok(());
+    }
+    for record in pass.records()? {
+        let Record::Share(share) = record? else { continue };
+        let lifted = lift_quota(pass, &share.id).await;
+        lifted.or_else(|failure| pass.fail(pass.path(&share.id), failure))?;
+    }
+    Ok(())
+}
+
+async fn lift_quota(pass: &Pass, share: &str) -> Result<(), Failure> {
+    let Some(mut row) = pass.journal.get::<Imported>(TABLE, share)? else { return Ok(()) };
+    let is_imported = row.quota.is_some() && row.quota == row.source_quota;
+    let Some(id) = row.id.as_ref().filter(|_| is_imported) else { return Ok(()) };
+    match pass.engine.client.share(id).await {
+        Ok(present) if present.quota_bytes == row.quota => {}
+        Err(error) if error.status() != Some(404) => return Err(error.into()),
+        _ => return Ok(()),
+    }
+    row.is_lifted = true;
+    pass.journal.put(TABLE, share, &row)?;
+    pass.journal.commit()?;
+    let patch = PatchShare { quota_bytes: Patch::Clear, ..PatchShare::default() };
+    Ok(pass.engine.client.tell(Call::patch(&["shares", id]).json(&patch)?).await?)
+}
+
+/// Sets the quotas that were lifted, or have changed at the source. A user's goes onto their
+/// personal share, as it does not cover team folders at the source.
 ///
 /// This follows the content, because old versions count here and may not count there.
 pub(crate) async fn set_quotas(pass: &Pass) -> Result<(), Failure> {
@@ -224,9 +257,11 @@ pub(crate) async fn set_quotas(pass: &Pass) -> Result<(), Failure> {
 
 async fn set_quota(pass: &Pass, share: &str, quota: Option<u64>) -> Result<(), Failure> {
     let Some(mut row) = pass.journal.get::<Imported>(TABLE, share)? else { return Ok(()) };
-    let Some(id) = row.id.as_ref().filter(|_| quota != row.source_quota) else { return Ok(()) };
+    let is_due = row.is_lifted || quota != row.source_quota;
+    let Some(id) = row.id.as_ref().filter(|_| is_due) else { return Ok(()) };
     let present = pass.engine.client.share(id).await?;
-    if present.quota_bytes == row.quota || present.quota_bytes == quota {
+    let is_lifted = row.is_lifted && present.quota_bytes.is_none();
+    if is_lifted || present.quota_bytes == row.quota || present.quota_bytes == quota {
         let quota_bytes = quota.map_or(Patch::Clear, Patch::Set);
         let patch = PatchShare { quota_bytes, ..PatchShare::default() };
         pass.engine.client.tell(Call::patch(&["shares", id]).json(&patch)?).await?;
@@ -235,7 +270,7 @@ async fn set_quota(pass: &Pass, share: &str, quota: Option<u64>) -> Result<(), F
             let (used, quota) = (ByteSize(present.used_bytes), ByteSize(quota));
             let detail = format!(
                 "With its old versions, the share holds {used} and exceeds its quota of {quota}. \
-                 Raise the quota, or no file can be added."
+                 The import adds files anyway, but users cannot until you raise the quota."
             );
             pass.report(Conflict, pass.path(share), detail);
         }
@@ -243,6 +278,6 @@ async fn set_quota(pass: &Pass, share: &str, quota: Option<u64>) -> Result<(), F
         let detail = "The source has another quota. The one that was set in ScaiDrive stays.";
         pass.report(Conflict, pass.path(share), detail);
     }
-    row.source_quota = quota;
+    (row.source_quota, row.is_lifted) = (quota, false);
     pass.journal.put(TABLE, share, &row)
 }

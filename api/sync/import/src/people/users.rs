@@ -50,6 +50,56 @@ struct Imported {
     is_suspended_by_import: bool,
     is_deleted: bool,
     is_welcomed: bool,
+    #[serde(default)]
+    stamp: Option<String>,
+    /// The last complete manifest lacked the user.
+    #[serde(default)]
+    has_left: bool,
+    /// Another person has the user's id now.
+    #[serde(default)]
+    is_replaced: bool,
+}
+
+fn hash_digest(user: &User) -> Option<String> {
+    user.password_hash.as_ref().map(|hash| node_base::sha256(hash.as_bytes()).to_string())
+}
+
+/// Returns whether an earlier pass imported a different person under this user's id.
+pub(super) fn is_another_person(pass: &Pass, user: &User) -> Result<bool, Failure> {
+    let Some(row) = pass.journal.get::<Imported>(TABLE, &user.id)? else { return Ok(false) };
+    // A hash has a random salt, so a new account never has the same one.
+    if row.hash_digest.is_some() && row.hash_digest == hash_digest(user) {
+        return Ok(false);
+    }
+    if row.stamp.is_some() {
+        return Ok(row.stamp != user.stamp);
+    }
+    let addresses = address(user).zip(row.source_email.as_deref());
+    Ok(row.has_left && addresses.is_none_or(|(new, old)| folded(new) != folded(old)))
+}
+
+/// Moves a user's row to the key `leaver`, which no manifest has.
+pub(super) fn retire(pass: &Pass, user: &str, leaver: &str) -> Result<(), Failure> {
+    let Some(row) = pass.journal.get::<Imported>(TABLE, user)? else { return Ok(()) };
+    pass.journal.put(TABLE, leaver, &Imported { is_replaced: true, ..row })?;
+    pass.journal.remove(TABLE, user)
+}
+
+/// Frees the user names of leavers for their successors.
+async fn release_logins(pass: &Pass, rows: &mut BTreeMap<String, Imported>) -> Result<(), Failure> {
+    if !pass.is_operator || pass.options.dry_run {
+        return Ok(());
+    }
+    for (user, row) in rows {
+        let must_release = row.is_replaced && row.login.is_some() && !row.is_deleted;
+        let Some(id) = row.id.as_ref().filter(|_| must_release) else { continue };
+        match pass.engine.client.import_login(id, None).await {
+            Ok(()) => row.login = None,
+            Err(error) => pass.fail(format!("User {user}"), error)?,
+        }
+        pass.journal.put(TABLE, user, row)?;
+    }
+    Ok(())
 }
 
 /// Returns the id of the account for a user of the manifest.
@@ -127,7 +177,12 @@ impl Addresses<'_> {
 fn describe(pass: &Pass, user: &User, row: &Imported, account: Option<&Account>) {
     let report = |kind, detail: String| report_user(pass, kind, &user.id, detail);
     let email = account.and_then(|it| it.email.as_ref()).unwrap_or(&row.email);
-    if email.ends_with(PLACEHOLDER_DOMAIN) {
+    if row.has_left && !row.is_deleted {
+        report(Changed, format!("The user is back at the source, and has the account {email}."));
+    }
+    // `set_profile` sets a new address, or reports why it does not.
+    let has_new_address = address(user).is_some_and(|it| Some(it) != row.source_email.as_deref());
+    if email.ends_with(PLACEHOLDER_DOMAIN) && !has_new_address {
         let cause = match address(user) {
             Some(own) => format!("Another user has the address {own}."),
             None => "The source has no valid e-mail address for this user.".to_owned(),
@@ -166,13 +221,15 @@ pub(super) async fn import(pass: &Pass) -> Result<BTreeSet<String>, Failure> {
     }
     let accounts = accounts(pass).await?;
     let (mut addresses, mut rows) = known(pass, &users, &accounts)?;
+    release_logins(pass, &mut rows).await?;
     let (mut existing, mut without_password) = (BTreeSet::new(), 0_u64);
     for chunk in users.chunks(CONCURRENCY) {
         let mut work = Vec::new();
         for user in chunk {
-            let row = rows.remove(&user.id).unwrap_or_else(|| addresses.decide(user));
+            let mut row = rows.remove(&user.id).unwrap_or_else(|| addresses.decide(user));
             let account = row.id.as_ref().and_then(|id| accounts.get(id));
             describe(pass, user, &row, account);
+            (row.stamp, row.has_left) = (user.stamp.clone(), false);
             existing.extend((row.origin == Origin::Existing).then(|| user.id.clone()));
             let has_password = pass.is_operator && user.password_hash.is_some();
             let has_signed_in = account.is_some_and(|it| it.last_login_at.is_some());
@@ -193,7 +250,9 @@ pub(super) async fn import(pass: &Pass) -> Result<BTreeSet<String>, Failure> {
     if users.iter().any(|user| user.language.is_some()) {
         pass.report(Note, "", "Users' languages are not carried over. Each browser's applies.");
     }
-    for (user, row) in rows.into_iter().filter(|_| pass.is_complete) {
+    for (user, mut row) in rows.into_iter().filter(|_| pass.is_complete) {
+        row.has_left = true;
+        pass.journal.put(TABLE, &user, &row)?;
         let account = row.id.as_ref().and_then(|id| accounts.get(id));
         if let Some(account) = account.filter(|account| account.is_active) {
             let left = leave(pass, &user, row, account).await;
@@ -337,7 +396,7 @@ async fn set_password(
 ) -> Result<(), Failure> {
     let may_set = pass.is_operator && row.origin == Origin::Created;
     let Some(hash) = user.password_hash.as_ref().filter(|_| may_set) else { return Ok(()) };
-    let digest = Some(node_base::sha256(hash.as_bytes()).to_string());
+    let digest = hash_digest(user);
     if digest == row.hash_digest {
         return Ok(());
     }
