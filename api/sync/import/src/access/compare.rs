@@ -71,6 +71,9 @@ struct Comparison<'a> {
 
 pub(crate) async fn compare(pass: &Pass) -> Result<(), Failure> {
     let source = Source::load(pass)?;
+    if pass.is_complete {
+        Box::pin(super::links::check(pass, &source)).await?;
+    }
     let points: Vec<&Point> = source.points.iter().filter(|it| it.target.is_some()).collect();
     let excuse = match () {
         () if !pass.is_complete => Some("the manifest is incomplete, so no access was given"),
@@ -185,8 +188,8 @@ impl Comparison<'_> {
             report_user(pass, Note, administrator, detail);
         }
         let detail = format!(
-            "Links are not compared: they open an item to anyone who has their address, and their \
-             password if they have one. Working links that reach the compared items: {}.",
+            "Links open an item to anyone who has their address, and their password if they have \
+             one. Working links that reach the compared items: {}.",
             self.links.len()
         );
         pass.report(Note, "", detail);

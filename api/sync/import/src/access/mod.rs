@@ -9,6 +9,7 @@
 mod acl;
 pub(crate) mod compare;
 mod guards;
+mod links;
 mod plan;
 mod source;
 mod write;

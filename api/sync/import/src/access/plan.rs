@@ -11,6 +11,9 @@ use super::acl::{self, Entries, Slot, Terms};
 #[cfg(test)]
 mod tests;
 
+/// With more users at an item, an entry for each could exceed the size of an ACL.
+const SPLIT_USERS_MAX: usize = 500;
+
 /// A user or group, by its position in the manifest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Principal {
@@ -37,6 +40,8 @@ pub(super) struct Rule {
 pub(super) struct Point {
     pub(super) item: String,
     pub(super) is_file: bool,
+    /// Whether a public link shows a folder above it.
+    pub(super) is_below_link: bool,
     /// The position of the nearest point above. A share has none.
     pub(super) parent: Option<usize>,
     /// The position of its share's point.
@@ -57,6 +62,19 @@ impl Point {
     /// Returns the permissions that mean something here.
     pub(super) fn relevant(&self) -> PermissionSet {
         if self.is_file { !PermissionSet::from(Permission::Create) } else { PermissionSet::ALL }
+    }
+
+    /// Returns whether a group's grant becomes one for each member. Otherwise a member who has left
+    /// the grant needs a deny entry, and a link above ends at such an entry.
+    pub(super) fn splits(&self, granted: PermissionSet, members: &BTreeSet<usize>) -> bool {
+        let Some(target) = &self.target else { return false };
+        let reads = |user: &usize| of_user(target, *user).contains(Permission::Read);
+        self.is_below_link
+            && self.rules.is_empty()
+            && target.len() <= SPLIT_USERS_MAX
+            && granted.contains(Permission::Read)
+            && members.iter().any(reads)
+            && !members.iter().all(reads)
     }
 }
 
@@ -148,6 +166,11 @@ impl<'a> Planner<'a> {
         grants.retain(|(_, terms)| terms.is_live(self.now));
         grants.sort_by_key(|(_, terms)| std::cmp::Reverse(terms.end.unwrap_or(Timestamp::MAX)));
         for (principal, mut terms) in grants {
+            if let Principal::Group(group) = principal
+                && point.splits(terms.permissions, &self.groups[group])
+            {
+                continue;
+            }
             let users = self.users(principal);
             if let Some(target) = point.target.as_ref().filter(|_| !users.is_empty()) {
                 let held = users.iter().map(|user| of_user(target, *user));

@@ -47,6 +47,8 @@ struct Reader {
     points: BTreeMap<String, Point>,
     /// Most items have the same answer as another, which is then stored once.
     answers: BTreeSet<Arc<Access>>,
+    /// The items that a public link shows.
+    linked: BTreeSet<String>,
 }
 
 fn permissions(names: &[manifest::Permission]) -> PermissionSet {
@@ -124,6 +126,10 @@ impl Reader {
                 self.answers.insert(Arc::clone(&access));
                 self.point(answer.item).target = Some(access);
             }
+            Record::Link(link) if link.kind != manifest::LinkKind::Upload => {
+                let is_live = link.expires_at.is_none_or(|end| pass.engine.world.wall() < end.0);
+                self.linked.extend(is_live.then_some(link.item));
+            }
             Record::Skipped(skipped) if skipped.keep => self.source.unreadable.extend(skipped.item),
             _ => {}
         }
@@ -150,7 +156,7 @@ impl Source {
         for record in pass.records()? {
             reader.read(pass, record?)?;
         }
-        let Reader { mut source, points, .. } = reader;
+        let Reader { mut source, points, linked, .. } = reader;
         let mut ordered = Vec::new();
         for (item, point) in points {
             match ancestry(pass, &item)?.len() {
@@ -161,7 +167,9 @@ impl Source {
         ordered.sort_by_key(|(depth, _)| *depth);
         for (_, mut point) in ordered {
             point.is_file = pass.listed(&point.item)?.is_some_and(|it| it.kind == Kind::File);
-            point.parent = source.nearest(&ancestry(pass, &point.item)?);
+            let items = ancestry(pass, &point.item)?;
+            point.parent = source.nearest(&items);
+            point.is_below_link = items.iter().skip(1).any(|item| linked.contains(item));
             point.share = source.points.len();
             if let Some(above) = point.parent.map(|parent| &source.points[parent]) {
                 (point.share, point.owner) = (above.share, above.owner);

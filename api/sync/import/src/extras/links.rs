@@ -139,6 +139,14 @@ fn report_refusal(
     let (kind, cause) = match error.status() {
         _ if is_gone(&error) => (FindingKind::LeftBehind, "its item was deleted here".to_owned()),
         Some(409) => (FindingKind::Failed, "a link to another item has its token".to_owned()),
+        Some(422) if error.to_string().contains("not allowed to share") => {
+            let cause = format!(
+                "its creator {} is disabled or may not share the item. At the source, enable the \
+                 user or transfer their files to another, and then export again",
+                link.creator
+            );
+            (FindingKind::LeftBehind, cause)
+        }
         Some(403 | 422) => (FindingKind::Failed, Failure::from(error).line()),
         _ => return pass.fail(path, error),
     };

@@ -41,9 +41,10 @@ fn points() -> impl Strategy<Value = Vec<Point>> {
     let rule = (principal(), permissions(), permissions())
         .prop_map(|(principal, allow, deny)| Rule { principal, allow, deny });
     let point = (vec(grant, 0..4), vec(rule, 0..4), btree_map(0..USERS, permissions(), 0..USERS));
-    vec(point, PARENTS.len()).prop_map(|points| {
+    (vec(point, PARENTS.len()), any::<bool>()).prop_map(|(points, has_link)| {
         let point = |((grants, rules, target), parent): ((_, _, Access), _)| Point {
             parent,
+            is_below_link: has_link && Option::is_some(&parent),
             grants,
             rules,
             target: Some(Arc::new(target)),
