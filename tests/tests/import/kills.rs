@@ -68,7 +68,9 @@ fn killing_the_importer_and_the_node_doubles_nothing() {
     calm.pass(&source, 0);
 
     // Otherwise, each pass would be killed at the refusal that makes it register.
-    rough.post("/sync/devices", json!({ "device_id": "dev_scaidrive-put", "device_name": "put" }));
+    for id in ["dev_scaidrive-put", "dev_scaidrive-import"] {
+        rough.post("/sync/devices", json!({ "device_id": id, "device_name": "test" }));
+    }
     // The first two writes create the folders, so the node dies during the uploads.
     assert!(kill_pass(&rough, &source) && kill_pass(&rough, &source));
     let proxy = Proxy::start(&rough.runtime, &rough.server.url, None);

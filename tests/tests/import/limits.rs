@@ -88,18 +88,20 @@ fn the_source_cannot_take_over_a_guest_or_an_administrator() {
 #[test]
 fn nothing_arrives_in_a_folder_that_has_not_followed_its_move_at_the_source() {
     let (target, mut source) = (Target::start(), Source::new());
-    source.folder("d", "A", "pay");
+    source.folder("top", "A", "top");
+    source.folder("d", "top", "pay");
     source.file("f", "d", "old", "old");
     target.pass(&source, 0);
     let ann = Client::new(&target.server, ANN);
-    ann.run(&["mv", "A:/pay", "A:/wages"]);
+    ann.run(&["mv", "A:/top/pay", "A:/wages"]);
 
     source.place("d", "B", "pay");
     source.edit("f", "ann", "secret");
     source.file("g", "d", "new", "secret");
     for _ in 0..2 {
         let summary = target.pass(&source, 5);
-        assert_eq!(target.tree("A"), tree_of(&[("wages/", ""), ("wages/old", "old")]));
+        let expected = [("top/", ""), ("wages/", ""), ("wages/old", "old")];
+        assert_eq!(target.tree("A"), tree_of(&expected));
         assert_reported(&summary, "other readers");
     }
     ann.run(&["mv", "A:/wages", "B:/wages"]);

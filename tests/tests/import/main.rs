@@ -10,4 +10,5 @@ mod kills;
 mod limits;
 mod nextcloud;
 mod passes;
+mod strays;
 mod support;

@@ -156,13 +156,30 @@ fn work_done_in_scaidrive_is_never_overwritten() {
     assert_eq!(target.pass(&source, 5)["findings"]["conflict"], 4);
 
     let mut found = target.tree("A");
-    let copy = found.keys().find(|path| path.to_str().unwrap().starts_with("both (")).cloned();
+    let start = "both (conflict of the old system ";
+    let copy = found.keys().find(|path| path.to_str().unwrap().starts_with(start)).cloned();
     assert_eq!(found.remove(&copy.unwrap()), tree_of(&[("", "there")]).into_values().next());
     let here = ["both", "ours", "edited", "d/added", "taken"].map(|path| (path, "here"));
     let there = [("renamed here", "there"), ("taken (2)", "there")];
     let old = [("d/", ""), ("d/below", "old"), ("twice here", "old")];
     assert_eq!(found, tree_of(&[&here[..], &there, &old].concat()));
     assert_idle(&target, &source);
+}
+
+#[test]
+fn a_later_pass_keeps_the_earlier_reports() {
+    let (target, mut source) = (Target::start(), Source::new());
+    let pass = |source: &Source| target.import(source, &["--report", "report"]).code;
+    source.file("both", "A", "both", "old");
+    assert_eq!(pass(&source), Some(0));
+    put(&Client::new(&target.server, ANN), "A:/both", "here");
+    source.edit("both", "bob", "there");
+    assert_eq!([pass(&source), pass(&source), pass(&source)], [Some(5), Some(0), Some(0)]);
+
+    let earlier = fs::read_dir(target.operator.path("report/earlier")).unwrap();
+    let texts: Vec<_> = earlier.map(|it| fs::read_to_string(it.unwrap().path()).unwrap()).collect();
+    let with_conflict = texts.iter().filter(|text| text.contains("it was changed both"));
+    assert_eq!((texts.len(), with_conflict.count()), (6, 2));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use crate::findings::FindingKind;
 use crate::journal::Kind;
 use crate::manifest::{Comment, Record};
 use crate::pass::Pass;
-use crate::people;
+use crate::{people, tree};
 
 /// The most that the server accepts in one comment.
 const MENTIONS_MAX: usize = 20;
@@ -70,6 +70,12 @@ async fn send(ledger: Ledger<'_>, comment: &Comment) -> Result<(), Failure> {
     let has_author = content.author_id.is_some();
     let mut request = ImportComment::new(file.id.clone(), comment.id.clone(), Some(content));
     let Some(mut row) = ledger.pending(&comment.id, &request)? else { return Ok(()) };
+    if tree::is_misplaced(pass, &comment.item)? {
+        let detail = "a comment was not imported, because its file has not followed a move at the \
+                      source, and may have other readers";
+        pass.report(FindingKind::Conflict, pass.path(&comment.item), detail);
+        return Ok(());
+    }
     // A file that was deleted and has returned is a new one here, without comments.
     let target = pass.journal.get::<String>(FILES, &comment.id)?;
     request.replaces = row.stamp.clone().filter(|_| target.as_ref() == Some(&file.id));

@@ -1,9 +1,12 @@
 //! Writes the findings of a pass as `report.html`, which needs no other file, and as `report.csv`.
 
 use std::io::{self, BufWriter, Write};
+use std::path::Path;
 
 use api_sync_engine::Failure;
+use api_sync_engine::host::RenameMode;
 use bytesize::ByteSize;
+use node_base::Timestamp;
 use serde::Serialize;
 
 use crate::findings::{Finding, FindingKind};
@@ -24,8 +27,29 @@ pub(crate) fn write(pass: &Pass) -> Result<(), Failure> {
     };
     let create = |name: &str| disk::create(&folder.join(name)).map(BufWriter::new);
     pass.engine.host.files().create_folders(folder, false).map_err(cannot)?;
+    keep_earlier(pass, folder).map_err(cannot)?;
     write_csv(create("report.csv").map_err(cannot)?, findings()?).map_err(cannot)?;
     write_page(create("report.html").map_err(cannot)?, &head(pass), findings()?).map_err(cannot)
+}
+
+/// Moves the last report aside, because most conflicts and changes are reported by one pass only.
+fn keep_earlier(pass: &Pass, folder: &Path) -> io::Result<()> {
+    let (files, earlier, mut stamp) = (pass.engine.host.files(), folder.join("earlier"), None);
+    for extension in ["csv", "html"] {
+        let report = folder.join(format!("report.{extension}"));
+        let written = match files.stat(&report) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
+            other => Timestamp::from_millis(other?.modified / 1_000_000),
+        };
+        let stamp = stamp.get_or_insert_with(|| written.to_string().replace(':', "."));
+        files.create_folders(&earlier, false)?;
+        files.rename(
+            &report,
+            &earlier.join(format!("{stamp}.{extension}")),
+            RenameMode::Replace,
+        )?;
+    }
+    Ok(())
 }
 
 fn heading(kind: FindingKind) -> &'static str {
@@ -71,6 +95,7 @@ fn head(pass: &Pass) -> Head {
         ("Source exported at", pass.header.created_at.0.to_string()),
         ("Report written at", pass.engine.world.wall().to_string()),
         (verb, totals),
+        ("Findings of any earlier passes", "in the folder \"earlier\" beside this page".to_owned()),
     ];
     Head {
         title: format!("{subject} from {}", pass.header.name),

@@ -46,6 +46,9 @@ impl Tree<'_> {
         let mut batch = Batch::default();
         for row in self.pass.scratch.scan::<Wanted>(NEW_FOLDERS, "") {
             let (_, wanted) = row?;
+            if self.waits_for_stray(&wanted.id, &wanted.parent)? {
+                continue;
+            }
             if batch.folders.len() == BATCH_ITEMS_MAX {
                 self.send_folders(std::mem::take(&mut batch)).await?;
             }

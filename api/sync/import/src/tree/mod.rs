@@ -32,6 +32,7 @@ use node_base::Duration;
 use tokio::sync::Semaphore;
 
 use self::rows::{Entry, Intent, entry};
+pub(crate) use self::strays::is_misplaced;
 use crate::findings::FindingKind;
 use crate::intake::KEPT;
 use crate::journal::{ITEMS, Kind, Placed};
@@ -65,10 +66,11 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     let tree = Tree::new(pass);
     Box::pin(tree.recover()).await?;
     let has_files = tree.plan()?;
+    Box::pin(tree.find_strays()).await?;
+    Box::pin(tree.review_strays()).await?;
     Box::pin(tree.create_folders()).await?;
     pass.journal.commit()?;
     Box::pin(access::protect(pass)).await?;
-    Box::pin(tree.review_strays()).await?;
     Box::pin(tree.move_items()).await?;
     Box::pin(tree.delete_items()).await?;
     if has_files {

@@ -4,6 +4,7 @@
 //! that has a wanted name and is going to leave is moved aside first, which resolves swaps.
 
 use api_sync_engine::Failure;
+use api_types::v1::Item;
 use api_types::v1::folders::Target;
 use node_base::{Name, NamePolicy};
 
@@ -45,30 +46,13 @@ impl Tree<'_> {
         let id = wanted.id.as_str();
         let Some(mut entry) = self.entry(id)? else { return Ok(true) };
         let item = self.fetch_live(&entry.placed()).await?;
-        let Some(item) = item.as_ref().filter(|item| entry.spot.holds(item)) else {
-            let target = self.pass.journal.item(&wanted.parent)?.map(|parent| parent.id);
-            let is_there = item.as_ref().filter(|item| {
-                Some(rows::parent_id(item)) == target.as_deref() && item.name() == wanted.name
-            });
-            if let Some(item) = is_there {
-                entry.spot.parent_id = rows::parent_id(item).to_owned();
-                entry.spot.name = item.name().to_owned();
-            } else {
-                let here = if item.is_some() { "moved or renamed" } else { "deleted" };
-                let detail = format!(
-                    "it was moved or renamed at the source, and {here} in ScaiDrive, where it \
-                     stays as it is"
-                );
-                self.report(FindingKind::Conflict, id, detail);
-            }
-            if entry.spot.parent != wanted.parent {
-                let is_elsewhere = |item| Some(rows::parent_id(item)) != target.as_deref();
-                self.set_stray(id, item.as_ref().is_some_and(is_elsewhere))?;
-            }
-            entry.spot.parent.clone_from(&wanted.parent);
-            entry.spot.source_name.clone_from(&wanted.name);
-            self.pass.scratch.remove(LEAVING, &entry.id)?;
-            return self.save(id, &entry).map(|()| true);
+        let is_moved = entry.spot.parent != wanted.parent;
+        // A rename in ScaiDrive does not conflict with a move to another folder.
+        let can_follow = |item: &&Item| {
+            entry.spot.holds(item) || (is_moved && rows::parent_id(item) == entry.spot.parent_id)
+        };
+        let Some(item) = item.as_ref().filter(can_follow) else {
+            return self.leave_item(wanted, entry, item.as_ref()).map(|()| true);
         };
         entry.share_id = rows::share_id(item).to_owned();
         let Some(site) = self.site_for(wanted).await? else { return Ok(false) };
@@ -80,23 +64,73 @@ impl Tree<'_> {
             );
             return Ok(false);
         }
-        if entry.spot.parent != wanted.parent && self.waits_for_stray(id, &wanted.parent)? {
-            return Ok(false);
+        if self.waits_for_stray(id, &wanted.parent)? {
+            return Ok(!is_moved);
         }
-        let spot = self.choose_spot(&site, wanted, Some(&entry.id)).await?;
+        let is_renamed = !entry.spot.holds(item);
+        let name = if is_renamed { item.name() } else { &wanted.name }.to_owned();
+        let named = Wanted { id: id.to_owned(), parent: wanted.parent.clone(), name };
+        let spot = self.choose_spot(&site, &named, Some(&entry.id)).await?;
+        let spot = Spot { source_name: wanted.name.clone(), ..spot };
+        let is_disputed = ![entry.spot.source_name.as_str(), item.name()].contains(&&*wanted.name);
         if spot.holds(item) {
             entry.spot = spot;
             self.save(id, &entry)?;
         } else {
+            item.name().clone_into(&mut entry.spot.name);
             self.relocate(id, &mut entry, &site.share_id, spot).await?;
             self.pass.count("moved", 1);
             if self.is_dry {
                 self.pass.scratch.put(MOVED_IN_DRY_RUN, &entry.id, &true)?;
             }
         }
+        if is_renamed {
+            // With the source's name in the entry, later passes still see the user's rename.
+            entry.spot.name = names::clean(&wanted.name).to_string();
+            self.save(id, &entry)?;
+            if is_disputed {
+                let detail = "it was renamed both at the source and in ScaiDrive; it has followed \
+                              the source's move, and keeps its name in ScaiDrive";
+                self.report(FindingKind::Conflict, id, detail);
+            }
+        }
         self.set_stray(id, false)?;
         self.pass.scratch.remove(LEAVING, &entry.id)?;
         Ok(true)
+    }
+
+    /// Records the source's place of an item that stays as a user has left it in ScaiDrive.
+    fn leave_item(
+        &self,
+        wanted: &Wanted,
+        mut entry: Entry,
+        item: Option<&Item>,
+    ) -> Result<(), Failure> {
+        let id = wanted.id.as_str();
+        let in_folder = match item {
+            Some(item) if self.is_folder(&wanted.parent, rows::parent_id(item))? => Some(item),
+            _ => None,
+        };
+        if let Some(item) = in_folder {
+            entry.spot.parent_id = rows::parent_id(item).to_owned();
+        }
+        if in_folder.is_some_and(|item| item.name() == wanted.name) {
+            entry.spot.name.clone_from(&wanted.name);
+        } else {
+            let here = if item.is_some() { "moved or renamed" } else { "deleted" };
+            let detail = format!(
+                "it was moved or renamed at the source, and {here} in ScaiDrive, where it stays as \
+                 it is"
+            );
+            self.report(FindingKind::Conflict, id, detail);
+        }
+        if entry.spot.parent != wanted.parent {
+            self.set_stray(id, in_folder.is_none())?;
+        }
+        entry.spot.parent.clone_from(&wanted.parent);
+        entry.spot.source_name.clone_from(&wanted.name);
+        self.pass.scratch.remove(LEAVING, &entry.id)?;
+        self.save(id, &entry)
     }
 
     async fn relocate(

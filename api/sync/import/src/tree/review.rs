@@ -1,12 +1,15 @@
 //! Decides what becomes of a file that the source has changed: a version, a conflict copy or
 //! nothing.
 
-use api_sync_engine::copy::apply;
+use api_client::CallError;
 use api_sync_engine::transfer::upload::{self, Destination, Source};
 use api_sync_engine::{Exit, Failure};
 use api_types::v1::conflicts::Strategy;
 use api_types::v1::files::{File, PatchFile};
-use api_types::v1::sync::{ApplyChange, ApplyStatus, ApplyType};
+use api_types::v1::reason::ItemResults;
+use api_types::v1::sync::{
+    Apply, ApplyChange, ApplyResult, ApplyStatus, ApplyType, RegisterDevice,
+};
 use api_types::v1::{Item, ItemType};
 use api_types::{Patch, Time};
 use node_base::Timestamp;
@@ -19,6 +22,9 @@ use super::uploads::destination;
 use crate::findings::FindingKind;
 
 const BOTH_CHANGED: &str = "it was changed both at the source and in ScaiDrive";
+/// The server names a conflict copy after the device that has sent it.
+const DEVICE_ID: &str = "dev_scaidrive-import";
+const DEVICE_NAME: &str = "the old system";
 
 impl Tree<'_> {
     /// Returns the job if its steps are to become the file's next versions.
@@ -147,7 +153,7 @@ impl Tree<'_> {
             upload_session_id: Some(session.clone()),
             ..change(ItemType::File, ApplyType::Updated)
         };
-        let applied = apply(self.client, &job.share_id, Strategy::KeepBoth, vec![edit]).await?;
+        let applied = self.keep_both(&job.share_id, edit).await?;
         let result = applied.results.into_iter().next();
         match result.map(|it| (it.value.status, it.value.resource, it.value.error, it.reason)) {
             Some((ApplyStatus::Conflict, Some(copy), ..)) if copy.id() != entry.id => {
@@ -166,6 +172,33 @@ impl Tree<'_> {
                     _ => Failure::new(Exit::Failed, "the server made no conflict copy"),
                 })
             }
+        }
+    }
+
+    /// Applies an edit, and registers the device if the server does not know it yet.
+    async fn keep_both(
+        &self,
+        share_id: &str,
+        edit: ApplyChange,
+    ) -> Result<ItemResults<ApplyResult>, CallError> {
+        let apply = Apply {
+            device_id: DEVICE_ID.to_owned(),
+            share_id: share_id.to_owned(),
+            conflict_resolution: Some(Strategy::KeepBoth),
+            changes: vec![edit],
+        };
+        match self.client.apply_with_reasons(&apply).await {
+            Err(error) if error.status() == Some(404) => {
+                let device = RegisterDevice {
+                    device_id: DEVICE_ID.to_owned(),
+                    device_name: DEVICE_NAME.to_owned(),
+                    platform: None,
+                    client_version: None,
+                };
+                self.client.register_device(&device).await?;
+                self.client.apply_with_reasons(&apply).await
+            }
+            other => other,
         }
     }
 

@@ -15,6 +15,9 @@ const KEY: &str = "tags";
 impl Tree<'_> {
     pub(super) async fn set_tags(&self) -> Result<(), Failure> {
         let set = |(id, tags): (String, Vec<String>)| async move {
+            if self.is_blocked(&id)? || self.waits_for_stray(&id, &id)? {
+                return Ok(());
+            }
             if self.is_dry {
                 self.pass.count("tagged", 1);
                 return Ok(());
