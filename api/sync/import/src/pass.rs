@@ -33,6 +33,8 @@ pub struct Options {
     pub data_dir: Option<PathBuf>,
     pub dry_run: bool,
     pub welcome: bool,
+    /// Carries deletions although the export could not read a folder.
+    pub allow_deletions: bool,
     /// The server's first URL.
     pub server: String,
 }

@@ -54,4 +54,7 @@ pub(crate) struct RunArguments {
     /// Send the imported users a welcome mail; without it, an import sends no mail
     #[arg(long)]
     pub(crate) welcome: bool,
+    /// Carry deletions although the export could not read a folder
+    #[arg(long)]
+    pub(crate) allow_deletions: bool,
 }

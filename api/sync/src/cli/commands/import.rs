@@ -21,10 +21,12 @@ pub(crate) async fn run(cli: &Cli, command: ImportCommand) -> Result<(), Failure
 }
 
 async fn run_pass(cli: &Cli, arguments: RunArguments) -> Result<(), Failure> {
-    let RunArguments { manifest, dry_run, report, journal, data_dir, welcome } = arguments;
+    let RunArguments { manifest, dry_run, report, journal, data_dir, welcome, allow_deletions } =
+        arguments;
     let engine = cli.engine(cli.client()?);
     let server = session::servers(&cli.global)?.into_iter().next().unwrap_or_default();
-    let options = Options { manifest, journal, report, data_dir, dry_run, welcome, server };
+    let options =
+        Options { manifest, journal, report, data_dir, dry_run, welcome, allow_deletions, server };
     let on_notice = |notice: &str| cli.output.message(&format!("note: {notice}"));
     let summary = api_sync_import::run(&engine, options, &on_notice).await;
     engine.progress.finish_and_clear();
