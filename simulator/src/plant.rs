@@ -50,6 +50,7 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::KeepDeletedTenantRows => ("keep-tenant-rows", "a deleted tenant leaves rows behind"),
         Bug::DropRestoredAcl => ("drop-restored-acl", "a restored item loses its ACL"),
         Bug::DropImportedAcls => ("drop-imported-acls", "a tenant import leaves out the ACLs"),
+        Bug::ImportOverwritesEdit => ("import-overwrites", "an import overwrites a later edit"),
         Bug::CompleteFailedBackup => {
             ("complete-failed-backup", "a failed backup counts as complete")
         }
@@ -153,6 +154,10 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         }
         Bug::KeepDeletedTenantRows | Bug::DropImportedAcls => options.workload.tenants = true,
         Bug::KeepFirstDefaultQuota => options.workload.tenant_admins = 1,
+        Bug::ImportOverwritesEdit => {
+            options = Options { length_ms: 5_000, ..quiet(options) };
+            options.workload.tenant_admins = 1;
+        }
         Bug::ForgetBrandColor => options.workload.tenants = true,
         Bug::StaleJobHolder => options.workload.jobs = true,
         Bug::UncheckedLinkCap | Bug::MergeDroppedFolders => options.workload.links = true,

@@ -283,6 +283,9 @@ fn without_echoed_fields(page: &Reply) -> String {
 fn a_wrong_password_keeps_the_email_address_and_a_retry_mentions_throttling() {
     run(|fixture| async move {
         let page = fixture.call("GET", "", &authorize(&[]), None).await.expect(200);
+        // A browser would reject an imported user name in a field of type `email`.
+        assert!(page.text().contains(">E-mail or user name<"), "{}", page.text());
+        assert!(!page.text().contains("type=\"email\""), "{}", page.text());
         let guess = [("email", "\"><b>@example.com"), ("password", "a guess")];
         let first = submit(&fixture, &page, &guess).await.expect(401);
         assert_eq!(field(&first, "email"), guess[0].1);

@@ -14,7 +14,8 @@ async function enterPassword(page: Page, user: User) {
   await page.goto('about:blank');
   await page.context().clearCookies();
   await page.goto(`${user.node.url}/account`);
-  await fill(page.locator('form'), { 'E-mail': user.email, Password: user.password });
+  const fields = { 'E-mail or user name': user.email, Password: user.password };
+  await fill(page.locator('form'), fields);
   await button(page, 'Sign in').click();
 }
 

@@ -122,10 +122,12 @@ pub enum Bug {
     IgnoreLockFile,
     /// A node runs on an older copy of its metadata, and so collects the newer shards as orphans.
     CollectNewerShards,
+    /// A repeated import overwrites a password, link or comment that has changed since.
+    ImportOverwritesEdit,
 }
 
 impl Bug {
-    pub const ALL: [Self; 58] = [
+    pub const ALL: [Self; 59] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -184,6 +186,7 @@ impl Bug {
         Self::GuessLookalike,
         Self::IgnoreLockFile,
         Self::CollectNewerShards,
+        Self::ImportOverwritesEdit,
     ];
 }
 

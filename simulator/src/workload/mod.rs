@@ -32,6 +32,7 @@
 //! | [`encryption`] | turns encryption on, rotates keys, hides the key file |
 //! | [`layout`] | drains a drive; stages and applies layout changes |
 //! | [`tenant_admin`] | changes users, groups, quotas and tenants, and reads them back |
+//! | [`imports`] | repeats an import's commands around a user's edits; runs with [`tenant_admin`] |
 //!
 //! A new workload needs a module with `run`, a field in [`Workload`], and a call in [`Clients`].
 
@@ -47,6 +48,7 @@ mod feed_follower;
 mod folder_tokens;
 mod grants;
 mod holds;
+mod imports;
 mod jobs;
 mod json_client;
 mod layout;
@@ -274,6 +276,7 @@ impl Clients {
         }
         if workload.tenant_admins > 0 {
             workers.push(cluster.spawn(tenant_admin::run(self.admin_client())));
+            workers.push(self.spawn_at(feature::IMPORTS, imports::run(self.admin_client())));
         }
         if workload.accounts {
             workers

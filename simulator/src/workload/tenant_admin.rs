@@ -30,10 +30,7 @@ pub(crate) async fn run(api: JsonClient) {
     Box::pin(create_group(&api, &mut resources)).await;
     while api.actor().pause().await {
         match api.draw_below(14) {
-            0 => {
-                Box::pin(create_user(&api, &mut resources)).await;
-                Box::pin(import_account(&api)).await;
-            }
+            0 => Box::pin(create_user(&api, &mut resources)).await,
             1 => Box::pin(create_group(&api, &mut resources)).await,
             2..4 => Box::pin(change_user(&api, &resources)).await,
             4..6 => Box::pin(suspend(&api, &mut resources)).await,
@@ -65,27 +62,6 @@ async fn create_user(api: &JsonClient, resources: &mut Resources) {
     api.record_write(&created, format!("/quotas/users/{id} limit_bytes"), json!(quota));
     api.record_exists(&created, &path, true);
     resources.users.push(User { id, email, person: None });
-}
-
-/// Imports a user's name and password. A repeated import must find the password, on any node.
-async fn import_account(api: &JsonClient) {
-    if api.actor().shared.upgrade().level < feature::IMPORTS {
-        return;
-    }
-    let login = api.unique("imported").replace(' ', "-");
-    let user = json!({"email": format!("{login}@imported.invalid"), "display_name": login});
-    let Some(id) = api.change(Method::POST, "/admin/users", &user).await.text("id") else { return };
-    let path = |part: &str| format!("/admin/import/users/{id}/{part}");
-    api.change(Method::PUT, &path("login"), &json!({"login": login})).await;
-    let (path, body) = (path("password"), json!({"password_hash": format!("$2y$04${:.<53}", "")}));
-    let done = api.change(Method::PUT, &path, &body).await;
-    if done.is_done() {
-        api.record_write(&done, format!("{path} status"), json!("unchanged"));
-        let again = api.change(Method::PUT, &path, &body).await;
-        if let Some(status) = again.text("status") {
-            api.record_read(&again, format!("{path} status"), json!(status));
-        }
-    }
 }
 
 async fn create_group(api: &JsonClient, resources: &mut Resources) {

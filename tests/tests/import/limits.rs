@@ -53,16 +53,6 @@ fn a_link_outlives_an_export_that_cannot_read_its_item() {
 }
 
 #[test]
-fn the_report_says_that_a_link_is_open_if_its_new_password_is_refused() {
-    let (target, mut source) = (Target::start(), Source::new());
-    add_link(&mut source);
-    target.pass(&source, 0);
-    source.rest[0]["password_hash"] = json!(HASHES[0].replace("$04$", "$15$"));
-    assert_reported(&target.pass(&source, 1), "still works");
-    assert!(is_link_open(&target));
-}
-
-#[test]
 fn the_source_cannot_take_over_a_guest_or_an_administrator() {
     let (target, mut source) = (Target::start(), Source::new());
     let user = |id: &str, name: &str, hash: &str| {

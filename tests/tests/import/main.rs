@@ -4,10 +4,12 @@ mod access;
 
 mod sources;
 
+mod accounts;
 mod bad_input;
 mod extras;
 mod kills;
 mod limits;
+mod link_changes;
 mod nextcloud;
 mod passes;
 mod strays;

@@ -92,7 +92,7 @@ impl SignInForm<'_> {
         let has_email = !self.email.is_empty();
         html! {
             @if has_email && !self.error.is_empty() { (hidden("retry", "true")) }
-            label for="email" { (tr("E-mail")) }
+            label for="email" { (tr("E-mail or user name")) }
             // An imported user name works too, which a field of type `email` would reject.
             input #email name="email" value=(self.email.trim()) type="text" inputmode="email"
                 autocapitalize="none" spellcheck="false" autocomplete="username"

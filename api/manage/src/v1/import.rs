@@ -179,7 +179,8 @@ fn attribution(given: &Attribution) -> Result<command::Attribution, ApiError> {
 /// Import a link with its token
 ///
 /// Requires a super administrator. The link opens at `/s/{token}`. The response is 409 if a link to
-/// another resource has the token, in any tenant.
+/// another resource has the token, in any tenant. If `expires_at` has passed, the link with this
+/// token expires until it is imported again, and only `replaces` is compared.
 #[route(post, path = "/admin/import/links", tag = "import", request_body = ImportLink,
     responses((status = 200, description = "What became of the link.", body = ImportResult)))]
 async fn import_link(

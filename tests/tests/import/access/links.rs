@@ -114,7 +114,7 @@ fn a_link_that_stops_with_its_creator_is_reported_and_can_be_handed_over() {
     assert!(site.link_shows(TOKEN, "plan.txt") && site.lost().is_empty());
 
     for _ in 0..2 {
-        site.import_cleanly("old", &[ann.clone(), work("Ann", "ann")].concat(), &[]);
+        site.import_cleanly("old", &[ann.clone(), work("Ann", "fred")].concat(), &[]);
         let [line] = &site.lost()[..] else { panic!("{}", site.report()) };
         assert!(line.contains("link 7 to Ann/Work does not work"), "{line}");
         assert!(line.contains("scaidrive offboard"), "{line}");

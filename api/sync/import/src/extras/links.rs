@@ -1,11 +1,17 @@
 //! Imports public links with their tokens and passwords. The journal knows a link by the digest of
 //! its token, and holds neither secret.
+//!
+//! A link that cannot follow a change is closed, because the change may have taken access away. It
+//! opens again with the first request that the server accepts.
 
 use api_sync_engine::Failure;
-use api_types::v1::import::ImportLink;
+use api_types::Time;
+use api_types::v1::ResourceType;
+use api_types::v1::import::{ImportLink, ImportStatus};
 use api_types::v1::links::LinkType;
+use node_base::{ShareId, Timestamp, UserId};
 
-use super::{Ledger, is_gone, resource};
+use super::{Ledger, Row, is_gone, resource};
 use crate::findings::FindingKind;
 use crate::manifest::{Link, LinkKind, Record};
 use crate::pass::Pass;
@@ -33,9 +39,12 @@ pub(super) async fn narrow(pass: &Pass) -> Result<(), Failure> {
         let (key, link) = link?;
         let is_first = !ledger.is_listed(&key)?;
         ledger.mark_listed(&key)?;
-        if is_first && pass.is_operator && ledger.get(&key)?.is_some_and(|it| it.stamp.is_some()) {
-            // The main phase repeats a request that fails here, and reports it.
-            let _ = send(ledger, &key, &link).await?;
+        let is_imported = ledger.get(&key)?.is_some_and(|it| it.stamp.is_some());
+        // The main phase repeats a request that fails here, and reports it. By then a new creator
+        // may have the item.
+        if is_first && pass.is_operator && is_imported && send(ledger, &key, &link).await?.is_err()
+        {
+            close(ledger, &key, &link).await?;
         }
     }
     // A link that has ended at the source ends here too, even if it was edited in ScaiDrive.
@@ -84,13 +93,9 @@ pub(super) async fn import(pass: &Pass) -> Result<(), Failure> {
             continue;
         }
         pass.scratch.put(SENT, &key, &true)?;
-        match send(ledger, &key, &link).await? {
-            Ok(()) => {}
-            Err(Unsent::Unplaced) => ledger.report_unplaced(&link.item, "a public link"),
-            Err(Unsent::Refused(error)) => {
-                let is_open = ledger.get(&key)?.is_some_and(|row| row.stamp.is_some());
-                report_refusal(pass, &link, is_open, error)?;
-            }
+        if let Err(unsent) = send(ledger, &key, &link).await? {
+            let earlier = close(ledger, &key, &link).await?;
+            report_unsent(ledger, &link, earlier, unsent)?;
         }
     }
     Ok(())
@@ -128,31 +133,70 @@ async fn send(ledger: Ledger<'_>, key: &str, link: &Link) -> Result<Result<(), U
     }
 }
 
-/// `is_open` says that an earlier pass has imported the link.
-fn report_refusal(
-    pass: &Pass,
+/// What has become of the link that an earlier pass imported.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Earlier {
+    Absent,
+    Closed,
+    /// It was changed or revoked in ScaiDrive.
+    Kept,
+}
+
+/// A failure ends the pass, so that no new content arrives behind the link.
+async fn close(ledger: Ledger<'_>, key: &str, link: &Link) -> Result<Earlier, Failure> {
+    let pass = ledger.pass;
+    let row = ledger.get(key)?.filter(|row| row.stamp.is_some() && !pass.options.dry_run);
+    let Some(row) = row else { return Ok(Earlier::Absent) };
+    // The server reads neither id, and the link's item or creator may have none.
+    let resource = (ResourceType::Share, ShareId::from(0).to_string());
+    let creator = UserId::from(0).to_string();
+    let mut request = ImportLink::new(link.token.clone(), resource, creator, LinkType::View);
+    request.expires_at = Some(Time(Timestamp::from_millis(0)));
+    request.replaces.clone_from(&row.stamp);
+    // The link must also open again if the source returns to the terms that were sent last.
+    pass.journal.put(ledger.table, key, &Row { request: None, ..row })?;
+    pass.journal.commit()?;
+    let status = pass.engine.client.import_link(&request).await?.status;
+    Ok(if status == ImportStatus::Kept { Earlier::Kept } else { Earlier::Closed })
+}
+
+fn report_unsent(
+    ledger: Ledger<'_>,
     link: &Link,
-    is_open: bool,
-    error: api_client::CallError,
+    earlier: Earlier,
+    unsent: Unsent,
 ) -> Result<(), Failure> {
-    let (path, is_refused) = (pass.path(&link.item), matches!(error.status(), Some(403 | 422)));
-    let (kind, cause) = match error.status() {
-        _ if is_gone(&error) => (FindingKind::LeftBehind, "its item was deleted here".to_owned()),
-        Some(409) => (FindingKind::Failed, "a link to another item has its token".to_owned()),
-        Some(422) if error.to_string().contains("not allowed to share") => {
-            let cause = format!(
-                "its creator {} is disabled or may not share the item. At the source, enable the \
-                 user or transfer their files to another, and then export again",
-                link.creator
-            );
-            (FindingKind::LeftBehind, cause)
+    let (pass, path) = (ledger.pass, ledger.pass.path(&link.item));
+    let (kind, cause) = match unsent {
+        Unsent::Unplaced if earlier == Earlier::Closed => {
+            (FindingKind::Failed, "its item or its creator was not imported".to_owned())
         }
-        Some(403 | 422) => (FindingKind::Failed, Failure::from(error).line()),
-        _ => return pass.fail(path, error),
+        Unsent::Unplaced => {
+            ledger.report_unplaced(&link.item, "a public link");
+            return Ok(());
+        }
+        Unsent::Refused(error) => match error.status() {
+            _ if is_gone(&error) => {
+                (FindingKind::LeftBehind, "its item was deleted here".to_owned())
+            }
+            Some(409) => (FindingKind::Failed, "a link to another item has its token".to_owned()),
+            Some(422) if error.to_string().contains("not allowed to share") => {
+                let cause = format!(
+                    "its creator {} is disabled or may not share the item. At the source, enable \
+                     the user or transfer their files to another, and then export again",
+                    link.creator
+                );
+                (FindingKind::LeftBehind, cause)
+            }
+            Some(403 | 422) => (FindingKind::Failed, Failure::from(error).line()),
+            _ if earlier == Earlier::Absent => return pass.fail(path, error),
+            _ => (FindingKind::Failed, Failure::from(error).line()),
+        },
     };
-    let result = match is_open && is_refused {
-        true => "still works with its earlier password and end date, as its change was refused",
-        false => "was not imported",
+    let (kind, result) = match earlier {
+        Earlier::Absent => (kind, "was not imported"),
+        Earlier::Closed => (FindingKind::Failed, "is closed until a pass can carry its change"),
+        Earlier::Kept => (kind, "stays as it was changed in ScaiDrive, and its change was refused"),
     };
     pass.report(kind, path, format!("the public link {} {result}: {cause}", link.id));
     Ok(())

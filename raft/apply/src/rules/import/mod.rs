@@ -7,6 +7,7 @@ pub(crate) mod password_hash;
 #[cfg(test)]
 mod tests;
 
+use node_base::plant::{self, Bug};
 use node_base::{Duration, Permission, PermissionSet, Sha256, UserId};
 use raft_schema::caller::Caller;
 use raft_schema::chain::Chain;
@@ -113,7 +114,7 @@ pub(crate) fn decide(
     let status = match (stored, replaces) {
         (Some(stored), _) if stored == stamp => ImportStatus::Unchanged,
         (None, None) => ImportStatus::Created,
-        _ if stored == replaces => ImportStatus::Updated,
+        _ if stored == replaces || plant::on(Bug::ImportOverwritesEdit) => ImportStatus::Updated,
         _ => ImportStatus::Kept,
     };
     ImportOutcome { status, stamp }

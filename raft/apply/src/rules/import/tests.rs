@@ -20,7 +20,7 @@ use raft_schema::table::comment::{CommentTexts, Comments, KeptTexts};
 use raft_schema::table::compliance::{RetentionAction, RetentionTerms, RetentionTrigger, Subject};
 use raft_schema::table::import::VersionDates;
 use raft_schema::table::item::{ItemId, Items, Versions};
-use raft_schema::table::link::{LinkChange, LinkKeys, LinkKind, LinkSecrets, Links};
+use raft_schema::table::link::{LinkChange, LinkKeys, LinkKind, LinkRefusal, LinkSecrets, Links};
 use raft_schema::table::mail::{Mail, MailContent};
 use raft_schema::table::notice::Notices;
 use raft_schema::table::people::{AdminRole, Favorites, Principal};
@@ -320,6 +320,43 @@ fn a_link_keeps_its_token_and_follows_the_source_until_it_is_edited() {
         assert_eq!(scene.rows::<Links>()[0].1.revoked_at.is_some(), is_revoked);
     }
     assert_eq!(scene.outcome(with("a", None)).0, ImportStatus::Kept);
+    scene.tree.check();
+}
+
+#[test]
+fn a_link_follows_a_new_creator_and_can_be_closed_until_its_next_import() {
+    let mut scene = Scene::new();
+    let Fixture { ann, bob, cleo, share, .. } = scene.tree.fixture;
+    let file = scene.file("a", 1);
+    let (principal, role) = (Principal::User(bob), Some(Role::Admin));
+    let members = vec![ImportedMember { principal, role, expires_at: None }];
+    let change = Box::new(AccessChange { members, ..AccessChange::default() });
+    scene.run(ImportAccess { target: Target::Share(share), change }).unwrap();
+    let by = |creator, replaces| ImportLink { replaces, ..link_to(file, creator, TOKEN, None) };
+    let state = |scene: &Scene| {
+        let tables = &scene.tree.fixture.tables;
+        let state = query::link::find(tables, Timestamp::from_millis(i64::MAX), TOKEN);
+        state.unwrap().map(|state| (state.link.creator, state.blocked)).unwrap()
+    };
+    let (_, first) = scene.outcome(by(ann, None));
+    assert!(matches!(scene.run(by(cleo, first)), Err(Refusal::Invalid { .. })));
+    let (status, second) = scene.outcome(by(bob, first));
+    assert_eq!((status, state(&scene)), (ImportStatus::Updated, (bob, None)));
+    assert_eq!(scene.events("link.transferred"), 1);
+    assert_eq!(scene.outcome(by(ann, first)).0, ImportStatus::Kept);
+
+    let mut end = link_to(FileId::from(0), UserId::from(0), TOKEN, None);
+    end.link.terms.expires_at = Some(LONG_AGO);
+    for (replaces, status, blocked) in [
+        (first, ImportStatus::Kept, None),
+        (second, ImportStatus::Updated, Some(LinkRefusal::Expired)),
+        (second, ImportStatus::Unchanged, Some(LinkRefusal::Expired)),
+    ] {
+        assert_eq!(scene.outcome(ImportLink { replaces, ..end.clone() }).0, status);
+        assert_eq!(state(&scene), (bob, blocked));
+    }
+    assert_eq!(scene.outcome(by(bob, second)), (ImportStatus::Updated, second));
+    assert_eq!(state(&scene), (bob, None));
     scene.tree.check();
 }
 

@@ -1,8 +1,11 @@
 //! Creates, changes and revokes links that keep their token and password from another system.
 //!
 //! Such a link counts as created now, so a policy on the lifetime of links does not end it at once.
+//!
+//! An end date that has passed *closes* a link: it expires, and takes the next terms that an import
+//! gives it. An importer does that when a change is refused, because a revoked link cannot return.
 
-use node_base::{LinkId, Sha256, TenantId, sha256};
+use node_base::{LinkId, Sha256, TenantId, UserId, sha256};
 use raft_meta::access;
 use raft_meta::query::link::{self as query, LinkState};
 use raft_schema::caller::Scope;
@@ -18,7 +21,7 @@ use raft_schema::table::link::{
 };
 use raft_schema::{field, table};
 
-use super::{insert, kind_name, record, settings};
+use super::{insert, kind_name, record, settings, transfer};
 use crate::rules::import::{decide, named_user, password_hash};
 use crate::rules::{Abort, Txn, audit};
 
@@ -31,24 +34,38 @@ pub(crate) fn put(
     wanted: &ImportedLink,
     replaces: Option<Sha256>,
 ) -> Result<ImportOutcome, Abort> {
-    check(wanted)?;
     let ((tenant, _), token) = (txn.author()?, &wanted.secrets.token);
     let stored = match table::get::<LinkKeys>(txn.reader(), &(sha256(token.as_bytes()),))? {
         Some((other, _)) if other != tenant => return Err(Refusal::AlreadyExists.into()),
         Some(key) => table::get::<Links>(txn.reader(), &key)?.map(|link| (key, link)),
         None => None,
     };
-    if stored.as_ref().is_some_and(|(_, it)| it.root != wanted.root || it.secrets.token != *token) {
+    let has_ended = wanted.terms.expires_at.is_some_and(|end| end <= txn.now);
+    let stored = match stored {
+        Some((_, link)) if link.secrets.token != *token => {
+            return Err(Refusal::AlreadyExists.into());
+        }
+        Some((key, link)) if has_ended => return close(txn, key, &link, replaces),
+        stored => stored,
+    };
+    check(wanted)?;
+    if stored.as_ref().is_some_and(|(_, link)| link.root != wanted.root) {
         return Err(Refusal::AlreadyExists.into());
     }
-    let stamp = stamp_of(&wanted.terms);
-    if stored.as_ref().is_some_and(|(_, link)| link.revoked_at.is_some()) {
-        return Ok(ImportOutcome { status: ImportStatus::Kept, stamp });
-    }
-    let outcome = decide(stored.as_ref().map(|(_, link)| stamp_of(&terms(link))), replaces, stamp);
+    let stamp = stamp(wanted.creator, &wanted.terms);
+    let outcome = match &stored {
+        Some((_, link)) if link.revoked_at.is_some() => {
+            ImportOutcome { status: ImportStatus::Kept, stamp }
+        }
+        Some((_, link)) if is_closed(link) => {
+            ImportOutcome { status: ImportStatus::Updated, stamp }
+        }
+        Some((_, link)) => decide(Some(stored_stamp(link)), replaces, stamp),
+        None => decide(None, replaces, stamp),
+    };
     match (outcome.status, stored) {
         (ImportStatus::Created, _) => create(txn, tenant, wanted)?,
-        (ImportStatus::Updated, Some((key, link))) => update(txn, key, link, wanted)?,
+        (ImportStatus::Updated, Some((key, link))) => update(txn, key, &link, wanted)?,
         _ => {}
     }
     Ok(outcome)
@@ -86,16 +103,45 @@ fn check(link: &ImportedLink) -> Result<(), Refusal> {
     }
 }
 
-fn terms(link: &Link) -> LinkTerms {
+/// It covers the creator, so that an import does not undo a handover.
+fn stamp(creator: UserId, terms: &LinkTerms) -> Sha256 {
+    stamp_of(&(creator, terms))
+}
+
+fn stored_stamp(link: &Link) -> Sha256 {
     let settings = link.settings.clone();
-    LinkTerms {
+    let terms = LinkTerms {
         kind: link.kind,
         password_hash: settings.password,
         expires_at: settings.expires_at,
         max_downloads: settings.max_downloads,
         name: settings.custom_name,
         message: settings.custom_message,
+    };
+    stamp(link.creator, &terms)
+}
+
+/// Only [`close`] sets this end date. Any other lies in the future when it is set.
+fn is_closed(link: &Link) -> bool {
+    link.settings.expires_at == Some(link.created_at)
+}
+
+/// Checks no policy, because closing must work where every other change is refused.
+fn close(
+    txn: &mut Txn<'_>,
+    key: (TenantId, LinkId),
+    old: &Link,
+    replaces: Option<Sha256>,
+) -> Result<ImportOutcome, Abort> {
+    let mut link = old.clone();
+    link.settings.expires_at = Some(link.created_at);
+    let mut outcome = decide(Some(stored_stamp(old)), replaces, stored_stamp(&link));
+    if link.revoked_at.is_some() {
+        outcome.status = ImportStatus::Kept;
+    } else if outcome.status == ImportStatus::Updated {
+        save(txn, key, old, &link)?;
     }
+    Ok(outcome)
 }
 
 /// Puts the terms into a link, and checks the result against the tenant's policy.
@@ -140,30 +186,49 @@ fn create(txn: &mut Txn<'_>, tenant: TenantId, wanted: &ImportedLink) -> Result<
     set_terms(txn, &mut link, terms)?;
     let key = (tenant, txn.new_id());
     insert(txn, key, &link)?;
-    // The link of a suspended user is accepted, and works once that user is active.
-    let state = LinkState::read(txn.reader(), txn.now, key)?;
-    if state.is_some_and(|it| it.blocked == Some(LinkRefusal::CreatorDenied) && !it.is_paused) {
-        return Err(field::rule("creator_id", "is not allowed to share this item").into());
-    }
+    require_sharer(txn, key)?;
     let payload = vec![("link_type", kind_name(link.kind)), ("creator_id", creator.to_string())];
     let payload = audit::with_changes(txn, payload, None, Some(&link.settings))?;
     record(txn, "import.link_created", key, root, payload)
 }
 
+/// Refuses a link whose creator is suspended or may not share its item.
+fn require_sharer(txn: &Txn<'_>, key: (TenantId, LinkId)) -> Result<(), Abort> {
+    let state = LinkState::read(txn.reader(), txn.now, key)?;
+    if state.is_some_and(|state| state.blocked == Some(LinkRefusal::CreatorDenied)) {
+        return Err(field::rule("creator_id", "is not allowed to share this item").into());
+    }
+    Ok(())
+}
+
 fn update(
     txn: &mut Txn<'_>,
     key: (TenantId, LinkId),
-    mut link: Link,
+    old: &Link,
     wanted: &ImportedLink,
 ) -> Result<(), Abort> {
-    let (old_kind, old) = (link.kind, link.settings.clone());
+    let mut link = old.clone();
     set_terms(txn, &mut link, &wanted.terms)?;
-    if link.settings.password != old.password {
+    if link.settings.password != old.settings.password {
         link.secrets.signing_key = wanted.secrets.signing_key;
         table::delete::<LinkAttempts>(txn.tables, &key)?;
     }
-    table::put::<Links>(txn.tables, &key, &link)?;
-    let payload = vec![("link_type", kind_name(link.kind)), ("old_link_type", kind_name(old_kind))];
-    let payload = audit::with_changes(txn, payload, Some(&old), Some(&link.settings))?;
+    if link != *old {
+        save(txn, key, old, &link)?;
+    }
+    if wanted.creator != old.creator
+        && let Some(state) = LinkState::read(txn.reader(), txn.now, key)?
+    {
+        named_user(txn, "creator_id", wanted.creator)?;
+        transfer(txn, state, wanted.creator, false)?;
+        require_sharer(txn, key)?;
+    }
+    Ok(())
+}
+
+fn save(txn: &mut Txn<'_>, key: (TenantId, LinkId), old: &Link, link: &Link) -> Result<(), Abort> {
+    table::put::<Links>(txn.tables, &key, link)?;
+    let payload = vec![("link_type", kind_name(link.kind)), ("old_link_type", kind_name(old.kind))];
+    let payload = audit::with_changes(txn, payload, Some(&old.settings), Some(&link.settings))?;
     record(txn, "import.link_updated", key, link.root, payload)
 }
