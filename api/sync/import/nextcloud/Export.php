@@ -8,6 +8,8 @@ namespace ScaiDrive\Nextcloud;
 final class Export
 {
     private const TEAM_QUOTA_DEFAULT = -4;
+    /** How long after a user's first sign-in Nextcloud may still be creating its examples. */
+    private const EXAMPLE_SECONDS = 300;
 
     private readonly Manifest $manifest;
     private readonly Sharing $sharing;
@@ -94,6 +96,7 @@ final class Export
         }
         $this->sharing->skipUnreached();
         $this->skipOtherData();
+        $this->skipCalendarsAndContacts();
         $this->manifest->finish();
         vfprintf(
             STDERR,
@@ -255,7 +258,7 @@ final class Export
         $queries = [
             'SELECT mount_point AS path FROM {external_mounts}'
                 => 'External storage stays behind. Import it as a directory or with rclone.',
-            'SELECT mountpoint AS path FROM {share_external}'
+            'SELECT mountpoint AS path FROM {share_external} WHERE accepted = 1'
                 => 'A share from another server stays behind.',
             "SELECT uid AS path FROM {twofactor_providers}
                 WHERE enabled = 1 AND provider_id <> 'backup_codes'"
@@ -264,12 +267,6 @@ final class Export
                 => 'The role of group administrator stays behind.',
             "SELECT userid AS path FROM {properties} WHERE propertypath LIKE 'files/%'"
                 => 'Custom WebDAV properties stay behind.',
-            'SELECT c.principaluri AS path FROM {calendars} c
-                JOIN {calendarobjects} o ON o.calendarid = c.id AND o.calendartype = 0'
-                => 'Calendars stay behind.',
-            "SELECT b.principaluri AS path FROM {addressbooks} b JOIN {cards} c
-                ON c.addressbookid = b.id WHERE b.principaluri LIKE 'principals/users/%'"
-                => 'Contacts stay behind.',
         ];
         foreach ($queries as $sql => $reason) {
             $distinct = "SELECT DISTINCT path FROM ($sql) q ORDER BY 1";
@@ -281,6 +278,36 @@ final class Export
             $reason = 'Flows stay behind. If File access control blocks files, ScaiDrive does not: '
                 . 'the comparison of access does not include such flows.';
             $this->manifest->skip('Nextcloud', $reason);
+        }
+    }
+
+    /**
+     * Reports the users who have entries of their own. Nextcloud gives each user one example event
+     * and one example contact at the first sign-in, and derives the birthdays from the contacts.
+     */
+    private function skipCalendarsAndContacts(): void
+    {
+        $sources = [
+            'Calendars stay behind.' => "{calendars} c JOIN {calendarobjects} o
+                ON o.calendarid = c.id AND o.calendartype = 0 WHERE c.uri <> 'contact_birthdays'
+                AND c.deleted_at IS NULL AND o.deleted_at IS NULL",
+            'Contacts stay behind.' => '{addressbooks} c JOIN {cards} o ON o.addressbookid = c.id',
+        ];
+        foreach ($sources as $reason => $source) {
+            $sql = "SELECT c.principaluri, COUNT(*) AS entries, MAX(o.lastmodified) AS modified
+                FROM $source GROUP BY c.principaluri ORDER BY 1";
+            foreach ($this->database->rows($sql) as $row) {
+                $uid = explode('principals/users/', $row->text('principaluri'), 2)[1] ?? '';
+                $user = $this->people->find('user', $uid);
+                if ($user === null) {
+                    continue;
+                }
+                $firstSignIn = (int) $this->people->preference($user, 'login/firstLogin');
+                $age = abs($row->int('modified') - $firstSignIn);
+                if ($row->int('entries') > 1 || $age > self::EXAMPLE_SECONDS) {
+                    $this->manifest->skip($uid, $reason);
+                }
+            }
         }
     }
 }

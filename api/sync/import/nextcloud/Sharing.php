@@ -14,6 +14,8 @@ final class Sharing
     private const FEDERATED_TYPES = [6, 9];
     /** Where a participant of a Talk conversation or Deck board keeps a share. */
     private const PLACEMENT_TYPES = [11, 13];
+    /** The trash of a home, and those of team folders in the older and the newer layout. */
+    private const TRASH = '~^(files_trashbin/|__groupfolders/trash/|trash/[^/]+\.d\d+(/|$))~';
 
     /** @var array<int, list<Row>> The shares of each file id that the export has not reached. */
     private array $shares = [];
@@ -105,16 +107,36 @@ final class Sharing
         return $access;
     }
 
-    /** Reports the shares of items that are not in the manifest. Their rows outlive the trash. */
+    /** Reports the shares of items that stay behind. Those of deleted items are not missed. */
     public function skipUnreached(): void
     {
         foreach ($this->shares as $fileId => $shares) {
             $entry = $this->database->entry($fileId);
+            if ($entry === null || preg_match(self::TRASH, $entry->text('path')) === 1) {
+                continue;
+            }
             foreach ($shares as $share) {
-                $path = "{$share->text('uid_owner')}/" . ($entry?->text('path') ?? "file $fileId");
-                $this->skip($share, $path, 'stays behind with its item, or the item was deleted.');
+                $path = $this->pathOfUser($share->text('uid_owner'), $entry);
+                $this->skip($share, $path, 'stays behind with its item.');
             }
         }
+    }
+
+    /** Returns the user's id, followed by the path at which that user sees an entry. */
+    private function pathOfUser(string $uid, Row $entry): string
+    {
+        $path = $entry->text('path');
+        $sql = 'SELECT m.mount_point, f.path FROM {mounts} m
+            JOIN {filecache} f ON f.fileid = m.root_id
+            WHERE m.user_id = ? AND m.storage_id = ? ORDER BY LENGTH(f.path)';
+        foreach ($this->database->rows($sql, [$uid, $entry->int('storage')]) as $mount) {
+            $top = ltrim("{$mount->text('path')}/", '/');
+            if (str_starts_with("$path/", $top)) {
+                $mounted = $mount->text('mount_point') . substr($path, strlen($top));
+                return trim(preg_replace('~^(/[^/]+)/files/~', '$1/', $mounted), '/');
+            }
+        }
+        return rtrim("$uid/" . preg_replace('~^(files|__groupfolders/\d+)(/|$)~', '', $path), '/');
     }
 
     /** Returns whether a share is active and of a kind that ScaiDrive has. Reports any other. */

@@ -152,6 +152,26 @@ add('group_folders', folder_id: 2, mount_point: 'Archive', root_id: 0, acl: 0, q
 add('group_folders_groups', applicable_id: 3, folder_id: 2, group_id: 'staff', permissions: 1);
 rule($minutes, 'group', 'staff', 0, 1);
 
+// The items of these shares are deleted, missing, and in a folder that stays behind.
+share(22, 0, 'bob', item(DATA, '__groupfolders/trash/2/gone.d1700000000', 'gone'), 1);
+share(23, 0, 'bob', 999, 1);
+share(24, 0, 'bob', item(ANN, 'files/Vault/0a1b'), 1);
+$mount = ['user_id' => 'ann', 'mount_point' => '/ann/files/Old server/'];
+add('mounts', ...$mount, storage_id: EXTERNAL, root_id: item(EXTERNAL, ''));
+
+// Bob has only the examples of his first sign-in, the example's birthday and a deleted event.
+$types['calendars'] = $types['calendarobjects'] = ['deleted_at' => 'bigint'];
+$calendars = [1 => ['ann', 'personal'], ['bob', 'personal'], ['bob', 'contact_birthdays']];
+foreach ($calendars as $id => [$user, $uri]) {
+    add('calendars', id: $id, principaluri: "principals/users/$user", uri: $uri);
+    add('calendarobjects', calendarid: $id, calendartype: 0, lastmodified: 1600000004);
+}
+add('calendarobjects', calendarid: 2, calendartype: 0, lastmodified: 1700000000, deleted_at: 1);
+foreach (['users/ann', 'users/bob', 'system/system'] as $id => $principal) {
+    add('addressbooks', id: $id, principaluri: "principals/$principal");
+    add('cards', addressbookid: $id, lastmodified: 1600000004);
+}
+
 $comments = [1 => ['users', 'ann', 'See @bob and @"Dan Doe"'], ['deleted_users', '', 'Done']];
 foreach ($comments as $id => [$kind, $actor, $text]) {
     $row = ['actor_type' => $kind, 'actor_id' => $actor, 'message' => $text, 'verb' => 'comment'];

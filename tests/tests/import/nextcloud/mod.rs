@@ -31,7 +31,7 @@ const ACCESS: [(&str, [&str; 5]); 13] = [
     ("Archive/minutes.txt", ["r", "r", "r", "", ""]),
 ];
 /// A path, and words from the reason why something there stays behind.
-const LEFT_BEHIND: [(&str, &str); 14] = [
+const LEFT_BEHIND: [(&str, &str); 17] = [
     ("ann", "trash"),
     ("ann/Handbook", "federated"),
     ("ann/Projects/Alpha", "read-only"),
@@ -41,7 +41,10 @@ const LEFT_BEHIND: [(&str, &str); 14] = [
     ("ann/secret.txt", "not accepted"),
     ("ann/unmarked.txt", "unreadable"),
     ("ann/unscanned.txt", "files:scan"),
-    ("ann/files_trashbin/files/Old.d1700000000", "deleted"),
+    ("ann/Old server/files/outside.txt", "with its item"),
+    ("ann/Vault/0a1b", "with its item"),
+    ("ann", "Calendars"),
+    ("ann", "Contacts"),
     ("bob", "second factor"),
     ("eve", "old format"),
     ("fay", "LDAP"),
@@ -179,6 +182,17 @@ fn an_invited_user_has_no_password_and_the_first_sign_in_identifies_a_user() {
         [&user("ann")["stamp"], &user("bob")["stamp"]],
         [&Value::Null, &json!("1600000000")]
     );
+}
+
+#[test]
+fn the_report_has_no_examples_no_shares_of_deleted_items_and_no_internal_paths() {
+    let records = Installation::new(Database::Sqlite, &["company"]).export(&[]);
+    let paths = |words: &str| -> Vec<String> {
+        let found = of_type(&records, "skipped").filter(|it| text(&it["reason"]).contains(words));
+        found.map(|it| text(&it["path"])).collect()
+    };
+    assert_eq!(paths("with its item"), ["ann/Old server/files/outside.txt", "ann/Vault/0a1b"]);
+    assert_eq!([paths("Calendars"), paths("Contacts")], [["ann"], ["ann"]]);
 }
 
 #[test]
