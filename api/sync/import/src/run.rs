@@ -81,6 +81,9 @@ pub fn run<'a>(
         let folder = WorkFolder::create(&engine.host, beside(&path, ".work"))?;
         let mut pass = Box::new(start(engine, options, header, me, journal, &folder.path)?);
         let earlier = check_identity(&pass).await?;
+        if earlier.is_none() {
+            Box::pin(warn_of_lost_journal(&pass, on_notice)).await?;
+        }
         pass.is_complete = intake::read(&pass, input)?;
         let ended = Box::pin(import(&pass, earlier)).await;
         let committed = pass.journal.commit();
@@ -185,6 +188,25 @@ async fn check_identity(pass: &Pass) -> Result<Option<Identity>, Failure> {
         return Err(Failure::usage(text).hint("it would undo later changes; export a new one"));
     }
     Ok(Some(earlier))
+}
+
+/// Without its journal, a pass cannot recognize what an earlier one has imported.
+async fn warn_of_lost_journal(pass: &Pass, on_notice: &dyn Fn(&str)) -> Result<(), Failure> {
+    let Some(trace) = people::find_earlier_import(pass).await? else { return Ok(()) };
+    let (source, journal) = (&pass.header.name, pass.options.journal.clone().unwrap_or_default());
+    let detail = format!(
+        "{trace} comes from an earlier import of {source}, which the journal {} does not know. \
+         With this journal, everything is imported a second time. To continue the earlier import, \
+         run as the same user on the same host, or name its journal with --journal",
+        journal.display()
+    );
+    if pass.options.dry_run {
+        pass.report(FindingKind::Conflict, source, detail);
+    } else {
+        on_notice(&detail);
+        pass.report(FindingKind::Note, source, detail);
+    }
+    Ok(())
 }
 
 async fn import(pass: &Pass, earlier: Option<Identity>) -> Result<(), Failure> {

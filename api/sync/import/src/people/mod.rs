@@ -1,6 +1,7 @@
 //! Users, groups and shares. New shares are closed, and new groups empty: `access` opens and fills
 //! them in a safe order.
 
+mod forecast;
 pub(crate) mod groups;
 pub(crate) mod shares;
 mod successors;
@@ -9,6 +10,7 @@ mod users;
 use api_client::{Call, CallError};
 use api_sync_engine::Failure;
 use api_types::v1::PageQuery;
+use api_types::v1::admin::GroupList;
 use node_base::limits::PAGE_MAX;
 use serde::de::DeserializeOwned;
 
@@ -28,6 +30,18 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     groups::import(pass).await?;
     shares::import(pass, &existing).await?;
     shares::lift_quotas(pass).await
+}
+
+/// Names a share or group that an import from a source of this name has created.
+pub(crate) async fn find_earlier_import(pass: &Pass) -> Result<Option<String>, Failure> {
+    let origin = Some(origin(pass));
+    let shares = pass.engine.client.shares().await?;
+    if let Some(share) = shares.iter().find(|share| share.description == origin) {
+        return Ok(Some(format!("the share {}", share.name)));
+    }
+    let all = list(pass, &["admin", "groups"], |page: GroupList| (page.groups, page.total)).await?;
+    let group = all.iter().find(|group| group.description == origin);
+    Ok(group.map(|group| format!("the group {}", group.name)))
 }
 
 /// Fetches all rows of a list. `split` extracts a page's rows and the total.

@@ -11,7 +11,7 @@ use api_types::v1::shares::{CreateShare, PatchShare, Share as Present, ShareType
 use bytesize::ByteSize;
 use serde::{Deserialize, Serialize};
 
-use super::{folded, free_name, label, list, origin, user_id};
+use super::{folded, forecast, free_name, label, list, origin, user_id};
 use crate::Pass;
 use crate::access::compare::{is_administrator, visit_report};
 use crate::findings::FindingKind::{Changed, Conflict, Failed, Renamed};
@@ -64,6 +64,19 @@ async fn custodian(pass: &Pass) -> Result<String, Failure> {
     Ok(id)
 }
 
+/// What a dry run knows about the share that would take the files.
+pub(super) struct Destination {
+    /// `None` if the pass would create it.
+    pub(super) id: Option<String>,
+    /// The owner's id in the manifest.
+    pub(super) owner: Option<String>,
+    pub(super) used_bytes: u64,
+    /// Whether the pass would remove its quota while it copies files.
+    pub(super) is_lifted: bool,
+    /// The quota that the pass would set after the files.
+    pub(super) source_quota: Option<u64>,
+}
+
 struct Shares<'a> {
     pass: &'a Pass,
     /// The users whose account existed before the import.
@@ -89,10 +102,58 @@ pub(super) async fn import(pass: &Pass, existing: &BTreeSet<String>) -> Result<(
         let Record::Share(share) = record? else { continue };
         shares.carry(&share).await.or_else(|failure| pass.fail(pass.path(&share.id), failure))?;
     }
+    if pass.options.dry_run {
+        let destinations = shares.destinations().await?;
+        Box::pin(forecast::report(pass, &destinations)).await?;
+    }
     Ok(())
 }
 
 impl Shares<'_> {
+    /// Returns where the files of each share of the manifest would go.
+    async fn destinations(&self) -> Result<BTreeMap<String, Destination>, Failure> {
+        let (pass, mut destinations) = (self.pass, BTreeMap::new());
+        let all = self.by_owner.values().flatten();
+        let by_id: BTreeMap<&str, &Present> = all.map(|it| (it.id.as_str(), it)).collect();
+        for (share, quota) in source_quotas(pass)? {
+            let row = pass.journal.get::<Imported>(TABLE, &share.id)?.unwrap_or_default();
+            let owner = share.owner.as_deref().map(|owner| user_id(pass, owner)).transpose()?;
+            let present = match (&row.id, owner.flatten()) {
+                (Some(id), _) => by_id.get(id.as_str()).copied(),
+                (None, Some(owner)) => self.personal_share(&share, &owner).await?,
+                (None, None) => None,
+            };
+            let is_ours =
+                present.is_none_or(|it| it.quota_bytes.is_none_or(|own| row.quota == Some(own)));
+            let destination = Destination {
+                id: present.map(|it| it.id.clone()),
+                owner: share.owner,
+                used_bytes: present.map_or(0, |it| it.used_bytes),
+                is_lifted: is_ours && row.quota == row.source_quota,
+                source_quota: quota.filter(|_| is_ours),
+            };
+            destinations.insert(share.id, destination);
+        }
+        Ok(destinations)
+    }
+
+    fn has_old_owner(&self, share: &Share) -> bool {
+        share.owner.as_ref().is_some_and(|user| self.existing.contains(user))
+    }
+
+    /// Returns the personal share of `owner`, if it can take the files of `share`.
+    async fn personal_share(
+        &self,
+        share: &Share,
+        owner: &str,
+    ) -> Result<Option<&Present>, Failure> {
+        let mut owned = self.by_owner.get(owner).into_iter().flatten();
+        let own =
+            owned.find(|it| it.share_type == ShareType::Personal && !self.claimed.contains(&it.id));
+        let Some(own) = own.filter(|_| share.kind == ShareKind::Personal) else { return Ok(None) };
+        Ok((!self.has_old_owner(share) || is_private(self.pass, own).await?).then_some(own))
+    }
+
     async fn carry(&mut self, share: &Share) -> Result<(), Failure> {
         let pass = self.pass;
         let intent = pass.journal.get::<Imported>(TABLE, &share.id)?;
@@ -153,14 +214,9 @@ impl Shares<'_> {
         let owned = self.by_owner.get(owner).into_iter().flatten();
         let mut free = owned.filter(|it| !self.claimed.contains(&it.id));
         let mut row = Imported { name: name_of(share), ..Imported::default() };
-        if let Some(own) = free.clone().find(|it| it.share_type == ShareType::Personal)
-            && is_personal
-        {
-            let is_old = share.owner.as_ref().is_some_and(|user| self.existing.contains(user));
-            if !is_old || is_private(pass, own).await? {
-                row.quota = own.quota_bytes.filter(|_| !is_old);
-                return Ok((row, own.id.clone()));
-            }
+        if let Some(own) = self.personal_share(share, owner).await? {
+            row.quota = own.quota_bytes.filter(|_| !self.has_old_owner(share));
+            return Ok((row, own.id.clone()));
         }
         if is_personal {
             (row.name, row.is_separate) = (format!("{} (imported)", row.name), true);
@@ -234,23 +290,31 @@ async fn lift_quota(pass: &Pass, share: &str) -> Result<(), Failure> {
     Ok(pass.engine.client.tell(Call::patch(&["shares", id]).json(&patch)?).await?)
 }
 
-/// Sets the quotas that were lifted, or have changed at the source. A user's goes onto their
-/// personal share, as it does not cover team folders at the source.
-///
-/// This follows the content, because old versions count here and may not count there.
-pub(crate) async fn set_quotas(pass: &Pass) -> Result<(), Failure> {
-    let mut of_users = BTreeMap::new();
+/// Returns the manifest's shares with their quotas. A user's goes onto their personal share, as it
+/// does not cover team folders at the source.
+fn source_quotas(pass: &Pass) -> Result<Vec<(Share, Option<u64>)>, Failure> {
+    let (mut of_users, mut shares) = (BTreeMap::new(), Vec::new());
     for record in pass.records()? {
         match record? {
             Record::User(user) => of_users.extend(user.quota_bytes.map(|bytes| (user.id, bytes))),
             Record::Share(share) => {
                 let owner = share.owner.as_ref().filter(|_| share.kind == ShareKind::Personal);
                 let quota = share.quota_bytes.or_else(|| of_users.get(owner?).copied());
-                let set = set_quota(pass, &share.id, quota).await;
-                set.or_else(|failure| pass.fail(pass.path(&share.id), failure))?;
+                shares.push((share, quota));
             }
             _ => {}
         }
+    }
+    Ok(shares)
+}
+
+/// Sets the quotas that were lifted, or have changed at the source.
+///
+/// This follows the content, because old versions count here and may not count there.
+pub(crate) async fn set_quotas(pass: &Pass) -> Result<(), Failure> {
+    for (share, quota) in source_quotas(pass)? {
+        let set = set_quota(pass, &share.id, quota).await;
+        set.or_else(|failure| pass.fail(pass.path(&share.id), failure))?;
     }
     Ok(())
 }
