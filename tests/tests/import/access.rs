@@ -1,5 +1,6 @@
 //! People and access: who gets which account, and that no user gains access at any moment.
 
+mod guards;
 mod links;
 mod model;
 mod people;

@@ -6,10 +6,12 @@ mod sources;
 
 mod accounts;
 mod bad_input;
+mod deletions;
 mod extras;
 mod kills;
 mod limits;
 mod link_changes;
+mod misplaced;
 mod nextcloud;
 mod passes;
 mod strays;

@@ -82,7 +82,7 @@ fn nothing_new_arrives_in_items_that_were_moved_here_until_they_are_in_place() {
     let folders = [("archive/", ""), ("archive/both/", "")];
     let open = tree_of(&[&folders[..], &[("archive/both/f", "old"), ("out", "old")]].concat());
     for _ in 0..2 {
-        let summary = target.pass(&source, 5);
+        let summary = target.pass(&source, 1);
         assert_eq!(target.tree("A"), open);
         assert_eq!(comment_and_tag(&target, &target.item("A", "/archive/both/f")), [false; 2]);
         assert_eq!(target.item("B", "/outer/inner/along")["version"], 2);
@@ -110,7 +110,7 @@ fn a_file_that_is_restored_to_its_old_place_gets_no_new_content_there() {
 
     target.post(&format!("/trash/file/{id}/restore"), json!({}));
     let ran = target.import(&source, &[]);
-    assert_eq!((target.tree("A"), ran.code), (tree_of(&[("f", "old")]), Some(5)));
+    assert_eq!((target.tree("A"), ran.code), (tree_of(&[("f", "old")]), Some(1)));
 }
 
 #[test]

@@ -27,7 +27,8 @@ impl Node {
     /// Imports the last export, which must leave nothing that needs attention.
     pub(super) fn import(&self, installation: &Installation) {
         let manifest = installation.path("manifest.jsonl").display().to_string();
-        self.operator.run(&["import", "run", &manifest]);
+        // The company has a home that the export cannot read.
+        self.operator.run(&["import", "run", &manifest, "--allow-deletions"]);
     }
 
     pub(super) fn get(&self, path: &str) -> Value {

@@ -74,6 +74,9 @@ pub(crate) async fn compare(pass: &Pass) -> Result<(), Failure> {
     if pass.is_complete {
         Box::pin(super::links::check(pass, &source)).await?;
     }
+    if pass.is_complete && !pass.options.dry_run {
+        Box::pin(super::places::report_strays(pass, &source)).await?;
+    }
     let points: Vec<&Point> = source.points.iter().filter(|it| it.target.is_some()).collect();
     let excuse = match () {
         () if !pass.is_complete => Some("the manifest is incomplete, so no access was given"),

@@ -1,16 +1,20 @@
 //! Temporary deny entries for the moments of a later pass at which an item's own ACL cannot
 //! protect it: before the item exists, while its folder moves, and while a user changes groups.
+//! Those of an item that is not in its place last until it is.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use api_sync_engine::Failure;
 use node_base::limits::ACL_ENTRIES_MAX;
+use node_base::{Permission, PermissionSet};
 
 use super::acl::{self, Acl, Entries, Slot, Terms};
 use super::compare::visit_report;
+use super::places::Places;
 use super::plan::{Access, Principal, of_user};
 use super::source::{Source, ancestry};
 use super::write::{from_names, is_gone, resource_type};
+use crate::journal::Kind;
 use crate::people::groups::MemberChange;
 use crate::{Pass, tree};
 
@@ -34,6 +38,13 @@ impl Guards {
                 continue;
             }
             let mut above = ancestry(pass, &point.item)?;
+            // A file arrives after its new folder, which then takes the guard.
+            if point.is_file
+                && let Some(parent) = above.get(1)
+                && pass.journal.item(parent)?.is_none()
+            {
+                continue;
+            }
             while let Some(first) = above.first()
                 && pass.journal.item(first)?.is_none()
             {
@@ -80,6 +91,36 @@ impl Guards {
             self.add(&folder, denials(source, changes.collect(), Slot::LateDeny));
         }
         Ok(())
+    }
+
+    /// Keeps new access in a folder from the items in it that the source has, or may have,
+    /// elsewhere. Returns those items, each with the position of the share that it is in.
+    pub(super) async fn cover_strays(
+        &mut self,
+        pass: &Pass,
+        source: &Source,
+    ) -> Result<Vec<(String, usize)>, Failure> {
+        let (places, mut covered) = (Places::new(pass, source)?, Vec::new());
+        for item in tree::stray_items(pass)?.into_iter().chain(tree::held_items(pass)?) {
+            let Some(mut excess) = places.excess(&item).await? else { continue };
+            // What a user has already may be the purpose of a move in ScaiDrive.
+            let present = places.present(&item).await?;
+            for (user, permissions) in &mut excess.users {
+                let held = source.users[*user].id.as_ref().and_then(|id| present.get(id));
+                *permissions = *permissions & !held.copied().unwrap_or_default();
+            }
+            if pass.journal.item(&item)?.is_some_and(|placed| placed.kind == Kind::File) {
+                for permissions in excess.users.values_mut() {
+                    *permissions = *permissions & !PermissionSet::from(Permission::Create);
+                }
+            }
+            let entries = denials(source, excess.users, Slot::LateDeny);
+            if !entries.is_empty() {
+                self.add(&item, entries);
+                covered.push((item, excess.share));
+            }
+        }
+        Ok(covered)
     }
 
     /// Binds users by the deny entries of a group that they leave early or join late.

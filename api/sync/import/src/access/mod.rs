@@ -10,6 +10,7 @@ mod acl;
 pub(crate) mod compare;
 mod guards;
 mod links;
+mod places;
 mod plan;
 mod source;
 mod write;
@@ -29,6 +30,7 @@ use source::Source;
 use write::{Sweep, TABLE, Written};
 
 pub(crate) use compare::compare;
+pub(crate) use places::exposed;
 
 /// The items that have or need entries.
 struct Items<'a> {
@@ -213,7 +215,11 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     if pass.options.dry_run {
         return Ok(());
     }
-    let mut closed = items.tighten(&Guards::default()).await?;
+    let mut guards = Guards::default();
+    let mut strays = Box::pin(guards.cover_strays(pass, &items.source)).await?;
+    let mut closed = items.tighten(&guards).await?;
+    strays.retain(|(item, _)| closed.contains(&items.share_of(item)));
+    closed.extend(strays.into_iter().map(|(_, share)| Some(share)));
     closed.extend(items.with_unmoved_items()?);
     for share in closed.iter().flatten() {
         let detail = "This pass gives no access in this share, because a restriction or a move in \
@@ -230,7 +236,7 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     }
     let ready = items.shares.iter().filter(|(_, share)| !closed.contains(*share));
     let ready: Vec<&str> = ready.map(|(item, _)| item.as_str()).collect();
-    let wanted = |item: &str, base: &Acl| items.planned(item, base);
+    let wanted = |item: &str, base: &Acl| guards.add_to(item, items.planned(item, base));
     items.sweep(&wanted, true).run(&ready).await.map(drop)
 }
 

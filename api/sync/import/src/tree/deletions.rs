@@ -1,4 +1,5 @@
-//! Moves what the source has deleted to the trash, unless it holds work done in ScaiDrive.
+//! Moves what the source has deleted to the trash, unless it holds work done in ScaiDrive
+//! or may only have moved into a folder that the export could not read.
 
 use api_sync_engine::copy::apply;
 use api_sync_engine::{Exit, Failure};
@@ -9,17 +10,27 @@ use api_types::v1::sync::{
 use api_types::v1::{Item, ItemType};
 use futures_util::{TryStreamExt, stream};
 
+use super::additions::CONTENTS;
 use super::folders::change;
 use super::plan::{DELETED_BELOW, DELETIONS, LEAVING, Leaving};
 use super::rows::{self, Entry};
 use super::{REQUESTS_IN_FLIGHT, Tree};
 use crate::findings::FindingKind;
-use crate::journal::ITEMS;
+use crate::journal::{ITEMS, Kind};
+use crate::{Pass, intake};
 
 /// The items that a dry run would have moved, by their id in ScaiDrive.
 pub(super) const MOVED_IN_DRY_RUN: &str = "tree.moved_in_dry_run";
 
-const KEPT: &str = "it was deleted at the source, and stays because it was changed in ScaiDrive";
+/// The manifest ids of the items whose deletions this pass has held.
+const HELD: &str = "tree.held";
+/// Its one row is the result of [`are_held`].
+const ARE_HELD: &str = "tree.are_held";
+
+const KEPT: &str = "it was deleted at the source, and stays because it was changed in ScaiDrive, \
+                    or got a link or comment there";
+const MAY_EXIST: &str = "it was not deleted, because it may have moved into a folder that the \
+                         export could not read; make that readable, or add --allow-deletions";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Deletion {
@@ -28,15 +39,48 @@ pub(super) enum Deletion {
     Kept,
     /// The folder has items that must move out first.
     Waiting,
+    /// It may still exist at the source.
+    Held,
+}
+
+/// Whether the export could not read a share or folder of the import. Any missing item may be
+/// there.
+pub(super) fn are_held(pass: &Pass) -> Result<bool, Failure> {
+    if pass.options.allow_deletions {
+        return Ok(false);
+    }
+    if let Some(are_held) = pass.scratch.get(ARE_HELD, "")? {
+        return Ok(are_held);
+    }
+    let mut are_held = false;
+    for row in pass.scratch.scan::<bool>(intake::KEPT, "") {
+        let (id, _) = row?;
+        let imported = pass.journal.item(&id)?.map(|placed| placed.kind);
+        let kind = pass.listed(&id)?.map(|listed| listed.kind).or(imported);
+        are_held |= kind.is_some_and(|kind| kind != Kind::File);
+    }
+    pass.scratch.put(ARE_HELD, "", &are_held).map(|()| are_held)
+}
+
+/// Returns the manifest ids of the items whose deletions this pass has held.
+pub(crate) fn held_items(pass: &Pass) -> Result<Vec<String>, Failure> {
+    pass.scratch.scan::<bool>(HELD, "").map(|row| Ok(row?.0)).collect()
 }
 
 impl Tree<'_> {
     pub(super) async fn delete_items(&self) -> Result<(), Failure> {
         let delete = |(id, _): (String, bool)| async move {
-            if Box::pin(self.delete_item(&id)).await? == Deletion::Waiting
-                && let Some(entry) = self.entry(&id)?
-            {
-                let detail = "it was not deleted, because items in it could not be moved out";
+            let detail = match Box::pin(self.delete_item(&id)).await? {
+                Deletion::Done | Deletion::Kept => return Ok(()),
+                Deletion::Waiting => {
+                    "it was not deleted, because items in it could not be moved out"
+                }
+                Deletion::Held => {
+                    self.pass.scratch.put(HELD, &id, &true)?;
+                    MAY_EXIST
+                }
+            };
+            if let Some(entry) = self.entry(&id)? {
                 self.pass.report(FindingKind::Failed, self.former_path(&entry), detail);
             }
             Ok(())
@@ -58,7 +102,7 @@ impl Tree<'_> {
             return Ok(Deletion::Kept);
         }
         let deletion = match self.trash(&entry).await {
-            Ok(Deletion::Waiting) => return Ok(Deletion::Waiting),
+            Ok(open @ (Deletion::Waiting | Deletion::Held)) => return Ok(open),
             Ok(Deletion::Kept) => {
                 self.pass.report(FindingKind::Conflict, path, KEPT);
                 self.save(id, &Entry { is_kept: true, ..entry })?;
@@ -90,6 +134,12 @@ impl Tree<'_> {
         };
         if verdict != Deletion::Done {
             return Ok(verdict);
+        }
+        if are_held(self.pass)? {
+            return Ok(Deletion::Held);
+        }
+        if Box::pin(self.has_additions(entry)).await? {
+            return Ok(Deletion::Kept);
         }
         match entry.item_type() {
             _ if self.is_dry => {}
@@ -157,6 +207,8 @@ impl Tree<'_> {
             if !is_unchanged {
                 return Ok(Deletion::Kept);
             }
+            let kind = if version_id.is_some() { Kind::File } else { Kind::Folder };
+            scratch.put(CONTENTS, &format!("{folder_id}\0{}", item.id()), &(item.id(), kind))?;
         }
         Ok(verdict)
     }

@@ -4,6 +4,7 @@
 //! server first, so that work done in ScaiDrive stays. Before a request that cannot be repeated,
 //! its intent is committed; after a kill, `recover` finds out what became of it.
 
+mod additions;
 mod credits;
 mod deletions;
 mod files;
@@ -31,8 +32,10 @@ use api_types::v1::jobs::JobStatus;
 use node_base::Duration;
 use tokio::sync::Semaphore;
 
+use self::additions::Annotations;
+pub(crate) use self::deletions::held_items;
 use self::rows::{Entry, Intent, entry};
-pub(crate) use self::strays::is_misplaced;
+pub(crate) use self::strays::{folders_above, is_misplaced, stray_items};
 use crate::findings::FindingKind;
 use crate::intake::KEPT;
 use crate::journal::{ITEMS, Kind, Placed};
@@ -58,6 +61,8 @@ struct Tree<'a> {
     /// By share, the smallest new file that exceeded a quota.
     refused_bytes: RefCell<BTreeMap<String, u64>>,
     sessions: OnceCell<Sessions>,
+    /// Read at the first deletion.
+    annotations: tokio::sync::OnceCell<Annotations>,
     medium_uploads: Semaphore,
     large_uploads: Semaphore,
 }
@@ -68,6 +73,7 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     let has_files = tree.plan()?;
     Box::pin(tree.find_strays()).await?;
     Box::pin(tree.review_strays()).await?;
+    Box::pin(tree.find_exposed()).await?;
     Box::pin(tree.create_folders()).await?;
     pass.journal.commit()?;
     Box::pin(access::protect(pass)).await?;
@@ -100,7 +106,7 @@ pub(crate) fn moved_folders(pass: &Pass) -> Result<Vec<String>, Failure> {
     Ok(moved)
 }
 
-/// Whether the manifest lacks an item only because the export could not read it or a folder above.
+/// Whether an item that the manifest lacks may be in a part that the export could not read.
 pub(crate) fn is_unread(pass: &Pass, id: &str) -> Result<bool, Failure> {
     if pass.listed(id)?.is_some() {
         return Ok(false);
@@ -118,7 +124,7 @@ pub(crate) fn is_unread(pass: &Pass, id: &str) -> Result<bool, Failure> {
         let Some(parent) = parent else { break };
         at = parent;
     }
-    is_kept("")
+    Ok(is_kept("")? || deletions::are_held(pass)?)
 }
 
 /// Whether the journal has items, and the server knows none of those that were tried.
@@ -151,6 +157,7 @@ impl<'a> Tree<'a> {
             has_strays: Cell::new(false),
             refused_bytes: RefCell::default(),
             sessions: OnceCell::new(),
+            annotations: tokio::sync::OnceCell::new(),
             medium_uploads: Semaphore::new(MEDIUM_IN_FLIGHT),
             large_uploads: Semaphore::new(LARGE_IN_FLIGHT),
         }

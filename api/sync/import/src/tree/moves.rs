@@ -179,7 +179,7 @@ impl Tree<'_> {
             match self.delete_item(&id).await? {
                 Deletion::Done => return Ok(true),
                 Deletion::Kept => return Ok(false),
-                Deletion::Waiting => {}
+                Deletion::Waiting | Deletion::Held => {}
             }
         }
         let path = self.former_path(&entry);

@@ -16,6 +16,8 @@ pub(super) const NEW_FOLDERS: &str = "tree.new_folders";
 pub(super) const MOVES: &str = "tree.moves";
 /// The tags of the items whose tags have changed, by manifest id.
 pub(super) const TAGS: &str = "tree.tags";
+/// The manifest ids of the imported items that get something new, and of the folders above them.
+pub(super) const RECEIVERS: &str = "tree.receivers";
 /// [`Leaving`] items by their id in ScaiDrive.
 pub(super) const LEAVING: &str = "tree.leaving";
 /// The manifest ids of the deleted items whose parents remain.
@@ -69,6 +71,9 @@ impl Tree<'_> {
                         unchanged += 1;
                         continue;
                     }
+                    if imported.is_some() {
+                        self.add_receiver(id)?;
+                    }
                     let bytes = files::bytes_of(&files::steps(&file, imported.as_ref()).0);
                     self.pass.engine.progress.inc_length(if self.is_dry { 0 } else { bytes });
                     (share.files, share.bytes) =
@@ -112,6 +117,7 @@ impl Tree<'_> {
         }
         if entry.as_ref().map_or(&[][..], |entry| &entry.tags) != tags {
             scratch.put(TAGS, id, &tags)?;
+            self.add_receiver(id)?;
         }
         if let Some(entry) = entry.as_mut().filter(|entry| entry.is_kept) {
             entry.is_kept = false;
@@ -134,6 +140,7 @@ impl Tree<'_> {
             }
             None => {}
         }
+        self.add_receiver(&wanted.parent)?;
         // A name that is valid as it is goes to its first bearer, before any name is made up.
         if names::clean(&wanted.name).as_str() == wanted.name {
             let key = names::key(&wanted.parent, &wanted.name);
@@ -142,6 +149,21 @@ impl Tree<'_> {
             }
         }
         Ok(entry)
+    }
+
+    /// Does nothing for a new item, whose parent is added on its own.
+    fn add_receiver(&self, id: &str) -> Result<(), Failure> {
+        if self.pass.journal.item(id)?.is_none() {
+            return Ok(());
+        }
+        let mut at = id.to_owned();
+        while self.pass.scratch.get::<bool>(RECEIVERS, &at)?.is_none()
+            && let Some(parent) = self.pass.listed(&at)?.and_then(|listed| listed.parent)
+        {
+            self.pass.scratch.put(RECEIVERS, &at, &true)?;
+            at = parent;
+        }
+        Ok(())
     }
 
     fn plan_deletions(&self) -> Result<(), Failure> {

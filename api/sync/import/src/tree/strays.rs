@@ -1,21 +1,29 @@
 //! Keeps new content out of *strays*: items that have not followed a move at the source, their own
 //! or that of a folder above them, because they were moved or deleted in ScaiDrive. Their place can
 //! have readers whom the source has shut out by its move.
+//!
+//! An item that only a user has moved is *exposed* while its place has readers whom the source
+//! keeps out. It gets nothing new either.
+
+use std::cell::RefCell;
 
 use api_sync_engine::Failure;
 use api_types::v1::Item;
 use api_types::v1::sync::{MinimalSnapshotLine, SnapshotQuery};
+use futures_util::{TryStreamExt, stream};
 
-use super::plan::{MOVES, Wanted};
+use super::plan::{ANCESTORS_MAX, MOVES, RECEIVERS, Wanted};
 use super::sites::BLOCKED;
-use super::{Tree, rows};
-use crate::Pass;
+use super::{REQUESTS_IN_FLIGHT, Tree, rows};
 use crate::findings::FindingKind;
-use crate::journal::Kind;
+use crate::journal::{Kind, Placed};
 use crate::manifest::Record;
+use crate::{Pass, access};
 
 /// The manifest ids of the strays.
 const STRAYS: &str = "tree.strays";
+/// The scratch table of the exposed items' manifest ids.
+const EXPOSED: &str = "tree.exposed";
 /// By a folder's manifest id, that of the nearest moved folder at or above it.
 const CARRIERS: &str = "tree.carriers";
 /// The items in a moved folder, under its manifest id, a NUL and their id in ScaiDrive.
@@ -37,14 +45,64 @@ fn find_above(
     Ok(None)
 }
 
-/// Whether the item or a folder above it is a stray, or has failed to move in this pass.
+fn stray_or_exposed(pass: &Pass, id: &str) -> Result<Option<bool>, Failure> {
+    Ok(pass.journal.get(STRAYS, id)?.or(pass.scratch.get(EXPOSED, id)?))
+}
+
+/// Whether the item or a folder above it is a stray, is exposed, or has just failed to move.
 pub(crate) fn is_misplaced(pass: &Pass, id: &str) -> Result<bool, Failure> {
-    let is_marked =
-        |at: &str| Ok(pass.journal.get(STRAYS, at)?.or(pass.scratch.get(BLOCKED, at)?));
+    let is_marked = |at: &str| Ok(stray_or_exposed(pass, at)?.or(pass.scratch.get(BLOCKED, at)?));
     Ok(find_above(pass, id, is_marked)?.is_some())
 }
 
+/// Returns the manifest ids of the strays.
+pub(crate) fn stray_items(pass: &Pass) -> Result<Vec<String>, Failure> {
+    pass.journal.scan::<bool>(STRAYS, "").map(|row| Ok(row?.0)).collect()
+}
+
+/// Returns the ids of the folders that an item is below in ScaiDrive, the nearest first, and then
+/// that of its share. A deleted item has none.
+pub(crate) async fn folders_above(pass: &Pass, placed: &Placed) -> Result<Vec<String>, Failure> {
+    let (tree, mut ids) = (Tree::new(pass), Vec::new());
+    let mut next = tree.fetch_live(placed).await?;
+    while let Some(item) = next.take().filter(|_| ids.len() < ANCESTORS_MAX) {
+        let parent_id = rows::parent_id(&item);
+        ids.push(parent_id.to_owned());
+        if parent_id != rows::share_id(&item) {
+            next = tree.fetch(Kind::Folder, parent_id).await?;
+        }
+    }
+    Ok(ids)
+}
+
 impl Tree<'_> {
+    /// Finds the exposed items among those that are about to get something new.
+    pub(super) async fn find_exposed(&self) -> Result<(), Failure> {
+        let moved = &RefCell::new(Vec::new());
+        let check = |(id, _): (String, bool)| async move {
+            if Box::pin(self.is_moved_here(&id)).await? {
+                moved.borrow_mut().push(id);
+            }
+            Ok::<_, Failure>(())
+        };
+        let receivers = stream::iter(self.pass.scratch.scan(RECEIVERS, ""));
+        receivers.try_for_each_concurrent(REQUESTS_IN_FLIGHT, check).await?;
+        for id in Box::pin(access::exposed(self.pass, moved.take())).await? {
+            self.has_strays.set(true);
+            self.pass.scratch.put(EXPOSED, &id, &true)?;
+        }
+        Ok(())
+    }
+
+    /// Whether a user has moved an item to another folder, and the source has not.
+    async fn is_moved_here(&self, id: &str) -> Result<bool, Failure> {
+        let parent = self.pass.listed(id)?.and_then(|listed| listed.parent);
+        let entry = self.entry(id)?.filter(|entry| Some(&entry.spot.parent) == parent.as_ref());
+        let Some(entry) = entry else { return Ok(false) };
+        let Some(item) = self.fetch_live(&entry.placed()).await? else { return Ok(false) };
+        Ok(!self.is_folder(&entry.spot.parent, rows::parent_id(&item))?)
+    }
+
     pub(super) fn set_stray(&self, id: &str, is_stray: bool) -> Result<(), Failure> {
         if !is_stray {
             return self.pass.journal.remove(STRAYS, id);
@@ -140,12 +198,13 @@ impl Tree<'_> {
         Ok(())
     }
 
-    /// Whether `place` is a stray or below one. If so, this reports that the item `id` must wait.
+    /// Whether `place` is at or below a stray or an exposed item. If so, this reports that the item
+    /// `id` must wait.
     pub(super) fn waits_for_stray(&self, id: &str, place: &str) -> Result<bool, Failure> {
         if !self.has_strays.get() {
             return Ok(false);
         }
-        let stray = find_above(self.pass, place, |at| self.pass.journal.get(STRAYS, at))?;
+        let stray = find_above(self.pass, place, |at| stray_or_exposed(self.pass, at))?;
         let Some(stray) = stray else { return Ok(false) };
         let detail = format!(
             "its change was not imported, because {} is deleted or in another folder in ScaiDrive, \
