@@ -8,6 +8,7 @@ mod accounts;
 mod bad_input;
 mod deletions;
 mod extras;
+mod forecast;
 mod kills;
 mod limits;
 mod link_changes;
