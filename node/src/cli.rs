@@ -89,6 +89,9 @@ Example:
     /// Encrypt stored content, and manage its keys
     #[command(subcommand, after_help = "Example:\n  scaidrived encryption status")]
     Encryption(crate::encryption::EncryptionCommand),
+    /// Scan files for viruses with ClamAV
+    #[command(subcommand, after_help = "Example:\n  scaidrived antivirus status")]
+    Antivirus(crate::antivirus::AntivirusCommand),
     /// Show or renew the HTTPS certificate that the cluster orders by ACME
     #[command(subcommand, after_help = "Example:\n  scaidrived certificate status")]
     Certificate(crate::acme::CertificateCommand),
@@ -384,6 +387,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::Promote(args) => cluster::promote(args),
         Command::Demote(args) => cluster::demote(args),
         Command::Encryption(command) => crate::encryption::run(command),
+        Command::Antivirus(command) => crate::antivirus::run(command),
         Command::Certificate(command) => crate::acme::run(command),
         Command::Resume(args) => crate::resume::run(&args),
         Command::Clock(command) => crate::clock::run(command),

@@ -9,6 +9,7 @@ mod account_link;
 mod accounts;
 mod acme;
 mod address;
+mod antivirus;
 mod backup;
 mod backup_files;
 mod backup_restore;

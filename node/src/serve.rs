@@ -95,6 +95,7 @@ async fn serve(settings: &Settings, json: bool) -> Result<(), Failure> {
     }
     report_clocks(&node, &real.peer_clocks);
     node.connectors().enable();
+    node.ops().antivirus().install(api_clamd::opener(real.world.clone()));
     node.install_search(settings, api_search_engine::start);
     save_address(&real.world, settings, &addresses.cluster);
     crate::mail::install(node.ops(), smtp, settings, &addresses.public_url).await;

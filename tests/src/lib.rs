@@ -14,6 +14,7 @@
 
 mod api;
 mod bench;
+mod clamd;
 mod client;
 mod device;
 mod figure;
@@ -28,6 +29,7 @@ pub mod tree;
 
 pub use api::{Api, Sent, root_children};
 pub use bench::{Bench, Member, TIMEOUT, wait};
+pub use clamd::{Clamd, wait_until_scanned};
 pub use client::{Client, Ran, Running};
 pub use device::{Device, SyncNode, wait_until_resolved};
 pub use figure::{is_benchmark, report_figure};

@@ -9,6 +9,7 @@
 
 mod accounts;
 mod addresses;
+mod antivirus;
 mod audit;
 mod backup;
 mod backup_buckets;

@@ -1,5 +1,6 @@
 //! The page that Prometheus reads: the counters, and gauges that are computed on request.
 
+mod antivirus;
 mod certificate;
 mod connectors;
 mod gauges;
@@ -41,6 +42,7 @@ async fn metrics(State(state): State<ApiState>) -> Response {
     search::write(&mut page, state.search.stats());
     Box::pin(connectors::write(&mut page, &state.connectors)).await;
     Box::pin(certificate::write(&mut page, &state.ops)).await;
+    Box::pin(antivirus::write(&mut page, &state.ops)).await;
     // Both may wait for a node that does not respond.
     let (status, ()) =
         tokio::join!(Box::pin(status(&state)), Box::pin(gauges::write(&mut page, &state)));

@@ -10,6 +10,7 @@
 
 mod account_links;
 mod accounts;
+mod antivirus;
 mod backup;
 mod backup_repair;
 mod brand;
@@ -45,6 +46,8 @@ use crate::state::ApiState;
 
 pub use account_links::{LinkAllRequest, LinkRequest};
 pub use accounts::{ImportOptions, ImportRequest, WelcomeRequest};
+pub use antivirus::{AntivirusStatus, EnableAntivirus, NodeScanner, StartVirusScan};
+pub use api_ops::antivirus::QUEUED_MAX as SCANS_QUEUED_MAX;
 pub use api_ops::meta::table::restore::Integration;
 pub use api_types::Patch;
 pub use api_types::v1::account_links::{AccountLink, LinkAccount, LinkAccounts, LinkedAccounts};
@@ -172,6 +175,10 @@ fn cluster_routes() -> Routes {
         .serve(endpoints::RESET_CLOCK, clock::reset)
         .serve(endpoints::CERTIFICATE, certificate::show)
         .serve(endpoints::RENEW_CERTIFICATE, certificate::renew)
+        .serve(endpoints::ANTIVIRUS, antivirus::show)
+        .serve(endpoints::ENABLE_ANTIVIRUS, antivirus::enable)
+        .serve(endpoints::DISABLE_ANTIVIRUS, antivirus::disable)
+        .serve(endpoints::START_VIRUS_SCAN, antivirus::scan)
         .serve(endpoints::SET_NODE_ROLE, cluster::set_desired_role)
         .serve(endpoints::LIST_DRIVES, cluster::list_drives)
         .serve(endpoints::STAGE_LAYOUT, cluster::stage_layout)

@@ -10,6 +10,7 @@
 
 pub mod access_reports;
 pub mod accounts;
+pub mod antivirus;
 pub mod audit;
 mod authority;
 mod background;
@@ -21,7 +22,6 @@ mod cluster;
 pub mod comments;
 pub mod compliance;
 pub mod connector;
-mod content;
 pub mod content_rules;
 pub mod conversion;
 pub mod credentials;
@@ -32,6 +32,7 @@ mod error;
 mod file_checksum;
 pub mod files;
 mod follow;
+mod gate;
 mod idempotency;
 pub mod jobs;
 pub mod keys;
@@ -72,10 +73,10 @@ pub use chunkstore::{
 };
 pub use clock::ClockOps;
 pub use cluster::{ClusterOps, ClusterStatus, ClusterSummary, NodeStatus};
-pub use content::{OpenContent, VersionSelector};
 pub use derived::{Derived, NewPart, ResultState};
-pub use error::{OpError, Shortfall};
+pub use error::{OpError, Shortfall, Withheld};
 pub use follow::{FeedOps, From as FollowFrom, SnapshotReader, WaitStats};
+pub use gate::{FileVersion, OpenContent, VersionSelector};
 pub use idempotency::StoredResponse;
 pub use lease::Lease;
 pub use lookup::LookupOps;

@@ -56,6 +56,7 @@ pub use api_identity::auth::{
     ClientSecret, Finding, FindingStatus, TrialSignIn, check_assistants, check_provider,
 };
 pub use api_identity::token::Unverified;
+pub use api_ops::antivirus::{FakeScanner, OpenScanner, Signatures};
 pub use api_ops::mail::{
     DeliveryError, DeliveryErrorKind, InvalidMailField, MailSecrets, MailServer, MailSetup,
     MailTransport, Mailer, OutgoingMail, SmtpSecurity,

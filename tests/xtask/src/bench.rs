@@ -1,6 +1,7 @@
 //! Measurements, each a ratio of ours to a baseline that was taken in the same run on the same
 //! machine, so that a figure means the same everywhere.
 
+mod antivirus;
 mod backup_memory;
 mod bandwidth;
 mod baseline;

@@ -169,7 +169,8 @@ pub(crate) fn tool_folders(project: &Project) -> Vec<PathBuf> {
     let installed = |folder| project.root.join("target").join(folder);
     let mut folders = vec![installed("node/bin")];
     folders.extend(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()));
-    folders.extend(["servers/bin", "nginx/usr/sbin", "promtool/usr/bin"].map(installed));
+    let unpacked = ["servers/bin", "nginx/usr/sbin", "promtool/usr/bin", "clamd/usr/sbin"];
+    folders.extend(unpacked.map(installed));
     folders.retain(|folder| folder.is_dir());
     folders
 }

@@ -21,6 +21,7 @@ use http::{Method, Request};
 use serde::Serialize;
 
 use super::accounts::{ImportRequest, WelcomeRequest};
+use super::antivirus::{AntivirusStatus, EnableAntivirus, StartVirusScan};
 use super::brand::BrandRequest;
 use super::certificate::CertificateStatus;
 use super::clock::{ClockChange, ResetClock};
@@ -90,6 +91,10 @@ endpoints! {
     CERTIFICATE: GET "/certificate", () => Json<CertificateStatus>;
     /// Responds with the status before the renewal.
     RENEW_CERTIFICATE: POST "/certificate/renew", () => Json<CertificateStatus>;
+    ANTIVIRUS: GET "/antivirus", () => Json<AntivirusStatus>;
+    ENABLE_ANTIVIRUS: PUT "/antivirus", JsonBody<EnableAntivirus> => Json<AntivirusStatus>;
+    DISABLE_ANTIVIRUS: DELETE "/antivirus", () => Json<AntivirusStatus>;
+    START_VIRUS_SCAN: POST "/antivirus/scans", JsonBody<StartVirusScan> => Json<AntivirusStatus>;
     SET_NODE_ROLE: POST "/cluster/seat", JsonBody<RoleRequest> => Json<RoleRequest>;
     LIST_DRIVES: GET "/cluster/drives", () => Json<ClusterDriveList>;
     STAGE_LAYOUT: POST "/cluster/layout/stage", () => Json<()>;

@@ -80,6 +80,8 @@ kinds! {
     CertificateFailing "certificate_failing" Warning,
     CertificateRenewal "certificate_renewal_failing" Warning,
     BelongingsPaused "belongings_paused" Warning,
+    ScannerDown "scanner_down" Warning,
+    SignaturesOutdated "signatures_outdated" Warning,
     Other "other" Warning,
     LowSpace "low_space" Info,
     LayoutStaged "layout_staged" Info,

@@ -6,6 +6,7 @@
 mod belongings;
 mod kind;
 mod replicated;
+mod scanner;
 
 use std::collections::BTreeMap;
 use std::fmt::Display;

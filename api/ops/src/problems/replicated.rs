@@ -44,6 +44,7 @@ pub(super) fn problems(tables: &dyn Reader, now: Timestamp) -> Problems {
         found.extend(source(tables)?);
     }
     found.extend(super::belongings::problems(tables, now)?);
+    found.extend(super::scanner::problems(tables, now)?);
     Ok(found)
 }
 

@@ -40,6 +40,7 @@ const SUBJECTS: &[(&str, &str)] = &[
     ("desktop-idle", "The desktop client with five folders and 100,000 files, idle for 600 s."),
     ("bandwidth", "Bytes above or below the desktop client's limits of 10 KB/s to 2 MB/s."),
     ("backup-memory", "Peak memory of a backup, export and import of 2,000 MiB in 200,000 files."),
+    ("antivirus", "The growth of a node's memory while `clamd` scans five files of 1 GiB."),
     ("import", "Importing 100,000 source files, again without changes, and 1,000,000 items."),
     ("nextcloud", "Syncing 1,000 headers, 500 MB and a 2 MB edit, against your own Nextcloud."),
     ("hashing", "SHA-256 of 1 GiB in chunks of 64 to 448 KiB, 32 at a time, on one core."),

@@ -46,6 +46,7 @@ pub(crate) const SCENARIOS: &[(&str, Scenario)] = &[
     ("desktop-idle", super::desktop_idle::rows),
     ("bandwidth", super::bandwidth::rows),
     ("backup-memory", super::backup_memory::rows),
+    ("antivirus", super::antivirus::rows),
     ("import", super::import::rows),
     ("nextcloud", super::nextcloud::rows),
 ];

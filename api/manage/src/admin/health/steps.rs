@@ -153,6 +153,15 @@ const STEPS: &[(&[Kind], &str)] = &[
          renew{flags}",
     ),
     (
+        &[Kind::ScannerDown],
+        "Start or repair the clamd of {node}. Scanning resumes by itself. See the queue: \
+         scaidrived antivirus status{flags}",
+    ),
+    (
+        &[Kind::SignaturesOutdated],
+        "Run freshclam for the clamd of {node}, and check that it runs regularly.",
+    ),
+    (
         &[Kind::EditorFailing],
         "Start the office editor, or correct wopi.discovery_url on {node}. Its log has the cause.",
     ),

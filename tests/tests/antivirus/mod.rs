@@ -1,0 +1,6 @@
+//! Virus scanning with a real `clamd`.
+
+mod admin;
+mod clients;
+mod relay;
+mod scanning;
