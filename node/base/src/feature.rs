@@ -260,3 +260,5 @@ pub const OWNER_LIMITS: u32 = 6;
 pub const BROWSER_WIPES: u32 = 6;
 /// Data can be imported from another system. Addresses in `.invalid` get no mail.
 pub const IMPORTS: u32 = 6;
+/// Files are scanned for viruses, and infected content is withheld.
+pub const VIRUS_SCANNING: u32 = 6;

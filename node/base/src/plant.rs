@@ -124,10 +124,14 @@ pub enum Bug {
     CollectNewerShards,
     /// A repeated import overwrites a password, link or comment that has changed since.
     ImportOverwritesEdit,
+    /// An infected version is delivered once a newer one has replaced it.
+    SkipGateForOldVersions,
+    /// The copy of a file is not queued for its virus scan.
+    ForgetCopyScan,
 }
 
 impl Bug {
-    pub const ALL: [Self; 59] = [
+    pub const ALL: [Self; 61] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -187,6 +191,8 @@ impl Bug {
         Self::IgnoreLockFile,
         Self::CollectNewerShards,
         Self::ImportOverwritesEdit,
+        Self::SkipGateForOldVersions,
+        Self::ForgetCopyScan,
     ];
 }
 

@@ -107,6 +107,7 @@ pub fn bootstrap(tables: &mut dyn Writer, new_cluster: NewCluster) -> Result<(),
     clear::<Nodes>(tables)?;
     clear::<Releases>(tables)?;
     clear::<raft_schema::table::mail::MailSenders>(tables)?;
+    clear::<raft_schema::table::antivirus::ScannerReports>(tables)?;
     clear::<raft_schema::table::keys::KeyReports>(tables)?;
     clear::<raft_schema::table::keys::KeyProbes>(tables)?;
     clear::<JoinTokens>(tables)?;
@@ -177,6 +178,7 @@ fn drop_unreferenced(tables: &mut dyn Writer) -> Result<(), TableError> {
         if chunk.is_some_and(|chunk| chunk.references == 0) {
             table::delete::<Chunks>(tables, &(tenant, hash))?;
             crate::rules::derived::remove_with_chunk(tables, at, tenant, hash)?;
+            crate::rules::antivirus::remove_with_chunk(tables, tenant, hash)?;
         }
     }
     Ok(())

@@ -8,6 +8,7 @@
 
 pub mod access;
 pub mod account;
+pub mod antivirus;
 pub mod attribute;
 pub mod audit;
 pub mod backup;
@@ -145,6 +146,7 @@ pub enum Command {
     Brand(brand::BrandCommand),
     Offline(offline::OfflineCommand),
     Import(import::ImportCommand),
+    Antivirus(antivirus::AntivirusCommand),
 }
 
 /// Reserves the number of a family that no release ever proposed. It has no values, so such a
@@ -195,6 +197,7 @@ impl Command {
             Self::Derived(command) => command.spec(),
             Self::Access(command) => command.spec(),
             Self::Account(command) => command.spec(),
+            Self::Antivirus(command) => command.spec(),
             Self::Attribute(command) => command.spec(),
             Self::Audit(command) => command.spec(),
             Self::Webhook(command) => command.spec(),

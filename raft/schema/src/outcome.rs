@@ -99,6 +99,7 @@ pub enum CommandOutput {
     ImportedUsers(Vec<crate::command::account::RowOutcome>),
     Granted(Vec<crate::command::sharing::Granted>),
     Import(crate::command::import::ImportOutcome),
+    Scans(Vec<crate::command::antivirus::ScanTask>),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]

@@ -5,6 +5,7 @@
 
 mod runner;
 mod subtree;
+mod virus_scan;
 mod worker;
 
 use std::sync::atomic::{AtomicU32, Ordering};

@@ -206,6 +206,38 @@ fn cors_origins_and_the_sign_in_and_offline_policies_move_with_the_tenant() {
 }
 
 #[test]
+fn an_imported_tenant_keeps_its_scan_policy_and_is_scanned_again() {
+    use raft_meta::query::antivirus::{policy, queued};
+    use raft_schema::command::antivirus::{EnableScanner, SetScanPolicy};
+    use raft_schema::table::antivirus::{ContentScans, UnscannedFiles};
+
+    use crate::rules::antivirus::tests::{Scans, settings};
+
+    let (mut scans, mut cluster) = (Scans::enabled(), Cluster::new());
+    scans.tree.file(None, "a", 1);
+    scans.drain();
+    let Fixture { tenant, root, .. } = scans.tree.fixture;
+    scans.run(root, SetScanPolicy { unscanned_files: UnscannedFiles::Refuse }).unwrap();
+    assert_eq!(scans.count::<ContentScans>(), 1);
+    let prepared = prepare(&scans.tree.fixture.tables, tenant).unwrap();
+    let run_jobs = |cluster: &mut Cluster| {
+        for (job, _) in raft_meta::query::job::active(&cluster.0.tables).unwrap() {
+            let fence = cluster.run(job::Claim { job, stalled_at: None }).unwrap();
+            cluster.run(job::Step { lease: JobLease { job, fence }, rows: 10 }).unwrap();
+        }
+    };
+    cluster.run(EnableScanner { settings: settings() }).unwrap();
+    run_jobs(&mut cluster);
+    let lease = cluster.start(tenant, "moved").unwrap();
+    cluster.store(lease, &prepared).unwrap();
+    cluster.finish(lease, &prepared).unwrap();
+    run_jobs(&mut cluster);
+    assert_eq!(cluster.visible::<ContentScans>(), []);
+    assert_eq!(queued(&cluster.0.tables, Some(tenant), 9).unwrap(), 1);
+    assert_eq!(policy(&cluster.0.tables, tenant).unwrap(), UnscannedFiles::Refuse);
+}
+
+#[test]
 fn what_an_import_disables_is_listed_until_it_is_adopted() {
     use raft_meta::query::source::{is_enabled, undecided};
     use raft_schema::command::people::DecideBelongings;

@@ -11,6 +11,7 @@ use raft_schema::command::ComputedChecksum;
 use raft_schema::command::editor::EditorCommand;
 use raft_schema::outcome::{CommandOutput, Refusal, ResourceKind};
 use raft_schema::table;
+use raft_schema::table::antivirus::ScanSubject;
 use raft_schema::table::audit::Category;
 use raft_schema::table::conflict::{
     Conflict, ConflictKind, Conflicts, FileMetadata, ItemConflicts, ShareConflicts,
@@ -156,6 +157,9 @@ fn keep_detached(
     table::put::<Conflicts>(txn.tables, &(tenant, id), &row)?;
     table::put::<ShareConflicts>(txn.tables, &(tenant, share, id), &())?;
     table::put::<ItemConflicts>(txn.tables, &(tenant, row.item, id), &())?;
+    if let Some(version) = &row.content {
+        super::antivirus::queue::add_new(txn, (tenant, ScanSubject::Conflict(id)), version)?;
+    }
     let payload = vec![
         ("conflict", id.to_string()),
         ("name", name.as_str().to_owned()),

@@ -5,6 +5,7 @@
 //! command only advances log time and records the refusal under its idempotency key.
 
 pub(crate) mod account_code;
+pub(crate) mod antivirus;
 pub(crate) mod attribute;
 pub(crate) mod audit;
 mod audit_trail;
@@ -295,6 +296,7 @@ fn run(txn: &mut Txn<'_>, command: &Command) -> Result<CommandOutput, Abort> {
         Command::Derived(command) => derived::run(txn, command),
         Command::Access(command) => tool_call::run(txn, command),
         Command::Account(command) => account_code::run(txn, command),
+        Command::Antivirus(command) => antivirus::run(txn, command),
         Command::Attribute(command) => attribute::run(txn, command),
         Command::Audit(command) => audit_trail::run(txn, command),
         Command::Webhook(command) => webhook::run(txn, command),

@@ -5,6 +5,7 @@ pub mod access_report;
 pub mod account_code;
 pub mod account_link;
 pub mod activity;
+pub mod antivirus;
 pub mod attribute;
 pub mod audit_log;
 pub mod backup;

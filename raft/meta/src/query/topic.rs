@@ -9,6 +9,9 @@ use std::ops::ControlFlow;
 
 use node_base::{ShareId, TenantId, UserId};
 use raft_schema::table::acl::{AclsByTrustee, ItemsWithAcl, Target, Trustee};
+use raft_schema::table::antivirus::{
+    ContentScans, ManifestKeys, ScanPolicies, ScanQueue, ScannerReports, Scanners,
+};
 use raft_schema::table::belonging::{Belonging, InactiveSources, Sponsors};
 use raft_schema::table::change::{ShareFeeds, TenantFeeds};
 use raft_schema::table::credential::Credentials;
@@ -50,6 +53,12 @@ pub enum Topic {
     Comments(TenantId, node_base::FileId),
     /// The notifications to a user or a group, and which of them a user has read.
     Inbox(TenantId, Principal),
+    /// The virus scanner's settings, and what the nodes report about it.
+    Scanner,
+    /// The content that waits for a virus scan.
+    ScanQueue,
+    /// A tenant's verdicts of virus scans, and its policy for unscanned files.
+    Verdicts(TenantId),
 }
 
 impl Topic {
@@ -95,6 +104,11 @@ impl Topic {
             }
             Devices::KIND | Preferences::KIND => {
                 prefix(parts).map(|(tenant, user)| Self::Devices(tenant, user))
+            }
+            Scanners::KIND | ScannerReports::KIND => Some(Self::Scanner),
+            ScanQueue::KIND => Some(Self::ScanQueue),
+            ContentScans::KIND | ManifestKeys::KIND | ScanPolicies::KIND => {
+                prefix(parts).map(|(tenant,)| Self::Verdicts(tenant))
             }
             Notices::KIND => prefix(parts).map(|(tenant, to)| Self::Inbox(tenant, to)),
             Inboxes::KIND => {

@@ -100,6 +100,7 @@ outputs! {
     super::account::CodeOutcome { CommandOutput::AccountCode(outcome) => outcome }
     Vec<super::account::RowOutcome> { CommandOutput::ImportedUsers(rows) => rows }
     AceId { CommandOutput::Entry(id) => id }
+    Vec<super::antivirus::ScanTask> { CommandOutput::Scans(tasks) => tasks }
     super::import::ImportOutcome { CommandOutput::Import(outcome) => outcome }
     Vec<super::sharing::Granted> { CommandOutput::Granted(granted) => granted }
     DeviceId { CommandOutput::Device(id) => id }

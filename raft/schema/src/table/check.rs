@@ -11,6 +11,7 @@ const MODULES: &[&[TableInfo]] = &[
     super::account_code::TABLES,
     super::account_link::TABLES,
     acl::TABLES,
+    super::antivirus::TABLES,
     super::attribute::TABLES,
     audit::TABLES,
     super::backup::TABLES,

@@ -12,6 +12,7 @@
 pub mod account_code;
 pub mod account_link;
 pub mod acl;
+pub mod antivirus;
 pub mod attribute;
 pub mod audit;
 pub mod backup;

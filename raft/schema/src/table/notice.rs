@@ -74,7 +74,7 @@ pub const BULK_MAIL: u8 = 9;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Notice {
     pub at: Timestamp,
-    /// `None` for a digest, and for a report of undelivered mail or of a connector.
+    /// `None` for a digest, and for a report of undelivered mail, a connector or the scanner.
     pub author: Option<UserId>,
     pub target: Target,
     pub kind: NoticeKind,
@@ -125,6 +125,12 @@ pub enum NoticeKind {
     Undone {
         answer: String,
     },
+    /// The virus scanner has found malware in the version with this number. The recipient wrote it
+    /// or is an administrator. Needs `feature::VIRUS_SCANNING`.
+    Infected {
+        signature: String,
+        version: u32,
+    },
 }
 
 impl NoticeKind {
@@ -133,7 +139,8 @@ impl NoticeKind {
             Self::Shared { .. }
             | Self::Undelivered { .. }
             | Self::KeptBack { .. }
-            | Self::Undone { .. } => NoticeCategory::Shares,
+            | Self::Undone { .. }
+            | Self::Infected { .. } => NoticeCategory::Shares,
             Self::AccessRequested { .. } | Self::AccessDeclined => NoticeCategory::Requests,
             Self::Mentioned { .. } => NoticeCategory::Mentions,
             Self::Replied { .. } => NoticeCategory::Replies,

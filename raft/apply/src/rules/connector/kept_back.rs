@@ -64,7 +64,7 @@ pub(super) fn report(
             items: items.iter().copied().take(KEPT_BACK_ITEMS_MAX).collect(),
             has_more: items.len() > KEPT_BACK_ITEMS_MAX,
         };
-        notice::send_kept_back(txn, (lease.tenant, author), Target::Item(first), kind)?;
+        notice::send_from_system(txn, (lease.tenant, author), Target::Item(first), kind)?;
     }
     Ok(())
 }

@@ -64,7 +64,7 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &ConnectorCommand) -> Result<Comma
         ConnectorCommand::ReportRefusal { run, user, target, answer } => {
             runs::held(txn, *run)?;
             let kind = table::notice::NoticeKind::Undone { answer: answer.clone() };
-            super::notice::send_kept_back(txn, (run.tenant, *user), *target, kind)?;
+            super::notice::send_from_system(txn, (run.tenant, *user), *target, kind)?;
         }
         ConnectorCommand::ReleaseKeptBack { id, items } => kept_back::release(txn, *id, items)?,
         ConnectorCommand::SetSourceRestricted { run, is_restricted } => {

@@ -10,6 +10,7 @@ use raft_meta::query;
 use raft_schema::chain::{Chain, policy};
 use raft_schema::command::{FileDestination, NewContent, NewFile};
 use raft_schema::outcome::{CommandOutput, Invalid, ItemView, Refusal};
+use raft_schema::table::antivirus::ScanSubject;
 use raft_schema::table::change::ChangeKind;
 use raft_schema::table::conflict::{
     Conflict, ConflictKind, Conflicts, FileMetadata, ItemConflicts, ShareConflicts, VersionCounters,
@@ -29,7 +30,7 @@ use super::version;
 use crate::rules::permission::restrict::Age;
 use crate::rules::quota::{self, Delta};
 use crate::rules::save::{document, split_move, successor};
-use crate::rules::{Abort, Txn, content, feed, import};
+use crate::rules::{Abort, Txn, antivirus, content, feed, import};
 
 /// Fully stored content, with one reference to it.
 #[derive(Debug, Clone)]
@@ -320,6 +321,9 @@ pub(crate) fn conflict(
     table::put::<Conflicts>(txn.tables, &(tenant, conflict), &row)?;
     table::put::<ShareConflicts>(txn.tables, &(tenant, chain.share_id, conflict), &())?;
     table::put::<ItemConflicts>(txn.tables, &(tenant, id, conflict), &())?;
+    if let Some(version) = &row.content {
+        antivirus::queue::add_new(txn, (tenant, ScanSubject::Conflict(conflict)), version)?;
+    }
     record(txn, tenant, "sync.conflict", id, vec![("conflict", conflict.to_string())])?;
     Ok((conflict, row))
 }

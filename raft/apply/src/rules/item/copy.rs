@@ -3,12 +3,14 @@
 
 use std::collections::BTreeMap;
 
+use node_base::plant::{self, Bug};
 use node_base::{FileId, FolderId, Name, Permission};
 use raft_meta::query::children;
 use raft_schema::chain::{Chain, parent_of, policy};
 use raft_schema::command::ParentRef;
 use raft_schema::outcome::{ItemView, Refusal};
 use raft_schema::table;
+use raft_schema::table::antivirus::ScanSubject;
 use raft_schema::table::change::ChangeKind;
 use raft_schema::table::item::{
     Body, Content, Item, ItemId, ItemState, Parent, Version, Versions, folder_of,
@@ -24,7 +26,7 @@ use super::tree::{
     parse_name, record, require_free, save,
 };
 use crate::rules::quota::{self, Delta};
-use crate::rules::{Abort, Txn, content, feed};
+use crate::rules::{Abort, Txn, antivirus, content, feed};
 
 /// The most chunk references that one command adds.
 const CHUNKS_MAX: usize = 100_000;
@@ -195,6 +197,9 @@ impl<'a> Copier<'a> {
         let copy: FileId = txn.new_id();
         let version = Version { id: txn.new_id(), created_by: user, created_at: txn.now, ..row };
         super::version::put(txn, (tenant, copy, 1), &version)?;
+        if plant::on(Bug::ForgetCopyScan) {
+            antivirus::queue::remove(txn, (tenant, ScanSubject::Version(copy, 1)))?;
+        }
         Ok((copy, version))
     }
 }

@@ -9,6 +9,7 @@ use raft_meta::access::history;
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Invalid, ItemView, Refusal, ResourceKind};
 use raft_schema::table;
+use raft_schema::table::antivirus::ScanSubject;
 use raft_schema::table::change::ChangeKind;
 use raft_schema::table::item::{
     Checksum, File, Item, ItemId, Items, UnverifiedVersions, Version, Versions, VersionsByAge,
@@ -23,7 +24,7 @@ use super::sweep::{Sweep, sweep};
 use super::tree::{load_live, record, record_change, save};
 use crate::rules::compliance::guard::{self, Expiring};
 use crate::rules::quota::Delta;
-use crate::rules::{Abort, Txn, content, second_stage};
+use crate::rules::{Abort, Txn, antivirus, content, second_stage};
 
 /// The most old versions that one commit prunes.
 const PRUNED_MAX: usize = 16;
@@ -87,13 +88,31 @@ pub(super) fn delete(txn: &mut Txn<'_>, file: FileId, number: u32) -> Result<(),
     record(txn, tenant, "version.deleted", ItemId::File(id), payload)
 }
 
-/// Stores a version, and queues it if its checksum has yet to be verified.
+/// Deletes an old version without retaining it, also in the trash. The caller has checked the
+/// permission. The version may be gone already, if a limit on versions has just pruned it.
+pub(crate) fn destroy(txn: &mut Txn<'_>, id: FileId, number: u32) -> Result<(), Abort> {
+    guard::require_purges_resumed(txn)?;
+    let (tenant, _) = txn.author()?;
+    let item = table::get::<Items>(txn.reader(), &(tenant, ItemId::File(id)))?;
+    let row = table::get::<Versions>(txn.reader(), &(tenant, id, number))?;
+    let (Some(mut item), Some(row)) = (item, row) else { return Ok(()) };
+    if let Some(refusal) = guard::version_protection(txn, tenant, (id, &item), &row)? {
+        return Err(Refusal::Compliance(refusal).into());
+    }
+    drop_version(txn, tenant, id, &item, number, &row)?;
+    save(txn, tenant, ItemId::File(id), &mut item)?;
+    let payload = vec![("version", number.to_string())];
+    record(txn, tenant, "version.deleted", ItemId::File(id), payload)
+}
+
+/// Stores a version, and queues it for a virus scan and the verification of its checksum.
 pub(crate) fn put(
     txn: &mut Txn<'_>,
-    key: (TenantId, FileId, u32),
+    key @ (tenant, file, number): (TenantId, FileId, u32),
     version: &Version,
 ) -> Result<(), TableError> {
     table::put::<Versions>(txn.tables, &key, version)?;
+    antivirus::queue::add_new(txn, (tenant, ScanSubject::Version(file, number)), version)?;
     match version.checksum {
         Checksum::Unknown | Checksum::Pending(_) => {
             table::put::<UnverifiedVersions>(txn.tables, &key, &())
@@ -184,6 +203,7 @@ fn drop_version(
         table::delete::<VersionsByAge>(txn.tables, &(tenant, item.share, at, id, number))?;
     }
     table::delete::<Versions>(txn.tables, &(tenant, id, number))?;
+    antivirus::remove_with_version(txn, &(tenant, id, number))?;
     content::release(txn, tenant, item.share, &row.content)?;
     let size = -signed(row.size);
     let delta = Delta { bytes: size, version_bytes: size, ..Delta::default() };
@@ -208,6 +228,7 @@ pub(super) fn drop_all(
             table::delete::<VersionsByAge>(txn.tables, &(tenant, item.share, at, id, *number))?;
         }
         table::delete::<Versions>(txn.tables, &(tenant, id, *number))?;
+        antivirus::remove_with_version(txn, &(tenant, id, *number))?;
         content::release(txn, tenant, item.share, &row.content)?;
     }
     Ok(versions.len())

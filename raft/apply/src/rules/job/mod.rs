@@ -20,6 +20,7 @@ use node_base::plant::{self, Bug};
 use node_base::{Duration, JobId, NodeId, TenantId, UserId, backoff, limits};
 use raft_meta::query::{self, Denied};
 use raft_schema::caller::{Caller, Scope};
+use raft_schema::command::antivirus::VIRUS_SCAN_JOB;
 use raft_schema::command::backup::{BACKUP_JOB, PARTIAL_RESTORE_JOB};
 use raft_schema::command::compliance::{RESTORE_JOB, RETENTION_JOB};
 use raft_schema::command::job::{LISTING_INDEX, OFFBOARDING_JOB};
@@ -86,6 +87,7 @@ fn advance(txn: &mut Txn<'_>, id: JobId, job: &mut Job, rows: u32) -> Result<(),
         RESTORE_JOB => return restore::advance(txn, id, job, rows),
         RETENTION_JOB => return retention::advance(txn, id, job, rows),
         OFFBOARDING_JOB => return offboarding::advance(txn, id, job, rows),
+        VIRUS_SCAN_JOB => return super::antivirus::job::advance(txn, id, job, rows),
         _ => {}
     }
     if job.kind != LISTING_INDEX {

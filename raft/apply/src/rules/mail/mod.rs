@@ -290,14 +290,24 @@ fn administrators(
     tenants: &[TenantId],
     least: AdminRole,
 ) -> Result<Vec<(TenantId, String)>, TableError> {
+    let rows = administrator_rows(tables, tenants, least)?;
+    Ok(rows.into_iter().map(|((tenant, _), user)| (tenant, user.email)).collect())
+}
+
+/// Returns the administrators who receive a warning.
+pub(super) fn administrator_rows(
+    tables: &dyn Reader,
+    tenants: &[TenantId],
+    least: AdminRole,
+) -> Result<table::Rows<Users>, TableError> {
     let mut found = Vec::new();
     for tenant in tenants {
-        table::scan::<Users>(tables, &(*tenant,), &mut |_, user| {
+        table::scan::<Users>(tables, &(*tenant,), &mut |key, user| {
             if found.len() >= RECIPIENTS_MAX {
                 return ControlFlow::Break(());
             }
             if user.admin_role >= Some(least) && is_reachable(&user) {
-                found.push((*tenant, user.email));
+                found.push((key, user));
             }
             ControlFlow::Continue(())
         })?;

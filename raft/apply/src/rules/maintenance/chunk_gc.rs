@@ -20,7 +20,7 @@ use raft_schema::table::upload::Writers;
 use raft_schema::tables::TableError;
 
 use super::count;
-use crate::rules::{Abort, Txn, content, derived, quota};
+use crate::rules::{Abort, Txn, antivirus, content, derived, quota};
 
 const CONFIRMED_ROWS_MAX: usize = 10_000;
 
@@ -58,6 +58,7 @@ fn remove(
     table::delete::<Chunks>(txn.tables, &(tenant, hash))?;
     table::delete::<LostChunks>(txn.tables, &(tenant, hash))?;
     derived::remove_with_chunk(txn.tables, txn.index, tenant, hash)?;
+    antivirus::remove_with_chunk(txn.tables, tenant, hash)?;
     quota::count_stored(txn, tenant, -i64::from(chunk.stored_size))?;
     content::count_profile(txn, tenant, chunk.profile, -1)?;
     retire(txn, tenant, hash, chunk.generation)

@@ -11,7 +11,7 @@ use raft_schema::table::{self, Key, Table};
 use raft_schema::tables::{Reader, TableError};
 
 use super::{count, shares, users};
-use crate::rules::{Abort, Txn, content, item, second_stage};
+use crate::rules::{Abort, Txn, antivirus, content, item, second_stage};
 
 /// Releases rows until `limit` of them were touched; the last page may go beyond it.
 pub(super) fn run(txn: &mut Txn<'_>, limit: u32) -> Result<u32, Abort> {
@@ -59,6 +59,7 @@ fn release_pages(
     }
     if worked < limit {
         table::delete::<Manifests>(txn.tables, &key)?;
+        antivirus::remove_with_manifest(txn, &key)?;
         table::delete::<DroppedManifests>(txn.tables, &key)?;
         worked += 1;
     }

@@ -119,8 +119,9 @@ pub(crate) fn send(
     Ok(())
 }
 
-/// Notifies a user of what a connector keeps back. For the limits, all connectors are one author.
-pub(crate) fn send_kept_back(
+/// Notifies a user on behalf of a connector or the virus scanner. For the limits, all connectors
+/// are one author, and the scanner is another.
+pub(crate) fn send_from_system(
     txn: &mut Txn<'_>,
     (tenant, user): (TenantId, UserId),
     target: Target,
@@ -132,8 +133,9 @@ pub(crate) fn send_kept_back(
     let recipient = Principal::User(user);
     let mut own = table::all::<Notices>(txn.reader(), &(tenant, recipient, DIRECT))?;
     let is_full = own.len() >= SECTION_MAX;
-    own.retain(|(_, row)| {
-        matches!(row.kind, NoticeKind::KeptBack { .. } | NoticeKind::Undone { .. })
+    own.retain(|(_, row)| match kind {
+        NoticeKind::Infected { .. } => matches!(row.kind, NoticeKind::Infected { .. }),
+        _ => matches!(row.kind, NoticeKind::KeptBack { .. } | NoticeKind::Undone { .. }),
     });
     let recent = own.iter().filter(|(_, row)| txn.now.since(row.at) < HOUR).count();
     if is_full && own.len() >= AUTHOR_SHARE {

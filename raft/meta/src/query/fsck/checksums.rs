@@ -80,6 +80,7 @@ fn encode(subject: &Subject, bytes: &mut Vec<u8>) -> bool {
         Subject::Comments(file) => (40_u8, file).write(bytes),
         Subject::Replies(file, id) => (41_u8, file, id).write(bytes),
         Subject::CommentText(file, id) => (42_u8, file, id).write(bytes),
+        Subject::QueuedScan(lane, index, subject) => (43_u8, lane, index, subject).write(bytes),
         _ => return false,
     }
     true

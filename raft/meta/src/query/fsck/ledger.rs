@@ -7,6 +7,7 @@ use node_base::{
     ConflictId, DeviceId, FileId, Generation, Profile, Sha256, ShareId, UploadId, UserId,
 };
 use raft_schema::table::acl::{Target, Trustee};
+use raft_schema::table::antivirus::ScanSubject;
 use raft_schema::table::item::{ItemId, Parent};
 use raft_schema::table::listing::{Position, Section, Sort};
 use raft_schema::table::people::Principal;
@@ -85,6 +86,8 @@ pub enum Subject {
     /// A visible item that counts against no quota.
     Exemption(ItemId),
     UsedAllowance(UserId),
+    /// An entry in the queue of virus scans, with its lane and log index.
+    QueuedScan(u8, u64, ScanSubject),
     /// A row whose declared parent is gone, with its stored key in hexadecimal.
     Orphan {
         table: &'static str,

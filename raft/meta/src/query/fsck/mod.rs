@@ -3,6 +3,7 @@
 //! Commands update them incrementally, so any difference is a bug or corruption. The check writes
 //! nothing and reads all of the tenant's rows. Operators, imports and randomized tests run it.
 
+mod antivirus;
 mod checksums;
 mod comments;
 mod content;
@@ -65,6 +66,7 @@ fn compare(
     names::rows(tables, tenant, &mut ledger)?;
     comments::rows(tables, tenant, &mut ledger)?;
     cors::index(tables, tenant, &mut ledger)?;
+    antivirus::queue(tables, tenant, &mut ledger)?;
     second_stage::rows(tables, tenant, &mut ledger)?;
     content::chunks(tables, tenant, &mut ledger)?;
     trees::usages(tables, tenant, &mut ledger)?;

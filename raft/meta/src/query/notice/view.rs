@@ -8,7 +8,7 @@ use raft_schema::table::change::ChangeKind;
 use raft_schema::table::item::ItemId;
 use raft_schema::table::link::Sender;
 use raft_schema::table::notice::{NOTICE_LIFETIME, Notice, NoticeKind};
-use raft_schema::table::people::{UserStatus, Users};
+use raft_schema::table::people::{AdminRole, UserStatus, Users};
 use raft_schema::tables::{Reader, TableError};
 
 use super::name_of;
@@ -26,7 +26,7 @@ pub struct NoticeView {
     pub is_read: bool,
     pub target: Target,
     pub kind: NoticeKind,
-    /// The target's name, if the reader may READ it.
+    /// The target's name, if the reader may READ it. Administrators also get an infected file's.
     pub name: Option<String>,
     /// The author's name.
     pub author: Option<String>,
@@ -95,7 +95,13 @@ pub(super) fn of(
     }
     let chain = Chain::of_target(tables, tenant, target)?;
     let mask = chain.as_ref().map(|it| viewer.mask(tables, it)).transpose()?.unwrap_or_default();
-    let chain = chain.filter(|_| mask.contains(Permission::Read));
+    let is_infection = matches!(notice.kind, NoticeKind::Infected { .. });
+    if is_infection && chain.is_none() {
+        return Ok(None);
+    }
+    // Administrators see the same name in their list of infected files.
+    let lists_infections = is_infection && administers(tables, viewer)?;
+    let chain = chain.filter(|_| mask.contains(Permission::Read) || lists_infections);
     let mut view = NoticeView {
         number,
         at: notice.at,
@@ -115,6 +121,13 @@ pub(super) fn of(
             view.author = None;
             true
         }
+        // The uploader may have no access, as in an upload-only folder.
+        (NoticeKind::Infected { .. }, _) => {
+            if lists_infections {
+                "/admin/antivirus".clone_into(&mut view.web_path);
+            }
+            true
+        }
         (NoticeKind::Changed { share, changes, .. }, Some(chain)) if *share == chain.share_id => {
             view.changes = changed_items(tables, viewer, &chain, changes, changes_max)?;
             if chain.is_trashed() {
@@ -129,6 +142,13 @@ pub(super) fn of(
         _ => false,
     };
     Ok(is_shown.then_some(view))
+}
+
+/// Reads the stored role, because the viewer of a notice has none.
+fn administers(tables: &dyn Reader, viewer: &Viewer) -> Result<bool, TableError> {
+    let key = (viewer.tenant(), viewer.user());
+    let role = table::get_part::<Users, _>(tables, &key, |user| user.admin_role)?.flatten();
+    Ok(role >= Some(AdminRole::TenantAdmin) && !viewer.actor().is_narrowed())
 }
 
 /// The first item that is still kept back becomes the target, and the others are listed.
