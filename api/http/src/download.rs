@@ -5,7 +5,7 @@ mod local_file;
 use std::ops::Range;
 
 use api_ops::audit::ReadKind;
-use api_ops::{OpError, OpenContent, VerifiedChunk};
+use api_ops::{FileVersion, OpError, OpenContent, VerifiedChunk};
 use api_types::v1::download::{COMPRESSION, Disposition, UNCOMPRESSED_LENGTH, ZSTD};
 use api_types::v1::error::ErrorCode;
 use api_types::v1::renditions::TEXT_ENCODING;
@@ -79,8 +79,8 @@ pub fn requested_bytes(open: &OpenContent, method: &Method, headers: &HeaderMap)
     }
 }
 
-fn version_tag(open: &OpenContent) -> String {
-    format!("\"{}\"", open.numbered.version.id)
+fn version_tag(file: &FileVersion) -> String {
+    format!("\"{}\"", file.numbered.version.id)
 }
 
 /// Returns the last millisecond that `If-Unmodified-Since` allows. An invalid date is ignored, as
@@ -94,18 +94,18 @@ pub fn unmodified_since(headers: &HeaderMap) -> Option<Timestamp> {
     i64::try_from(millis + 999).ok().map(Timestamp::from_millis)
 }
 
-fn fails_precondition(open: &OpenContent, headers: &HeaderMap, tag: &str) -> bool {
+fn fails_precondition(file: &FileVersion, headers: &HeaderMap, tag: &str) -> bool {
     if let Some(wanted) = EntityTags::if_match(headers) {
         return !wanted.matches_strongly(tag);
     }
-    unmodified_since(headers).is_some_and(|since| open.numbered.version.created_at > since)
+    unmodified_since(headers).is_some_and(|since| file.numbered.version.created_at > since)
 }
 
-fn is_not_modified(open: &OpenContent, headers: &HeaderMap, tag: &str) -> bool {
+fn is_not_modified(file: &FileVersion, headers: &HeaderMap, tag: &str) -> bool {
     if let Some(known) = EntityTags::if_none_match(headers) {
         return known.matches_weakly(tag);
     }
-    date(headers, &header::IF_MODIFIED_SINCE).is_some_and(|date| last_modified(open) <= date)
+    date(headers, &header::IF_MODIFIED_SINCE).is_some_and(|date| last_modified(file) <= date)
 }
 
 fn date(headers: &HeaderMap, name: &HeaderName) -> Option<HttpDate> {
@@ -128,27 +128,34 @@ fn first_requested_byte(headers: &HeaderMap, tag: &str, size: u64) -> u64 {
     ranges.iter().map(|range| range.start).min().unwrap_or(0)
 }
 
-/// Responds with content, after checking the conditions and ranges of the request.
-pub async fn send(
-    state: &HttpState,
-    open: &OpenContent,
-    method: &Method,
+/// Responds to HEAD with the headers of a download, for content that need not be deliverable.
+pub fn describe(version: &FileVersion, headers: &HeaderMap) -> Result<Response, ApiError> {
+    let (mut response, mime) = start_response(version, headers, Disposition::Attachment)?;
+    if response.status() == StatusCode::OK {
+        set(&mut response, header::CONTENT_TYPE, &mime);
+        set(&mut response, header::CONTENT_LENGTH, &version.size().to_string());
+    }
+    Ok(response)
+}
+
+/// Checks a request's conditions. Returns an empty 200 or 304, and the media type of the content.
+fn start_response(
+    version: &FileVersion,
     headers: &HeaderMap,
-    Delivery { disposition, only, may_compress }: Delivery,
-) -> Result<Response, ApiError> {
+    disposition: Disposition,
+) -> Result<(Response, String), ApiError> {
     reject_code_request(headers)?;
-    let tag = version_tag(open);
-    let size = open.size();
+    let tag = version_tag(version);
     let mut response = Response::new(Body::empty());
-    if fails_precondition(open, headers, &tag) {
+    if fails_precondition(version, headers, &tag) {
         let message = "The file's version does not match If-Match or If-Unmodified-Since.";
         return Err(ApiError::new(ErrorCode::PreconditionFailed, message));
     }
     set(&mut response, header::ETAG, &tag);
     set(&mut response, header::ACCEPT_RANGES, "bytes");
-    set(&mut response, header::LAST_MODIFIED, &last_modified(open).to_string());
-    let name = open.numbered.file_name.as_str();
-    let mime = media_type(&open.numbered.version.mime_type, name);
+    set(&mut response, header::LAST_MODIFIED, &last_modified(version).to_string());
+    let name = version.numbered.file_name.as_str();
+    let mime = media_type(&version.numbered.version.mime_type, name);
     let inline = InlineHeaders::of(mime).filter(|_| disposition == Disposition::Inline);
     let (kind, mime, policy) = match &inline {
         Some(inline) => ("inline", inline.content_type.as_str(), inline.policy),
@@ -159,11 +166,26 @@ pub async fn send(
     set(&mut response, header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     set(&mut response, header::CONTENT_SECURITY_POLICY, policy);
     set(&mut response, header::REFERRER_POLICY, "no-referrer");
-    if is_not_modified(open, headers, &tag) {
+    if is_not_modified(version, headers, &tag) {
+        *response.status_mut() = StatusCode::NOT_MODIFIED;
+    }
+    Ok((response, mime.to_owned()))
+}
+
+/// Responds with content, after checking the conditions and ranges of the request.
+pub async fn send(
+    state: &HttpState,
+    open: &OpenContent,
+    method: &Method,
+    headers: &HeaderMap,
+    Delivery { disposition, only, may_compress }: Delivery,
+) -> Result<Response, ApiError> {
+    let (mut response, mime) = start_response(open, headers, disposition)?;
+    let (tag, size) = (version_tag(open), open.size());
+    if response.status() == StatusCode::NOT_MODIFIED {
         if disposition == Disposition::Inline && method != Method::HEAD {
             Box::pin(open.record_cached_preview(first_requested_byte(headers, &tag, size))).await;
         }
-        *response.status_mut() = StatusCode::NOT_MODIFIED;
         return Ok(response);
     }
     let ranges = match only {
@@ -172,17 +194,17 @@ pub async fn send(
         None => requested_ranges(headers, &tag, size).map_err(|error| error.to_api_error(size))?,
     };
     let (status, mime, length, pieces) = match ranges {
-        None => (StatusCode::OK, mime.to_owned(), size, vec![Piece::Range(0..size)]),
+        None => (StatusCode::OK, mime, size, vec![Piece::Range(0..size)]),
         Some(ranges) if ranges.len() == 1 => {
             let range = ranges[0].clone();
             let value = content_range(&range, size);
             set(&mut response, header::CONTENT_RANGE, &value);
             let length = range.end - range.start;
-            (StatusCode::PARTIAL_CONTENT, mime.to_owned(), length, vec![Piece::Range(range)])
+            (StatusCode::PARTIAL_CONTENT, mime, length, vec![Piece::Range(range)])
         }
         Some(ranges) => {
             let boundary = format!("{:032x}", state.world.random());
-            let pieces = multipart(&boundary, mime, &ranges, size);
+            let pieces = multipart(&boundary, &mime, &ranges, size);
             let length = pieces.iter().map(Piece::len).sum();
             let mime = format!("multipart/byteranges; boundary={boundary}");
             (StatusCode::PARTIAL_CONTENT, mime, length, pieces)
@@ -272,8 +294,8 @@ fn set(response: &mut Response, name: HeaderName, value: &str) {
     }
 }
 
-fn last_modified(open: &OpenContent) -> HttpDate {
-    let millis = open.numbered.version.created_at.millis().max(0).unsigned_abs();
+fn last_modified(file: &FileVersion) -> HttpDate {
+    let millis = file.numbered.version.created_at.millis().max(0).unsigned_abs();
     let since = std::time::Duration::from_millis(millis);
     HttpDate::from(std::time::UNIX_EPOCH + since)
 }

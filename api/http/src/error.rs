@@ -12,6 +12,7 @@ mod limits;
 pub mod link;
 mod quota;
 mod reasons;
+mod withheld;
 
 use api_ops::OpError;
 use api_ops::meta::Refusal;
@@ -262,6 +263,7 @@ impl From<OpError> for ApiError {
         let reason = reasons::of_outage(&error);
         let error = match error {
             OpError::Refused(refusal) => return refusal.into(),
+            OpError::Withheld(withheld) => return withheld.into(),
             OpError::DoesNotFit(shortfall) => return quota::does_not_fit(shortfall),
             OpError::Unavailable { retry_after } => {
                 let sentence = "The cluster has no leader or quorum. Retry shortly.";

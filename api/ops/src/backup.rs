@@ -15,6 +15,7 @@ use raft_meta::{Refusal, command};
 use crate::authority::Authority;
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::gate::exempt;
 
 /// Attempts to read one chunk.
 const READ_ATTEMPTS: usize = 3;
@@ -170,7 +171,7 @@ impl BackupOps<'_> {
             let Some(found) = found else { return Ok(CopiedChunk::Gone) };
             let key = ChunkKey { tenant, hash, generation: found.generation };
             tries -= 1;
-            let read = self.ops.store.get_in_background(&key).await;
+            let read = exempt::read_for_backup(self.ops, &key).await;
             self.ops.store.transfers().rest_since(&self.ops.world, began).await;
             if read.is_err() && Box::pin(self.ops.replacement(key)).await?.is_some() {
                 tries += 1;

@@ -19,6 +19,7 @@ use raft_meta::table::compliance::{ExportContents, RetentionAction, RetentionTer
 
 use crate::call::{Call, Ops};
 use crate::error::OpError;
+use crate::gate::exempt;
 
 /// An archive of an export ends with the file that reaches one of these.
 const PART_VERSIONS_MAX: u64 = 20_000;
@@ -237,7 +238,7 @@ impl ExportSource {
         let parts = stream::iter(versions).flat_map(move |version| {
             let (number, file_name) = (version.number, file.name.clone());
             let numbered = NumberedVersion { number, version: version.row.clone(), file_name };
-            let open = source.ops.opened(&source.call, file.id, numbered);
+            let open = exempt::open_for_ediscovery(&source.ops, &source.call, file.id, numbered);
             let content = open.read(0..open.size()).map_ok(ExportPart::Content);
             let header = ExportPart::Version(Box::new((file.clone(), version)));
             stream::iter([Ok(header)]).chain(content).boxed()

@@ -14,6 +14,7 @@ use raft_meta::{Reader, TableError};
 
 use crate::call::Ops;
 use crate::error::OpError;
+use crate::gate::exempt;
 
 /// How long a claim lasts without renewal: the time that other nodes wait for a node that died.
 const CLAIM_SECONDS: u32 = 20;
@@ -254,7 +255,8 @@ impl Derived<'_> {
             hashes.into_iter().map(key).collect()
         };
         let keys = self.ops.read_local(locate).await?;
-        let mut read = self.ops.get_chunks(keys.iter().flatten().copied().collect()).await;
+        let present = keys.iter().flatten().copied().collect();
+        let mut read = exempt::read_for_derived(self.ops, present).await;
         read.reverse();
         let each = keys.iter().map(|key| match key.and_then(|_| read.pop()) {
             Some(chunk) => Ok(chunk?.plain),

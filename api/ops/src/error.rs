@@ -3,6 +3,8 @@
 use node_base::{Duration, Timestamp};
 use raft_meta::Refusal;
 use raft_meta::outcome::{Invalid, QuotaLevel, QuotaUsage};
+use raft_meta::query::antivirus::ScanState;
+use raft_meta::table::antivirus::{NotScannedCause, ScanStatus};
 
 /// Why an operation failed. It had no effect, except where a variant says otherwise.
 #[derive(Debug, thiserror::Error)]
@@ -10,6 +12,9 @@ pub enum OpError {
     /// A permission, precondition or rule forbids it.
     #[error(transparent)]
     Refused(#[from] Refusal),
+    /// The caller may read the file, but its content is infected or not scanned.
+    #[error(transparent)]
+    Withheld(Withheld),
     /// A copy or move would exceed a quota, and was not started.
     #[error("the {} bytes exceed a quota", .0.needed_bytes)]
     DoesNotFit(Shortfall),
@@ -102,6 +107,36 @@ impl From<chunkstore::PutError> for OpError {
             chunkstore::PutError::Frame(error) => error.into(),
             error => Self::Unstored(Box::new(error)),
         }
+    }
+}
+
+/// Why content is not delivered. Unscanned content is withheld only if the tenant's policy says so.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Withheld {
+    #[error("the virus scanner found malware in the file")]
+    Infected { signature: String },
+    #[error("the file has not been scanned for viruses yet")]
+    Pending,
+    #[error("{}", describe_cause(*.0))]
+    NotScanned(NotScannedCause),
+}
+
+impl Withheld {
+    /// Returns why content in this state is not delivered, or `None` if it is.
+    pub fn of(state: &ScanState) -> Option<Self> {
+        state.is_withheld.then(|| match &state.status {
+            Some(ScanStatus::Infected(name)) => Self::Infected { signature: name.clone() },
+            Some(ScanStatus::NotScanned(cause)) => Self::NotScanned(*cause),
+            Some(ScanStatus::Clean | ScanStatus::Released(_)) | None => Self::Pending,
+        })
+    }
+}
+
+const fn describe_cause(cause: NotScannedCause) -> &'static str {
+    match cause {
+        NotScannedCause::TooLarge => "the file is too large for the virus scanner",
+        NotScannedCause::Encrypted => "the virus scanner cannot check an encrypted file",
+        NotScannedCause::Failed => "the virus scanner could not check the file",
     }
 }
 

@@ -180,7 +180,12 @@ impl FeedOps<'_> {
 
     /// Waits until a command after `applied` writes to one of `topics`, the deadline passes or the
     /// node stops. Returns whether to repeat the query.
-    async fn wait_for_write(self, applied: u64, topics: Vec<Topic>, deadline: Instant) -> bool {
+    pub(crate) async fn wait_for_write(
+        self,
+        applied: u64,
+        topics: Vec<Topic>,
+        deadline: Instant,
+    ) -> bool {
         let _waiting = WaitGuard::new(self.ops.state::<WaitCounters>());
         let mut watch = self.ops.raft.watch(applied, topics);
         let woken = async {

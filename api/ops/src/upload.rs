@@ -24,8 +24,8 @@ use raft_meta::table::upload::{Chunking, UploadState};
 use raft_meta::{Reader, Refusal, table};
 
 use crate::call::{Call, Ops};
-use crate::content::Priority;
 use crate::error::OpError;
+use crate::gate::Priority;
 use crate::lease::Ticket;
 use crate::meter::Meter;
 

@@ -8,8 +8,8 @@ use raft_meta::command;
 use raft_meta::query::maintenance::{self, UnverifiedVersion};
 
 use crate::call::Ops;
-use crate::content::Priority;
 use crate::error::OpError;
+use crate::gate::Priority;
 use crate::loops::LoopMonitor;
 
 const VERSIONS_PER_ROUND: usize = 100;

@@ -89,6 +89,9 @@ impl From<OpError> for Failure {
             {
                 Self::refused(&refusal)
             }
+            OpError::Withheld(withheld) => {
+                Self::Path(format!("It was not copied to the source: {withheld}."))
+            }
             error => Self::Stop(error.into()),
         }
     }

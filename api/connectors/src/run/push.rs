@@ -3,11 +3,11 @@
 use std::sync::atomic::Ordering;
 
 use api_connectors_source::{Entry, ErrorKind, SourceError, Upload};
-use api_ops::VersionSelector;
 use api_ops::meta::command::connector::{ChangeAction, ConnectorChange};
 use api_ops::meta::table::connector::{RunCounts, SyncRecord};
 use api_ops::meta::table::item::{File, ItemId};
 use api_ops::meta::table::share::ConflictStrategy;
+use api_ops::{OpenContent, VersionSelector};
 use api_sync_core::{join, split};
 use futures_util::{StreamExt, TryStreamExt};
 use node_base::{FileId, Name, NamePolicy, Sha256, Sha256Hasher};
@@ -24,6 +24,12 @@ impl Pass<'_> {
             (ItemId::File(id), Some(file)) => Ok((id, file)),
             _ => Err(Failure::Path("The item is a folder in ScaiDrive.".to_owned())),
         }
+    }
+
+    async fn open_file(&self, path: &str) -> Result<OpenContent, Failure> {
+        let (id, file) = self.file(path)?;
+        let files = self.run.session.files();
+        Ok(files.open(id, VersionSelector::Id(file.version_id)).await?)
     }
 
     /// Returns the change which records that `entry` has the content of the file at `path`.
@@ -47,7 +53,7 @@ impl Pass<'_> {
         replaces: bool,
         original: Option<&Entry>,
     ) -> Result<ConnectorChange, Failure> {
-        let (id, file) = self.file(path)?;
+        let (_, file) = self.file(path)?;
         if replaces || original.is_some() {
             Box::pin(self.check_publishable(path, original)).await?;
         } else {
@@ -58,10 +64,10 @@ impl Pass<'_> {
             Some(entry) => entry.path.clone(),
             None => self.source_path(path)?,
         };
+        // Before the permit, because it may wait for the virus scanner.
+        let content = Box::pin(self.open_file(path)).await?;
         let _permit =
             self.streamed.acquire_many(file.size.min(FILE_BUFFER_MAX.into()) as u32).await;
-        let files = self.run.session.files();
-        let content = Box::pin(files.open(id, VersionSelector::Id(file.version_id))).await?;
         let content = content.read(0..file.size).map_err(|error| {
             SourceError::new(ErrorKind::Other, format!("Reading it in ScaiDrive failed: {error}."))
         });
@@ -120,6 +126,8 @@ impl Pass<'_> {
             return Err(Failure::Path(message.to_owned()));
         }
         Box::pin(self.check_publishable(path, None)).await?;
+        // The source's file stays in its place if ours is withheld.
+        Box::pin(self.open_file(path)).await?;
         let (folder, name) = split(path);
         let name =
             Name::new(name, NamePolicy::Any).map_err(|error| Failure::Path(error.to_string()))?;

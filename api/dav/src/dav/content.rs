@@ -1,5 +1,6 @@
 //! GET, HEAD and PUT.
 
+use api_http::download;
 use api_http::extract::broken_body;
 use api_ops::VersionSelector;
 use api_ops::files::FileDetails;
@@ -15,7 +16,7 @@ use api_types::v1::download::Disposition;
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
-use http::{HeaderMap, HeaderValue, StatusCode};
+use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use http_body_util::BodyExt;
 
 use super::app::App;
@@ -35,15 +36,20 @@ pub(super) async fn get(request: &DavRequest) -> Result<Response, DavError> {
         set_header(&mut response, "etag", &format!("\"{}\"", etag(entry)));
         return Ok(response);
     };
-    let open = request.local_files().open(id, VersionSelector::Current).await?;
-    let (state, parts) = (&request.state, &request.parts);
-    let download = Disposition::Attachment;
-    let mut response =
-        api_http::download::serve(state, &open, &parts.method, &parts.headers, download).await?;
-    let version = &open.numbered.version;
-    set_header(&mut response, "oc-etag", &format!("\"{}\"", version.id));
+    let (files, parts) = (request.local_files(), &request.parts);
+    // HEAD is how a client asks whether a file exists, so it works for withheld content too.
+    let (mut response, version) = if parts.method == Method::HEAD {
+        let described = files.describe_version(id, VersionSelector::Current).await?;
+        (download::describe(&described, &parts.headers)?, described.numbered.version.id)
+    } else {
+        let open = files.open(id, VersionSelector::Current).await?;
+        let (state, disposition) = (&request.state, Disposition::Attachment);
+        let response = download::serve(state, &open, &parts.method, &parts.headers, disposition);
+        (response.await?, open.numbered.version.id)
+    };
+    set_header(&mut response, "oc-etag", &format!("\"{version}\""));
     set_header(&mut response, "oc-fileid", &request.app().full_id(entry.target));
-    if version.id == file.version_id {
+    if version == file.version_id {
         let modified_at = request.app().modified_at(entry.modified_at);
         set_header(&mut response, "last-modified", &http_date(modified_at));
         if let Some(checksums) = checksum::of_entry(entry) {

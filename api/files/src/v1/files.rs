@@ -9,7 +9,7 @@ use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::files::{Files, ItemUpdate};
 use api_ops::meta::outcome::{ItemView, ResourceKind};
 use api_ops::meta::table::item::ItemId;
-use api_ops::{Call, OpError, OpenContent, VersionSelector};
+use api_ops::{Call, FileVersion, OpError, VersionSelector};
 use api_types::v1::DeleteQuery;
 use api_types::v1::files::{File, Manifest, ManifestChunk, PatchFile, VersionQuery};
 use api_types::{Hash, Patch};
@@ -145,26 +145,27 @@ async fn manifest(
     Path(text): Path<String>,
     Query(query): Query<VersionQuery>,
 ) -> Result<Response, ApiError> {
-    let open = state.ops.files(&call).open(file_id(&text)?, which(query.version)?).await?;
-    let version = &open.numbered.version;
+    let (file, which) = (file_id(&text)?, which(query.version)?);
+    let described = state.ops.files(&call).describe_version(file, which).await?;
+    let version = &described.numbered.version;
     let frame = Manifest {
         size: version.size,
         checksum_sha256: crate::present::item::checksum(version.checksum).0,
         chunks: Vec::new(),
         version_id: Some(version.id.to_string()),
-        is_lost: open.is_lost().await?,
+        is_lost: described.is_lost().await?,
     };
     let frame = serde_json::to_string(&frame).expect("a manifest is plain data");
     let (before, behind) = frame.split_once("[]").expect("the list of chunks is empty");
     let (before, behind) = (format!("{before}["), format!("]{behind}"));
-    let writing = ManifestStream { open, from: Some(0), before, behind };
+    let writing = ManifestStream { version: described, from: Some(0), before, behind };
     let json = [(header::CONTENT_TYPE, "application/json")];
     Ok((json, Body::from_stream(stream::try_unfold(Some(writing), write_page))).into_response())
 }
 
 /// A manifest that is being streamed. It may list millions of chunks, so one page is in memory.
 struct ManifestStream {
-    open: OpenContent,
+    version: FileVersion,
     from: Option<u64>,
     before: String,
     behind: String,
@@ -176,7 +177,7 @@ async fn write_page(
     let Some(mut writing) = writing else { return Ok(None) };
     let mut text = std::mem::take(&mut writing.before).into_bytes();
     let page = match writing.from {
-        Some(first) => writing.open.chunks(first).await?,
+        Some(first) => writing.version.chunks(first).await?,
         None => None,
     };
     let Some(page) = page else {

@@ -1,6 +1,6 @@
 //! Content rules: patterns in a file's text that warn about or block external links and guests.
 //!
-//! A version is checked when a link to it is created and before a link delivers it, never ahead of
+//! A version is checked when a link to it is created and when it passes the gate, never ahead of
 //! time. No upload, move or new rule therefore leaves a moment in which a file is unchecked.
 
 mod guests;
@@ -19,7 +19,6 @@ use raft_meta::query::version::{self, NumberedVersion, VersionSelector};
 use raft_meta::table::Rows;
 use raft_meta::table::audit::Category;
 use raft_meta::table::content_rule::{ContentRule, ContentRules, RuleAction};
-use raft_meta::table::link::LinkRefusal;
 use tokio::sync::Semaphore;
 
 use crate::audit::NewEvent;
@@ -195,19 +194,7 @@ impl ContentRuleOps<'_> {
         }
     }
 
-    /// Refuses to deliver a version to a link's visitor if a rule blocks it.
-    pub(crate) async fn enforce_content_rules(
-        self,
-        call: &Call,
-        version: (FileId, &NumberedVersion),
-    ) -> Result<(), OpError> {
-        match self.is_blocked(call, version).await? {
-            true => Err(Refusal::Link(LinkRefusal::ContentBlocked).into()),
-            false => Ok(()),
-        }
-    }
-
-    /// Returns whether a rule blocks a version for visitors, without an audit event.
+    /// Returns whether a rule blocks a version for outsiders, without an audit event.
     pub(crate) async fn is_blocked_unrecorded(
         self,
         tenant: TenantId,
@@ -222,7 +209,8 @@ impl ContentRuleOps<'_> {
         Ok(matches.iter().any(|found| found.action == RuleAction::BlockExternal))
     }
 
-    async fn is_blocked(
+    /// The same with an audit event for each rule that matches.
+    pub(crate) async fn is_blocked(
         self,
         call: &Call,
         version: (FileId, &NumberedVersion),

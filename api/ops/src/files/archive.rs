@@ -1,9 +1,13 @@
 //! Reads a folder and everything below it as one stream, for an archive.
 //!
 //! The walk is not a snapshot. Each file is read in the version that is current when the walk
-//! reaches it, and an item that has been deleted or become unreadable by then is left out.
+//! reaches it, and an item that has been deleted or become unreadable by then is left out. So is
+//! a file that the virus scanner withholds, and a note at the end of the archive names it.
+
+mod left_out;
 
 use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use futures_util::stream::{self, BoxStream, StreamExt, TryStreamExt};
@@ -21,8 +25,9 @@ use raft_meta::{Reader, Refusal};
 
 use super::{Files, FolderRef, Operation};
 use crate::call::{Call, Ops};
-use crate::content::VersionSelector;
 use crate::error::OpError;
+use crate::gate::{ScanWait, VersionSelector};
+use left_out::LeftOut;
 
 /// Children that one query lists.
 const PAGE_ITEMS: u32 = 500;
@@ -78,7 +83,7 @@ impl Files<'_> {
         Box::pin(self.ops.limits().check_budget(tenant, user, BudgetKind::EgressBytes, 1)).await?;
         // The query above has brought this replica up to date.
         let call = Call { consistency: Consistency::Stale, ..Call::new(self.call.actor.clone()) };
-        let source = Source { ops: self.ops.clone(), call };
+        let source = Source { ops: self.ops.clone(), call, scans: Arc::default() };
         Ok(Archive { name, parts: source.parts(folder, &selected) })
     }
 }
@@ -163,9 +168,29 @@ fn unless_gone<T>(result: Result<T, OpError>) -> Result<Option<T>, OpError> {
 struct Source {
     ops: Ops,
     call: Call,
+    scans: Arc<ArchiveScans>,
+}
+
+/// What the files of one archive share.
+#[derive(Default)]
+struct ArchiveScans {
+    wait: ScanWait,
+    left_out: Mutex<LeftOut>,
 }
 
 impl Source {
+    fn left_out(&self) -> MutexGuard<'_, LeftOut> {
+        self.scans.left_out.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the parts of the note on withheld files, if there are any.
+    fn note(&self) -> Vec<Result<ArchivePart, OpError>> {
+        let Some((path, text)) = self.left_out().note() else { return Vec::new() };
+        let entry = ArchiveEntry { path, modified_at: self.ops.world.wall() };
+        let header = ArchivePart::File { entry, size: text.len() as u64, executable: false };
+        vec![Ok(header), Ok(ArchivePart::Content(text.into()))]
+    }
+
     fn parts(self, folder: FolderRef, selected: &[ItemView]) -> Parts {
         let mut pending = Vec::new();
         let selected = entries("", selected, &mut pending);
@@ -186,12 +211,13 @@ impl Source {
             .try_flatten();
         // Losing access to the folder makes every remaining item look deleted, which must not
         // result in a short archive that passes for a complete one.
-        let recheck = async move {
+        let end = async move {
             let check =
                 move |tables: &dyn Reader, viewer: &Viewer| folder_name(tables, viewer, folder);
-            self.ops.query(&self.call, check).await.err().map(Err)
+            let checked = self.ops.query(&self.call, check).await;
+            stream::iter(checked.map_or_else(|error| vec![Err(error)], |_| self.note()))
         };
-        parts.chain(stream::once(recheck).filter_map(std::future::ready)).boxed()
+        parts.chain(stream::once(end).flatten()).boxed()
     }
 
     async fn next_page(
@@ -233,6 +259,7 @@ impl Source {
     }
 
     async fn open(self, id: ItemId, entry: ArchiveEntry) -> Result<Parts, OpError> {
+        self.left_out().reserve(&entry.path);
         match id {
             ItemId::Folder(_) => Ok(stream::iter([Ok(ArchivePart::Folder(entry))]).boxed()),
             ItemId::File(file) => Box::pin(self.open_file(file, entry)).await,
@@ -240,7 +267,12 @@ impl Source {
     }
 
     async fn open_file(self, file: FileId, mut entry: ArchiveEntry) -> Result<Parts, OpError> {
-        let open = self.ops.open_content(&self.call, file, VersionSelector::Current).await;
+        let gate = self.ops.gate(&self.call).sharing(&self.scans.wait);
+        let open = gate.open(file, VersionSelector::Current).await;
+        if let Err(OpError::Withheld(withheld)) = open {
+            self.left_out().add(entry.path, withheld);
+            return Ok(stream::empty().boxed());
+        }
         let Some(open) = unless_gone(open)? else { return Ok(stream::empty().boxed()) };
         let (version, size) = (&open.numbered.version, open.size());
         entry.modified_at = version.client_modified_at.unwrap_or(version.created_at);

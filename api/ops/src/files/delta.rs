@@ -20,8 +20,8 @@ use raft_meta::{Reader, Refusal};
 
 use super::{Files, Operation};
 use crate::call::Call;
-use crate::content::read_chunks;
 use crate::error::OpError;
+use crate::gate::exempt;
 
 /// Ranges of the base version that lie this close together are read as one span.
 const GAP_MAX: u64 = limits::CDC_AVG as u64;
@@ -85,7 +85,7 @@ impl Files<'_> {
             });
             let mut loaded: Vec<(u64, Bytes)> = Vec::new();
             for Span { offset, chunks } in spans.await? {
-                let pieces = read_chunks(self.ops, self.call.tenant(), chunks);
+                let pieces = exempt::read_for_upload(self.ops, self.call.tenant(), chunks);
                 let pieces: Vec<Bytes> = Box::pin(pieces).try_collect().await?;
                 loaded.push((offset, Bytes::from(pieces.concat())));
             }

@@ -3,7 +3,8 @@
 //! A protocol handler parses its request, calls one method of [`Files`] and converts the result:
 //! `ops.files(&call).stat(item).await`. Permissions, quotas and name rules are enforced below, by
 //! the commands and queries. Whatever must apply to every protocol belongs in `Files::run`, which
-//! every operation passes, or in the `Meter`, which sees every byte of content.
+//! every operation passes, in the `Gate`, which decides on every delivery of content, or in the
+//! `Meter`, which sees every byte of it.
 
 mod archive;
 mod attributes;

@@ -11,9 +11,9 @@ use raft_meta::query::directory;
 
 use super::{FileDetails, Files, Operation};
 use crate::call::{Call, Ops};
-use crate::content::read_chunks;
 use crate::error::OpError;
 use crate::file_checksum::FileChecksum;
+use crate::gate::exempt;
 use crate::write::{ChunkWriter, WrittenChunks, WrittenContent};
 
 /// A part that is being written. Dropping it deletes the chunks written so far.
@@ -111,7 +111,7 @@ impl Files<'_> {
         let (ops, call) = (self.ops.clone(), self.call.clone());
         let mut readers = Vec::new();
         for part in parts {
-            readers.push(read_chunks(&ops, call.tenant(), part.chunks).boxed());
+            readers.push(exempt::read_for_upload(&ops, call.tenant(), part.chunks).boxed());
         }
         let content = stream::iter(readers).flatten().boxed();
         let checksum = FileChecksum::new(&ops.world);

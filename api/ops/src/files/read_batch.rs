@@ -4,20 +4,22 @@ use std::collections::VecDeque;
 
 use chunkstore::{ChunkKey, VerifiedChunk};
 use futures_util::stream::{self, BoxStream, StreamExt};
+use node_base::FileId;
 use node_base::limits::CDC_MAX;
-use node_base::{FileId, TenantId};
 use raft::Consistency;
+use raft_meta::access::Viewer;
 use raft_meta::outcome::ResourceKind;
 use raft_meta::query::version::{self, CurrentVersions, NumberedVersion};
 use raft_meta::query::{Denied, chunk};
 use raft_meta::table::budget::BudgetKind;
 use raft_meta::table::item::ChunkRef;
-use raft_meta::{Actor, Reader, Refusal};
+use raft_meta::{Reader, Refusal};
 
 use super::{Files, Operation};
 use crate::audit::ReadKind;
 use crate::call::{Call, Ops};
 use crate::error::OpError;
+use crate::gate::{AdmittedChunks, Candidate, ScanWait};
 use crate::limits::{EgressCharge, RequestCost};
 use crate::meter::Meter;
 
@@ -50,7 +52,7 @@ impl Files<'_> {
             let mut versions = CurrentVersions::new(tables, viewer);
             for file in files {
                 let version = versions.get(file);
-                let located = match version.and_then(|it| locate(tables, viewer.tenant(), it)) {
+                let located = match version.and_then(|it| locate(tables, viewer, file, it)) {
                     Ok(Some(located)) => Ok(located),
                     Ok(None) => Err(BatchRead::TooLarge),
                     Err(Denied::Refused(refusal)) => Err(BatchRead::Failed(refusal.into())),
@@ -58,32 +60,37 @@ impl Files<'_> {
                 };
                 pending.push_back((file, located));
             }
-            Ok((pending, viewer.is_guest()))
+            Ok(pending)
         });
-        let (pending, is_guest) = self.run(Operation::Open, located).await?;
+        let pending = self.run(Operation::Open, located).await?;
+        let found = pending.iter().filter_map(|(_, located)| located.as_ref().ok());
+        let candidates = Vec::from_iter(found.map(|located| &*located.candidate));
+        Box::pin(self.ops.gate(self.call).request_scans(candidates)).await;
         let call = Call { consistency: Consistency::Stale, ..Call::new(self.call.actor.clone()) };
         let (ops, call) = (self.ops.clone(), Box::new(call));
-        let reader = BatchReader { ops, call, auth_epoch, pending, is_first: true, is_guest };
+        let wait = ScanWait::default();
+        let reader = BatchReader { ops, call, auth_epoch, pending, is_first: true, wait };
         Ok(stream::try_unfold(reader, |reader| Box::pin(reader.next_group())).boxed())
     }
 }
 
 /// A version that the caller may read, and where its content is.
 struct LocatedVersion {
-    numbered: Box<NumberedVersion>,
+    candidate: Box<Candidate>,
     chunks: Vec<(ChunkRef, ChunkKey)>,
 }
 
 /// Returns `None` for a file that is too large for a batch.
 fn locate(
     tables: &dyn Reader,
-    tenant: TenantId,
+    viewer: &Viewer,
+    file: FileId,
     numbered: NumberedVersion,
 ) -> Result<Option<LocatedVersion>, Denied> {
     if numbered.version.size > BATCH_READ_FILE_MAX {
         return Ok(None);
     }
-    let mut chunks = Vec::new();
+    let (tenant, mut chunks) = (viewer.tenant(), Vec::new());
     if numbered.version.size > 0 {
         let removed = || Refusal::NotFound(ResourceKind::Version);
         let page = version::chunks(tables, tenant, &numbered.version.content, 0)?;
@@ -97,7 +104,8 @@ fn locate(
             chunks.push((listed, key));
         }
     }
-    Ok(Some(LocatedVersion { numbered: Box::new(numbered), chunks }))
+    let candidate = Candidate::of_version(tables, viewer, file, numbered)?;
+    Ok(Some(LocatedVersion { candidate, chunks }))
 }
 
 /// Files that are still to be read, or whose result is known without reading.
@@ -111,7 +119,7 @@ struct BatchReader {
     pending: Pending<LocatedVersion>,
     /// The request itself has paid the `api_units` of one file.
     is_first: bool,
-    is_guest: bool,
+    wait: ScanWait,
 }
 
 impl BatchReader {
@@ -125,12 +133,12 @@ impl BatchReader {
             self.ops.query(&self.call, |_, _| Ok(())).await?;
         }
         self.ops.audit().wait_for_audit_backlog().await;
-        let (group, keys) = self.charge_group().await;
+        let (group, admitted) = self.charge_group().await;
         // A task of its own releases the store's read capacity even if the caller stops polling.
         let ops = self.ops.clone();
         let read = self.ops.world.spawn(async move {
             let _transfer = ops.store.transfers().begin();
-            ops.get_chunks(keys).await
+            admitted.read(&ops).await
         });
         let mut read = read.await.map_err(|_| OpError::unavailable())?.into_iter();
         let mut results = Vec::with_capacity(group.len());
@@ -148,16 +156,16 @@ impl BatchReader {
         Ok(Some((results, self)))
     }
 
-    /// Takes the next group and charges its files. Also returns the chunks to read for it.
-    async fn charge_group(&mut self) -> (Pending<(LocatedVersion, EgressCharge)>, Vec<ChunkKey>) {
-        let (mut group, mut keys, mut bytes) = (VecDeque::new(), Vec::new(), 0);
-        while bytes < GROUP_BYTES && keys.len() < GROUP_CHUNKS {
+    /// Admits and charges the next group of files. Also returns the chunks to read for it.
+    async fn charge_group(&mut self) -> (Pending<(LocatedVersion, EgressCharge)>, AdmittedChunks) {
+        let (mut group, mut admitted, mut bytes) = (VecDeque::new(), AdmittedChunks::default(), 0);
+        while bytes < GROUP_BYTES && admitted.count() < GROUP_CHUNKS {
             let Some((file, located)) = self.pending.pop_front() else { break };
             let charged = match located {
-                Ok(located) => match self.charge(file, &located.numbered).await {
-                    Ok(egress) => {
-                        bytes += located.numbered.version.size;
-                        keys.extend(located.chunks.iter().map(|(_, key)| *key));
+                Ok(located) => match self.charge(&located).await {
+                    Ok((chunks, egress)) => {
+                        bytes += located.candidate.numbered.version.size;
+                        admitted.append(chunks);
                         Ok((located, egress))
                     }
                     Err(error) => Err(BatchRead::Failed(error)),
@@ -166,35 +174,32 @@ impl BatchReader {
             };
             group.push_back((file, charged));
         }
-        (group, keys)
+        (group, admitted)
     }
 
     async fn charge(
         &mut self,
-        file: FileId,
-        numbered: &NumberedVersion,
-    ) -> Result<EgressCharge, OpError> {
+        LocatedVersion { candidate, chunks }: &LocatedVersion,
+    ) -> Result<(AdmittedChunks, EgressCharge), OpError> {
         let is_paid = std::mem::take(&mut self.is_first);
         let (ops, call) = (&self.ops, &*self.call);
-        if matches!(call.actor, Actor::Link(_)) {
-            Box::pin(ops.content_rules().enforce_content_rules(call, (file, numbered))).await?;
-        } else if self.is_guest {
-            Box::pin(ops.content_rules().enforce_for_guest(call, (file, numbered))).await?;
-        }
+        let keys = chunks.iter().map(|(_, key)| *key).collect();
+        let admitted = ops.gate(call).sharing(&self.wait).admit_chunks(candidate, keys).await?;
         if call.actor.as_user().is_some() && !is_paid {
             let (tenant, user) = (call.tenant(), Some(call.user()));
             ops.limits()
                 .charge_budget(tenant, user, BudgetKind::ApiUnits, RequestCost::CONTENT)
                 .await?;
         }
-        EgressCharge::new(ops.clone(), &call.actor, numbered.version.size).await
+        let size = candidate.numbered.version.size;
+        Ok((admitted, EgressCharge::new(ops.clone(), &call.actor, size).await?))
     }
 
     /// Records the download of a file if all of its chunks were read. Otherwise it is refunded.
     fn deliver(
         &self,
         file: FileId,
-        LocatedVersion { numbered, chunks }: LocatedVersion,
+        LocatedVersion { candidate, chunks }: LocatedVersion,
         mut egress: EgressCharge,
         read: Vec<Result<VerifiedChunk, OpError>>,
     ) -> BatchRead {
@@ -202,6 +207,7 @@ impl BatchReader {
             Ok(read) => read,
             Err(error) => return BatchRead::Failed(error),
         };
+        let numbered = Box::new(candidate.numbered);
         let size = read.iter().map(|chunk| chunk.plain.len()).sum();
         self.ops.audit().record_read(
             &self.call.actor,

@@ -1,49 +1,33 @@
 //! A file's versions, and reading their content.
 
 use node_base::{ConflictId, FileId};
-use raft_meta::Refusal;
 use raft_meta::command::item::{DeleteVersion, RestoreVersion};
-use raft_meta::outcome::{ItemView, ResourceKind};
+use raft_meta::outcome::ItemView;
 use raft_meta::query::page::Page;
-use raft_meta::query::sync;
 use raft_meta::query::version::{self, NumberedVersion, VersionSelector};
-use raft_meta::table::item::ItemId;
 
 use super::{Files, Operation};
-use crate::content::OpenContent;
 use crate::error::OpError;
+use crate::gate::{FileVersion, OpenContent};
 
 impl Files<'_> {
-    /// Opens a version of a file for reading. Requires READ.
+    /// Opens a version of a file for reading. Requires READ, and the content must pass the gate.
     pub async fn open(&self, file: FileId, which: VersionSelector) -> Result<OpenContent, OpError> {
-        self.run(Operation::Open, self.ops.open_content(self.call, file, which)).await
+        self.run(Operation::Open, self.ops.gate(self.call).open(file, which)).await
     }
 
     /// Opens the client's content that an unresolved conflict over a file holds. Requires READ.
     pub async fn open_conflict(&self, conflict: ConflictId) -> Result<OpenContent, OpError> {
-        let found = self.ops.query(self.call, move |tables, viewer| {
-            let row = sync::conflict(tables, viewer, conflict)?;
-            let (ItemId::File(file), Some(version)) = (row.item, row.content) else {
-                return Err(Refusal::NotFound(ResourceKind::Version).into());
-            };
-            Ok((
-                file,
-                NumberedVersion {
-                    number: 0,
-                    version,
-                    file_name: row.item_name.as_str().to_owned(),
-                },
-                viewer.is_guest(),
-            ))
-        });
-        let (file, numbered, is_guest) = self.run(Operation::Open, found).await?;
-        if is_guest {
-            Box::pin(self.ops.content_rules().enforce_for_guest(self.call, (file, &numbered)))
-                .await?;
-        }
-        let mut open = self.ops.opened(self.call, file, numbered);
-        open.conflict = Some(conflict);
-        Ok(open)
+        self.run(Operation::Open, self.ops.gate(self.call).open_conflict(conflict)).await
+    }
+
+    /// Returns a version's size and chunk list, even if it is infected. Requires READ.
+    pub async fn describe_version(
+        &self,
+        file: FileId,
+        which: VersionSelector,
+    ) -> Result<FileVersion, OpError> {
+        self.run(Operation::Open, self.ops.gate(self.call).describe(file, which)).await
     }
 
     /// Returns a page of a file's versions, newest first. Requires READ.

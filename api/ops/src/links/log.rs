@@ -7,7 +7,7 @@ use raft_meta::command::link::Log;
 use raft_meta::table::link::Access;
 
 use super::{LinkOps, lock};
-use crate::error::OpError;
+use crate::error::{OpError, Withheld};
 use crate::links::LinkRuntime;
 
 const FLUSH_DELAY: Duration = Duration::from_secs(1);
@@ -59,6 +59,8 @@ pub(super) fn result_name(error: &OpError) -> &'static str {
         OpError::Refused(Refusal::FileTooLarge { .. }) => "too_large",
         OpError::Refused(Refusal::QuotaExceeded { .. }) => "quota_exceeded",
         OpError::Refused(Refusal::BudgetExceeded { .. }) => "budget_exceeded",
+        OpError::Withheld(Withheld::Infected { .. }) => "infected",
+        OpError::Withheld(_) => "not_scanned",
         _ => "failed",
     }
 }

@@ -2,13 +2,12 @@
 
 use raft_meta::Refusal;
 use raft_meta::outcome::ResourceKind;
-use raft_meta::query::version;
 use raft_meta::table::item::ItemId;
 use raft_meta::table::link::{Action, LinkRefusal};
 
 use super::{LinkClient, LinkOps};
-use crate::content::{OpenContent, VersionSelector};
 use crate::error::OpError;
+use crate::gate::OpenContent;
 use crate::limits::RequestCost;
 
 impl LinkOps<'_> {
@@ -37,14 +36,6 @@ impl LinkOps<'_> {
         if !visit.state.link.settings.allow_preview || is_uncounted {
             return Err(visit.refuse(LinkRefusal::ActionNotAllowed));
         }
-        let current = self.ops.query(&visit.call, move |tables, viewer| {
-            version::get(tables, viewer, file, VersionSelector::Current)
-        });
-        let numbered = current.await?;
-        let rules = self.ops.content_rules();
-        if Box::pin(rules.is_blocked_unrecorded(visit.state.tenant, (file, &numbered))).await? {
-            return Err(visit.refuse(LinkRefusal::ContentBlocked));
-        }
-        Ok(self.ops.opened(&visit.call, file, numbered))
+        Box::pin(self.ops.gate(&visit.call).open_unrecorded(file)).await
     }
 }

@@ -7,9 +7,9 @@ use raft_meta::table::link::{Access, Action, LinkKind, LinkRefusal};
 
 use super::visit::Visit;
 use crate::call::{Call, Ops};
-use crate::content::{OpenContent, VersionSelector};
 use crate::error::OpError;
 use crate::files::{Archive, FolderRef};
+use crate::gate::{OpenContent, VersionSelector};
 
 /// Bytes that a session was charged for. Dropping it refunds those that were not sent, so that
 /// seeking in a video or resuming a download does not use up the session's grant.

@@ -5,11 +5,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use api_ops::meta::command::derived::{DerivedTarget, PartEnd};
 use api_ops::meta::query::derived;
-use api_ops::meta::query::version::{self, NumberedVersion, VersionSelector};
 use api_ops::meta::table::derived::{DerivedResult, DerivedResults, DerivedStatus, source_id};
 use api_ops::meta::table::item::{Body, Item, ItemId, Items};
 use api_ops::meta::{Reader, TableError, table};
-use api_ops::{Call, NewPart, OpError, Ops, ResultState};
+use api_ops::{NewPart, OpError, Ops, ResultState};
 use api_search::SearchError;
 use api_search_extract::{Document, ExtractError, Extractor, Format, Scans, VERSION};
 use api_search_index::{Stamp, TERMS_VERSION};
@@ -95,24 +94,6 @@ impl FileContent {
             Some(item) => Self::of(tables, tenant, id, &item),
             None => Ok(None),
         }
-    }
-
-    /// Returns the current version for a caller, who needs READ on the file.
-    pub(crate) async fn open(
-        ops: &Ops,
-        call: &Call,
-        file: FileId,
-    ) -> Result<NumberedVersion, OpError> {
-        // Content that is not converted yet could be read without the key.
-        ops.keys().check_available().await?;
-        let found = ops.query(call, move |tables, viewer| {
-            Ok((version::get(tables, viewer, file, VersionSelector::Current)?, viewer.is_guest()))
-        });
-        let (numbered, is_guest) = found.await?;
-        if is_guest {
-            Box::pin(ops.content_rules().enforce_for_guest(call, (file, &numbered))).await?;
-        }
-        Ok(numbered)
     }
 
     /// Changes whenever the extracted text may. It is never 0.

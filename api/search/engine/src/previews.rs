@@ -4,11 +4,11 @@ use api_ops::audit::ReadKind;
 use api_ops::meta::query::version::NumberedVersion;
 use api_ops::meta::table::derived::DerivedResult;
 use api_ops::meta::table::item::Version;
-use api_ops::{AdminOverride, Call, OpenContent};
+use api_ops::{AdminOverride, Call, OpenContent, VersionSelector};
 use api_search::preview::{PageContent, Pages, Preview, PreviewKind, ThumbnailKind};
 use api_search::{Rendered, SearchError};
 use api_search_extract::{Format, MediaTool, PREVIEW_VERSION, Thumbnail};
-use node_base::{Duration, FileId, TenantId};
+use node_base::{Duration, FileId};
 
 use crate::content::{Contents, FileContent, Outcome};
 use crate::conversions::{self, Conversions, Purpose};
@@ -106,11 +106,11 @@ impl Previews<'_> {
         if kind == ReadKind::Thumbnail {
             call.admin_override = AdminOverride::RecordedAsListing;
         }
-        let numbered = FileContent::open(&self.contents.ops, &call, file).await?;
-        let version = (call.actor.tenant(), file, &numbered);
-        let thumbnail = Box::pin(self.render_thumbnail(version, size, page)).await?;
-        self.contents.ops.audit().record_read(&call.actor, (file, &numbered), kind, false);
-        Ok(Rendered { version: numbered.version.id, thumbnail })
+        let ops = &self.contents.ops;
+        let open = ops.files(&call).open(file, VersionSelector::Current).await?;
+        let thumbnail = Box::pin(self.render_thumbnail(&open, size, page)).await?;
+        ops.audit().record_read(&call.actor, (file, &open.numbered), kind, false);
+        Ok(Rendered { version: open.numbered.version.id, thumbnail })
     }
 
     pub(crate) async fn thumbnail(
@@ -119,18 +119,18 @@ impl Previews<'_> {
         size: u32,
     ) -> Result<Thumbnail, SearchError> {
         self.contents.ops.keys().check_available().await?;
-        Box::pin(self.render_thumbnail((open.tenant(), open.file, &open.numbered), size, 1)).await
+        Box::pin(self.render_thumbnail(open, size, 1)).await
     }
 
     async fn render_thumbnail(
         &self,
-        version: (TenantId, FileId, &NumberedVersion),
+        open: &OpenContent,
         size: u32,
         page: u32,
     ) -> Result<Thumbnail, SearchError> {
-        let kind = thumbnail_kind(version.2);
+        let kind = thumbnail_kind(&open.numbered);
         let kind = kind.ok_or_else(|| no_preview("its type has no thumbnail"))?;
-        let source = self.source_of(version).await?;
+        let source = self.source_of(open).await?;
         if kind != ThumbnailKind::Office {
             return self.image(&source, size, page).await?.map_err(SearchError::NoThumbnail);
         }
@@ -153,13 +153,11 @@ impl Previews<'_> {
         if thumbnail_kind(&open.numbered) == Some(ThumbnailKind::Video) {
             return Err(no_preview("it is not a document"));
         }
-        self.source_of((open.tenant(), open.file, &open.numbered)).await
+        self.source_of(open).await
     }
 
-    async fn source_of(
-        &self,
-        (tenant, file, numbered): (TenantId, FileId, &NumberedVersion),
-    ) -> Result<Source, SearchError> {
+    async fn source_of(&self, open: &OpenContent) -> Result<Source, SearchError> {
+        let numbered = &open.numbered;
         let (name, version) = (numbered.file_name.clone(), &numbered.version);
         let (tool, size) = match thumbnail_kind(numbered) {
             Some(ThumbnailKind::Heif) => (Some(MediaTool::HeifConvert), version.size),
@@ -172,7 +170,7 @@ impl Previews<'_> {
         let format = format.ok_or_else(|| no_preview("it is empty or not a document"))?;
         let other = if format.has_thumbnail() { PreviewKind::Image } else { PreviewKind::Text };
         let (kind, extension) = PreviewKind::of(&name).unwrap_or((other, ""));
-        let (key, id) = ((tenant, file, numbered.number), version.id);
+        let (key, id) = ((open.tenant(), open.file, numbered.number), version.id);
         let content = self.contents.ops.read_local(move |tables| {
             FileContent::of_version(tables, key, id, size, format, &name)
         });

@@ -1,4 +1,4 @@
-//! Takes the text of files that a content rule blocks out of a guest's results.
+//! Removes the text that the virus scanner or a content rule withholds from search results.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +23,7 @@ async fn find(
     if files.is_empty() {
         return Ok(files);
     }
-    Ok(Box::pin(ops.content_rules().withheld_files(call, files)).await?)
+    Ok(Box::pin(ops.withheld_files(call, files)).await?)
 }
 
 /// The files stay in the results, as they do in listings.

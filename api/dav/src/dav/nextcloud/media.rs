@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use api_identity::state::IdentityState;
-use api_ops::VersionSelector;
 use api_ops::editor::EditorGrant;
 use api_ops::meta::UserCaller;
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
+use api_ops::{OpError, VersionSelector};
 use api_search::{Rendered, SearchError, SearchSlot};
 use api_types::v1::download::Disposition;
 use axum::Extension;
@@ -66,6 +66,10 @@ async fn render(
         // The app shows an icon for 404, and takes other errors for a problem of the account.
         Err(SearchError::Unavailable(_)) if request.app() == App::Ios => {
             return Err(DavError::new(StatusCode::NOT_FOUND, "The thumbnail is not ready yet."));
+        }
+        Err(SearchError::Op(OpError::Withheld(withheld))) if request.app() == App::Ios => {
+            let message = format!("The file has no preview: {withheld}.");
+            return Err(DavError::new(StatusCode::NOT_FOUND, message));
         }
         rendered => rendered?,
     };

@@ -4,7 +4,7 @@
 
 mod read_ahead;
 
-use std::ops::Range;
+use std::ops::{Deref, Range};
 
 use bytes::Bytes;
 use chunkstore::{ChunkKey, GetError, VerifiedChunk};
@@ -14,7 +14,7 @@ use raft::Consistency;
 use raft_meta::query::version::{self, ChunksPage, NumberedVersion};
 use raft_meta::query::{self};
 use raft_meta::table::item::{ChunkRef, Content};
-use raft_meta::{Actor, Reader, TableError};
+use raft_meta::{Reader, TableError};
 
 use crate::audit::ReadKind;
 use crate::call::{Call, Ops};
@@ -28,15 +28,28 @@ pub use raft_meta::query::version::VersionSelector;
 
 const HASH_BATCH_BYTES: usize = 4 << 20;
 
-/// A file version that the caller is permitted to read.
-pub struct OpenContent {
+/// A file version that the caller is permitted to read, without access to its bytes.
+pub struct FileVersion {
     ops: Ops,
     /// The same caller with stale reads, which suffice because a version is immutable.
     call: Call,
     pub file: FileId,
     pub numbered: NumberedVersion,
+}
+
+/// A file version whose content has passed the gate.
+pub struct OpenContent {
+    version: FileVersion,
     /// The conflict that holds the content, if it is not one of the file's versions.
-    pub(crate) conflict: Option<ConflictId>,
+    conflict: Option<ConflictId>,
+}
+
+impl Deref for OpenContent {
+    type Target = FileVersion;
+
+    fn deref(&self) -> &FileVersion {
+        &self.version
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,44 +64,53 @@ pub(crate) enum Priority {
 #[error("the content was removed while it was read")]
 struct ContentRemoved;
 
-impl Ops {
-    /// Opens a version for reading.
-    ///
-    /// # Errors
-    /// If the caller may not read it, or the query fails.
-    pub(crate) async fn open_content(
-        &self,
-        call: &Call,
-        file: FileId,
-        which: VersionSelector,
-    ) -> Result<OpenContent, OpError> {
-        let found = self.query(call, move |tables, viewer| {
-            Ok((version::get(tables, viewer, file, which)?, viewer.is_guest()))
-        });
-        let (numbered, is_guest) = found.await?;
-        if matches!(call.actor, Actor::Link(_)) {
-            Box::pin(self.content_rules().enforce_content_rules(call, (file, &numbered))).await?;
-        } else if is_guest {
-            Box::pin(self.content_rules().enforce_for_guest(call, (file, &numbered))).await?;
-        }
-        Ok(self.opened(call, file, numbered))
+impl FileVersion {
+    pub(super) fn new(ops: &Ops, call: &Call, file: FileId, numbered: NumberedVersion) -> Self {
+        let call = Call { consistency: Consistency::Stale, ..Call::new(call.actor.clone()) };
+        Self { ops: ops.clone(), call, file, numbered }
     }
 
-    /// Returns a reader for a version that the caller was permitted to read.
-    pub(crate) fn opened(
-        &self,
-        call: &Call,
-        file: FileId,
-        numbered: NumberedVersion,
-    ) -> OpenContent {
-        let call = Call { consistency: Consistency::Stale, ..Call::new(call.actor.clone()) };
-        OpenContent { ops: self.clone(), call, file, numbered, conflict: None }
+    pub fn size(&self) -> u64 {
+        self.numbered.version.size
+    }
+
+    pub fn tenant(&self) -> TenantId {
+        self.call.actor.tenant()
+    }
+
+    /// Returns whether a chunk of this version is recorded as lost, or `None` if none of the
+    /// tenant's chunks is.
+    ///
+    /// # Errors
+    /// If the metadata cannot be read.
+    pub async fn is_lost(&self) -> Result<Option<bool>, OpError> {
+        let (tenant, range) = (self.tenant(), 0..self.size());
+        let content = self.numbered.version.content.clone();
+        let read = move |tables: &dyn Reader| {
+            if !lost::has_any(tables, tenant)? {
+                return Ok(None);
+            }
+            lost::first_in_range(tables, tenant, &content, &range).map(|key| Some(key.is_some()))
+        };
+        self.ops.read_local(read).await
+    }
+
+    /// Returns the manifest page that starts at chunk `from`, or `None` past the end.
+    ///
+    /// # Errors
+    /// If the query fails.
+    pub async fn chunks(&self, from: u64) -> Result<Option<ChunksPage>, OpError> {
+        let content = self.numbered.version.content.clone();
+        let read = self.ops.query(&self.call, move |tables, viewer| {
+            Ok(version::chunks(tables, viewer.tenant(), &content, from)?)
+        });
+        read.await
     }
 }
 
 impl OpenContent {
-    pub fn size(&self) -> u64 {
-        self.numbered.version.size
+    pub(super) fn new(version: FileVersion, conflict: Option<ConflictId>) -> Self {
+        Self { version, conflict }
     }
 
     /// Streams `range`, which must lie within the size. If it exceeds an egress budget, the first
@@ -146,10 +168,6 @@ impl OpenContent {
         stream::once(charged).try_flatten()
     }
 
-    pub fn tenant(&self) -> TenantId {
-        self.call.actor.tenant()
-    }
-
     /// Records a preview that a client shows from its cache, starting at byte `start`.
     pub async fn record_cached_preview(&self, start: u64) {
         let kind = if start > 0 { ReadKind::PreviewContinued } else { ReadKind::Preview };
@@ -197,57 +215,17 @@ impl OpenContent {
         egress.count_sent(usize::try_from(bytes).unwrap_or(usize::MAX));
         Ok(())
     }
-
-    /// Returns whether a chunk of this version is recorded as lost, or `None` if none of the
-    /// tenant's chunks is.
-    ///
-    /// # Errors
-    /// If the metadata cannot be read.
-    pub async fn is_lost(&self) -> Result<Option<bool>, OpError> {
-        let (tenant, range) = (self.tenant(), 0..self.size());
-        let content = self.numbered.version.content.clone();
-        let read = move |tables: &dyn Reader| {
-            if !lost::has_any(tables, tenant)? {
-                return Ok(None);
-            }
-            lost::first_in_range(tables, tenant, &content, &range).map(|key| Some(key.is_some()))
-        };
-        self.ops.read_local(read).await
-    }
-
-    /// Returns the manifest page that starts at chunk `from`, or `None` past the end.
-    ///
-    /// # Errors
-    /// If the query fails.
-    pub async fn chunks(&self, from: u64) -> Result<Option<ChunksPage>, OpError> {
-        let content = self.numbered.version.content.clone();
-        let read = self.ops.query(&self.call, move |tables, viewer| {
-            Ok(version::chunks(tables, viewer.tenant(), &content, from)?)
-        });
-        read.await
-    }
-}
-
-/// Reads a list of recorded chunks for the node itself.
-pub(crate) fn read_chunks(
-    ops: &Ops,
-    tenant: TenantId,
-    chunks: Vec<ChunkRef>,
-) -> impl Stream<Item = Result<Bytes, OpError>> + use<> {
-    let size = chunks.iter().map(|chunk| u64::from(chunk.size)).sum();
-    read(ops, ReadFor::Node(tenant), Content::Inline(chunks), 0..size, Priority::Foreground)
-        .map_ok(|chunk| chunk.plain)
 }
 
 #[derive(Debug, Clone)]
-enum ReadFor {
+pub(super) enum ReadFor {
     /// The read fails once the caller is suspended or signed out.
     Caller(Box<Call>),
     /// The read does not depend on any account.
     Node(TenantId),
 }
 
-fn read(
+pub(super) fn read(
     ops: &Ops,
     reader: ReadFor,
     content: Content,
@@ -268,7 +246,7 @@ type ReadPieces = Vec<Result<VerifiedChunk, OpError>>;
 
 impl Ops {
     /// Reads chunks in the order given, also those that were replaced since they were looked up.
-    pub(crate) async fn get_chunks(
+    pub(super) async fn get_chunks(
         &self,
         keys: Vec<ChunkKey>,
     ) -> Vec<Result<VerifiedChunk, GetError>> {

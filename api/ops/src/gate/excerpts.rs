@@ -1,0 +1,81 @@
+//! The gate for search results, whose text comes from the index and not from an opened file.
+
+use std::collections::BTreeSet;
+
+use node_base::{FileId, TenantId};
+use raft::Consistency;
+use raft_meta::query::version::NumberedVersion;
+use raft_meta::query::{antivirus, content_rule};
+use raft_meta::table::content_rule::RuleAction;
+use raft_meta::table::item::{Body, ItemId, Items, Versions};
+use raft_meta::{Reader, TableError, table};
+
+use super::Candidate;
+use crate::call::{Call, Ops};
+use crate::error::OpError;
+
+impl Ops {
+    /// Returns those of the caller's search results whose text the caller must not get. A file that
+    /// cannot be checked is among them. A search waits for no scan, so the policy decides at once.
+    ///
+    /// # Errors
+    /// If the caller is rejected, or the metadata cannot be read.
+    pub async fn withheld_files(
+        &self,
+        call: &Call,
+        files: BTreeSet<FileId>,
+    ) -> Result<BTreeSet<FileId>, OpError> {
+        let reader = Call { consistency: Consistency::Stale, ..Call::new(call.actor.clone()) };
+        let found = self.query(&reader, move |tables, viewer| {
+            let tenant = viewer.tenant();
+            let has_rules = viewer.is_guest() && has_blocking_rules(tables, tenant)?;
+            let (mut withheld, mut unchecked) = (BTreeSet::new(), Vec::new());
+            if !has_rules && !antivirus::has_states(tables, tenant)? {
+                return Ok((withheld, unchecked));
+            }
+            for file in files {
+                let Some(numbered) = current_version(tables, tenant, file)? else {
+                    withheld.insert(file);
+                    continue;
+                };
+                let candidate = Candidate::of_version(tables, viewer, file, numbered)?;
+                if candidate.scan.as_ref().is_some_and(|state| state.is_withheld) {
+                    withheld.insert(file);
+                } else if has_rules {
+                    unchecked.push((file, candidate.numbered));
+                }
+            }
+            Ok((withheld, unchecked))
+        });
+        let (mut withheld, unchecked) = found.await?;
+        for (file, numbered) in unchecked {
+            let check =
+                self.content_rules().is_blocked_unrecorded(call.tenant(), (file, &numbered));
+            if Box::pin(check).await.unwrap_or(true) {
+                withheld.insert(file);
+            }
+        }
+        Ok(withheld)
+    }
+}
+
+fn has_blocking_rules(tables: &dyn Reader, tenant: TenantId) -> Result<bool, TableError> {
+    let rules = content_rule::enabled(tables, tenant)?;
+    Ok(rules.iter().any(|(_, rule)| rule.action == RuleAction::BlockExternal))
+}
+
+/// The search has checked permissions. Checking them again would record an administrator's override
+/// for every result.
+fn current_version(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    file: FileId,
+) -> Result<Option<NumberedVersion>, TableError> {
+    let Some(item) = table::get::<Items>(tables, &(tenant, ItemId::File(file)))? else {
+        return Ok(None);
+    };
+    let Body::File(body) = &item.body else { return Ok(None) };
+    let (number, file_name) = (body.version, item.name.as_str().to_owned());
+    let version = table::get::<Versions>(tables, &(tenant, file, number))?;
+    Ok(version.map(|version| NumberedVersion { number, version, file_name }))
+}
