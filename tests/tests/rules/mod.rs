@@ -4,6 +4,7 @@
 //! succeeds then, each earlier refusal was caused by its restriction.
 
 mod history;
+mod infected;
 mod keys;
 mod narrowed;
 mod outsiders;

@@ -89,6 +89,11 @@ impl Stage {
             constants: BTreeMap::from([
                 ("url".to_owned(), server.url.clone()),
                 ("block".to_owned(), "x".repeat(2_048)),
+                ("mark".to_owned(), String::new()),
+                ("content".to_owned(), "abc".to_owned()),
+                ("content_size".to_owned(), "3".to_owned()),
+                ("content_u32".to_owned(), "%03%00%00%00".to_owned()),
+                ("content_sha256".to_owned(), node_base::sha256(b"abc").to_string()),
             ]),
             server,
             runtime: Runtime::new().expect("a runtime"),
@@ -275,13 +280,14 @@ impl Scene<'_> {
         if let Some((name, content)) = row.one("file").split_once(' ') {
             body += &format!("{head}\"file\"; filename=\"{name}\"\r\n\r\n{content}\r\n");
         }
+        let mut body = self.expand(&body);
         if body.starts_with(head) {
             body += "--cut--\r\n";
             request = request.header("content-type", "multipart/form-data; boundary=cut");
         } else if body.starts_with('{') {
             request = request.header("content-type", "application/json");
         }
-        request.body(percent_decoded(&self.expand(&body)))
+        request.body(percent_decoded(&body))
     }
 
     /// Replaces the variables in a text. A variable's request is sent when it is first used.

@@ -15,13 +15,14 @@ pub(super) enum Rule {
     Audit,
     Recovery,
     History,
+    Viruses,
 }
 
 const KINDS: &str = "lists previews reads changes stores destroys \
     names contents blocked people addresses varies value works open users directory closed \
     overview differs inside leaves outside removes marker reveals revives tries";
 const ATTRIBUTES: &str =
-    "as audit body degrades except field file header job needs request route shows take";
+    "as audit body degrades derived except field file header job needs request route shows take";
 
 /// A request.
 #[derive(Clone)]
@@ -81,9 +82,14 @@ impl Row {
         matches!(self.kind.as_str(), "changes" | "stores" | "destroys")
     }
 
+    /// Returns whether a success holds a file's content, or something made from it.
+    pub(super) fn delivers_content(&self) -> bool {
+        matches!(self.kind.as_str(), "reads" | "previews") || self.has("derived")
+    }
+
     pub(super) fn is_subject_to(&self, rule: Rule) -> bool {
         let applies = match rule {
-            Rule::Hidden | Rule::Recovery | Rule::History => true,
+            Rule::Hidden | Rule::Recovery | Rule::History | Rule::Viruses => true,
             Rule::Scopes | Rule::Units => self.one("as") != "visitor",
             Rule::Quotas => self.kind == "stores",
             Rule::Egress => self.kind == "reads",
