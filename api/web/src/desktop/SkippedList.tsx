@@ -21,6 +21,7 @@ const OPEN_ROWS_MAX = 3;
 const WITHOUT_DETAIL: SkipCause[] = [
   'formerly_ignored',
   'kept_local',
+  'infected',
   'link',
   'own_folder',
   'beside_single_file',

@@ -101,6 +101,7 @@ export interface ConflictSide {
 /** Held deletions and moves have causes too, but the process lists them elsewhere. */
 export type SkipCause =
   | 'formerly_ignored'
+  | 'infected'
   | 'not_allowed'
   | 'quota'
   | 'refused'
@@ -113,6 +114,7 @@ export type SkipCause =
   | 'unsynced'
   | 'open'
   | 'busy'
+  | 'not_scanned'
   | 'invalid_pattern'
   | 'beside_single_file'
   | 'unchecked'

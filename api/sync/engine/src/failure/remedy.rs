@@ -14,6 +14,10 @@ impl SkipCause {
                 "sync with --once --upload PATH, or with --once --keep-local PATH; . means all"
             }
             Self::KeptLocal => "to upload it, sync with --once --upload PATH; . means all",
+            Self::Infected => {
+                "restore an earlier version, delete it on the server, or ask an administrator"
+            }
+            Self::NotScanned => "wait for the virus scan, or ask an administrator",
             Self::NotAllowed => "ask a manager of the share for permission, or undo your change",
             Self::Quota => "free some space in the share, or ask for a larger quota",
             Self::Refused | Self::Failed => "correct the cause; sync tries again",

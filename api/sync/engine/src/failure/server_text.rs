@@ -67,6 +67,11 @@ const SENTENCES: &[(&str, &str)] = &[
          person who shared it.",
     ),
     (
+        reason::INFECTED,
+        "The virus scanner found malware in this file, so it cannot be opened or downloaded. Ask \
+         an administrator or the person who shared it.",
+    ),
+    (
         reason::UPLOAD_INTERRUPTED,
         "The upload was interrupted on the server. Upload the content again.",
     ),
@@ -150,10 +155,30 @@ fn template(reason: &Reason) -> Option<Message> {
             size = size(reason, "limit_bytes")?,
             limit = reason.number("limit_bytes")?
         ),
+        reason::NOT_SCANNED => not_scanned(reason.text("cause")?)?.into(),
         reason::INVALID_NAME => {
             message!("that name is not allowed: {reason}", reason = name_rule(reason)?)
         }
         name => SENTENCES.iter().find(|it| it.0 == name)?.1.into(),
+    })
+}
+
+fn not_scanned(cause: &str) -> Option<&'static str> {
+    Some(match cause {
+        "pending" => "This file has not been scanned for viruses yet. Try again later.",
+        "too_large" => {
+            "This file is too large for the virus scanner, and this organization blocks files \
+             that are not scanned. Ask an administrator or the person who shared it."
+        }
+        "encrypted" => {
+            "This file is encrypted, so the virus scanner cannot check it, and this organization \
+             blocks files that are not scanned. Ask an administrator or the person who shared it."
+        }
+        "failed" => {
+            "The virus scanner could not check this file, and this organization blocks files that \
+             are not scanned. Ask an administrator or the person who shared it."
+        }
+        _ => return None,
     })
 }
 

@@ -1,6 +1,7 @@
 //! Why an item is not synced, in a form that a user interface can group and translate.
 
 use api_sync_core::NameProblem;
+use api_types::v1::reason::{self, Reason};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -12,6 +13,8 @@ pub enum SkipCause {
     HeldMove,
     /// A colleague's change would upload it, although it was ignored here.
     FormerlyIgnored,
+    /// The server does not deliver it, because its virus scanner found malware.
+    Infected,
     /// The user may not make this change.
     NotAllowed,
     Quota,
@@ -35,6 +38,8 @@ pub enum SkipCause {
     Open,
     /// It is locked, or keeps changing.
     Busy,
+    /// The server does not deliver it without a virus scan.
+    NotScanned,
     /// A line of the ignore file is not a valid pattern.
     InvalidPattern,
     /// It is in a folder in which only one shared file is synced.
@@ -50,6 +55,15 @@ pub enum SkipCause {
 }
 
 impl SkipCause {
+    /// Returns the cause of a refusal, if it is due to the file's virus scan.
+    pub(crate) fn of_withheld(reason: &Reason) -> Option<Self> {
+        match reason.name.as_str() {
+            reason::INFECTED => Some(Self::Infected),
+            reason::NOT_SCANNED => Some(Self::NotScanned),
+            _ => None,
+        }
+    }
+
     /// Whether the user's content is left out because of a name.
     pub fn is_about_name(self) -> bool {
         matches!(
@@ -66,18 +80,20 @@ impl SkipCause {
     pub fn can_retry(self) -> bool {
         matches!(
             self,
-            Self::NotAllowed
+            Self::Infected
+                | Self::NotAllowed
                 | Self::Quota
                 | Self::Refused
                 | Self::Failed
                 | Self::NameTaken
                 | Self::Busy
+                | Self::NotScanned
         )
     }
 
     /// Whether excluding the item ends the report, and is what a user may want.
     pub fn can_ignore(self) -> bool {
-        self >= Self::NotAllowed
+        self >= Self::Infected
             && !matches!(self, Self::InvalidPattern | Self::Open | Self::KeptLocal)
     }
 

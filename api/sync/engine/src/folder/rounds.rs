@@ -19,7 +19,7 @@ use crate::folder::known::known_folders;
 use crate::folder::open::SyncedFolder;
 use crate::folder::read_only::ReadOnlyFiles;
 use crate::folder::signals::{Inbox, Reply, Signal};
-use crate::folder::{evict, presence};
+use crate::folder::{evict, presence, withheld};
 use crate::local::watcher::Watcher;
 
 use crate::reconcile::outcome::{HeldDeletions, Outcome};
@@ -470,6 +470,7 @@ impl Session {
             self.retried = now;
             memory.refused.clear();
         }
+        Box::pin(withheld::recheck(world, client, memory)).await;
         let SyncedFolder { pair, state, .. } = &mut self.folder;
         let watcher = pair.memory.watcher.as_deref();
         let is_local = self.page.is_none() && watcher.is_some_and(Watcher::has_changes);

@@ -90,6 +90,8 @@ pub struct Memory {
     pub neighbours: BTreeMap<String, PathBuf>,
     /// Steps that the server refused. They are reported again and not retried.
     pub refused: BTreeMap<Step, Failure>,
+    /// When the virus scans of the refused downloads may be looked up again.
+    pub next_scan_check: Instant,
     /// All items that the last round could not sync.
     pub skipped: Vec<(String, SkipCause)>,
     /// Since when, in milliseconds, changes may have been missed.

@@ -43,7 +43,9 @@ impl Outcome {
         let failed = self.problems.iter().filter_map(|problem| {
             let path = item_path(root, problem)?;
             let cause = match (problem.exit, &*problem.cause) {
-                (Exit::NotAllowed, _) => SkipCause::NotAllowed,
+                (Exit::NotAllowed, _) => {
+                    SkipCause::of_withheld(&problem.reason()).unwrap_or(SkipCause::NotAllowed)
+                }
                 (Exit::Quota, _) => SkipCause::Quota,
                 (Exit::Conflict, _) if problem.status == Some(409) => SkipCause::NameTaken,
                 (_, Cause::File { kind: InvalidFilename, .. }) => SkipCause::NameNotSupported,

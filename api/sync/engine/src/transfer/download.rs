@@ -20,7 +20,7 @@ use node_base::hash::LANES_MAX;
 use node_base::{Sha256, Timestamp, limits, sha256, sha256_each};
 use node_os::uncached::AlignedBuffer;
 
-use crate::failure::{Exit, call_message};
+use crate::failure::{Exit, SkipCause, call_message};
 use crate::host::Host;
 use crate::local::disk::{FileStat, Part, Reader};
 use crate::state::Chunk;
@@ -107,6 +107,11 @@ pub async fn fetch(
             content(engine, &wanted, &part, finder)
                 .await
                 .map_err(|error| as_file_error(&wanted, error))?
+        }
+        Err(error) if SkipCause::of_withheld(&error.reason()).is_some() => {
+            // The verdict may have come after some ranges, and no infected bytes may stay.
+            engine.world.blocking(move || Arc::into_inner(part).map(Part::discard)).await;
+            return Err(error);
         }
         other => other?,
     };

@@ -111,7 +111,10 @@ fn folder_lines(output: Output, status: &FolderStatus, is_paused: bool) -> Vec<S
         field("last sync", last.as_deref().unwrap_or("never")),
         field("pending", &format!("{} changes{caveat}", status.pending)),
     ];
-    let refused = status.refused.iter().map(|one| format!("{}: {}", one.path, one.reason));
+    let refused = status.refused.iter().map(|one| {
+        let subject = format!("{}: ", one.path);
+        format!("{subject}{}", one.reason.strip_prefix(&subject).unwrap_or(&one.reason))
+    });
     let problem = if status.is_access_lost {
         Some("you no longer have access; local files and changes are kept".to_owned())
     } else {

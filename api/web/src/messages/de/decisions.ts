@@ -49,6 +49,8 @@ export const decisionsText = {
     items: (count: number) => `${plural(count, 'Element', 'Elemente')} anzeigen`,
     more: (count: number) => `und ${plural(count, 'weiteres Element', 'weitere Elemente')}`,
     causes: {
+      infected: 'Infizierte Dateien',
+      not_scanned: 'Nicht auf Viren geprüft',
       not_allowed: 'Keine Berechtigung',
       quota: 'Nicht genug Speicherplatz',
       refused: 'Vom Server abgelehnt',
@@ -70,6 +72,10 @@ export const decisionsText = {
       link: 'Symbolische Links und Spezialdateien',
     },
     advice: {
+      infected:
+        'Der Virenscanner hat in ihren neuesten Versionen Schadsoftware gefunden, daher werden diese nicht heruntergeladen. Stellen Sie in der Web-App eine frühere Version wieder her oder wenden Sie sich an einen Administrator.',
+      not_scanned:
+        'Ihre Organisation sperrt ungeprüfte Dateien. Sie werden heruntergeladen, sobald der Server es erlaubt.',
       not_allowed:
         'Bitten Sie einen Verwalter des Teamordners um die Berechtigung für diese Änderungen.',
       quota: 'Leeren Sie den Papierkorb in der Web-App oder bitten Sie um ein größeres Kontingent.',

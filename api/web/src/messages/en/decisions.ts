@@ -47,6 +47,8 @@ export const decisionsText = {
     items: (count: number) => `Show ${plural(count, 'item')}`,
     more: (count: number) => `and ${plural(count, 'more item')}`,
     causes: {
+      infected: 'Infected files',
+      not_scanned: 'Not scanned for viruses',
       not_allowed: 'No permission',
       quota: 'Not enough storage',
       refused: 'Rejected by the server',
@@ -68,6 +70,10 @@ export const decisionsText = {
       link: 'Symbolic links and special files',
     },
     advice: {
+      infected:
+        'The virus scanner found malware in their newest versions, so those are not downloaded. Restore an earlier version in the web app, or ask an administrator.',
+      not_scanned:
+        'Your organization blocks files that are not scanned. They are downloaded when the server allows it.',
       not_allowed: 'Ask a manager of the team folder for permission to make these changes.',
       quota: 'Empty the trash in the web app, or ask for a larger quota.',
       refused: 'Your changes are kept on this computer.',

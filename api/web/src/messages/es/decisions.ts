@@ -49,6 +49,8 @@ export const decisionsText = {
     items: (count: number) => `Ver ${plural(count, 'elemento', 'elementos')}`,
     more: (count: number) => `y ${plural(count, 'elemento más', 'elementos más')}`,
     causes: {
+      infected: 'Archivos infectados',
+      not_scanned: 'Sin análisis antivirus',
       not_allowed: 'Sin permiso',
       quota: 'No hay espacio suficiente',
       refused: 'Rechazado por el servidor',
@@ -70,6 +72,10 @@ export const decisionsText = {
       link: 'Enlaces simbólicos y archivos especiales',
     },
     advice: {
+      infected:
+        'El antivirus encontró malware en sus últimas versiones, así que no se descargan. Restaura una versión anterior en la aplicación web o consulta a un administrador.',
+      not_scanned:
+        'Tu organización bloquea los archivos sin analizar. Se descargarán cuando el servidor lo permita.',
       not_allowed: 'Pide a un gestor de la carpeta de equipo permiso para hacer estos cambios.',
       quota: 'Vacía la papelera en la aplicación web o pide una cuota mayor.',
       refused: 'Tus cambios se conservan en este equipo.',

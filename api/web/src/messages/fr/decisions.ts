@@ -50,6 +50,8 @@ export const decisionsText = {
     items: (count: number) => `Voir ${plural(count, 'élément', 'éléments')}`,
     more: (count: number) => `et ${plural(count, 'autre élément', 'autres éléments')}`,
     causes: {
+      infected: 'Fichiers infectés',
+      not_scanned: 'Non analysés par l’antivirus',
       not_allowed: 'Autorisation manquante',
       quota: 'Stockage insuffisant',
       refused: 'Refusé par le serveur',
@@ -71,6 +73,10 @@ export const decisionsText = {
       link: 'Liens symboliques et fichiers spéciaux',
     },
     advice: {
+      infected:
+        'L’antivirus a trouvé un logiciel malveillant dans leur dernière version, qui n’est donc pas téléchargée. Restaurez une version antérieure dans l’application web, ou contactez un administrateur.',
+      not_scanned:
+        'Votre organisation bloque les fichiers non analysés. Ils seront téléchargés dès que le serveur le permettra.',
       not_allowed:
         'Demandez à un gestionnaire du dossier d’équipe l’autorisation de faire ces ' +
         'modifications.',

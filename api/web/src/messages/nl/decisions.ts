@@ -48,6 +48,8 @@ export const decisionsText = {
     items: (count: number) => `${plural(count, 'item', 'items')} tonen`,
     more: (count: number) => `en nog ${plural(count, 'item', 'items')}`,
     causes: {
+      infected: 'Besmette bestanden',
+      not_scanned: 'Niet op virussen gescand',
       not_allowed: 'Geen toestemming',
       quota: 'Te weinig opslagruimte',
       refused: 'Geweigerd door de server',
@@ -69,6 +71,10 @@ export const decisionsText = {
       link: 'Symbolische koppelingen en speciale bestanden',
     },
     advice: {
+      infected:
+        'De virusscanner heeft malware gevonden in de nieuwste versies, dus die worden niet gedownload. Herstel een eerdere versie in de webapp of vraag het een beheerder.',
+      not_scanned:
+        'Je organisatie blokkeert bestanden die niet zijn gescand. Ze worden gedownload zodra de server dat toestaat.',
       not_allowed: 'Vraag een beheerder van de teammap om toestemming voor deze wijzigingen.',
       quota: 'Leeg de prullenbak in de webapp of vraag om een groter quotum.',
       refused: 'Je wijzigingen blijven op deze computer bewaard.',
