@@ -4,6 +4,7 @@
 
 mod access;
 mod accounts;
+mod antivirus;
 mod apps;
 mod attributes;
 mod body_limits;

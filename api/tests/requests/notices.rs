@@ -20,8 +20,8 @@ use crate::fixture::{Fixture, Reply, URL, run};
 
 /// A mail server that keeps what it accepts.
 #[derive(Default)]
-struct Outbox {
-    sent: Mutex<Vec<OutgoingMail>>,
+pub(super) struct Outbox {
+    pub(super) sent: Mutex<Vec<OutgoingMail>>,
     is_down: Mutex<bool>,
     /// Counts the refusals while the quota is spent.
     over_quota: Mutex<Option<u32>>,

@@ -38,6 +38,8 @@ declare_fallbacks! {
     v1::admin::ProvisioningSource => Manual,
     v1::admin::TenantStatus => Suspended,
     v1::admin::UserStatus => Suspended,
+    v1::antivirus::NotScannedCause => Unknown,
+    v1::antivirus::ScanStatus => Unknown,
     v1::audit::Category => Security,
     v1::audit::Severity => Warning,
     v1::backup_restores::BackupRestoreIssueKind => Failed,

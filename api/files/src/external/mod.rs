@@ -9,6 +9,7 @@ mod transfer;
 mod upload;
 mod view_only;
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 
 use api_http::error::ApiError;
@@ -16,6 +17,7 @@ use api_http::error::link::refusal_error;
 use api_http::extract::{bearer, bounds};
 use api_http::proxy::ClientAddress;
 use api_ops::OpError;
+use api_ops::Withheld;
 use api_ops::files::ListOptions;
 use api_ops::links::{Credentials, LinkClient, SESSION_LIFETIME, Visit};
 use api_ops::meta::Refusal;
@@ -218,13 +220,14 @@ pub async fn items(
     key: &str,
     query: LinkItemsQuery,
     is_landing: bool,
-) -> Result<LinkItemList, ApiError> {
+) -> Result<(LinkItemList, BTreeSet<String>), ApiError> {
     let (offset, limit) = bounds(query.limit, query.offset, PAGE_MAX)?;
     let path = normalize(query.path.as_deref().unwrap_or_default());
     let shown_path = if path.is_empty() { "/".to_owned() } else { path.clone() };
     let visit = visit(state, visitor, key, Action::List, Some(&shown_path)).await?;
     let list = async {
         let resolved = visit.resolve(&path).await?;
+        let mut withheld_names = BTreeSet::new();
         let (items, total, next_cursor) = if let Some(folder) = visit.folder(resolved.as_ref()) {
             let (sort, cursor) = (Sort::Name, query.cursor);
             let options = ListOptions {
@@ -238,6 +241,12 @@ pub async fn items(
             };
             let page = visit.list(folder, options).await?;
             let sizes = if is_landing { visit.folder_sizes(&page).await? } else { [].into() };
+            if is_landing {
+                let withheld = visit.withheld(&page.items).await?;
+                let views = page.items.iter().filter(|view| withheld.contains_key(&view.id));
+                withheld_names
+                    .extend(views.flat_map(|view| &view.item).map(|row| row.name.to_string()));
+            }
             let items = page.items.iter().filter_map(|view| {
                 let row = view.item.as_ref()?;
                 let item = present::link::item(format!("{path}/{}", row.name), row);
@@ -250,25 +259,27 @@ pub async fn items(
             (Vec::from_iter((offset == 0).then_some(file)), 1, None)
         };
         visit.count_view().await?;
-        Ok(LinkItemList { path: shown_path, items, total, next_cursor })
+        Ok((LinkItemList { path: shown_path, items, total, next_cursor }, withheld_names))
     };
     Box::pin(list).await.map_err(|error| visitor_error(state, error))
 }
 
-/// Describes one item below a link and its neighbours, for its preview page.
+/// Describes one item below a link, its neighbours and why it is withheld, for its preview page.
 pub async fn item(
     state: &FileState,
     visitor: &Visitor,
     key: &str,
     path: &str,
-) -> Result<(LinkItem, Option<Position>), ApiError> {
+) -> Result<(LinkItem, Option<Position>, Option<Withheld>), ApiError> {
     let path = normalize(path);
     let visit = visit(state, visitor, key, Action::List, Some(&path)).await?;
     let describe = async {
-        let item = entry(&path, visit.resolve(&path).await?.as_ref())?;
+        let view = visit.resolve(&path).await?;
+        let item = entry(&path, view.as_ref())?;
+        let withheld = visit.withheld(view.as_slice()).await?.into_values().next();
         let position = gallery::position(&visit, &item).await?;
         visit.count_view().await?;
-        Ok((item, position))
+        Ok((item, position, withheld))
     };
     Box::pin(describe).await.map_err(|error| visitor_error(state, error))
 }

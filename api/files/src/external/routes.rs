@@ -82,7 +82,7 @@ async fn list_link_items(
     visitor: Visitor,
     Query(query): Query<LinkItemsQuery>,
 ) -> Result<Json<LinkItemList>, ApiError> {
-    Ok(Json(super::items(&state, &visitor, &token, query, false).await?))
+    Ok(Json(super::items(&state, &visitor, &token, query, false).await?.0))
 }
 
 /// Download through a link

@@ -5,6 +5,7 @@ use api_http::error::ApiError;
 use api_http::language::{tr, tr_count, tr_html, tr_with};
 use api_http::page::Icon;
 use api_http::preview::Preview;
+use api_ops::Withheld;
 use api_search::preview::PreviewKind;
 use api_types::v1::ItemType;
 use api_types::v1::error::ErrorCode;
@@ -14,7 +15,7 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use maud::{Markup, html};
 
 use super::view::{self, Summary};
-use super::{PageQuery, Visit, gallery, rendition, respond};
+use super::{PageQuery, Visit, gallery, message, rendition, respond};
 
 /// Rows on one page of a listing.
 const PAGE_ITEMS: u32 = 500;
@@ -39,14 +40,15 @@ pub(super) async fn folder(
         limit: Some(PAGE_ITEMS),
         ..LinkItemsQuery::default()
     };
-    let list = external::items(state, visitor, key, wanted, true).await?;
+    let (list, withheld) = external::items(state, visitor, key, wanted, true).await?;
     let heading = path.rsplit('/').find(|name| !name.is_empty()).unwrap_or(view::title(info));
     let download = (offers_download(info) && list.total > 0)
         .then(|| (tr("Download as ZIP"), visit.url("/content", &[("path", path)])));
     let extent = tr_count("{count} item", "{count} items", list.total);
     let has_grid = gallery::has_grid(info, &list.items);
+    let is_withheld = |item: &LinkItem| withheld.contains(&item.name);
     let (tiles, rows): (Vec<_>, Vec<_>) =
-        list.items.iter().partition(|item| has_grid && is_media(item));
+        list.items.iter().partition(|item| has_grid && is_media(item) && !is_withheld(item));
     let content = html! {
         (breadcrumbs(visit, info, path))
         (Summary { icon: FOLDER_ICON, heading, extent, download }.render(info))
@@ -56,7 +58,7 @@ pub(super) async fn folder(
         }
         @if !rows.is_empty() {
             ul.items.listing aria-label=(tr("Files and folders")) {
-                @for item in rows { (row(visit, info, item)) }
+                @for item in rows { (row(visit, info, item, is_withheld(item))) }
             }
         }
         @if !tiles.is_empty() {
@@ -83,7 +85,7 @@ pub(super) async fn folder(
     Ok(respond(StatusCode::OK, heading, true, &content))
 }
 
-fn row(visit: &Visit, info: &LinkInfo, item: &LinkItem) -> Markup {
+fn row(visit: &Visit, info: &LinkInfo, item: &LinkItem, is_withheld: bool) -> Markup {
     let path = item.path.trim_start_matches('/');
     let ((icon, class), parameter) = match item.item_type {
         ItemType::File => {
@@ -96,10 +98,15 @@ fn row(visit: &Visit, info: &LinkInfo, item: &LinkItem) -> Markup {
             a.item href=(visit.url("", &[(parameter, path)])) {
                 span class=(class) { (icon) }
                 span.name { bdi { (item.name) } }
+                @if is_withheld { span.withheld { (tr("Blocked")) } }
                 span.date { (view::date(item.modified_at, false)) }
                 span.size { (item.size.map(view::size).unwrap_or_default()) }
             }
-            (download_action(visit, info, item))
+            @if !is_withheld {
+                (download_action(visit, info, item))
+            } @else if offers_download(info) {
+                span.item-action { (Icon::Alert) }
+            }
         }
     }
 }
@@ -140,13 +147,15 @@ pub(super) async fn file(
     query: &PageQuery,
 ) -> Result<Response, ApiError> {
     let path = query.file.trim_matches('/');
-    let (item, position) = external::item(&visit.state, &visit.visitor, &visit.key, path).await?;
+    let (item, position, withheld) =
+        external::item(&visit.state, &visit.visitor, &visit.key, path).await?;
     let (size, media_type) = (item.size.unwrap_or(0), item.mime_type.as_deref().unwrap_or(""));
     let kind = Preview::of(media_type);
     // The browser's own PDF viewer has buttons for saving and printing.
     let is_rendered = PreviewKind::of(&item.name).is_some()
         || !info.can_download && external::is_rendered_only(&item.name, media_type);
     let preview = match kind {
+        _ if withheld.is_some() => withheld.clone().map(withheld_note),
         _ if !info.can_preview || size == 0 || kind.is_none() && !is_rendered => None,
         _ if info.downloads_left.is_some() && !query.preview => {
             // Beside a download button, a second way to use up the limit would only confuse.
@@ -164,7 +173,7 @@ pub(super) async fn file(
         icon: view::file_icon(&item.name, media_type),
         heading,
         extent: view::size(size),
-        download: offers_download(info)
+        download: (offers_download(info) && withheld.is_none())
             .then(|| (tr("Download"), visit.url("/content", &[("path", path)]))),
     };
     let content = html! {
@@ -191,6 +200,11 @@ pub(super) async fn file(
         (view::terms(info))
     };
     Ok(respond(StatusCode::OK, heading, preview.is_some() || !path.is_empty(), &content))
+}
+
+fn withheld_note(withheld: Withheld) -> Markup {
+    let error = ApiError::from(withheld);
+    html! { .placeholder { p role="status" { (message(&error)) } } }
 }
 
 fn preview_offer(visit: &Visit, path: &str) -> Markup {

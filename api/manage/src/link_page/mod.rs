@@ -26,7 +26,7 @@ use api_ops::meta::query;
 use api_types::v1::ResourceType;
 use api_types::v1::error::{Detail, ErrorCode, Loc};
 use api_types::v1::links::{LinkContentQuery, LinkInfo, LinkType};
-use api_types::v1::reason::INVALID_NAME;
+use api_types::v1::reason::{INFECTED, INVALID_NAME, NOT_SCANNED};
 use axum::Router;
 use axum::extract::{FromRequestParts, Path};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -245,6 +245,9 @@ pub(crate) fn error_page(status: StatusCode, error: &ApiError) -> Response {
         }
         ErrorCode::Expired => (Icon::Clock, tr("This link is no longer available")),
         ErrorCode::Trashed => (Icon::Alert, tr("This was deleted")),
+        _ if [INFECTED, NOT_SCANNED].contains(&error.reason.name.as_str()) => {
+            (Icon::Alert, tr("This file is blocked"))
+        }
         ErrorCode::LinkNotAllowed | ErrorCode::PermissionDenied => {
             (Icon::Lock, tr("You do not have access"))
         }

@@ -1,6 +1,7 @@
 //! Converts stored rows to API types. Queries have already checked what the caller may see.
 
 pub(crate) mod access;
+pub(crate) mod antivirus;
 pub mod audit;
 pub(crate) mod backup;
 pub(crate) mod backup_restore;

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use api_ops::mail::explain_kept_back;
+use api_ops::mail::{explain_infected, explain_kept_back};
 use api_ops::meta::query::notice::{ChangeView, FollowView, NoticeView};
 use api_ops::meta::table::connector::KeptBackReason as StoredReason;
 use api_ops::meta::table::notice::{self as stored, Inbox, NoticeKind};
 use api_types::Time;
+use api_types::v1::antivirus::InfectedNotice;
 use api_types::v1::connectors::KeptBackReason;
 use api_types::v1::notices::{
     DetailedNotice, Follow, Notice, NoticeCategory, NoticeChange, NoticePreferences, NoticeType,
@@ -27,7 +28,7 @@ pub(crate) const fn kept_back_reason(reason: StoredReason) -> KeptBackReason {
 pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
     let (resource_type, resource_id) = resource(view.target);
     let (mut end, mut comment_id, mut has_more_changes) = (None, None, false);
-    let (mut address, mut kept_back) = (None, None);
+    let (mut address, mut kept_back, mut infected) = (None, None, None);
     let notice_type = match view.kind {
         NoticeKind::Shared { expires_at, .. } => {
             end = expires_at.map(Time);
@@ -55,11 +56,19 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
             has_more_changes = has_more;
             NoticeType::Changed
         }
+        NoticeKind::Infected { signature, version } => {
+            infected = Some(InfectedNotice::new(signature, version));
+            NoticeType::Changed
+        }
         NoticeKind::Undone { .. } => NoticeType::Changed,
         NoticeKind::KeptBack { reason, has_more, .. } => {
             (kept_back, has_more_changes) = (Some(reason), has_more);
             NoticeType::Changed
         }
+    };
+    let explanation = match &infected {
+        Some(found) => Some(explain_infected(&found.signature, found.version)),
+        None => kept_back.map(explain_kept_back).map(str::to_owned),
     };
     let notice = Notice {
         id: view.number,
@@ -70,7 +79,7 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
         resource_id,
         resource_name: view.name,
         author_name: view.author,
-        message: kept_back.map(explain_kept_back).map(str::to_owned).or(view.text),
+        message: explanation.or(view.text),
         can_edit: view.can_edit,
         expires_at: end,
         comment_id,
@@ -79,7 +88,9 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
         web_path: view.web_path,
         address,
     };
-    DetailedNotice::new(notice, kept_back.map(kept_back_reason))
+    let mut detailed = DetailedNotice::new(notice, kept_back.map(kept_back_reason));
+    detailed.infected = infected;
+    detailed
 }
 
 fn change(view: ChangeView) -> NoticeChange {

@@ -5,6 +5,7 @@ mod account_links;
 mod accounts;
 mod activity;
 mod admin;
+mod antivirus;
 mod app_passwords;
 mod attributes;
 mod audit;
@@ -116,6 +117,7 @@ pub fn routes() -> Routes<ApiState> {
         .merge(webhooks::routes())
         .merge(directory_sync::routes())
         .merge(content_rules::routes())
+        .merge(antivirus::routes())
         .merge(tenant_sign_in::routes())
         .merge(brand::routes())
         .merge(cors::routes())

@@ -9,7 +9,7 @@ use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::Refusal;
 use api_ops::meta::command::sharing::{self as command, RECIPIENTS_MAX, Recipient};
 use api_ops::meta::outcome::ResourceKind;
-use api_ops::meta::query::{grant, level, mail, outside_access};
+use api_ops::meta::query::{antivirus, grant, level, mail, outside_access};
 use api_ops::meta::table::acl::Target;
 use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::people::Principal;
@@ -414,9 +414,10 @@ async fn get_sharing_marks(
     let found = state.ops.query(&call, move |tables, viewer| {
         let marks = grant::marks(tables, viewer, &items)?;
         let outside = outside_access::list(tables, viewer, &targets)?;
-        Ok((marks, outside, grant::restricted_among(tables, viewer, &items)?))
+        let restricted = grant::restricted_among(tables, viewer, &items)?;
+        Ok((marks, outside, restricted, antivirus::has_states(tables, viewer.tenant())?))
     });
-    let (marks, outside, restricted) = found.await?;
+    let (marks, outside, restricted, has_scan_states) = found.await?;
     let marks = marks.into_iter().map(|(id, marks)| SharingMark {
         id: present::item::item_id(id),
         has_people: marks.people,
@@ -425,6 +426,7 @@ async fn get_sharing_marks(
     });
     let mut list = SharingMarkList::default();
     list.marks = marks.collect();
+    list.has_scan_states = has_scan_states;
     list.restricted = restricted.into_iter().map(present::item::item_id).collect();
     for (target, access) in outside {
         let id = present::permission::target(target).1;

@@ -13,6 +13,7 @@ mod sign_in;
 mod thumbnail;
 mod transfer;
 mod visit;
+mod withheld;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -28,7 +28,7 @@ use crate::loops::LoopMonitor;
 use crate::problems::{Problem, ProblemKind};
 
 pub(crate) use delivery::MailWorker;
-pub use notice_text::explain_kept_back;
+pub use notice_text::{explain_infected, explain_kept_back};
 pub use raft_meta::mail_server::{MailServer, OAuthClient, SmtpAccount, SmtpSecurity};
 pub use server::{InvalidMailField, MailSecrets, MailSetup, ServerStatus};
 

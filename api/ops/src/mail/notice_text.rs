@@ -1,5 +1,5 @@
-//! The text of mail about shares, requests for access, comments, followed items, and items that a
-//! connector keeps back.
+//! The text of mail about shares, requests for access, comments, followed items, infected files,
+//! and items that a connector keeps back.
 
 use api_language::{Language, fill};
 use raft_meta::query::notice::mail::ResolvedMail;
@@ -65,6 +65,27 @@ fn describe_kept_back(language: Language, reason: KeptBackReason) -> &'static st
         KeptBackReason::Folder => {
             language.tr("Its folder is kept back. Ask an administrator to release the folder.")
         }
+    }
+}
+
+/// Returns what the virus scanner found and what follows from it, in English.
+pub fn explain_infected(signature: &str, version: u32) -> String {
+    describe_infected(Language::English, signature, version)
+}
+
+fn describe_infected(language: Language, signature: &str, version: u32) -> String {
+    language.tr_with(
+        "The virus scanner reported {signature} in version {number}. That version cannot be opened \
+         or downloaded unless an administrator releases it.",
+        &[("signature", &line(signature)), ("number", &version)],
+    )
+}
+
+/// An uploader may be unable to read the file, and then does not get its present name.
+fn infected_subject(language: Language, notice: &NoticeView) -> &'static str {
+    match notice.name {
+        Some(_) => language.tr("Malware was found in {item}"),
+        None => language.tr("Malware was found in a file that you uploaded"),
     }
 }
 
@@ -136,6 +157,10 @@ fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) ->
         }
         NoticeKind::Undone { .. } => {
             (language.tr("The connected server refused your change to {item}"), String::new(), open)
+        }
+        NoticeKind::Infected { signature, version } => {
+            let detail = describe_infected(language, signature, *version);
+            (infected_subject(language, notice), detail, open)
         }
         NoticeKind::AccessDeclined => {
             let next = language.tr("View request");

@@ -116,7 +116,8 @@ fn popups(notices: &[DetailedNotice], language: Language, server: &str) -> Vec<P
     vec![Popup { title, text: newest.title.clone(), url: format!("{server}/"), ..newest }]
 }
 
-fn title(DetailedNotice { notice, kept_back, .. }: &DetailedNotice, language: Language) -> String {
+fn title(entry: &DetailedNotice, language: Language) -> String {
+    let DetailedNotice { notice, kept_back, infected, .. } = entry;
     let who = notice.address.as_deref().or(notice.author_name.as_deref());
     let who = who.unwrap_or(language.tr("Someone"));
     let item = notice.resource_name.as_deref().unwrap_or_default();
@@ -136,6 +137,10 @@ fn title(DetailedNotice { notice, kept_back, .. }: &DetailedNotice, language: La
         NoticeType::Undelivered => {
             language.tr("The e-mail to {who} about {item} was not delivered")
         }
+        NoticeType::Changed if infected.is_some() => match notice.resource_name {
+            Some(_) => language.tr("Malware was found in {item}"),
+            None => language.tr("Malware was found in a file that you uploaded"),
+        },
         NoticeType::Changed if kept_back.is_some() => {
             language.tr("{item} was not copied to the connected server")
         }
@@ -162,7 +167,15 @@ fn describe_kept_back(reason: KeptBackReason, language: Language) -> Option<&'st
     })
 }
 
-fn text(DetailedNotice { notice, kept_back, .. }: &DetailedNotice, language: Language) -> String {
+fn text(entry: &DetailedNotice, language: Language) -> String {
+    let DetailedNotice { notice, kept_back, infected, .. } = entry;
+    if let Some(found) = infected {
+        return language.tr_with(
+            "The virus scanner reported {signature} in version {number}. That version cannot be \
+             opened or downloaded unless an administrator releases it.",
+            &[("signature", &found.signature), ("number", &found.version)],
+        );
+    }
     if let Some(text) = kept_back.and_then(|reason| describe_kept_back(reason, language)) {
         return text.to_owned();
     }
@@ -173,7 +186,8 @@ fn text(DetailedNotice { notice, kept_back, .. }: &DetailedNotice, language: Lan
 #[cfg(test)]
 mod tests {
     use api_language::Language;
-    use api_types::v1::notices::DetailedNotice;
+    use api_types::v1::antivirus::InfectedNotice;
+    use api_types::v1::notices::{DetailedNotice, NoticeType};
     use serde_json::json;
 
     use super::popups;
@@ -197,6 +211,19 @@ mod tests {
         ] {
             assert_eq!(popups(&[notice(1, path)], Language::English, "https://s")[0].url, opened);
         }
+    }
+
+    #[test]
+    fn a_popup_names_an_infected_file_and_its_signature() {
+        let mut entry = notice(1, "/");
+        entry.notice.notice_type = NoticeType::Changed;
+        entry.infected = Some(InfectedNotice::new("Test.Worm".to_owned(), 2));
+        let shown = popups(&[entry.clone()], Language::English, "").remove(0);
+        assert_eq!(shown.title, "Malware was found in {who}");
+        assert!(shown.text.contains("Test.Worm in version 2."), "{}", shown.text);
+        entry.notice.resource_name = None;
+        let shown = popups(&[entry], Language::English, "").remove(0);
+        assert_eq!(shown.title, "Malware was found in a file that you uploaded");
     }
 
     #[test]

@@ -50,6 +50,7 @@ const SCOPES: &[(&str, &str, &str)] = &[
     ("/quotas/usage/{", "files:read", "files:read"),
     ("/quotas/{", "files:read", "tenant:admin"),
     ("/quotas", "tenant:admin", "tenant:admin"),
+    ("/scan-states", "files:read", "files:read"),
     ("/search", "files:read", "files:read"),
     ("/sharepoint-connectors", "tenant:admin", "tenant:admin"),
     ("/smb-connectors", "tenant:admin", "tenant:admin"),

@@ -6,6 +6,7 @@ pub mod accounts;
 pub mod activity;
 pub mod actors;
 pub mod admin;
+pub mod antivirus;
 pub mod apps;
 pub mod attribute;
 pub mod audit;

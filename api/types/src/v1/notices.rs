@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 use super::ResourceType;
+use super::antivirus::InfectedNotice;
 use super::connectors::KeptBackReason;
 use super::links::LinkSender;
 use super::sync::ChangeType;
@@ -139,11 +140,15 @@ pub struct DetailedNotice {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(deserialize_with = "crate::unknown::optional_fallback")]
     pub kept_back: Option<KeptBackReason>,
+    /// Present if the virus scanner found malware in the file. The type is `changed` then, and
+    /// `message` says so in English. `resource_name` is null if the caller cannot read the file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub infected: Option<InfectedNotice>,
 }
 
 impl DetailedNotice {
     pub fn new(notice: Notice, kept_back: Option<KeptBackReason>) -> Self {
-        Self { notice, kept_back }
+        Self { notice, kept_back, infected: None }
     }
 }
 

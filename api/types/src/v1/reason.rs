@@ -37,6 +37,11 @@ pub const NAME_TAKEN: &str = "name_taken";
 pub const VERSION_OUTDATED: &str = "version_outdated";
 /// The item, its folder or its share is in the trash.
 pub const IN_TRASH: &str = "in_trash";
+/// The virus scanner found malware in the content.
+pub const INFECTED: &str = "infected";
+/// The tenant refuses content that is not scanned. The `cause` is `pending`, `too_large`,
+/// `encrypted` or `failed`.
+pub const NOT_SCANNED: &str = "not_scanned";
 /// The caller's role or an ACL entry does not allow this.
 pub const ACCESS_DENIED: &str = "access_denied";
 /// A connector imports the permissions, so no role can change them.

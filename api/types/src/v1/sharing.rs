@@ -366,6 +366,10 @@ pub struct SharingMarkList {
     /// The ids of the files and folders that inherit no access. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub restricted: Vec<String>,
+    /// Whether `POST /scan-states` can have results: virus scanning is on, or the tenant has
+    /// infected or released files. Absent if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_scan_states: bool,
 }
 
 /// Which outsiders can read a resource, including through groups and the folders above it.

@@ -121,7 +121,7 @@ async fn list(cli: &Cli, client: &Client, all: bool) -> Result<(), Failure> {
     cli.output.table(&table, if all { "No notices." } else { "No unread notices." })
 }
 
-fn describe(DetailedNotice { notice, kept_back, .. }: &DetailedNotice) -> String {
+fn describe(DetailedNotice { notice, kept_back, infected, .. }: &DetailedNotice) -> String {
     let who = notice.author_name.as_deref().unwrap_or("Someone");
     let item = notice.resource_name.as_deref().unwrap_or(&notice.resource_id);
     let text = match notice.notice_type {
@@ -138,6 +138,7 @@ fn describe(DetailedNotice { notice, kept_back, .. }: &DetailedNotice) -> String
             let address = notice.address.as_deref().unwrap_or_default();
             format!("The e-mail to {address} about \"{item}\" was not delivered; check the address")
         }
+        NoticeType::Changed if infected.is_some() => format!("Malware was found in \"{item}\""),
         NoticeType::Changed => {
             let names: Vec<_> = notice.changes.iter().map(|it| it.name.as_str()).collect();
             let more = if notice.has_more_changes { ", ..." } else { "" };
