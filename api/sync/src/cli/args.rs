@@ -520,6 +520,12 @@ Examples:
         #[command(subcommand)]
         command: crate::cli::audit_args::ContentRuleCommand,
     },
+    /// Show the virus scanner's verdicts, and release or delete infected files
+    #[command(after_help = "Example:\n  scaidrive antivirus list")]
+    Antivirus {
+        #[command(subcommand)]
+        command: crate::cli::commands::antivirus::AntivirusCommand,
+    },
     /// Print a shell completion script
     #[command(after_help = "\
 Examples:

@@ -2,6 +2,7 @@
 
 mod access;
 mod acl;
+pub(crate) mod antivirus;
 mod app_passwords;
 mod audit;
 mod belongings;
@@ -150,6 +151,7 @@ async fn dispatch(cli: &Cli, command: Command) -> Result<(), Failure> {
         Command::Connector { command } => Box::pin(connectors::run(cli, command)).await,
         Command::Directory { command } => Box::pin(directory::run(cli, command)).await,
         Command::ContentRule { command } => Box::pin(content_rules::run(cli, command)).await,
+        Command::Antivirus { command } => Box::pin(antivirus::run(cli, command)).await,
         Command::Jobs { command, scope } => Box::pin(jobs::run(cli, command, scope)).await,
         Command::Completions { shell } => docs::completions(cli.output, shell),
         Command::Man { folder } => docs::man(&folder),
