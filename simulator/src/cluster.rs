@@ -19,7 +19,7 @@ use futures_util::stream::FuturesUnordered;
 use http::{Request, Response, header};
 use http_body_util::BodyExt;
 use node_assembly::{
-    Addresses, Body, JoinError, JoinSettings, Node, Ops, Router, Settings, StartError,
+    Addresses, Body, FakeScanner, JoinError, JoinSettings, Node, Ops, Router, Settings, StartError,
 };
 use node_base::{Duration, IncompatibleVersion, LEVELS, Levels, NodeId, Release};
 use node_world::{Task, World};
@@ -92,6 +92,8 @@ struct Inner {
     numbers: Mutex<RequestNumbers>,
     /// Set once the first node has bootstrapped the cluster.
     join_token: Mutex<Option<String>>,
+    /// The virus scanner of all nodes.
+    scanner: FakeScanner,
 }
 
 /// Numbers the requests and clients in the trace. A client is identified by its token.
@@ -156,6 +158,7 @@ impl Cluster {
             failures: Mutex::default(),
             numbers: Mutex::default(),
             join_token: Mutex::default(),
+            scanner: FakeScanner::default(),
         }))
     }
 
@@ -288,6 +291,10 @@ impl Cluster {
         &self.0.random
     }
 
+    pub(crate) fn scanner(&self) -> &FakeScanner {
+        &self.0.scanner
+    }
+
     /// Returns the service layer of a running node.
     pub(crate) fn ops(&self, node: NodeId) -> Option<Ops> {
         if !self.0.sim.is_up(node) {
@@ -377,8 +384,10 @@ impl Cluster {
         let inner = world.clone();
         let release = self.installed(node);
         let levels = release.levels;
+        let scanner = self.0.scanner.opener();
         let starting = world.spawn(Box::pin(async move {
-            Node::start(inner, &settings, addresses, release).await
+            let started = Node::start(inner, &settings, addresses, release).await;
+            started.inspect(|node| node.ops().antivirus().install(scanner))
         }));
         // A fault may stop the node during startup.
         let Ok(started) = starting.await else { return Ok(None) };

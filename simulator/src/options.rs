@@ -12,7 +12,7 @@ use simulator_world::Chance;
 use crate::fault::Plan;
 use crate::sync::script::SyncOptions;
 
-pub(crate) const VERSION: u32 = 22;
+pub(crate) const VERSION: u32 = 23;
 
 /// The share of seeds that start below the newest format version.
 const OLD_LEVEL_SHARE: f64 = 0.3;
@@ -235,6 +235,8 @@ pub(crate) struct Workload {
     pub(crate) recovery: bool,
     /// Whether a guest and a link's visitor ask for the past of shared items.
     pub(crate) outsiders: bool,
+    /// Whether files are scanned for viruses, and some of them are infected.
+    pub(crate) antivirus: bool,
     /// The longest pause between two operations of a client.
     pub(crate) pause_ms_max: u64,
     pub(crate) file_bytes_max: u64,
@@ -281,6 +283,7 @@ impl Options {
         let operator = Chance::new(seed.0, "operator");
         options.workload.layout = options.nodes >= 3 && operator.happens(0.3);
         options.drive_trial = DriveTrial::draw(&options);
+        options.workload.antivirus = Chance::new(seed.0, "antivirus").happens(0.25);
         if options.workload.backups && operator.happens(0.5) {
             // A loss, a key change, a prune and a repair take several jobs in a row.
             (options.workload.encryption, options.tuning.round_ms) = (true, 200);
@@ -502,6 +505,7 @@ impl Workload {
             layout: false,
             recovery: jobs.happens(0.4),
             outsiders: jobs.happens(0.4),
+            antivirus: false,
             pause_ms_max: pick(chance, &[800, 2_000, 4_000]),
             file_bytes_max: pick(chance, &[20_000, 300_000, 1_500_000]),
         }

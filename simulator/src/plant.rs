@@ -82,6 +82,8 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::MoveTakesOldVersions => ("move-takes-versions", "a move leaves no old version behind"),
         Bug::MoveRevealsHistory => ("move-reveals-history", "a guest sees a moved file's past"),
         Bug::MovedItemStaysInReach => ("moved-in-reach", "a folder token reaches what moved out"),
+        Bug::SkipGateForOldVersions => ("deliver-old-infected", "an old version skips the gate"),
+        Bug::ForgetCopyScan => ("forget-copy-scan", "a copy is not queued for a virus scan"),
     }
 }
 
@@ -157,6 +159,10 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         Bug::ImportOverwritesEdit => {
             options = Options { length_ms: 5_000, ..quiet(options) };
             options.workload.tenant_admins = 1;
+        }
+        Bug::SkipGateForOldVersions | Bug::ForgetCopyScan => {
+            options = Options { length_ms: 10_000, ..quiet(options) };
+            options.workload.antivirus = true;
         }
         Bug::ForgetBrandColor => options.workload.tenants = true,
         Bug::StaleJobHolder => options.workload.jobs = true,

@@ -27,6 +27,7 @@
 //! | [`comments`] | acknowledged comments are listed once, and only to readers |
 //! | [`tenants`] | the purge of a tenant finishes and leaves no row |
 //! | [`encryption`] | no shard with an old key remains after a conversion |
+//! | [`antivirus`] | every version gets a verdict, and infected content is withheld |
 //! | [`clock`] | an unconfirmed jump of all clocks deletes nothing |
 //! | [`raft`] | the safety properties of the Raft paper's figure 3 hold throughout |
 //! | [`liveness`] | requests finish, and metadata and storage converge in bounded time |
@@ -35,6 +36,7 @@
 //! both. A new check needs a module, a row in this table, and a call in [`after`].
 
 pub(crate) mod accounts;
+mod antivirus;
 mod atomicity;
 #[cfg(test)]
 mod builder;
@@ -163,6 +165,7 @@ pub(crate) async fn after(
     violations.extend(Box::pin(tenants::check(cluster, options)).await);
     violations.extend(Box::pin(encryption::check(cluster, options)).await);
     violations.extend(Box::pin(check_returned_drives(cluster, options)).await);
+    violations.extend(Box::pin(antivirus::check(cluster, options)).await);
     violations.extend(Box::pin(liveness::wait_for_metadata(cluster)).await);
     violations.extend(Box::pin(liveness::wait_for_level(cluster)).await);
     let Some(dump) = Box::pin(dump_metadata(cluster, admin.tenant)).await else {
@@ -256,6 +259,7 @@ fn check_observations(history: &History) -> Vec<Violation> {
     violations.extend(comments::check(&history.comments));
     violations.extend(outsiders::check(&history.visits));
     violations.extend(saves::check(&history.saves));
+    violations.extend(antivirus::check_downloads(&history.scans));
     violations
 }
 

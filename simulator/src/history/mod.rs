@@ -48,7 +48,16 @@ pub(crate) struct History {
     pub(crate) comments: Vec<(String, CommentEvent)>,
     pub(crate) recoveries: Vec<sharing::RecoveryRound>,
     pub(crate) visits: Vec<sharing::Visit>,
+    pub(crate) scans: Vec<ScanEvent>,
     pub(crate) upgrade: UpgradeProgress,
+}
+
+/// A download of content whose verdict the client knew beforehand.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct ScanEvent {
+    pub(crate) path: String,
+    pub(crate) is_withheld: bool,
+    pub(crate) status: u16,
 }
 
 /// How often something happened to an account, and how often it may.

@@ -30,6 +30,7 @@
 //! | [`tenants`] | fills a tenant and deletes it while its user writes |
 //! | [`transfers`] | exports a tenant, deletes it and imports it again; runs with [`tenants`] |
 //! | [`encryption`] | turns encryption on, rotates keys, hides the key file |
+//! | [`antivirus`] | writes, copies and downloads infected files while the scanner fails |
 //! | [`layout`] | drains a drive; stages and applies layout changes |
 //! | [`tenant_admin`] | changes users, groups, quotas and tenants, and reads them back |
 //! | [`imports`] | repeats an import's commands around a user's edits; runs with [`tenant_admin`] |
@@ -37,6 +38,7 @@
 //! A new workload needs a module with `run`, a field in [`Workload`], and a call in [`Clients`].
 
 mod accounts;
+mod antivirus;
 mod attributes;
 mod backups;
 mod comments;
@@ -298,6 +300,7 @@ impl Clients {
             workers.push(cluster.spawn(sign_ins::run(JsonClient::new(self.actor(0)))));
         }
         workers.extend(self.start_features(workload));
+        workers.extend(workload.antivirus.then(|| self.start_antivirus()).into_iter().flatten());
         for (n, share) in unmodeled.into_iter().enumerate() {
             self.feed_followers.push(cluster.spawn(feed_follower::run(self.actor(n), share)));
         }
@@ -377,6 +380,14 @@ impl Clients {
             workers.push(cluster.spawn(share_admin::run(JsonClient::new(self.actor(1)), guest)));
         }
         workers
+    }
+
+    fn start_antivirus(&self) -> [Task<()>; 2] {
+        let user = antivirus::run(JsonClient::new(self.actor(1)), self.admin_client());
+        [
+            self.spawn_at(feature::VIRUS_SCANNING, antivirus::operate(self.actor(0))),
+            self.spawn_at(feature::VIRUS_SCANNING, user),
+        ]
     }
 
     fn shares_of(&self, kind: ShareKind) -> Vec<ShareSpec> {

@@ -27,6 +27,6 @@ fn invalid_arguments_are_usage_errors() {
 #[test]
 fn lists_name_everything() {
     let bugs = simulator(&["plant", "--list"]);
-    assert_eq!(text(&bugs.stdout).lines().count(), 59);
+    assert_eq!(text(&bugs.stdout).lines().count(), node_base::plant::Bug::ALL.len());
     assert!(simulator(&["scenario", "--list"]).status.success());
 }
