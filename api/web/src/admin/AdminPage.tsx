@@ -8,6 +8,7 @@ import { Page } from '../components/Page';
 import { EmptyState } from '../components/States';
 import { adminText as text } from '../messages';
 import { NotFound } from '../shell/Routes';
+import { Antivirus } from './Antivirus';
 import { Audit } from './Audit';
 import { Backups } from './backups/Backups';
 import { Budgets } from './Budgets';
@@ -53,6 +54,7 @@ const VIEWS: Record<PageName, ComponentType> = {
   settings: Settings,
   audit: Audit,
   webhooks: Webhooks,
+  antivirus: Antivirus,
   'content-rules': ContentRules,
   'legal-holds': LegalHolds,
   retention: Retention,

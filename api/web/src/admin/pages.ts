@@ -1,5 +1,6 @@
 import {
   adminText as text,
+  antivirusText,
   backupsText,
   clusterText,
   connectorsText,
@@ -34,6 +35,7 @@ const PAGES = [
   ['content', 'search', providersText.title, 'tenant_admin'],
   ['content', 'connectors', connectorsText.title, 'tenant_admin'],
   ['compliance', 'audit', text.audit.title, 'tenant_admin'],
+  ['compliance', 'antivirus', antivirusText.title, 'tenant_admin'],
   ['compliance', 'content-rules', contentRulesText.title, 'tenant_admin'],
   ['compliance', 'legal-holds', holdsText.title, 'tenant_admin'],
   ['compliance', 'retention', retentionText.title, 'tenant_admin'],

@@ -5,6 +5,7 @@ import { useQueries } from '@tanstack/react-query';
 import { api, type Schemas, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
 import type { PageName } from './pages';
+import { fetchScanSummary, isScanningUsed } from './scanSummary';
 
 type Probe = (me: Schemas['Me']) => Promise<boolean>;
 
@@ -35,6 +36,7 @@ const PROBES: Partial<Record<PageName, [key: string, probe: Probe]>> = {
       (await exceeds(0, api.GET('/api/v1/smb-connectors', ONE))) ||
       exceeds(0, api.GET('/api/v1/sharepoint-connectors', ONE)),
   ],
+  antivirus: ['antivirus', async () => isScanningUsed(await fetchScanSummary())],
   'content-rules': [
     'content-rules',
     () => exceeds(0, api.GET('/api/v1/enterprise/dlp/rules', ONE)),

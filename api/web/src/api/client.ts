@@ -112,6 +112,15 @@ export async function request(input: Request | string, init: RequestInit = {}): 
   return response;
 }
 
+/**
+ * Throws the error that a download would get. The response to HEAD has no body, so its refusal has
+ * no reason and could be a proxy's. GET then confirms it.
+ */
+export async function probe(url: string): Promise<void> {
+  const ask = (method: string) => request(url, { method, cache: 'no-store' });
+  await (await ask('HEAD').catch(() => ask('GET'))).body?.cancel();
+}
+
 /** The typed client. Wrap calls in `unwrap`: `await unwrap(api.GET('/api/v1/users/me'))`. */
 export const api = createClient<paths>({ baseUrl: BASE, fetch: (input) => request(input) });
 

@@ -61,3 +61,13 @@ test('a refusal does not speak of ACL entries', () => {
     );
   }
 });
+
+test.each([
+  ['infected', undefined, /^The virus scanner found malware/],
+  ['not_scanned', 'pending', /^This file has not been scanned for viruses yet/],
+  ['not_scanned', 'too_large', /^Not scanned: too large\. Your organization blocks/],
+  ['not_scanned', 'future', /^Not scanned: the scan failed\. /],
+])('content that is withheld as %s (%s) has its own message', (reason, cause, expected) => {
+  const error = { code: 'PERMISSION_DENIED', reason, params: { cause } } as const;
+  expect(describeError(error, 'Reworded.')).toMatch(expected);
+});

@@ -1,6 +1,7 @@
 import { formatBytes } from '../format';
-import { commonText, errorsText, locale } from '../messages';
+import { commonText, errorsText, locale, scanningText } from '../messages';
 import type { components } from '../../generated/schema';
+import { knownOr } from './enums';
 import { type Reason, reasonFromReleasedWording } from './releasedWording';
 
 type ErrorBody = components['schemas']['ErrorBody'];
@@ -27,6 +28,12 @@ function describeQuota(params: Reason['params'] = {}): string {
   return `${advice} ${errors.spaceNeeded((needs_more ? '≥ ' : '') + formatBytes(needed_bytes))}`;
 }
 
+function describeUnscanned(params: Reason['params'] = {}): string {
+  const { causes, errors } = scanningText;
+  if (params.cause === 'pending') return errors.pending;
+  return `${causes[knownOr(causes, String(params.cause), 'failed')]}. ${errors.unscanned}`;
+}
+
 /** Returns the message for an error and the server's description of it. */
 export function describeError(
   error: Reason & { code: ErrorCode },
@@ -44,6 +51,8 @@ export function describeError(
   if (reason === 'access_denied') return errorsText.codes.PERMISSION_DENIED;
   if (reason === 'file_too_large' && typeof params?.limit_bytes === 'number')
     return errorsText.fileTooLarge(formatBytes(params.limit_bytes));
+  if (reason === 'infected') return scanningText.errors.infected;
+  if (reason === 'not_scanned') return describeUnscanned(params);
   if (reason === 'delete_at_source') return errorsText.deleteAtSource;
   if (reason === 'source_inactive') return errorsText.sourceInactive;
   return (
@@ -94,6 +103,12 @@ export class ApiError extends Error {
   get isTransient(): boolean {
     return [0, 408, 429, 502, 503, 504].includes(this.status);
   }
+}
+
+/** Whether the server refuses content because it is infected or not scanned. */
+export function isWithheld(error: unknown): error is ApiError {
+  const reason = error instanceof ApiError && error.body?.error.reason;
+  return reason === 'infected' || reason === 'not_scanned';
 }
 
 /** An error whose message comes from the catalogue. */

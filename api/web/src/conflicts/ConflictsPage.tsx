@@ -5,6 +5,7 @@ import { CircleCheck, Download } from 'lucide-react';
 import { type ReactNode, useMemo } from 'react';
 import { Link, useLocation } from 'wouter';
 
+import { UnlessWithheld } from '../antivirus/UnlessWithheld';
 import { useName } from '../api/names';
 import { Button, IconButton } from '../components/Button';
 import { Page } from '../components/Page';
@@ -16,7 +17,7 @@ import { toast, toastError } from '../components/Toast';
 import { Location } from '../files/columns';
 import { FileIcon } from '../files/FileIcon';
 import { isFile } from '../files/items';
-import { download } from '../files/operations';
+import { downloadContent } from '../files/operations';
 import { contentUrl } from '../files/paths';
 import { conflictsText, filesText, shellText } from '../messages';
 import { useText } from '../preview/text';
@@ -111,7 +112,7 @@ function Comparison({ conflict }: { conflict: Conflict }) {
         <IconButton
           icon={Download}
           label={conflictsText.download(title)}
-          onClick={() => download(url)}
+          onClick={() => downloadContent(conflict.resource_id, url)}
         />
       )}
       {choice}
@@ -120,7 +121,9 @@ function Comparison({ conflict }: { conflict: Conflict }) {
   const view = (url: string | undefined, title: string) => (
     <div className="viewer" role="region" aria-label={title} tabIndex={0}>
       {url ? (
-        <Viewer name={name} url={url} />
+        <UnlessWithheld fileId={conflict.resource_id} url={url}>
+          <Viewer name={name} url={url} />
+        </UnlessWithheld>
       ) : (
         <p className="state muted">{conflictsText.noContent}</p>
       )}

@@ -3,6 +3,8 @@ import { Check, Info, Link2, Minus, UserPlus, X } from 'lucide-react';
 import { type ReactNode, Suspense, useState } from 'react';
 import { useSearchParams } from 'wouter';
 
+import { ScanNotice, Verdict } from '../antivirus/ScanDetails';
+import { useScanState } from '../antivirus/states';
 import { BASE } from '../api/base';
 import { Comments } from '../comments/Comments';
 import { Button, IconButton } from '../components/Button';
@@ -11,7 +13,14 @@ import { EmptyState, Loaded } from '../components/States';
 import { Tabs } from '../components/Tabs';
 import { toast } from '../components/Toast';
 import { formatBytes, formatDateTime } from '../format';
-import { commentsText, commonText, detailsText, filesText, linkActionsText } from '../messages';
+import {
+  commentsText,
+  commonText,
+  detailsText,
+  filesText,
+  linkActionsText,
+  withheldText,
+} from '../messages';
 import { OutsideNotice } from '../sharing/SharingMarks';
 import { LastAuthor, Visitor } from '../sharing/Visitor';
 import { useSetParams } from '../shell/params';
@@ -49,9 +58,11 @@ function SizeFacts({ id }: { id: string }) {
 }
 
 function Facts({ item }: { item: Item }) {
+  const scan = useScanState(isFile(item) ? item : undefined);
   return (
     <div className="stack">
       <Thumbnail item={item} />
+      {scan && <ScanNotice state={scan} />}
       <LockNotices item={item} />
       <OpenNotice item={item} />
       <dl className="facts">
@@ -66,6 +77,7 @@ function Facts({ item }: { item: Item }) {
         {isFile(item) && fact(filesText.modifiedBy, <LastAuthor item={item} />)}
         {item.sender && fact(linkActionsText.sentBy, <Visitor name={item.sender.name} />)}
         {fact(detailsText.created, formatDateTime(item.created_at))}
+        {scan && fact(withheldText.scan, <Verdict state={scan} />)}
       </dl>
       <Attributes item={item} />
     </div>

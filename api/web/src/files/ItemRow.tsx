@@ -1,6 +1,7 @@
 import { Ellipsis, Star } from 'lucide-react';
 import type { DragEvent, MouseEvent, ReactNode } from 'react';
 
+import { ScanMark } from '../antivirus/ScanMark';
 import { IconButton } from '../components/Button';
 import { usePhone } from '../components/phone';
 import { commonText, filesText } from '../messages';
@@ -11,7 +12,7 @@ import { useVersionDrop } from '../upload/version';
 import type { ItemColumn } from './columns';
 import { startDrag, useDropTarget } from './drag';
 import { FileIcon, RowThumbnail, Thumbnail } from './FileIcon';
-import { type Item, placeOf, shownName } from './items';
+import { isFile, type Item, placeOf, shownName } from './items';
 import { ItemTags } from './ItemTags';
 import { LockMark } from './LockMarks';
 import { useLongPress } from './longPress';
@@ -128,6 +129,7 @@ function Name({
 function Marks({ item, isFavorite, onOpen }: ItemProps) {
   return (
     <>
+      {onOpen && isFile(item) && <ScanMark file={item} />}
       {onOpen && <SharingMarks id={item.id} />}
       <LockMark item={item} />
       <OpenMark item={item} />

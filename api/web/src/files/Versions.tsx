@@ -2,6 +2,7 @@ import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
 import { Download, Ellipsis, Eye, RotateCcw, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 
+import { useVersionStates, VersionBadge } from '../antivirus/ScanDetails';
 import { api, unwrap } from '../api/client';
 import { Button, IconButton } from '../components/Button';
 import { FormDialog } from '../components/Dialog';
@@ -14,7 +15,7 @@ import { commonText, detailsText, filesText, retainedText } from '../messages';
 import { Author } from '../sharing/Visitor';
 import { useSetParams } from '../shell/params';
 import type { FileItem } from './items';
-import { download, restoreVersion } from './operations';
+import { downloadContent, restoreVersion } from './operations';
 import { contentUrl } from './paths';
 import { permissionsQuery, refreshFiles, useMayRestore } from './queries';
 
@@ -37,6 +38,7 @@ export function Versions({ file }: { file: FileItem }) {
       ),
     getNextPageParam: (page, _, offset) => (offset + PAGE < page.total ? offset + PAGE : undefined),
   });
+  const scans = useVersionStates(file, versions.data?.pages.length ?? 1, PAGE);
   const remove = async (number: number) => {
     await api.DELETE('/api/v1/files/{id}/versions/{number}', { params: { path: { id, number } } });
     await refreshFiles();
@@ -55,9 +57,10 @@ export function Versions({ file }: { file: FileItem }) {
           .map(({ version_number: number, ...version }, at) => (
             <li key={version.id} className="row">
               <div className="grow">
-                <p className="row">
+                <p className="row wrap">
                   <strong>{detailsText.version(number)}</strong>
                   {at === 0 && <span className="badge badge-accent">{detailsText.current}</span>}
+                  <VersionBadge state={scans.get(number)} />
                 </p>
                 <p className="small muted">
                   <Time value={version.created_at} /> ·{' '}
@@ -82,10 +85,11 @@ export function Versions({ file }: { file: FileItem }) {
                   {
                     label: filesText.download,
                     icon: Download,
-                    onSelect: () => download(contentUrl(id, number)),
+                    onSelect: () => downloadContent(id, contentUrl(id, number)),
                   },
                   at > 0 &&
-                    may?.can_write && {
+                    may?.can_write &&
+                    scans.get(number)?.status !== 'infected' && {
                       label: detailsText.restore,
                       icon: RotateCcw,
                       onSelect: () => void restoreVersion(file, number).catch(toastError),

@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { FilePen } from 'lucide-react';
 
+import { useScanState } from '../antivirus/states';
 import { BASE } from '../api/base';
 import { api, unwrap } from '../api/client';
 import { useMe } from '../api/queries';
@@ -20,13 +21,16 @@ export function useEditorFormats() {
 
 /** Returns "Open in editor" for a file of a type that the server's office editor opens. */
 export function useEditorAction(
-  file: { id: string; name: string } | undefined,
+  file: { id: string; name: string; version: number } | undefined,
 ): MenuAction | undefined {
   const me = useMe();
   const formats = useEditorFormats();
-  if (!file || !formats) return undefined;
-  const extension = splitExtension(file.name)[1].slice(1).toLowerCase();
-  if (![...formats.edit, ...formats.view].includes(extension)) return undefined;
+  const extension = splitExtension(file?.name ?? '')[1]
+    .slice(1)
+    .toLowerCase();
+  const isKnown = !!formats && [...formats.edit, ...formats.view].includes(extension);
+  const scan = useScanState(isKnown ? file : undefined);
+  if (!file || !isKnown || scan?.is_withheld) return undefined;
   return {
     label: locksText.openInEditor,
     icon: FilePen,

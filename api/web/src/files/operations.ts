@@ -9,6 +9,7 @@ import {
   type Findings,
 } from '../access/confirm';
 import { formerOutsiders } from '../access/restores';
+import { hasScanStates } from '../antivirus/states';
 import { api, type Schemas, unwrap } from '../api/client';
 import { ApiError, errorMessage, UserError } from '../api/errors';
 import { queryClient } from '../api/queries';
@@ -362,6 +363,16 @@ export function download(url: string, name = ''): void {
   link.click();
 }
 
+/** Downloads the content of a file, or says why the virus scan withholds it. */
+export function downloadContent(fileId: string, url: string): void {
+  const mayDownload = async () =>
+    !(await hasScanStates(fileId)) || (await import('../antivirus/refusal')).confirmDelivery(url);
+  // The server decides in any case, so a failed check does not stop the download.
+  void mayDownload()
+    .catch(() => true)
+    .then((isAllowed) => isAllowed && download(url));
+}
+
 /** Downloads a file as it is, and anything else as ZIP. `folder` is the items' common parent. */
 export function downloadItems(items: Item[], folder?: Place): void {
   if (folder && items.length > 1) {
@@ -377,6 +388,7 @@ export function downloadItems(items: Item[], folder?: Place): void {
     return;
   }
   for (const { type, id, share_id: shareId } of items) {
-    download(type === 'file' ? contentUrl(id) : zipUrl({ shareId, folderId: id }));
+    if (type === 'file') downloadContent(id, contentUrl(id));
+    else download(zipUrl({ shareId, folderId: id }));
   }
 }

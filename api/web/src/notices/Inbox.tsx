@@ -13,6 +13,7 @@ import {
   MailWarning,
   MessageSquare,
   MessageSquareReply,
+  ShieldX,
   UserPlus,
 } from 'lucide-react';
 import { Link } from 'wouter';
@@ -26,7 +27,7 @@ import { Time } from '../components/Time';
 import { itemUrl } from '../files/paths';
 import { formatDateTime } from '../format';
 import { runAction } from '../forms/Forms';
-import { commonText, linkActionsText, noticesText as text } from '../messages';
+import { commonText, linkActionsText, noticesText as text, withheldText } from '../messages';
 
 type Notice = Schemas['DetailedNotice'];
 
@@ -52,6 +53,7 @@ function describe(notice: Notice): string {
   const { author_name, resource_name } = notice;
   const type = knownOr(ICONS, notice.notice_type, 'changed');
   const [who, name] = [author_name ?? text.someone, resource_name ?? ''];
+  if (notice.infected) return name ? withheldText.notice(name) : withheldText.noticeUnnamed;
   if (notice.kept_back) return text.keptBack(name);
   // A personal share has the name of its owner.
   if (type === 'shared' && notice.resource_type === 'share' && name === who)
@@ -116,10 +118,25 @@ interface InboxProps {
   onOpen?: () => void;
 }
 
+function iconOf({ infected, kept_back, notice_type }: Notice) {
+  if (infected) return ShieldX;
+  return kept_back ? FileWarning : ICONS[knownOr(ICONS, notice_type, 'changed')];
+}
+
+function Body({ notice, onOpen }: { notice: Notice; onOpen: () => void }) {
+  const { infected } = notice;
+  if (infected) return <p>{withheldText.noticeDetail(infected.version, infected.signature)}</p>;
+  if (notice.kept_back) return <KeptBack notice={notice} onOpen={onOpen} />;
+  return (
+    <>
+      {notice.message && <blockquote dir="auto">{notice.message}</blockquote>}
+      {notice.changes.length > 0 && <Changes notice={notice} onOpen={onOpen} />}
+    </>
+  );
+}
+
 function Entry({ notice, onOpen }: InboxProps & { notice: Notice }) {
-  const Icon = notice.kept_back
-    ? FileWarning
-    : ICONS[knownOr(ICONS, notice.notice_type, 'changed')];
+  const Icon = iconOf(notice);
   const read = () => {
     if (!notice.is_read) markRead({ ids: [notice.id] });
   };
@@ -141,14 +158,7 @@ function Entry({ notice, onOpen }: InboxProps & { notice: Notice }) {
             {describe(notice)}
           </Link>
         </p>
-        {notice.kept_back ? (
-          <KeptBack notice={notice} onOpen={open} />
-        ) : (
-          <>
-            {notice.message && <blockquote dir="auto">{notice.message}</blockquote>}
-            {notice.changes.length > 0 && <Changes notice={notice} onOpen={open} />}
-          </>
-        )}
+        <Body notice={notice} onOpen={open} />
         <p className="row wrap small muted">
           {!notice.is_read && <span className="badge">{text.isNew}</span>}
           <Time value={notice.created_at} />

@@ -1,15 +1,16 @@
 // Stores, refreshes and removes the content of offline files.
 import { delMany, get, keys, set } from 'idb-keyval';
 
-import { api, request, unwrap } from '../api/client';
-import { ApiError, errorMessage } from '../api/errors';
+import { fetchCurrentState, hasScanStates } from '../antivirus/states';
+import { api, probe, request, unwrap } from '../api/client';
+import { ApiError, errorMessage, isWithheld } from '../api/errors';
 import { meQuery, queryClient } from '../api/queries';
 import { toast } from '../components/Toast';
 import type { FileItem } from '../files/items';
 import { contentUrl } from '../files/paths';
 import { OFFLINE_DATABASE, localOwner, openUserStore, writeLocal } from '../installed/local';
 import { keepShell } from '../installed/shell';
-import { filesText, offlineText } from '../messages';
+import { filesText, offlineText, withheldText } from '../messages';
 import { inlineUrl } from '../preview/text';
 import { type OfflineFile, type OfflineFiles, policyQuery, readOfflineFiles } from './marks';
 import { DAY_MS, isAccessLost, isExpired } from './rules';
@@ -175,15 +176,17 @@ export async function keep(files: FileItem[]): Promise<void> {
   dismiss();
   const kept = files.filter(({ id }) => readOfflineFiles()[id]?.stored);
   const having = (test: (error: unknown) => boolean) => files.filter((_, at) => test(errors[at]));
-  const [tooLarge, refused] = [having(isDiskFull), having(isAccessLost)];
+  const isRefusal = (error: unknown) => isAccessLost(error) || isWithheld(error);
+  const [tooLarge, refused] = [having(isDiskFull), having(isRefusal)];
+  const failed = [...tooLarge, ...refused];
   const pending = having(Boolean).filter(
-    (file) => !tooLarge.includes(file) && file.id in readOfflineFiles(),
+    (file) => !failed.includes(file) && file.id in readOfflineFiles(),
   );
-  await remove(tooLarge.filter((file) => !kept.includes(file)).map(({ id }) => id));
+  await remove(failed.filter((file) => !kept.includes(file)).map(({ id }) => id));
   if (kept.length > 0) toast(hasShell ? offlineText.stored(subject(kept)) : offlineText.noShell);
   if (tooLarge.length > 0) fail(offlineText.full(subject(tooLarge)));
   if (refused.length > 0)
-    fail(`${offlineText.notStored(subject(refused))} ${errorMessage(errors.find(isAccessLost))}`);
+    fail(`${offlineText.notStored(subject(refused))} ${errorMessage(errors.find(isRefusal))}`);
   if (pending.length > 0) fail(`${offlineText.notStored(subject(pending))} ${offlineText.retries}`);
 }
 
@@ -197,7 +200,7 @@ async function fetchIfAllowed(id: string): Promise<ServerFile | undefined> {
     const file = await fetchFile(id);
     if (file.is_deleted) return undefined;
     // A content rule can block a guest's download of a file that stays visible.
-    if (me?.is_guest) await probeDownload(file);
+    if (me?.is_guest) await probe(contentUrl(id)).catch(ignoreWithheld);
     return file;
   } catch (error) {
     if (isAccessLost(error)) return undefined;
@@ -205,10 +208,16 @@ async function fetchIfAllowed(id: string): Promise<ServerFile | undefined> {
   }
 }
 
-/** The response to HEAD has no body, so its refusal could be a proxy's. GET then confirms it. */
-async function probeDownload({ id }: ServerFile): Promise<void> {
-  const ask = (method: string) => request(contentUrl(id), { method, cache: 'no-store' });
-  await (await ask('HEAD').catch(() => ask('GET'))).body?.cancel();
+function ignoreWithheld(error: unknown): void {
+  if (!isWithheld(error)) throw error;
+}
+
+/** Returns the numbers of the current versions that are infected, by file id. */
+async function findInfected(ids: string[]): Promise<Map<string, number>> {
+  const isScanned = ids[0] && (await hasScanStates(ids[0]));
+  const states = isScanned ? (await Promise.all(ids.map(fetchCurrentState))).flat() : [];
+  const infected = states.filter(({ status }) => status === 'infected');
+  return new Map(infected.map(({ file_id, version }) => [file_id, version]));
 }
 
 async function check(ids: string[]): Promise<void> {
@@ -218,13 +227,20 @@ async function check(ids: string[]): Promise<void> {
   void storeShell();
   const present = await keys<string>(store).catch(() => ids);
   await remove(present.filter((id) => !(id in readOfflineFiles())));
+  const infectedVersions = await findInfected(ids).catch(ignore);
   const lost: OfflineFile[] = [];
+  const infected: OfflineFile[] = [];
   for (const id of ids) {
     const file = await fetchIfAllowed(id).catch(() => 'unknown' as const);
     const marked = readOfflineFiles()[id];
     if (!marked || file === 'unknown') continue;
-    if (!file) {
-      lost.push(marked);
+    // Newer signatures can find malware in a version that was delivered.
+    const isInfected =
+      file &&
+      marked.stored?.versionId === file.version_id &&
+      infectedVersions?.get(id) === file.version;
+    if (!file || isInfected) {
+      (file ? infected : lost).push(marked);
       await remove([id]);
       continue;
     }
@@ -232,6 +248,7 @@ async function check(ids: string[]): Promise<void> {
     if (marked.stored?.versionId !== file.version_id || !present.includes(id)) void download(file);
   }
   if (lost.length > 0) toast(offlineText.lost(subject(lost)), { persistent: true });
+  if (infected.length > 0) toast(withheldText.copyRemoved(subject(infected)), { persistent: true });
 }
 
 const due = new Set<string>();

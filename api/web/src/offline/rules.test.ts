@@ -27,3 +27,8 @@ test.each<[number, ErrorCode | undefined, boolean]>([
   const body = code && ({ detail: 'no', error: { code } } as ApiError['body']);
   expect(isAccessLost(new ApiError(status, body))).toBe(expected);
 });
+
+test.each(['infected', 'not_scanned'])('a version that is %s does not end the access', (reason) => {
+  const body = { detail: 'no', error: { code: 'PERMISSION_DENIED', reason } } as ApiError['body'];
+  expect(isAccessLost(new ApiError(403, body))).toBe(false);
+});

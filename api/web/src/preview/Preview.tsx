@@ -15,6 +15,7 @@ import {
 import { type KeyboardEvent, lazy, Suspense, useEffect, useRef, useState } from 'react';
 import { useSearchParams } from 'wouter';
 
+import { UnlessWithheld } from '../antivirus/UnlessWithheld';
 import { useMe } from '../api/queries';
 import { commentsQuery } from '../comments/queries';
 import { Button, IconButton } from '../components/Button';
@@ -26,7 +27,7 @@ import { FileIcon } from '../files/FileIcon';
 import { type FileItem, isFile } from '../files/items';
 import { kindOf } from '../files/kinds';
 import { rememberOpened } from '../files/opened';
-import { download } from '../files/operations';
+import { downloadContent } from '../files/operations';
 import { contentUrl } from '../files/paths';
 import { itemQuery, permissionsQuery } from '../files/queries';
 import { ShareDialog, shareTarget } from '../files/useItemActions';
@@ -108,7 +109,7 @@ function Actions({ file, version, side, onSide }: ActionsProps) {
   const save = {
     label: filesText.download,
     icon: Download,
-    onSelect: () => download(contentUrl(file.id, version)),
+    onSelect: () => downloadContent(file.id, contentUrl(file.id, version)),
   };
   const copies = [sendAction(file, version), save].filter((action) => !!action);
   return (
@@ -243,16 +244,18 @@ function PreviewDialog({ id, siblings }: PreviewProps) {
             >
               <Loaded query={query}>
                 {() => (
-                  <PhotoGestures value={gestures}>
-                    <Viewer
-                      key={url}
-                      name={name}
-                      url={url}
-                      file={file}
-                      isOldVersion={!!version}
-                      hit={version ? undefined : siblings[at]?.hit}
-                    />
-                  </PhotoGestures>
+                  <UnlessWithheld fileId={id} url={url}>
+                    <PhotoGestures value={gestures}>
+                      <Viewer
+                        key={url}
+                        name={name}
+                        url={url}
+                        file={file}
+                        isOldVersion={!!version}
+                        hit={version ? undefined : siblings[at]?.hit}
+                      />
+                    </PhotoGestures>
+                  </UnlessWithheld>
                 )}
               </Loaded>
             </div>

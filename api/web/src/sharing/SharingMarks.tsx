@@ -13,12 +13,13 @@ type OutsideAccess = Schemas['OutsideAccess'];
 const fetchMarks = batched((ids) => unwrap(api.POST('/api/v1/sharing-marks', { body: { ids } })));
 
 async function fetchMarksOf(id: string) {
-  const { marks, outside_access, restricted } = await fetchMarks(id);
+  const { marks, outside_access, restricted, has_scan_states } = await fetchMarks(id);
   const own = marks.find((one) => one.id === id);
-  return { own, outside: outside_access?.[id], isRestricted: restricted?.includes(id) };
+  const isRestricted = restricted?.includes(id);
+  return { own, outside: outside_access?.[id], isRestricted, hasScanStates: has_scan_states };
 }
 
-function marksQuery(id: string) {
+export function marksQuery(id: string) {
   return queryOptions({
     queryKey: [...MARKS_KEY, id],
     queryFn: () => fetchMarksOf(id),

@@ -2,10 +2,17 @@
 
 import { api, fetchAll, type Schemas, unwrap } from '../../api/client';
 import { formatBytes } from '../../format';
-import { backupsText, connectorsText, leaversText, overviewText as text } from '../../messages';
+import {
+  antivirusText,
+  backupsText,
+  connectorsText,
+  leaversText,
+  overviewText as text,
+} from '../../messages';
 import { describeProblem, fetchClusterHealth } from '../Cluster';
 import { fetchConnectors, fetchFormerTargets } from '../connectors/model';
 import type { PageName } from '../pages';
+import { fetchScanSummary } from '../scanSummary';
 import { fetchUndecided } from '../undecided';
 
 export interface Finding {
@@ -66,6 +73,8 @@ function problemTitle(kind: string) {
   if (kind.startsWith('backup_')) return text.problems.backups;
   if (/^(key|vault)_/.test(kind)) return text.problems.key;
   if (kind === 'belongings_paused') return leaversText.pausedProblem;
+  if (kind === 'scanner_down') return antivirusText.overview.down;
+  if (kind === 'signatures_outdated') return antivirusText.overview.outdated;
   if (kind === 'clock') return text.problems.clock;
   if (/^(job|loop|search)_/.test(kind)) return text.problems.background;
   if (kind.endsWith('_failing') && kind !== 'drive_failing') return text.problems.integration;
@@ -157,6 +166,19 @@ export const CHECKS: Partial<Record<PageName, Check>> = {
     return [
       ...findings,
       ...former.map((one) => danger(connectorsText.formerTarget(one.connector_name, one.location))),
+    ];
+  },
+
+  async antivirus(me) {
+    const summary = await fetchScanSummary();
+    const { overview } = antivirusText;
+    // The operator finds the scanner's problems among those of the cluster, with their next steps.
+    const isOperator = me.admin_role === 'super_admin';
+    return [
+      summary.infected_versions > 0 && danger(overview.infected(summary.infected_versions)),
+      !isOperator && summary.is_scanner_down && warning(overview.down),
+      !isOperator && summary.signatures_outdated && warning(overview.outdated),
+      isOperator && !summary.is_enabled && setup(overview.setup),
     ];
   },
 

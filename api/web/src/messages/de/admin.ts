@@ -313,6 +313,7 @@ export const adminText = {
       backup_repair: 'Reparatur aus Sicherungen',
       backup_restore: 'Wiederherstellung aus Sicherung',
       backup: 'Sicherung',
+      virus_scan: 'Vorhandene Dateien auf Viren prüfen',
       listing_index: 'Listenindex aufbauen',
     },
     scope: 'Aufträge für',

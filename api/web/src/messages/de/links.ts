@@ -120,6 +120,8 @@ export const linksText = {
     ip_not_allowed: 'IP-Adresse nicht erlaubt',
     email_not_allowed: 'E-Mail-Adresse nicht erlaubt',
     email_required: 'E-Mail-Adresse erforderlich',
+    infected: 'Datei infiziert',
+    not_scanned: 'Datei nicht geprüft',
     creator_denied: 'Ersteller ohne Zugriff',
   },
 };

@@ -294,6 +294,7 @@ export const adminText = {
       backup_repair: 'Repair from backups',
       backup_restore: 'Restore from backup',
       backup: 'Backup',
+      virus_scan: 'Scan existing files for viruses',
       listing_index: 'Build the listing index',
     },
     scope: 'Jobs of',

@@ -111,6 +111,8 @@ export const linksText = {
     ip_not_allowed: 'IP address not allowed',
     email_not_allowed: 'E-mail address not allowed',
     email_required: 'E-mail address required',
+    infected: 'File infected',
+    not_scanned: 'File not scanned',
     creator_denied: 'Creator lost access',
   },
 };

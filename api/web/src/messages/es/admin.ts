@@ -312,6 +312,7 @@ export const adminText = {
       backup_repair: 'Reparación desde copias',
       backup_restore: 'Restauración desde copia',
       backup: 'Copia',
+      virus_scan: 'Analizar los archivos existentes',
       listing_index: 'Crear el índice de listados',
     },
     scope: 'Tareas de',

@@ -118,6 +118,8 @@ export const linksText = {
     ip_not_allowed: 'Dirección IP no permitida',
     email_not_allowed: 'Correo no permitido',
     email_required: 'Correo obligatorio',
+    infected: 'Archivo infectado',
+    not_scanned: 'Archivo sin analizar',
     creator_denied: 'El creador perdió el acceso',
   },
 };

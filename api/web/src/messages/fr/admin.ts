@@ -317,6 +317,7 @@ export const adminText = {
       backup_repair: 'Réparation depuis les sauvegardes',
       backup_restore: 'Restauration d’une sauvegarde',
       backup: 'Sauvegarde',
+      virus_scan: 'Analyser les fichiers existants',
       listing_index: 'Créer l’index des listes',
     },
     scope: 'Tâches de',

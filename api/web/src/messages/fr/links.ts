@@ -125,6 +125,8 @@ export const linksText = {
     ip_not_allowed: 'Adresse IP non autorisée',
     email_not_allowed: 'Adresse e-mail non autorisée',
     email_required: 'Adresse e-mail requise',
+    infected: 'Fichier infecté',
+    not_scanned: 'Fichier non analysé',
     creator_denied: 'Le créateur n’a plus accès',
   },
 };

@@ -307,6 +307,7 @@ export const adminText = {
       backup_repair: 'Reparatie uit back-ups',
       backup_restore: 'Herstel uit back-up',
       backup: 'Back-up',
+      virus_scan: 'Bestaande bestanden op virussen scannen',
       listing_index: 'Lijstindex opbouwen',
     },
     scope: 'Taken van',

@@ -2,7 +2,7 @@
 export default import.meta.glob<object>(
   [
     './{account,admin,compliance,connect,credentials,devices,guests,secondFactor}.ts',
-    './{accountLinks,auditEvents,backupRestore,backups,brand,cluster,connectors}.ts',
+    './{accountLinks,antivirus,auditEvents,backupRestore,backups,brand,cluster,connectors}.ts',
     './{cors,directory,encryption,lostFiles,offboarding,overview,providers}.ts',
     './{singleSignOn,tenants,unreadable,webhooks,welcome}.ts',
   ],

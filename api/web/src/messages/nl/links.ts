@@ -114,6 +114,8 @@ export const linksText = {
     ip_not_allowed: 'IP-adres niet toegestaan',
     email_not_allowed: 'E-mailadres niet toegestaan',
     email_required: 'E-mailadres vereist',
+    infected: 'Bestand besmet',
+    not_scanned: 'Bestand niet gescand',
     creator_denied: 'Maker is toegang kwijt',
   },
 };
