@@ -1,0 +1,154 @@
+// Downloads that verify each chunk, and continue after a broken connection.
+import { IntegrityError, NetworkError } from './errors.js';
+import { idOf, route } from './places.js';
+import { type Connection, type Transport, transportOf } from './transport.js';
+import type { DriveFile, Ref, Schemas } from './types.js';
+import { adjacentRuns } from './upload/chunker.js';
+import { reporter, type TransferOptions } from './upload/options.js';
+import { sha256 } from './upload/sha256.js';
+
+type Chunk = Schemas['ManifestChunk'];
+type Bytes = Uint8Array<ArrayBuffer>;
+
+export interface ReadOptions extends TransferOptions {
+  /** A version's number. The default is the current version. */
+  version?: number;
+}
+
+export interface StreamOptions extends ReadOptions {
+  /** The first byte: 0. */
+  offset?: number;
+  /** The most bytes to yield. The default is the rest of the file. */
+  length?: number;
+}
+
+/** Takes a response's body apart into pieces of known sizes. */
+class BodyReader {
+  readonly #reader: ReadableStreamDefaultReader<Uint8Array> | undefined;
+  #rest: Uint8Array = new Uint8Array();
+
+  constructor(response: Response) {
+    this.#reader = response.body?.getReader();
+  }
+
+  /** Consumes `size` bytes, and copies them into `target` if there is one. */
+  async take(size: number, target?: Uint8Array): Promise<void> {
+    for (let done = 0; done < size;) {
+      if (this.#rest.length === 0) {
+        const part = (await this.#reader?.read())?.value;
+        if (!part) throw new NetworkError('The download broke off before its end.');
+        this.#rest = part;
+      }
+      const piece = this.#rest.subarray(0, size - done);
+      target?.set(piece, done);
+      done += piece.length;
+      this.#rest = this.#rest.subarray(piece.length);
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#reader?.cancel().catch(() => {});
+  }
+}
+
+/** The content of one version of a file. */
+export class RemoteVersion {
+  private constructor(
+    private readonly transport: Transport,
+    private readonly fileId: string,
+    private readonly version: number,
+    readonly manifest: Schemas['Manifest'],
+  ) {}
+
+  static async open(transport: Transport, file: Ref, number?: number): Promise<RemoteVersion> {
+    const path = route`/files/${file}`;
+    const version = number ?? (await transport.json<DriveFile>('GET', path)).version;
+    const manifest = await transport.json<Schemas['Manifest']>('GET', `${path}/manifest`, {
+      query: { version },
+    });
+    return new RemoteVersion(transport, idOf(file), version, manifest);
+  }
+
+  /** Yields chunks with their verified bytes. Adjacent ones share a request. */
+  async *fetch(chunks: Chunk[]): AsyncGenerator<[Chunk, Bytes], void> {
+    for (const run of adjacentRuns(chunks)) {
+      for (let next = 0, failures = 0; next < run.length;) {
+        const start = (run[next] as Chunk).offset;
+        const response = await this.#request(start, run.at(-1) as Chunk);
+        const body = new BodyReader(response);
+        try {
+          // A proxy may ignore the range.
+          if (response.status !== 206) await body.take(start);
+          for (; next < run.length; next++) {
+            const chunk = run[next] as Chunk;
+            yield [chunk, await this.#verified(chunk, body)];
+            failures = 0;
+          }
+        } catch (error) {
+          await this.transport.pause(++failures, error);
+        } finally {
+          await body.close();
+        }
+      }
+    }
+  }
+
+  #request(start: number, last: Chunk): Promise<Response> {
+    return this.transport.send('GET', route`/files/${this.fileId}/content`, {
+      query: { version: this.version },
+      headers: { Range: `bytes=${start}-${last.offset + last.size - 1}` },
+      cache: 'no-store',
+      stream: true,
+    });
+  }
+
+  async #verified(chunk: Chunk, body: BodyReader): Promise<Bytes> {
+    this.transport.options.signal?.throwIfAborted();
+    const bytes = new Uint8Array(chunk.size);
+    await body.take(chunk.size, bytes);
+    if ((await sha256(bytes)) === chunk.sha256) return bytes;
+    const place = `${this.fileId} at offset ${chunk.offset}`;
+    throw new IntegrityError(`The bytes of ${place} arrived corrupt.`);
+  }
+}
+
+/** Returns the verified content of a version. */
+export async function read(
+  connection: Connection,
+  file: Ref,
+  options: ReadOptions = {},
+): Promise<Bytes> {
+  const transport = transportOf(connection).with({ signal: options.signal });
+  const remote = await RemoteVersion.open(transport, file, options.version);
+  const content = new Uint8Array(remote.manifest.size);
+  const report = reporter(content.length, options);
+  report(0);
+  for await (const [{ offset, size }, bytes] of remote.fetch(remote.manifest.chunks)) {
+    content.set(bytes, offset);
+    report(offset + size);
+  }
+  return content;
+}
+
+/** Yields verified pieces of one version, even if the file changes meanwhile. */
+export async function* stream(
+  connection: Connection,
+  file: Ref,
+  options: StreamOptions = {},
+): AsyncGenerator<Bytes, void> {
+  const { offset: start = 0, length = Number.MAX_SAFE_INTEGER } = options;
+  if (![start, length].every((number) => Number.isSafeInteger(number) && number >= 0))
+    throw new RangeError('`offset` and `length` must be integers that are not negative');
+  const transport = transportOf(connection).with({ signal: options.signal });
+  const remote = await RemoteVersion.open(transport, file, options.version);
+  const end = Math.min(start + length, remote.manifest.size);
+  const report = reporter(Math.max(end - start, 0), options);
+  const chunks = remote.manifest.chunks.filter(
+    ({ offset, size }) => Math.max(offset, start) < Math.min(offset + size, end),
+  );
+  report(0);
+  for await (const [{ offset, size }, bytes] of remote.fetch(chunks)) {
+    report(Math.min(offset + size, end) - start);
+    yield bytes.subarray(Math.max(start - offset, 0), end - offset);
+  }
+}

@@ -1,0 +1,83 @@
+// Sources for uploads from files and streams.
+import { createHash } from 'node:crypto';
+import type { BigIntStats } from 'node:fs';
+import { type FileHandle, open, realpath, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { randomId } from '../transport.js';
+import { changedError, type Source } from '../upload/source.js';
+
+const createChecksum = () => createHash('sha256');
+
+/** Returns a value that changes when a file is written or replaced. */
+export function stampOf({ ino, size, mtimeNs }: BigIntStats): string {
+  return `${ino}/${size}/${mtimeNs}`;
+}
+
+async function readAt(handle: FileHandle, offset: number, length: number): Promise<Uint8Array> {
+  const bytes = Buffer.allocUnsafeSlow(length);
+  for (let done = 0; done < length;) {
+    const { bytesRead } = await handle.read(bytes, done, length - done, offset + done);
+    if (bytesRead === 0) throw changedError();
+    done += bytesRead;
+  }
+  return bytes;
+}
+
+/**
+ * Returns the content that a file has now. If the file changes later, an upload of the source throws
+ * `IntegrityError`. The source holds no file open, so a program can have any number of them.
+ */
+export async function fileSource(path: string | URL): Promise<Source> {
+  const status = await stat(path, { bigint: true });
+  if (!status.isFile())
+    throw new TypeError(`${String(path)} is not a regular file; for a pipe, use \`streamSource\``);
+  const resolved = await realpath(path);
+  const read = async (offset: number, length: number) => {
+    const handle = await open(resolved).catch((error: NodeJS.ErrnoException) => {
+      throw error.code === 'ENOENT' ? changedError(error) : error;
+    });
+    try {
+      const bytes = await readAt(handle, offset, length);
+      if (stampOf(await handle.stat({ bigint: true })) !== stampOf(status)) throw changedError();
+      return bytes;
+    } finally {
+      await handle.close();
+    }
+  };
+  return { size: Number(status.size), read, createChecksum };
+}
+
+export interface SpooledSource extends Source {
+  /** Frees the temporary file. */
+  close(): Promise<void>;
+}
+
+/**
+ * Copies a stream to a temporary file, because an upload needs the size before the content. Close
+ * the source after the upload. The file has no name, so it does not outlive the process.
+ */
+export async function streamSource(
+  stream: AsyncIterable<Uint8Array> | Iterable<Uint8Array> | ReadableStream<Uint8Array>,
+): Promise<SpooledSource> {
+  if ((stream as { readableEnded?: boolean }).readableEnded)
+    throw new TypeError('the stream was already read; pass a new one');
+  const path = join(tmpdir(), `scaidrive-${randomId()}`);
+  const handle = await open(path, 'wx+', 0o600);
+  try {
+    await rm(path);
+    let size = 0;
+    for await (const part of stream as AsyncIterable<unknown>) {
+      if (!(part instanceof Uint8Array))
+        throw new TypeError(`the stream must yield bytes, but yielded a ${typeof part}`);
+      await handle.writeFile(part);
+      size += part.length;
+    }
+    const read = (offset: number, length: number) => readAt(handle, offset, length);
+    return { size, read, createChecksum, close: () => handle.close() };
+  } catch (error) {
+    await handle.close();
+    throw error;
+  }
+}

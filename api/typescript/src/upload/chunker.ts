@@ -1,0 +1,117 @@
+// FastCDC 2020 with the server's parameters. Clients that cut alike share their chunks.
+import type { Schemas } from '../types.js';
+import { type Gear, gearTable } from './gear.js';
+import { sha256 } from './sha256.js';
+import type { Source } from './source.js';
+
+export type Chunk = Schemas['DeclaredChunk'];
+
+/** Yields the chunks of a source in groups. Equal content must give equal groups. */
+export type Chunker = (source: Source, signal: AbortSignal) => AsyncIterable<Chunk[]>;
+
+/** With the chunk that crosses its end, a block fits into one request. */
+const BLOCK_BYTES = 15 << 20;
+export const CHUNK_MIN = 64 << 10;
+const CHUNK_AVERAGE = 256 << 10;
+export const CHUNK_MAX = 1 << 20;
+/** The masks before and after the average size, as their bits 32 to 47 and 0 to 31. */
+const STRICT = { high: 0xd917, low: 0x07537000 };
+const RELAXED = { high: 0xd907, low: 0x03537000 };
+/** The masks use 48 bits of the hash, and so depend on the last 48 bytes only. */
+const WINDOW = 48;
+
+/** Returns the upper half of the rolling hash after the byte at `last`. */
+function highHash(gear: Gear, bytes: Uint8Array, last: number): number {
+  let high = 0;
+  let low = 0;
+  for (let at = Math.max(CHUNK_MIN, last - WINDOW + 1); at <= last; at++) {
+    const byte = bytes[at] as number;
+    const sum = low * 2 + ((gear.low[byte] as number) >>> 0);
+    high = ((high << 1) + (gear.high[byte] as number) + Math.floor(sum / 2 ** 32)) | 0;
+    low = sum >>> 0;
+  }
+  return high;
+}
+
+/**
+ * Returns the length of the chunk at the start of `bytes`, which must hold `CHUNK_MAX` bytes or
+ * the rest of the file.
+ *
+ * JavaScript has no fast 64-bit integers. The loop rolls only the lower half of the hash, and the
+ * upper half is computed where the lower one matches.
+ */
+export function chunkLength(bytes: Uint8Array): number {
+  const gear = gearTable();
+  const length = Math.min(bytes.length, CHUNK_MAX);
+  // The algorithm walks pairs of bytes, so it never tests an odd last byte.
+  const end = length & ~1;
+  const table = gear.low;
+  let hash = 0;
+  let at = CHUNK_MIN;
+  for (const [{ high, low }, limit] of [
+    [STRICT, Math.min(CHUNK_AVERAGE, end)],
+    [RELAXED, end],
+  ] as const) {
+    for (; at < limit; at++) {
+      hash = ((hash << 1) + (table[bytes[at] as number] as number)) | 0;
+      if ((hash & low) === 0 && (highHash(gear, bytes, at) & high) === 0) return at;
+    }
+  }
+  return length;
+}
+
+export interface GroupOptions {
+  signal?: AbortSignal;
+  /** Receives the bytes of each chunk, in order. */
+  onChunk?: (bytes: Uint8Array) => unknown;
+  /** At least `CHUNK_MAX`. */
+  blockBytes?: number;
+}
+
+/**
+ * Yields the chunks that start in each block. The next block is read while one is cut and hashed,
+ * so two blocks are in use at a time.
+ */
+export async function* readGroups(
+  source: Source,
+  { signal, onChunk, blockBytes = BLOCK_BYTES }: GroupOptions = {},
+): AsyncGenerator<Chunk[], undefined> {
+  if (source.size === 0) return;
+  // Reads overlap by the largest chunk, so that none has to wait for a boundary.
+  const readBlock = (start: number) => {
+    const pending = source.read(start, Math.min(blockBytes + CHUNK_MAX, source.size - start));
+    // A failure is thrown when the block is needed.
+    pending.catch(() => {});
+    return pending;
+  };
+  let next = readBlock(0);
+  for (let start = 0, offset = 0; offset < source.size; start += blockBytes) {
+    const bytes = await next;
+    const end = Math.min(start + blockBytes, source.size);
+    if (end < source.size) next = readBlock(end);
+    const chunks: Chunk[] = [];
+    while (offset < end) {
+      signal?.throwIfAborted();
+      const rest = bytes.subarray(offset - start);
+      const content = rest.subarray(0, chunkLength(rest));
+      const hash = sha256(content);
+      onChunk?.(content);
+      // Waiting for each hash also lets this thread do its other work.
+      chunks.push({ sha256: await hash, size: content.length });
+      offset += content.length;
+    }
+    yield chunks;
+  }
+}
+
+/** Splits chunks into runs that have no gaps. */
+export function adjacentRuns<T extends { offset: number; size: number }>(chunks: T[]): T[][] {
+  const runs: T[][] = [];
+  let end: number | undefined;
+  for (const chunk of chunks) {
+    if (chunk.offset !== end) runs.push([]);
+    runs.at(-1)?.push(chunk);
+    end = chunk.offset + chunk.size;
+  }
+  return runs;
+}
