@@ -9,11 +9,14 @@ type Tenant = Schemas['Tenant'];
 type User = Schemas['User'];
 type Group = Schemas['Group'];
 type CreatedKey = Schemas['CreatedCredential'];
-export type KeyOptions = Fields<Omit<Schemas['CreateCredential'], 'name'>>;
+
+export interface KeyOptions {
+  scopes?: readonly string[];
+  expiresAt?: Date | string;
+}
 
 function keyRequest(name: string, options: KeyOptions = {}) {
   requireEntries('scopes', options.scopes);
-  requireEntries('permissions', options.permissions);
   return { ...snakeCase(options), name };
 }
 

@@ -8,7 +8,7 @@ test('a tenant is created, administered with its key, and deleted', async () => 
   const root = await admin();
   const tenant = await root.createTenant(`t${unique()}`, { displayName: 'Acme' });
   expect((await root.tenants()).map((it) => it.id)).toContain(tenant.id);
-  expect((await root.updateTenant(tenant, { displayName: null })).display_name).toBeFalsy();
+  expect((await root.updateTenant(tenant, { displayName: null })).display_name).toBe(tenant.name);
   const inside = new Client(url, (await root.createTenantKey(tenant, 'Setup')).secret);
   expect((await inside.me()).tenant_id).toBe(tenant.id);
   await root.deleteTenant(tenant, { confirmName: tenant.name, graceDays: 7 });
