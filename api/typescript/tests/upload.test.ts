@@ -180,6 +180,22 @@ test.each([
   expect(await openSessions(client, wire)).toEqual([]);
 });
 
+test('resuming never stores under another name, or returns a deleted file', async () => {
+  const { client, wire, folder } = await setUp();
+  const bytes = noise('same', 1000);
+  let resume = await interrupt(client, bytes, 'a', folder);
+  const onSession = (id = '') => (resume = id);
+  const file = await client.upload(bytes, 'b', folder, { resume, onSession });
+  expect(file.name).toBe('b');
+  await client.delete(file);
+  const again = await client.upload(bytes, 'b', folder, { resume });
+  expect(again).toMatchObject({ name: 'b', is_deleted: false });
+  expect(again.id).not.toBe(file.id);
+  const empty = await interrupt(client, new Uint8Array(), 'c', folder);
+  expect((await client.upload(new Blob([]), 'd', folder, { resume: empty })).name).toBe('d');
+  expect(await openSessions(client, wire)).toEqual([]);
+});
+
 test('a cancelled session is freed, and resuming it starts again', async () => {
   const { client, wire, folder } = await setUp();
   const bytes = noise('cancelled', 1000);

@@ -26,8 +26,8 @@ async function readAt(handle: FileHandle, offset: number, length: number): Promi
 }
 
 /**
- * Returns the content that a file has now. If the file changes later, an upload of the source throws
- * `IntegrityError`. The source holds no file open, so a program can have any number of them.
+ * Returns the content that a file has now. If the file changes later, an upload of the source
+ * throws `IntegrityError`. The source holds no file open, so a program can have any number of them.
  */
 export async function fileSource(path: string | URL): Promise<Source> {
   const status = await stat(path, { bigint: true });

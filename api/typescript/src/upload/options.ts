@@ -30,8 +30,8 @@ export interface SessionOptions extends CommitOptions {
    */
   onSession?: (id: string | undefined) => unknown;
   /**
-   * Continues the session of an earlier call with the same destination. The upload starts again if
-   * that session has ended, or was for other content.
+   * Continues the session of an earlier call. The upload starts again if that session has ended, or
+   * was for other content or another destination.
    */
   resume?: string;
   /** Moves hashing to another thread. See `workerChunker`. */

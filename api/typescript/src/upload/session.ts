@@ -16,6 +16,7 @@ import { BaseVersion, type Frame } from './base.js';
 import { type Chunk, CHUNK_MIN, readGroups } from './chunker.js';
 import { reporter, type SessionOptions } from './options.js';
 import { isRefusal, Sender } from './sender.js';
+import { sha256 } from './sha256.js';
 import { type Content, type Source, toSource } from './source.js';
 
 /** How long an aborted upload waits for the server, to free its session. */
@@ -30,7 +31,7 @@ export type UploadTarget = Omit<
   'file_size' | 'chunks' | 'chunk_size' | 'checksum_sha256'
 >;
 
-/** A resumed session holds other content. */
+/** A resumed session is for other content or another destination. */
 class StaleSession extends ScaiDriveError {
   override message = 'The upload session holds other chunks than those of this upload.';
 }
@@ -101,8 +102,17 @@ async function baseManifest(transport: Transport, target: UploadTarget, source: 
   }
 }
 
+/** Leaves out the share of a folder or file, which can move during the upload. */
+function hashDestination(target: UploadTarget): Promise<string> {
+  const { share_id, folder_id, file_name, replace_file_id, base_version_id } = target;
+  const parent = !folder_id || folder_id === 'root' ? share_id : folder_id;
+  const names = replace_file_id ? [replace_file_id, base_version_id] : [parent, file_name];
+  return sha256(new TextEncoder().encode(names.join('/')));
+}
+
 class Session {
   id: string | undefined;
+  #destination = '';
   /** The offset of each chunk so far, and that of the next one. */
   readonly #offsets = [0];
   /** How many chunks an earlier call has declared, and which of them the server lacks. */
@@ -130,6 +140,7 @@ class Session {
     let sender: Sender | undefined;
     try {
       this.report(0);
+      this.#destination = await hashDestination(target);
       if (resumed) await this.#resume(resumed);
       else if (isKept || this.base || source.size === 0) await this.#open(target, []);
       for await (const chunks of groups) {
@@ -144,7 +155,10 @@ class Session {
       }
       if (this.#offsets.length - 1 < this.#earlier.count) throw new StaleSession();
       await sender?.finish();
-      return await this.#complete(checksum?.digest('hex'), sender);
+      const file = await this.#complete(checksum?.digest('hex'), sender);
+      // A session that was completed earlier returns its file, even from the trash.
+      if (resumed && file.is_deleted) throw new StaleSession();
+      return file;
     } finally {
       sender?.stop();
     }
@@ -193,6 +207,8 @@ class Session {
     this.id = id;
     try {
       const state = await this.transport.json<Schemas['UploadState']>('GET', this.#path);
+      // Only a declaration can show that the session has the same destination.
+      if (state.total_chunks === 0 && state.status === 'open') throw new StaleSession();
       this.#earlier = { count: state.total_chunks, missing: new Set(state.missing) };
     } catch (error) {
       // Without the scope `files:read`, the session's content is unknown.
@@ -203,12 +219,13 @@ class Session {
   /**
    * Declares a group, and returns the indexes of its missing chunks.
    *
-   * The idempotency key names the group's position. A resumed upload declares every group again,
-   * and the server refuses a key with another body. So two contents are never mixed.
+   * The idempotency key names the group's position and the destination. A resumed upload declares
+   * every group again, and the server refuses a key with another body. So two contents are never
+   * mixed.
    */
   async #declare(chunks: Chunk[], frames: Frame[]): Promise<number[]> {
     const first = frames[0]?.index ?? 0;
-    const headers = { 'Idempotency-Key': `${this.id}-${first}` };
+    const headers = { 'Idempotency-Key': `${this.id}-${first}-${this.#destination}` };
     const post = (path: string, body: object) =>
       this.transport.json<Schemas['DeclaredChunks']>('POST', this.#path + path, { body, headers });
     const segments = this.base?.compare(chunks, frames);
@@ -221,7 +238,7 @@ class Session {
       if (!isRefusal(error)) throw error;
     }
     declared ??= await post('/chunks', { chunks });
-    // After a day the server has forgotten the key, and has added the chunks a second time.
+    // With another destination, or after a day, the key is new and the chunks are added again.
     if (declared.total_chunks !== first + chunks.length) throw new StaleSession();
     if (first >= this.#earlier.count) return declared.missing;
     return frames.map(({ index }) => index).filter((index) => this.#earlier.missing.has(index));
