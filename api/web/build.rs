@@ -19,7 +19,7 @@ const DESKTOP_PREFIX: &str = "desktop/";
 const NODE_MIN: (u32, u32) = (20, 19);
 const WITHOUT_APP: &str = "To build the server without the web app, add --no-default-features.";
 /// What the bundle is built from. Nothing that the build writes may be below these paths.
-const INPUTS: [&str; 10] = [
+const INPUTS: [&str; 13] = [
     "src",
     "public",
     "scripts",
@@ -27,9 +27,12 @@ const INPUTS: [&str; 10] = [
     "api-docs.html",
     "package-lock.json",
     "package.json",
+    "alias.ts",
     "vite.config.ts",
     "vite.desktop.config.ts",
-    "../../deploy/openapi.json",
+    "../typescript/src",
+    "../typescript/package.json",
+    "../typescript/tsconfig.json",
 ];
 
 fn main() {

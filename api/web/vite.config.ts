@@ -6,6 +6,7 @@ import { gzip } from 'node:zlib';
 import react from '@vitejs/plugin-react';
 import { build, defineConfig, type Plugin } from 'vite';
 
+import { alias } from './alias';
 import { serviceWorker } from './src/installed/plugin';
 import { omitDesktopMessages, translateMessages } from './src/messages/plugin';
 
@@ -99,6 +100,7 @@ export default defineConfig({
   ],
   // The server puts the path of its public URL in place of this in the pages.
   base: './',
+  resolve: { alias },
   cacheDir: '.cache/vite',
   build: {
     target: 'es2022',
@@ -108,8 +110,8 @@ export default defineConfig({
     assetsInlineLimit: 0,
     rollupOptions: {
       input: ['index.html', 'api-docs.html'],
-      // Lets each part of the catalogue load with the code that uses it.
-      treeshake: { moduleSideEffects: (id) => !id.includes('/src/messages/') },
+      // Lets each part of the catalogue and of the package load with the code that uses it.
+      treeshake: { moduleSideEffects: (id) => !/\/src\/messages\/|\/api\/typescript\//.test(id) },
     },
   },
   worker: { format: 'es' },

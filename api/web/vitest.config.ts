@@ -1,6 +1,9 @@
 import { defineConfig } from 'vitest/config';
 
+import { alias } from './alias';
+
 export default defineConfig({
+  resolve: { alias },
   cacheDir: '.cache/vite',
   test: {
     include: ['src/**/*.test.ts'],

@@ -6,7 +6,7 @@ FROM node:22-bookworm-slim AS web
 WORKDIR /source/api/web
 COPY api/web/package.json api/web/package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
-COPY deploy/openapi.json /source/deploy/
+COPY api/typescript /source/api/typescript
 COPY api/web .
 RUN npm run build
 

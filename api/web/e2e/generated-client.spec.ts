@@ -6,16 +6,20 @@ import { promisify } from 'node:util';
 
 import { expect, test } from '@playwright/test';
 import createClient from 'openapi-fetch';
+import type { paths } from 'scaidrive';
 
-import type { paths } from '../generated/schema';
 import { ServerNode } from './support/node';
 
 const CHUNK_SIZE = 65536;
 
-/** The generated type of a binary body is `string`, so bytes are passed around the serializer. */
+/** The default serializer would turn bytes into JSON. */
 function binary(bytes: Buffer) {
   const headers = { 'Content-Type': 'application/octet-stream' };
-  return { body: '', bodySerializer: () => new Uint8Array(bytes), headers };
+  return {
+    body: new Blob([new Uint8Array(bytes)]),
+    bodySerializer: (body?: Blob) => body,
+    headers,
+  };
 }
 
 async function data<T>(pending: Promise<{ data?: T; error?: unknown }>): Promise<T> {
@@ -52,10 +56,10 @@ test('the typed client uploads, lists, downloads and polls', async () => {
 
   const small = await data(
     api.POST('/api/v1/files', {
-      body: { file: 'hello', share_id },
+      body: { file: new Blob(['hello']), share_id },
       bodySerializer: (body) => {
         const form = new FormData();
-        form.set('file', new Blob([body.file]), 'small.txt');
+        form.set('file', body.file, 'small.txt');
         form.set('share_id', body.share_id);
         return form;
       },

@@ -10,6 +10,7 @@ import { button, drop, expectUploads, item, seededBytes, writeTree } from './sup
 import { expect, test } from './support/fixtures';
 import { binary, freePort } from './support/node';
 import { startProxy } from './support/proxy';
+import { countUploadedBytes } from './support/traffic';
 import type { Schemas } from './support/user';
 
 const FOLDER_FILES = Number(process.env.MEASURE_FOLDER_FILES ?? 2100);
@@ -116,23 +117,14 @@ test('a large upload against the command line, and a 2 MB edit', async ({
 
   seededBytes('edit', 2e6).copy(content, content.length / 2);
   await writeTree(root, { 'web.bin': content });
-  const results: Promise<Schemas['ChunkResults']>[] = [];
-  page.on(
-    'response',
-    (response) =>
-      response.url().endsWith('/chunks/batch') &&
-      results.push(response.json() as Promise<Schemas['ChunkResults']>),
-  );
+  const uploadedBytes = countUploadedBytes(page);
   await drop(page, [`${root}/web.bin`]);
   await button(page, 'Replace').click();
   await expectUploads(page, '1 upload finished', WAIT_MS);
-  const { id } = await user.item('/web.bin');
-  const { chunks } = await user.api<Schemas['Manifest']>('GET', `/files/${id}/manifest`);
-  const sent = (await Promise.all(results))
-    .flatMap((batch) => batch.results)
-    .reduce((sum, { index }) => sum + (chunks[index]?.size ?? 0), 0);
-  console.log(`Content sent after a 2 MB edit: ${sent} bytes`);
-  expect(sent).toBeLessThan(4e6);
+  const sent = await uploadedBytes();
+  console.log(`Request bodies after a 2 MB edit: ${sent} bytes`);
+  expect(sent).toBeGreaterThan(2e6);
+  expect(sent).toBeLessThan(2.2e6);
   expect((await user.read('/web.bin')).equals(content)).toBe(true);
   await rm(root, { recursive: true });
 });

@@ -10,6 +10,7 @@ import {
   writeTree,
 } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
+import { countUploadedBytes } from './support/traffic';
 import type { Schemas } from './support/user';
 
 const CHUNKS = '**/chunks/batch';
@@ -26,7 +27,7 @@ function countChunks(page: Page): { count: number } {
 }
 
 test(
-  'an edit of a large file sends only its chunks',
+  'an edit of a large file sends only the changed bytes',
   { tag: '@quick' },
   async ({ page, user }, info) => {
     const root = info.outputPath();
@@ -50,14 +51,16 @@ test(
 
     const edited = Buffer.concat([large.subarray(0, 7e6), Buffer.from('new'), large.subarray(7e6)]);
     await writeTree(root, { 'reference.bin': edited });
-    const sent = countChunks(page);
+    const sent = countUploadedBytes(page);
     await drop(page, [`${root}/reference.bin`]);
     await button(page, 'Replace').waitFor();
     await checkScreen(page, 'upload-exists');
     await button(page, 'Replace').click();
     await expectUploads(page, '1 upload finished');
     expect((await user.read('/reference.bin')).equals(edited)).toBe(true);
-    await expect.poll(() => sent.count).toBe(1);
+    // The smallest chunk has 64 KiB. A delta has a block of 2 KiB, and the lists of chunks.
+    expect(await sent()).toBeGreaterThan(2048);
+    expect(await sent()).toBeLessThan(8192);
     await drop(page, [`${root}/reference.bin`]);
     await expectUploads(page, 'Nothing was uploaded');
     await writeTree(root, { 'reference.bin': edited.fill(0, 15e6, 15e6 + 8) });
@@ -66,6 +69,26 @@ test(
     await expectNames(page, ['Trip', 'reference (2).bin', 'reference.bin']);
   },
 );
+
+test('a large upload recovers from scripts that fail to load', async ({
+  page,
+  user,
+  consoleErrors,
+}, info) => {
+  consoleErrors.allow(/ERR_FAILED/);
+  const content = seededBytes('late', 2e6);
+  await writeTree(info.outputPath(), { 'late.bin': content });
+  await user.signIn(page);
+  await page.route('**/assets/chunker.worker-*', (route) => route.abort());
+  await page.route('**/assets/large-*', (route) => route.abort(), { times: 1 });
+  await drop(page, [info.outputPath('late.bin')]);
+  await expectUploads(page, '1 upload failed');
+  await expect(page.getByText('Reload the page and try again.')).toBeVisible();
+  await page.reload();
+  await button(page, 'Retry all').click();
+  await expectUploads(page, '1 upload finished');
+  expect((await user.read('/late.bin')).equals(content)).toBe(true);
+});
 
 test('an upload continues after a pause and a reload', async ({
   page,

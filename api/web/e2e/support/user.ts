@@ -1,10 +1,10 @@
 import type { Page } from '@playwright/test';
+import type { Schemas } from 'scaidrive';
 
-import type { components } from '../../generated/schema';
 import { PASSWORD, type ServerNode } from './node';
 import { IS_QUICK_TIER } from './tier';
 
-export type Schemas = components['schemas'];
+export type { Schemas };
 
 export interface UserOptions {
   name?: string;

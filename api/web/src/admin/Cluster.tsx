@@ -17,7 +17,7 @@ import { AddButton } from './parts';
 import { polled, Repair, Scrub } from './Repair';
 
 /** Makes the node respond without a quorum too, when the verdict matters most. */
-const STALE = { querySerializer: () => 'consistency=stale' };
+const STALE = { params: { query: { consistency: 'stale' } } } as const;
 
 export const fetchClusterHealth = () => unwrap(api.GET('/api/v1/cluster/health', STALE));
 

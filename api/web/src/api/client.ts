@@ -1,19 +1,52 @@
-import createClient from 'openapi-fetch';
+import {
+  createApi,
+  type Schemas,
+  type SendOptions,
+  Transport,
+  type TransportOptions,
+} from 'scaidrive';
 
-import { toHex } from '../hex';
 import { eraseUnasked } from '../installed/erase';
 import { localOwner, readLocal } from '../installed/local';
 import { createStore } from '../store';
 import { BASE } from './base';
 import { offline } from './connection';
-import { ApiError } from './errors';
-import type { components, paths } from '../../generated/schema';
+import { ApiError, toAppError } from './errors';
 
-export type Schemas = components['schemas'];
+export { randomId, type Schemas } from 'scaidrive';
 
-const SESSION = `${BASE}/api/v1/auth/session`;
-/** The server refuses cookie-authenticated writes without this header. Other sites cannot set it. */
-export const CSRF_HEADER = { 'X-Requested-With': 'ScaiDrive' };
+/** Throws the app's errors. A transport that `with` derives from it throws the package's. */
+class AppTransport extends Transport {
+  override send(method: string, path: string, options?: SendOptions): Promise<Response> {
+    // Nothing is repeated here, so an idempotency key would only cost the server a second write.
+    return super.send(method, path, { isRepeatable: true, ...options }).catch((error) => {
+      throw toAppError(error);
+    });
+  }
+}
+
+const OPTIONS: TransportOptions = {
+  // The server refuses cookie-authenticated writes without this header. Other sites cannot set it.
+  headers: { 'X-Requested-With': 'ScaiDrive' },
+  // Queries and uploads have their own rules for repeating.
+  retry: { attempts: 1 },
+  // A copy or a deletion responds when its job has ended.
+  timeoutMs: Infinity,
+};
+
+/** Neither checks nor renews the sign-in, because it is the means of doing so. */
+const unchecked = new AppTransport(BASE, undefined, OPTIONS);
+
+/** Sends requests as the tab's user, and renews an expired sign-in. */
+export const transport: Transport = new AppTransport(BASE, undefined, {
+  ...OPTIONS,
+  beforeAttempt: (url) => /\/auth\/(session|wipe\/\w+)$/.test(url) || requireTabUser(),
+  renew: renewSession,
+});
+
+function unlessSignedOut(error: unknown): undefined {
+  if (!(error instanceof ApiError && error.status === 401)) throw error;
+}
 
 /** True from a failed renewal of the sign-in until the user has signed in again. */
 export const sessionExpired = createStore(false);
@@ -43,10 +76,9 @@ export async function confirmTabUser(): Promise<boolean> {
   if (!tabUser) return true;
   if (readLocal('signOut')) return false;
   const wasLocked = tabLocked.get();
-  const response = await reach(`${BASE}/api/v1/users/me`, {});
-  if (response.status === 401) return false;
-  if (!response.ok) throw await ApiError.from(response);
-  const isSame = ((await response.json()) as Schemas['Me']).id === tabUser;
+  const me = await unchecked.json<Schemas['Me']>('GET', '/users/me').catch(unlessSignedOut);
+  if (!me) return false;
+  const isSame = me.id === tabUser;
   if (!isSame && localOwner() === tabUser) await eraseUnasked();
   if (!isSame) lockTab();
   // The response to a request from before the sign-out unlocks nothing.
@@ -80,9 +112,8 @@ export async function inTurn<T>(action: () => Promise<T>): Promise<T> {
 /** Renews the session cookies, and returns false if the user has to sign in again. */
 export function renewSession(): Promise<boolean> {
   const renew = async () => {
-    const response = await reach(`${SESSION}/refresh`, { method: 'POST', headers: CSRF_HEADER });
-    if (!response.ok && response.status !== 401) throw await ApiError.from(response);
-    const isRenewed = response.ok && (await confirmTabUser());
+    const response = await unchecked.send('POST', '/auth/session/refresh').catch(unlessSignedOut);
+    const isRenewed = !!response && (await confirmTabUser());
     sessionExpired.set(!isRenewed);
     return isRenewed;
   };
@@ -90,26 +121,13 @@ export function renewSession(): Promise<boolean> {
   return renewal;
 }
 
-async function reach(input: Request | string, init: RequestInit): Promise<Response> {
-  try {
-    return await fetch(input, init);
-  } catch (error) {
-    if (error instanceof DOMException && error.name === 'AbortError') throw error;
-    throw new ApiError(0);
-  }
-}
-
-/** Like `fetch`, but renews an expired sign-in and throws `ApiError` for every failure. */
-export async function request(input: Request | string, init: RequestInit = {}): Promise<Response> {
-  const isUrl = typeof input === 'string';
-  const headers = { ...Object.fromEntries(new Headers(isUrl ? init.headers : input.headers)) };
-  const attempt = () =>
-    reach(isUrl ? input : input.clone(), { ...init, headers: { ...headers, ...CSRF_HEADER } });
-  if (!/\/auth\/(session|wipe\/\w+)$/.test(isUrl ? input : input.url)) await requireTabUser();
-  let response = await attempt();
-  if (response.status === 401 && (await renewSession())) response = await attempt();
-  if (!response.ok) throw await ApiError.from(response);
-  return response;
+/** Like `fetch` for a URL that starts with `BASE`, but throws `ApiError` for every failure. */
+export function request(
+  url: string,
+  { method = 'GET', ...options }: SendOptions & { method?: string } = {},
+): Promise<Response> {
+  const stream = method === 'GET';
+  return transport.send(method, url.slice(BASE.length), { ...options, stream, isFromRoot: true });
 }
 
 /**
@@ -122,9 +140,9 @@ export async function probe(url: string): Promise<void> {
 }
 
 /** The typed client. Wrap calls in `unwrap`: `await unwrap(api.GET('/api/v1/users/me'))`. */
-export const api = createClient<paths>({ baseUrl: BASE, fetch: (input) => request(input) });
+export const api = createApi(transport);
 
-/** Returns the body of a response. Failures have already been thrown by `request`. */
+/** Returns the body of a response. Failures have already been thrown by the transport. */
 export async function unwrap<T>(pending: Promise<{ data?: T }>): Promise<T> {
   return (await pending).data as T;
 }
@@ -140,9 +158,4 @@ export async function fetchAll<Page extends { total: number }, Row>(
     rows.push(...rowsOf(page));
     if (rowsOf(page).length === 0 || rows.length >= page.total) return rows;
   }
-}
-
-/** Returns 128 random bits in hex. `crypto.randomUUID` is missing over plain HTTP. */
-export function randomId(): string {
-  return toHex(crypto.getRandomValues(new Uint8Array(16)));
 }

@@ -1,7 +1,8 @@
+import { errorFromResult, Transport } from 'scaidrive';
 import { expect, test } from 'vitest';
 
 import { commonText } from '../messages';
-import { describeError } from './errors';
+import { ApiError, describeError, toAppError, UserError } from './errors';
 
 test('a released server’s quota error says whose quota is full', () => {
   const ask = 'Ask them to free space, or an administrator to raise the quota.';
@@ -70,4 +71,25 @@ test.each([
 ])('content that is withheld as %s (%s) has its own message', (reason, cause, expected) => {
   const error = { code: 'PERMISSION_DENIED', reason, params: { cause } } as const;
   expect(describeError(error, 'Reworded.')).toMatch(expected);
+});
+
+const trashed = { error: { code: 'TRASHED' }, detail: 'Reworded.' };
+
+test.each<[name: string, response: Response | undefined, status: number, message: string]>([
+  ['no response', undefined, 0, commonText.errors.offline],
+  ['a proxy’s page', new Response('<html>', { status: 502 }), 502, commonText.errors.unavailable],
+  ['a refusal', Response.json(trashed, { status: 410 }), 410, commonText.errors.trashed],
+])('the package’s error for %s gets the app’s message', async (_, response, status, message) => {
+  const fetch = () => (response ? Promise.resolve(response) : Promise.reject(new TypeError()));
+  const transport = new Transport('', undefined, { fetch, retry: { attempts: 1 } });
+  const error = await transport.send('GET', '/users/me').catch(toAppError);
+  expect(error).toBeInstanceOf(ApiError);
+  expect(error).toMatchObject({ status, message });
+});
+
+test('a rejected chunk is sent again only if the server was unavailable', () => {
+  const convert = (code: 'UNAVAILABLE' | 'INTERNAL') =>
+    toAppError(errorFromResult({ code, detail: 'It failed.' }));
+  expect(convert('UNAVAILABLE')).toMatchObject({ isTransient: true });
+  expect(convert('INTERNAL')).toStrictEqual(new UserError('It failed.'));
 });

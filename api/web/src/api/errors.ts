@@ -1,11 +1,12 @@
+import { ApiError as PackageError, NetworkError, type Schemas } from 'scaidrive';
+
 import { formatBytes } from '../format';
 import { commonText, errorsText, locale, scanningText } from '../messages';
-import type { components } from '../../generated/schema';
 import { knownOr } from './enums';
 import { type Reason, reasonFromReleasedWording } from './releasedWording';
 
-type ErrorBody = components['schemas']['ErrorBody'];
-export type ErrorCode = components['schemas']['ErrorCode'];
+type ErrorBody = Schemas['ErrorBody'];
+export type ErrorCode = Schemas['ErrorCode'];
 
 const { errors } = commonText;
 
@@ -92,13 +93,6 @@ export class ApiError extends Error {
     this.code = body?.error.code;
   }
 
-  /** Reads an error response, which may also be a proxy's HTML page. */
-  static async from(response: Response): Promise<ApiError> {
-    const body = (await response.json().catch(() => null)) as Partial<ErrorBody> | null;
-    const isOurs = body?.error?.code !== undefined && body.detail !== undefined;
-    return new ApiError(response.status, isOurs ? (body as ErrorBody) : undefined);
-  }
-
   /** Whether the same request may succeed later. */
   get isTransient(): boolean {
     return [0, 408, 429, 502, 503, 504].includes(this.status);
@@ -113,6 +107,18 @@ export function isWithheld(error: unknown): error is ApiError {
 
 /** An error whose message comes from the catalogue. */
 export class UserError extends Error {}
+
+/** Converts an error of the package to one with a message from the catalogue. */
+export function toAppError(error: unknown): unknown {
+  if (error instanceof NetworkError) return new ApiError(0);
+  if (!(error instanceof PackageError)) return error;
+  if (error.body || !('detail' in error.details)) return new ApiError(error.status, error.body);
+  // The server has rejected one chunk of a request.
+  const item = error.details as Schemas['ItemError'];
+  return item.code === 'UNAVAILABLE'
+    ? new ApiError(503)
+    : new UserError(describeError(item, item.detail));
+}
 
 /** Returns a sentence for the user about any thrown value. */
 export function errorMessage(error: unknown): string {

@@ -158,8 +158,10 @@ export async function restoreItems(
   const seen = earlier ?? (await formerOutsiders(items, targets));
   const action = restoreAction(items);
   if (!(await confirmOutsiders(targets, action, seen))) return [];
-  const restore = ({ type, id }: Item) =>
-    unwrap(api.POST('/api/v1/trash/{type}/{id}/restore', { params: { path: { type, id } } }));
+  const restore = async ({ type, id, name }: Item) => {
+    const params = { path: { type, id } };
+    return { name, ...(await unwrap(api.POST('/api/v1/trash/{type}/{id}/restore', { params }))) };
+  };
   // A retained item needs its folder, and a retained version its file, to be restored first.
   const isVersion = (item: Schemas['TrashEntry']) => Number(item.retained?.cause === 'version');
   const ordered = items.toSorted(
@@ -293,7 +295,7 @@ export async function copyItems(
       const request = { params: paramsOf(item), body: { ...targetOf(place), name } };
       try {
         const copy = await unwrap(api.POST(`${routeOf(item)}/copy`, request));
-        return { ...copy, type: item.type } as Item;
+        return { name, ...copy, type: item.type } as Item;
       } catch (error) {
         const isTaken = error instanceof ApiError && error.code === 'NAME_CONFLICT';
         if (!isTaken || number === COPY_NAMES_MAX) throw error;
@@ -325,9 +327,13 @@ export async function renameItem(item: Item, name: string): Promise<void> {
   offerUndo(filesText.renamed(name), () => applyToEach([item], () => rename(item.name)));
 }
 
-export async function createFolder({ shareId, folderId }: Place, name: string): Promise<Item> {
+/** The server returns only the id to a user who may not read the new folder. */
+export async function createFolder(
+  { shareId, folderId }: Place,
+  name: string,
+): Promise<Pick<Item, 'type' | 'id' | 'name' | 'share_id'>> {
   const body = { name, share_id: shareId, parent_id: folderId };
-  return { ...(await unwrap(api.POST('/api/v1/folders', { body }))), type: 'folder' };
+  return { ...body, ...(await unwrap(api.POST('/api/v1/folders', { body }))), type: 'folder' };
 }
 
 export async function setFavorite(resources: Resource[], isFavorite: boolean): Promise<void> {

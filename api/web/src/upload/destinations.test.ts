@@ -1,3 +1,4 @@
+import { Transport } from 'scaidrive';
 import { afterEach, expect, test, vi } from 'vitest';
 
 import { question } from '../access/confirm';
@@ -33,11 +34,12 @@ vi.mock('../api/client', () => ({
 }));
 vi.mock('./transport', async (original) => ({
   ...(await original<object>()),
-  send() {
-    writes++;
-    return Promise.resolve({ results: [{ client_ref: '0', status: 'created' }] });
-  },
+  uploadTransport: () => new Transport(''),
 }));
+vi.stubGlobal('fetch', () => {
+  writes++;
+  return Promise.resolve(Response.json({ results: [{ client_ref: '0', status: 'created' }] }));
+});
 vi.mock('./saved', () => ({ saveJob: () => undefined, saveNewJob: () => Promise.resolve(true) }));
 
 afterEach(() => uploads.remove());

@@ -15,7 +15,7 @@ import {
 import { uploadText } from '../messages';
 import { type Entry, fail, foldName as fold, type Reached, SMALL_MAX, type Target } from './entry';
 import type { createComparison } from './identical';
-import { abandonSession } from './large';
+import { abandonSession } from './session';
 import { persist } from './transport';
 import { planUnseen } from './unseen';
 
@@ -77,7 +77,7 @@ class Destination {
         if (!other) throw error;
         return other;
       }));
-    if (isFile(folder)) throw new UserError(uploadText.fileInTheWay(name));
+    if (folder.type === 'file') throw new UserError(uploadText.fileInTheWay(name));
     this.created.set(path, folder.id);
     return folder.id;
   }

@@ -1,3 +1,4 @@
+import { Transport } from 'scaidrive';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 
 import { question } from '../access/confirm';
@@ -21,7 +22,7 @@ function write() {
 }
 
 function respond(path: string): unknown {
-  if (path.endsWith('/complete')) return write();
+  if (/\/complete$|\/files\/batch/.test(path)) return write();
   if (!path.endsWith('/sharing-marks')) return { session_id: 'one', total_chunks: 1, missing: [] };
   if (server.failingChecks-- > 0) throw new ApiError(0);
   return { marks: [], outside_access: { to: { has_open_link: server.isLinked } } };
@@ -29,17 +30,21 @@ function respond(path: string): unknown {
 
 vi.mock('../api/client', () => {
   const send = (path: string) => Promise.resolve(path).then(respond);
+  const fetch = (url: string) =>
+    send(url).then(
+      (body) => Response.json(body),
+      ({ status }: ApiError) => new Response(null, { status }),
+    );
+  vi.stubGlobal('fetch', fetch);
   return {
+    transport: { with: (options: object) => new Transport('', undefined, options) },
+    requireTabUser: () => undefined,
     api: { GET: send, POST: send, DELETE: send },
     unwrap: (body: unknown) => body,
     randomId: () => crypto.randomUUID(),
     sessionExpired: { get: () => false },
   };
 });
-vi.mock('./transport', async (original) => ({
-  ...(await original<object>()),
-  send: () => Promise.resolve().then(write),
-}));
 vi.mock('./plan', () => ({
   plan(_: unknown, entries: Entry[]) {
     for (const entry of entries)

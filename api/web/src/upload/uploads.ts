@@ -8,10 +8,10 @@ import { browsingText, offlineText } from '../messages';
 import { createStore } from '../store';
 import { type Accepted, type Entry, fail, foldName, type Job, SMALL_MAX } from './entry';
 import { reviewExposures } from './exposure';
-import { abandonSession, sendLargeFile } from './large';
 import type { Picked } from './pick';
 import { type Choice, type Clash, plan } from './plan';
 import { openSavedJobs, restoreJobs, saveJob, saveNewJob } from './saved';
+import { abandonSession, loadLargeUploads } from './session';
 import { sendSmallFiles } from './small';
 import { splitSystemFiles } from './systemFiles';
 import { interruptions } from './transport';
@@ -120,8 +120,10 @@ async function run(job: Job, batch: Entry[]): Promise<void> {
   for (const entry of batch)
     Object.assign(entry, { status: 'uploading', message: undefined, abort });
   try {
-    if (first && first.size > SMALL_MAX) await sendLargeFile(first, abort.signal, guard);
-    else await sendSmallFiles(job.place, batch, abort.signal, guard);
+    if (first && first.size > SMALL_MAX) {
+      const { sendLargeFile } = await loadLargeUploads(abort.signal);
+      await sendLargeFile(first, abort.signal, guard);
+    } else await sendSmallFiles(job.place, batch, abort.signal, guard);
   } catch (error) {
     if (first && isNameTaken(error) && tryNextName(first)) abandonSession(first);
     else if (!abort.signal.aborted) fail(batch, error);
