@@ -62,7 +62,9 @@ test('chunks do not depend on how much is read at once', async () => {
   }
   const sizes = fc.integer({ min: CHUNK_MAX, max: content.length });
   const property = fc.asyncProperty(sizes, async (blockBytes) => {
-    const groups = await all(readGroups(toSource(content), { blockBytes }));
+    const groups = await all(
+      readGroups(toSource(content), { blockBytes, groupBytes: 2 * blockBytes }),
+    );
     expect(groups).not.toContainEqual([]);
     expect(groups.flat()).toEqual(expected);
   });
@@ -70,9 +72,19 @@ test('chunks do not depend on how much is read at once', async () => {
   await fc.assert(property, { seed: 1, numRuns: 6, examples });
 });
 
+test('a blob and bytes give the same groups, so either can resume an upload', async () => {
+  const content = Buffer.concat([noise(8, 300_000), Buffer.alloc(17 << 20)]);
+  const groups = await all(readGroups(toSource(content)));
+  expect(groups).toHaveLength(2);
+  expect(await all(readGroups(toSource(new Blob([content]))))).toEqual(groups);
+});
+
 test('reading stays exactly one block ahead of hashing', async () => {
   const read = vi.fn((_: number, length: number) => Promise.resolve(new Uint8Array(length)));
-  const groups = readGroups({ size: 4 * CHUNK_MAX, read }, { blockBytes: CHUNK_MAX });
+  const groups = readGroups(
+    { size: 4 * CHUNK_MAX, read },
+    { blockBytes: CHUNK_MAX, groupBytes: CHUNK_MAX },
+  );
   const reads: number[] = [];
   while (!(await groups.next()).done) reads.push(read.mock.calls.length);
   expect(reads).toEqual([2, 3, 4, 4]);
@@ -88,7 +100,7 @@ test.each([
   vi.spyOn(blob, 'slice')
     .mockReturnValueOnce(first)
     .mockReturnValue(Object.assign(new Blob([]), { arrayBuffer }));
-  const groups = readGroups(toSource(blob), { blockBytes: CHUNK_MAX });
+  const groups = readGroups(toSource(blob), { blockBytes: CHUNK_MAX, groupBytes: CHUNK_MAX });
   expect((await groups.next()).value).toHaveLength(1);
   await expect(groups.next()).rejects.toThrow(IntegrityError);
 });

@@ -77,7 +77,7 @@ test('corrupt bytes, an abort and another writer leave the local file alone', as
   const path = join(directory, 'a');
   await writeFile(path, 'mine');
   alter(wire, (body) => body.fill(0, 1_000_000, 1_000_004));
-  await expect(client.read(file)).rejects.toThrow(IntegrityError);
+  await expect(client.read(file).then(hashOf)).rejects.toThrow(IntegrityError);
   await expect(download(client, file, path)).rejects.toThrow('arrived corrupt');
   wire.intercept = (_, forward) => forward();
   const controller = new AbortController();

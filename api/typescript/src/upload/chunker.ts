@@ -9,8 +9,10 @@ export type Chunk = Schemas['DeclaredChunk'];
 /** Yields the chunks of a source in groups. Equal content must give equal groups. */
 export type Chunker = (source: Source, signal: AbortSignal) => AsyncIterable<Chunk[]>;
 
-/** With the chunk that crosses its end, a block fits into one request. */
-const BLOCK_BYTES = 15 << 20;
+/** With the chunk that crosses its end, a group fits into one request. */
+const GROUP_BYTES = 15 << 20;
+/** Larger reads raise the peak memory of Node.js. A browser reads a blob faster in whole groups. */
+const BLOCK_BYTES = GROUP_BYTES / 5;
 export const CHUNK_MIN = 64 << 10;
 const CHUNK_AVERAGE = 256 << 10;
 export const CHUNK_MAX = 1 << 20;
@@ -64,18 +66,22 @@ export interface GroupOptions {
   signal?: AbortSignal;
   /** Receives the bytes of each chunk, in order. */
   onChunk?: (bytes: Uint8Array) => unknown;
-  /** At least `CHUNK_MAX`. */
+  /** How much is read at once: at least `CHUNK_MAX`. */
   blockBytes?: number;
+  /** A multiple of `blockBytes`. */
+  groupBytes?: number;
 }
 
 /**
- * Yields the chunks that start in each block. The next block is read while one is cut and hashed,
+ * Yields the chunks that start in each group. The next block is read while one is cut and hashed,
  * so two blocks are in use at a time.
  */
 export async function* readGroups(
   source: Source,
-  { signal, onChunk, blockBytes = BLOCK_BYTES }: GroupOptions = {},
+  options: GroupOptions = {},
 ): AsyncGenerator<Chunk[], undefined> {
+  const { signal, onChunk, groupBytes = GROUP_BYTES } = options;
+  const { blockBytes = source.blob ? GROUP_BYTES : BLOCK_BYTES } = options;
   if (source.size === 0) return;
   // Reads overlap by the largest chunk, so that none has to wait for a boundary.
   const readBlock = (start: number) => {
@@ -84,12 +90,12 @@ export async function* readGroups(
     pending.catch(() => {});
     return pending;
   };
+  const chunks: Chunk[] = [];
   let next = readBlock(0);
   for (let start = 0, offset = 0; offset < source.size; start += blockBytes) {
     const bytes = await next;
     const end = Math.min(start + blockBytes, source.size);
     if (end < source.size) next = readBlock(end);
-    const chunks: Chunk[] = [];
     while (offset < end) {
       signal?.throwIfAborted();
       const rest = bytes.subarray(offset - start);
@@ -100,7 +106,7 @@ export async function* readGroups(
       chunks.push({ sha256: await hash, size: content.length });
       offset += content.length;
     }
-    yield chunks;
+    if (end % groupBytes === 0 || offset === source.size) yield chunks.splice(0);
   }
 }
 

@@ -15,7 +15,7 @@ import { changedError, type Source } from './source.js';
 
 /** Slices of a blob stay outside the page's memory. Other bodies are copied several times. */
 const BLOB_REQUEST_BYTES = 16 << 20;
-const REQUEST_BYTES = 4 << 20;
+const REQUEST_BYTES = 2 << 20;
 const REQUESTS_MAX = 4;
 const SIGNED_BLOCKS_MAX = 8192;
 /** A delta fails while the server cannot read the base version. Plain chunks do not. */
