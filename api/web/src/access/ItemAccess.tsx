@@ -20,9 +20,9 @@ export function ItemAccess({ target }: { target: Target }) {
   const [typed, setTyped] = useState('');
   const q = useDebounced(typed.trim()) || undefined;
   const isFile = target.type === 'file';
-  const fetchPage = async (page: { limit: number; cursor?: string }) => {
+  const fetchPage = (page: { limit: number; cursor?: string }) => {
     const params = { ...resourceParams(target), query: { ...page, q } };
-    return (await unwrap(api.GET(PATH, { params }))) as Schemas['ItemAccessReport'];
+    return unwrap(api.GET(PATH, { params }));
   };
   return (
     <div className="stack">

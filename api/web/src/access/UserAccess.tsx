@@ -16,8 +16,7 @@ function UserAccess({ id, title, onClose }: { id: string; title: string; onClose
   const [isBlocked, setBlocked] = useState(false);
   const fetchPage = async (query: { limit: number; cursor?: string }) => {
     const params = { path: { id }, query };
-    const pending = api.GET('/api/v1/users/{id}/access', { params });
-    const page = (await unwrap(pending)) as Schemas['UserAccessReport'];
+    const page = await unwrap(api.GET('/api/v1/users/{id}/access', { params }));
     setBlocked(page.user.is_blocked);
     return page;
   };

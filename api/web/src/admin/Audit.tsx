@@ -174,11 +174,9 @@ export function Audit() {
       <PagedTable
         label={text.title}
         queryKey={['audit', filter]}
-        fetchPage={async (range) => {
+        fetchPage={(range) => {
           const params = { query: { ...filter, ...range } };
-          const { data } = await api.GET('/api/v1/enterprise/audit/events', { params });
-          // Only an export is text.
-          return { data: data as Schemas['EventList'] };
+          return api.GET('/api/v1/enterprise/audit/events', { params });
         }}
         rowsOf={(page) => page.events}
         rowKey={(event) => event.event_id}

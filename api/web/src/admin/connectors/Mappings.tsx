@@ -90,8 +90,7 @@ export function MappingsDialog(props: { connector: Connector; onClose: () => voi
   const url = `${BASE}${path.replace('{id}', connector.id)}/identity-mappings`;
   const query = useQuery({
     queryKey: ['connectors', connector.id, 'mappings'],
-    queryFn: async () =>
-      (await unwrap(api.GET(`${path}/identity-mappings`, { params }))) as Mappings,
+    queryFn: () => unwrap(api.GET(`${path}/identity-mappings`, { params })),
     staleTime: 0,
   });
   const [edits, setEdits] = useState<Targets>(new Map());
