@@ -120,12 +120,45 @@ describe('a reader who follows the guide', () => {
     await writeFile(join(project.folder, 'worker-page.ts'), entry);
     const body = await project.run(`${bundle} worker-page.ts`);
     await page.route('**/bundle.js', (route) => route.fulfill({ ...answer, body }));
+    // Without a working worker, the upload would fall back to this.
+    await page.addInitScript(() => {
+      const digest = crypto.subtle.digest.bind(crypto.subtle);
+      crypto.subtle.digest = (algorithm, data) =>
+        data.byteLength < 1000 ? digest(algorithm, data) : Promise.reject(new Error('no worker'));
+    });
     await page.reload();
 
     const content = randomBytes(1_000_000);
-    await Promise.all([page.waitForEvent('worker', WAIT), choose(page, 'worker.bin', content)]);
+    await choose(page, 'worker.bin', content);
     await status(page).toBe('Uploaded /Inbox/worker.bin');
     await expectInInbox('worker.bin', content);
+  });
+
+  test('reads, updates and follows with a Client in the page, or only adds files', async () => {
+    const url = project.localize('http://127.0.0.1:8000');
+    const backend = new scaidrive.Client(url, await setting('API_KEY'));
+    const ann = await backend.actFor('ann@example.com', await setting('INBOX_ID'));
+    const adder = await ann.narrow(undefined, { permissions: ['CREATE'] });
+    const given = { url, all: await ann.token(), add: await adder.token() };
+    const bundle = 'node_modules/.bin/esbuild --bundle --global-name=scaidrive';
+    const page = await open();
+    await page.addScriptTag({
+      content: await project.run(`echo "export * from 'scaidrive'" | ${bundle}`),
+    });
+    const seen = await page.evaluate(async ({ url, all, add }) => {
+      const { Client } = (globalThis as unknown as { scaidrive: typeof scaidrive }).scaidrive;
+      const client = new Client(url, all);
+      const feed = await client.changes(undefined, { cursor: 'latest', follow: true });
+      const next = feed[Symbol.asyncIterator]().next();
+      const text = Array.from({ length: 50_000 }, (_, line) => line).join('\n');
+      const added = await new Client(url, add).upload(new Blob([text]), 'lines.txt');
+      const file = await client.update(await client.file(added), new Blob([text, '!']));
+      const isEqual = new TextDecoder().decode(await client.read(file)) === `${text}!`;
+      const error = await client.file('fil_none').catch((error: scaidrive.ApiError) => error);
+      const hasRequestId = 'requestId' in error && !!error.requestId;
+      return [Object.keys(added), (await next).value?.name, isEqual, hasRequestId];
+    }, given);
+    expect(seen).toEqual([['id'], 'lines.txt', true, true]);
   });
 
   if (process.env.SCAIDRIVE_TEST_TIER !== 'quick') {
