@@ -24,6 +24,21 @@ fn the_start_page_and_unknown_paths_point_the_way() {
 }
 
 #[test]
+fn a_target_type_has_both_spellings_and_an_unknown_one_is_named() {
+    run(|fixture| async move {
+        let (root, id) = (fixture.token(fixture.root).await, fixture.tenant);
+        let budget = json!({"kind": "egress_bytes", "period": "day", "limit": 99});
+        for (family, body) in [("quotas", json!({"limit_bytes": 99})), ("budgets", budget)] {
+            let path = |kind: &str| format!("/{family}/{kind}/{id}");
+            fixture.call("PUT", &root, &path("tenant"), Some(body.clone())).await.expect(200);
+            assert_says(fixture.get(&root, &path("tenants")).await, 200, ":99");
+            let unknown = fixture.call("PUT", &root, &path("company"), Some(body)).await;
+            assert_says(unknown, 422, "must be partner");
+        }
+    });
+}
+
+#[test]
 fn errors_name_the_user_the_share_and_the_required_role() {
     run(|fixture| async move {
         let desk = Desk::new(fixture).await;

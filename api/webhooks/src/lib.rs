@@ -6,6 +6,7 @@
 //!
 //! Never here: Raft or the chunk store directly, or HTTP routes.
 
+mod actions;
 mod admin;
 mod elastic;
 mod failure;
@@ -24,6 +25,7 @@ use api_ops::secrets::Secrets;
 use api_types::v1::actors::AttributedEvent;
 use node_base::TenantId;
 
+pub use actions::selects_action;
 pub use admin::WebhookChange;
 pub use format::delivery_id;
 

@@ -262,3 +262,9 @@ pub const BROWSER_WIPES: u32 = 6;
 pub const IMPORTS: u32 = 6;
 /// Files are scanned for viruses, and infected content is withheld.
 pub const VIRUS_SCANNING: u32 = 6;
+/// A user's changes of groups are recorded, so that they expire no cursor.
+pub const GROUP_LOGS: u32 = 6;
+/// A narrowed token's write trims no version that an AI assistant replaced.
+pub const ASSISTANT_EDITS: u32 = 6;
+/// The refusal to recover a tenant names the adoption of its paused credentials.
+pub const ADOPTION_HINT: u32 = 6;

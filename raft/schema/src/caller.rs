@@ -224,6 +224,12 @@ impl UserCaller {
     pub fn credential(&self) -> Option<CredentialId> {
         self.service_account.as_deref()?.parse().ok()
     }
+
+    /// Returns the API key or app password behind the token, with its owner.
+    pub fn source_credential(&self) -> Option<(UserId, CredentialId)> {
+        let key = self.delegation.map(|it| (it.account, it.credential));
+        key.or_else(|| self.credential().map(|id| (self.user, id)))
+    }
 }
 
 /// A set of OAuth scopes: the upper bound of what a token allows.

@@ -1,5 +1,6 @@
 //! The audit log, webhooks, SIEM sinks and content rules.
 
+mod actions;
 mod content_rules;
 pub(crate) mod receiver;
 mod sinks;

@@ -115,6 +115,21 @@ fn only_a_super_administrator_recovers_a_tenant_whose_issuer_has_left() {
 }
 
 #[test]
+fn a_colleague_learns_how_to_resume_the_key_of_a_suspended_issuer() {
+    let platform = Platform::new();
+    let (server, root, tenant) = (&platform.server, &platform.root, platform.tenant("blue"));
+    let [pat, sam] = ["pat", "sam"].map(|it| partner(server, &format!("{it}@example.com")));
+    let (keys, new) = (format!("POST /admin/tenants/{tenant}/keys"), json!({"name": "backend"}));
+    let key = text(&call(server, &pat.0, &keys, &new, 201)["secret"]);
+    call(server, root, &format!("POST /admin/users/{}/suspend", pat.1), &json!({}), 200);
+    get(server, &key, "/users/me", 403);
+    let refused = call(server, &sam.0, &keys, &new, 422).to_string();
+    assert!(refused.contains("scaidrive belongings adopt"), "{refused}");
+    Client::new(server, "sam@example.com").run(&["belongings", "adopt", "api_key"]);
+    get(server, &key, "/users/me", 200);
+}
+
+#[test]
 fn a_linked_administrator_keeps_the_partner_out_while_the_provider_exists() {
     let platform = Platform::new();
     let (server, root, tenant) = (&platform.server, &platform.root, platform.tenant("blue"));

@@ -11,6 +11,7 @@
     reason = "a tool that reads the project's own files and asks cargo about it"
 )]
 
+mod actions;
 mod arrows;
 mod body_limits;
 mod cycles;

@@ -21,7 +21,7 @@ pub(super) fn reserved(
     let reason = (*exceeded(at, filled).reason).clone();
     let sentence = format!(
         "This exceeds the quota, because your open uploads reserve {}. Wait for them to finish, or \
-         cancel them on your account page.",
+         cancel them on your account page. A program lists them with GET /users/me/uploads.",
         size(bytes)
     );
     let mut error = ApiError::new(ErrorCode::QuotaExceeded, sentence);

@@ -16,14 +16,18 @@ use api_types::v1::audit::EventsQuery;
 use api_types::v1::audit_trail::{
     AuditExportQuery, AuditSettings, AuditVerification, AuditVerifyQuery, PatchAuditSettings,
 };
+use api_webhooks::selects_action;
 use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
-use http::HeaderMap;
+use http::{HeaderMap, HeaderValue, header};
 use node_base::{Sha256, limits};
 
 use crate::state::ApiState;
 use crate::{audit_export, present};
+
+const UNKNOWN_ACTION: &str =
+    "299 - \"No such action exists: use a name such as file.created, or a subject such as file\"";
 
 pub(crate) fn routes() -> Routes<ApiState> {
     Routes::default()
@@ -53,6 +57,10 @@ async fn list_audit_events(
 ) -> Result<Response, ApiError> {
     let page = bounds(query.limit, query.offset, limits::PAGE_MAX)?;
     let ip: Option<IpAddr> = more.ip.map(|ip| id("query", "ip", ip.trim())).transpose()?;
+    let mut warning = HeaderMap::new();
+    if query.action.as_ref().is_some_and(|it| it.ends_with('*') || !selects_action(it)) {
+        warning.insert(header::WARNING, HeaderValue::from_static(UNKNOWN_ACTION));
+    }
     let filter = EventFilter {
         category: query.category.map(present::audit::category_row),
         severity: query.severity.map(present::audit::severity_row),
@@ -67,12 +75,13 @@ async fn list_audit_events(
     let tenant = call.tenant();
     if let Some(format) = more.format.or_else(|| audit_export::accepted(&headers)) {
         let pages = Box::pin(state.ops.audit().export_audit_events(&call, filter)).await?;
-        return Ok(audit_export::respond(tenant, format, pages));
+        return Ok((warning, audit_export::respond(tenant, format, pages)).into_response());
     }
     let page = Box::pin(state.ops.audit().audit_events(&call, filter, page)).await?;
     let events = page.items.into_iter();
     let events = events.map(|(number, row)| present::audit::event(tenant, number, row));
-    Ok(Json(AttributedEventList { events: events.collect(), total: page.total }).into_response())
+    let list = AttributedEventList { events: events.collect(), total: page.total };
+    Ok((warning, Json(list)).into_response())
 }
 
 /// Verify the audit log

@@ -44,7 +44,10 @@ fn target(tenant: TenantId, (kind, id): &(String, String)) -> Result<QuotaTarget
         "tenant" => Ok(QuotaTarget::Tenant(path_id(id, ResourceKind::Tenant)?)),
         "group" => Ok(QuotaTarget::Group(tenant, path_id(id, ResourceKind::Group)?)),
         "user" => Ok(QuotaTarget::User(tenant, path_id(id, ResourceKind::User)?)),
-        _ => Err(ApiError::not_found(ResourceKind::Budget)),
+        _ => {
+            let message = "must be partner, tenant, group or user";
+            Err(ApiError::invalid("path", &["target_type"], message))
+        }
     }
 }
 

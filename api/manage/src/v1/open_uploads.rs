@@ -16,12 +16,15 @@ use node_base::limits;
 use crate::state::ApiState;
 
 pub(crate) fn routes() -> Routes<ApiState> {
-    Routes::default().routes(Cost::LIST.of_api(routes!(list_open_uploads)))
+    Routes::default().routes(Cost::LIST.for_narrowed_tokens().of_api(routes!(list_open_uploads)))
 }
 
 /// List the caller's open uploads
 ///
 /// Includes the sessions of the caller's tokens and links. `DELETE /uploads/{id}` cancels one.
+///
+/// A token with a `resource` or `permissions` gets the sessions within that limit that tokens from
+/// the same key or app password used last. Without `READ`, it gets only those that it used itself.
 #[route(get, path = "/users/me/uploads", tag = "uploads", params(PageQuery),
     responses((status = 200, description = "A page of sessions.", body = OpenUploadList)))]
 async fn list_open_uploads(

@@ -41,15 +41,18 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(routes!(get_usage))
 }
 
-/// Parses a path's target type, which is in the plural, and its id.
+/// Parses a path's target type, in the singular or the plural, and its id.
 fn target_in_path(tenant: TenantId, kind: &str, id: &str) -> Result<QuotaTarget, ApiError> {
-    match kind {
-        "partners" => Ok(QuotaTarget::Partner(path_id(id, ResourceKind::Partner)?)),
-        "tenants" => Ok(QuotaTarget::Tenant(path_id(id, ResourceKind::Tenant)?)),
-        "groups" => Ok(QuotaTarget::Group(tenant, path_id(id, ResourceKind::Group)?)),
-        "users" => Ok(QuotaTarget::User(tenant, path_id(id, ResourceKind::User)?)),
-        "shares" => Ok(QuotaTarget::Share(tenant, path_id(id, ResourceKind::Share)?)),
-        _ => Err(ApiError::not_found(ResourceKind::Quota)),
+    match kind.strip_suffix('s').unwrap_or(kind) {
+        "partner" => Ok(QuotaTarget::Partner(path_id(id, ResourceKind::Partner)?)),
+        "tenant" => Ok(QuotaTarget::Tenant(path_id(id, ResourceKind::Tenant)?)),
+        "group" => Ok(QuotaTarget::Group(tenant, path_id(id, ResourceKind::Group)?)),
+        "user" => Ok(QuotaTarget::User(tenant, path_id(id, ResourceKind::User)?)),
+        "share" => Ok(QuotaTarget::Share(tenant, path_id(id, ResourceKind::Share)?)),
+        _ => {
+            let message = "must be partners, tenants, groups, users or shares";
+            Err(ApiError::invalid("path", &["target_type"], message))
+        }
     }
 }
 
@@ -271,7 +274,7 @@ async fn put_partner_quota(
 
 /// Get a quota
 ///
-/// `target_type` is `partners`, `tenants`, `groups`, `users` or `shares`.
+/// `target_type` is `partners`, `tenants`, `groups`, `users` or `shares`. The singular works too.
 #[route(get, path = "/quotas/{target_type}/{target_id}", tag = "quotas",
     responses((status = 200, description = "The quota.", body = Quota)))]
 async fn get_quota(

@@ -20,13 +20,19 @@ use api_types::v1::webhooks::{
     SetAsideAction, Webhook, WebhookDelivery, WebhookDeliveryList, WebhookDetails, WebhookPage,
     WebhookStatus, WebhookType,
 };
-use api_webhooks::WebhookChange;
+use api_webhooks::{WebhookChange, selects_action};
 use axum::Json;
 use axum::extract::{Path, State};
+use http::{HeaderMap, HeaderValue, header};
 use node_base::{WebhookId, limits};
 
 use super::providers::should_retry;
 use crate::state::ApiState;
+
+/// The most patterns that a warning names. Proxies limit the size of response headers.
+const WARNED_PATTERNS_MAX: usize = 8;
+
+type TaggedWebhook = Tagged<Json<WebhookDetails>>;
 
 const KINDS: [(WebhookType, WebhookKind); 5] = [
     (WebhookType::Webhook, WebhookKind::Webhook),
@@ -77,7 +83,24 @@ fn present(state: WebhookState) -> WebhookDetails {
     let deferred = deferred
         .into_iter()
         .map(|(action, it)| DeferredAction::new(action, it.waiting.events, it.last_error));
-    WebhookDetails::new(webhook, is_paused, deferred.collect())
+    let unknown = webhook.events.iter().filter(|it| !selects_action(it)).cloned().collect();
+    let mut details = WebhookDetails::new(webhook, is_paused, deferred.collect());
+    details.unknown_events = unknown;
+    details
+}
+
+/// Returns a `Warning` for patterns that select nothing. A later release may add their actions.
+fn warning(details: &WebhookDetails) -> HeaderMap {
+    let mut headers = HeaderMap::new();
+    let unknown = &details.unknown_events;
+    let named = unknown[..unknown.len().min(WARNED_PATTERNS_MAX)].join(", ");
+    let text = format!("299 - \"These events select no existing action: {named}\"");
+    if !unknown.is_empty()
+        && let Ok(value) = HeaderValue::try_from(text)
+    {
+        headers.insert(header::WARNING, value);
+    }
+    headers
 }
 
 fn present_delivery(id: WebhookId, delivery: Delivery) -> WebhookDelivery {
@@ -132,12 +155,14 @@ async fn list_webhooks(
 /// `X-ScaiDrive-Signature` (`sha256=` and the hexadecimal HMAC-SHA256 of the body). It is retried
 /// after 30 s, 1 min, 5 min, 15 min, 1 h, 6 h and 24 h. The URL must be a public address, or one
 /// that the operator has allowed.
+///
+/// An entry of `events` that selects no existing action is accepted, with a `Warning` header.
 #[route(post, path = "/webhooks", tag = "audit", request_body = CreateWebhook,
     responses((status = 201, description = "The new webhook.", body = WebhookDetails)))]
 async fn create_webhook(
     State(state): State<ApiState>,
     AuthenticatedJson(call, new): AuthenticatedJson<CreateWebhook>,
-) -> Result<CreatedAs<Tagged<Json<WebhookDetails>>>, ApiError> {
+) -> Result<(HeaderMap, CreatedAs<TaggedWebhook>), ApiError> {
     let kinds = KINDS.iter().find(|(public, _)| *public == new.kind.unwrap_or_default());
     let kind = kinds.expect("every kind is listed").1;
     let change = WebhookChange {
@@ -149,7 +174,8 @@ async fn create_webhook(
         is_enabled: new.enabled,
     };
     let id = Box::pin(state.webhooks.create(&call, kind, change)).await?;
-    Ok(CreatedAs(show(&state, &call, id).await?))
+    let shown = show(&state, &call, id).await?;
+    Ok((warning(&shown.1), CreatedAs(shown)))
 }
 
 /// Get a webhook
@@ -172,7 +198,7 @@ async fn update_webhook(
     State(state): State<ApiState>,
     Path(id): Path<String>,
     AuthenticatedJson(call, patch): AuthenticatedJson<PatchWebhook>,
-) -> Result<Tagged<Json<WebhookDetails>>, ApiError> {
+) -> Result<(HeaderMap, TaggedWebhook), ApiError> {
     let id = path_id(&id, ResourceKind::Webhook)?;
     let change = WebhookChange {
         name: not_null("name", patch.name)?,
@@ -189,7 +215,8 @@ async fn update_webhook(
             break;
         }
     }
-    Ok(show(&state, &call, id).await?)
+    let shown = show(&state, &call, id).await?;
+    Ok((warning(&shown.1), shown))
 }
 
 /// Delete a webhook

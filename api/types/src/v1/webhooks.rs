@@ -101,11 +101,14 @@ pub struct WebhookDetails {
     /// The actions whose events wait while other events are delivered.
     #[serde(default)]
     pub deferred: Vec<DeferredAction>,
+    /// The entries of `events` that select no existing action, and so deliver nothing.
+    #[serde(default)]
+    pub unknown_events: Vec<String>,
 }
 
 impl WebhookDetails {
     pub fn new(webhook: Webhook, paused: bool, deferred: Vec<DeferredAction>) -> Self {
-        Self { webhook, paused, deferred }
+        Self { webhook, paused, deferred, unknown_events: Vec::new() }
     }
 }
 

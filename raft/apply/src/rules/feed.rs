@@ -5,18 +5,21 @@
 
 use std::ops::ControlFlow;
 
-use node_base::{Name, ShareId, TenantId, VersionId, limits};
+use node_base::{GroupId, Name, ShareId, TenantId, UserId, VersionId, feature, limits};
 use raft_schema::caller::Caller;
 use raft_schema::table;
 use raft_schema::table::acl::Target;
 use raft_schema::table::change::{
-    AccessFactor, Arrivals, Change, ChangeAssistants, ChangeKind, Changes, Feed, PreviousAcl,
-    ShareFeeds, TenantChanges, TenantFeeds, VisibilityChanges,
+    AccessFactor, Arrivals, Change, ChangeAssistants, ChangeKind, Changes, Feed, GroupLogStarts,
+    GroupLogs, PreviousAcl, ShareFeeds, TenantChanges, TenantFeeds, VisibilityChanges,
 };
 use raft_schema::table::item::{Body, ItemId, Items, Parent};
 use raft_schema::tables::{Reader, TableError};
 
 use super::{Abort, Txn};
+
+/// The most entries of a user's group log.
+const GROUP_LOG_MAX: usize = 256;
 
 /// A change without its number, time and author.
 pub(crate) struct Draft {
@@ -86,7 +89,32 @@ pub(crate) fn append(
     all.last += 1;
     table::put::<TenantFeeds>(txn.tables, &(tenant,), &all)?;
     table::put::<TenantChanges>(txn.tables, &(tenant, all.last), &(share, feed.last))?;
+    if change.names_group()
+        && txn.level()? >= feature::GROUP_LOGS
+        && !table::has::<GroupLogStarts>(txn.reader(), &(tenant,))?
+    {
+        table::put::<GroupLogStarts>(txn.tables, &(tenant,), &all.last)?;
+    }
     Ok(())
+}
+
+/// Records that a user joins or leaves a group, if an earlier change may name that group.
+pub(crate) fn log_group_change(
+    txn: &mut Txn<'_>,
+    key: (TenantId, UserId),
+    group: GroupId,
+) -> Result<(), TableError> {
+    if !table::has::<GroupLogStarts>(txn.reader(), &(key.0,))? {
+        return Ok(());
+    }
+    let feed = table::get::<TenantFeeds>(txn.reader(), &(key.0,))?.unwrap_or_default();
+    let mut log = table::get::<GroupLogs>(txn.reader(), &key)?.unwrap_or_default();
+    log.entries.retain(|(position, _)| *position > feed.forgotten);
+    if log.entries.len() >= GROUP_LOG_MAX {
+        log.forgotten = log.entries.remove(0).0;
+    }
+    log.entries.push((feed.last, group));
+    table::put::<GroupLogs>(txn.tables, &key, &log)
 }
 
 /// Records that these items moved in from another share with this share's newest change.

@@ -121,11 +121,14 @@ mod tests {
     use raft_meta::query::activity;
     use raft_schema::caller::{Caller, Scopes, TokenLimit, UserCaller};
     use raft_schema::command::access::{ChangeByTool, ToolChange};
-    use raft_schema::command::{Command, FileDestination, MaintenanceCommand, TypedCommand};
+    use raft_schema::command::{
+        Command, FileDestination, ItemCommand, MaintenanceCommand, TypedCommand,
+    };
     use raft_schema::outcome::{Outcome, Refusal};
     use raft_schema::table;
     use raft_schema::table::acl::Target;
     use raft_schema::table::change::{ChangeAssistants, ShareFeeds};
+    use raft_schema::table::cluster::ActiveLevels;
     use raft_schema::table::item::{ItemId, Versions};
     use raft_schema::table::share::Shares;
 
@@ -178,6 +181,37 @@ mod tests {
         let names: Vec<_> = events.iter().map(|event| event.assistant.as_deref()).collect();
         assert_eq!(names, [None, Some("MCP client"), Some("MCP client"), None]);
         tree.check();
+    }
+
+    /// Restores a version with a narrowed token, a second later. Returns the remaining versions.
+    fn undo(tree: &mut Tree, file: FileId, number: u32) -> Vec<u32> {
+        let limit = Some(TokenLimit { root: None, mask: PermissionSet::ALL });
+        let caller = UserCaller { limit, ..tree.fixture.caller(tree.fixture.ann) };
+        tree.fixture.pass(Duration::from_secs(1));
+        let restore = Command::Item(ItemCommand::RestoreVersion { file, number });
+        tree.fixture.run_as(Caller::User(caller), restore).unwrap();
+        numbers(tree, file)
+    }
+
+    #[test]
+    fn a_narrowed_token_trims_only_what_no_assistant_replaced() {
+        for level in [5, 6] {
+            let (mut tree, folder, file) = tree(3, 365);
+            table::put::<ActiveLevels>(&mut tree.fixture.tables, &(), &level).unwrap();
+            for base in 1..=3_u8 {
+                update(&mut tree, Some(folder), file, base.into(), base + 1).unwrap();
+            }
+            if level == 5 {
+                assert_eq!(undo(&mut tree, file, 3), [3, 4, 5]);
+                continue;
+            }
+            assert_eq!(undo(&mut tree, file, 3), [1, 2, 3, 4, 5]);
+            undo(&mut tree, file, 2);
+            assert_eq!(undo(&mut tree, file, 1), [1, 2, 3, 5, 6, 7]);
+            tree.fixture.pass(Duration::from_secs(31 * 86_400));
+            assert_eq!(undo(&mut tree, file, 6), [6, 7, 8]);
+            tree.check();
+        }
     }
 
     #[test]

@@ -271,6 +271,18 @@ impl Viewer {
             && filter::honours_ownership(&AclReader::now(tables, self), chain)?)
     }
 
+    /// Returns the viewer as it was before it joined or left these groups.
+    pub(crate) fn before_group_changes(&self, groups: &[GroupId]) -> Self {
+        let mut viewer = self.clone();
+        for group in groups {
+            match viewer.groups.binary_search(group) {
+                Ok(at) => drop(viewer.groups.remove(at)),
+                Err(at) => viewer.groups.insert(at, *group),
+            }
+        }
+        viewer
+    }
+
     /// Returns whether the viewer could READ the chain's target if `target`, which is in the chain,
     /// still had the permissions `before`.
     pub fn could_read(

@@ -50,19 +50,19 @@ pub struct OpenUploadView {
     pub name: Option<String>,
 }
 
-/// Lists the open sessions of the viewer's user.
+/// Lists the open sessions of the viewer's user. A limited token gets only some of them.
 ///
 /// # Errors
-/// For a limited or delegated token, which could take over the uploads of other tokens.
+/// If the token has no scope for files.
 pub fn list_open(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<OpenUploadView>, Denied> {
-    if viewer.actor().is_narrowed() {
-        return Err(Refusal::TokenLimited.into());
-    }
     if !viewer.actor().scopes().contains(Scope::FilesRead) {
         return Err(Refusal::ScopeMissing(Scope::FilesRead).into());
     }
     let mut views = Vec::new();
     for (id, upload) in open_of_user(tables, (viewer.tenant(), viewer.user()))? {
+        if !is_listed(tables, viewer, id, &upload)? {
+            continue;
+        }
         let name = match &upload.destination {
             Destination::New { name, .. } => Some(name.to_string()),
             Destination::Replace { file, .. } => {
@@ -77,6 +77,26 @@ pub fn list_open(tables: &dyn Reader, viewer: &Viewer) -> Result<Vec<OpenUploadV
         views.push(OpenUploadView { id, upload, name });
     }
     Ok(views)
+}
+
+/// A session's id lets a token cancel or take over the upload. So a limited token learns only of
+/// the sessions of tokens with its source, and without READ only of its own.
+fn is_listed(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    id: UploadId,
+    upload: &Upload,
+) -> Result<bool, TableError> {
+    let Some(caller) = viewer.actor().as_user().filter(|caller| caller.limit.is_some()) else {
+        return Ok(true);
+    };
+    let binding = super::token::of_upload(tables, (viewer.tenant(), id), upload.active_at)?;
+    let is_related = binding.is_some_and(|binding| {
+        let is_own = caller.token_ids().eq(binding.token_ids);
+        binding.credential == caller.source_credential()
+            && (is_own || !viewer.limit_lacks(Permission::Read))
+    });
+    Ok(is_related && is_within_limit(tables, viewer, upload)?)
 }
 
 /// Returns a session of the viewer's user, unless the token's limit excludes its destination.

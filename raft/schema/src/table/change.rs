@@ -9,9 +9,9 @@ use node_base::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::acl::{Entry, Target};
+use super::acl::{Entry, Target, Trustee};
 use super::item::{ItemId, Items, Parent};
-use super::people::Principal;
+use super::people::{Principal, Users};
 use super::share::Shares;
 use super::tables;
 
@@ -34,6 +34,21 @@ tables! {
     /// The name of the AI assistant that made a change for its user.
     ChangeAssistants(810, "change_assistants"): (TenantId, ShareId, u64) => String,
         owner Tenant, tenant_archive Exported, where child_of Changes[0, 1, 2];
+    /// The position in the tenant's order from which [`GroupLogs`] are kept: that of the first
+    /// change at their feature level whose former ACL names a group.
+    GroupLogStarts(1020, "group_log_starts"): (TenantId,) => u64,
+        owner Tenant, tenant_archive Omitted;
+    GroupLogs(1021, "group_logs"): (TenantId, UserId) => GroupLog,
+        owner Tenant, tenant_archive Omitted, where deleted_with Users[0, 1];
+}
+
+/// The groups that a user recently joined or left. They give the user's groups at an older change.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct GroupLog {
+    /// The user's groups are unknown for the changes up to this position.
+    pub forgotten: u64,
+    /// Each group, with the last position of the tenant's order at that time. Oldest first.
+    pub entries: Vec<(u64, GroupId)>,
 }
 
 /// The number of the last change to each [`AccessFactor`], or 0.
@@ -130,6 +145,13 @@ pub struct Change {
     pub before: Option<PreviousAcl>,
 }
 
+impl Change {
+    /// Returns whether the former ACL has [named groups](PreviousAcl::named_groups).
+    pub fn names_group(&self) -> bool {
+        self.before.as_ref().is_some_and(|before| before.named_groups().next().is_some())
+    }
+}
+
 /// The permissions of one target before a change.
 ///
 /// For a share's root, an entry with a `membership` has what that membership granted, which is
@@ -152,6 +174,16 @@ impl PreviousAcl {
         } else {
             AccessFactor::Acl
         }
+    }
+
+    /// Returns the groups whose last entry or membership in the share the change may have ended.
+    /// Joining or leaving such a group afterwards writes no change there.
+    pub fn named_groups(&self) -> impl Iterator<Item = GroupId> {
+        let entries = self.entries.iter().filter(|_| self.group_change.is_none());
+        entries.filter_map(|entry| match entry.trustee {
+            Trustee::Group(group) => Some(group),
+            _ => None,
+        })
     }
 
     /// Returns whose membership changed. `Some(None)` means the share's public access.

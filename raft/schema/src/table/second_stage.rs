@@ -49,6 +49,10 @@ tables! {
     TokenEdits(849, "token_edits"): (TenantId, FileId) => Timestamp,
         owner Tenant, tenant_archive Exported, on_item copy Nothing, move Nothing, restore Nothing,
         where deleted_with Items[0, 1];
+    /// The same for an AI assistant alone.
+    AssistantEdits(1022, "assistant_edits"): (TenantId, FileId) => Timestamp,
+        owner Tenant, tenant_archive Exported, on_item copy Nothing, move Nothing, restore Nothing,
+        where deleted_with Items[0, 1];
     /// What did not return with the top of a retained subtree when it was last restored.
     ItemAccessLosses(853, "item_access_losses"): (TenantId, ItemId) => (ShareId, AccessLosses),
         owner Tenant, tenant_archive Omitted, on_item copy Nothing, move Nothing, restore Nothing,

@@ -94,7 +94,22 @@ async fn add(cli: &Cli, client: &Client, new: NewWebhook) -> Result<(), Failure>
         enabled: None,
     };
     let webhook = client.create_webhook(&request).await?;
+    // The webhook exists, so a failed check must not fail the command.
+    let listed = client.webhook_details().await.unwrap_or_default();
+    if let Some(details) = listed.iter().find(|it| it.webhook.id == webhook.id) {
+        warn_of_unknown_events(cli, details);
+    }
     cli.output.show(&webhook, || vec![webhook.id.clone()])
+}
+
+fn warn_of_unknown_events(cli: &Cli, details: &WebhookDetails) {
+    let id = &details.webhook.id;
+    for pattern in &details.unknown_events {
+        cli.output.message(&format!(
+            "warning: no action matches {pattern}, so {id} gets no such event; see \"Audit \
+             actions\" in the manual"
+        ));
+    }
 }
 
 async fn list(cli: &Cli, client: &Client) -> Result<(), Failure> {
@@ -105,6 +120,7 @@ async fn list(cli: &Cli, client: &Client) -> Result<(), Failure> {
     let mut table =
         Table::new(&["ID", "NAME", "TYPE", "STATUS", "EVENTS", "SET ASIDE", "ERROR", "WAITING"]);
     for details in &webhooks {
+        warn_of_unknown_events(cli, details);
         let (webhook, waiting) = (&details.webhook, describe_waiting(details));
         let (id, name, kind) = (&webhook.id, &webhook.name, variant_name(webhook.kind));
         let status =

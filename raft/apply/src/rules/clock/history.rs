@@ -7,7 +7,7 @@ use raft_schema::table::attribute::KeptAttributes;
 use raft_schema::table::history::{AccessStarts, GuestGroupChanges, HistoryBarriers};
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::table::second_stage::{
-    RemovalCause, RetainedByAge, RetainedItems, Retention, TokenEdits,
+    AssistantEdits, RemovalCause, RetainedByAge, RetainedItems, Retention, TokenEdits,
 };
 use raft_schema::table::webhook::Deferrals;
 
@@ -25,6 +25,7 @@ pub(super) const PASSES: &[Pass] = &[
     |scan| scan.edit::<HistoryBarriers>(Correction::clamp),
     |scan| scan.edit::<GuestGroupChanges>(Correction::clamp),
     |scan| scan.edit::<TokenEdits>(Correction::clamp),
+    |scan| scan.edit::<AssistantEdits>(Correction::clamp),
     |scan| scan.visit::<RetainedItems>(correct_retention),
     |scan| scan.edit::<KeptAttributes>(|fix, row| fix.clamp(&mut row.replaced_at)),
     |scan| scan.edit::<Deferrals>(|fix, row| fix.clamp_some(&mut row.failed_at)),

@@ -15,7 +15,7 @@ use raft_schema::table::item::{
     Checksum, File, Item, ItemId, Items, UnverifiedVersions, Version, Versions, VersionsByAge,
 };
 use raft_schema::table::people::Tenants;
-use raft_schema::table::second_stage::TokenEdits;
+use raft_schema::table::second_stage::{AssistantEdits, TokenEdits};
 use raft_schema::table::share::Shares;
 use raft_schema::tables::{Reader, TableError};
 
@@ -296,8 +296,9 @@ pub(super) fn prune_excess(
     Ok(())
 }
 
-/// Records a write by an AI assistant or a restricted token. For any other write, returns the time
-/// of the last such write within the trash's retention period: what it replaced is not trimmed.
+/// Records a write by an AI assistant or a restricted token. Returns the time of the last such
+/// write within the trash's retention period: what it replaced is not trimmed. For a restricted
+/// token, only an assistant's write counts, or the limit would never apply to a backend.
 fn track_token_edit(
     txn: &mut Txn<'_>,
     file: (TenantId, FileId),
@@ -306,13 +307,17 @@ fn track_token_edit(
     if txn.level()? < feature::SECOND_STAGE {
         return Ok(None);
     }
-    if txn.user().is_ok_and(|user| !user.is_narrowed()) {
-        let kept = super::purge::trash_period(txn.reader(), file.0, share)?;
-        let last = table::get::<TokenEdits>(txn.reader(), &file)?;
-        return Ok(last.filter(|at| txn.now.since(*at) <= kept));
-    }
-    table::put::<TokenEdits>(txn.tables, &file, &txn.now)?;
-    Ok(None)
+    let last = if txn.user().is_ok_and(|user| !user.is_narrowed()) {
+        table::get::<TokenEdits>(txn.reader(), &file)?
+    } else {
+        table::put::<TokenEdits>(txn.tables, &file, &txn.now)?;
+        if txn.is_tool_call && txn.level()? >= feature::ASSISTANT_EDITS {
+            table::put::<AssistantEdits>(txn.tables, &file, &txn.now)?;
+        }
+        table::get::<AssistantEdits>(txn.reader(), &file)?
+    };
+    let kept = super::purge::trash_period(txn.reader(), file.0, share)?;
+    Ok(last.filter(|at| txn.now.since(*at) <= kept))
 }
 
 /// Returns the retention in days and the version limit: the stricter of tenant's and share's.

@@ -20,7 +20,7 @@ use raft_schema::{field, table};
 
 use crate::rules::audit::{self, Draft};
 use crate::rules::compliance::binding;
-use crate::rules::{Abort, Txn, authorize, history, permission, quota, share};
+use crate::rules::{Abort, Txn, authorize, feed, history, permission, quota, share};
 
 /// Rows of the change log that deleting a group may write: one for each member and share.
 const DELETE_CHANGES_MAX: usize = 10_000;
@@ -147,6 +147,7 @@ pub(super) fn destroy(
     permission::denials::pass_to_members(txn, tenant, group, &users)?;
     for user in users {
         unlink(txn, tenant, group, user)?;
+        feed::log_group_change(txn, (tenant, user), group)?;
         announce(txn, tenant, &touched, GroupChange { user, group, was_in: true })?;
     }
     for of in shares {
@@ -194,6 +195,7 @@ pub(crate) fn join(
     history::groups_change(txn, tenant, user)?;
     table::put::<GroupMembers>(txn.tables, &(tenant, group, user), &())?;
     table::put::<UserGroups>(txn.tables, &(tenant, user, group), &())?;
+    feed::log_group_change(txn, (tenant, user), group)?;
     let touched = affected_shares(txn.reader(), tenant, group)?;
     announce(txn, tenant, &touched, GroupChange { user, group, was_in: false })?;
     record(txn, tenant, "group.member_added", group, vec![("user_id", user.to_string())])?;
@@ -219,6 +221,7 @@ pub(crate) fn leave(
         return Err(Refusal::NotFound(ResourceKind::Member).into());
     }
     unlink(txn, tenant, group, user)?;
+    feed::log_group_change(txn, (tenant, user), group)?;
     let touched = affected_shares(txn.reader(), tenant, group)?;
     announce(txn, tenant, &touched, GroupChange { user, group, was_in: true })?;
     let payload = vec![("user_id", user.to_string())];

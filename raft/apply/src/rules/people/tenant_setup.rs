@@ -1,7 +1,7 @@
 //! Lets a partner (a reseller) give its new or locked-out tenant an administrator or an API key.
 //! Either can read the tenant's files, so both are refused while the tenant manages itself.
 
-use node_base::TenantId;
+use node_base::{TenantId, feature};
 use raft_meta::query::lockout::{self, Obstacle};
 use raft_meta::query::people;
 use raft_schema::command::NewUser;
@@ -20,8 +20,12 @@ use crate::rules::{Abort, Txn, authorize, credential, identity};
 const ADMINISTERED: &str =
     "cannot be added: the tenant already has an administrator, who can add others";
 const WITHDRAWN: &str = "cannot be added: the tenant's password, key or set-up link has expired, \
-    or its issuer has left; activate the issuer, or ask a super administrator to recover the \
-    tenant";
+    or its issuer has left; activate the issuer, resume what is paused with `scaidrive belongings \
+    adopt` or POST /admin/belongings/adopt, or ask a super administrator to recover the tenant";
+/// Old logs are replayed with this text.
+const WITHDRAWN_BEFORE_HINT: &str = "cannot be added: the tenant's password, key or set-up link \
+    has expired, or its issuer has left; activate the issuer, or ask a super administrator to \
+    recover the tenant";
 
 fn require_partner_of(txn: &Txn<'_>, tenant: TenantId) -> Result<(), Abort> {
     let own = txn.viewer()?.tenant();
@@ -45,6 +49,9 @@ fn enter(
     if let Some(obstacle) = lockout::obstacle(txn.reader(), txn.now, &viewer, (tenant, methods))? {
         let rule = match obstacle {
             Obstacle::Administrator => ADMINISTERED.to_owned(),
+            Obstacle::Withdrawn if txn.level()? < feature::ADOPTION_HINT => {
+                WITHDRAWN_BEFORE_HINT.to_owned()
+            }
             Obstacle::Withdrawn => WITHDRAWN.to_owned(),
             Obstacle::Key(key) => format!(
                 "cannot be added: the key {key} administers the tenant; add an administrator with \

@@ -1,7 +1,9 @@
 //! What a narrowed token leaves behind.
 
-use node_base::{Duration, PermissionSet, Role, UploadId, sha256};
+use node_base::{CredentialId, Duration, Permission, PermissionSet, Role, UploadId, sha256};
+use raft_meta::access::Viewer;
 use raft_meta::query::lock::{self, LockSelection};
+use raft_meta::query::upload::list_open;
 use raft_schema::TypedCommand;
 use raft_schema::caller::{Caller, TokenExchange, TokenLimit, UserCaller};
 use raft_schema::command::dav::StartMultipart;
@@ -110,6 +112,38 @@ fn the_upload_of_an_expired_token_gives_way_unless_it_was_continued() {
         }
         assert_eq!(start_upload(&mut tree, &ann).is_ok(), successor != "user", "{successor}");
         check_swept(tree);
+    }
+}
+
+/// P7.
+#[test]
+fn a_limited_token_lists_only_the_uploads_of_its_source_within_its_limit() {
+    let (mut tree, ann, token) = scene();
+    let folder = Target::Item(ItemId::Folder(tree.folder(None, "inbox")));
+    let sibling = |id: u128, root, mask| {
+        let expires_at = tree.fixture.now.after(LIFETIME);
+        let exchange = Some(Box::new(TokenExchange { ids: vec![id.into()], expires_at }));
+        UserCaller { limit: Some(TokenLimit { root, mask }), exchange, ..ann.clone() }
+    };
+    let successor = sibling(2, None, PermissionSet::ALL);
+    let dropper = sibling(3, None, Permission::Create.into());
+    let reader = sibling(4, None, PermissionSet::READ);
+    let elsewhere = sibling(5, Some(folder), PermissionSet::ALL);
+    let service_account = Some(CredentialId::from(9).to_string());
+    let of_other_source = UserCaller { service_account, ..successor.clone() };
+    let started = [&ann, &token, &dropper].map(|caller| start_upload(&mut tree, caller).unwrap());
+    for (caller, expected) in [
+        (&ann, &started[..]),
+        (&successor, &started[1..]),
+        (&dropper, &started[2..]),
+        (&reader, &started[..0]),
+        (&elsewhere, &started[..0]),
+        (&of_other_source, &started[..0]),
+    ] {
+        let viewer = Viewer::of(&tree.fixture.tables, tree.fixture.now, caller).unwrap();
+        let listed = list_open(&tree.fixture.tables, &viewer).unwrap();
+        assert_eq!(listed.len(), expected.len(), "{caller:?}");
+        assert!(listed.iter().all(|view| expected.contains(&view.id)), "{caller:?}");
     }
 }
 

@@ -50,10 +50,9 @@ pub(super) fn binding(txn: &Txn<'_>) -> Result<Option<TokenBinding>, Abort> {
         return Ok(None);
     }
     let caller = txn.user()?;
-    let key = caller.delegation.map(|it| (it.account, it.credential));
     Ok(Some(TokenBinding {
         user: caller.user,
-        credential: key.or_else(|| caller.credential().map(|id| (caller.user, id))),
+        credential: caller.source_credential(),
         password_epoch: caller.password_epoch,
         token_ids: caller.token_ids().collect(),
         expires_at: caller.exchange.as_ref().map(|it| it.expires_at),

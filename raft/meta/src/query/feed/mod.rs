@@ -20,9 +20,10 @@ use node_base::plant::{self, Bug};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Expired, Refusal, ResourceKind};
 use raft_schema::table;
-use raft_schema::table::acl::{Target, Trustee};
+use raft_schema::table::acl::Target;
 use raft_schema::table::change::{
-    ChangeKind, Changes, Feed, ShareFeeds, TenantChanges, TenantFeeds,
+    ChangeKind, Changes, Feed, GroupLogStarts, GroupLogs, PreviousAcl, ShareFeeds, TenantChanges,
+    TenantFeeds,
 };
 use raft_schema::table::item::{ItemId, Items};
 use raft_schema::tables::{Reader, TableError};
@@ -119,8 +120,8 @@ pub fn changes(
         }
         let row = entry::Row { share, number, change: &change };
         let mut report = limit::classify(&mut reader, row)?;
-        if is_regrouped && named_group(row) {
-            report = resync(&mut reader, stream, share, report.is_some(), &changes)?;
+        if is_regrouped && change.names_group() {
+            report = resync(&mut reader, (stream, position), row, report.is_some(), &changes)?;
         }
         if let Some(mut entry) = entry::to_entry(&mut reader, row, report)? {
             attribute_bytes += add_attributes(&mut reader, &mut attributes, &mut entry)?;
@@ -168,23 +169,15 @@ fn resume(
     Ok((from, !viewer.bypasses_acls() && cursor::groups_differ(tables, viewer, text)?))
 }
 
-/// Whether a row may have ended a group's last entry or membership in its share. Joining or leaving
-/// the group afterwards writes no row there, and the current groups misjudge this one.
-fn named_group(row: entry::Row<'_>) -> bool {
-    row.change.before.as_ref().is_some_and(|before| {
-        before.group_change.is_none()
-            && before.entries.iter().any(|entry| matches!(entry.trustee, Trustee::Group(_)))
-    })
-}
-
-/// Makes the client list a share again. Expires the cursor if that would reveal the share.
+/// Makes the client list a share again, because the viewer's current groups may misjudge a row.
 fn resync(
     reader: &mut ReaderAccess<'_>,
-    stream: Stream,
-    share: ShareId,
+    (stream, position): (Stream, u64),
+    row: entry::Row<'_>,
     is_reported: bool,
     page: &[FeedEntry],
 ) -> Result<Option<entry::Report>, Denied> {
+    let share = row.share;
     // A share's purge has its own row.
     let Some(root) = Chain::root(reader.tables, reader.viewer.tenant(), share)? else {
         return Ok(is_reported.then_some(entry::Report::Resync));
@@ -198,8 +191,35 @@ fn resync(
     match stream {
         // An empty page of this share is refused.
         Stream::Share(_) => Ok(None),
-        Stream::All => Err(Refusal::Expired(Expired::Cursor { history_replaced: false }).into()),
+        Stream::All => {
+            Ok(concerned_former_groups(reader, row, position)?.then_some(entry::Report::Resync))
+        }
     }
+}
+
+/// Returns whether a row of a hidden share is reported with the groups that the viewer had then.
+/// If those are unknown, the cursor expires, because an entry might reveal the share.
+fn concerned_former_groups(
+    reader: &ReaderAccess<'_>,
+    row: entry::Row<'_>,
+    position: u64,
+) -> Result<bool, Denied> {
+    let (tables, viewer) = (reader.tables, reader.viewer);
+    let start = table::get::<GroupLogStarts>(tables, &(viewer.tenant(),))?;
+    let log = table::get::<GroupLogs>(tables, &(viewer.tenant(), viewer.user()))?;
+    let log = log.unwrap_or_default();
+    if start.is_none_or(|start| position < start) || position <= log.forgotten {
+        return Err(Refusal::Expired(Expired::Cursor { history_replaced: false }).into());
+    }
+    let later = log.entries.iter().filter(|(at, _)| *at >= position);
+    let changed: Vec<_> = later.map(|(_, group)| *group).collect();
+    let mut named = row.change.before.iter().flat_map(PreviousAcl::named_groups);
+    if !named.any(|group| changed.contains(&group)) {
+        return Ok(false);
+    }
+    let former = viewer.before_group_changes(&changed);
+    let report = limit::classify(&mut ReaderAccess::new(tables, &former), row)?;
+    Ok(report.is_some())
 }
 
 /// Gives an entry the current attributes of its item, and returns their size.

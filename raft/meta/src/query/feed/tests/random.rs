@@ -9,7 +9,6 @@ use raft_schema::command::{
     Command, DirectoryCommand, EntryFilter, FileDestination, ItemCommand, MaintenanceCommand,
     ParentRef, PermissionCommand, ShareCommand,
 };
-use raft_schema::outcome::{Expired, Refusal};
 use raft_schema::table;
 use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
 use raft_schema::table::change::{Changes, TenantChanges};
@@ -19,8 +18,8 @@ use raft_schema::table::share::Shares;
 
 use super::scenarios::create_group;
 use crate::fixture::follower::{self, Follower, Tree};
+use crate::query::dav;
 use crate::query::feed::{ReaderAccess, Since, Stream, changes, entry};
-use crate::query::{Denied, dav};
 
 const GROUP: u8 = 3;
 
@@ -315,6 +314,21 @@ fn check(ops: &[Op]) {
     }
 }
 
+/// P2: followers of all shares converge, and their cursors never expire.
+fn check_followers_of_all_shares(ops: &[Op]) {
+    let mut tree = Tree::new();
+    let group = create_group(&mut tree);
+    let mut followers = [tree.fixture.bob, tree.fixture.cleo].map(|user| {
+        let mut follower = Follower::new(user, tree.fixture.share);
+        follower.stream = Stream::All;
+        follower
+    });
+    for op in ops {
+        perform(&mut tree, group, op, &mut followers);
+    }
+    compare(&tree, &mut followers);
+}
+
 /// The stream of all shares skips no row that the permission check would let through.
 fn check_all_shares(tree: &Tree, user: UserId) {
     let (tables, tenant, viewer) = (&tree.fixture.tables, tree.fixture.tenant, tree.viewer(user));
@@ -592,25 +606,6 @@ fn a_user_joins_a_group_after_a_file_denied_to_it_was_purged() {
     ]);
 }
 
-#[test]
-fn a_cursor_of_all_shares_expires_if_a_former_group_hides_a_loss() {
-    let mut tree = Tree::new();
-    let group = create_group(&mut tree);
-    let poll = |tree: &Tree, since: Since<'_>| {
-        changes(&tree.fixture.tables, &tree.viewer(tree.fixture.cleo), Stream::All, since, 9)
-    };
-    perform(&mut tree, group, &Op::Group { who: 1, join: true }, &mut []);
-    perform(&mut tree, group, &Op::Member { who: GROUP, join: true }, &mut []);
-    let cursor = poll(&tree, Since::Now).unwrap().cursor;
-    perform(&mut tree, group, &Op::Member { who: GROUP, join: false }, &mut []);
-    assert!(poll(&tree, Since::Cursor(&cursor)).unwrap().changes.iter().any(|it| it.subtree));
-    perform(&mut tree, group, &Op::Group { who: 1, join: false }, &mut []);
-    let Err(Denied::Refused(refusal)) = poll(&tree, Since::Cursor(&cursor)) else {
-        panic!("the cursor is accepted");
-    };
-    assert_eq!(refusal, Refusal::Expired(Expired::Cursor { history_replaced: false }));
-}
-
 proptest! {
     #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
 
@@ -622,7 +617,9 @@ proptest! {
     #[test]
     fn followers_notice_groups_memberships_and_roles(ops in vec(access_ops(), 10..40)) {
         let files = (0..2).map(|name| Op::File { parent: 0, name, content: 0 });
-        check(&files.chain(ops).collect::<Vec<_>>());
+        let ops: Vec<_> = files.chain(ops).collect();
+        check(&ops);
+        check_followers_of_all_shares(&ops);
     }
 
     #[test]
