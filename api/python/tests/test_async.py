@@ -6,10 +6,10 @@ from collections.abc import AsyncIterator, Iterator
 from inspect import signature
 from typing import Any
 
+import anyio
 import httpx
 import pytest
 
-import scaidrive
 from scaidrive import AsyncClient, Client, Folder
 
 
@@ -63,22 +63,29 @@ def test_tasks_share_a_client(client: Client, folder: Folder, url: str, token: s
         client.upload(parts(), "d", folder)
 
 
+@pytest.mark.parametrize("by", ["task", "scope"])
+@pytest.mark.parametrize("after", ["/uploads", "/chunks/batch"])
 def test_a_cancelled_upload_ends_its_session(
-    client: Client, folder: Folder, url: str, token: str
+    client: Client, folder: Folder, url: str, token: str, by: str, after: str
 ) -> None:
-    sessions = []
-
-    async def cancel(request: httpx.Request) -> None:
-        if request.url.path.endswith("/complete"):
-            sessions.append(request.url.path.split("/")[-2])
-            asyncio.current_task().cancel()
-            await asyncio.sleep(0)
+    def count_sessions() -> int:
+        return sum(upload.share_id == folder.share_id for upload in client.open_uploads())
 
     async def main() -> None:
-        async with httpx.AsyncClient(event_hooks={"request": [cancel]}, timeout=120) as http:
-            await AsyncClient(url, token, http=http).upload(b"cancelled", "a", folder)
+        scope, task = anyio.CancelScope(), asyncio.current_task()
+
+        async def cancel(response: httpx.Response) -> None:
+            if response.request.url.path.endswith(after):
+                assert count_sessions() == 1
+                (scope if by == "scope" else task).cancel()
+                await asyncio.sleep(0)
+
+        async with httpx.AsyncClient(event_hooks={"response": [cancel]}, timeout=120) as http:
+            with scope:
+                await AsyncClient(url, token, http=http).upload(b"cancelled", "a", folder)
+        if scope.cancelled_caught:
+            raise asyncio.CancelledError
 
     with pytest.raises(asyncio.CancelledError):
         asyncio.run(main())
-    with pytest.raises(scaidrive.ApiError, match="EXPIRED"):
-        client.request("GET", f"/uploads/{sessions[0]}")
+    assert count_sessions() == 0 and list(client.children(folder)) == []

@@ -132,6 +132,29 @@ def test_acting_for_a_user_ends_with_the_key(
             acting.folder(folder)
 
 
+def test_a_restarted_backend_frees_the_quota_of_its_upload(admin: Client, url: str) -> None:
+    group, user = admin.create_group("Restart"), admin.create_user("restart@example.com")
+    admin.add_group_member(group, user)
+    admin.request("PUT", f"/quotas/users/{user.id}", {"limit_bytes": 20})
+    scopes = ["files:read", "files:write", "users:act"]
+    account = admin.create_service_account("Restart", scopes=scopes, acts_for=group)
+    share = admin.create_share("Restart")
+    admin.add_share_member(share, user, "contributor")
+    with Client(url, admin.create_api_key(account, "test").secret) as backend:
+        for name, limit in [("unlimited", None), ("limited", share)]:
+            session = {"share_id": share.id, "file_name": name, "file_size": 12}
+            backend.act_for(user, limit).request("POST", "/uploads", session)
+            restarted = backend.act_for(user, limit)
+            with pytest.raises(scaidrive.QuotaExceededError, match="GET /users/me/uploads"):
+                restarted.upload(bytes(12), name, share)
+            assert backend.act_for(user, limit, permissions=["CREATE"]).open_uploads() == []
+            [upload] = restarted.open_uploads()
+            assert (upload.file_name, upload.file_size) == (name, 12)
+            restarted.cancel_upload(upload)
+            assert restarted.open_uploads() == []
+        assert restarted.upload(bytes(12), "retried").size == 12
+
+
 def test_a_renewal_keeps_the_user_whose_address_is_reused(
     admin: Client, url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -24,6 +24,7 @@ from ._models import (
     File,
     FileText,
     Folder,
+    OpenUpload,
     Page,
     Passage,
     Passages,
@@ -332,6 +333,19 @@ class AsyncClient(AdminMethods, ShareMethods):
             return await self._in_share(
                 file, lambda share: upload(self._session, stream, target | share, base, attributes)
             )
+
+    async def open_uploads(self) -> list[OpenUpload]:
+        """Returns the user's unfinished uploads, such as those of a process that was killed.
+
+        A limited client gets those within its limit that tokens from its own key have used.
+        Without READ, it gets only those of its current token.
+        """
+        return await self._session.collect(OpenUpload, "/users/me/uploads", "uploads")
+
+    async def cancel_upload(self, upload: OpenUpload | str) -> None:
+        """Ends an unfinished upload, and frees the quota that it reserves."""
+        session_id = upload.session_id if isinstance(upload, OpenUpload) else upload
+        await self._session.call("DELETE", route("/uploads/{}", session_id))
 
     async def download(self, file: File | str, path: str | os.PathLike[str]) -> File:
         """Replaces `path` with the current version, and fetches only the chunks that it lacks.

@@ -196,6 +196,8 @@ class Client:
     upload = _blocking(AsyncClient.upload)
     upload_many = _blocking(AsyncClient.upload_many)
     update = _blocking(AsyncClient.update)
+    open_uploads = _blocking(AsyncClient.open_uploads)
+    cancel_upload = _blocking(AsyncClient.cancel_upload)
     download = _blocking(AsyncClient.download)
     read = _blocking(AsyncClient.read)
     stream = _iterating(AsyncClient.stream)

@@ -14,6 +14,8 @@ from ._models import Change, File, Folder, Share, parse, parse_item
 from ._runtime import iterate, run
 
 LONG_POLL_SECONDS = 60
+POLL_SECONDS = 2.0
+"""The pause of a followed feed for which no connection is free to wait."""
 
 
 class AsyncChangeFeed(AsyncIterator[Change]):
@@ -44,7 +46,7 @@ class AsyncChangeFeed(AsyncIterator[Change]):
 
     async def __anext__(self) -> Change:
         while not self._pending:
-            has_more = await self._fetch(LONG_POLL_SECONDS if self._follow else 0)
+            has_more = await (self._wait() if self._follow else self._fetch(wait=0))
             if not (self._pending or has_more or self._follow):
                 raise StopAsyncIteration
         change = self._pending.popleft()
@@ -78,9 +80,19 @@ class AsyncChangeFeed(AsyncIterator[Change]):
         items = await self._session.collect(Folder, "/users/me/shared-items", "items")
         return sorted({it.id for it in shares} | {it.share_id for it in items})
 
+    async def _wait(self) -> bool:
+        with self._session.runtime.long_poll_slot() as has_slot:
+            has_more = await self._fetch(LONG_POLL_SECONDS if has_slot else 0)
+        if not (has_slot or has_more or self._pending):
+            await self._session.runtime.sleep(POLL_SECONDS)
+        return has_more
+
     async def _fetch(self, wait: int) -> bool:
         query = {"share_id": self._share_id, "cursor": self.cursor, "wait": wait or None}
-        page = read_json(await self._session.send("GET", "/sync/changes", query=query, wait=wait))
+        response = await self._session.send(
+            "GET", "/sync/changes", query=query, wait=wait, is_long_poll=wait > 0
+        )
+        page = read_json(response)
         self._pending.extend(parse(Change, change) for change in page["changes"])
         self._page_cursor = page["cursor"]
         if not self._pending:

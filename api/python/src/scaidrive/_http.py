@@ -110,6 +110,7 @@ class Session:
         is_repeatable: bool = False,
         wait: float = 0,
         stream: bool = False,
+        is_long_poll: bool = False,
     ) -> httpx.Response:
         """Sends bytes or JSON until the request succeeds or the retry policy gives up.
 
@@ -136,7 +137,7 @@ class Session:
         token, may_renew = await self._token(None), True
         while True:
             try:
-                return await self._attempt(request, token, stream)
+                return await self._attempt(request, token, stream, is_long_poll)
             except AuthenticationError:
                 if not may_renew or (renewed := await self._token(token)) == token:
                     raise
@@ -155,7 +156,7 @@ class Session:
         return (await self.tokens(rejected)).access_token if self.tokens else None
 
     async def _attempt(
-        self, request: httpx.Request, token: str | None, stream: bool
+        self, request: httpx.Request, token: str | None, stream: bool, is_long_poll: bool
     ) -> httpx.Response:
         if token is not None:
             # The HTTP library's error for an invalid header would quote the secret.
@@ -163,7 +164,7 @@ class Session:
                 raise ValueError("the token is empty, or has spaces or invalid characters")
             request.headers["Authorization"] = f"Bearer {token}"
         try:
-            response = await self.runtime.send(request, stream)
+            response = await self.runtime.send(request, stream, is_long_poll)
         except httpx.RequestError as error:
             raise NetworkError(f"No response from {self.url}: {error!r}") from error
         if not response.is_success:

@@ -195,6 +195,18 @@ class TrashEntry(_Item):
 
 
 @dataclass(frozen=True, kw_only=True)
+class OpenUpload:
+    """An unfinished upload, which reserves `file_size` bytes of the quota."""
+
+    session_id: str
+    share_id: str
+    file_name: str | None = None
+    file_size: int
+    last_active_at: datetime
+    expires_at: datetime
+
+
+@dataclass(frozen=True, kw_only=True)
 class Change:
     """An entry of the change feed. With `subtree`, everything below the item changed too."""
 

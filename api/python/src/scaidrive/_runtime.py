@@ -9,10 +9,11 @@ import os
 import sys
 import threading
 import time
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator
-from contextlib import AbstractAsyncContextManager
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Generator, Iterator
+from contextlib import AbstractAsyncContextManager, contextmanager, suppress
 from typing import Generic, TypeVar, cast
 
+import anyio
 import httpx
 
 from ._errors import ScaiDriveError
@@ -20,15 +21,26 @@ from ._errors import ScaiDriveError
 T = TypeVar("T")
 _Http = TypeVar("_Http", httpx.Client, httpx.AsyncClient)
 TIMEOUT = httpx.Timeout(120, connect=10)
+CLEANUP_SECONDS = 5
+"""How long a cancelled call waits to free what it holds on the server."""
+HTTPX_CONNECTIONS = 100
+"""The default size of a pool of httpx."""
 
 
 class _Pool(Generic[_Http]):
-    """The connections of one process. Processes that share one get each other's responses."""
+    """The connections of one process. Processes that share one get each other's responses.
+
+    Long polls have an unlimited pool of their own, so that they delay no other request. They may
+    take only half of a supplied client's connections.
+    """
 
     def __init__(self, kind: type[_Http], supplied: _Http | None) -> None:
-        self._http: _Http = supplied or kind(timeout=TIMEOUT)
+        self._http: _Http
+        self._polls: _Http
+        self._http, self._polls = (supplied, supplied) if supplied else _open_pools(kind)
         self._is_supplied = supplied is not None
         self._pid: int | None = None
+        self._slots = threading.Semaphore(_count_connections(self._polls) // 2)
 
     @property
     def http(self) -> _Http:
@@ -37,14 +49,44 @@ class _Pool(Generic[_Http]):
                 raise ScaiDriveError(
                     "`http` was used before a fork. Create it and the client in each process."
                 )
-            self._http = type(self._http)(timeout=TIMEOUT)
+            self._http, self._polls = _open_pools(type(self._http))
+            self._slots = threading.Semaphore(sys.maxsize)
         self._pid = os.getpid()
         return self._http
 
+    def _choose(self, is_long_poll: bool) -> _Http:
+        http = self.http
+        return self._polls if is_long_poll else http
+
+    @contextmanager
+    def long_poll_slot(self) -> Iterator[bool]:
+        """Yields whether a request may keep a connection waiting."""
+        slots = self._slots
+        has_slot = slots.acquire(blocking=False)
+        try:
+            yield has_slot
+        finally:
+            if has_slot:
+                slots.release()
+
+
+def _open_pools(kind: type[_Http]) -> tuple[_Http, _Http]:
+    tls = httpx.create_ssl_context()
+    unlimited = httpx.Limits(max_connections=None)
+    return kind(timeout=TIMEOUT, verify=tls), kind(timeout=TIMEOUT, verify=tls, limits=unlimited)
+
+
+def _count_connections(http: httpx.Client | httpx.AsyncClient) -> int:
+    """Returns the size of a client's pool, for which httpx has no public attribute."""
+    pool = getattr(getattr(http, "_transport", None), "_pool", None)
+    return int(getattr(pool, "_max_connections", HTTPX_CONNECTIONS))
+
 
 class AsyncRuntime(_Pool[httpx.AsyncClient]):
-    async def send(self, request: httpx.Request, stream: bool) -> httpx.Response:
-        response = await self.http.send(request, stream=stream)
+    async def send(
+        self, request: httpx.Request, stream: bool, is_long_poll: bool
+    ) -> httpx.Response:
+        response = await self._choose(is_long_poll).send(request, stream=stream)
         if not response.is_success:
             await response.aread()
         return response
@@ -57,6 +99,25 @@ class AsyncRuntime(_Pool[httpx.AsyncClient]):
 
     async def close(self) -> None:
         await self.http.aclose()
+        await self._polls.aclose()
+
+    async def acquire(self, create: Awaitable[T], free: Callable[[T], Awaitable[None]]) -> T:
+        """Awaits `create`. If the caller is cancelled meanwhile, frees what that has created."""
+        task = asyncio.ensure_future(create)
+
+        async def undo() -> None:
+            await free(await task)
+
+        try:
+            return await asyncio.shield(task)
+        except asyncio.CancelledError:
+            await self.clean_up(undo())
+            raise
+
+    async def clean_up(self, work: Awaitable[None]) -> None:
+        """Attempts `work`, even in a cancelled AnyIO scope, which interrupts every wait."""
+        with anyio.move_on_after(CLEANUP_SECONDS, shield=True), suppress(ScaiDriveError):
+            await work
 
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
@@ -70,8 +131,10 @@ class AsyncRuntime(_Pool[httpx.AsyncClient]):
 
 
 class BlockingRuntime(_Pool[httpx.Client]):
-    async def send(self, request: httpx.Request, stream: bool) -> httpx.Response:
-        response = self.http.send(request, stream=stream)
+    async def send(
+        self, request: httpx.Request, stream: bool, is_long_poll: bool
+    ) -> httpx.Response:
+        response = self._choose(is_long_poll).send(request, stream=stream)
         if not response.is_success:
             response.read()
         return response
@@ -85,6 +148,14 @@ class BlockingRuntime(_Pool[httpx.Client]):
 
     async def close(self) -> None:
         self.http.close()
+        self._polls.close()
+
+    async def acquire(self, create: Awaitable[T], free: Callable[[T], Awaitable[None]]) -> T:
+        return await create
+
+    async def clean_up(self, work: Awaitable[None]) -> None:
+        with suppress(ScaiDriveError):
+            await work
 
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)

@@ -10,7 +10,7 @@ from typing import IO, Any
 
 from ._chunking import SIZE_MAX, Chunk, read_chunk, split
 from ._delta import BLOCK, DeltaEncoder
-from ._errors import IntegrityError, ScaiDriveError, UnavailableError
+from ._errors import IntegrityError, UnavailableError
 from ._http import RetryPolicy, Session, read_json, without_none
 from ._models import AttributeValue, File, parse
 from ._source import changed_error, read_from_start
@@ -36,14 +36,22 @@ async def upload(
         "checksum_sha256": checksum,
         "chunks": [_declaration(chunk) for chunk in first],
     }
-    created = await session.call("POST", "/uploads", request)
+    created = await session.runtime.acquire(
+        session.call("POST", "/uploads", request), lambda created: _abort(session, created)
+    )
     transfer = _Transfer(session, f"/uploads/{created['session_id']}", stream, chunks, base)
     try:
         await transfer.send(created["missing"] + await transfer.declare(len(first)))
         return await transfer.complete(attributes)
     except BaseException:
-        await transfer.abort()
+        await session.runtime.clean_up(_abort(session, created))
         raise
+
+
+async def _abort(session: Session, created: Mapping[str, Any]) -> None:
+    """Releases an upload session's share of the quota. If that fails, the session expires."""
+    once = replace(session, retry=RetryPolicy(attempts=1))
+    await once.send("DELETE", f"/uploads/{created['session_id']}")
 
 
 def _scan(stream: IO[bytes]) -> tuple[list[Chunk], str]:
@@ -191,8 +199,3 @@ class _Transfer:
         path, body = f"{self.path}/complete", {"attributes": dict(attributes)} if attributes else {}
         response = await self.session.send("POST", path, body=body, is_repeatable=True)
         return parse(File, read_json(response))
-
-    async def abort(self) -> None:
-        """Releases the session's share of the quota. If that fails, the session expires."""
-        with suppress(ScaiDriveError):
-            await replace(self.session, retry=RetryPolicy(attempts=1)).send("DELETE", self.path)
