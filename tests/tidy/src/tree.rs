@@ -49,8 +49,9 @@ const SKIPPED: [&str; 9] = [
     "generated",
     "test-results",
 ];
-const GENERATED: [&str; 5] = [
+const GENERATED: [&str; 6] = [
     "Cargo.lock",
+    "api/typescript/package-lock.json",
     "api/web/e2e/firefox/package-lock.json",
     "api/web/package-lock.json",
     "deploy/openapi.json",

@@ -22,7 +22,7 @@ use std::thread;
 
 use crate::failure::Failure;
 use crate::project::{self, Project, cargo};
-use crate::python;
+use crate::{npm, python};
 use plan::Plan;
 use runner::{Options, Runner};
 use tiers::Tier;
@@ -67,6 +67,7 @@ fn check_style(plan: &Plan, runner: &Runner) {
 fn build_and_test(project: &Project, plan: &Plan, runner: &Runner) {
     let built = thread::scope(|threads| {
         threads.spawn(|| runner.check("Python tools", python::prepare(project)));
+        threads.spawn(|| runner.check("TypeScript tools", npm::prepare(project)));
         runner.run(&plan.build())
     });
     runner.end_build();

@@ -3,8 +3,8 @@
 use std::process::Command;
 
 use crate::failure::Failure;
-use crate::programs;
 use crate::project::{Project, output, run};
+use crate::{npm, programs};
 
 /// Takes `[--binaries DIR]`, where `DIR` holds a server that is already built.
 pub(crate) fn check(project: &Project, arguments: &[String]) -> Result<(), Failure> {
@@ -17,8 +17,7 @@ pub(crate) fn check(project: &Project, arguments: &[String]) -> Result<(), Failu
     let web = project.root.join("api/web");
     let flows = web.join("e2e/firefox");
     for package in [&web, &flows] {
-        let modified = |file: &str| package.join(file).metadata().and_then(|it| it.modified()).ok();
-        if modified("node_modules/.package-lock.json") < modified("package-lock.json") {
+        if npm::needs_install(package) {
             run(Command::new("npm").args(["ci", "--include=dev"]).current_dir(package))?;
         }
     }

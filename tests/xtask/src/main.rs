@@ -19,6 +19,7 @@ mod coverage;
 mod cross;
 mod failure;
 mod firefox;
+mod npm;
 mod package;
 mod programs;
 mod project;
@@ -93,6 +94,7 @@ usage: cargo xtask TASK
   tree [--binaries DIR] [--files N,N] [WAY]...
                             send a real tree in and out of a cluster with every client
   wheel [--binaries DIR]    build the Python package, and check it in a fresh environment
+  npm [--binaries DIR]      pack and install the TypeScript package, and follow its guide
   firefox [--binaries DIR]  run the web app's main flows in Debian's Firefox
   coverage [--seeds N] [--from SEED]
                             report which lines of Raft and storage the simulator reaches
@@ -147,6 +149,7 @@ fn main() -> ExitCode {
             | "canaille" | "nextcloud" | "nautilus" | "wheel"),
         ) => Project::find().and_then(|project| programs::check(&project, task, rest)),
         Some("tree") => Project::find().and_then(|project| programs::check_tree(&project, rest)),
+        Some("npm") => Project::find().and_then(|project| npm::check(&project, rest)),
         Some("firefox") => Project::find().and_then(|project| firefox::check(&project, rest)),
         Some("wine") => Project::find().and_then(|project| wine::check(&project, rest)),
         Some("soak") => Project::find().and_then(|project| soak::simulate(&project, rest)),

@@ -11,7 +11,7 @@ use super::tiers::{self, TIERS_FILE, TestsBySuite, Tier};
 use crate::failure::Failure;
 use crate::project::{self, Project};
 use crate::workspace::{self, BLACK_BOX, Executable, PROGRAMS, Package, WITH_FEATURES};
-use crate::{cross, programs, python};
+use crate::{cross, npm, programs, python};
 
 const TIDY: &str = "tests-tidy";
 
@@ -104,6 +104,7 @@ impl<'a> Plan<'a> {
         suites.extend(PYTHON_CHECKS.map(|(name, arguments)| self.python_check(name, arguments)));
         suites.push(self.php_lints());
         suites.extend(self.web_suites());
+        suites.extend(self.typescript_suites());
         suites.extend(unit);
         suites.extend(self.doc_tests()?);
         suites.push(self.real_tree());
@@ -215,16 +216,18 @@ impl<'a> Plan<'a> {
         Ok((!flags.is_empty()).then(|| Suite::new("doc tests", test, Priority::Background)))
     }
 
+    fn npm_suite(&self, folder: &str, name: &str, script: &str, priority: Priority) -> Suite {
+        let mut shell = Command::new("sh");
+        workspace::add_test_tools(self.project, &mut shell)
+            .args(["-c", script])
+            .env("SCAIDRIVE_BIN_DIR", self.project.target.join("debug"))
+            .current_dir(self.project.root.join(folder));
+        Suite::new(name, shell, priority)
+    }
+
     fn web_suites(&self) -> [Suite; 3] {
-        let suite = |name, script, priority| {
-            let mut shell = Command::new("sh");
-            workspace::add_test_tools(self.project, &mut shell)
-                .args(["-c", script])
-                .env("SCAIDRIVE_BIN_DIR", self.project.target.join("debug"))
-                .current_dir(self.project.root.join("api/web"));
-            Suite::new(name, shell, priority)
-        };
-        let is_web = |path: &str| is_data_in(path, "api/web/") || path == "deploy/openapi.json";
+        let suite = |name, script, priority| self.npm_suite("api/web", name, script, priority);
+        let is_web = |path: &str| is_data_in(path, "api/web/") || is_typescript(path);
         let browser = match self.tier {
             Tier::Quick => "npm run e2e -- --grep @quick",
             Tier::All => "npm run e2e",
@@ -237,6 +240,23 @@ impl<'a> Plan<'a> {
                 .with_inputs(programs, move |path| is_web(path) || is_data_in(path, "tests/")),
             suite("web lints and types", "npm run check", Priority::Background)
                 .with_inputs(Vec::new(), is_web),
+        ]
+    }
+
+    fn typescript_suites(&self) -> [Suite; 2] {
+        let suite = |name, script, priority| self.npm_suite(npm::FOLDER, name, script, priority);
+        let tests = match self.tier {
+            Tier::Quick => "npm test -- --exclude 'tests/{cluster,large}.test.ts'",
+            Tier::All => "npm test",
+        };
+        let is_code = |path: &str| is_typescript(path) || is_data_in(path, "api/web/e2e/support/");
+        let also_read = ["Cargo.toml", "LICENSE", "deploy/manual/user/typescript.md"];
+        let programs = PROGRAMS.map(|name| self.program(name)).into();
+        [
+            suite("TypeScript tests", tests, Priority::Foreground)
+                .with_inputs(programs, move |path| is_code(path) || also_read.contains(&path)),
+            suite("TypeScript lints and types", "npm run check", Priority::Background)
+                .with_inputs(Vec::new(), is_code),
         ]
     }
 
@@ -273,6 +293,11 @@ impl<'a> Plan<'a> {
         Suite::new(name, command, Priority::Background)
             .with_inputs(vec![simulator], |path| is_data_in(path, "simulator/"))
     }
+}
+
+/// Whether the TypeScript package is built from this file. The web app imports that package.
+fn is_typescript(path: &str) -> bool {
+    is_data_in(path, npm::FOLDER) || path == "deploy/openapi.json"
 }
 
 /// Tests do not depend on real time if they use the simulator's clock, or have no runtime.
