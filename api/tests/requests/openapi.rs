@@ -1,28 +1,26 @@
 //! Builds `deploy/openapi.json` from the routes, and adds what no single route declares.
 
+mod errors;
 mod operations;
 mod schemas;
+mod variants;
+mod webhooks;
 
 use std::sync::LazyLock;
 
-use api_types::v1::error::{ErrorBody, INDEX_BEHIND, KEY_UNAVAILABLE, LOCKED};
+use api_types::v1::error::ErrorBody;
 use api_types::v1::{Consistency, ResourceType};
 use node_base::limits;
 use serde_json::{Value, json};
-use utoipa::openapi::content::ContentBuilder;
 use utoipa::openapi::path::{Operation, PathItem};
-use utoipa::openapi::response::ResponseBuilder;
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityRequirement, SecurityScheme};
 use utoipa::openapi::{
-    Components, ContactBuilder, InfoBuilder, LicenseBuilder, OpenApi, OpenApiBuilder, Ref, RefOr,
-    Schema,
+    Components, ContactBuilder, InfoBuilder, LicenseBuilder, OpenApi, OpenApiBuilder, RefOr,
 };
 use utoipa::{PartialSchema, ToSchema};
 
 /// The name of the one security scheme.
 const BEARER: &str = "bearer";
-/// The name of the shared error response.
-const REFUSAL: &str = "Refusal";
 
 /// Returns the document as it must be checked in.
 pub(crate) fn text() -> &'static str {
@@ -52,12 +50,6 @@ fn head() -> OpenApi {
     schemas.push((Consistency::name().into_owned(), Consistency::schema()));
     schemas.push((ResourceType::name().into_owned(), ResourceType::schema()));
     components.schemas.extend(schemas);
-    let body = Ref::from_schema_name(ErrorBody::name());
-    let refusal = ResponseBuilder::new()
-        .description("An error, with a message and a machine-readable code.")
-        .content("application/json", ContentBuilder::new().schema(Some(body)).build())
-        .build();
-    components.responses.insert(REFUSAL.to_owned(), RefOr::T(refusal));
     let bearer = HttpBuilder::new()
         .scheme(HttpAuthScheme::Bearer)
         .description(Some(
@@ -73,49 +65,15 @@ fn head() -> OpenApi {
         .build()
 }
 
-/// Lists `LOCKED`, `KEY_UNAVAILABLE` and `INDEX_BEHIND` among the error codes.
-fn add_locked_code(components: &mut Components) {
-    if let Some(RefOr::T(Schema::Object(codes))) = components.schemas.get_mut("ErrorCode") {
-        let added = [LOCKED, KEY_UNAVAILABLE, INDEX_BEHIND];
-        codes.enum_values.get_or_insert_default().extend(added.map(serde_json::Value::from));
-    }
-}
-
-/// Adds the error responses to every operation.
+/// Gives every operation a unique id, and every response the description that OpenAPI requires.
 fn complete(document: &mut OpenApi) {
-    document.components.iter_mut().for_each(add_locked_code);
-    for (path, item) in &mut document.paths.paths {
-        for (changes, operation) in operations(item) {
-            name(operation);
-            let open = SecurityRequirement::default();
-            let secured = operation.security.as_ref().is_none_or(|any| !any.contains(&open));
-            let has_body = operation.request_body.is_some();
-            let has_path_id = path.contains('{');
-            let has_parameters = operation.parameters.as_ref().is_some_and(|all| !all.is_empty());
-            let statuses = [
-                ("400", has_body || has_parameters),
-                ("401", secured),
-                ("403", secured),
-                ("404", has_path_id),
-                ("409", changes),
-                ("412", changes && has_path_id),
-                ("413", has_body),
-                ("415", has_body),
-                ("422", has_body || has_parameters),
-                ("503", secured),
-                ("default", true),
-            ];
-            for response in operation.responses.responses.values_mut() {
-                if let RefOr::T(response) = response
-                    && response.description.is_empty()
-                {
-                    // OpenAPI requires a description.
-                    "The request succeeded.".clone_into(&mut response.description);
-                }
-            }
-            for (status, _) in statuses.into_iter().filter(|(_, applies)| *applies) {
-                let refusal = RefOr::Ref(Ref::from_response_name(REFUSAL));
-                operation.responses.responses.entry(status.to_owned()).or_insert(refusal);
+    for operation in document.paths.paths.values_mut().flat_map(operations) {
+        name(operation);
+        for response in operation.responses.responses.values_mut() {
+            if let RefOr::T(response) = response
+                && response.description.is_empty()
+            {
+                "The request succeeded.".clone_into(&mut response.description);
             }
         }
     }
@@ -130,17 +88,9 @@ fn name(operation: &mut Operation) {
     }
 }
 
-/// Returns a path's operations, each with whether it writes.
-fn operations(item: &mut PathItem) -> impl Iterator<Item = (bool, &mut Operation)> {
-    let all = [
-        (false, item.get.as_mut()),
-        (false, item.head.as_mut()),
-        (true, item.post.as_mut()),
-        (true, item.put.as_mut()),
-        (true, item.patch.as_mut()),
-        (true, item.delete.as_mut()),
-    ];
-    all.into_iter().filter_map(|(changes, operation)| Some((changes, operation?)))
+fn operations(item: &mut PathItem) -> impl Iterator<Item = &mut Operation> {
+    let PathItem { get, head, post, put, patch, delete, .. } = item;
+    [get, head, post, put, patch, delete].into_iter().flatten()
 }
 
 /// Adds what no single route or type declares.
@@ -154,6 +104,9 @@ fn finish(document: &mut Value) {
     for (path, item) in document["paths"].as_object_mut().into_iter().flatten() {
         operations::complete(path, item);
     }
+    variants::complete(document);
+    errors::complete(document);
+    webhooks::complete(document);
     document.sort_all_objects();
 }
 

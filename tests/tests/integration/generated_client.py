@@ -89,6 +89,31 @@ def use(url: str, token: str) -> None:
     assert [item.id for item in list_trash.sync(client=client, share_id=share).items] == [small.id]
     error = get_content.sync("fil_missing", client=client)
     assert error.error.code == models.ErrorCode.NOT_FOUND, error
+    use_without_read(url, token, share)
+
+
+def use_without_read(url: str, token: str, share: str) -> None:
+    from drive import AuthenticatedClient, models
+    from drive.api.files import create_file
+    from drive.api.folders import create_folder
+    from drive.api.sign_in import create_app_password
+    from drive.api.uploads import complete_upload, create_upload
+    from drive.types import File
+
+    limit = {"name": "Scanner", "resource_id": share, "permissions": ["CREATE"]}
+    owner = AuthenticatedClient(base_url=url, token=token)
+    password = create_app_password.sync(client=owner, body=models.CreateCredential.from_dict(limit))
+    client = AuthenticatedClient(base_url=url, token=password.secret)
+
+    form = models.CreateFile(share_id=share, file=File(BytesIO(b"scan"), "scan.pdf"))
+    empty = models.CreateUpload(share_id=share, file_name="empty.pdf", file_size=0)
+    session = create_upload.sync(client=client, body=empty)
+    for result in (
+        create_file.sync(client=client, body=form),
+        create_folder.sync(client=client, body=models.CreateFolder(share_id=share, name="scans")),
+        complete_upload.sync(session.session_id, client=client, body=models.CompleteUpload()),
+    ):
+        assert isinstance(result, models.ItemId), result
 
 
 if __name__ == "__main__":

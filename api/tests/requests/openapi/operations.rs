@@ -7,23 +7,32 @@ use super::schemas::{reference, referenced_name, shared_description};
 const BINARY: &str = "application/octet-stream";
 /// The resources whose responses have an ETag.
 const TAGGED: &[&str] = &[
+    "AuditSettings",
+    "ContentRule",
     "Device",
+    "DirectorySync",
     "File",
     "Folder",
     "Group",
+    "ItemAttributes",
     "LegalHold",
     "Link",
+    "Me",
     "Partner",
+    "Preferences",
     "Provider",
     "Quota",
     "RetentionPolicy",
+    "ServiceAccount",
     "Share",
     "SharePointConnector",
     "SmbConnector",
     "Tenant",
     "TenantDetails",
+    "TenantSignIn",
     "User",
     "VectorPolicy",
+    "Webhook",
 ];
 
 /// The scope by the start of a path: for reading, and for other methods. The first match applies.
@@ -86,7 +95,7 @@ pub(super) fn complete(path: &str, item: &mut Value) {
     let path = path.strip_prefix("/api/v1").unwrap_or(path);
     let shown = &item["get"]["responses"]["200"]["content"]["application/json"]["schema"];
     let is_tagged = referenced_name(shown).is_some_and(|name| TAGGED.contains(&name))
-        || path == "/files/{id}/content";
+        || item["get"]["responses"].get("206").is_some();
     for (method, operation) in item.as_object_mut().into_iter().flatten() {
         if operation.get("responses").is_none() {
             continue;
