@@ -19,6 +19,7 @@ mod client;
 mod device;
 mod figure;
 mod link;
+pub mod openapi;
 mod ports;
 mod proxy;
 mod recording;

@@ -1,8 +1,8 @@
 //! Starts, controls and stops a `scaidrived` process.
 
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, ChildStderr, Command, Stdio};
 use std::sync::{Arc, Mutex, mpsc};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -11,6 +11,9 @@ use serde_json::Value;
 
 use crate::bench::TIMEOUT;
 use crate::client::Ran;
+use crate::openapi::{self, ResponseCheck};
+
+const LOG_FILTER: &str = "info,openraft=off";
 
 /// A binary of this workspace, built before the tests run, or one in `SCAIDRIVE_TEST_BINARIES`.
 pub fn binary(name: &str) -> PathBuf {
@@ -74,7 +77,11 @@ impl Start {
     }
 
     fn command(&self) -> Command {
-        self.subcommand(&[])
+        let mut command = self.subcommand(&[]);
+        let own = self.environment.iter().rfind(|(name, _)| name == "SCAIDRIVE_LOG");
+        let filter = own.map_or(LOG_FILTER, |(_, filter)| filter);
+        command.env("SCAIDRIVE_LOG", format!("{filter},{}", openapi::LOG_DIRECTIVE));
+        command
     }
 
     /// Builds a `scaidrived` command with this node's directories and addresses.
@@ -90,7 +97,7 @@ impl Start {
             .args(["--metrics-listen", "127.0.0.1:0", "--json"])
             .args(&self.flags)
             .env_remove("RUST_LOG")
-            .env("SCAIDRIVE_LOG", "info,openraft=off")
+            .env("SCAIDRIVE_LOG", LOG_FILTER)
             // The machine's disk may be nearly full, which would pause re-encoding.
             .env("SCAIDRIVE_UPKEEP_FREE_PERCENT", "0")
             .envs(self.environment.iter().map(|(name, value)| (name, value)))
@@ -132,16 +139,11 @@ impl Start {
     pub fn begin(&self) -> Starting {
         let mut child = self.command().spawn().expect("the binary can be started");
         let output = child.stdout.take().expect("piped");
-        let mut errors = child.stderr.take().expect("piped");
+        let errors = child.stderr.take().expect("piped");
         let log = Log::default();
         let kept = Arc::clone(&log);
-        let listener = std::thread::spawn(move || {
-            let mut bytes = [0; 4096];
-            while let Ok(count @ 1..) = errors.read(&mut bytes) {
-                let text = String::from_utf8_lossy(&bytes[..count]).into_owned();
-                kept.lock().expect("never poisoned").push_str(&text);
-            }
-        });
+        let (responses, queue) = ResponseCheck::start();
+        let listener = std::thread::spawn(move || read_log(errors, &kept, &queue));
         let (said, line) = mpsc::channel();
         std::thread::spawn(move || {
             let mut line = String::new();
@@ -154,9 +156,26 @@ impl Start {
             url: String::new(),
             ready: Value::Null,
             log,
+            responses,
             start: self.clone(),
         };
         Starting { server: Some(server), line, listener: Some(listener) }
+    }
+}
+
+/// Passes the responses in a node's standard error to their check, and keeps all other lines.
+fn read_log(errors: ChildStderr, log: &Log, responses: &mpsc::SyncSender<String>) {
+    let (mut reader, mut bytes) = (BufReader::with_capacity(64 << 10, errors), Vec::new());
+    while let Ok(1..) = reader.read_until(b'\n', &mut bytes) {
+        let line = String::from_utf8_lossy(&bytes);
+        match line.split_once(openapi::LOG_MARKER) {
+            // A kill can cut the last line off. If the check has panicked, `finish` reports that.
+            Some((_, response)) => {
+                let _ = response.strip_suffix('\n').map(|it| responses.send(it.to_owned()));
+            }
+            None => log.lock().expect("never poisoned").push_str(&line),
+        }
+        bytes.clear();
     }
 }
 
@@ -198,18 +217,25 @@ impl Starting {
 /// A process's standard error so far.
 pub(crate) type Log = Arc<Mutex<String>>;
 
-/// A running node, which is killed when dropped.
+/// A running node, which is killed when dropped. The test fails then if one of its responses
+/// differed from the OpenAPI document.
 pub struct Server {
     child: Option<Child>,
     pub url: String,
     pub ready: Value,
     pub(crate) log: Log,
+    responses: ResponseCheck,
     start: Start,
 }
 
 impl Server {
     pub fn log(&self) -> String {
         self.log.lock().expect("never poisoned").clone()
+    }
+
+    /// Checks further responses against another OpenAPI document.
+    pub fn replace_document(&self, document: Value) {
+        self.responses.replace_document(document);
     }
 
     /// Stops it as [`Self::stop`] does, and returns all of its standard error.
@@ -298,6 +324,9 @@ impl Drop for Server {
             // It may have ended by itself.
             let _ = child.kill();
             let _ = child.wait();
+        }
+        if !std::thread::panicking() {
+            self.responses.finish();
         }
     }
 }

@@ -1,8 +1,10 @@
-//! Validates the OpenAPI document, and fuzzes the server from it.
+//! Validates the OpenAPI document, compares responses with it, and fuzzes the server from it.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;
 
-use tests::{Server, Start};
+use serde_json::json;
+use tests::{Api, Server, Start, TIMEOUT, sign_in};
 
 /// Returns the path of a Python tool that `cargo xtask ci` has installed.
 fn tool(name: &str) -> std::path::PathBuf {
@@ -60,4 +62,49 @@ fn the_specification_is_valid_and_a_fuzzer_finds_no_500() {
     let log = server.log();
     assert!(!log.contains("panicked"), "{log}");
     assert_eq!(server.stop(), Some(0));
+}
+
+/// Dropping the server compares the responses with the document.
+#[tokio::test]
+async fn responses_to_a_caller_who_cannot_read_are_described() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let server = Start::at(home.path()).without_search().ready();
+    let owner = sign_in(&server, "admin@scaidrive.local");
+    let share = owner.make_share().await;
+    let limit = json!({ "name": "Scanner", "resource_id": share, "permissions": ["CREATE"] });
+    let (_, created) =
+        owner.send("POST", "/users/me/app-passwords", "", Some(limit)).await.unwrap();
+    let scanner = Api::new(&server.url, created["secret"].as_str().unwrap(), TIMEOUT);
+
+    let file = scanner.upload(&share, "scan.pdf", "", b"scan").await.unwrap();
+    let folder = json!({ "share_id": share, "name": "Scans" });
+    let folder = scanner.send("POST", "/folders", "", Some(folder)).await.unwrap();
+    for (status, body) in [file, folder] {
+        assert_eq!((status, &body), (201, &json!({ "id": body["id"] })));
+    }
+}
+
+#[tokio::test]
+async fn responses_that_differ_from_the_document_fail_the_test() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let server = Start::at(home.path()).without_search().ready();
+    let mut document = tests::openapi::document().clone();
+    let schemas = &mut document["components"]["schemas"];
+    schemas["Share"]["required"] = json!(["planted"]);
+    schemas["Manifest"]["properties"]["size"] = json!({ "type": "string" });
+    server.replace_document(document);
+
+    let api = sign_in(&server, "admin@scaidrive.local");
+    let (_, file) = api.upload(&api.make_share().await, "a.txt", "", b"a").await.unwrap();
+    // A manifest is streamed.
+    api.json(&format!("/files/{}/manifest", file["id"].as_str().unwrap())).await;
+    assert!(!server.log().contains("a.txt"), "responses stay out of the log");
+
+    let failure = catch_unwind(AssertUnwindSafe(|| drop(server))).unwrap_err();
+    let found: Vec<&str> = failure.downcast_ref::<String>().unwrap().lines().skip(1).collect();
+    let expected = [
+        "GET /api/v1/files/{id}/manifest 200: body.size has the wrong type",
+        "POST /api/v1/shares 201: body lacks `planted`",
+    ];
+    assert_eq!(found, expected);
 }

@@ -30,7 +30,7 @@ use crate::proxy::ClientAddress;
 use crate::request::RequestTenant;
 use crate::serve::PeerAddress;
 use crate::state::HttpState;
-use crate::{compression, decompress, language, limits};
+use crate::{compression, decompress, language, limits, response_log};
 
 const UNKNOWN_PATH: &str =
     "No endpoint matches this URL. API paths start with /api/v1; see /api/docs for the list.";
@@ -199,6 +199,7 @@ async fn run<F: Future<Output = Response>>(
         state.metrics.admin_request(&method, path, response.status());
     } else {
         state.metrics.request(&method, path, response.status(), took);
+        response = response_log::record(&method, path, response);
     }
     tracing::debug!(%method, path, status = response.status().as_u16(), request_id = %id, ?took);
     if let Some((adapt_status, agent)) = style.adapt_status.zip(agent) {

@@ -25,6 +25,7 @@ pub mod preview;
 pub mod proxy;
 pub mod request;
 pub mod response;
+mod response_log;
 pub mod routing;
 pub mod serve;
 pub mod state;

@@ -10,6 +10,9 @@ use tracing_subscriber::filter::{EnvFilter, ParseError};
 const LIBRARY_LEVELS: &str =
     "hnsw_rs=off,rmcp=off,tantivy=warn,smb2=off,tantivy::indexer::segment_manager=error";
 
+/// The responses that a debug build logs for tests contain secrets.
+const RESPONSE_LEVEL: &str = "response_log=off";
+
 /// Starts the log of this process. Call it once.
 ///
 /// # Errors
@@ -25,9 +28,9 @@ pub fn start(setting: &str) -> Result<(), ParseError> {
     Ok(())
 }
 
-/// Parses the `log` setting. It changes the level of the libraries above only if it names them.
+/// Parses the `log` setting. It changes the levels above only if it names them.
 fn parse(setting: &str) -> Result<EnvFilter, ParseError> {
-    format!("{LIBRARY_LEVELS},{setting}").parse()
+    format!("{LIBRARY_LEVELS},{RESPONSE_LEVEL},{setting}").parse()
 }
 
 #[cfg(test)]
@@ -48,6 +51,15 @@ mod tests {
             let found = enabled!(target: "smb2::client::connection", Level::ERROR);
             assert_eq!(found, is_logged, "{setting}");
             assert!(enabled!(target: "api_connectors_source::smb", Level::ERROR), "{setting}");
+        }
+    }
+
+    #[test]
+    fn responses_are_logged_only_if_their_target_is_named() {
+        for (setting, is_logged) in [("trace", false), ("info,response_log=debug", true)] {
+            let log = tracing_subscriber::fmt().with_env_filter(super::parse(setting).unwrap());
+            let _guard = tracing::subscriber::set_default(log.finish());
+            assert_eq!(enabled!(target: "response_log", Level::DEBUG), is_logged, "{setting}");
         }
     }
 }

@@ -15,13 +15,14 @@ fn webhook(url: &str) -> Value {
     json!({ "url": url, "secret": SECRET, "events": ["file.created"] })
 }
 
-/// Checks a request's signature and headers, and returns its event's id.
+/// Checks a request's signature, headers and schema, and returns its event's id.
 fn verify(request: &Request) -> String {
     let key = hmac::Key::new(hmac::HMAC_SHA256, SECRET.as_bytes());
     let tag = hmac::sign(&key, request.body.as_bytes());
     let hex: Vec<String> = tag.as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
     assert_eq!(request.headers["x-scaidrive-signature"], format!("sha256={}", hex.concat()));
     let event = &request.lines()[0];
+    assert_eq!(tests::openapi::webhook_differences(event), [""; 0]);
     assert_eq!(request.headers["x-scaidrive-event"], text(&event["action"]));
     text(&event["event_id"]).to_owned()
 }
