@@ -16,7 +16,7 @@ FEEDS = 200
 
 
 class Polls:
-    """Counts the requests that feeds have sent, and the long polls among them that have returned."""
+    """Counts the requests that feeds have sent, and the long polls that have returned."""
 
     def __init__(self, expected: int) -> None:
         self.expected, self.started, self.returned = expected, 0, 0
