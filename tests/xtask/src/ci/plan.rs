@@ -246,7 +246,7 @@ impl<'a> Plan<'a> {
     fn typescript_suites(&self) -> [Suite; 2] {
         let suite = |name, script, priority| self.npm_suite(npm::FOLDER, name, script, priority);
         let tests = match self.tier {
-            Tier::Quick => "npm test -- --exclude 'tests/{cluster,large}.test.ts'",
+            Tier::Quick => "npm test -- --exclude 'tests/{cluster,guide,large}.test.ts'",
             Tier::All => "npm test",
         };
         let is_code = |path: &str| is_typescript(path) || is_data_in(path, "api/web/e2e/support/");
