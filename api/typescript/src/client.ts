@@ -87,12 +87,16 @@ export class Client extends ShareMethods {
    * Returns a client for the user with this id or e-mail address, limited as by `narrow`. This
    * client needs a service account's key with the scope `users:act`.
    */
-  async actFor(user: Ref, resource?: Ref, limits?: TokenLimits): Promise<Client> {
+  async actFor(user: Ref, ...limit: [] | [resource: Ref, limits?: TokenLimits]): Promise<Client> {
+    const [resource, limits] = limit.length === 0 ? ['all'] : limit;
     return new Client(await exchange(this.transport, idOf(user), resource, limits));
   }
 
-  /** Returns a client that is limited to a share, folder or file. It renews its own tokens. */
-  async narrow(resource?: Ref, limits?: TokenLimits): Promise<Client> {
+  /**
+   * Returns a client that is limited to a share, folder or file, and renews its own tokens. With
+   * `'all'`, it reaches the same items as this client.
+   */
+  async narrow(resource: Ref, limits?: TokenLimits): Promise<Client> {
     return new Client(await exchange(this.transport, undefined, resource, limits));
   }
 

@@ -1,5 +1,6 @@
 // Downloads that verify each chunk, and continue after a broken connection.
 import { IntegrityError, NetworkError } from './errors.js';
+import { acceptOnly } from './options.js';
 import { idOf, route } from './places.js';
 import { type Connection, type Transport, transportOf } from './transport.js';
 import type { DriveFile, Ref, Schemas } from './types.js';
@@ -118,6 +119,7 @@ export async function read(
   file: Ref,
   options: ReadOptions = {},
 ): Promise<Bytes> {
+  acceptOnly(options, 'onProgress', 'version');
   const transport = transportOf(connection).with({ signal: options.signal });
   const remote = await RemoteVersion.open(transport, file, options.version);
   const content = new Uint8Array(remote.manifest.size);
@@ -136,6 +138,7 @@ export async function* stream(
   file: Ref,
   options: StreamOptions = {},
 ): AsyncGenerator<Bytes, void> {
+  acceptOnly(options, 'onProgress', 'version', 'offset', 'length');
   const { offset: start = 0, length = Number.MAX_SAFE_INTEGER } = options;
   if (![start, length].every((number) => Number.isSafeInteger(number) && number >= 0))
     throw new RangeError('`offset` and `length` must be integers that are not negative');

@@ -89,13 +89,16 @@ class Exchange {
 export async function exchange(
   source: Transport,
   user: string | undefined,
-  resource: Ref | undefined,
+  resource: Ref,
   { permissions, expiresIn, ...rest }: TokenLimits = {},
 ): Promise<Transport> {
+  // An unset variable must not give a token for everything.
+  if (resource === undefined)
+    throw new TypeError("name a share, folder or file, or pass 'all' for no such limit");
   refuseUnknown(rest);
   requireEntries('permissions', permissions);
   const limits = {
-    resource: resource === undefined ? undefined : `urn:scaidrive:${idOf(resource)}`,
+    resource: resource === 'all' ? undefined : `urn:scaidrive:${idOf(resource)}`,
     permissions: permissions?.join(' '),
   };
   // The default is the maximum, which the server shortens to fit the source.

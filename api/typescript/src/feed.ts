@@ -2,6 +2,7 @@
 import { isBrowser } from './credentials.js';
 import { NotFoundError } from './errors.js';
 import { collect, snapshot } from './listings.js';
+import { acceptOnly } from './options.js';
 import { idOf, liveLimit, segment, tokenLimit } from './places.js';
 import { sleep } from './signals.js';
 import type { Transport } from './transport.js';
@@ -40,6 +41,7 @@ export class ChangeFeed implements AsyncIterable<Change> {
 
   /** Use `Client.changes` to get a feed. */
   static async open(transport: Transport, share?: Ref, options: FeedOptions = {}) {
+    acceptOnly(options, 'cursor', 'follow');
     let shareId = share === undefined ? undefined : idOf(share);
     if (shareId === undefined) {
       const limit = await tokenLimit(transport.with({ signal: options.signal }));

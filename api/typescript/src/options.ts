@@ -22,6 +22,16 @@ export function refuseUnknown(rest: object): void {
   if (names.length > 0) throw new TypeError(`unknown option: ${names.join(', ')}`);
 }
 
+/** Refuses other options than `signal` and the named ones, which would be ignored. */
+export function acceptOnly<Options extends object>(
+  options: Options,
+  ...names: (keyof Options)[]
+): void {
+  const isUnknown = ([name]: [string, unknown]) =>
+    name !== 'signal' && !names.includes(name as keyof Options);
+  refuseUnknown(Object.fromEntries(Object.entries(options).filter(isUnknown)));
+}
+
 /** Refuses an empty list, which the server would take for no limit. */
 export function requireEntries(name: string, list: readonly string[] | undefined): void {
   if (list === undefined || (Array.isArray(list) && list.some((it: string) => it?.trim()))) return;

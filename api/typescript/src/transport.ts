@@ -221,8 +221,8 @@ export async function readJson<T>(response: Response, server: string): Promise<T
   try {
     return (text ? JSON.parse(text) : undefined) as T;
   } catch (cause) {
-    const message = `${server || 'The server'} did not return JSON. Check the server's address.`;
-    throw new ScaiDriveError(message, { cause });
+    const advice = "Check the server's address, or set `parseAs` for a file's content.";
+    throw new ScaiDriveError(`${server || 'The server'} did not return JSON. ${advice}`, { cause });
   }
 }
 
@@ -247,6 +247,7 @@ function encodeBody(body: unknown): [BodyInit | undefined, string?] {
     return [body as BodyInit, 'application/octet-stream'];
   if (body instanceof ReadableStream || Symbol.asyncIterator in Object(body))
     throw new TypeError('a stream cannot be sent again after a failure; use `upload`');
+  if (typeof body === 'string') throw new TypeError('pass text as a Blob, and JSON as an object');
   return [JSON.stringify(body, refuseLossyValues), 'application/json'];
 }
 
@@ -254,6 +255,7 @@ function encodeBody(body: unknown): [BodyInit | undefined, string?] {
 function refuseLossyValues(this: Record<string, unknown>, key: string, value: unknown): unknown {
   const original = this[key];
   const isLost =
+    typeof value === 'function' ||
     (typeof value === 'number' && !Number.isFinite(value)) ||
     (original instanceof Date && value === null) ||
     [Map, Set, Promise, Blob].some((kind) => value instanceof kind);

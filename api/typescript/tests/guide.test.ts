@@ -70,7 +70,7 @@ describe('a reader who follows the guide', () => {
   test('uploads from a page on another origin, and receives the webhook', async () => {
     const [page, content] = [await open(), randomBytes(200_000)];
     await choose(page, 'scan.bin', content);
-    await status(page).toBe('Uploaded /Inbox/scan.bin');
+    await status(page).toBe('Uploaded scan.bin');
     expect(await page.locator('progress').getAttribute('value')).toBe('1');
     await expectInInbox('scan.bin', content);
     await expect.poll(() => project.printed.background, WAIT).toContain('created /Inbox/scan.bin');
@@ -95,7 +95,7 @@ describe('a reader who follows the guide', () => {
     const writes: string[] = [];
     page.on('request', (request) => request.method() === 'POST' && writes.push(request.url()));
     await choose(page, 'paused.bin', content);
-    await status(page).toBe('Uploaded /Inbox/paused.bin');
+    await status(page).toBe('Uploaded paused.bin');
     expect(writes.map((url) => url.split('/').at(-1))).toEqual(['token', 'chunks', 'complete']);
     await expectInInbox('paused.bin', content);
   });
@@ -130,7 +130,7 @@ describe('a reader who follows the guide', () => {
 
     const content = randomBytes(1_000_000);
     await choose(page, 'worker.bin', content);
-    await status(page).toBe('Uploaded /Inbox/worker.bin');
+    await status(page).toBe('Uploaded worker.bin');
     await expectInInbox('worker.bin', content);
   });
 
@@ -138,7 +138,7 @@ describe('a reader who follows the guide', () => {
     const url = project.localize('http://127.0.0.1:8000');
     const backend = new scaidrive.Client(url, await setting('API_KEY'));
     const ann = await backend.actFor('ann@example.com', await setting('INBOX_ID'));
-    const adder = await ann.narrow(undefined, { permissions: ['CREATE'] });
+    const adder = await ann.narrow('all', { permissions: ['CREATE'] });
     const given = { url, all: await ann.token(), add: await adder.token() };
     const bundle = 'node_modules/.bin/esbuild --bundle --global-name=scaidrive';
     const page = await open();

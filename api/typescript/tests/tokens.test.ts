@@ -37,6 +37,8 @@ test('a mistake in the limits never gives a wider token', async () => {
   for (const resource of [null, { permissions: ['READ'] }, Promise.resolve(folder)])
     await expect(client.narrow(resource as never)).rejects.toThrow(TypeError);
   expect(wire.paths).toEqual([]);
+  await expect(client.narrow(undefined as never)).rejects.toThrow("'all'");
+  await expect(client.actFor('usr_1', undefined as never)).rejects.toThrow("'all'");
   await expect(client.narrow('')).rejects.toThrow(sdk.TokenExchangeError);
 });
 
@@ -44,7 +46,7 @@ test('a revoked token and its source are renewed once for all calls', async () =
   const { client, wire, folder } = await setUp();
   const source = await client.narrow(folder, { expiresIn: 600 });
   // It asks for more time than its source has.
-  const inner = await source.narrow(undefined, { expiresIn: 1200 });
+  const inner = await source.narrow('all', { expiresIn: 1200 });
   const { accessToken: token } = await source.token();
   await client.api.POST('/api/v1/auth/revoke', { body: { token } });
   wire.clear();

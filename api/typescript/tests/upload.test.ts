@@ -1,6 +1,9 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createReadStream } from 'node:fs';
 import { appendFile, open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 
 import { expect, test } from 'vitest';
 
@@ -15,7 +18,7 @@ import {
   type Schemas,
   VersionConflictError,
 } from '../src/index.js';
-import { fileSource, streamSource } from '../src/node.js';
+import { download, fileSource, streamSource } from '../src/node.js';
 import { hashOf, noise, temporaryDirectory } from './support/content.js';
 import { setUp, type Wire } from './support/server.js';
 
@@ -67,6 +70,67 @@ test('every kind of content is stored, in the chunks that the server cuts', asyn
     ...{ size: 0, attributes: { a: 1 }, mime_type: 'text/x-a' },
     client_modified_at: '1970-01-01T00:00:00.000Z',
   });
+});
+
+test('a stream is stored whole, also if it flows already', async () => {
+  const bytes = noise('flowing', 1_000_000);
+  const path = join(await temporaryDirectory(), 'content');
+  await writeFile(path, bytes);
+  const peeked = createReadStream(path);
+  await once(peeked, 'readable');
+  peeked.unshift(peeked.read(4));
+  for (const open of [
+    () => createReadStream(path).on('data', () => {}),
+    () => spawn('cat', [path]).stdout,
+    () => peeked,
+    () => new Blob([bytes]).stream(),
+  ]) {
+    const source = await streamSource(open());
+    expect(hashOf(await source.read(0, source.size))).toBe(hashOf(bytes));
+    await source.close();
+  }
+  await expect(streamSource(createReadStream(`${path}.absent`))).rejects.toThrow('ENOENT');
+});
+
+test('a stream that has lost its start is refused', async () => {
+  const parts = [new Uint8Array(3)];
+  const flowing = new PassThrough().on('data', () => {});
+  flowing.write('start');
+  await new Promise(setImmediate);
+  flowing.end('rest');
+  await expect(streamSource(flowing)).rejects.toThrow('already read');
+  for (const stream of [new Blob(parts).stream(), Readable.from(parts), parts.values()]) {
+    await (await streamSource(stream)).close();
+    await expect(streamSource(stream)).rejects.toThrow('already read');
+  }
+  for (const source of [await streamSource(parts), await streamSource(parts)]) {
+    expect(source.size).toBe(3);
+    await source.close();
+  }
+});
+
+test('an option or a body that would be misread is refused', async () => {
+  const { client, wire, folder } = await setUp();
+  const file = await client.upload(new Blob(['kept']), 'a', folder);
+  const path = join(await temporaryDirectory(), 'a');
+  await writeFile(path, 'local');
+  wire.clear();
+  const wrong = { versoin: 1 } as never;
+  for (const call of [
+    () => download(client, file, path, { version: 1 } as never),
+    () => client.read(file, { offset: 1 } as never),
+    () => client.stream(file, wrong).next(),
+    () => client.upload(new Blob([]), 'b', folder, wrong),
+    () => client.update(file, new Blob([]), wrong),
+    () => client.changes(undefined, wrong),
+  ])
+    await expect(call()).rejects.toThrow('unknown option');
+  const params = { path: { id: file.id } };
+  for (const body of ['text', await fileSource(path)] as never[])
+    await expect(client.api.PUT('/api/v1/files/{id}/content', { params, body })).rejects.toThrow(
+      TypeError,
+    );
+  expect(wire.paths).toEqual([]);
 });
 
 test('wrong arguments name their remedy, and send nothing', async () => {

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 
 import { RemoteVersion } from '../download.js';
 import { IntegrityError } from '../errors.js';
+import { acceptOnly } from '../options.js';
 import { route } from '../places.js';
 import { type Connection, randomId, transportOf } from '../transport.js';
 import type { DriveFile, Ref, Schemas } from '../types.js';
@@ -41,6 +42,7 @@ export async function download(
   path: string | URL,
   options: TransferOptions = {},
 ): Promise<DriveFile> {
+  acceptOnly(options, 'onProgress');
   const transport = transportOf(connection).with({ signal: options.signal });
   const named = path instanceof URL ? fileURLToPath(path) : resolve(path);
   const target = (await realpath(named).catch(ignoreAbsent)) ?? named;

@@ -4,6 +4,7 @@ import type { BigIntStats } from 'node:fs';
 import { type FileHandle, open, realpath, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 
 import { randomId } from '../transport.js';
 import { changedError, type Source } from '../upload/source.js';
@@ -54,30 +55,53 @@ export interface SpooledSource extends Source {
   close(): Promise<void>;
 }
 
-/**
- * Copies a stream to a temporary file, because an upload needs the size before the content. Close
- * the source after the upload. The file has no name, so it does not outlive the process.
- */
-export async function streamSource(
-  stream: AsyncIterable<Uint8Array> | Iterable<Uint8Array> | ReadableStream<Uint8Array>,
-): Promise<SpooledSource> {
-  if ((stream as { readableEnded?: boolean }).readableEnded)
-    throw new TypeError('the stream was already read; pass a new one');
+type ByteStream = AsyncIterable<Uint8Array> | Iterable<Uint8Array> | ReadableStream<Uint8Array>;
+
+/** An iterator does not show that it has been used. */
+const usedIterators = new WeakSet<object>();
+
+/** A paused Node.js stream may have been read and refilled with `unshift`, so it is accepted. */
+function hasLostItsStart(stream: ByteStream): boolean {
+  if (stream instanceof ReadableStream) return Readable.isDisturbed(stream as unknown as Readable);
+  const { readableEnded, readableDidRead, readableFlowing } = stream as Partial<Readable>;
+  return !!(readableEnded || (readableDidRead && readableFlowing)) || usedIterators.has(stream);
+}
+
+async function openUnnamedFile(): Promise<FileHandle> {
   const path = join(tmpdir(), `scaidrive-${randomId()}`);
   const handle = await open(path, 'wx+', 0o600);
   try {
     await rm(path);
+    return handle;
+  } catch (error) {
+    await handle.close();
+    throw error;
+  }
+}
+
+/**
+ * Copies a stream to a temporary file, because an upload needs the size before the content. Close
+ * the source after the upload. The file has no name, so it does not outlive the process.
+ */
+export async function streamSource(stream: ByteStream): Promise<SpooledSource> {
+  if (hasLostItsStart(stream)) throw new TypeError('the stream was already read; pass a new one');
+  if ('next' in Object(stream)) usedIterators.add(stream);
+  let handle: FileHandle | undefined;
+  try {
     let size = 0;
+    // Reading must start before the first `await`, or a flowing stream loses its data and errors.
     for await (const part of stream as AsyncIterable<unknown>) {
       if (!(part instanceof Uint8Array))
         throw new TypeError(`the stream must yield bytes, but yielded a ${typeof part}`);
+      handle ??= await openUnnamedFile();
       await handle.writeFile(part);
       size += part.length;
     }
-    const read = (offset: number, length: number) => readAt(handle, offset, length);
-    return { size, read, createChecksum, close: () => handle.close() };
+    const file = handle ?? (await openUnnamedFile());
+    const read = (offset: number, length: number) => readAt(file, offset, length);
+    return { size, read, createChecksum, close: () => file.close() };
   } catch (error) {
-    await handle.close();
+    await handle?.close();
     throw error;
   }
 }

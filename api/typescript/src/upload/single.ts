@@ -1,4 +1,5 @@
 // Uploads of one file of any size.
+import { acceptOnly } from '../options.js';
 import { inShare, orDefault, split } from '../places.js';
 import { type Connection, transportOf } from '../transport.js';
 import type { DriveFile, Ref, Written } from '../types.js';
@@ -6,7 +7,10 @@ import { formatTime, type UploadOptions } from './options.js';
 import { uploadTo } from './session.js';
 import { type Content, toSource } from './source.js';
 
-function fieldsOf({ mimeType, clientModifiedAt }: UploadOptions) {
+function fieldsOf(options: UploadOptions) {
+  const ofSession = ['onProgress', 'beforeCommit', 'onSession', 'resume', 'chunker'] as const;
+  acceptOnly(options, ...ofSession, 'attributes', 'mimeType', 'clientModifiedAt');
+  const { mimeType, clientModifiedAt } = options;
   return { mime_type: mimeType, client_modified_at: formatTime(clientModifiedAt) };
 }
 
