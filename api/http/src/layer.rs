@@ -182,8 +182,7 @@ async fn run<F: Future<Output = Response>>(
     };
     let response = check_if_match(response, &method, if_match.as_ref());
     let response = check_if_none_match(response, &method, if_none_match.as_ref());
-    let code = response.extensions().get::<ApiError>().map(|error| error.code);
-    state.metrics.quota_rejections.inc_by(u64::from(code == Some(ErrorCode::QuotaExceeded)));
+    count_quota_rejection(state, &response);
     let mut response = match style.render_error {
         Some(render_error) => render_error(response),
         None => render(response, &method, &id, request_tenant.tenant()),
@@ -213,6 +212,11 @@ fn add_client_address(state: &HttpState, request: &mut Request) {
         let client = state.trusted_proxies.client(peer.ip(), request.headers());
         request.extensions_mut().insert(ClientAddress(Some(client)));
     }
+}
+
+fn count_quota_rejection(state: &HttpState, response: &Response) {
+    let code = response.extensions().get::<ApiError>().map(|error| error.code);
+    state.metrics.quota_rejections.inc_by(u64::from(code == Some(ErrorCode::QuotaExceeded)));
 }
 
 fn report_panic(id: &str) -> Response {
