@@ -116,10 +116,12 @@ impl Cluster {
         }
     }
 
-    /// Returns the Raft status of the running node with the highest applied index.
+    /// Returns the Raft status of the running node with the highest applied index. Among equals it
+    /// takes the leader, whose log may hold a change of voters that the others lack.
     pub(crate) fn raft_status(&self) -> Option<Status> {
         let nodes = self.nodes().into_iter().filter_map(|node| self.ops(node));
-        nodes.map(|ops| ops.raft().status()).max_by_key(|status| status.applied_entry)
+        let statuses = nodes.map(|ops| ops.raft().status());
+        statuses.max_by_key(|status| (status.applied_entry, status.is_leader))
     }
 
     /// Returns whether a quorum is known to remain after the loss of any one voter.
