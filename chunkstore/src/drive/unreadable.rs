@@ -17,6 +17,10 @@ pub(super) const RETRY_DELAY_MIN: Duration = Duration::from_secs(30);
 const RETRY_DELAY_MAX: Duration = Duration::from_secs(24 * 3600);
 
 impl Drive {
+    pub(crate) fn has_unreadable_packs(&self) -> bool {
+        !lock(&self.compaction).unreadable.is_empty()
+    }
+
     /// Rescans those packs if a retry is due. Returns the number of recovered shards. Blocks.
     pub(crate) fn retry_unreadable_packs(&self) -> usize {
         let now = self.world.now();

@@ -45,6 +45,11 @@ impl Store {
         shards.collect()
     }
 
+    /// Returns whether the index may lack shards, because a pack could not be read at startup.
+    pub fn has_unreadable_packs(&self) -> bool {
+        self.0.drives.iter().any(|drive| drive.has_unreadable_packs())
+    }
+
     /// Reads and verifies every local shard of a chunk.
     pub async fn verify(&self, key: &ChunkKey) -> ChunkHealth {
         let (inner, key) = (Arc::clone(&self.0), *key);

@@ -46,10 +46,9 @@ async fn check(cluster: &Cluster, run: &Run, node: NodeId) -> Option<String> {
     let chunks = committed(cluster, node).await?;
     // In a run that damages a node, the one failure is that node's.
     let victim = run.plan.damaged_node();
-    let is_visible = |node| {
-        Some(node) == victim
-            || cluster.ops(node).is_some_and(|ops| ops.store().missing_drives().is_empty())
-    };
+    let knows_all_shards =
+        |ops: Ops| ops.store().missing_drives().is_empty() && !ops.store().has_unreadable_packs();
+    let is_visible = |node| Some(node) == victim || cluster.ops(node).is_some_and(knows_all_shards);
     let can_check =
         cluster.nodes().into_iter().all(is_visible) && (victim.is_none() || run.options.nodes > 1);
     let by_drive = cluster.nodes().len() == 1;
