@@ -160,8 +160,8 @@ def restore(cluster):
     values = {"DIR": cluster.home / "next"}
     cluster.follow(RESTORE, "scaidrived backup schedule --to DIR", values=values)
     cluster.follow(RESTORE, "scaidrived resume all --data-dir DATA")
-    cluster.admin("backup status --wait")
-    cluster.follow(RESTORE, "scaidrived backup run --wait")
+    # The resumed schedule may start a backup of its own first.
+    retry(lambda: cluster.follow(RESTORE, "scaidrived backup run --wait"))
     cluster.verify_tree(2)
 
 

@@ -203,7 +203,12 @@ async fn a_released_tenant_archive_imports_to_the_same_responses() {
         let start = crate::cluster::node(home.path(), 9);
         let server = start.ready();
         let [from, key] = ["tenant", "tenant.key"].map(|name| path(&home, name));
-        server.command(&["tenant", "import", "--from", &from, "--key-file", &key, "--name=moved"]);
+        let import = ["tenant", "import", "--from", &from, "--key-file", &key, "--name=moved"];
+        wait("the new cluster has its listing index, and imports the tenant", || {
+            let ran = server.try_command(&import);
+            assert!(ran.code == Some(0) || ran.errors.contains("listing_index"), "{}", ran.errors);
+            ran.code == Some(0)
+        });
         let requests = fs::read_to_string(path(&home, "responses.ndjson")).expect("a file");
         let mut users = BTreeMap::new();
         for line in requests.lines() {

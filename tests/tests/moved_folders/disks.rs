@@ -68,7 +68,7 @@ fn the_app_waits_for_a_missing_disk_and_refuses_a_read_only_or_small_one() {
         shell(setup, "mkdir cd; mount -n -t tmpfs -o ro disk cd");
         shell(setup, "mkdir small; mount -n -t tmpfs -o size=64k disk small");
         let other = setup.share("Other");
-        for (path, reason) in [("cd/team", "write to"), ("small/team", "has only 64")] {
+        for (path, reason) in [("cd/team", "write to"), ("small/team", "has only 65.5 kB")] {
             let path = setup.client.path(path);
             let body = json!({"path": path, "share_id": other, "bytes": 100_000});
             let response = app.try_call("POST /api/folders", body);
