@@ -3,6 +3,7 @@
 The first argument of every check is the directory that holds `scaidrived` and `scaidrive`.
 """
 
+import itertools
 import json
 import os
 import shlex
@@ -19,6 +20,10 @@ from pathlib import Path
 
 BINARIES = Path(sys.argv[1]).resolve()
 HOST = "127.0.0.1"
+# Apart from the ports of Samba, the browser tests and the Rust tests.
+PORTS = range(10_100, 12_000)
+# Processes that run at the same time start far apart.
+PORT_STEPS = itertools.count(os.getpid() * 997)
 SETTINGS = {
     "PATH": f"{BINARIES}:{os.environ['PATH']}",
     "SCAIDRIVE_EGRESS_ALLOW": HOST,
@@ -33,8 +38,12 @@ def require(programs, advice):
 
 
 def free_port():
-    with socket.create_server((HOST, 0)) as listener:
-        return listener.getsockname()[1]
+    """Returns a port that the kernel does not assign to another server before this one starts."""
+    for step in itertools.islice(PORT_STEPS, len(PORTS)):
+        port = PORTS[step % len(PORTS)]
+        with suppress(OSError), socket.create_server((HOST, port)):
+            return port
+    raise OSError("no port is free")
 
 
 def retry(action, seconds=60):
