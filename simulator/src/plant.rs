@@ -84,6 +84,9 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::MovedItemStaysInReach => ("moved-in-reach", "a folder token reaches what moved out"),
         Bug::SkipGateForOldVersions => ("deliver-old-infected", "an old version skips the gate"),
         Bug::ForgetCopyScan => ("forget-copy-scan", "a copy is not queued for a virus scan"),
+        Bug::WrongDecoding => {
+            ("wrong-decoding", "a shard is restored from parity with a wrong byte")
+        }
     }
 }
 
@@ -194,6 +197,10 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
         Bug::CollectNewerShards => {
             let drive_trial = Some(DriveTrial::OldMetadata);
             options = Options { drives: 2, drive_trial, length_ms: 5_000, ..quiet(options) };
+            options.workload.uploaders = 1;
+        }
+        Bug::WrongDecoding => {
+            options = Options { nodes: 3, drives: 1, length_ms: 5_000, ..quiet(options) };
             options.workload.uploaders = 1;
         }
         Bug::StackShards => options = with_full_drives(options, 3),

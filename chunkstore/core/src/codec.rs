@@ -6,6 +6,7 @@
 //! either.
 
 use node_base::Profile;
+use node_base::plant::{self, Bug};
 use reed_solomon_erasure::galois_8::ReedSolomon;
 use rusty_erasure::{Coder, coder, compat};
 
@@ -101,6 +102,9 @@ impl ErasureCodec for SimdCodec {
             let mut out: Vec<&mut [u8]> =
                 out.iter_mut().map(|shard| &mut shard[from..to]).collect();
             self.0.recover_with(&plan, &shards, &mut out).map_err(|_| CodecError::Shape)?;
+        }
+        if plant::on(Bug::WrongDecoding) {
+            out.iter_mut().for_each(|shard| shard[len / 2] ^= 1);
         }
         Ok(())
     }

@@ -64,10 +64,8 @@ impl<S: Copy> ShardCollector<S> {
         if !is_shard {
             return false;
         }
-        let template = |first: &ShardHeader| {
-            ShardHeader { index: first.index, checksum: first.checksum, ..header } == *first
-        };
-        let at = self.sets.iter().position(|(first, _)| template(first)).unwrap_or_else(|| {
+        let known = self.sets.iter().position(|(first, _)| header.has_encoding_of(first));
+        let at = known.unwrap_or_else(|| {
             self.sets.push((header, BTreeMap::new()));
             self.sets.len() - 1
         });

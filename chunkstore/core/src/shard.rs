@@ -20,6 +20,7 @@ pub const HASH_RANGE: Range<usize> = 28..60;
 const MAGIC: [u8; 4] = *b"SDsh";
 const VERSION: u8 = 2;
 const VERSION_ENCRYPTED: u8 = 3;
+const VERSION_CHUNK_CHECKSUM: u8 = 4;
 
 /// Identifies a stored chunk. The generation distinguishes separate writes of the same content.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -33,7 +34,7 @@ pub struct ChunkKey {
 ///
 /// ```text
 ///   0   4  magic "SDsh"
-///   4   1  version: 2, or 3 if the stored chunk is encrypted
+///   4   1  version: 2, 3 if the stored chunk is encrypted, or 4 with a checksum of the chunk
 ///   5   1  form: 1 full copies, 2 erasure-coded stripe
 ///   6   1  compression: 1 plain, 2 zstd
 ///   7   1  number of data shards
@@ -46,7 +47,9 @@ pub struct ChunkKey {
 ///  68   4  length of the stored chunk
 ///  72   4  length of the plain chunk
 ///  76   4  length of this shard
-///  80  16  XXH3-128 of this shard's bytes
+///  80  16  versions 2 and 3: XXH3-128 of this shard's bytes
+///  80   8  version 4: the lower half of that
+///  88   8  version 4: the `ChunkChecksum`
 ///  96
 /// ```
 ///
@@ -60,30 +63,112 @@ pub struct ShardHeader {
     pub is_encrypted: bool,
     pub index: u8,
     pub plain_len: usize,
-    pub checksum: u128,
+    pub checksum: Checksum,
+}
+
+/// Detects accidental corruption. Only the chunk's SHA-256 detects tampering.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Checksum {
+    /// Covers the shard's bytes.
+    Shard(u128),
+    /// Also covers the chunk. Needs feature level 6. The header of an encrypted shard is never
+    /// written with it, because it would confirm a guess of the content.
+    ShardAndChunk { shard: u64, chunk: ChunkChecksum },
+}
+
+/// Verifies a decoded chunk faster than its SHA-256: the lower half of the XXH3-128 of the plain
+/// chunk, seeded with the first eight bytes of the SHA-256.
+///
+/// It covers the bytes that a reader gets, and so both decoding and decompression. The seed binds
+/// it to the chunk that the reader asked for. It also keeps a user from choosing content whose
+/// damage XXH3 would miss.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ChunkChecksum(u64);
+
+impl ChunkChecksum {
+    /// A writer must have verified that `plain` has this hash.
+    pub fn of(hash: &Sha256, plain: &[u8]) -> Self {
+        let seed = u64::from_le_bytes(std::array::from_fn(|at| hash.0[at]));
+        Self(XxHash3_128::oneshot_with_seed(seed, plain) as u64)
+    }
+}
+
+impl Checksum {
+    /// Adds the checksum of the whole chunk, if there is one.
+    #[must_use]
+    pub fn with_chunk(self, chunk: Option<ChunkChecksum>) -> Self {
+        let shard = match self {
+            Self::Shard(shard) => shard as u64,
+            Self::ShardAndChunk { shard, .. } => shard,
+        };
+        chunk.map_or(self, |chunk| Self::ShardAndChunk { shard, chunk })
+    }
+
+    pub fn chunk(self) -> Option<ChunkChecksum> {
+        match self {
+            Self::Shard(_) => None,
+            Self::ShardAndChunk { chunk, .. } => Some(chunk),
+        }
+    }
+
+    /// Returns the last 16 bytes of a header.
+    pub fn to_le_bytes(self) -> [u8; 16] {
+        match self {
+            Self::Shard(shard) => shard,
+            Self::ShardAndChunk { shard, chunk } => u128::from(chunk.0) << 64 | u128::from(shard),
+        }
+        .to_le_bytes()
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum HeaderError {
     #[error("a shard header is {HEADER_LEN} bytes and starts with SDsh")]
     NotAHeader,
-    #[error("the shard header has version {0}, and only versions 2 and 3 are known here")]
+    #[error("the shard header has version {0}, and only versions 2 to 4 are known here")]
     Version(u8),
     #[error("the shard header's {0} is out of bounds")]
     Field(&'static str),
 }
 
-/// Detects accidental corruption of a shard. Only the chunk's SHA-256 detects tampering.
-pub fn checksum(shard: &[u8]) -> u128 {
-    XxHash3_128::oneshot(shard)
+pub fn checksum(shard: &[u8]) -> Checksum {
+    Checksum::Shard(XxHash3_128::oneshot(shard))
 }
 
 impl ShardHeader {
     pub fn matches(&self, shard: &[u8]) -> bool {
-        shard.len() == self.shape.shard_len() && checksum(shard) == self.checksum
+        shard.len() == self.shape.shard_len() && self.for_shard(self.index, shard) == *self
     }
 
+    /// Whether the header has a checksum of the chunk, and that shows `plain` to have this hash.
+    /// Otherwise only computing the hash can decide.
+    pub fn confirms(&self, hash: &Sha256, plain: &[u8]) -> bool {
+        self.checksum.chunk().is_some_and(|chunk| chunk == ChunkChecksum::of(hash, plain))
+    }
+
+    /// Returns the header of another shard of this chunk, in the same version.
+    #[must_use]
+    pub fn for_shard(&self, index: u8, shard: &[u8]) -> Self {
+        Self { index, checksum: checksum(shard).with_chunk(self.checksum.chunk()), ..*self }
+    }
+
+    /// Whether the two shards can be decoded together. Versions 2 and 4 can: their bytes are the
+    /// same, and a write that is repeated during an upgrade may leave some of each.
+    pub fn has_encoding_of(&self, other: &Self) -> bool {
+        Self { index: other.index, checksum: other.checksum, ..*self } == *other
+    }
+
+    /// # Panics
+    /// If an encrypted shard has a checksum of its chunk.
     pub fn encode(&self) -> [u8; HEADER_LEN] {
+        let version = match self.checksum {
+            Checksum::Shard(_) if self.is_encrypted => VERSION_ENCRYPTED,
+            Checksum::Shard(_) => VERSION,
+            Checksum::ShardAndChunk { .. } => {
+                assert!(!self.is_encrypted, "a checksum of the plain chunk would reveal it");
+                VERSION_CHUNK_CHECKSUM
+            }
+        };
         let mut bytes = [0; HEADER_LEN];
         let mut at = 0;
         let mut put = |part: &[u8]| {
@@ -101,7 +186,7 @@ impl ShardHeader {
         // Each length is at most CHUNK_MAX plus the encryption overhead.
         let len = |len: usize| (len as u32).to_le_bytes();
         put(&MAGIC);
-        put(&[if self.is_encrypted { VERSION_ENCRYPTED } else { VERSION }, form, compression]);
+        put(&[version, form, compression]);
         put(&[self.shape.profile.data, self.shape.profile.parity, self.index, 0, 0]);
         put(&self.key.tenant.to_bytes());
         put(&self.key.hash.0);
@@ -120,9 +205,14 @@ impl ShardHeader {
         if bytes[..4] != MAGIC {
             return Err(HeaderError::NotAHeader);
         }
-        if ![VERSION, VERSION_ENCRYPTED].contains(&bytes[4]) {
-            return Err(HeaderError::Version(bytes[4]));
-        }
+        let checksum = match bytes[4] {
+            VERSION | VERSION_ENCRYPTED => Checksum::Shard(u128::from_le_bytes(part(bytes, 80))),
+            VERSION_CHUNK_CHECKSUM => Checksum::ShardAndChunk {
+                shard: u64::from_le_bytes(part(bytes, 80)),
+                chunk: ChunkChecksum(u64::from_le_bytes(part(bytes, 88))),
+            },
+            version => return Err(HeaderError::Version(version)),
+        };
         let form = match bytes[5] {
             1 => Form::Copies,
             2 => Form::Stripe,
@@ -148,7 +238,7 @@ impl ShardHeader {
             is_encrypted: bytes[4] == VERSION_ENCRYPTED,
             index: bytes[9],
             plain_len: u32::from_le_bytes(part(bytes, 72)) as usize,
-            checksum: u128::from_le_bytes(part(bytes, 80)),
+            checksum,
         };
         header.check(u32::from_le_bytes(part(bytes, 76)) as usize)?;
         if bytes[10..12] != [0, 0] {
@@ -262,7 +352,7 @@ mod tests {
         };
         let errors = [
             with(0, b"X"),
-            with(4, &[4]),
+            with(4, &[5]),
             with(5, &[3]),
             with(6, &[0]),
             with(7, &[0]),
@@ -276,7 +366,7 @@ mod tests {
         ];
         expect_test::expect![[r#"
             a shard header is 96 bytes and starts with SDsh
-            the shard header has version 4, and only versions 2 and 3 are known here
+            the shard header has version 5, and only versions 2 to 4 are known here
             the shard header's form is out of bounds
             the shard header's compression is out of bounds
             the shard header's profile is out of bounds

@@ -64,6 +64,10 @@ impl Peers {
         self.level.load(Ordering::Relaxed) >= feature::STORAGE_REPORTS
     }
 
+    pub(crate) fn support_chunk_checksums(&self) -> bool {
+        self.level.load(Ordering::Relaxed) >= feature::CHUNK_CHECKSUMS
+    }
+
     pub(crate) fn support_positions(&self) -> bool {
         self.level.load(Ordering::Relaxed) >= feature::DRIVE_POSITIONS
     }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use chunkstore_core::compress::ChunkCompressor;
 use chunkstore_core::envelope::{self, DataKey};
 use chunkstore_core::payload::{Decoded, Payload};
-use chunkstore_core::shard::{ChunkKey, ShardHeader, checksum};
+use chunkstore_core::shard::{ChunkChecksum, ChunkKey, ShardHeader, checksum};
 use chunkstore_core::stripe::{Form, Shape, encode};
 use futures_util::future::join_all;
 use node_base::limits::CHUNK_MAX;
@@ -203,6 +203,10 @@ impl Inner {
         };
         let shape = Shape::new(profile, stored.len());
         let bodies = encode(shape, &stored, &self.buffers)?;
+        // A full copy is covered by its own checksum, and an encrypted chunk by its tag.
+        let is_checked_whole =
+            shape.form == Form::Stripe && !is_encrypted && self.peers.support_chunk_checksums();
+        let whole = is_checked_whole.then(|| ChunkChecksum::of(&hash, &plain));
         let (first_checksum, mut shards) = (checksum(&bodies[0]), Vec::with_capacity(bodies.len()));
         for (index, body) in bodies.into_iter().enumerate() {
             let checksum = match shape.form {
@@ -219,7 +223,7 @@ impl Inner {
                 is_encrypted,
                 index,
                 plain_len: size,
-                checksum,
+                checksum: checksum.with_chunk(whole),
             };
             shards.push((header, body));
         }

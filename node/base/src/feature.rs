@@ -268,3 +268,9 @@ pub const GROUP_LOGS: u32 = 6;
 pub const ASSISTANT_EDITS: u32 = 6;
 /// The refusal to recover a tenant names the adoption of its paused credentials.
 pub const ADOPTION_HINT: u32 = 6;
+/// The shards of a plaintext stripe carry a fast checksum of the whole chunk.
+pub const CHUNK_CHECKSUMS: u32 = 6;
+/// A snapshot follows the writes that are applied while it is sent.
+pub const MOVING_SNAPSHOTS: u32 = 6;
+/// A node can ask a peer to confirm several shards in one request.
+pub const BATCHED_CONFIRMATIONS: u32 = 6;

@@ -128,10 +128,12 @@ pub enum Bug {
     SkipGateForOldVersions,
     /// The copy of a file is not queued for its virus scan.
     ForgetCopyScan,
+    /// The erasure code restores a missing shard with a wrong byte.
+    WrongDecoding,
 }
 
 impl Bug {
-    pub const ALL: [Self; 61] = [
+    pub const ALL: [Self; 62] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -193,6 +195,7 @@ impl Bug {
         Self::ImportOverwritesEdit,
         Self::SkipGateForOldVersions,
         Self::ForgetCopyScan,
+        Self::WrongDecoding,
     ];
 }
 

@@ -18,9 +18,7 @@ use node_base::limits::{CHUNK_MAX, STRIPE_MIN};
 use node_base::plant::{self, Bug};
 use node_base::{Profile, sha256_each};
 
-use super::{
-    BUFFER_BYTES_MAX, LocalRead, REMOTE_BYTES_GUESS, VerifiedChunk, is_same_encoding, local_bytes,
-};
+use super::{BUFFER_BYTES_MAX, LocalRead, REMOTE_BYTES_GUESS, VerifiedChunk, local_bytes};
 use crate::drive::record::SHARD_PREFIX;
 use crate::drive::{LocalShard, Prefetched};
 use crate::peer::{Fetch, KEYS_MAX, Shard};
@@ -93,7 +91,7 @@ impl ShardSet {
 
     /// Returns false if the shard contradicts the others.
     fn add(&mut self, (header, body): Shard) -> bool {
-        let is_consistent = self.header().is_none_or(|first| is_same_encoding(first, &header));
+        let is_consistent = self.header().is_none_or(|first| header.has_encoding_of(first));
         let is_new = self.shards.iter().all(|(other, _)| other.index != header.index);
         if is_consistent && is_new && !self.is_enough() {
             self.shards.push((header, body));
@@ -119,8 +117,9 @@ impl ShardSet {
     fn decompress(&self, stored: Bytes) -> Option<Decoded> {
         let header = self.header()?;
         let plain = decompress(header.compression, header.plain_len, stored.clone()).ok()?;
+        let is_verified = header.confirms(&self.key.hash, &plain);
         let chunk = VerifiedChunk::new(header.compression, stored, plain);
-        Some(Decoded { position: self.position, key: self.key, chunk })
+        Some(Decoded { position: self.position, key: self.key, chunk, is_verified })
     }
 
     /// Verifies a chunk that needs no SHA-256: a full copy from this node, or an encrypted chunk.
@@ -138,6 +137,8 @@ struct Decoded {
     position: usize,
     key: ChunkKey,
     chunk: VerifiedChunk,
+    /// It matches its chunk checksum, and so needs no SHA-256.
+    is_verified: bool,
 }
 
 /// The state of a batch after the local drives were read.
@@ -300,7 +301,7 @@ impl Inner {
     }
 }
 
-/// Puts the chunks that match their SHA-256 or AEAD tag at their positions in `results`.
+/// Puts the chunks that match their checksum, SHA-256 or tag at their positions in `results`.
 fn verify_all(sets: Vec<ShardSet>, store: &Inner, results: &mut [Option<VerifiedChunk>]) {
     let (mut decoded, mut stripes) = (Vec::new(), Vec::new());
     for set in sets.into_iter().filter(ShardSet::is_enough) {
@@ -325,8 +326,11 @@ fn verify_all(sets: Vec<ShardSet>, store: &Inner, results: &mut [Option<Verified
         // The next stripes can be restored into the buffers that held these shards.
         stripes.drain(..count);
     }
+    for Decoded { position, chunk, .. } in decoded.extract_if(.., |it| it.is_verified) {
+        results[position] = Some(chunk);
+    }
     let hashes = sha256_each(decoded.iter().map(|it| &it.chunk.plain[..]));
-    for (Decoded { position, key, chunk }, hash) in decoded.into_iter().zip(hashes) {
+    for (Decoded { position, key, chunk, .. }, hash) in decoded.into_iter().zip(hashes) {
         results[position] = (hash == key.hash || plant::on(Bug::UncheckedShard)).then_some(chunk);
     }
 }

@@ -1,8 +1,9 @@
 //! The read path. It uses local shards if they suffice, and otherwise asks peers.
 //!
-//! No byte is returned unverified. A chunk decoded from several shards is checked against its
-//! SHA-256, and an encrypted one by its authentication tag. A local full copy needs only its shard
-//! checksum, which was computed together with the SHA-256. Damage triggers a background repair.
+//! No byte is returned unverified. A chunk decoded from several shards is checked against the chunk
+//! checksum in their headers, or else its SHA-256, and an encrypted one by its authentication tag.
+//! A local full copy needs only its shard checksum. Both checksums were computed together with the
+//! SHA-256. Damage triggers a background repair.
 
 mod batch;
 pub(crate) mod stalled;
@@ -295,18 +296,13 @@ fn slot<'a>(
 ) -> Option<&'a mut [u8]> {
     let (first, assembly) =
         assembly.get_or_insert_with(|| (*header, Assembly::reusing(header.shape, buffers)));
-    if is_same_encoding(first, header) { assembly.slot(usize::from(header.index)) } else { None }
-}
-
-fn is_same_encoding(first: &ShardHeader, header: &ShardHeader) -> bool {
-    let index = first.index;
-    ShardHeader { index, checksum: first.checksum, ..*header } == *first
+    if header.has_encoding_of(first) { assembly.slot(usize::from(header.index)) } else { None }
 }
 
 impl LocalRead {
     fn mark_filled(&mut self, header: &ShardHeader) {
         match &mut self.assembly {
-            Some((first, assembly)) if is_same_encoding(first, header) => {
+            Some((first, assembly)) if header.has_encoding_of(first) => {
                 assembly.mark_filled(usize::from(header.index));
                 self.intact += 1;
             }
@@ -352,7 +348,10 @@ impl LocalRead {
             && header.matches(&stored);
         let plain = decompress(header.compression, header.plain_len, stored.clone());
         let plain = plain.map_err(|_| GetError::Checksum)?;
-        let is_intact = is_checked || plant::on(Bug::UncheckedShard) || sha256(&plain) == key.hash;
+        let is_intact = is_checked
+            || header.confirms(&key.hash, &plain)
+            || plant::on(Bug::UncheckedShard)
+            || sha256(&plain) == key.hash;
         let chunk = VerifiedChunk::new(header.compression, stored, plain);
         if is_intact { Ok(chunk) } else { Err(GetError::Checksum) }
     }
