@@ -83,6 +83,7 @@ impl Background {
         tasks.push(ops.world.spawn(crate::audit::run(ops.clone())));
         tasks.push(ops.world.spawn(crate::keys::run(ops.clone(), every)));
         tasks.push(ops.world.spawn(crate::antivirus::run(ops.clone())));
+        tasks.push(ops.world.spawn(crate::time_left::run(ops.clone())));
         Self { tasks, _jobs: jobs }
     }
 
@@ -267,6 +268,7 @@ impl MaintenanceLoop {
     /// are retired once every node has done so.
     async fn report_rebalanced(&mut self) -> Result<(), OpError> {
         let layouts = self.ops.read_local(|tables| table::all::<Layouts>(tables, &())).await?;
+        crate::time_left::note_layout(&self.ops, layouts.last().map_or(0, |((epoch,), _)| *epoch));
         let waits =
             layouts.len() > 1 && layouts.last().is_some_and(|((at,), _)| *at > self.settled.0);
         let settled = if waits { self.ops.store.stats().settled } else { None };

@@ -58,6 +58,7 @@ pub mod secrets;
 mod settings;
 mod state;
 mod thread_safe;
+pub mod time_left;
 mod upload;
 mod verify;
 mod wipe;
