@@ -9,16 +9,18 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use node_base::buffer::{BufferBuilder, BufferPool};
 use node_world::{File, OpenMode, World};
 use tokio::sync::oneshot;
 
 use super::index::{Entry, Index, ShardId, Slot};
-use super::record::{ALIGN, Record, RecordCodec};
+use super::record::{ALIGN, Record, RecordCodec, SHARD_PREFIX};
 use super::{hint, pack_path};
 
 /// Smaller bodies are copied into one buffer. Larger ones are written from their own memory.
 const COPIED_BODY_MAX: usize = 64 << 10;
 const BUFFER_MAX: usize = 1 << 20;
+const _: () = assert!(2 * COPIED_BODY_MAX <= BUFFER_MAX, "every record fits a buffer");
 /// Hints are written whenever the pack has grown by this much.
 const HINT_BYTES: u64 = 64 << 20;
 const HINT_ENTRIES: usize = hint::ENTRIES_MAX / 2;
@@ -70,43 +72,59 @@ impl From<io::Error> for AppendError {
     }
 }
 
+/// Returns the bytes of a record, with padding, that [`WriteBatch`] copies.
+fn copied_len(new: &NewRecord) -> usize {
+    let body = if new.body.len() < COPIED_BODY_MAX { new.body.len() } else { 0 };
+    (new.record.lengths().0 + ALIGN) as usize + body
+}
+
+/// Returns how many records share the next write, and the length of its buffer.
+fn count_batch(records: &[&NewRecord]) -> (usize, usize) {
+    let totals = records.iter().scan(0, |total, new| {
+        *total += copied_len(new);
+        Some(*total)
+    });
+    (1..).zip(totals).take_while(|(_, total)| *total <= BUFFER_MAX).last().unwrap_or_default()
+}
+
 /// Consecutive records for one vectored write.
 struct WriteBatch<'a> {
     from: u64,
+    end: u64,
     /// Headers, small bodies and padding.
-    buffer: Vec<u8>,
+    buffer: BufferBuilder,
     /// Large bodies, each with the offset in `buffer` at which it is inserted.
     bodies: Vec<(usize, &'a [u8])>,
 }
 
 impl<'a> WriteBatch<'a> {
-    fn from(from: u64) -> Self {
-        Self { from, buffer: Vec::new(), bodies: Vec::new() }
+    fn new(from: u64, buffer: BufferBuilder) -> Self {
+        Self { from, end: from, buffer, bodies: Vec::new() }
     }
 
-    fn pad_to(&mut self, at: u64) {
-        let bodies: usize = self.bodies.iter().map(|(_, body)| body.len()).sum();
-        self.buffer.resize((at - self.from) as usize - bodies, 0);
-    }
-
-    fn add(&mut self, body: &'a [u8]) {
+    /// Adds a record at the offset `at`, which is less than [`ALIGN`] after the previous one.
+    fn add(&mut self, at: u64, header: &[u8], body: &'a [u8]) {
+        self.buffer.push(&[0; ALIGN as usize][..(at - self.end) as usize]);
+        self.buffer.push(header);
         if body.len() < COPIED_BODY_MAX {
-            self.buffer.extend_from_slice(body);
+            self.buffer.push(body);
         } else {
             self.bodies.push((self.buffer.len(), body));
         }
+        self.end = at + (header.len() + body.len()) as u64;
     }
 
-    fn write_to(&self, file: &dyn File) -> io::Result<()> {
+    fn write_to(self, file: &dyn File) -> io::Result<()> {
+        let buffer = self.buffer.freeze();
         if self.bodies.is_empty() {
-            return file.write_at(&self.buffer, self.from);
+            return file.write_at(&buffer, self.from);
         }
         let (mut pieces, mut done) = (Vec::with_capacity(2 * self.bodies.len() + 1), 0);
-        for (offset, body) in &self.bodies {
-            pieces.extend([&self.buffer[done..*offset], body]);
-            done = *offset;
+        for (offset, body) in self.bodies {
+            pieces.extend([&buffer[done..offset], body]);
+            done = offset;
         }
-        pieces.push(&self.buffer[done..]);
+        pieces.push(&buffer[done..]);
         file.write_uncached_at(&pieces, self.from)
     }
 }
@@ -129,6 +147,7 @@ pub(super) struct Appender {
     pub(super) successor: Option<u32>,
     waiting: Vec<oneshot::Sender<Result<(), SyncFailed>>>,
     hints: HintWriter,
+    buffers: BufferPool,
 }
 
 pub(super) struct HintWriter {
@@ -181,7 +200,9 @@ pub(super) fn open_pack(
 ) -> io::Result<Appender> {
     let file = world.disk().open(&pack_path(folder, pack), OpenMode::Create)?;
     world.disk().sync_folder(&folder.join("packs"))?;
-    Ok(Appender { pack, file, end, broken: false, successor: None, waiting: Vec::new(), hints })
+    // Room for one buffer of each size.
+    let (waiting, buffers) = (Vec::new(), BufferPool::with_limit(2 * BUFFER_MAX));
+    Ok(Appender { pack, file, end, broken: false, successor: None, waiting, hints, buffers })
 }
 
 pub(super) fn open_hints(world: &World, folder: &Path, pack: u32) -> Option<Arc<dyn File>> {
@@ -243,21 +264,21 @@ impl Appender {
     }
 
     fn write(&self, codec: &RecordCodec, records: &[&NewRecord]) -> io::Result<(Vec<Entry>, u64)> {
-        let mut entries = Vec::with_capacity(records.len());
-        let (mut batch, mut at) = (WriteBatch::from(self.end), self.end);
-        for new in records {
-            entries.push(new.record.entry(codec, at));
-            batch.pad_to(at);
-            codec.write(self.pack, at, &new.record, &mut batch.buffer);
-            batch.add(&new.body);
-            let (head, body) = new.record.lengths();
-            at = (at + head + body).next_multiple_of(ALIGN);
-            if batch.buffer.len() >= BUFFER_MAX {
-                batch.write_to(&*self.file)?;
-                batch = WriteBatch::from(at);
+        let (mut entries, mut at) = (Vec::with_capacity(records.len()), self.end);
+        let mut header = Vec::with_capacity(SHARD_PREFIX);
+        while entries.len() < records.len() {
+            let rest = &records[entries.len()..];
+            let (count, len) = count_batch(rest);
+            let mut batch = WriteBatch::new(at, self.buffers.builder(len));
+            for new in &rest[..count] {
+                entries.push(new.record.entry(codec, at));
+                header.clear();
+                codec.write(self.pack, at, &new.record, &mut header);
+                batch.add(at, &header, &new.body);
+                at = batch.end.next_multiple_of(ALIGN);
             }
+            batch.write_to(&*self.file)?;
         }
-        batch.write_to(&*self.file)?;
         Ok((entries, at))
     }
 
