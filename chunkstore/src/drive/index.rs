@@ -4,7 +4,9 @@
 //! files. It also tracks each pack's garbage, corrupt shards, and the *trash*: deleted shards that
 //! stay readable until they are purged. A tombstone outlives every record of its shard.
 
+mod groups;
 mod slots;
+mod sorted;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -13,11 +15,12 @@ use chunkstore_core::policy::PackUsage;
 use node_base::Timestamp;
 
 use super::record::{ALIGN, MARKER_RECORD_LEN, SHARD_PREFIX};
-use slots::SlotMap;
+use slots::{Shard, SlotMap};
+use sorted::{Row, SortedRows};
 
 /// A shard's id on one drive: 120 bits of a keyed hash of the chunk's key, followed by the shard
 /// index, so that the shards of a chunk sort together.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct ShardId(pub(crate) u128);
 
 impl ShardId {
@@ -83,6 +86,10 @@ pub(crate) struct Slot {
 }
 
 impl Slot {
+    fn of(pack: u32, entry: &Entry) -> Self {
+        Self { pack, at_eighth: (entry.at / ALIGN) as u32, body_len: entry.body_len }
+    }
+
     pub(crate) fn at(self) -> u64 {
         u64::from(self.at_eighth) * ALIGN
     }
@@ -102,16 +109,27 @@ struct PackBytes {
     live: u64,
 }
 
-#[derive(Default, PartialEq, Eq, Debug)]
+/// An obsolete shard record, with its pack. The id is stored as bytes to avoid padding.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct DeadRecord([u8; 16], u32);
+
+impl Row for DeadRecord {
+    type Key = (ShardId, u32);
+
+    fn key(&self) -> Self::Key {
+        (ShardId(u128::from_ne_bytes(self.0)), self.1)
+    }
+}
+
+#[derive(Default, PartialEq, Debug)]
 pub(crate) struct Index {
     live: SlotMap,
-    trashed: BTreeMap<ShardId, Timestamp>,
-    /// `trashed` ordered by time, because expiry is polled every second.
-    trash_by_time: BTreeSet<(Timestamp, ShardId)>,
+    /// Trash markers that replay has met before their shard. Compaction has moved that shard.
+    early_trash: BTreeMap<ShardId, Timestamp>,
     /// Shards that failed a read or a checksum and have not been rewritten.
     corrupt: BTreeSet<ShardId>,
-    /// Obsolete shard records, each with its pack. Without a tombstone, replay would revive them.
-    dead: BTreeSet<(ShardId, u32)>,
+    /// Without a tombstone, replay would revive these.
+    dead: SortedRows<DeadRecord>,
     packs: BTreeMap<u32, PackBytes>,
     live_bytes: u64,
     /// The part of `live_bytes` that is in the trash.
@@ -122,111 +140,116 @@ impl Index {
     /// Applies a record. Records must be applied in the order in which they were written.
     pub(crate) fn apply(&mut self, pack: u32, entry: &Entry) {
         self.packs.entry(pack).or_default().bytes += entry.len();
-        self.trashed_bytes -= self.trashed_len(entry.shard_id);
         match entry.kind {
-            RecordKind::Shard => {
-                let at_eighth = (entry.at / ALIGN) as u32;
-                let slot = Slot { pack, at_eighth, body_len: entry.body_len };
-                self.mark_dead(entry.shard_id);
-                self.live.insert(entry.shard_id, slot);
-                self.count(slot, true);
-            }
+            RecordKind::Shard => self.put(entry.shard_id, Slot::of(pack, entry)),
             RecordKind::Marker(marker) => self.apply_marker(entry.shard_id, marker),
         }
-        self.trashed_bytes += self.trashed_len(entry.shard_id);
     }
 
     /// Applies a marker that is in no pack, so that it lasts only until the drive is closed.
     pub(crate) fn apply_unrecorded(&mut self, shard_id: ShardId, marker: Marker) {
         if self.get(shard_id).is_some() {
-            self.trashed_bytes -= self.trashed_len(shard_id);
             self.apply_marker(shard_id, marker);
-            self.trashed_bytes += self.trashed_len(shard_id);
+        }
+    }
+
+    fn put(&mut self, shard_id: ShardId, slot: Slot) {
+        let old = self.live.put(shard_id, slot);
+        if let Some(old) = old {
+            self.mark_dead(shard_id, old);
+        }
+        self.count(Shard { slot, trashed: old.and_then(|old| old.trashed) }, true);
+        if let Some(at) = self.early_trash.remove(&shard_id) {
+            self.set_trashed(shard_id, Some(at));
         }
     }
 
     fn apply_marker(&mut self, shard_id: ShardId, marker: Marker) {
-        self.untrash(shard_id);
+        self.early_trash.remove(&shard_id);
         match marker {
-            // The shard may not be indexed yet: compaction can have moved it to a later pack.
-            Marker::Trash(at) => {
-                self.trashed.insert(shard_id, at);
-                self.trash_by_time.insert((at, shard_id));
+            Marker::Trash(at) => self.set_trashed(shard_id, Some(at)),
+            Marker::Restore => self.set_trashed(shard_id, None),
+            Marker::Tombstone => {
+                if let Some(old) = self.live.remove(shard_id) {
+                    self.mark_dead(shard_id, old);
+                }
             }
-            Marker::Restore => {}
-            Marker::Tombstone => self.mark_dead(shard_id),
         }
     }
 
-    fn trashed_len(&self, shard_id: ShardId) -> u64 {
-        self.trashed(shard_id).and_then(|_| self.get(shard_id)).map_or(0, Slot::record_len)
+    fn set_trashed(&mut self, shard_id: ShardId, trashed: Option<Timestamp>) {
+        match self.live.set_trashed(shard_id, trashed) {
+            Some(old) => {
+                self.count(old, false);
+                self.count(Shard { trashed, ..old }, true);
+            }
+            None => self.early_trash.extend(trashed.map(|at| (shard_id, at))),
+        }
     }
 
-    fn untrash(&mut self, shard_id: ShardId) {
-        if let Some(at) = self.trashed.remove(&shard_id) {
-            self.trash_by_time.remove(&(at, shard_id));
-        }
+    /// Returns the packs that have an obsolete record of this shard.
+    fn dead_packs(&self, shard_id: ShardId) -> impl Iterator<Item = u32> {
+        let records = self.dead.iter_from((shard_id, 0)).map(Row::key);
+        records.take_while(move |(it, _)| *it == shard_id).map(|(_, pack)| pack)
     }
 
     /// Whether a record that is read late is newer than what the index knows of its shard. This can
     /// revive a purged shard that has no other record, which is then collected as an orphan.
     pub(crate) fn lacks(&self, pack: u32, entry: &Entry) -> bool {
-        let mut dead = self.dead.range((entry.shard_id, 0)..=(entry.shard_id, u32::MAX));
-        self.get(entry.shard_id)
-            .map_or_else(|| dead.next().is_none(), |slot| (slot.pack, slot.at()) < (pack, entry.at))
+        match self.get(entry.shard_id) {
+            Some(slot) => (slot.pack, slot.at()) < (pack, entry.at),
+            None => self.dead_packs(entry.shard_id).next().is_none(),
+        }
     }
 
     /// Adds a shard record that was unreadable at startup. Returns whether it became live.
     pub(crate) fn recover(&mut self, pack: u32, entry: &Entry) -> bool {
-        let at_eighth = (entry.at / ALIGN) as u32;
-        let slot = Slot { pack, at_eighth, body_len: entry.body_len };
-        let is_lacking = self.lacks(pack, entry);
+        let (slot, is_lacking) = (Slot::of(pack, entry), self.lacks(pack, entry));
         if is_lacking {
-            self.trashed_bytes -= self.trashed_len(entry.shard_id);
-            self.mark_dead(entry.shard_id);
-            self.live.insert(entry.shard_id, slot);
-            self.count(slot, true);
-            self.trashed_bytes += self.trashed_len(entry.shard_id);
+            self.put(entry.shard_id, slot);
         } else if self.get(entry.shard_id) != Some(slot) {
-            self.dead.insert((entry.shard_id, pack));
+            self.add_dead(entry.shard_id, pack);
         }
         is_lacking
     }
 
-    fn mark_dead(&mut self, shard_id: ShardId) {
+    /// Accounts for a record that has been replaced or purged.
+    fn mark_dead(&mut self, shard_id: ShardId, old: Shard) {
         self.corrupt.remove(&shard_id);
-        if let Some(slot) = self.live.remove(shard_id) {
-            self.dead.insert((shard_id, slot.pack));
-            self.count(slot, false);
-        }
+        self.add_dead(shard_id, old.slot.pack);
+        self.count(old, false);
     }
 
-    fn count(&mut self, slot: Slot, is_added: bool) {
+    fn add_dead(&mut self, shard_id: ShardId, pack: u32) {
+        self.dead.put((shard_id, pack), |_| DeadRecord(shard_id.0.to_ne_bytes(), pack));
+    }
+
+    fn count(&mut self, Shard { slot, trashed }: Shard, is_added: bool) {
         let (pack, len) = (self.packs.entry(slot.pack).or_default(), slot.record_len());
+        let trashed_len = if trashed.is_some() { len } else { 0 };
         if is_added {
             pack.live += len;
             self.live_bytes += len;
+            self.trashed_bytes += trashed_len;
         } else {
             pack.live -= len;
             self.live_bytes -= len;
+            self.trashed_bytes -= trashed_len;
         }
     }
 
     /// Counts the shards whose location or trash state differs in `other`.
     pub(crate) fn differences(&self, other: &Self) -> u64 {
-        let moved =
-            self.live.iter().filter(|(shard_id, slot)| other.live.get(*shard_id) != Some(*slot));
-        let trashed =
-            self.trashed.iter().filter(|(shard_id, at)| other.trashed.get(shard_id) != Some(at));
-        let lacking = other.live.iter().filter(|(shard_id, _)| !self.live.contains(*shard_id));
+        let moved = self.live.iter().filter(|(id, shard)| other.get(*id) != Some(shard.slot));
+        let trash = self.live.trash_from(ShardId(0));
+        let trashed = trash.filter(|(shard_id, at)| other.trashed(*shard_id) != Some(*at));
+        let lacking = other.live.iter().filter(|(shard_id, _)| self.get(*shard_id).is_none());
         (moved.count() + trashed.count() + lacking.count()) as u64
     }
 
-    /// Ends replay by dropping the trash entries of shards that do not exist.
+    /// Ends replay by dropping the trash markers of shards that do not exist.
     pub(crate) fn finish_replay(&mut self) {
-        let live = &self.live;
-        self.trashed.retain(|shard_id, _| live.contains(*shard_id));
-        self.trash_by_time.retain(|(_, shard_id)| live.contains(*shard_id));
+        self.early_trash.clear();
     }
 
     /// Raises a pack's known length. Bytes outside live records count as garbage.
@@ -237,39 +260,39 @@ impl Index {
 
     pub(crate) fn forget_pack(&mut self, pack: u32) {
         self.packs.remove(&pack);
-        self.dead.retain(|(_, at)| *at != pack);
+        self.dead.retain(|DeadRecord(_, at)| *at != pack);
     }
 
     pub(crate) fn get(&self, shard_id: ShardId) -> Option<Slot> {
-        self.live.get(shard_id)
+        self.live.get(shard_id).map(|shard| shard.slot)
+    }
+
+    fn slots_from(&self, first: ShardId) -> impl Iterator<Item = (ShardId, Slot)> {
+        self.live.iter_from(first).map(|(shard_id, shard)| (shard_id, shard.slot))
     }
 
     /// Returns all shards of the same chunk as `shard_id`.
     pub(crate) fn shards(&self, shard_id: ShardId) -> Vec<(ShardId, Slot)> {
         let chunk = shard_id.chunk();
-        self.live.iter_from(*chunk.start()).take_while(|(it, _)| chunk.contains(it)).collect()
+        self.slots_from(*chunk.start()).take_while(|(it, _)| chunk.contains(it)).collect()
     }
 
     pub(crate) fn page(&self, after: Option<ShardId>, count: usize) -> Vec<(ShardId, Slot)> {
-        let rows = self.live.iter_from(after.unwrap_or(ShardId(0)));
+        let rows = self.slots_from(after.unwrap_or_default());
         rows.filter(|(shard_id, _)| Some(*shard_id) != after).take(count).collect()
     }
 
     pub(crate) fn trashed(&self, shard_id: ShardId) -> Option<Timestamp> {
-        self.trashed.get(&shard_id).copied()
+        self.live.get(shard_id)?.trashed
     }
 
     pub(crate) fn trashed_within(
-        &self,
+        &mut self,
         times: &RangeInclusive<Timestamp>,
         count: usize,
     ) -> Vec<(ShardId, Slot)> {
-        let due = self
-            .trash_by_time
-            .range((*times.start(), ShardId(0))..=(*times.end(), ShardId(u128::MAX)));
-        due.filter_map(|(_, shard_id)| Some((*shard_id, self.get(*shard_id)?)))
-            .take(count)
-            .collect()
+        let due = self.live.trashed_within(times, count).into_iter();
+        due.filter_map(|shard_id| Some((shard_id, self.get(shard_id)?))).collect()
     }
 
     /// Returns false if the shard was already marked, or is no longer at `slot`.
@@ -278,11 +301,10 @@ impl Index {
     }
 
     pub(crate) fn mark_corrupt_beyond(&mut self, pack: u32, len: u64) {
-        let shards = self
-            .live
-            .iter()
-            .filter(|(_, slot)| slot.pack == pack && slot.at() + slot.record_len() > len);
-        self.corrupt.extend(shards.map(|(shard_id, _)| shard_id));
+        let slots = self.live.iter().map(|(shard_id, shard)| (shard_id, shard.slot));
+        let beyond =
+            slots.filter(|(_, slot)| slot.pack == pack && slot.at() + slot.record_len() > len);
+        self.corrupt.extend(beyond.map(|(shard_id, _)| shard_id));
     }
 
     pub(crate) fn is_corrupt(&self, shard_id: ShardId) -> bool {
@@ -298,13 +320,10 @@ impl Index {
     ) -> bool {
         match marker {
             Marker::Trash(at) => self.trashed(shard_id) == Some(at),
-            Marker::Restore => {
-                self.live.contains(shard_id) && !self.trashed.contains_key(&shard_id)
-            }
+            Marker::Restore => self.live.get(shard_id).is_some_and(|it| it.trashed.is_none()),
             Marker::Tombstone => {
-                let records = (shard_id, 0)..=(shard_id, u32::MAX);
-                let elsewhere = self.dead.range(records).any(|(_, pack)| *pack != old_pack);
-                elsewhere && !self.live.contains(shard_id)
+                let elsewhere = self.dead_packs(shard_id).any(|pack| pack != old_pack);
+                elsewhere && self.get(shard_id).is_none()
             }
         }
     }
@@ -334,10 +353,7 @@ impl Index {
         after: Option<ShardId>,
         count: usize,
     ) -> Vec<(ShardId, Timestamp)> {
-        let rows = self
-            .trashed
-            .range(after.unwrap_or(ShardId(0))..)
-            .map(|(shard_id, at)| (*shard_id, *at));
+        let rows = self.live.trash_from(after.unwrap_or_default());
         rows.filter(|(shard_id, _)| Some(*shard_id) != after).take(count).collect()
     }
 
@@ -346,7 +362,7 @@ impl Index {
     }
 
     pub(crate) fn trashed_count(&self) -> u64 {
-        self.trashed.len() as u64
+        self.live.trashed_len() as u64
     }
 
     pub(crate) fn corrupt(&self, count: usize) -> Vec<ShardId> {
@@ -359,7 +375,7 @@ impl Index {
 
     /// Counts the corrupt shards outside the trash. The others need no repair.
     pub(crate) fn unrepaired_count(&self) -> u64 {
-        self.corrupt.iter().filter(|shard_id| !self.trashed.contains_key(shard_id)).count() as u64
+        self.corrupt.iter().filter(|shard_id| self.trashed(**shard_id).is_none()).count() as u64
     }
 
     pub(crate) fn live_bytes(&self) -> u64 {
@@ -373,7 +389,56 @@ impl Index {
 
 #[cfg(test)]
 mod tests {
-    use super::{Entry, Index, Marker, RecordKind, ShardId};
+    use super::{Entry, Index, Marker, RecordKind, ShardId, Timestamp};
+
+    fn entry(number: u64, kind: RecordKind) -> Entry {
+        let hash = u128::from(number.wrapping_mul(0x9E37_79B9_7F4A_7C15)) << 64;
+        Entry { shard_id: ShardId::new(hash, 0), at: 256 * number, body_len: 130, kind }
+    }
+
+    #[test]
+    fn trashed_and_purged_shards_take_no_more_memory_than_live_ones() {
+        const SHARDS: u64 = 30_000;
+        let bytes_per_shard = |index: &Index| {
+            assert!(index.early_trash.is_empty());
+            (index.live.allocated_bytes() + index.dead.allocated_bytes()) as u64 / SHARDS
+        };
+        let mut index = Index::default();
+        (0..SHARDS).for_each(|it| index.apply(it as u32 % 3, &entry(it, RecordKind::Shard)));
+        let live = bytes_per_shard(&index);
+        assert!(live <= 32, "{live}");
+        for number in 0..SHARDS {
+            let at = Timestamp::from_millis(number.cast_signed() / 1_000);
+            index.apply(3, &entry(number, RecordKind::Marker(Marker::Trash(at))));
+        }
+        assert_eq!((index.trashed_count(), index.trashed_bytes()), (SHARDS, index.live_bytes()));
+        assert!(bytes_per_shard(&index) <= live + 1);
+        let tombstone = RecordKind::Marker(Marker::Tombstone);
+        (0..SHARDS).for_each(|number| index.apply(3, &entry(number, tombstone)));
+        assert_eq!((index.trashed_count(), index.trashed_bytes()), (0, 0));
+        assert!(bytes_per_shard(&index) <= 24);
+        (0..3).for_each(|pack| index.forget_pack(pack));
+        assert_eq!(bytes_per_shard(&index), 0);
+    }
+
+    #[test]
+    fn the_last_marker_before_a_moved_shard_decides_its_trash_state() {
+        let at = Timestamp::from_millis(5);
+        let cases = [
+            (vec![Marker::Trash(at)], Some(at)),
+            (vec![Marker::Restore, Marker::Trash(at)], Some(at)),
+            (vec![Marker::Trash(at), Marker::Restore], None),
+            (vec![Marker::Trash(at), Marker::Tombstone], None),
+        ];
+        for (markers, expected) in cases {
+            let (mut index, shard) = (Index::default(), entry(1, RecordKind::Shard));
+            markers.iter().for_each(|it| index.apply(1, &entry(1, RecordKind::Marker(*it))));
+            (2..4).for_each(|pack| index.apply(pack, &shard));
+            index.finish_replay();
+            assert_eq!(index.trashed(shard.shard_id), expected, "{markers:?}");
+            assert_eq!(index.trashed_bytes(), expected.map_or(0, |_| shard.len()));
+        }
+    }
 
     #[test]
     fn packs_after_the_open_one_are_not_closed() {

@@ -11,7 +11,7 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::sync::atomic::AtomicBool;
 
-use node_world::{OpenMode, World};
+use node_world::{File, OpenMode, World};
 
 use super::append::{HintWriter, open_hints, open_pack};
 use super::compact::CompactionState;
@@ -22,6 +22,9 @@ use super::{Drive, DriveSettings, hint, hint_path, pack_path, read_body};
 
 /// More read errors than this in one pack make the drive fail to open.
 const READ_ERRORS_MAX: usize = 64;
+/// Hinted records are applied in sorted batches of this many. In the order of the pack, each would
+/// miss the processor's caches once the index is large.
+const REPLAY_BATCH: usize = 1 << 18;
 /// The Unix times that serve as pack numbers. All have ten digits, because packs are replayed in
 /// the order of their names.
 const CLOCK_NUMBERS: std::ops::Range<u32> = 1_000_000_000..4_000_000_000;
@@ -188,6 +191,30 @@ struct LoadedPack {
     pending: Vec<Entry>,
 }
 
+/// Applies a pack's hints, and returns the result of [`hint::read`].
+fn replay_hints(
+    hints: &dyn File,
+    codec: &RecordCodec,
+    pack: u32,
+    pack_len: u64,
+    index: &mut Index,
+) -> (hint::Coverage, bool) {
+    let mut batch = Vec::new();
+    let mut apply = |batch: &mut Vec<Entry>| {
+        // Only the records of one shard depend on their order.
+        batch.sort_unstable_by_key(|entry| (entry.shard_id, entry.at));
+        batch.drain(..).for_each(|entry| index.apply(pack, &entry));
+    };
+    let result = hint::read(hints, codec, pack, pack_len, |entry| {
+        batch.push(*entry);
+        if batch.len() == REPLAY_BATCH {
+            apply(&mut batch);
+        }
+    });
+    apply(&mut batch);
+    result
+}
+
 fn load_pack(
     world: &World,
     folder: &Path,
@@ -200,10 +227,7 @@ fn load_pack(
     let len = file.len()?;
     let hints = world.disk().open(&hint_path(folder, pack), OpenMode::Read);
     let (covered, is_truncated) = match &hints {
-        Ok(hints) => {
-            let reach = len.next_multiple_of(ALIGN);
-            hint::read(&**hints, codec, pack, reach, |entry| index.apply(pack, entry))
-        }
+        Ok(hints) => replay_hints(&**hints, codec, pack, len.next_multiple_of(ALIGN), index),
         Err(_) => (hint::Coverage { to: 0, end: 0 }, false),
     };
     if covered.to < len {

@@ -1,101 +1,173 @@
-//! An ordered map from shard ids to slots (locations on the drive), stored in nearly full blocks. A
-//! `BTreeMap` leaves a third of its memory unused, and this map is a node's largest structure.
+//! An ordered map from shard ids to their slots (locations on the drive) and their trash state.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
+use node_base::Timestamp;
+
+use super::groups::{Group, Groups};
+use super::sorted::{Row, SortedRows};
 use super::{ShardId, Slot};
 
-const BLOCK_ROWS: usize = 128;
-/// The rows per block after a redistribution, at most.
-const BLOCK_ROWS_FILLED: usize = BLOCK_ROWS - 4;
-/// The adjacent blocks over which rows are redistributed.
-const NEIGHBOURS: usize = 8;
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Shard {
+    pub(super) slot: Slot,
+    /// When it entered the trash.
+    pub(super) trashed: Option<Timestamp>,
+}
 
-/// The id is stored as bytes, because the alignment of a `u128` would add padding.
 #[derive(Clone, Copy, Debug)]
-struct Row([u8; 16], Slot);
+struct ShardRow {
+    /// Bytes, because the alignment of a `u128` would add padding.
+    id: [u8; 16],
+    group: u32,
+    at_eighth: u32,
+    body_len: u32,
+}
 
-impl Row {
-    fn shard_id(&self) -> ShardId {
-        ShardId(u128::from_ne_bytes(self.0))
+impl Row for ShardRow {
+    type Key = ShardId;
+
+    fn key(&self) -> ShardId {
+        ShardId(u128::from_ne_bytes(self.id))
     }
+}
+
+impl ShardRow {
+    fn shard(&self, Group { trashed, pack }: Group) -> Shard {
+        Shard { slot: Slot { pack, at_eighth: self.at_eighth, body_len: self.body_len }, trashed }
+    }
+}
+
+/// The leading bits of an id. Ids are hashes, so all buckets have about the same size.
+type Bucket = u16;
+const BUCKET_SHIFT: u32 = u128::BITS - Bucket::BITS;
+
+fn bucket_of(shard_id: ShardId) -> Bucket {
+    (shard_id.0 >> BUCKET_SHIFT) as Bucket
+}
+
+fn first_id(bucket: Bucket) -> ShardId {
+    ShardId(u128::from(bucket) << BUCKET_SHIFT)
 }
 
 #[derive(Default, Debug)]
 pub(super) struct SlotMap {
-    /// Sorted rows, by the lowest id that belongs in the block. The first block starts at 0.
-    blocks: BTreeMap<ShardId, Vec<Row>>,
-    len: usize,
+    rows: SortedRows<ShardRow>,
+    groups: Groups,
+    /// The buckets that may have shards in the trash. None of these entered it before that time.
+    trash_buckets: BTreeMap<Bucket, Timestamp>,
+    trashed_len: usize,
 }
 
 impl SlotMap {
     pub(super) fn len(&self) -> usize {
-        self.len
+        self.rows.len()
     }
 
-    pub(super) fn get(&self, shard_id: ShardId) -> Option<Slot> {
-        let (_, rows) = self.blocks.range(..=shard_id).next_back()?;
-        Some(rows[rows.binary_search_by_key(&shard_id, Row::shard_id).ok()?].1)
+    pub(super) fn trashed_len(&self) -> usize {
+        self.trashed_len
     }
 
-    pub(super) fn contains(&self, shard_id: ShardId) -> bool {
-        self.get(shard_id).is_some()
+    pub(super) fn get(&self, shard_id: ShardId) -> Option<Shard> {
+        self.rows.get(shard_id).map(|row| row.shard(self.groups.get(row.group)))
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (ShardId, Slot)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (ShardId, Shard)> {
         self.iter_from(ShardId(0))
     }
 
-    /// Returns the rows from `first` on, in order.
-    pub(super) fn iter_from(&self, first: ShardId) -> impl Iterator<Item = (ShardId, Slot)> {
-        let start = self.blocks.range(..=first).next_back().map_or(first, |(start, _)| *start);
-        let blocks = self.blocks.range(start..).map(|(_, rows)| rows);
-        blocks
-            .flat_map(move |rows| &rows[rows.partition_point(|row| row.shard_id() < first)..])
-            .map(|row| (row.shard_id(), row.1))
+    /// Returns the shards from `first` on, in order.
+    pub(super) fn iter_from(&self, first: ShardId) -> impl Iterator<Item = (ShardId, Shard)> {
+        self.rows.iter_from(first).map(|row| (row.key(), row.shard(self.groups.get(row.group))))
     }
 
-    pub(super) fn insert(&mut self, shard_id: ShardId, slot: Slot) {
-        let (start, rows) = match self.blocks.range_mut(..=shard_id).next_back() {
-            Some((start, rows)) => (*start, rows),
-            None => (ShardId(0), self.blocks.entry(ShardId(0)).or_default()),
-        };
-        match rows.binary_search_by_key(&shard_id, Row::shard_id) {
-            Ok(index) => rows[index].1 = slot,
-            Err(index) => {
-                rows.insert(index, Row(shard_id.0.to_ne_bytes(), slot));
-                self.len += 1;
+    /// Adds or moves a shard, which keeps its trash state. Returns what it was before.
+    pub(super) fn put(&mut self, shard_id: ShardId, slot: Slot) -> Option<Shard> {
+        let Slot { pack, at_eighth, body_len } = slot;
+        let old = self.rows.put(shard_id, |old| {
+            let trashed = old.and_then(|old| self.groups.get(old.group).trashed);
+            let group = self.groups.join(Group { trashed, pack });
+            ShardRow { id: shard_id.0.to_ne_bytes(), group, at_eighth, body_len }
+        })?;
+        Some(old.shard(self.groups.leave(old.group)))
+    }
+
+    /// Changes the trash state of a shard that exists. Returns what it was before.
+    pub(super) fn set_trashed(
+        &mut self,
+        shard_id: ShardId,
+        trashed: Option<Timestamp>,
+    ) -> Option<Shard> {
+        let row = self.rows.get_mut(shard_id)?;
+        let old = row.shard(self.groups.leave(row.group));
+        row.group = self.groups.join(Group { trashed, pack: old.slot.pack });
+        if let Some(at) = trashed {
+            self.trashed_len += 1;
+            let oldest = self.trash_buckets.entry(bucket_of(shard_id)).or_insert(at);
+            *oldest = at.min(*oldest);
+        }
+        self.uncount(old);
+        Some(old)
+    }
+
+    pub(super) fn remove(&mut self, shard_id: ShardId) -> Option<Shard> {
+        let row = self.rows.remove(shard_id)?;
+        let old = row.shard(self.groups.leave(row.group));
+        self.uncount(old);
+        Some(old)
+    }
+
+    fn uncount(&mut self, old: Shard) {
+        self.trashed_len -= usize::from(old.trashed.is_some());
+        if self.trashed_len == 0 {
+            self.trash_buckets.clear();
+        }
+    }
+
+    /// Returns the shards in the trash from `first` on, in order.
+    pub(super) fn trash_from(&self, first: ShardId) -> impl Iterator<Item = (ShardId, Timestamp)> {
+        let buckets = self.trash_buckets.range(bucket_of(first)..);
+        let shards = buckets.flat_map(move |(bucket, _)| self.trash_in(*bucket));
+        shards.filter(move |(shard_id, _)| *shard_id >= first)
+    }
+
+    fn trash_in(&self, bucket: Bucket) -> impl Iterator<Item = (ShardId, Timestamp)> {
+        let shards = self.iter_from(first_id(bucket));
+        let shards = shards.take_while(move |(shard_id, _)| bucket_of(*shard_id) == bucket);
+        shards.filter_map(|(shard_id, shard)| Some((shard_id, shard.trashed?)))
+    }
+
+    /// Returns up to `count` shards that entered the trash within these times. Expiry polls this
+    /// every second, so it skips the buckets whose trash is newer, and notes which those are.
+    pub(super) fn trashed_within(
+        &mut self,
+        times: &RangeInclusive<Timestamp>,
+        count: usize,
+    ) -> Vec<ShardId> {
+        let count = self.groups.count_trashed(times, count);
+        let (mut found, mut visited) = (Vec::new(), Vec::new());
+        for (&bucket, _) in self.trash_buckets.iter().filter(|(_, at)| *at <= times.end()) {
+            if found.len() >= count {
+                break;
             }
+            let trash: Vec<_> = self.trash_in(bucket).collect();
+            visited.push((bucket, trash.iter().map(|(_, at)| *at).min()));
+            found.extend(trash.iter().filter(|(_, at)| times.contains(at)).map(|(it, _)| *it));
         }
-        if rows.len() == BLOCK_ROWS {
-            self.redistribute(start);
+        for (bucket, oldest) in visited {
+            match oldest {
+                Some(oldest) => self.trash_buckets.insert(bucket, oldest),
+                None => self.trash_buckets.remove(&bucket),
+            };
         }
+        found.truncate(count);
+        found
     }
 
-    pub(super) fn remove(&mut self, shard_id: ShardId) -> Option<Slot> {
-        let (&start, rows) = self.blocks.range_mut(..=shard_id).next_back()?;
-        let Row(_, slot) = rows.remove(rows.binary_search_by_key(&shard_id, Row::shard_id).ok()?);
-        self.len -= 1;
-        if rows.len() < BLOCK_ROWS / 3 && self.blocks.len() > 1 {
-            self.redistribute(start);
-        }
-        Some(slot)
-    }
-
-    /// Spreads the rows of a block and its neighbours evenly over as few blocks as possible.
-    fn redistribute(&mut self, block: ShardId) {
-        let before = self.blocks.range(..=block).rev().take(NEIGHBOURS / 2).last();
-        let first = before.map_or(block, |(start, _)| *start);
-        let old = self.blocks.extract_if(first.., |_, _| true).take(NEIGHBOURS);
-        // Reusing the blocks keeps the allocator's pages full.
-        let mut spare: Vec<Vec<Row>> = old.map(|(_, rows)| rows).collect();
-        let all = spare.concat();
-        let count = all.len().div_ceil(BLOCK_ROWS_FILLED).max(1);
-        for number in 0..count {
-            let mut rows = spare.pop().unwrap_or_else(|| Vec::with_capacity(BLOCK_ROWS));
-            all[number * all.len() / count..(number + 1) * all.len() / count].clone_into(&mut rows);
-            self.blocks.insert(if number == 0 { first } else { rows[0].shard_id() }, rows);
-        }
+    #[cfg(test)]
+    pub(super) fn allocated_bytes(&self) -> usize {
+        self.rows.allocated_bytes() + self.groups.allocated_bytes()
     }
 }
 
@@ -105,34 +177,47 @@ impl PartialEq for SlotMap {
     }
 }
 
-impl Eq for SlotMap {}
-
 #[cfg(test)]
 mod tests {
-    use super::{BTreeMap, Row, ShardId, Slot, SlotMap};
+    use super::{BTreeMap, Shard, ShardId, Slot, SlotMap, Timestamp};
 
     #[test]
-    fn the_map_matches_its_model_and_stays_compact() {
-        let (mut map, mut model, mut seed) = (SlotMap::default(), BTreeMap::new(), 56_u64);
-        // The insertions among eight steps, and the most bytes per row afterwards.
-        for (insertions, bytes_max) in [(8, 32), (4, 64), (0, 86), (7, 32)] {
-            for pack in 0..20_000 {
-                seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-                let shard_id = ShardId(u128::from(seed >> 51));
-                let next = model.range(shard_id..).map(|(shard_id, slot)| (*shard_id, *slot));
-                assert!(map.iter_from(shard_id).take(2).eq(next.take(2)));
-                assert_eq!(map.get(shard_id), model.get(&shard_id).copied());
-                if pack % 8 < insertions {
-                    let slot = Slot { pack, at_eighth: 1, body_len: 2 };
-                    map.insert(shard_id, slot);
-                    model.insert(shard_id, slot);
-                } else {
-                    assert_eq!(map.remove(shard_id), model.remove(&shard_id));
+    fn the_map_and_its_trash_match_their_model() {
+        let (mut map, mut seed) = (SlotMap::default(), 117_u64);
+        let mut model = BTreeMap::<ShardId, Shard>::new();
+        let mut random = |below: u64| {
+            seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            (seed >> 33) % below
+        };
+        for step in 0..6_000 {
+            // Each of 40 buckets, among them the first and the last, has up to eight shards.
+            let bucket = u128::from((random(40) as u16).wrapping_sub(20));
+            let shard_id = ShardId(bucket << 112 | u128::from(random(8)));
+            let (old, at) = (model.get(&shard_id).copied(), random(30).cast_signed());
+            // In every third phase the trash empties.
+            let trashed = Some(Timestamp::from_millis(at)).filter(|_| step / 1_000 % 3 != 1);
+            match random(5) {
+                0 | 1 => {
+                    let slot = Slot { pack: random(3) as u32, at_eighth: step, body_len: 2 };
+                    assert_eq!(map.put(shard_id, slot), old);
+                    model.insert(shard_id, Shard { slot, trashed: old.and_then(|it| it.trashed) });
                 }
+                2 | 3 => {
+                    assert_eq!(map.set_trashed(shard_id, trashed), old);
+                    model.extend(old.map(|old| (shard_id, Shard { trashed, ..old })));
+                }
+                _ => assert_eq!(map.remove(shard_id), model.remove(&shard_id)),
             }
-            assert!(map.len() == model.len() && map.iter().eq(model.clone()));
-            let bytes = map.blocks.values().map(Vec::capacity).sum::<usize>() * size_of::<Row>();
-            assert!(bytes <= bytes_max * map.len(), "{bytes} bytes for {} rows", map.len());
+            let trash: Vec<_> =
+                model.iter().filter_map(|(id, shard)| Some((*id, shard.trashed?))).collect();
+            assert_eq!(map.trashed_len(), trash.len());
+            let later = trash.iter().copied().filter(|(id, _)| *id >= shard_id);
+            assert!(map.trash_from(shard_id).take(3).eq(later.take(3)));
+            let times = Timestamp::from_millis(at - 5)..=Timestamp::from_millis(at);
+            let (due, count) = (trash.iter().filter(|(_, at)| times.contains(at)), random(20));
+            let due: Vec<ShardId> = due.map(|(id, _)| *id).take(count as usize).collect();
+            assert_eq!(map.trashed_within(&times, count as usize), due);
         }
+        assert!(map.len() == model.len() && map.iter().eq(model));
     }
 }
