@@ -7,8 +7,9 @@ use api_identity::state::IdentityState;
 use api_search::SearchSlot;
 use node_base::buffer::BufferPool;
 
-/// Bytes of buffers that are kept for the next uploads.
-const BUFFERS_KEPT_MAX: usize = 16 << 20;
+/// Bytes of buffers that are kept for the next uploads. They cover a client's concurrent requests,
+/// which often end together.
+const BUFFERS_KEPT_MAX: usize = 64 << 20;
 
 /// What the file routes need beyond an [`IdentityState`].
 pub struct FileServices {

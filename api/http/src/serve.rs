@@ -266,7 +266,7 @@ fn protocols(settings: &ServeSettings) -> auto::Builder<TokioExecutor> {
         .http1()
         // hyper's timeout would include the idle time between requests: see `timeouts`.
         .header_read_timeout(None)
-        // Most chunks then arrive in one frame, without a copy. `timeouts` limits the headers.
+        // A transfer then takes few system calls. `timeouts` limits the headers.
         .max_buf_size(HEADER_BYTES_MAX.max(1 << 20))
         .http2()
         .timer(TokioTimer::new())

@@ -29,7 +29,9 @@ use crate::tls::{Keychain, Refused};
 /// The largest message from a peer without a certificate.
 const ANONYMOUS_MESSAGE_MAX: usize = 16 << 10;
 
-const POOL_BYTES_MAX: usize = 8 << 20;
+/// Free buffers for received messages. They cover the requests of an upload, which often end
+/// together because they share a sync.
+const POOL_BYTES_MAX: usize = 64 << 20;
 
 /// The state that both transports share.
 pub(crate) struct NetState {

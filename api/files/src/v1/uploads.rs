@@ -312,12 +312,12 @@ fn large_batch() -> ApiError {
     ApiError::new(ErrorCode::PayloadTooLarge, message)
 }
 
-/// Reassembles frames from a byte stream. A chunk is copied once, or not at all if it arrives in
-/// one piece.
+/// Reassembles frames from a byte stream. Every chunk is copied into a reused buffer. A slice of
+/// the connection's buffer would keep all of it alive, and the next read would need fresh memory.
 struct Frames<'a> {
     buffers: &'a BufferPool,
     header: Vec<u8>,
-    chunk: Option<(BatchFrame, Option<BufferBuilder>)>,
+    chunk: Option<(BatchFrame, BufferBuilder)>,
 }
 
 impl<'a> Frames<'a> {
@@ -327,25 +327,19 @@ impl<'a> Frames<'a> {
 
     /// Returns the next complete chunk, or `None` if more bytes are needed.
     fn next(&mut self, bytes: &mut Bytes) -> Result<Option<(BatchFrame, Bytes)>, ApiError> {
-        let (frame, partial) = match self.chunk.take() {
+        let (frame, mut chunk) = match self.chunk.take() {
             Some(open) => open,
             None => match self.next_header(bytes)? {
-                Some(frame) => (frame, None),
+                Some(frame) => (frame, self.buffers.builder(sent_len(frame))),
                 None => return Ok(None),
             },
         };
         let len = sent_len(frame);
-        let wanted = len - partial.as_ref().map_or(0, BufferBuilder::len);
-        let piece = bytes.split_to(wanted.min(bytes.len()));
-        if piece.len() == len {
-            return Ok(Some((frame, piece)));
-        }
-        let mut chunk = partial.unwrap_or_else(|| self.buffers.builder(len));
-        chunk.push(&piece);
+        chunk.push(&bytes.split_to((len - chunk.len()).min(bytes.len())));
         if chunk.len() == len {
             return Ok(Some((frame, chunk.freeze())));
         }
-        self.chunk = Some((frame, Some(chunk)));
+        self.chunk = Some((frame, chunk));
         Ok(None)
     }
 
@@ -449,6 +443,16 @@ mod tests {
     use node_base::buffer::BufferPool;
 
     use super::Frames;
+
+    #[test]
+    fn a_chunk_does_not_keep_the_buffer_of_its_connection() {
+        let header = BatchFrame { index: 0, length: 100 }.to_bytes();
+        let received = Bytes::from([&header[..], &[7; 100]].concat());
+        let buffers = BufferPool::with_limit(0);
+        let frame = Frames::within(&buffers).next(&mut received.clone()).expect("a valid frame");
+        assert!(received.is_unique());
+        assert_eq!(frame.map(|(_, chunk)| chunk), Some(received.slice(BatchFrame::LEN..)));
+    }
 
     #[test]
     fn frames_are_reassembled_however_the_body_is_split() {
