@@ -33,8 +33,9 @@ const DIRECT_WRITE_MAX: usize = 5 << 20;
 /// The memory for direct writes.
 static ALIGNED: LazyLock<BufferPool> =
     LazyLock::new(|| BufferPool::with_limit(3 * DIRECT_WRITE_MAX));
-/// Writes from this size on fill most of the [`HugeBuffer`].
-const HUGE_WRITE_MIN: usize = 3 << 20;
+/// Writes from this size on fill most of a huge page. A request of 4 MiB brings 2 MiB to each drive
+/// of a `2+1` stripe.
+const HUGE_WRITE_MIN: usize = HUGE_PAGE / 4 * 3;
 /// After this many such writes without a pause, allocating huge pages pays off.
 const HUGE_WRITES_MIN: u32 = 8;
 /// Only one writer at a time uses it. The others use [`ALIGNED`].
