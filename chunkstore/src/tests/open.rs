@@ -2,12 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use node_base::Duration;
+use node_base::buffer::BufferPool;
+use node_base::{Duration, Generation};
 use node_world::{OpenMode, World};
 
-use super::{NODE, folders, noise, on, open, put, settings, simulate};
+use super::{NODE, folders, noise, on, open, put, settings, simulate, tenant};
 use crate::drive::{Drive, DriveSettings};
-use crate::{Settings, Store};
+use crate::{NewChunk, Settings, Store};
 
 fn write(world: &World, path: &str, bytes: &[u8], at: u64) {
     let file = world.disk().open(Path::new(path), OpenMode::Create).expect("a folder");
@@ -135,6 +136,39 @@ fn an_index_rebuilt_from_hints_or_packs_equals_the_original() {
             .await;
         });
     }
+}
+
+#[test]
+fn an_append_of_several_buffers_leaves_every_record_in_its_place() {
+    simulate(1, async |sim| {
+        let world = sim.world(NODE);
+        let here = world.clone();
+        on(&world, async move {
+            let store = open(&here, 1).await;
+            // Copied and uncopied bodies, with every length of padding.
+            let content =
+                |n: u64| noise(n, [9, 50_000, 60_000, 70_000][n as usize % 4] + n as usize / 4);
+            let chunk = |n| NewChunk {
+                tenant: tenant(),
+                generation: Generation(n),
+                payload: content(n).into(),
+                expected: None,
+            };
+            let stored = store.put_many((0..100).map(chunk).collect()).await;
+            assert!(stored.iter().all(Result::is_ok));
+            drop(store);
+            copy_drive(&here, "/drive-0", "/without", false);
+            let mask = settings().mask;
+            let settings =
+                DriveSettings { cluster: 0, mask, pack_bytes: 1 << 19, reserve_bytes: 0 };
+            let drive = Drive::open(&here, Path::new("/without"), settings).expect("it opens");
+            let read =
+                |local| drive.read_shard(local, &BufferPool::with_limit(0)).expect("a shard").1;
+            let shards = drive.page(None, 200);
+            assert!(shards.iter().map(read).eq((0..100).map(content)));
+        })
+        .await;
+    });
 }
 
 /// P9: neither an offline check nor an interrupted start hides the loss from the next start.
