@@ -48,11 +48,15 @@ pub(crate) use process::cpu_seconds;
 pub(crate) struct Options {
     baselines: bool,
     page: bool,
+    /// Whether a missed target is ignored, unless it counts errors.
+    errors_only: bool,
     only: Vec<String>,
     shrink: u64,
     garage: Option<PathBuf>,
     profile: String,
     binaries: Option<PathBuf>,
+    /// The binaries of earlier builds.
+    against: Vec<PathBuf>,
     /// The commit of the binaries, if it is not the one checked out.
     commit: Option<String>,
 }
@@ -69,11 +73,13 @@ impl Options {
         let mut options = Self {
             baselines: false,
             page: false,
+            errors_only: false,
             only: Vec::new(),
             shrink: 1,
             garage: None,
             profile: String::new(),
             binaries: None,
+            against: Vec::new(),
             commit: None,
         };
         let mut rest = arguments.iter();
@@ -81,6 +87,7 @@ impl Options {
             match argument.as_str() {
                 "--baselines" => options.baselines = true,
                 "--page" => options.page = true,
+                "--errors-only" => options.errors_only = true,
                 "--only" => {
                     let name = rest.next().filter(|name| scenarios().contains(&name.as_str()));
                     options.only.push(name.ok_or(Failure::Usage)?.clone());
@@ -90,6 +97,10 @@ impl Options {
                 }
                 "--binaries" => {
                     options.binaries = Some(rest.next().ok_or(Failure::Usage)?.into());
+                }
+                "--against" => {
+                    let folder = rest.next().ok_or(Failure::Usage)?;
+                    options.against.push(std::path::absolute(folder).or(Err(Failure::Usage))?);
                 }
                 "--profile" => options.profile.clone_from(rest.next().ok_or(Failure::Usage)?),
                 "--commit" => options.commit = Some(rest.next().ok_or(Failure::Usage)?.clone()),
@@ -120,6 +131,10 @@ impl Options {
         Ok(options)
     }
 
+    fn fails_on(&self, row: &Row) -> bool {
+        row.is_missed() && (!self.errors_only || row.counts_errors())
+    }
+
     fn wants(&self, name: &str) -> bool {
         self.only.is_empty() || self.only.iter().any(|only| only == name)
     }
@@ -142,6 +157,10 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
         let mut build = cargo(&["build", "--locked", "--bin", "scaidrive-desktop", "--profile"]);
         crate::project::run(build.arg(&options.profile).current_dir(&project.root))?;
     }
+    println!("{}", page::machine());
+    for earlier in &options.against {
+        println!("against {}", client::version(earlier)?);
+    }
     let origin = options.page.then(|| page::origin(project, options));
     let mut rows = Vec::new();
     let mut run_scenario = |name, measure: &dyn Fn(&Path) -> Result<Vec<Row>, Failure>| {
@@ -160,13 +179,19 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
         rows.extend(result.err().map(|failure| Row::failed(name, &failure)));
         println!("{name} took {:.0?}", start.elapsed());
     };
-    for &(name, scenario) in SCENARIOS.iter().filter(|(name, _)| options.wants(name)) {
-        run_scenario(name, &|scratch| scenario(&binaries, scratch, sizes));
-    }
-    for &(name, scenario) in cluster::SCENARIOS.iter().filter(|(name, _)| options.wants(name)) {
+    let scenarios = SCENARIOS.iter().chain(cluster::SCENARIOS);
+    for &(name, scenario) in scenarios.filter(|(name, _)| options.wants(name)) {
         run_scenario(name, &|scratch| {
-            let (profile, garage) = (&options.profile, options.garage.clone());
-            scenario(&Setup { project, profile, binaries: &binaries, scratch, sizes, garage })
+            scenario(&Setup {
+                project,
+                profile: &options.profile,
+                binaries: &binaries,
+                earlier: &options.against,
+                has_peers: true,
+                scratch,
+                sizes,
+                garage: options.garage.as_deref(),
+            })
         });
     }
     let reported = if rows.is_empty() { Ok(()) } else { report(project, options, &rows) };
@@ -174,7 +199,7 @@ pub(crate) fn run(project: &Project, options: &Options) -> Result<(), Failure> {
 }
 
 fn report(project: &Project, options: &Options, rows: &[Row]) -> Result<(), Failure> {
-    print!("== all\n{}", row::table(rows));
+    print!("== all, on {}\n{}", page::machine(), row::table(rows));
     let file = project.target.join("bench.json");
     let text = format!("{:#}\n", row::json(rows, options.shrink));
     fs::write(&file, text).map_err(Failure::file(&file))?;
@@ -182,7 +207,7 @@ fn report(project: &Project, options: &Options, rows: &[Row]) -> Result<(), Fail
     for row in rows.iter().filter(|row| row.has_target() && !row.is_measured()) {
         eprintln!("NOT MEASURED: {}, for want of a baseline. {}", row.name, row.against);
     }
-    let missed = rows.iter().filter(|row| row.is_missed());
+    let missed = rows.iter().filter(|row| options.fails_on(row));
     let missed: Vec<String> = missed.map(|row| row.name.to_owned()).collect();
     if missed.is_empty() { Ok(()) } else { Err(Failure::Missed { rows: missed }) }
 }
@@ -197,12 +222,24 @@ mod tests {
     }
 
     #[test]
+    fn a_smoke_test_fails_on_errors_but_not_on_times() {
+        let seconds = row::Figure::Seconds;
+        let slow = Row::at_most("a", seconds(2.0), seconds(1.0), "b", 1.0);
+        let rows = [slow, Row::errors("a", 1, 9), Row::errors("a", 0, 9)];
+        let fails = |line| rows.each_ref().map(|row| read(line).unwrap().fails_on(row));
+        assert_eq!(fails(""), [true, true, false]);
+        assert_eq!(fails("--errors-only"), [false, true, false]);
+    }
+
+    #[test]
     fn options_are_checked() {
         let options = read("--only delta --only large --shrink 8").expect("it is in the usage");
         assert_eq!((options.only.len(), options.shrink, options.baselines), (2, 8, false));
         let options = read("--only commits --garage /opt/garage").expect("it is in the usage");
         assert!(options.wants("commits") && !options.wants("idle") && options.garage.is_some());
         assert!(read("--page --shrink 2").is_err() && read("--page --binaries bin").is_err());
+        assert_eq!(read("--against a --against b").expect("it is in the usage").against.len(), 2);
+        assert!(read("--against").is_err());
         for wrong in ["--only", "--only nothing", "--shrink 0", "--shrink x", "delta", "--garage"] {
             assert!(matches!(read(wrong), Err(Failure::Usage)), "{wrong}");
         }

@@ -65,12 +65,14 @@ usage: cargo xtask TASK
   upgrade [--from DIR] [rolling | tree FOLDER | clients FOLDER [OLDER_DIR]... | fixture FILE]
                             check an upgrade from the last release, whose binaries
                             are in DIR or are built from this repository
-  bench [--only SCENARIO]... [--shrink N] [--garage BINARY] [--baselines]
-        [--profile NAME] [--binaries DIR] [--page] [--commit ID]
+  bench [--only SCENARIO]... [--shrink N] [--garage BINARY] [--baselines] [--errors-only]
+        [--profile NAME] [--binaries DIR] [--against DIR]... [--page] [--commit ID]
                             measure against baselines taken in the same run; prints
                             a table and writes target/bench.json. --baselines
                             measures only the baselines; --binaries measures
                             the server and client in DIR instead of building them;
+                            --against compares them with the earlier build in DIR;
+                            --errors-only fails on errors, not on missed targets;
                             --page updates the manual's page of results, and needs
                             full sizes and, unless DIR is named after it, the profile
   corpus DIR [CHECK]...     check search on public data in DIR: documents, failing, weaviate,

@@ -57,6 +57,12 @@ pub(crate) fn order(binaries: &Path, word: &str, data: &Path, at: &Addresses) ->
     command
 }
 
+/// Returns the server's version, such as `0.5.0`.
+pub(crate) fn version(binaries: &Path) -> Result<String, Failure> {
+    let printed = output(Command::new(binaries.join("scaidrived")).arg("--version"))?;
+    Ok(printed.split_whitespace().nth(1).unwrap_or("unknown").to_owned())
+}
+
 /// Returns a token for the benchmark user.
 pub(crate) fn token(binaries: &Path, data: &Path) -> Result<String, Failure> {
     user_token(binaries, data, USER)

@@ -12,6 +12,7 @@ mod large;
 mod load;
 mod loss;
 mod nodes;
+mod operations;
 mod overload;
 mod quic;
 mod small;
@@ -30,31 +31,38 @@ use super::row::Row;
 pub(crate) use loss::{TRANSFERS_TASK, print_transfers};
 
 /// The inputs of a scenario.
+#[derive(Clone, Copy)]
 pub(crate) struct Setup<'a> {
     pub(crate) project: &'a Project,
     /// The Cargo profile of the binaries.
     pub(crate) profile: &'a str,
     pub(crate) binaries: &'a Path,
+    /// The binaries of `--against`.
+    pub(crate) earlier: &'a [PathBuf],
+    /// Whether Garage and etcd are measured. Beside an earlier build, they are not measured again.
+    pub(crate) has_peers: bool,
     /// A folder for data directories, emptied afterwards.
     pub(crate) scratch: &'a Path,
     pub(crate) sizes: Sizes,
     /// The value of `--garage`.
-    pub(crate) garage: Option<PathBuf>,
+    pub(crate) garage: Option<&'a Path>,
 }
 
 impl Setup<'_> {
-    /// Runs `measure` once per round, each in its own folder, and returns the medians.
-    fn medians(
+    /// Runs `measure` once per round, each in its own folder, and returns the medians. Earlier
+    /// builds take turns with ours, and add a row for each of its rows.
+    pub(super) fn medians(
         &self,
         measure: impl Fn(&Setup<'_>) -> Result<Vec<Row>, Failure>,
     ) -> Result<Vec<Row>, Failure> {
-        rounds::medians(self.scratch, |scratch| {
-            measure(&Setup { scratch, garage: self.garage.clone(), ..*self })
+        rounds::compare(self.scratch, self.earlier, |earlier, scratch| {
+            let (binaries, has_peers) = (earlier.unwrap_or(self.binaries), earlier.is_none());
+            measure(&Setup { binaries, has_peers, scratch, ..*self })
         })
     }
 }
 
-type Scenario = fn(&Setup<'_>) -> Result<Vec<Row>, Failure>;
+pub(super) type Scenario = fn(&Setup<'_>) -> Result<Vec<Row>, Failure>;
 
 pub(crate) const SCENARIOS: &[(&str, Scenario)] = &[
     ("hashing", hashing::measure),
@@ -63,6 +71,7 @@ pub(crate) const SCENARIOS: &[(&str, Scenario)] = &[
     ("cluster-small", small::measure),
     ("encryption", encryption::measure),
     ("users", users::measure),
+    ("operations", operations::measure),
     ("loss", loss::measure),
     ("quic", quic::measure),
     ("idle", idle::measure),

@@ -72,6 +72,20 @@ pub(crate) fn number_from_env(name: &str, default: u64) -> Result<u64, Failure> 
     }
 }
 
+/// Returns the comma-separated items of an environment variable, if it is set.
+pub(crate) fn list_from_env<T>(
+    name: &str,
+    wanted: &'static str,
+    parse: impl Fn(&str) -> Option<T>,
+) -> Result<Option<Vec<T>>, Failure> {
+    let Some(value) = std::env::var_os(name) else { return Ok(None) };
+    let got = value.to_string_lossy().into_owned();
+    match got.split(',').map(parse).collect() {
+        Some(items) => Ok(Some(items)),
+        None => Err(Failure::Output { from: name.to_owned(), wanted, got }),
+    }
+}
+
 /// Runs `work` in an empty folder, which is removed afterwards, also after a failure.
 pub(crate) fn in_empty_folder<T>(
     folder: &Path,

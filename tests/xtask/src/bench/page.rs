@@ -49,6 +49,7 @@ const SUBJECTS: &[(&str, &str)] = &[
     ("cluster-small", "10,000 files of 4 KiB on three nodes, by sync and by single requests."),
     ("encryption", "1 GiB and 10,000 small files, up and down, on three encrypted nodes."),
     ("users", "2,000 users who poll, list, save and search on three nodes for five minutes."),
+    ("operations", "Growing, repairing, backing up and restoring a cluster of 130-byte files."),
     ("loss", "The slowdown of a 20 MiB upload at 1% packet loss between nodes."),
     ("quic", "Shard writes and reads between two nodes."),
     ("idle", "CPU time and disk writes in an idle minute of a three-node cluster."),
@@ -67,8 +68,16 @@ const SUBJECTS: &[(&str, &str)] = &[
 ];
 
 /// The variables that change a size, without their prefix. A section's command shows those set.
-const SIZE_VARIABLES: [&str; 6] =
-    ["BENCH_ROUNDS", "TREE_MB", "SCALE_FILES", "SCALE_STEPS", "USERS", "USERS_SECONDS"];
+const SIZE_VARIABLES: [&str; 8] = [
+    "BENCH_ROUNDS",
+    "TREE_MB",
+    "SCALE_FILES",
+    "SCALE_STEPS",
+    "USERS",
+    "USERS_SECONDS",
+    "OPERATIONS_FILES",
+    "OPERATIONS_PARTS",
+];
 
 /// Returns the sentence that names the commit, the profile and the machine of this run.
 pub(super) fn origin(project: &Project, options: &Options) -> String {
@@ -108,7 +117,7 @@ pub(super) fn write(
     Ok(())
 }
 
-fn machine() -> String {
+pub(super) fn machine() -> String {
     let field = |file: &str, name: &str| {
         let text = fs::read_to_string(file).ok()?;
         let line = text.lines().find(|line| line.starts_with(name))?;
@@ -130,8 +139,16 @@ fn command(options: &Options, name: &str) -> String {
     let mut text: String = variables.iter().filter_map(assignment).collect();
     text += &format!("cargo xtask bench --page --profile {}", options.profile);
     text += options.binaries.as_ref().map_or("", |_| " --binaries DIR");
+    text += &" --against DIR".repeat(options.against.len());
     text += options.garage.as_ref().map_or("", |_| " --garage BINARY");
-    text + " --only " + name
+    text += &format!(" --only {name}");
+    // The last line is too long with every option.
+    match text.lines().last() {
+        Some(line) if line.len() > COLUMNS_MAX => {
+            text.replacen(" --against", " \\\n  --against", 1)
+        }
+        _ => text,
+    }
 }
 
 fn render(page: &str, options: &Options, origin: &str, measured: &str, rows: &[Row]) -> String {

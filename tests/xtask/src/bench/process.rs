@@ -154,19 +154,28 @@ pub(super) fn observe<T>(
     servers: &[u32],
     work: impl FnOnce() -> Result<T, Failure>,
 ) -> Result<T, Failure> {
+    observe_cpu(label, servers, work).map(|(result, _)| result)
+}
+
+/// Like [`observe`], and also returns the servers' CPU time.
+pub(super) fn observe_cpu<T>(
+    label: &str,
+    servers: &[u32],
+    work: impl FnOnce() -> Result<T, Failure>,
+) -> Result<(T, Figure), Failure> {
     wait_until_idle(servers, IDLE_TIMEOUT)?;
     run(&mut Command::new("sync"))?;
     let client = [std::process::id()];
     let before = (cpu_seconds(servers)?, cpu_seconds(&client)?);
     let start = Instant::now();
     let result = work()?;
+    let servers = cpu_seconds(servers)? - before.0;
     println!(
-        "{label}: {:.2} s; CPU: servers {:.2} s, client {:.2} s",
+        "{label}: {:.2} s; CPU: servers {servers:.2} s, client {:.2} s",
         start.elapsed().as_secs_f64(),
-        cpu_seconds(servers)? - before.0,
         cpu_seconds(&client)? - before.1,
     );
-    Ok(result)
+    Ok((result, Figure::Seconds(servers)))
 }
 
 #[cfg(test)]

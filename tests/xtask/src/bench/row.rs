@@ -126,6 +126,11 @@ impl Row {
         !self.bound.is_nan()
     }
 
+    /// Whether this is a row of [`Self::errors`].
+    pub(crate) fn counts_errors(&self) -> bool {
+        self.bound == 0.0
+    }
+
     pub(crate) fn is_missed(&self) -> bool {
         self.is_measured() && !self.holds()
     }
@@ -160,13 +165,14 @@ impl Row {
 }
 
 pub(crate) fn table(rows: &[Row]) -> String {
+    let width = rows.iter().map(|row| row.name.len()).fold(22, usize::max);
     let mut text = format!(
-        "{:<22} {:>12} {:>12} {:>8} {:>8} {:>8} {:>8}      against\n",
+        "{:<width$} {:>12} {:>12} {:>8} {:>8} {:>8} {:>8}      against\n",
         "measured", "ours", "baseline", "ratio", "bound", "factor", "at least"
     );
     for row in rows {
         if !row.has_target() {
-            text += &format!("{:<22} {:>12} {:53} {}\n", row.name, row.ours, "", row.against);
+            text += &format!("{:<width$} {:>12} {:53} {}\n", row.name, row.ours, "", row.against);
             continue;
         }
         let [ratio, factor] = if row.is_measured() {
@@ -175,7 +181,7 @@ pub(crate) fn table(rows: &[Row]) -> String {
             ["?", "?"].map(str::to_owned)
         };
         text += &format!(
-            "{:<22} {:>12} {:>12} {ratio:>8} {:>8.3} {factor:>8} {:>8.2} {}  {}\n",
+            "{:<width$} {:>12} {:>12} {ratio:>8} {:>8.3} {factor:>8} {:>8.2} {}  {}\n",
             row.name,
             row.ours,
             row.baseline,

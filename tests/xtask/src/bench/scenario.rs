@@ -8,11 +8,11 @@ use crate::failure::Failure;
 
 use super::baseline::{Daemon, direct_copy, openssl_sha256};
 use super::client::{Client, Node};
+use super::cluster::{Scenario, Setup};
 use super::data::{self, Sizes};
 use super::http::Connection;
 use super::process::{ANONYMOUS, observe, sample_memory};
 use super::processor::bound_by_sha;
-use super::rounds;
 use super::row::{Figure, Row};
 use super::small_files::SmallFiles;
 
@@ -27,28 +27,25 @@ struct Bench {
     sizes: Sizes,
 }
 
-/// Takes the folder of the binaries and an empty folder.
-type Scenario = fn(&Path, &Path, Sizes) -> Result<Vec<Row>, Failure>;
-
-pub(crate) const SCENARIOS: &[(&str, Scenario)] = &[
+pub(super) const SCENARIOS: &[(&str, Scenario)] = &[
     ("large", large),
-    ("memory", |binaries, scratch, sizes| memory(&mut Bench::start(binaries, scratch, sizes)?)),
-    ("delta", |binaries, scratch, sizes| delta(&mut Bench::start(binaries, scratch, sizes)?)),
+    ("memory", |it| memory(&mut Bench::start(it)?)),
+    ("delta", |it| delta(&mut Bench::start(it)?)),
     ("small", small),
-    ("listing", |binaries, scratch, sizes| listing(&mut Bench::start(binaries, scratch, sizes)?)),
-    ("many", |binaries, scratch, sizes| many(&mut Bench::start(binaries, scratch, sizes)?)),
-    ("wake", |binaries, scratch, _| super::wake::measure(binaries, &scratch.join("node"))),
-    ("jobs", super::jobs::rows),
-    ("link-downloads", super::link_downloads::rows),
-    ("source-tree", super::source_tree::rows),
-    ("save", super::save::rows),
-    ("scale", super::scale::rows),
-    ("desktop-idle", super::desktop_idle::rows),
-    ("bandwidth", super::bandwidth::rows),
-    ("backup-memory", super::backup_memory::rows),
-    ("antivirus", super::antivirus::rows),
-    ("import", super::import::rows),
-    ("nextcloud", super::nextcloud::rows),
+    ("listing", |it| listing(&mut Bench::start(it)?)),
+    ("many", |it| many(&mut Bench::start(it)?)),
+    ("wake", |it| super::wake::measure(it.binaries, &it.scratch.join("node"))),
+    ("jobs", |it| super::jobs::rows(it.binaries, it.scratch, it.sizes)),
+    ("link-downloads", |it| super::link_downloads::rows(it.binaries, it.scratch, it.sizes)),
+    ("source-tree", |it| super::source_tree::rows(it.binaries, it.scratch, it.sizes)),
+    ("save", |it| super::save::rows(it.binaries, it.scratch, it.sizes)),
+    ("scale", |it| super::scale::rows(it.binaries, it.scratch, it.sizes)),
+    ("desktop-idle", |it| super::desktop_idle::rows(it.binaries, it.scratch, it.sizes)),
+    ("bandwidth", |it| super::bandwidth::rows(it.binaries, it.scratch, it.sizes)),
+    ("backup-memory", |it| super::backup_memory::rows(it.binaries, it.scratch, it.sizes)),
+    ("antivirus", |it| super::antivirus::rows(it.binaries, it.scratch, it.sizes)),
+    ("import", |it| super::import::rows(it.binaries, it.scratch, it.sizes)),
+    ("nextcloud", |it| super::nextcloud::rows(it.binaries, it.scratch, it.sizes)),
 ];
 
 /// A node's memory budgets during ten large uploads, and just after its start.
@@ -59,7 +56,7 @@ const MEMORY_IDLE_MAX: Figure = Figure::Bytes(120_000_000);
 const REQUESTS: usize = 500;
 
 impl Bench {
-    fn start(binaries: &Path, scratch: &Path, sizes: Sizes) -> Result<Self, Failure> {
+    fn start(&Setup { binaries, scratch, sizes, .. }: &Setup<'_>) -> Result<Self, Failure> {
         let node = Node::start(binaries, scratch)?;
         let daemon = Daemon::start(scratch)?;
         let first = node.client(scratch.join("first"));
@@ -78,12 +75,10 @@ impl Bench {
 }
 
 /// A large file up and down. Each round has a new node, which does not know the content.
-fn large(binaries: &Path, scratch: &Path, sizes: Sizes) -> Result<Vec<Row>, Failure> {
-    let file = scratch.join("large.bin");
-    data::file(&file, sizes.large, 12)?;
-    rounds::medians(scratch, |scratch| {
-        compare_large(&Bench::start(binaries, scratch, sizes)?, &file)
-    })
+fn large(setup: &Setup<'_>) -> Result<Vec<Row>, Failure> {
+    let file = setup.scratch.join("large.bin");
+    data::file(&file, setup.sizes.large, 12)?;
+    setup.medians(|setup| compare_large(&Bench::start(setup)?, &file))
 }
 
 fn compare_large(bench: &Bench, large: &Path) -> Result<Vec<Row>, Failure> {
@@ -196,11 +191,9 @@ fn delta(bench: &mut Bench) -> Result<Vec<Row>, Failure> {
 }
 
 /// Many small files up and down.
-fn small(binaries: &Path, scratch: &Path, sizes: Sizes) -> Result<Vec<Row>, Failure> {
-    let files = SmallFiles::create(scratch, sizes)?;
-    rounds::medians(scratch, |scratch| {
-        compare_small(&Bench::start(binaries, scratch, sizes)?, &files)
-    })
+fn small(setup: &Setup<'_>) -> Result<Vec<Row>, Failure> {
+    let files = SmallFiles::create(setup.scratch, setup.sizes)?;
+    setup.medians(|setup| compare_small(&Bench::start(setup)?, &files))
 }
 
 fn compare_small(bench: &Bench, files: &SmallFiles) -> Result<Vec<Row>, Failure> {

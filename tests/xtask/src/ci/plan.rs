@@ -108,6 +108,7 @@ impl<'a> Plan<'a> {
         suites.extend(unit);
         suites.extend(self.doc_tests()?);
         suites.push(self.real_tree());
+        suites.extend((self.tier == Tier::All).then(|| self.operations_benchmark()));
         suites.extend(integration);
         // These come last because they keep every core busy.
         let simulations = match self.tier {
@@ -269,6 +270,17 @@ impl<'a> Plan<'a> {
         let folders = ["tests/", "api/python/", "api/web/", "deploy/manual/admin/"];
         Suite::new("real tree", command, Priority::Foreground)
             .with_inputs(executables, move |path| folders.iter().any(|it| is_data_in(path, it)))
+    }
+
+    /// Runs every step of the benchmark with few files, and checks no time.
+    fn operations_benchmark(&self) -> Suite {
+        let mut command = Command::new(self.program("xtask"));
+        command.args(["bench", "--only", "operations", "--errors-only", "--binaries"]);
+        command.arg(self.project.target.join("debug")).current_dir(&self.project.root);
+        command.env("SCAIDRIVE_TEST_OPERATIONS_FILES", "300");
+        let executables = ["scaidrived", "xtask"].map(|name| self.program(name)).into();
+        Suite::new("operations benchmark", command, Priority::Foreground)
+            .with_inputs(executables, |_| false)
     }
 
     fn python_check(&self, name: &str, arguments: &[&str]) -> Suite {

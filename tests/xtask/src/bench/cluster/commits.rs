@@ -24,7 +24,8 @@ struct Maker {
 
 pub(super) fn measure(setup: &Setup<'_>) -> Result<Vec<Row>, Failure> {
     let count = setup.sizes.commits;
-    let (peer, against) = match Etcd::start(setup.scratch)? {
+    let etcd = if setup.has_peers { Etcd::start(setup.scratch)? } else { None };
+    let (peer, against) = match etcd {
         Some(etcd) => {
             let mut channels = etcd.channels(CONNECTIONS)?;
             let peer = rates("etcd", &mut channels, count, |channel, key| channel.put(key))?;

@@ -24,7 +24,7 @@ pub(super) fn measure(setup: &Setup<'_>) -> Result<Vec<Row>, Failure> {
         let run = |is_encrypted| {
             println!("{} encryption", if is_encrypted { "with" } else { "without" });
             data::in_empty_folder(&setup.scratch.join("run"), |scratch| {
-                let setup = Setup { scratch, garage: None, ..*setup };
+                let setup = Setup { scratch, ..*setup };
                 let form = if is_encrypted { Cluster::form_encrypted } else { Cluster::form };
                 transfer(&form(&setup)?, &large, &small)
             })

@@ -38,9 +38,12 @@ pub(super) struct Garage {
 }
 
 impl Garage {
-    /// Starts a cluster. Returns `None` if Garage is not installed.
+    /// Starts a cluster. Returns `None` if Garage is not installed or not wanted.
     pub(super) fn start(setup: &Setup<'_>) -> Result<Option<Self>, Failure> {
-        let program = setup.garage.clone().unwrap_or_else(|| PathBuf::from("garage"));
+        if !setup.has_peers {
+            return Ok(None);
+        }
+        let program = setup.garage.unwrap_or(Path::new("garage")).to_owned();
         // This also prints which release is measured.
         match Command::new(&program).arg("--version").status() {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),

@@ -7,7 +7,7 @@ use std::time::Instant;
 use crate::failure::Failure;
 
 use super::super::data;
-use super::super::process::{self, ANONYMOUS, PROPORTIONAL, observe};
+use super::super::process::{self, ANONYMOUS, PROPORTIONAL, observe, observe_cpu};
 use super::super::processor::bound_by_sha;
 use super::super::row::{Figure, Row};
 use super::Setup;
@@ -19,6 +19,14 @@ struct Figures {
     down: Download,
     /// A second download: by `curl` from ours, and in parallel ranges from Garage.
     again: Figure,
+}
+
+/// What the file costs our nodes.
+struct Costs {
+    up_cpu: Figure,
+    down_cpu: Figure,
+    /// Bytes on the drives.
+    on_disk: u64,
 }
 
 /// The time of a download, and the most memory of all nodes together during it.
@@ -39,7 +47,7 @@ pub(super) fn measure(setup: &Setup<'_>) -> Result<Vec<Row>, Failure> {
 
 fn compare(setup: &Setup<'_>, file: &Path, other: &Path) -> Result<Vec<Row>, Failure> {
     let cluster = Cluster::form(setup)?;
-    let (ours, on_disk) = measure_ours(setup, &cluster, file)?;
+    let (ours, costs) = measure_ours(setup, &cluster, file)?;
     let degraded = upload_without_one_node(cluster, other)?;
     let none = Figure::Unknown;
     let down = Download { took: none, anonymous: none, proportional: none };
@@ -60,13 +68,15 @@ fn compare(setup: &Setup<'_>, file: &Path, other: &Path) -> Result<Vec<Row>, Fai
             against,
             bound_by_sha(0.9, 1.0),
         ),
-        Row::at_most("cluster-download-curl", ours.again, peer.again, in_ranges, 1.0),
+        Row::at_most("cluster-download-curl", ours.again, peer.again, in_ranges, 0.9),
+        Row::reported("cluster-upload-cpu", costs.up_cpu, "CPU time of the nodes"),
+        Row::reported("cluster-download-cpu", costs.down_cpu, "CPU time of the nodes for `curl`"),
         Row::at_most("cluster-memory", down.anonymous, peer_down.anonymous, against, 2.0),
         Row::reported("cluster-pss", down.proportional, "PSS, which includes mapped files"),
         Row::reported("cluster-pss-garage", peer_down.proportional, "Garage's PSS"),
         Row {
             name: "cluster-disk",
-            ours: Figure::Bytes(on_disk),
+            ours: Figure::Bytes(costs.on_disk),
             baseline: Figure::Bytes(setup.sizes.large),
             against: "bytes of the large file",
             bound: 1.6,
@@ -74,28 +84,27 @@ fn compare(setup: &Setup<'_>, file: &Path, other: &Path) -> Result<Vec<Row>, Fai
     ])
 }
 
-/// Also returns the bytes that the file takes on the drives.
 fn measure_ours(
     setup: &Setup<'_>,
     cluster: &Cluster,
     file: &Path,
-) -> Result<(Figures, u64), Failure> {
+) -> Result<(Figures, Costs), Failure> {
     let client = cluster.client("client");
     let remote = format!("{}:/large.bin", client.share()?);
     let before = cluster.bytes_on_disk()?;
     data::warm(file)?;
     let put = || client.transfer(&["put", &file.to_string_lossy(), &remote]);
-    let up = observe("ours up", &cluster.pids(), put)?.took;
+    let (up, up_cpu) = observe_cpu("ours up", &cluster.pids(), put)?;
     let on_disk = cluster.bytes_on_disk()?.saturating_sub(before);
     let stat = client.ask(&["stat", &remote])?;
     let path = format!("/api/v1/files/{}/content", stat["id"].as_str().unwrap_or_default());
     let down = download("ours down", &cluster.pids(), || {
         cluster.connect(1)?[0].discard(&path, "", setup.sizes.large)
     })?;
-    let again = observe("ours by curl", &cluster.pids(), || {
+    let (again, down_cpu) = observe_cpu("ours by curl", &cluster.pids(), || {
         time(|| cluster.connect(1)?[0].discard_by_curl(&path, setup.sizes.large))
     })?;
-    Ok((Figures { up, down, again }, on_disk))
+    Ok((Figures { up: up.took, down, again }, Costs { up_cpu, down_cpu, on_disk }))
 }
 
 /// The time includes the writer's detection of the failure.
