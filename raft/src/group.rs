@@ -4,7 +4,7 @@
 //! The periodic maintenance here flushes the metadata store and bounds the size of the log. `World`
 //! is real or simulated I/O and time.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, OnceLock};
 
 use node_base::{Duration, NodeId};
@@ -22,8 +22,8 @@ use crate::overload::Delays;
 use crate::pacing::FollowerReads;
 use crate::propose::PendingProposal;
 use crate::read::ReadWaiter;
-use crate::server::IncomingSnapshot;
 use crate::settings::Settings;
+use crate::snapshot::receive::IncomingSnapshot;
 use crate::space::SpaceMonitor;
 use crate::types::{LogId, Types};
 
@@ -50,6 +50,8 @@ pub(crate) struct Group {
     pub(crate) forwarded: Mutex<ForwardState>,
     /// Bounds the queued proposals, with one permit per KiB.
     pub(crate) queue_budget: Arc<Semaphore>,
+    /// Bounds the large proposals in flight, with one permit per byte.
+    pub(crate) bulk_budget: Semaphore,
     pub(crate) readers: mpsc::UnboundedSender<ReadWaiter>,
     pub(crate) follower_reads: FollowerReads,
     /// Removed nodes, whose messages are rejected.
@@ -76,11 +78,16 @@ pub(crate) enum Leader {
     Unknown,
 }
 
-/// The log may exceed its limit by this factor during a snapshot transfer. If the entries written
-/// meanwhile were purged, the receiver would need another snapshot and never catch up.
+/// During a snapshot transfer the log may exceed its limit by this factor, or reach the size of the
+/// store. If the entries written meanwhile were purged, the receiver would need another snapshot.
 const SNAPSHOT_LOG_FACTOR: u64 = 4;
-/// A follower that lags by at most this many entries has caught up.
+/// A follower that lags by at most this many entries has caught up, unless they are large.
 const CAUGHT_UP_LAG_MAX: u64 = 5_000;
+/// A short log is still slow to replay if it made a store of this many times `replay_bytes_max`.
+/// Copying a folder does that.
+const REPLAYED_STORE_FACTOR: u64 = 32;
+/// How long maintenance waits for a snapshot that it has asked for.
+const SNAPSHOT_WAIT: Duration = Duration::from_secs(1);
 
 fn index(id: Option<LogId>) -> u64 {
     id.map_or(0, |id| id.index)
@@ -139,7 +146,11 @@ impl Group {
         }
         let is_sending = !self.machine.catching_up().borrow().is_empty();
         let max = self.settings.log_bytes_max;
-        let max = if is_sending { max.saturating_mul(SNAPSHOT_LOG_FACTOR) } else { max };
+        let max = if is_sending {
+            max.saturating_mul(SNAPSHOT_LOG_FACTOR).max(self.store_bytes().await)
+        } else {
+            max
+        };
         self.space.refresh().await;
         let space_limit = self.space.log_bytes_max(self.settings.log_segment_bytes);
         let is_full = self.log.bytes() > space_limit.map_or(max, |limit| limit.min(max));
@@ -154,21 +165,49 @@ impl Group {
                 let _ = self.raft.trigger().purge_log(upto).await;
             }
             let _ = self.raft.trigger().snapshot().await;
+        } else if self.log.end().purged.is_none() && self.is_replay_slow().await {
+            self.purge_first_entry().await;
         }
         self.find_deleted_files().await;
+    }
+
+    async fn store_bytes(&self) -> u64 {
+        self.machine.on_tables(|tables| tables.file_bytes()).await
+    }
+
+    /// Whether a snapshot costs a new node less than the entire log.
+    async fn is_replay_slow(&self) -> bool {
+        let max = self.settings.replay_bytes_max;
+        self.log.bytes() > max
+            || self.store_bytes().await > max.saturating_mul(REPLAYED_STORE_FACTOR)
+    }
+
+    /// Makes new nodes start from a snapshot, which openraft sends only to a node that lacks a
+    /// purged entry. Every other node has the first entry, and keeps using the log.
+    async fn purge_first_entry(&self) {
+        let mut metrics = self.raft.metrics();
+        // openraft purges only what a snapshot covers. The next round repeats what fails here.
+        if metrics.borrow().snapshot.is_none() {
+            let _ = self.raft.trigger().snapshot().await;
+            let built = async { metrics.wait_for(|now| now.snapshot.is_some()).await.is_ok() };
+            let _ = self.world.within(SNAPSHOT_WAIT, built).await;
+        }
+        let _ = self.raft.trigger().purge_log(0).await;
+    }
+
+    /// Returns the last entry that each peer has acknowledged, if this node is the leader.
+    pub(crate) fn matched(&self) -> BTreeMap<u64, Option<LogId>> {
+        self.raft.metrics().borrow().replication.clone().unwrap_or_default()
     }
 
     /// Stops retaining the log for snapshot receivers that have caught up, and for all of them if
     /// the log is full or this node is not the leader.
     fn release_log(&self, is_full: bool) {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow();
-        let lag_max = self.settings.kept_entries.min(CAUGHT_UP_LAG_MAX);
-        let kept = index(metrics.last_applied).saturating_sub(lag_max);
-        let needed = kept.max(index(metrics.purged));
+        let applied = index(self.raft.metrics().borrow().last_applied);
+        let needed = applied.saturating_sub(self.settings.kept_entries.min(CAUGHT_UP_LAG_MAX));
+        let matched = self.matched();
         let is_lagging = |node: &u64| {
-            let matched = metrics.replication.as_ref().and_then(|nodes| nodes.get(node));
-            matched.is_some_and(|matched| index(*matched) < needed)
+            matched.get(node).is_some_and(|id| index(*id) < needed || !self.log.is_near_end(*id))
         };
         self.machine.catching_up().send_if_modified(|nodes| {
             let before = nodes.len();

@@ -15,7 +15,7 @@ use node_base::plant::{self, Bug};
 use node_base::{Duration, IncompatibleVersion, Levels, NodeId, Sha256, sha256};
 use node_world::{Class, Peer, Task, World};
 use openraft::ServerState;
-use openraft::error::{InitializeError, RaftError};
+use openraft::error::{Fatal, InitializeError, RaftError};
 use raft_meta::query::topic::Topic;
 use raft_meta::{Outcome, Proposal, Reader, StateMachine, TableError};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
@@ -25,7 +25,7 @@ use crate::gather::Batcher;
 use crate::group::Group;
 use crate::leader_transfer::{self, Successor};
 use crate::log_rollback::Acknowledged;
-use crate::machine::Rules;
+use crate::machine::{Machine, Rules};
 use crate::network::Network;
 use crate::open::{OpenError, RaftFiles, open_files};
 use crate::overload::{self, Delays};
@@ -300,8 +300,7 @@ impl Raft {
     /// Waits while this node's metadata store is behind with flushing. Background work calls this
     /// before each command, so that it never fills the buffer at which all writes stall.
     pub async fn wait_for_buffer_room(&self) {
-        // The sender lives in the machine that this handle holds.
-        let _ = self.group.machine.flush_due().wait_for(|is_due| !is_due).await;
+        self.group.machine.wait_for_buffer_room().await;
     }
 
     /// Watches `topics` for writes by the commands after `since`, a value of [`Self::applied`].
@@ -539,14 +538,11 @@ async fn start(
         acknowledged: Acknowledged::default(),
         follower_reads: follower_reads.clone(),
         addresses: Arc::clone(&addresses),
+        snapshot_piece_bytes: settings.snapshot_piece_bytes,
     };
     let raft = openraft::Raft::<Types>::new(node.0, config, network, log.clone(), machine.clone())
         .await
-        // Startup applies committed entries, which may raise the feature level.
-        .map_err(|error| match machine.level_error().get() {
-            Some(level_error) => OpenError::Level(*level_error),
-            None => OpenError::Start(Box::new(error)),
-        })?;
+        .map_err(|error| start_error(&machine, error))?;
     let (proposals, proposed) = mpsc::unbounded_channel();
     let (outgoing, forwarded) = mpsc::unbounded_channel();
     let (readers, reads) = mpsc::unbounded_channel();
@@ -569,6 +565,7 @@ async fn start(
         outgoing,
         forwarded: Mutex::default(),
         queue_budget: Arc::new(Semaphore::new(QUEUE_KIB_MAX)),
+        bulk_budget: Semaphore::new(propose::BULK_BYTES_MAX),
         readers,
         follower_reads,
         removed: Mutex::default(),
@@ -588,6 +585,14 @@ async fn start(
     tasks.extend(start_loops(&world, weak));
     elect_the_only_voter(&group).await;
     Ok(Raft { group, tasks, closed })
+}
+
+/// Startup applies committed entries, which may raise the feature level.
+fn start_error(machine: &Machine, error: Fatal<u64>) -> OpenError {
+    match machine.level_error().get() {
+        Some(level_error) => OpenError::Level(*level_error),
+        None => OpenError::Start(Box::new(error)),
+    }
 }
 
 fn start_loops(world: &World, weak: std::sync::Weak<Group>) -> [Task<()>; 4] {

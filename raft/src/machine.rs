@@ -25,8 +25,8 @@ use tokio::sync::{oneshot, watch};
 use self::prepare::Preparation;
 use crate::batch;
 use crate::snapshot::{ApplyState, SnapshotData, read_page};
-use crate::tables::{Engine, Snapshot};
-use crate::types::{Entry, LogId, SnapshotMeta, StorageError, StoredMembers, Types};
+use crate::tables::{Engine, Snapshot, as_writes};
+use crate::types::{Entry, LogId, SnapshotMeta, StorageError, StoredMembers, Types, entry_bytes};
 use crate::watch::Watches;
 use crate::write_tracker::{WriteSummary, WriteTracker};
 
@@ -180,6 +180,12 @@ impl Machine {
     /// Whether the write buffer needs a flush that has not started yet.
     pub(crate) fn flush_due(&self) -> watch::Receiver<bool> {
         self.0.flush_due.subscribe()
+    }
+
+    /// Waits while the write buffer needs a flush that has not started yet.
+    pub(crate) async fn wait_for_buffer_room(&self) {
+        // `self` owns the sender.
+        let _ = self.flush_due().wait_for(|is_due| !is_due).await;
     }
 
     fn set_flush_due(&self, is_due: bool) {
@@ -353,6 +359,18 @@ impl Machine {
     }
 }
 
+/// Takes the entries of one transaction, which holds all of its writes in memory.
+fn take_transaction(entries: &mut impl Iterator<Item = Entry>) -> Vec<Entry> {
+    let (mut taken, mut bytes) = (Vec::new(), 0);
+    while bytes < batch::FULL_BYTES
+        && let Some(entry) = entries.next()
+    {
+        bytes += entry_bytes(&entry);
+        taken.push(entry);
+    }
+    taken
+}
+
 /// Returns the outcomes of the entry's proposals.
 fn apply_entry(
     rows: &mut dyn Writer,
@@ -396,7 +414,7 @@ fn copy_tables(
     let mut from = Some(Vec::new());
     while let Some(start) = from {
         let (rows, rest) = read_page(source, &start, 1 << 20)?;
-        tables.put(&rows)?;
+        tables.put(&as_writes(&rows))?;
         from = rest;
     }
     Ok((tables.finish(&state.encode())?, state))
@@ -425,7 +443,12 @@ impl RaftStateMachine<Types> for Machine {
             let synced = Durable::wait_for(log, last).await;
             synced.map_err(|why| StorageIOError::write_logs(AnyError::error(why)))?;
         }
-        self.apply_all(entries).await.map_err(|error| self.record_failure(&error))
+        let (mut outcomes, mut entries) = (Vec::new(), entries.into_iter());
+        while entries.len() > 0 {
+            let applied = self.apply_all(take_transaction(&mut entries)).await;
+            outcomes.extend(applied.map_err(|error| self.record_failure(&error))?);
+        }
+        Ok(outcomes)
     }
 
     async fn get_snapshot_builder(&mut self) -> Self {

@@ -136,7 +136,7 @@ impl Group {
             }
         }
         let applied = metrics.last_applied.map_or(0, |id| id.index);
-        let ready = |node: u64| replies.get(&node).is_some_and(|at| at + LAG_MAX >= applied);
+        let ready = |node: u64| self.has_caught_up(node, replies.get(&node).copied(), applied);
         // A transfer blocks commits, so attempts are rate-limited.
         let may_transfer = peers.transfer_at.is_none_or(|at| now.since(at) >= TRANSFER_PAUSE);
         // A leader's entry can count as committed before its own sync. Waiting for apply keeps a
@@ -150,6 +150,12 @@ impl Group {
             }
             Some(Step::Transfer(_)) | None => {}
         }
+    }
+
+    /// Whether a learner that has applied `theirs` entries can vote without delaying commits.
+    fn has_caught_up(&self, node: u64, theirs: Option<u64>, applied: u64) -> bool {
+        theirs.is_some_and(|theirs| theirs + LAG_MAX >= applied)
+            && self.matched().get(&node).is_some_and(|matched| self.log.is_near_end(*matched))
     }
 
     pub(crate) async fn progress(&self) -> Result<BTreeMap<u64, u64>, TableError> {

@@ -10,6 +10,7 @@ use std::future::Future;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::future::join;
 use node_base::{Duration, NodeId};
 use node_world::{Class, NetError, Peer, Task, World};
 use openraft::error::{
@@ -32,12 +33,11 @@ use crate::machine::Durable;
 use crate::members::REMOVED;
 use crate::overload::{Delays, SLACK_MAX};
 use crate::pacing::{FollowerReads, Pacer};
-use crate::snapshot::{ApplyState, SnapshotData, read_page};
-use crate::tables::{Row, Snapshot};
+use crate::snapshot::SnapshotData;
+use crate::snapshot::send::{PieceReader, Transfer};
 use crate::types::{Entry, LogId, StorageError, Types, Vote, encode_entry};
-use crate::wire::{Consensus, ConsensusReply, Raw, SnapshotPart, WireError, pack, unpack_reply};
+use crate::wire::{Consensus, ConsensusReply, Raw, WireError, pack, unpack_reply};
 
-const PIECE_BYTES: usize = 1 << 20;
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(200);
 
 /// The pause before checking again whether a withheld membership entry is committed.
@@ -66,6 +66,7 @@ pub(crate) struct Network {
     pub(crate) follower_reads: FollowerReads,
     pub(crate) addresses: Arc<AddressBook>,
     pub(crate) delays: Delays,
+    pub(crate) snapshot_piece_bytes: usize,
 }
 
 impl RaftNetworkFactory<Types> for Network {
@@ -268,41 +269,24 @@ impl PeerClient {
         pack(*self.network.cluster.borrow(), &message)
     }
 
-    /// Streams a snapshot in pieces, and returns the peer's vote.
-    async fn send_rows(
-        &self,
-        vote: Vote,
-        (tables, upto): (Box<dyn Snapshot>, u64),
-        limit: Duration,
-    ) -> Result<Vote, SendError> {
-        let transfer = self.network.world.random();
-        let (mut tables, mut from, mut number) = (tables, Some(Vec::new()), 0);
-        while let Some(start) = from {
-            let (back, piece) = self.piece(tables, start).await;
-            tables = back;
-            let (rows, rest, state) = piece?;
-            let rows = rows.iter().map(|(key, value)| (Raw(key), Raw(value))).collect();
-            let state = state.as_deref().map(Raw);
-            let part = SnapshotPart { vote: vote.into(), transfer, upto, number, rows, state };
-            match self.call(&Consensus::Snapshot(part), limit).await? {
-                ConsensusReply::PieceStored => {}
+    /// Streams a snapshot, and returns the peer's vote. Each piece is read while the one before it
+    /// is sent.
+    async fn send_pieces(&self, reader: PieceReader, limit: Duration) -> Result<Vote, SendError> {
+        let read = |mut reader: PieceReader| {
+            self.network.world.blocking(move || (reader.next_piece(), reader))
+        };
+        let mut next = read(reader).await;
+        loop {
+            let (piece, reader) = next;
+            let piece = piece?.ok_or(CallError::UnexpectedReply)?;
+            let (reply, following) = join(self.send(piece, limit), read(reader)).await;
+            match reply? {
+                ConsensusReply::PieceStored => next = following,
                 ConsensusReply::SnapshotDone(vote) => return Ok(vote.into()),
                 ConsensusReply::PieceUnknown => return Err(CallError::Interrupted.into()),
                 _ => return Err(CallError::UnexpectedReply.into()),
             }
-            (from, number) = (rest, number + 1);
         }
-        Err(CallError::UnexpectedReply.into())
-    }
-
-    async fn piece(&self, tables: Box<dyn Snapshot>, start: Vec<u8>) -> (Box<dyn Snapshot>, Piece) {
-        self.network
-            .world
-            .blocking(move || {
-                let piece = read_piece(&*tables, &start);
-                (tables, piece)
-            })
-            .await
     }
 }
 
@@ -323,15 +307,6 @@ fn entries_timeout(bytes: usize) -> Duration {
     let pace = Duration::from_secs(1) / BYTES_PER_SECOND_MIN;
     let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
     ENTRIES_TIMEOUT.saturating_add(pace.saturating_mul(bytes)).min(ENTRIES_TIMEOUT_MAX)
-}
-
-/// Rows, the next piece's first key, and in the last piece the encoded applied position.
-type Piece = Result<(Vec<Row>, Option<Vec<u8>>, Option<Vec<u8>>), TableError>;
-
-fn read_piece(tables: &dyn Snapshot, start: &[u8]) -> Piece {
-    let (rows, rest) = read_page(tables, start, PIECE_BYTES)?;
-    let state = if rest.is_none() { Some(ApplyState::of(tables)?.encode()) } else { None };
-    Ok((rows, rest, state))
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -464,15 +439,20 @@ impl RaftNetwork<Types> for PeerClient {
             let error = TableError::Invariant("only local snapshots can be sent");
             return Err(SendError::Tables(error).into());
         };
-        let upto = snapshot.meta.last_log_id.map_or(0, |id| id.index);
+        let transfer = Transfer {
+            cluster: *self.network.cluster.borrow(),
+            vote,
+            id: self.network.world.random(),
+            upto: snapshot.meta.last_log_id.map_or(0, |id| id.index),
+            piece_bytes: self.network.snapshot_piece_bytes,
+        };
         let node = self.peer.node.0;
         self.network.catching_up.send_if_modified(|nodes| nodes.insert(node));
         let sent = tokio::select! {
             biased;
-            closed = cancel => Err(StreamingError::Closed(closed)),
-            sent = self.send_rows(vote, (tables, upto), option.hard_ttl()) => {
-                sent.map_err(StreamingError::from)
-            }
+            // The log stays retained: after a membership change, the next transfer may have begun.
+            closed = cancel => return Err(StreamingError::Closed(closed)),
+            sent = self.send_pieces(PieceReader::new(transfer, tables), option.hard_ttl()) => sent,
         };
         match sent {
             Ok(theirs) => {
@@ -481,7 +461,7 @@ impl RaftNetwork<Types> for PeerClient {
             }
             Err(error) => {
                 self.network.catching_up.send_if_modified(|nodes| nodes.remove(&node));
-                Err(error)
+                Err(error.into())
             }
         }
     }
@@ -529,6 +509,7 @@ mod tests {
             follower_reads: FollowerReads::default(),
             addresses: std::sync::Arc::default(),
             delays: Delays::new(world, &Settings::default()),
+            snapshot_piece_bytes: 1,
         };
         let client = network.new_client(2, &"node-2".to_owned()).await;
         (log, client)

@@ -14,9 +14,9 @@ use openraft::error::{ClientWriteError, Fatal};
 use openraft::metrics::RaftServerMetrics;
 use raft_meta::query::level;
 use raft_meta::{Outcome, Proposal, Refusal, TableError};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, mpsc, oneshot};
 
-use crate::batch::join;
+use crate::batch::{FULL_BYTES, join};
 use crate::gather::Batcher;
 use crate::group::{Group, Leader};
 use crate::tables::Engine;
@@ -44,6 +44,10 @@ impl ProposeError {
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// How long a former leader still waits for the outcome of its last batch.
 const STEP_DOWN_GRACE: Duration = Duration::from_secs(1);
+/// A proposal from this size on is *bulk*: it has many files or chunks.
+const BULK_BYTES_MIN: usize = 32 << 10;
+/// The most bytes of bulk proposals that a node has in flight: one full batch, and the next.
+pub(crate) const BULK_BYTES_MAX: usize = 2 * FULL_BYTES;
 
 pub(crate) struct PendingProposal {
     pub(crate) proposal: Bytes,
@@ -113,6 +117,8 @@ impl Group {
         let (mut is_uncertain, mut is_pending) = (false, false);
         let stamped_at = self.world.wall();
         let attempts = async {
+            let _permit =
+                if size < BULK_BYTES_MIN { None } else { Box::pin(self.admit_bulk(size)).await };
             // Stop if the clock was set back: the proposal's timestamp now lies in the future, and
             // the leader no longer rejects this node's messages for their clock skew.
             while stamped_at.since(self.world.wall()) <= CLOCK_SKEW_MAX {
@@ -139,6 +145,17 @@ impl Group {
             Some(Err(AttemptError::Stopped(why))) => Err(ProposeError::Stopped(why)),
             _ => Err(ProposeError::Unavailable { retry_after: RETRY_AFTER }),
         }
+    }
+
+    /// Makes a bulk proposal wait outside the queue, where small ones overtake it. It also waits
+    /// while the write buffer is behind with flushing, because a full buffer stalls every request.
+    async fn admit_bulk(&self, size: usize) -> Option<SemaphorePermit<'_>> {
+        let permits = u32::try_from(size.min(BULK_BYTES_MAX)).ok()?;
+        let permit = self.bulk_budget.acquire_many(permits).await.ok();
+        // A longer wait could look like a cluster without progress.
+        let limit = self.settings.timeout() / 2;
+        let _ = self.world.within(limit, self.machine.wait_for_buffer_room()).await;
+        permit
     }
 
     pub(crate) async fn propose_as_leader(&self, proposal: Bytes) -> Result<Bytes, AttemptError> {

@@ -1,8 +1,7 @@
 //! Handles incoming peer messages: Raft RPCs, snapshot pieces, and control requests such as
 //! forwarded proposals and joins.
 //!
-//! Only join requests are accepted from outside the cluster, and removed nodes are rejected. A
-//! snapshot is written beside the metadata store, and replaces it only when it is complete.
+//! Only join requests are accepted from outside the cluster, and removed nodes are rejected.
 
 use std::sync::{Arc, Weak};
 
@@ -10,30 +9,19 @@ use bytes::Bytes;
 use node_base::NodeId;
 use node_world::{BoxFuture, Handler, Refusal};
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
-use raft_meta::TableError;
 
 use crate::group::Group;
 use crate::join::JoinParams;
-use crate::snapshot::{ApplyState, ApplyStateRecord, SnapshotData};
-use crate::space::SpaceLevel;
-use crate::tables::{Engine, Replacement};
-use crate::types::{Vote, decode_entry, encode};
-use crate::wire::{Consensus, ConsensusReply, Control, ControlReply, SnapshotPart, unpack};
+use crate::types::{decode_entry, encode};
+use crate::wire::{Consensus, ConsensusReply, Control, ControlReply, unpack};
 
-const NO_SPACE: &str = "the metadata drive of this node is full";
-
-pub(crate) struct IncomingSnapshot {
-    transfer: u128,
-    /// The number of the next piece.
-    next: u64,
-    tables: Box<dyn Replacement>,
-}
+pub(crate) const NO_SPACE: &str = "the metadata drive of this node is full";
 
 pub(crate) struct ConsensusHandler(pub(crate) Weak<Group>);
 
 pub(crate) struct ControlHandler(pub(crate) Weak<Group>);
 
-fn refuse<E: std::fmt::Display>(error: E) -> Refusal {
+pub(crate) fn refuse<E: std::fmt::Display>(error: E) -> Refusal {
     Refusal(error.to_string())
 }
 
@@ -56,7 +44,11 @@ impl Handler for ControlHandler {
 }
 
 impl Group {
-    async fn consensus(&self, from: NodeId, request: &Bytes) -> Result<ConsensusReply, Refusal> {
+    async fn consensus(
+        self: &Arc<Self>,
+        from: NodeId,
+        request: &Bytes,
+    ) -> Result<ConsensusReply, Refusal> {
         let unreadable = |error| self.unreadable(from, error);
         let (cluster, message) = unpack::<Consensus<'_>>(request).map_err(unreadable)?;
         self.check_cluster(cluster)?;
@@ -75,12 +67,12 @@ impl Group {
                     .map(|raw| decode_entry(request.slice_ref(raw.0)))
                     .collect::<Result<Vec<_>, _>>()
                     .map_err(|error| self.unreadable(from, error))?;
-                let request = AppendEntriesRequest {
-                    vote: vote.into(),
-                    prev_log_id: previous.map(Into::into),
-                    entries,
-                    leader_commit: committed.map(Into::into),
-                };
+                let prev_log_id = previous.map(Into::into);
+                let applied = self.machine.progress().borrow().entry;
+                let leader_commit =
+                    committed.map(|id| self.log.limit_commit(id.into(), prev_log_id, applied));
+                let request =
+                    AppendEntriesRequest { vote: vote.into(), prev_log_id, entries, leader_commit };
                 let reply = self.raft.append_entries(request).await.map_err(refuse)?;
                 self.delays.record_since(received_at);
                 Ok(match reply {
@@ -103,7 +95,10 @@ impl Group {
                     last: reply.last_log_id.map(Into::into),
                 })
             }
-            Consensus::Snapshot(part) => self.snapshot_part(from, part).await,
+            Consensus::Snapshot(part) => self.receive_piece(from, request, part, &[]).await,
+            Consensus::SnapshotWithDeletions { part, deleted } => {
+                self.receive_piece(from, request, part, &deleted).await
+            }
             Consensus::LogRollback { vote, entry } => {
                 Ok(self.check_rollback(vote.into(), entry.into()))
             }
@@ -111,101 +106,11 @@ impl Group {
     }
 
     /// Rejects a message that this version cannot decode, and counts it in the metrics.
-    fn unreadable<E: std::fmt::Display>(&self, from: NodeId, error: E) -> Refusal {
+    pub(crate) fn unreadable<E: std::fmt::Display>(&self, from: NodeId, error: E) -> Refusal {
         if let Some(credentials) = self.world.net().credentials() {
             credentials.record_unreadable(from, &error);
         }
         refuse(error)
-    }
-
-    /// Stops the node, which cannot catch up without the snapshot.
-    fn snapshot_failed(&self, error: &TableError) -> Refusal {
-        self.fail(error);
-        refuse(error)
-    }
-
-    /// Discards a snapshot that is about to fill the drive.
-    async fn require_space(&self, incoming: &mut Option<IncomingSnapshot>) -> Result<(), Refusal> {
-        if self.space.refresh().await != SpaceLevel::Exhausted {
-            return Ok(());
-        }
-        if let Some(partial) = incoming.take() {
-            let space = self.space.clone();
-            let discard = move |tables: &dyn Engine| {
-                drop(partial);
-                // An empty replacement takes the place of its file.
-                tables.replacement().map(drop).inspect(|()| space.wait_for_more())
-            };
-            self.machine.on_tables(discard).await.map_err(refuse)?;
-        }
-        Err(refuse(NO_SPACE))
-    }
-
-    /// Stores a piece of a snapshot, and installs the snapshot after the last one.
-    async fn snapshot_part(
-        &self,
-        from: NodeId,
-        part: SnapshotPart<'_>,
-    ) -> Result<ConsensusReply, Refusal> {
-        let vote = Vote::from(part.vote);
-        let mine = self.raft.metrics().borrow().vote;
-        if vote < mine {
-            return Ok(ConsensusReply::SnapshotDone(mine.into()));
-        }
-        let mut incoming = Arc::clone(&self.incoming).lock_owned().await;
-        self.require_space(&mut incoming).await?;
-        if part.number == 0 {
-            // An earlier transfer may have succeeded after its sender timed out.
-            if self.machine.progress().borrow().entry >= Some(part.upto) {
-                return Ok(ConsensusReply::SnapshotDone(mine.into()));
-            }
-            // An abandoned transfer uses the same file.
-            drop(incoming.take());
-            let tables = self.machine.on_tables(|tables| tables.replacement()).await;
-            let tables = tables.map_err(|error| self.snapshot_failed(&error))?;
-            *incoming = Some(IncomingSnapshot { transfer: part.transfer, next: 0, tables });
-        }
-        let Some(mut partial) = incoming.take().filter(|partial| partial.transfer == part.transfer)
-        else {
-            return Ok(ConsensusReply::PieceUnknown);
-        };
-        if partial.next == part.number + 1 && part.state.is_none() {
-            // A duplicate, sent because the reply was lost.
-            *incoming = Some(partial);
-            return Ok(ConsensusReply::PieceStored);
-        }
-        if partial.next != part.number {
-            return Ok(ConsensusReply::PieceUnknown);
-        }
-        let rows: Vec<_> =
-            part.rows.iter().map(|(key, value)| (key.0.to_vec(), value.0.to_vec())).collect();
-        let put = move || {
-            let put = partial.tables.put(&rows);
-            (partial, put)
-        };
-        let (partial, put) = self.world.blocking(put).await;
-        if let Err(error) = put {
-            self.require_space(&mut Some(partial)).await?;
-            return Err(self.snapshot_failed(&error));
-        }
-        let Some(encoded) = part.state else {
-            *incoming = Some(IncomingSnapshot { next: part.number + 1, ..partial });
-            return Ok(ConsensusReply::PieceStored);
-        };
-        let record = postcard::from_bytes::<ApplyStateRecord>(encoded.0);
-        let applied = ApplyState::from(record.map_err(|error| self.unreadable(from, error))?);
-        let meta = applied.meta();
-        let snapshot = Box::new(SnapshotData::Received(partial.tables, applied));
-        let snapshot = openraft::Snapshot { meta, snapshot };
-        let raft = self.raft.clone();
-        // The task outlives a sender that times out. It holds the lock, because the next transfer
-        // would write to the same file.
-        let installing = self.world.spawn(async move {
-            let _lock = incoming;
-            raft.install_full_snapshot(vote, snapshot).await
-        });
-        let reply = installing.await.map_err(refuse)?.map_err(refuse)?;
-        Ok(ConsensusReply::SnapshotDone(reply.vote.into()))
     }
 
     async fn control(

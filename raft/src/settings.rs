@@ -53,6 +53,13 @@ pub struct Settings {
     /// zero, free space is not monitored.
     #[serde(skip)]
     pub reserve_bytes: u64,
+    /// A new node replays a log of up to this size, and gets a snapshot instead of a longer one.
+    /// Only tests change it.
+    #[serde(skip)]
+    pub replay_bytes_max: u64,
+    /// The size of a snapshot's messages. Only tests change it.
+    #[serde(skip)]
+    pub snapshot_piece_bytes: usize,
 }
 
 impl Default for Settings {
@@ -73,6 +80,8 @@ impl Default for Settings {
             log_bytes_max: 512 << 20,
             kept_entries: 100_000,
             reserve_bytes: 0,
+            replay_bytes_max: 1 << 20,
+            snapshot_piece_bytes: 1 << 20,
         }
     }
 }

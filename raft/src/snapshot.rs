@@ -1,6 +1,11 @@
 //! Raft snapshots. A snapshot is a read view of the metadata store, sent in pages of rows, with the
 //! [`ApplyState`] that says which log position those rows reflect.
 
+pub(crate) mod receive;
+pub(crate) mod send;
+#[cfg(test)]
+mod tests;
+
 use std::ops::ControlFlow;
 
 use openraft::StoredMembership;

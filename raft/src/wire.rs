@@ -9,7 +9,7 @@
 //! 17  message        in postcard
 //! ```
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{BufMut, Bytes};
 use node_base::Release;
 use raft_meta::outcome::JoinRefusal;
 use raft_meta::table::keys::WrappedRoot;
@@ -69,6 +69,13 @@ pub(crate) enum Consensus<'a> {
         vote: VoteRecord,
         entry: LogIdRecord,
     },
+    /// A piece that also deletes rows of earlier pieces. Sent from feature level 6.
+    SnapshotWithDeletions {
+        #[serde(borrow)]
+        part: SnapshotPart<'a>,
+        #[serde(borrow)]
+        deleted: Vec<Raw<'a>>,
+    },
 }
 
 /// A piece of a snapshot. Pieces are sent one after the other.
@@ -81,6 +88,7 @@ pub(crate) struct SnapshotPart<'a> {
     pub(crate) upto: u64,
     /// Counted from zero.
     pub(crate) number: u64,
+    /// With ascending keys.
     #[serde(borrow)]
     pub(crate) rows: Vec<(Raw<'a>, Raw<'a>)>,
     /// The encoded applied position and membership, in the last piece only.
@@ -201,10 +209,10 @@ pub(crate) enum ControlReply {
 }
 
 pub(crate) fn pack<T: Serialize>(cluster: Option<u128>, message: &T) -> Bytes {
-    let mut bytes = BytesMut::new();
+    let mut bytes = Vec::with_capacity(128);
     bytes.put_u8(VERSION);
     bytes.put_u128_le(cluster.unwrap_or(0));
-    postcard::to_extend(message, bytes).expect("messages of this package can be encoded").freeze()
+    postcard::to_extend(message, bytes).expect("messages of this package can be encoded").into()
 }
 
 /// Returns the sender's cluster id and the message.
@@ -346,10 +354,12 @@ mod tests {
             let rows: Vec<_> = rows.iter().map(|(key, value)| (Raw(key), Raw(value))).collect();
             let entries = rows.iter().map(|(key, _)| *key).collect();
             let (transfer, upto, number, state) = (7, 9, 1, Some(Raw(b"n")));
-            let part = SnapshotPart { vote, transfer, upto, number, rows, state };
+            let deleted = rows.iter().map(|(_, value)| *value).collect();
+            let part = || SnapshotPart { vote, transfer, upto, number, rows: rows.clone(), state };
             for message in [
                 Consensus::Append { vote, previous: None, committed: None, entries },
-                Consensus::Snapshot(part),
+                Consensus::Snapshot(part()),
+                Consensus::SnapshotWithDeletions { part: part(), deleted },
             ] {
                 let bytes = pack(Some(cluster), &message);
                 prop_assert_eq!(unpack(&bytes), Ok((Some(cluster), message)));

@@ -184,26 +184,26 @@ impl LogFiles {
         })
     }
 
-    /// Removes the segments that hold nothing above the index `purged`.
-    pub(super) fn remove_purged(&mut self, purged: u64) -> Result<(), LogError> {
+    /// Removes the segments that hold nothing above the index `purged`, and returns them.
+    pub(super) fn remove_purged(&mut self, purged: u64) -> Result<Vec<Segment>, LogError> {
         self.unless_failed(|files| {
             let disk = files.world.disk();
             if files.is_deleted() {
                 // The names may belong to other files now.
-                return Ok(());
+                return Ok(Vec::new());
             }
-            let mut removed = false;
+            let mut removed = Vec::new();
             while files.segments.get(1).is_some_and(|next| next.first <= purged + 1) {
                 let segment = files.segments.pop_front().expect("there are two segments");
                 disk.remove(&segment.path)
                     .map_err(|source| LogError::disk("remove", &segment.path, source))?;
-                removed = true;
+                removed.push(segment);
             }
-            if removed {
+            if !removed.is_empty() {
                 disk.sync_folder(&files.folder)
                     .map_err(|source| LogError::disk("sync", &files.folder, source))?;
             }
-            Ok(())
+            Ok(removed)
         })
     }
 

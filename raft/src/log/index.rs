@@ -96,6 +96,19 @@ impl Index {
         (start..end).filter_map(|index| self.entry(index)).collect()
     }
 
+    /// Returns the written entry of `start..end` with which their size exceeds `budget`, if any.
+    pub(super) fn exceeds_at(&self, start: u64, end: u64, budget: usize) -> Option<LogId> {
+        let first = self.locations.front()?.log_id.index;
+        let skipped = (start.saturating_sub(first) as usize).min(self.locations.len());
+        let mut range = self.locations.range(skipped..).take_while(|at| at.log_id.index < end);
+        let mut bytes = 0;
+        let last = range.find(|location| {
+            bytes += location.length;
+            bytes > budget
+        });
+        Some(last?.log_id)
+    }
+
     fn entry(&self, index: u64) -> Option<EntrySource> {
         let at = |front: Option<u64>| Some(index.checked_sub(front?)? as usize);
         let recent = at(self.recent.front().map(|entry| entry.log_id.index))

@@ -20,7 +20,9 @@ use node_base::NodeId;
 use node_base::plant::{self, Bug};
 use node_world::World;
 use openraft::storage::{LogFlushed, RaftLogStorage};
-use openraft::{AnyError, LogState, OptionalSend, RaftLogId, RaftLogReader, StorageIOError};
+use openraft::{
+    AnyError, LogIdOptionExt, LogState, OptionalSend, RaftLogId, RaftLogReader, StorageIOError,
+};
 use tokio::sync::{OwnedMutexGuard, watch};
 
 use super::files::{self, LogFiles};
@@ -31,6 +33,8 @@ use crate::types::{Entry, LogId, StorageError, Types, Vote, decode_entry};
 
 /// The approximate limit of one AppendEntries message.
 const READ_BATCH_BYTES: usize = 4 << 20;
+/// The most bytes of entries that a node which is up to date has yet to receive, or to apply.
+pub(super) const BACKLOG_BYTES_MAX: usize = 2 * READ_BATCH_BYTES;
 
 type FlushCallback = Box<dyn FnOnce(io::Result<()>) + Send>;
 type AppendCallback = Arc<dyn Fn(bool) + Send + Sync>;
@@ -129,6 +133,29 @@ impl LogStore {
     /// The last entry that openraft considers committed.
     pub(crate) fn committed(&self) -> Option<LogId> {
         self.memory().committed
+    }
+
+    /// Whether a follower that has the log up to `last` lacks only a few messages of it.
+    pub(crate) fn is_near_end(&self, last: Option<LogId>) -> bool {
+        let (index, next) = (&self.memory().index, last.next_index());
+        index.purged().next_index() <= next
+            && index.exceeds_at(next, u64::MAX, BACKLOG_BYTES_MAX).is_none()
+    }
+
+    /// Lowers the leader's commit index on a follower that is far behind with applying, because
+    /// openraft loads all committed entries into memory at once. Later messages raise it.
+    pub(crate) fn limit_commit(
+        &self,
+        committed: LogId,
+        previous: Option<LogId>,
+        applied: Option<u64>,
+    ) -> LogId {
+        let index = &self.memory().index;
+        // Only the entries up to one that matches are known to be the leader's.
+        let matching = previous.filter(|id| index.has(*id));
+        let end = matching.next_index().min(committed.index);
+        let start = applied.map_or(0, |applied| applied + 1);
+        index.exceeds_at(start, end, BACKLOG_BYTES_MAX).unwrap_or(committed)
     }
 
     pub(crate) fn durable(&self) -> watch::Receiver<Durable> {
@@ -287,11 +314,18 @@ impl LogStore {
             files.save(state)?;
             files.remove_purged(upto.index)
         };
-        let (_files, result) = self.with_files(files, work).await;
-        result?;
-        let mut memory = self.memory();
-        memory.index.purge(upto);
-        self.set_durable(memory.index.last_written());
+        let (files, result) = self.with_files(files, work).await;
+        let removed = result?;
+        {
+            let mut memory = self.memory();
+            memory.index.purge(upto);
+            self.set_durable(memory.index.last_written());
+        }
+        drop(files);
+        // Closing a removed file frees its blocks, which appends must not wait for.
+        if !removed.is_empty() {
+            self.world.blocking(move || drop(removed)).await;
+        }
         Ok(())
     }
 

@@ -17,6 +17,7 @@ use proptest::test_runner::Config;
 use simulator_world::{DiskFaults, Options, Sim, Simulation, run};
 use tokio::sync::{oneshot, watch};
 
+use super::store::BACKLOG_BYTES_MAX;
 use super::{LogError, LogSettings, LogStore};
 use crate::batch::{FULL_BYTES, join};
 use crate::machine::Durable;
@@ -68,6 +69,32 @@ fn the_own_committed_vote_comes_back_as_not_committed() {
             let mut log = reopen(&world).await;
             assert_eq!(log.read_vote().await, Ok(Some(expected)), "after a restart");
         }
+    });
+}
+
+#[test]
+fn a_backlog_is_measured_in_bytes_and_committed_in_parts() {
+    run(1, async |world| {
+        let mut log = reopen(&world).await;
+        // Eight of these exceed the limit, and seven do not.
+        let entries = (0..12).map(|index| entry(1, index, BACKLOG_BYTES_MAX / 8));
+        log.blocking_append(entries).await.unwrap();
+        let last = id(1, 11);
+        for (previous, applied, expected) in [
+            (last, None, 7),
+            (last, Some(1), 9),
+            (last, Some(4), 11),
+            (id(1, 5), None, 11),
+            // The request conflicts, so no entry of this log is known to be committed.
+            (id(2, 11), None, 11),
+        ] {
+            assert_eq!(log.limit_commit(last, Some(previous), applied), id(1, expected));
+        }
+        let is_near = |log: &LogStore, index| log.is_near_end(Some(id(1, index)));
+        assert_eq!([3, 4, 11].map(|index| is_near(&log, index)), [false, true, true]);
+        log.purge(id(1, 6)).await.unwrap();
+        assert_eq!([5, 6].map(|index| is_near(&log, index)), [false, true]);
+        assert!(!log.is_near_end(None));
     });
 }
 

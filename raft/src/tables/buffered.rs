@@ -8,20 +8,25 @@
 //! A snapshot is a view of the engine, the layers above it, and a transaction number. It never sees
 //! the writes of later transactions.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+mod changes;
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, Weak};
 use std::vec;
 
 use raft_meta::tables::Visitor;
 use raft_meta::{Reader, RowCache, TableError, Transaction, Writer, scan_over};
 
-use super::memtable::{Memtable, PREFETCH_MAX, Write};
+pub(crate) use self::changes::ChangedRows;
+use super::memtable::{Memtable, PREFETCH_MAX};
 use super::read_cache::CachedView;
-use super::{Engine, Replacement, Row, Snapshot, Work};
+use super::{Engine, Replacement, Snapshot, Work, Write};
 
 /// Above this many bytes of changes, a flush starts early and runs beside further writes.
 const FLUSH_BYTES: usize = 32 << 20;
-/// Above this many, the writer itself flushes, and all other writes wait for that.
+/// Above this many, the writer waits for a flush, and all other writes wait with it.
 const BYTES_MAX: usize = 2 * FLUSH_BYTES;
+/// After that wait, the next flush has to start within this many more bytes.
+const GRACE_BYTES: usize = FLUSH_BYTES / 2;
 /// The memory overhead of a row.
 pub(super) const ROW_BYTES: usize = 128;
 /// A tombstone counts for more than its size, because every scan has to skip it.
@@ -40,7 +45,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 pub(crate) struct Buffered {
     below: Arc<dyn Engine>,
-    buffer: Mutex<Buffer>,
+    buffer: Arc<Mutex<Buffer>>,
     /// Held by the writer. A transaction that fails leaves no cache.
     writing: Mutex<Option<RowCache>>,
     /// Serializes flushes.
@@ -55,6 +60,8 @@ struct Buffer {
     seen: u64,
     /// The size of the open layer.
     bytes: usize,
+    /// The size at which it is full.
+    bytes_max: usize,
 }
 
 #[derive(Clone)]
@@ -65,6 +72,7 @@ struct ReadView {
     /// The number of the latest transaction.
     at: u64,
     state: Option<Vec<u8>>,
+    buffer: Weak<Mutex<Buffer>>,
 }
 
 /// The writes of a transaction that has run and is not committed. Dropping them changes nothing.
@@ -76,7 +84,7 @@ pub(crate) struct PreparedWrites {
 }
 
 /// Writes in the order in which they are to be inserted.
-struct WriteList {
+pub(crate) struct WriteList {
     /// Each key, followed by its value.
     bytes: Vec<u8>,
     /// The length of each key, and of its value unless the row is deleted.
@@ -84,27 +92,63 @@ struct WriteList {
 }
 
 impl WriteList {
-    fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self { bytes: Vec::with_capacity(4 << 10), lengths: Vec::with_capacity(PREFETCH_MAX) }
     }
 
-    fn push(&mut self, key: &[u8], value: Option<&[u8]>) {
+    pub(crate) fn push(&mut self, key: &[u8], value: Option<&[u8]>) {
         self.bytes.extend_from_slice(key);
         self.bytes.extend_from_slice(value.unwrap_or_default());
         self.lengths.push((key.len(), value.map(<[u8]>::len)));
     }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.lengths.is_empty()
+    }
+
+    pub(crate) fn byte_len(&self) -> usize {
+        self.bytes.len()
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = Write<'_>> {
+        let mut rest = self.bytes.as_slice();
+        self.lengths.iter().map(move |&(key_len, value_len)| {
+            let (row, later) = rest.split_at(key_len + value_len.unwrap_or(0));
+            let (key, value) = row.split_at(key_len);
+            rest = later;
+            (key, value_len.and(Some(value)))
+        })
+    }
 }
 
 #[derive(Default)]
-struct Layer(RwLock<Memtable>);
+struct Layer {
+    rows: RwLock<Memtable>,
+    /// One more than that of the layer before.
+    number: u64,
+}
 
 impl Buffered {
     pub(crate) fn over(below: Arc<dyn Engine>) -> Result<Self, TableError> {
         let base = CachedView::of(&*below)?;
         let state = base.apply_state()?;
-        let view = ReadView { base, layers: vec![Arc::default()], at: 0, state };
-        let buffer = Mutex::new(Buffer { view, flushed: 0, seen: 0, bytes: 0 });
+        let buffer = Arc::new_cyclic(|buffer| {
+            let layers = vec![Arc::default()];
+            let view = ReadView { base, layers, at: 0, state, buffer: Weak::clone(buffer) };
+            Mutex::new(Buffer { view, flushed: 0, seen: 0, bytes: 0, bytes_max: BYTES_MAX })
+        });
         Ok(Self { below, buffer, writing: Mutex::default(), flushing: Mutex::default() })
+    }
+
+    /// Stalls the writer of a full buffer. A flush that is running has a caller who will start the
+    /// next one, so the writer waits only for the rest of it. Otherwise it flushes itself.
+    fn make_room(&self) -> Result<(), TableError> {
+        if self.flushing.try_lock().is_ok() {
+            return self.sync();
+        }
+        let _flushed = lock(&self.flushing);
+        lock(&self.buffer).bytes_max = BYTES_MAX + GRACE_BYTES;
+        Ok(())
     }
 
     /// Runs `work` in a transaction without committing it. `work` also gets the prior state.
@@ -130,11 +174,11 @@ impl Buffered {
                 return Err(TableError::Invariant("prepared writes are out of date"));
             }
             let layer = buffer.open_layer();
-            let mut rows = layer.0.write().unwrap_or_else(PoisonError::into_inner);
+            let mut rows = layer.rows.write().unwrap_or_else(PoisonError::into_inner);
             *writing = Some(buffer.commit_prepared(&mut rows, writes, state));
-            buffer.bytes > BYTES_MAX
+            buffer.is_full()
         };
-        if is_full { self.sync() } else { Ok(()) }
+        if is_full { self.make_room() } else { Ok(()) }
     }
 
     /// Like [`Self::commit`], but never blocks: it returns the writes if they are large, a lock is
@@ -150,13 +194,13 @@ impl Buffered {
             return Some(writes);
         };
         if writes.list.bytes.len() > SMALL_BYTES
-            || buffer.bytes > BYTES_MAX
+            || buffer.is_full()
             || buffer.view.at != writes.after
         {
             return Some(writes);
         }
         let layer = buffer.open_layer();
-        let Ok(mut rows) = layer.0.try_write() else { return Some(writes) };
+        let Ok(mut rows) = layer.rows.try_write() else { return Some(writes) };
         *writing = Some(buffer.commit_prepared(&mut rows, writes, state.to_vec()));
         None
     }
@@ -168,9 +212,11 @@ impl Engine for Buffered {
     }
 
     fn snapshot(&self) -> Result<Box<dyn Snapshot>, TableError> {
-        let mut buffer = lock(&self.buffer);
-        buffer.seen = buffer.view.at;
-        Ok(Box::new(buffer.view.clone()))
+        Ok(Box::new(lock(&self.buffer).read_view()))
+    }
+
+    fn file_bytes(&self) -> u64 {
+        self.below.file_bytes()
     }
 
     fn write(&self, work: Work<'_>, durable: bool) -> Result<(), TableError> {
@@ -182,7 +228,10 @@ impl Engine for Buffered {
         let (cache, is_full) = lock(&self.buffer).commit(transaction, state);
         *writing = Some(cache);
         drop(writing);
-        if durable || is_full { self.sync() } else { Ok(()) }
+        if durable {
+            return self.sync();
+        }
+        if is_full { self.make_room() } else { Ok(()) }
     }
 
     fn sync(&self) -> Result<(), TableError> {
@@ -215,7 +264,7 @@ impl Engine for Buffered {
 struct UnbufferedReplacement(Box<dyn Replacement>);
 
 impl Replacement for UnbufferedReplacement {
-    fn put(&mut self, rows: &[Row]) -> Result<(), TableError> {
+    fn put(&mut self, rows: &[Write<'_>]) -> Result<(), TableError> {
         self.0.put(rows)
     }
 
@@ -225,11 +274,20 @@ impl Replacement for UnbufferedReplacement {
 }
 
 impl Buffer {
+    fn read_view(&mut self) -> ReadView {
+        self.seen = self.view.at;
+        self.view.clone()
+    }
+
+    fn is_full(&self) -> bool {
+        self.bytes > self.bytes_max
+    }
+
     /// Returns the transaction's cache, and whether the open layer is full.
     fn commit(&mut self, transaction: Transaction<'_>, state: Vec<u8>) -> (RowCache, bool) {
         (self.view.at, self.view.state) = (self.view.at + 1, Some(state));
         let layer = self.open_layer();
-        let mut rows = layer.0.write().unwrap_or_else(PoisonError::into_inner);
+        let mut rows = layer.rows.write().unwrap_or_else(PoisonError::into_inner);
         let mut list = WriteList::new();
         let cache = transaction.finish(|key, value| {
             list.push(key, value);
@@ -238,7 +296,7 @@ impl Buffer {
             }
         });
         self.insert_all(&mut rows, &mut list);
-        (cache, self.bytes > BYTES_MAX)
+        (cache, self.is_full())
     }
 
     /// Returns the transaction's cache. `rows` are those of the open layer.
@@ -259,20 +317,19 @@ impl Buffer {
 
     /// Inserts the writes, and leaves the list empty.
     fn insert_all(&mut self, rows: &mut Memtable, list: &mut WriteList) {
-        let mut rest = list.bytes.as_slice();
+        let mut writes = list.iter();
         for lengths in list.lengths.chunks(PREFETCH_MAX) {
             let mut group = [Write::default(); PREFETCH_MAX];
             let group = &mut group[..lengths.len()];
-            for (write, &(key_len, value_len)) in group.iter_mut().zip(lengths) {
-                let (row, later) = rest.split_at(key_len + value_len.unwrap_or(0));
-                let (key, value) = row.split_at(key_len);
-                (*write, rest) = ((key, value_len.and(Some(value))), later);
+            for (slot, write) in group.iter_mut().zip(&mut writes) {
+                *slot = write;
             }
             rows.prefetch(group);
             for write in group {
                 self.insert(rows, *write);
             }
         }
+        drop(writes);
         list.bytes.clear();
         list.lengths.clear();
     }
@@ -289,8 +346,9 @@ impl Buffer {
         let view = &mut self.view;
         let state = view.state.clone().filter(|_| self.flushed < view.at)?;
         let frozen = view.layers.clone();
-        view.layers.push(Arc::default());
-        self.bytes = 0;
+        let number = frozen.last().map_or(0, |layer| layer.number + 1);
+        view.layers.push(Arc::new(Layer { number, ..Layer::default() }));
+        (self.bytes, self.bytes_max) = (0, BYTES_MAX);
         Some((frozen, state, view.at))
     }
 
@@ -305,12 +363,12 @@ impl Buffer {
 impl Layer {
     /// Returns the row as of transaction `at`. `Some(None)` is a tombstone.
     fn get(&self, key: &[u8], at: u64) -> Option<Option<Vec<u8>>> {
-        let rows = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let rows = self.rows.read().unwrap_or_else(PoisonError::into_inner);
         Some(rows.get(key, at)?.1.map(<[u8]>::to_vec))
     }
 
     fn flush_to(&self, to: &mut dyn Writer) -> Result<(), TableError> {
-        let rows = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let rows = self.rows.read().unwrap_or_else(PoisonError::into_inner);
         rows.latest().try_for_each(|table| to.write_sorted(&table))
     }
 }
@@ -318,6 +376,8 @@ impl Layer {
 /// Iterates over a key range of a layer. It releases the lock between pages, so writes continue.
 struct LayerScan<'a> {
     layer: &'a Layer,
+    /// Only the writes of the transactions `after + 1..=at` count.
+    after: u64,
     at: u64,
     range: (Vec<u8>, Vec<u8>),
     backwards: bool,
@@ -329,13 +389,14 @@ struct LayerScan<'a> {
 impl<'a> LayerScan<'a> {
     fn new(layer: &'a Layer, at: u64, (from, to): (&[u8], &[u8]), backwards: bool) -> Self {
         let range = (from.to_vec(), to.to_vec());
-        Self { layer, at, range, backwards, page: Vec::new().into_iter(), next: PAGE_MIN }
+        Self { layer, after: 0, at, range, backwards, page: Vec::new().into_iter(), next: PAGE_MIN }
     }
 
     fn load_page(&mut self) {
-        let rows = self.layer.0.read().unwrap_or_else(PoisonError::into_inner);
+        let rows = self.layer.rows.read().unwrap_or_else(PoisonError::into_inner);
         let (from, to) = &self.range;
-        let page = rows.range((from, to), self.at, self.backwards, self.next).into_iter();
+        let page =
+            rows.range((from, to), (self.after, self.at), self.backwards, self.next).into_iter();
         let page: Vec<_> = page.map(|(key, it)| (key.to_vec(), it.map(<[u8]>::to_vec))).collect();
         let is_last = page.len() < self.next;
         self.next = if is_last { 0 } else { (self.next * 4).min(PAGE_MAX) };
@@ -428,5 +489,10 @@ impl Reader for ReadView {
 impl Snapshot for ReadView {
     fn apply_state(&self) -> Result<Option<Vec<u8>>, TableError> {
         Ok(self.state.clone())
+    }
+
+    fn advance(&self) -> Option<(Box<dyn Snapshot>, ChangedRows)> {
+        let (view, changes) = self.successor()?;
+        Some((Box::new(view), changes))
     }
 }

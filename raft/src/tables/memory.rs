@@ -7,7 +7,7 @@ use raft_meta::tables::Visitor;
 use raft_meta::{Changes, MemoryTables, Reader, TableError, Writer};
 
 use super::staged::Staged;
-use super::{Engine, Replacement, Row, Snapshot, Work};
+use super::{Engine, Replacement, Snapshot, Work, Write};
 
 /// The rows and their encoded Raft position. Copied on write while a snapshot exists.
 #[derive(Clone, Default)]
@@ -56,8 +56,8 @@ impl Engine for Memory {
 }
 
 impl Replacement for Contents {
-    fn put(&mut self, rows: &[Row]) -> Result<(), TableError> {
-        rows.iter().try_for_each(|(key, value)| self.rows.put(key, value))
+    fn put(&mut self, rows: &[Write<'_>]) -> Result<(), TableError> {
+        self.rows.write_sorted(rows)
     }
 
     fn finish(mut self: Box<Self>, state: &[u8]) -> Result<Arc<dyn Engine>, TableError> {

@@ -11,14 +11,13 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::{Mutex, PoisonError};
 
+use super::Write;
+
 const BLOCK_BYTES: usize = 32 << 10;
 const BLOCK_ENTRIES: usize = 512;
 const BUCKETS_MIN: usize = 16;
 /// The most writes whose buckets are loaded together.
 pub(super) const PREFETCH_MAX: usize = 32;
-
-/// A key, and its value or `None` for a deletion.
-pub(super) type Write<'a> = (&'a [u8], Option<&'a [u8]>);
 
 #[derive(Default)]
 pub(super) struct Memtable {
@@ -259,25 +258,28 @@ impl Memtable {
         true
     }
 
-    fn write_at(&self, entry: u32, at: u64) -> Option<Write<'_>> {
+    /// Returns an entry's last write up to transaction `at`, if it is later than `after`.
+    fn write_at(&self, entry: u32, (after, at): (u64, u64)) -> Option<Write<'_>> {
         let entry = self.entries.get(entry);
         let mut version = &entry.latest;
         while version.at > at {
             version = &self.older[version.previous? as usize];
         }
-        Some((self.keys.get(entry.key), version.value.map(|value| self.values.get(value))))
+        let value = version.value.map(|value| self.values.get(value));
+        (version.at > after).then(|| (self.keys.get(entry.key), value))
     }
 
     /// Returns the last write to a key up to transaction `at`.
     pub(super) fn get(&self, key: &[u8], at: u64) -> Option<Write<'_>> {
-        self.write_at(self.find(key).ok()?, at)
+        self.write_at(self.find(key).ok()?, (0, at))
     }
 
-    /// Like [`Self::get`], for up to `limit` keys of `from..to` in the direction of the scan.
+    /// Like [`Self::get`], for up to `limit` keys of `from..to` in the direction of the scan. Keys
+    /// that have no write later than `after` are left out.
     pub(super) fn range(
         &self,
         (from, to): (&[u8], &[u8]),
-        at: u64,
+        (after, at): (u64, u64),
         backwards: bool,
         limit: usize,
     ) -> Vec<Write<'_>> {
@@ -295,7 +297,7 @@ impl Memtable {
             self.sort(&mut order);
             let position = |key| order.sorted.partition_point(|entry| self.key(*entry) < key);
             let entries = order.sorted[position(from)..position(to)].iter();
-            let writes = entries.filter_map(|entry| self.write_at(*entry, at));
+            let writes = entries.filter_map(|entry| self.write_at(*entry, (after, at)));
             match backwards {
                 true => found.extend(writes.rev().take(limit - found.len())),
                 false => found.extend(writes.take(limit - found.len())),
@@ -309,7 +311,7 @@ impl Memtable {
         self.tables.values().map(|order| {
             let mut order = order.lock().unwrap_or_else(PoisonError::into_inner);
             self.sort(&mut order);
-            order.sorted.iter().filter_map(|entry| self.write_at(*entry, u64::MAX)).collect()
+            order.sorted.iter().filter_map(|entry| self.write_at(*entry, (0, u64::MAX))).collect()
         })
     }
 }
@@ -382,7 +384,7 @@ mod tests {
                 assert_eq!(table.get(from, at), model.get(from).map(|it| (from, it.as_deref())));
                 let rows = model.iter().map(|(key, value)| (&key[..], value.as_deref()));
                 let rows = rows.filter(|(key, _)| (from..to).contains(key));
-                let range = |backwards| table.range((from, to), at, backwards, limit);
+                let range = |backwards| table.range((from, to), (0, at), backwards, limit);
                 assert!(rows.clone().take(limit).eq(range(false)));
                 assert!(rows.rev().take(limit).eq(range(true)));
             }

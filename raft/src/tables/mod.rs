@@ -28,9 +28,21 @@ pub(crate) const END: &[u8] = &[0xff];
 /// A key and a value.
 pub(crate) type Row = (Vec<u8>, Vec<u8>);
 
+/// A key, and its value or `None` for a deletion.
+pub(crate) type Write<'a> = (&'a [u8], Option<&'a [u8]>);
+
+pub(crate) fn as_writes(rows: &[Row]) -> Vec<Write<'_>> {
+    rows.iter().map(|(key, value)| (key.as_slice(), Some(value.as_slice()))).collect()
+}
+
 /// An immutable read view of the rows and the apply state.
 pub(crate) trait Snapshot: Reader + Send + Sync {
     fn apply_state(&self) -> Result<Option<Vec<u8>>, TableError>;
+    /// Returns the current view and the rows that differ in it, if this view is older than the last
+    /// flush and those rows are still known.
+    fn advance(&self) -> Option<(Box<dyn Snapshot>, buffered::ChangedRows)> {
+        None
+    }
 }
 
 /// The body of a write transaction. It returns the new apply state.
@@ -51,6 +63,10 @@ pub(crate) trait Engine: Send + Sync {
     fn is_deleted(&self) -> bool {
         false
     }
+    /// Returns the length of the store's file, or zero if it is unknown.
+    fn file_bytes(&self) -> u64 {
+        0
+    }
     /// Starts an empty store for an incoming Raft snapshot. Dropping it abandons the snapshot.
     fn replacement(&self) -> Result<Box<dyn Replacement>, TableError>;
     /// Returns the engine's write buffer, if it has one.
@@ -60,7 +76,8 @@ pub(crate) trait Engine: Send + Sync {
 }
 
 pub(crate) trait Replacement: Send {
-    fn put(&mut self, rows: &[Row]) -> Result<(), TableError>;
+    /// The keys of one call must ascend strictly.
+    fn put(&mut self, rows: &[Write<'_>]) -> Result<(), TableError>;
     /// Replaces the current store atomically and durably. Its open read views stay valid.
     fn finish(self: Box<Self>, state: &[u8]) -> Result<Arc<dyn Engine>, TableError>;
 }

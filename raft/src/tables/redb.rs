@@ -21,7 +21,7 @@ use redb::{
 };
 
 use super::page_checksums::PageChecksums;
-use super::{Engine, Replacement, Row, Snapshot, Work, engine};
+use super::{Engine, Replacement, Snapshot, Work, Write, engine};
 use crate::folder;
 use crate::space::{SpaceLevel, SpaceMonitor};
 
@@ -279,6 +279,10 @@ impl Engine for Redb {
         self.file.is_gone_from(&self.location.folder.join(FILE))
     }
 
+    fn file_bytes(&self) -> u64 {
+        self.file.len().unwrap_or(0)
+    }
+
     fn snapshot(&self) -> Result<Box<dyn Snapshot>, TableError> {
         let transaction = self.database.begin_read().map_err(engine)?;
         let rows = transaction.open_table(ROWS).map_err(engine)?;
@@ -306,18 +310,15 @@ impl Engine for Redb {
 }
 
 impl Replacement for Redb {
-    fn put(&mut self, rows: &[Row]) -> Result<(), TableError> {
-        self.unsynced += rows.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>();
+    fn put(&mut self, rows: &[Write<'_>]) -> Result<(), TableError> {
+        let bytes = rows.iter().map(|(key, value)| key.len() + value.map_or(0, <[u8]>::len));
+        self.unsynced += bytes.sum::<usize>();
         let durable = self.unsynced >= UNSYNCED_MAX;
         if durable {
             self.unsynced = 0;
         }
         self.commit(durable, |transaction| {
-            let mut table = transaction.open_table(ROWS).map_err(engine)?;
-            for (key, value) in rows {
-                table.insert(key.as_slice(), value.as_slice()).map_err(engine)?;
-            }
-            Ok(())
+            RedbWriter(transaction.open_table(ROWS).map_err(engine)?).write_sorted(rows)
         })
     }
 
@@ -512,7 +513,7 @@ mod tests {
             };
             let mut fill = |number: u8| {
                 let value = vec![number; UNSYNCED_MAX / 4];
-                filling.put(&[(vec![number], value)]).unwrap();
+                filling.put(&[(&[number], Some(&value))]).unwrap();
             };
             (0..3).for_each(&mut fill);
             let before = syncs();

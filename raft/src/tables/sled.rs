@@ -20,7 +20,7 @@ use raft_meta::{Changes, Reader, TableError};
 use sled::{Batch, Db, Tree};
 
 use super::staged::Staged;
-use super::{Engine, Replacement, Row, Snapshot, Work, engine};
+use super::{Engine, Replacement, Row, Snapshot, Work, Write, engine};
 
 /// Names the tree in use.
 const CURRENT: &[u8] = b"current";
@@ -139,10 +139,13 @@ impl Engine for Sled {
 }
 
 impl Replacement for Sled {
-    fn put(&mut self, rows: &[Row]) -> Result<(), TableError> {
+    fn put(&mut self, rows: &[Write<'_>]) -> Result<(), TableError> {
         let mut batch = Batch::default();
         for (key, value) in rows {
-            batch.insert(row_key(key), value.as_slice());
+            match value {
+                Some(value) => batch.insert(row_key(key), *value),
+                None => batch.remove(row_key(key)),
+            }
         }
         self.shared.rows.0.apply_batch(batch).map_err(engine)
     }

@@ -17,7 +17,7 @@ use super::buffered::Buffered;
 use super::memory::Memory;
 use super::redb::Redb;
 use super::sled::Sled;
-use super::{END, Engine, Row, Snapshot};
+use super::{END, Engine, Row, Snapshot, as_writes};
 
 type Model = BTreeMap<Vec<u8>, Vec<u8>>;
 
@@ -213,11 +213,11 @@ fn a_replacement_takes_the_place_of_all_rows() {
         put(&*engine, &[(1, 1)], 1);
         let old = engine.snapshot().unwrap();
         let mut abandoned = engine.replacement().unwrap();
-        abandoned.put(&[(vec![8], vec![8])]).unwrap();
+        abandoned.put(&[(&[8], Some(&[8]))]).unwrap();
         drop(abandoned);
         let mut replacement = engine.replacement().unwrap();
-        replacement.put(&[(vec![5], vec![5])]).unwrap();
-        replacement.put(&[(vec![6], vec![6])]).unwrap();
+        replacement.put(&[(&[5], Some(&[5]))]).unwrap();
+        replacement.put(&[(&[6], Some(&[6]))]).unwrap();
         let new = replacement.finish(b"new").unwrap();
         let tables = new.snapshot().unwrap();
         assert_eq!(all(&*tables), Model::from([(vec![5], vec![5]), (vec![6], vec![6])]));
@@ -233,7 +233,7 @@ fn sled_reopens_its_replacement() {
     let folder = tempfile::tempdir().unwrap();
     let sled = Sled::open(folder.path(), 1 << 20).unwrap();
     let mut replacement = sled.replacement().unwrap();
-    replacement.put(&[(vec![5], vec![5])]).unwrap();
+    replacement.put(&[(&[5], Some(&[5]))]).unwrap();
     let sled = (sled, replacement.finish(b"new").unwrap());
     drop(sled);
     let sled = Sled::open(folder.path(), 1 << 20).unwrap();
@@ -312,7 +312,7 @@ fn replaced(engine: &dyn Engine, number: u64) -> Arc<dyn Engine> {
     let rows: Vec<Row> = all(&*tables).into_iter().collect();
     let mut replacement = engine.replacement().unwrap();
     for part in rows.chunks(100) {
-        replacement.put(part).unwrap();
+        replacement.put(&as_writes(part)).unwrap();
     }
     replacement.finish(&number.to_be_bytes()).unwrap()
 }

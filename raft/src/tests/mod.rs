@@ -1,5 +1,6 @@
 //! Tests of complete Raft nodes in the simulator.
 
+mod catch_up;
 mod cluster;
 mod join;
 mod leader_transfer;
