@@ -133,7 +133,7 @@ async fn next_part(state: Option<Compression>) -> io::Result<Option<(Bytes, Opti
 
 /// Returns a body of zstd frames, one for each chunk. Nothing is compressed here.
 pub fn stored_frames(chunks: stream::BoxStream<'static, Result<VerifiedChunk, OpError>>) -> Body {
-    let frame = |VerifiedChunk { plain, zstd }| zstd.unwrap_or_else(|| raw_frame(&plain));
+    let frame = |VerifiedChunk { plain, zstd, .. }| zstd.unwrap_or_else(|| raw_frame(&plain));
     Body::from_stream(chunks.map(move |chunk| chunk.map(frame)))
 }
 

@@ -344,9 +344,7 @@ impl Piece {
 
     fn stream(self, open: &OpenContent, kind: ReadKind) -> Chunks {
         match self {
-            Self::Text(text) => {
-                stream::iter([Ok(VerifiedChunk { plain: Bytes::from(text), zstd: None })]).boxed()
-            }
+            Self::Text(text) => stream::iter([Ok(Bytes::from(text).into())]).boxed(),
             Self::Range(range) => open.read_stored(range, kind).boxed(),
         }
     }

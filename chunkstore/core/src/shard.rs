@@ -280,11 +280,12 @@ mod tests {
     use proptest::collection::vec;
     use proptest::prelude::{any, prop_assert, prop_assert_eq, proptest};
 
-    use super::{ChunkKey, HEADER_LEN, HeaderError, ShardHeader, checksum};
+    use super::{ChunkChecksum, ChunkKey, HEADER_LEN, HeaderError, ShardHeader, checksum};
     use crate::compress::Compression;
     use crate::stripe::Shape;
 
     const GOLDEN: &[u8] = include_bytes!("../golden/shard-v2.bin");
+    const GOLDEN_V4: &[u8] = include_bytes!("../golden/shard-v4.bin");
 
     fn sample() -> ShardHeader {
         ShardHeader {
@@ -308,7 +309,48 @@ mod tests {
         assert_eq!(sample().encode()[..], *GOLDEN);
     }
 
+    fn with_chunk_checksum(header: ShardHeader, plain: &[u8]) -> ShardHeader {
+        let chunk = ChunkChecksum::of(&header.key.hash, plain);
+        ShardHeader { checksum: header.checksum.with_chunk(Some(chunk)), ..header }
+    }
+
+    #[test]
+    fn the_golden_header_of_version_4_is_read_by_every_later_build() {
+        // XXH3 treats long input differently.
+        let plain: Vec<u8> = (0..400_000_usize).map(|at| (at % 251) as u8).collect();
+        let header = with_chunk_checksum(sample(), &plain);
+        assert_eq!(ShardHeader::decode(GOLDEN_V4), Ok(header));
+        assert_eq!(header.encode()[..], *GOLDEN_V4);
+    }
+
     proptest! {
+        #[test]
+        fn a_chunk_checksum_confirms_only_its_content_and_its_hash(
+            plain in vec(any::<u8>(), 1..3_000), at: usize, bit in 0..8_u8,
+        ) {
+            let (header, hash) = (with_chunk_checksum(sample(), &plain), sample().key.hash);
+            let (at, mut altered) = (at % plain.len(), plain.clone());
+            altered[at] ^= 1 << bit;
+            prop_assert!(header.confirms(&hash, &plain));
+            prop_assert!(!header.confirms(&hash, &altered) && !header.confirms(&hash, &plain[..at]));
+            prop_assert!(!header.confirms(&sha256(b"another"), &plain));
+            prop_assert!(!sample().confirms(&hash, &plain));
+        }
+
+        #[test]
+        fn another_shard_keeps_the_version(body in vec(any::<u8>(), 1..300), at: usize) {
+            let shape = Shape::new(Profile { data: 1, parity: 1 }, body.len());
+            let old = ShardHeader { shape, index: 0, ..sample() };
+            let mut altered = body.clone();
+            altered[at % body.len()] ^= 1;
+            for first in [old, with_chunk_checksum(old, b"plain")] {
+                let second = first.for_shard(1, &body);
+                prop_assert!(second.matches(&body) && !second.matches(&altered));
+                prop_assert!(second.index == 1 && second.has_encoding_of(&old));
+                prop_assert_eq!(second.checksum.chunk(), first.checksum.chunk());
+            }
+        }
+
         #[test]
         fn headers_round_trip(
             tenant: u128,
@@ -316,12 +358,16 @@ mod tests {
             pair in (1..20_u8, 0..5_u8),
             stored_len in 1..(8_usize << 20) + 1,
             index in 0..25_u8,
+            has_chunk_checksum: bool,
         ) {
             let shape = Shape::new(Profile { data: pair.0, parity: pair.1 }, stored_len);
             let mut header = ShardHeader { shape, index, plain_len: stored_len, ..sample() };
             header.key.tenant = TenantId::from(tenant);
             header.key.generation = Generation(generation);
             header.compression = Compression::Plain;
+            if has_chunk_checksum {
+                header = with_chunk_checksum(header, &tenant.to_le_bytes());
+            }
             let decoded = ShardHeader::decode(&header.encode());
             if usize::from(index) < shape.shards() {
                 prop_assert_eq!(decoded, Ok(header));

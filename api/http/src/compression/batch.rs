@@ -139,7 +139,7 @@ mod tests {
     fn files(count: usize, size: usize, is_compressed: bool) -> Vec<BatchFile> {
         let plain = Bytes::from(b"text".repeat(size / 4));
         let frame = Bytes::from(zstd::bulk::compress(&plain, 1).expect("memory"));
-        let chunk = VerifiedChunk { plain, zstd: is_compressed.then_some(frame) };
+        let chunk = VerifiedChunk { zstd: is_compressed.then_some(frame), ..plain.into() };
         let file = |_| BatchFile { line: b"{\"id\":1}\n".repeat(10), chunks: vec![chunk.clone()] };
         (0..count).map(file).collect()
     }
@@ -159,7 +159,7 @@ mod tests {
         let (mut frames, mut body, mut plain) = (Frames::default(), Vec::new(), Vec::new());
         for (name, group, is_stored) in cases {
             let encoded = frames.encode(&group).expect("memory");
-            let VerifiedChunk { plain: first, zstd } = &group[0].chunks[0];
+            let VerifiedChunk { plain: first, zstd, .. } = &group[0].chunks[0];
             let stored = zstd.as_ref().unwrap_or(first);
             assert_eq!(frames.encoder.is_none(), is_stored, "{name}");
             assert!(!is_stored || encoded.len() > group.len() * stored.len(), "{name}");

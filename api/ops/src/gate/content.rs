@@ -1,6 +1,6 @@
 //! Streams any byte range of a file version, reading a few chunks ahead.
 //!
-//! Each chunk is verified against its hash before any of its bytes are returned.
+//! Each chunk is verified before any of its bytes are returned.
 
 mod read_ahead;
 
@@ -334,7 +334,7 @@ impl Piece {
         if self.to - self.from == chunk.plain.len() {
             return chunk;
         }
-        VerifiedChunk { plain: chunk.plain.slice(self.from..self.to), zstd: None }
+        VerifiedChunk { plain: chunk.plain.slice(self.from..self.to), zstd: None, ..chunk }
     }
 }
 

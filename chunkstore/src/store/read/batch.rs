@@ -1,7 +1,7 @@
 //! Reads several chunks together, in a cluster or from several drives.
 //!
 //! A batch takes one pass over the local drives, one message per peer, and one pass that decodes
-//! and hashes. A chunk that does not come out intact is read again on its own, which finds out
+//! and verifies. A chunk that does not come out intact is read again on its own, which finds out
 //! what is damaged and starts its repair.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -132,7 +132,7 @@ impl ShardSet {
     }
 }
 
-/// A chunk whose SHA-256 has not been checked yet.
+/// A chunk that was decoded, and may be corrupt unless `is_verified` is set.
 struct Decoded {
     position: usize,
     key: ChunkKey,
@@ -331,6 +331,7 @@ fn verify_all(sets: Vec<ShardSet>, store: &Inner, results: &mut [Option<Verified
     }
     let hashes = sha256_each(decoded.iter().map(|it| &it.chunk.plain[..]));
     for (Decoded { position, key, chunk, .. }, hash) in decoded.into_iter().zip(hashes) {
+        let chunk = VerifiedChunk { is_hashed: true, ..chunk };
         results[position] = (hash == key.hash || plant::on(Bug::UncheckedShard)).then_some(chunk);
     }
 }

@@ -40,11 +40,19 @@ pub struct VerifiedChunk {
     pub plain: Bytes,
     /// The stored zstd frame that `plain` was decoded from, if the chunk is stored compressed.
     pub zstd: Option<Bytes>,
+    /// A batch verified it by its SHA-256, which is faster for many chunks at once.
+    pub is_hashed: bool,
+}
+
+impl From<Bytes> for VerifiedChunk {
+    fn from(plain: Bytes) -> Self {
+        Self { plain, zstd: None, is_hashed: false }
+    }
 }
 
 impl VerifiedChunk {
     pub(super) fn new(compression: Compression, stored: Bytes, plain: Bytes) -> Self {
-        Self { plain, zstd: (compression == Compression::Zstd).then_some(stored) }
+        Self { zstd: (compression == Compression::Zstd).then_some(stored), ..plain.into() }
     }
 }
 

@@ -1,13 +1,14 @@
 //! Reads the chunks of a content in groups, ahead of the reader.
 //!
 //! The first group is small, so that the first byte does not wait. Later groups are large: they
-//! fill the lanes of the hash function, and take one message and few reads of a drive. A node has
-//! memory for only a few large groups, and further readers fall back to small ones.
+//! take one message and few reads of a drive, and fill the lanes of the hash function where that is
+//! used. A node has memory for only a few large groups, and further readers get small ones.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 use futures_util::stream::{Stream, StreamExt};
+use node_base::Profile;
 use node_base::hash::LANES_MAX;
 use node_world::Task;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -16,19 +17,39 @@ use super::{Piece, Priority, ReadPieces};
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 
-/// The sizes of groups. A longer chunk is a group of its own.
+/// The size of a small group. A longer chunk is a group of its own.
 const SMALL_BYTES_MAX: usize = 1 << 20;
-const LARGE_BYTES_MAX: usize = 8 << 20;
 /// Groups that are ahead of one reader. With several, fetching, hashing and sending overlap.
 const GROUPS_AHEAD_MAX: usize = 3;
 /// A reader that holds this many bytes starts no further small group.
 const READER_BYTES_MAX: usize = GROUPS_AHEAD_MAX * SMALL_BYTES_MAX;
 
-/// Limits on the bytes that all readers of a node hold, for starting a small group, a large group,
-/// and a large group that follows another one ahead. The last lets a single reader use every core.
+/// Limits on the bytes that all readers of a node hold, for starting a small and a large group.
 const BUDGET_BYTES: usize = 64 << 20;
 const BUDGET_LARGE_BYTES: usize = 32 << 20;
-const BUDGET_DEEP_BYTES: usize = 18 << 20;
+
+/// How a reader uses large groups.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Depth {
+    group_bytes_max: usize,
+    /// The limit on the bytes that all readers of a node hold, for starting a large group that
+    /// follows another one ahead. It lets a single reader use every core.
+    budget_bytes: usize,
+}
+
+impl Depth {
+    const FULL: Self = Self { group_bytes_max: 8 << 20, budget_bytes: 18 << 20 };
+    /// A stripe takes twice its size while it is decoded, and memory on its peers too. At `2+1`,
+    /// each node's shards of such a group fit one buffer of 2 MiB.
+    const STRIPES: Self = Self { group_bytes_max: 15 << 18, budget_bytes: 12 << 20 };
+
+    /// Returns the depth for the group after `previous`. Stripes without a chunk checksum are
+    /// hashed, and need more chunks to fill the lanes.
+    fn after(previous: &ReadPieces, profile: Profile) -> Self {
+        let hashed = previous.iter().flatten().filter(|chunk| chunk.is_hashed).count();
+        if profile.data > 1 && 2 * hashed <= previous.len() { Self::STRIPES } else { Self::FULL }
+    }
+}
 
 /// One permit for each byte of [`BUDGET_BYTES`].
 struct Budget(Arc<Semaphore>);
@@ -50,9 +71,9 @@ fn count_fitting(sizes: &[usize], bytes_max: usize) -> usize {
 }
 
 /// Returns the length of a large group. The chunks are divided evenly, to avoid a short remainder.
-fn count_large(sizes: &[usize]) -> usize {
+fn count_large(sizes: &[usize], depth: Depth) -> usize {
     let groups = ((sizes.len() + LANES_MAX / 2) / LANES_MAX).max(1);
-    let even = sizes.len().div_ceil(groups).min(count_fitting(sizes, LARGE_BYTES_MAX));
+    let even = sizes.len().div_ceil(groups).min(count_fitting(sizes, depth.group_bytes_max));
     even.max(count_fitting(sizes, SMALL_BYTES_MAX))
 }
 
@@ -67,12 +88,12 @@ struct Usage {
 
 impl Usage {
     /// Returns the length of the next group, if there is memory for one. `sizes` is not empty.
-    fn count_next(self, sizes: &[usize]) -> Option<usize> {
+    fn count_next(self, sizes: &[usize], depth: Depth) -> Option<usize> {
         let fits = |count: usize, limit: usize| {
             self.node_bytes + sizes[..count].iter().sum::<usize>() <= limit
         };
-        let (small, large) = (count_fitting(sizes, SMALL_BYTES_MAX), count_large(sizes));
-        let limit = if self.reader_groups > 1 { BUDGET_DEEP_BYTES } else { BUDGET_LARGE_BYTES };
+        let (small, large) = (count_fitting(sizes, SMALL_BYTES_MAX), count_large(sizes, depth));
+        let limit = if self.reader_groups > 1 { depth.budget_bytes } else { BUDGET_LARGE_BYTES };
         if fits(large, limit) {
             return Some(large);
         }
@@ -107,6 +128,7 @@ pub(super) struct ReadAhead<S> {
     /// The permit of the group that the reader is consuming.
     delivered: Option<OwnedSemaphorePermit>,
     is_first: bool,
+    depth: Depth,
     priority: Priority,
 }
 
@@ -119,7 +141,18 @@ impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> ReadAhead<S> {
         priority: Priority,
     ) -> Self {
         let (pending, groups) = (Vec::new(), VecDeque::new());
-        Self { ops, caller, pages, pending, groups, delivered: None, is_first: true, priority }
+        let depth = Depth::after(&Vec::new(), ops.store.profile());
+        Self {
+            ops,
+            caller,
+            pages,
+            pending,
+            groups,
+            delivered: None,
+            is_first: true,
+            depth,
+            priority,
+        }
     }
 
     /// Returns the next group.
@@ -148,6 +181,7 @@ impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> ReadAhead<S> {
         let Some(mut group) = self.groups.pop_front().transpose()? else { return Ok(None) };
         let pieces = (&mut group.task).await.map_err(|_| OpError::unavailable())?;
         self.delivered = group.permit.take();
+        self.depth = Depth::after(&pieces, self.ops.store.profile());
         Ok(Some((pieces, self)))
     }
 
@@ -172,8 +206,8 @@ impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> ReadAhead<S> {
             // A reader that gives way would hold its large groups for as long as transfers last.
             _ if self.priority == Priority::Background => small,
             (true, true) => small,
-            (true, false) => usage.count_next(&sizes).unwrap_or(small),
-            (false, _) => usage.count_next(&sizes)?,
+            (true, false) => usage.count_next(&sizes, self.depth).unwrap_or(small),
+            (false, _) => usage.count_next(&sizes, self.depth)?,
         };
         let bytes: usize = sizes[..count].iter().sum();
         let permit = budget.try_acquire_many_owned(u32::try_from(bytes).unwrap_or(u32::MAX)).ok();
@@ -185,11 +219,14 @@ impl<S: Stream<Item = Result<Vec<Piece>, OpError>> + Unpin> ReadAhead<S> {
 
 #[cfg(test)]
 mod tests {
+    use bytes::Bytes;
+    use chunkstore::VerifiedChunk;
+    use node_base::Profile;
     use proptest::collection::vec;
     use proptest::prelude::{prop_assert, proptest};
+    use proptest::sample::select;
 
-    use super::{BUDGET_BYTES, BUDGET_LARGE_BYTES, LARGE_BYTES_MAX, SMALL_BYTES_MAX};
-    use super::{Usage, count_large};
+    use super::{BUDGET_BYTES, BUDGET_LARGE_BYTES, Depth, SMALL_BYTES_MAX, Usage, count_large};
 
     const MIB: usize = 1 << 20;
     const CHUNK: usize = 320 << 10;
@@ -199,7 +236,7 @@ mod tests {
         let check = |chunks: usize, size: usize, expected: &[usize]| {
             let (mut sizes, mut counts) = (vec![size; chunks], Vec::new());
             while !sizes.is_empty() {
-                let count = count_large(&sizes);
+                let count = count_large(&sizes, Depth::FULL);
                 sizes.drain(..count);
                 counts.push(count);
             }
@@ -218,7 +255,7 @@ mod tests {
     fn groups_shrink_and_then_stop_as_the_node_holds_more() {
         let check = |node: usize, reader: usize, reader_groups: usize, expected: Option<usize>| {
             let usage = Usage { node_bytes: node * MIB, reader_bytes: reader * MIB, reader_groups };
-            assert_eq!(usage.count_next(&[CHUNK; 128]), expected, "{usage:?}");
+            assert_eq!(usage.count_next(&[CHUNK; 128], Depth::FULL), expected, "{usage:?}");
         };
         check(10, 10, 2, Some(16));
         check(20, 10, 2, None);
@@ -228,6 +265,30 @@ mod tests {
         check(64, 1, 1, None);
     }
 
+    #[test]
+    fn a_reader_of_stripes_holds_three_shorter_groups() {
+        let mut usage = Usage { node_bytes: 0, reader_bytes: 0, reader_groups: 0 };
+        while let Some(count) = usage.count_next(&[CHUNK; 128], Depth::STRIPES) {
+            usage.node_bytes += count * CHUNK;
+            usage.reader_bytes = usage.node_bytes;
+            usage.reader_groups += 1;
+        }
+        assert_eq!((usage.reader_groups, usage.node_bytes), (3, 36 * CHUNK));
+    }
+
+    #[test]
+    fn only_stripes_that_are_not_hashed_get_shorter_groups() {
+        let check = |data: u8, hashed: &[bool], expected: Depth| {
+            let chunk = |&is_hashed: &bool| Ok(VerifiedChunk { is_hashed, ..Bytes::new().into() });
+            let previous = hashed.iter().map(chunk).collect();
+            assert_eq!(Depth::after(&previous, Profile { data, parity: 1 }), expected);
+        };
+        check(1, &[false], Depth::FULL);
+        check(2, &[], Depth::STRIPES);
+        check(2, &[false, true, false], Depth::STRIPES);
+        check(2, &[true, true, false], Depth::FULL);
+    }
+
     proptest! {
         #[test]
         fn no_group_exceeds_its_budget(
@@ -235,13 +296,15 @@ mod tests {
             node_bytes in 0..=BUDGET_BYTES,
             reader_bytes in 0..8 * MIB,
             reader_groups in 0..4_usize,
+            depth in select(&[Depth::FULL, Depth::STRIPES][..]),
         ) {
             let usage = Usage { node_bytes, reader_bytes, reader_groups };
-            if let Some(count) = usage.count_next(&sizes) {
+            if let Some(count) = usage.count_next(&sizes, depth) {
                 let bytes: usize = sizes[..count].iter().sum();
                 let is_small = count == 1 || bytes <= SMALL_BYTES_MAX;
                 let limit = if is_small { BUDGET_BYTES } else { BUDGET_LARGE_BYTES };
-                prop_assert!(count > 0 && bytes <= LARGE_BYTES_MAX && node_bytes + bytes <= limit);
+                prop_assert!(count > 0 && bytes <= depth.group_bytes_max);
+                prop_assert!(node_bytes + bytes <= limit);
             }
         }
     }
