@@ -85,7 +85,10 @@ fn beside(ours: &[Row], earlier: &[Row], suffix: &str) -> Vec<Row> {
         let name = format!("{}{suffix}", row.name).leak();
         Some(Row { name, ours: row.ours, baseline: before.ours, against: "that release", bound })
     };
-    ours.iter().filter_map(compare).collect()
+    let mut rows: Vec<Row> = ours.iter().filter_map(compare).collect();
+    // Two rows may compare one figure with different baselines.
+    rows.dedup_by_key(|row| (row.ours, row.baseline));
+    rows
 }
 
 fn merge(rounds: &[Vec<Row>]) -> Vec<Row> {

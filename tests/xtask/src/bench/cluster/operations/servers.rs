@@ -221,18 +221,23 @@ impl Servers {
         }
     }
 
+    /// Repeats a command that a busy or changing cluster may refuse.
+    pub(super) fn run_until_accepted(&mut self, node: u64, words: &[&str]) -> Result<(), Failure> {
+        self.retry(|it| it.run(Some(node), words).map(drop).map_err(|failure| failure.to_string()))
+    }
+
     /// Polls a node's `status` until `is_reached`, and returns it.
     pub(super) fn wait_for_status(
         &mut self,
         node: u64,
-        mut is_reached: impl FnMut(&mut Self, &Value) -> bool,
+        is_reached: impl Fn(&Value) -> bool,
     ) -> Result<Value, Failure> {
         self.retry(|servers| {
             let printed = servers.run(Some(node), &["status", "--json"]);
             let printed = printed.map_err(|failure| failure.to_string())?;
             let status: Value = serde_json::from_str(&printed).unwrap_or_default();
             let summary = status["health"]["summary"].to_string();
-            if is_reached(servers, &status) { Ok(status) } else { Err(summary) }
+            if is_reached(&status) { Ok(status) } else { Err(summary) }
         })
     }
 }

@@ -135,7 +135,7 @@ impl<'a> Run<'a> {
     /// Kills the leader or a follower. The other user moves to another node first, as behind a
     /// load balancer. Returns the node, and a function that waits until its process is gone.
     fn kill(&mut self, is_leader: bool) -> Result<(u64, impl FnOnce() + use<>), Failure> {
-        let status = self.servers.wait_for_status(1, |_, status| status["leader"].is_u64())?;
+        let status = self.servers.wait_for_status(1, |status| status["leader"].is_u64())?;
         let is_chosen = |node: &u64| (status["leader"] == *node) == is_leader;
         let node = self.servers.running().into_iter().rfind(is_chosen).unwrap_or(1);
         let wait = self.servers.kill(node);
@@ -168,20 +168,15 @@ impl<'a> Run<'a> {
         let (start, live) = (Instant::now(), self.servers.running()[0]);
         self.step("join-4", |servers, owner| join(servers, REPLACEMENT, owner, files))?;
         self.step_since("replace", start, |servers, _| {
-            let drain = ["drain", &dead.to_string(), "--no-wait", "--yes"];
             servers
-                .retry(|servers| servers.run(Some(live), &drain).map_err(|it| it.to_string()))?;
-            let is_reached = |servers: &mut Servers, status: &Value| {
-                let line = remove_if_unneeded(servers, dead, status);
-                line.is_none_or(|line| line["state"] != "up") && is_tolerant(status)
-            };
-            servers.wait_for_status(live, is_reached).map(drop)
+                .run_until_accepted(live, &["drain", &dead.to_string(), "--no-wait", "--yes"])?;
+            servers.wait_for_status(live, |status| is_replaced(status, dead)).map(drop)
         })?;
         self.step("remove", |servers, _| {
-            let is_reached = |servers: &mut Servers, status: &Value| {
-                remove_if_unneeded(servers, dead, status).is_none() && is_tolerant(status)
-            };
-            servers.wait_for_status(live, is_reached).map(drop)
+            servers.wait_for_status(live, |status| is_unneeded(status, dead))?;
+            servers.run_until_accepted(live, &["remove", &dead.to_string()])?;
+            let is_removed = |status: &Value| node_line(status, dead).is_null();
+            servers.wait_for_status(live, |it| is_removed(it) && is_tolerant(it)).map(drop)
         })?;
         self.step("read-replaced", |servers, owner| {
             owner.compare_samples(&servers.url(REPLACEMENT), files)
@@ -257,8 +252,10 @@ fn wait_for_last_file(
     servers.retry(|_| owner.find(&url, files - 1).map_err(|failure| failure.to_string()))
 }
 
-fn node_lines(status: &Value) -> impl Iterator<Item = &Value> {
-    status["cluster"]["nodes"].as_array().into_iter().flatten()
+/// Returns null for a node that `status` does not list.
+fn node_line(status: &Value, node: u64) -> &Value {
+    let mut lines = status["cluster"]["nodes"].as_array().into_iter().flatten();
+    lines.find(|line| line["id"] == node).unwrap_or(&Value::Null)
 }
 
 /// Whether `status` says that one node may fail.
@@ -269,21 +266,41 @@ fn is_tolerant(status: &Value) -> bool {
 }
 
 fn wait_until_tolerant(servers: &mut Servers) -> Result<(), Failure> {
-    servers.wait_for_status(1, |_, status| is_tolerant(status)).map(drop)
+    servers.wait_for_status(1, is_tolerant).map(drop)
 }
 
-/// Removes the dead node once it is out and holds no needed data. Returns its line of `status`.
-fn remove_if_unneeded<'a>(
-    servers: &mut Servers,
-    dead: u64,
-    status: &'a Value,
-) -> Option<&'a Value> {
-    let line = node_lines(status).find(|line| line["id"] == dead)?;
-    if line["state"] == "out" && line["is_needed"] == false {
-        let live = servers.running().first().copied();
-        if let Err(failure) = servers.run(live, &["remove", &dead.to_string()]) {
-            println!("  the removal is repeated: {failure}");
+/// Just after a kill, `status` may still count the dead node.
+fn is_replaced(status: &Value, dead: u64) -> bool {
+    node_line(status, dead)["state"] != "up" && is_tolerant(status)
+}
+
+fn is_unneeded(status: &Value, dead: u64) -> bool {
+    node_line(status, dead)["is_needed"] == false
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_node_is_replaced_once_it_is_gone_and_the_tolerance_is_certain() {
+        for (state, tolerated, is_provisional, expected) in [
+            ("out", 1, false, true),
+            ("out", 0, false, false),
+            ("out", 1, true, false),
+            ("up", 1, false, false),
+        ] {
+            let status = json!({
+                "cluster": { "nodes": [{ "id": 1, "state": "up" }, { "id": 3, "state": state }] },
+                "health": {
+                    "tolerated_node_failures": tolerated,
+                    "is_tolerance_provisional": is_provisional,
+                },
+            });
+            assert_eq!(is_replaced(&status, 3), expected, "{status}");
         }
+        assert!(!is_replaced(&Value::Null, 3));
     }
-    Some(line)
 }

@@ -21,13 +21,15 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// A step prints this many of the other user's errors.
 const PRINTED_ERRORS_MAX: u64 = 5;
 
+/// All files share these words, which keeps the search index small beside the metadata.
+const TEXT: &str = "The delivery arrived on time and complete. We checked it, stored it, and sent \
+                    the invoice back.\n";
+
 /// Returns a path and 130 bytes of text that no other file has. A folder has a hundred files.
 fn file(owner: &str, number: u64) -> (String, String) {
     let path = format!("{}/{}/{number:07}.txt", number / 10_000, number / 100 % 100);
-    let mut random = Bytes::seeded(number);
-    let [a, b] = [random.next(), random.next()];
-    let content = format!("Report {number:07} of the {owner}, with the reference {a:016x}{b:016x}");
-    (path, format!("{content:.<129}\n"))
+    let content = format!("Report {number:07} of the {owner} team. {TEXT}");
+    (path, content)
 }
 
 /// A user and their personal share.
