@@ -40,7 +40,7 @@ pub use store::losses::ShardCounts;
 pub use store::maintenance::MaintenanceReport;
 pub use store::read::VerifiedChunk;
 pub use store::reclaim::TrashCursor;
-pub use store::reencode::{ReencodeError, Reencoding};
+pub use store::reencode::{KnownChunk, ReencodeError, Reencoding};
 pub use store::report::{DriveCondition, DriveReport, MissingDrive, NodeReport};
 pub use store::scrub::ManualScrub;
 pub use store::stats::{DriveStats, Stats};

@@ -133,8 +133,11 @@ impl ClusterOps<'_> {
         self.ops.propose_as_node(set).await?;
         match desired_role {
             DesiredRole::Removed => self.wait_until_not_voter(node).await,
-            // The operator reads the drain's progress from this replica next.
-            DesiredRole::Drains => self.ops.read_linearizable(|_| Ok(())).await,
+            DesiredRole::Drains => {
+                self.ops.layout().mark_out_if_down(node).await?;
+                // The operator reads the drain's progress from this replica next.
+                self.ops.read_linearizable(|_| Ok(())).await
+            }
             DesiredRole::MayVote | DesiredRole::Learns => Ok(()),
         }
     }

@@ -27,7 +27,9 @@ pub(crate) use collect::CollectResult;
 pub(crate) use fetch::Fetch;
 pub(crate) use serve::Server;
 pub(crate) use spread::spread;
-pub(crate) use wire::{KEYS_MAX, PutStatus, Reply, Request, Shard, ShardInfo, WireKey};
+pub(crate) use wire::{
+    KEYS_MAX, PutStatus, Reply, Request, SHARDS_MAX, Shard, ShardInfo, WantedShards, WireKey,
+};
 
 const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 /// Base timeouts. The transfer time at [`BYTES_PER_SECOND_MIN`] is added.
@@ -58,6 +60,10 @@ pub(crate) struct Peers {
 impl Peers {
     pub(crate) fn support_batched_reads(&self) -> bool {
         self.level.load(Ordering::Relaxed) >= feature::BATCHED_SHARD_READS
+    }
+
+    pub(crate) fn support_batched_confirmations(&self) -> bool {
+        self.level.load(Ordering::Relaxed) >= feature::BATCHED_CONFIRMATIONS
     }
 
     pub(crate) fn support_reports(&self) -> bool {

@@ -152,7 +152,12 @@ impl Inner {
                 (Reply::Find(keys.iter().map(|key| self.find_local(key)).collect()), Vec::new())
             }
             Request::Confirm { key, index, drive } => {
-                (Reply::Confirm(self.confirm_shard(&key.into(), index, drive).await), Vec::new())
+                let confirmed = self.confirm_shards(&[(key.into(), index, drive)]).await;
+                (Reply::Confirm(confirmed[0]), Vec::new())
+            }
+            Request::ConfirmMany { shards } => {
+                let copies: Vec<_> = shards.iter().map(|it| (it.0.into(), it.1, it.2)).collect();
+                (Reply::ConfirmMany(self.confirm_shards(&copies).await), Vec::new())
             }
             Request::Purge { keys } => {
                 let keys = keys.into_iter().map(ChunkKey::from).collect();

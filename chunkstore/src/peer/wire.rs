@@ -90,6 +90,9 @@ pub(crate) enum Request {
     /// Describe each drive, and the chunks that tolerate the fewest failures while these nodes are
     /// down. Needs feature level 5.
     Report { down: Vec<NodeId> },
+    /// [`Request::Confirm`] for several shards, each with its chunk, index and drive. Needs feature
+    /// level 6.
+    ConfirmMany { shards: Vec<(WireKey, u8, DriveId)> },
 }
 
 /// Up to `count` shards of a chunk, other than those with an index in `skip`.
@@ -130,6 +133,8 @@ pub(crate) enum Reply {
     Summary(StorageSummary),
     Trash(bool),
     Report(NodeReport),
+    /// One answer per requested shard.
+    ConfirmMany(Vec<bool>),
 }
 
 pub(crate) type Shard = (ShardHeader, Bytes);
@@ -218,6 +223,7 @@ pub(crate) fn decode_request(
             (wanted.len() <= KEYS_MAX && are_short, 0)
         }
         Request::Report { down } => (down.len() <= KEYS_MAX, 0),
+        Request::ConfirmMany { shards } => (shards.len() <= KEYS_MAX, 0),
         Request::Confirm { .. } | Request::Summary => (true, 0),
     };
     match is_bounded && shards.len() == expected {
@@ -242,6 +248,7 @@ pub(crate) fn decode_reply(
         (Request::GetMany { wanted }, Reply::Get) => {
             shards.len() <= wanted.iter().map(|one| usize::from(one.count)).sum::<usize>()
         }
+        (Request::ConfirmMany { shards }, Reply::ConfirmMany(each)) => each.len() == shards.len(),
         (Request::Confirm { .. }, Reply::Confirm(_))
         | (Request::Purge { .. }, Reply::Purge(_))
         | (Request::Report { .. }, Reply::Report(_))
@@ -418,6 +425,18 @@ mod tests {
             prop_assert_eq!(decode_request(CLUSTER, encode(CLUSTER, &sent, &[])).ok(), expected);
             let two = encode(CLUSTER, &Reply::Get, &[shard(0), shard(1)]);
             prop_assert_eq!(decode_reply(CLUSTER, &sent, two).is_ok(), chunks >= 2);
+        }
+
+        #[test]
+        fn a_batched_confirmation_round_trips_within_its_limits(
+            count in proptest::sample::select(&[0, 1, 2, KEYS_MAX, KEYS_MAX + 1][..]), index: u8,
+        ) {
+            let shards = vec![(key().into(), index, DriveId(9)); count];
+            let sent = Request::ConfirmMany { shards };
+            let expected = (count <= KEYS_MAX).then(|| (sent.clone(), Vec::new()));
+            prop_assert_eq!(decode_request(CLUSTER, encode(CLUSTER, &sent, &[])).ok(), expected);
+            let two = encode(CLUSTER, &Reply::ConfirmMany(vec![true, false]), &[]);
+            prop_assert_eq!(decode_reply(CLUSTER, &sent, two).is_ok(), count == 2);
         }
 
         #[test]

@@ -50,6 +50,11 @@ impl ActiveLayouts {
         Self::new([vec![layout], earlier].concat())
     }
 
+    /// Whether both have the same newest layout, and know the same drives.
+    pub(crate) fn has_placement_of(&self, other: &Self) -> bool {
+        self.current == other.current && self.nodes == other.nodes
+    }
+
     pub(crate) const fn current(&self) -> &DriveLayout {
         &self.current
     }

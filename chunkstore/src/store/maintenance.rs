@@ -12,26 +12,31 @@ use std::sync::atomic::Ordering;
 
 use chunkstore_core::shard::ChunkKey;
 use chunkstore_core::stripe::Shape;
+use futures_util::StreamExt;
 use futures_util::future::join_all;
-use futures_util::{FutureExt, StreamExt};
-use node_base::{DriveId, Duration, backoff};
-use node_world::Instant;
+use futures_util::stream::FuturesUnordered;
+use node_base::{DriveId, Duration, Epoch, backoff};
 
 use super::list::max_id;
+use super::missing_shards::MissingShards;
 use super::read::read_checked;
 use super::rebuild::{RepairError, RepairOutcome};
-use super::stats::{self, Counters, MISSING_BUCKETS};
+use super::stats;
+use super::throttle::CONCURRENT_BATCHES;
 use super::{Inner, Store};
 use crate::drive::index::Index;
 use crate::drive::{Drive, LocalShard, ReadError};
+use crate::peer::KEYS_MAX;
 
-/// Shards examined per batch.
+/// Shards whose bodies are verified together. A repair scan takes [`KEYS_MAX`] headers.
 pub(super) const PAGE: usize = 256;
 /// Packs compacted per drive and round.
 const COMPACTIONS_MAX: usize = 32;
 /// A scan pauses to repair once it has queued this many chunks.
 const DEGRADED_CHUNKS_MAX: usize = 100_000;
-const CONCURRENT_REPAIRS: usize = 4;
+/// The wait after an urgent trigger, because one event raises several. The scans that confirm its
+/// repairs back off from there.
+const URGENT_SCAN_WAIT: Duration = Duration::from_millis(250);
 /// A scan runs at least this often, even without a trigger.
 const SCAN_INTERVAL_MAX: Duration = Duration::from_secs(24 * 3600);
 /// Scans that make no progress back off to this multiple of their duration, within these bounds.
@@ -149,25 +154,30 @@ impl Store {
 
     async fn scan_when_due(&self) {
         let interval = self.0.settings.maintenance_interval;
-        let (mut scanned_at, mut wait) = (self.0.world.now(), interval);
+        let (world, triggers) = (&self.0.world, &self.0.scan_triggers);
+        let (mut scanned_at, mut wait) = (world.now(), interval);
         loop {
-            self.0.world.sleep(interval).await;
-            let passed = self.0.world.now().since(scanned_at);
-            if self.0.scan_triggers.are_urgent() {
-                wait = interval;
-            } else if !(self.0.scan_triggers.are_new() && passed >= wait
-                || passed >= SCAN_INTERVAL_MAX)
+            if world.within(wait.min(interval), triggers.until_urgent()).await.is_ok() {
+                wait = URGENT_SCAN_WAIT;
+                world.sleep(wait).await;
+            } else if world.now().since(scanned_at)
+                < if triggers.are_new() { wait } else { SCAN_INTERVAL_MAX }
             {
                 continue;
             }
-            let begun = self.0.world.now();
+            let begun = world.now();
             let report = self.repair_scan().await;
-            scanned_at = self.0.world.now();
-            // While a node is down, every scan has the same result.
-            let is_stalled = report.postponed_chunks > 0 && report.repaired_chunks == 0;
-            let longest = scanned_at.since(begun).saturating_mul(SCAN_WAIT_FACTOR);
+            scanned_at = world.now();
+            let took = scanned_at.since(begun);
+            let longest = took.saturating_mul(SCAN_WAIT_FACTOR);
             let longest = longest.clamp(SCAN_WAIT_MIN, SCAN_WAIT_MAX).max(interval);
-            wait = if is_stalled { backoff::next(wait, longest) } else { interval };
+            wait = match (report.repaired_chunks, report.postponed_chunks) {
+                (0, 0) => interval,
+                // Until that ends, every scan has the same result. Its end is an urgent trigger.
+                (0, _) if self.0.is_reencoding() || self.0.has_unreachable_target() => longest,
+                (0, _) => backoff::next(wait.max(took), longest),
+                _ => backoff::next(wait, interval),
+            };
         }
     }
 
@@ -235,7 +245,7 @@ impl Store {
     pub async fn repair_scan(&self) -> MaintenanceReport {
         let mut report = MaintenanceReport::default();
         let scan_triggers = self.0.scan_triggers.begin_scan();
-        let mut scan = Some(self.0.begin_count());
+        let scan = Some(self.0.begin_count());
         let epoch = self.0.layout().epoch();
         if self.0.is_single_drive() {
             // A single drive has nothing to rebuild from and nowhere to move shards to.
@@ -245,32 +255,14 @@ impl Store {
             return report;
         }
         self.0.recheck_corrupt().await;
-        let (mut findings, mut begun) = (ScanFindings::default(), self.0.world.now());
-        'drives: for drive in &self.0.drives {
-            let mut after = None;
-            loop {
-                let page = drive.page(after, PAGE);
-                let Some(last) = max_id(&page) else { break };
-                after = Some(last);
-                if !self.0.scan_page(drive, page, false, &mut findings).await {
-                    scan = None;
-                    break;
-                }
-                if findings.degraded.len() >= DEGRADED_CHUNKS_MAX {
-                    if !self.0.repair_findings(&mut findings, begun, &mut report).await {
-                        scan = None;
-                        break 'drives;
-                    }
-                    begun = self.0.world.now();
-                }
-            }
-        }
+        let mut findings = ScanFindings::default();
+        let is_complete = self.0.scan_drives(epoch, &mut findings, &mut report).await;
+        let scan = scan.filter(|_| is_complete);
         self.0.finish_count(scan, epoch);
         let counts = &self.0.counts;
         counts.misplaced_shards.store(findings.misplaced, Ordering::Relaxed);
         findings.missing.publish(counts);
-        self.0.repair_findings(&mut findings, begun, &mut report).await;
-        findings.missing.publish(counts);
+        self.0.repair_findings(&mut findings, &mut report).await;
         report.postponed_chunks += findings.unknown;
         if report.repaired_chunks > 0 || report.postponed_chunks > 0 {
             // Only a clean scan confirms the result.
@@ -283,7 +275,7 @@ impl Store {
             }
         } else if self.0.layout().epoch() == epoch {
             // Any degraded chunk has since been repaired by another node, or is counted as lost.
-            MissingShards::default().publish(counts);
+            MissingShards::of_scan(0).publish(counts);
             counts.misplaced_shards.store(0, Ordering::Relaxed);
             counts.settled.store(epoch.0.saturating_add(1), Ordering::Relaxed);
             self.0.scan_triggers.clear(scan_triggers);
@@ -292,40 +284,21 @@ impl Store {
     }
 }
 
-/// The shards that this node must rebuild.
-#[derive(Default)]
-struct MissingShards {
-    shards: u64,
-    /// The number of chunks that lack one, two, three, and more shards.
-    chunks: [u64; MISSING_BUCKETS],
-}
-
-impl MissingShards {
-    fn add_chunk(&mut self, shards: usize) {
-        if shards > 0 {
-            self.shards += shards as u64;
-            self.chunks[shards.min(MISSING_BUCKETS) - 1] += 1;
-        }
-    }
-
-    fn remove_chunk(&mut self, shards: usize) {
-        if shards > 0 {
-            self.shards -= shards as u64;
-            self.chunks[shards.min(MISSING_BUCKETS) - 1] -= 1;
-        }
-    }
-
-    fn publish(&self, counts: &Counters) {
-        counts.shards_to_repair.store(self.shards, Ordering::Relaxed);
-        counts.set_lacking(self.chunks);
-    }
+/// A chunk that this node must repair.
+#[derive(Clone, Copy)]
+struct Degraded {
+    shape: Shape,
+    /// The further shard losses that it tolerates.
+    margin: usize,
+    /// Its shards that are counted in [`ScanFindings::missing`].
+    missing: usize,
 }
 
 #[derive(Default)]
 pub(super) struct ScanFindings {
-    /// Chunks that this node must repair, each with the number of further shard losses that it
-    /// tolerates and the number of its shards that are counted in `missing`.
-    degraded: BTreeMap<ChunkKey, (usize, usize)>,
+    degraded: BTreeMap<ChunkKey, Degraded>,
+    /// The time that it took to find `degraded`.
+    scan_time: Duration,
     missing: MissingShards,
     /// Local shards that must move.
     misplaced: u64,
@@ -348,6 +321,48 @@ struct ScannedPage {
 impl Inner {
     pub(super) fn is_single_drive(&self) -> bool {
         self.drives.len() < 2 && !self.has_peers()
+    }
+
+    /// Whether a node of the newest layout does not respond.
+    fn has_unreachable_target(&self) -> bool {
+        self.layout().current().drives.iter().any(|drive| self.is_unreachable(drive.node))
+    }
+
+    /// Checks every local shard, and repairs whenever the queue is full. Returns whether it saw
+    /// them all. It ends early if the layout of `epoch` is replaced.
+    async fn scan_drives(
+        self: &Arc<Self>,
+        epoch: Epoch,
+        findings: &mut ScanFindings,
+        report: &mut MaintenanceReport,
+    ) -> bool {
+        let shards = self.drives.iter().map(|drive| drive.with_index(Index::shard_count)).sum();
+        findings.missing = MissingShards::of_scan(shards);
+        let mut is_complete = true;
+        for drive in &self.drives {
+            let mut after = None;
+            loop {
+                let (begun, page) = (self.world.now(), drive.page(after, KEYS_MAX));
+                let (Some(last), len) = (max_id(&page), page.len() as u64) else { break };
+                after = Some(last);
+                if !self.scan_page(drive, page, false, findings).await {
+                    is_complete = false;
+                    break;
+                }
+                findings.scan_time += self.world.now().since(begun);
+                findings.missing.add_scanned(len);
+                findings.missing.publish(&self.counts);
+                if self.layout().epoch() != epoch
+                    || findings.degraded.len() >= DEGRADED_CHUNKS_MAX
+                        && !self.repair_findings(findings, report).await
+                {
+                    findings.unknown += 1;
+                    return false;
+                }
+            }
+        }
+        findings.missing.finish_scan();
+        is_complete
     }
 
     /// Identifies the chunks of these shards and checks them. With `deep`, also verifies the
@@ -406,24 +421,24 @@ impl Inner {
                 let missing = if is_counted { diagnosis.plan.missing() } else { 0 };
                 findings.missing.add_chunk(missing);
                 // A chunk comes up again for each further shard that this node has of it.
-                let earlier = findings.degraded.insert(located.key, (located.margin(), missing));
-                findings.missing.remove_chunk(earlier.map_or(0, |(_, missing)| missing));
+                let degraded = Degraded { shape: located.shape, margin: located.margin(), missing };
+                let earlier = findings.degraded.insert(located.key, degraded);
+                findings.missing.remove_chunk(earlier.map_or(0, |earlier| earlier.missing));
             } else {
                 self.forget_lost(&located.key);
             }
         }
     }
 
-    /// Repairs the findings of a scan that started at `begun`. Returns whether it tried them all.
-    /// Priorities go stale, so a time limit or an urgent trigger ends it early, but never before it
-    /// has run as long as the scan did.
+    /// Repairs the findings of a repair scan. Returns whether it tried them all. Priorities go
+    /// stale, so a time limit or an urgent trigger ends it early, but never before it has run as
+    /// long as the scan did.
     async fn repair_findings(
         self: &Arc<Self>,
         findings: &mut ScanFindings,
-        begun: Instant,
         report: &mut MaintenanceReport,
     ) -> bool {
-        let scan_time = self.world.now().since(begun);
+        let scan_time = std::mem::take(&mut findings.scan_time);
         let limit = scan_time.saturating_mul(SCAN_WAIT_FACTOR).max(SCAN_WAIT_MAX);
         let is_current =
             |took| took < scan_time || took < limit && !self.scan_triggers.are_urgent();
@@ -455,33 +470,43 @@ impl Inner {
         report: &mut MaintenanceReport,
     ) -> bool {
         let begun = self.world.now();
-        let degraded = std::mem::take(&mut findings.degraded);
-        let mut left = degraded.len() as u64;
-        let mut order: Vec<(usize, ChunkKey, usize)> =
-            degraded.into_iter().map(|(key, (margin, missing))| (margin, key, missing)).collect();
-        order.sort_unstable();
-        let next = order.into_iter().take_while(|_| may_continue(self.world.now().since(begun)));
-        let repairs =
-            next.map(|(_, key, missing)| self.repair_and_record(key).map(move |it| (it, missing)));
-        let mut repairs = futures_util::stream::iter(repairs).buffer_unordered(CONCURRENT_REPAIRS);
-        let (mut done, mut last_error) = (MaintenanceReport::default(), None);
-        while let Some((repaired, missing)) = repairs.next().await {
-            if matches!(repaired, Ok(_) | Err(RepairError::Unfinished)) {
-                findings.missing.remove_chunk(missing);
+        let mut order = Vec::from_iter(std::mem::take(&mut findings.degraded));
+        order.sort_unstable_by_key(|(key, chunk)| (chunk.margin, *key));
+        let (mut left, mut rest) = (order.len() as u64, &order[..]);
+        let (mut running, mut done) = (FuturesUnordered::new(), MaintenanceReport::default());
+        let mut last_error = None;
+        loop {
+            while running.len() < CONCURRENT_BATCHES
+                && let Some((_, first)) = rest.first()
+                && may_continue(self.world.now().since(begun))
+            {
+                // Only a batch in which every chunk has a margin yields to client transfers.
+                let alike = rest.iter().take_while(|(_, it)| it.margin == first.margin);
+                let batch;
+                (batch, rest) = rest.split_at(self.throttle.batch_len(alike.map(|it| it.1.shape)));
+                let chunks: Vec<_> = batch.iter().map(|(key, it)| (*key, it.shape)).collect();
+                running.push(async move { (batch, self.repair_batch(&chunks).await) });
             }
-            match repaired {
-                Ok(RepairOutcome::Written(_)) => done.repaired_chunks += 1,
-                Ok(RepairOutcome::Lost) => done.lost_chunks += 1,
-                Ok(RepairOutcome::Unchanged) => {}
-                Err(error) => {
-                    // The scrub may not return to this chunk for two weeks.
-                    self.request_scan();
-                    done.postponed_chunks += 1;
-                    findings.blocked += u64::from(matches!(error, RepairError::Misplaced));
-                    last_error = Some(error);
+            let Some((batch, results)) = running.next().await else { break };
+            for ((_, chunk), repaired) in batch.iter().zip(results) {
+                if matches!(repaired, Ok(_) | Err(RepairError::Unfinished)) {
+                    findings.missing.resolve_chunk(chunk.missing);
+                }
+                match repaired {
+                    Ok(RepairOutcome::Written(_)) => done.repaired_chunks += 1,
+                    Ok(RepairOutcome::Lost) => done.lost_chunks += 1,
+                    Ok(RepairOutcome::Unchanged) => {}
+                    Err(error) => {
+                        // The scrub may not return to this chunk for two weeks.
+                        self.request_scan();
+                        done.postponed_chunks += 1;
+                        findings.blocked += u64::from(error == RepairError::Misplaced);
+                        last_error = Some(error);
+                    }
                 }
             }
-            left -= 1;
+            left -= batch.len() as u64;
+            findings.missing.publish(&self.counts);
         }
         if done.repaired_chunks > 0 {
             tracing::info!(chunks = done.repaired_chunks, "repaired chunks");
@@ -501,7 +526,8 @@ impl Inner {
     /// Reads the headers of these shards and, with `deep`, their bodies. Blocks.
     fn read_page(&self, drive: &Drive, page: &[LocalShard], deep: bool) -> ScannedPage {
         let mut found = ScannedPage::default();
-        for local in page {
+        // After re-encoding, most shards of a drive can be in the trash.
+        for local in page.iter().filter(|local| deep || !drive.is_trashed(local.shard_id)) {
             let read = || drive.read(local.shard_id, |_| None);
             // Retry once. Without its header, only the chunk's other shards can reveal the loss.
             let header = match read().or_else(|_| read()) {

@@ -5,6 +5,7 @@
 //! for missing and misplaced shards.
 
 pub(crate) mod check;
+mod collect_many;
 mod drop_duplicate;
 mod encryption;
 pub(crate) mod error;
@@ -14,11 +15,13 @@ pub(crate) mod list;
 mod locate;
 pub(crate) mod losses;
 pub(crate) mod maintenance;
+mod missing_shards;
 pub(crate) mod read;
 mod rebuild;
 pub(crate) mod recent_writes;
 pub(crate) mod reclaim;
 pub(crate) mod reencode;
+mod repair_io;
 pub(crate) mod report;
 mod scan_triggers;
 pub(crate) mod scrub;
@@ -252,9 +255,13 @@ impl Inner {
     }
 
     fn replace_layouts(&self, layout: ActiveLayouts) {
+        // Retiring a layout whose drives all remain changes nothing that was counted or checked.
+        let is_changed = !layout.has_placement_of(&self.layout());
         *self.layout.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(layout);
-        self.evidence.request_check();
-        self.request_urgent_scan();
+        if is_changed {
+            self.evidence.request_check();
+            self.request_urgent_scan();
+        }
     }
 
     pub(crate) fn request_scan(&self) {

@@ -1,5 +1,5 @@
-//! Repairs one chunk: rebuilds its missing and corrupt shards, and moves misplaced ones to their
-//! *targets*, the drives that the current layout (the list of drives) assigns to the chunk.
+//! Repairs a batch of chunks: rebuilds missing and corrupt shards, and moves misplaced ones to
+//! their *targets*, the drives that the current layout (the list of drives) assigns to a chunk.
 //!
 //! The holder of a misplaced shard moves it, and one responsible node rebuilds the missing ones. If
 //! a target is full or failing, the rebuilt shard goes to a spare drive and moves later.
@@ -7,25 +7,21 @@
 //! A copy is dropped only after its replacement is confirmed, and only while the chunk lacks no
 //! shard: a copy on a spare may be the last one that survives damage elsewhere.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
-use bytes::Bytes;
-use chunkstore_core::gather::AssembledChunk;
 use chunkstore_core::repair_plan::ShardWrite;
-use chunkstore_core::shard::{ChunkKey, ShardHeader, checksum};
-use chunkstore_core::stripe::{Shape, encode};
-use node_base::buffer::BufferPool;
-use node_base::{DriveId, Duration, NodeId};
+use chunkstore_core::shard::{ChunkKey, ShardHeader};
+use chunkstore_core::stripe::Shape;
+use node_base::{DriveId, Duration};
 use node_world::Class;
 
+use super::drop_duplicate::Duplicate;
 use super::locate::{Diagnosis, LocatedChunk};
-use super::read::read_checked;
 use super::{Inner, lock, stats};
 use crate::drive::deadline::DEADLINE;
-use crate::drive::{AppendError, LocalShard, ReadError, SyncFailed};
-use crate::peer::{CollectResult, PutStatus, Reply, Request, Shard, ShardInfo};
+use crate::drive::{LocalShard, ReadError};
+use crate::peer::ShardInfo;
 
 /// After a longer wait for the rate limit, the shards are located again.
 const LOCATIONS_VALID_FOR: Duration = Duration::from_secs(1);
@@ -46,12 +42,12 @@ pub(crate) enum RepairOutcome {
 }
 
 /// Why a repair is postponed.
-#[derive(Debug, thiserror::Error)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub(crate) enum RepairError {
     #[error("cannot record the removal of a shard")]
-    Append(#[from] AppendError),
-    #[error("cannot record the removal of a shard")]
-    Sync(#[from] SyncFailed),
+    Append,
+    #[error("cannot sync the removal of a shard")]
+    Sync,
     #[error("a drive or node that holds its shards does not respond")]
     Unreadable,
     #[error("the chunk is being written or was written a moment ago")]
@@ -70,14 +66,16 @@ pub(crate) enum RepairError {
     Reencoding,
 }
 
+pub(super) type RepairResult = Result<RepairOutcome, RepairError>;
+
 /// This node's part in the repair of one chunk.
-struct RepairWork {
-    located: LocatedChunk,
+pub(super) struct RepairWork {
+    pub(super) located: LocatedChunk,
     diagnosis: Diagnosis,
     /// Shard index, local source drive and destination.
-    moves: Vec<(u8, DriveId, DriveId)>,
+    pub(super) moves: Vec<(u8, DriveId, DriveId)>,
     /// Shard index and destination.
-    rebuilds: Vec<(u8, DriveId)>,
+    pub(super) rebuilds: Vec<(u8, DriveId)>,
     /// A target accepts no writes, so its shard stays in place or goes to a spare.
     is_target_refusing: bool,
 }
@@ -100,20 +98,47 @@ impl Inner {
         };
         let inner = Arc::clone(self);
         self.world.spawn(async move {
-            if inner.repair_and_record(key).await.is_err() {
+            if inner.repair_by_key(key).await.is_err() {
                 inner.request_scan();
             }
             drop(permit);
         });
     }
 
-    /// Repairs a chunk, and updates the statistics and the set of lost chunks.
-    pub(super) async fn repair_and_record(
+    async fn repair_by_key(self: &Arc<Self>, key: ChunkKey) -> RepairResult {
+        match self.shape_of(key).await {
+            Ok(Ok(shape)) => self.repair_batch(&[(key, shape)]).await[0],
+            Ok(Err(outcome)) => self.record_outcome(key, Ok(outcome)),
+            Err(error) => self.record_outcome(key, Err(error)),
+        }
+    }
+
+    /// Returns a result for each chunk. They must fit one
+    /// [batch](super::throttle::Throttle::batch_len). A chunk whose shard a drive rejects is tried
+    /// again with another spare.
+    pub(super) async fn repair_batch(
         self: &Arc<Self>,
-        key: ChunkKey,
-    ) -> Result<RepairOutcome, RepairError> {
+        chunks: &[(ChunkKey, Shape)],
+    ) -> Vec<RepairResult> {
+        let mut results = vec![Err(RepairError::Refused); chunks.len()];
+        for _ in 0..=SPARES_MAX {
+            let is_open = |at: &usize| results[*at] == Err(RepairError::Refused);
+            let open: Vec<usize> = (0..chunks.len()).filter(is_open).collect();
+            if open.is_empty() {
+                break;
+            }
+            let batch: Vec<_> = open.iter().map(|at| chunks[*at]).collect();
+            for (at, result) in open.into_iter().zip(Box::pin(self.try_repair(&batch)).await) {
+                results[at] = result;
+            }
+        }
+        let each = chunks.iter().zip(results);
+        each.map(|((key, _), result)| self.record_outcome(*key, result)).collect()
+    }
+
+    /// Updates the statistics and the set of lost chunks.
+    fn record_outcome(&self, key: ChunkKey, outcome: RepairResult) -> RepairResult {
         let (hash, generation) = (key.hash, key.generation.0);
-        let outcome = self.repair(key).await;
         match &outcome {
             Ok(RepairOutcome::Unchanged) => self.forget_lost(&key),
             Ok(RepairOutcome::Written(shards)) => {
@@ -139,44 +164,24 @@ impl Inner {
         outcome
     }
 
-    /// Retries with another spare whenever a drive rejects a shard.
-    async fn repair(self: &Arc<Self>, key: ChunkKey) -> Result<RepairOutcome, RepairError> {
-        let shape = match self.shape_of(key).await? {
-            Ok(shape) => shape,
-            Err(outcome) => return Ok(outcome),
-        };
-        for _ in 0..=SPARES_MAX {
-            match self.try_repair(key, shape).await {
-                Err(RepairError::Refused) => {}
-                outcome => return outcome,
-            }
-        }
-        Err(RepairError::Refused)
-    }
-
-    async fn try_repair(
-        self: &Arc<Self>,
-        key: ChunkKey,
-        shape: Shape,
-    ) -> Result<RepairOutcome, RepairError> {
-        let Some(mut work) = self.plan_work(key, shape).await else {
-            return Ok(RepairOutcome::Unchanged);
-        };
-        if self.awaits_reencoding(&work.located) {
-            return Err(RepairError::Reencoding);
+    async fn try_repair(self: &Arc<Self>, chunks: &[(ChunkKey, Shape)]) -> Vec<RepairResult> {
+        let mut plans = self.plan_batch(chunks).await;
+        if plans.iter().all(Result::is_err) {
+            return plans.into_iter().filter_map(Result::err).collect();
         }
         let located_at = self.world.now();
-        let permit = self.throttle.admit_repair(&self.world, work.bytes()).await;
+        let bytes = plans.iter().flatten().map(RepairWork::bytes).sum();
+        let permit = self.throttle.admit_repair(&self.world, bytes).await;
         let began = self.world.now();
         if began.since(located_at) > LOCATIONS_VALID_FOR {
-            let Some(now) = self.plan_work(key, shape).await else {
-                return Ok(RepairOutcome::Unchanged);
-            };
-            work = now;
+            plans = self.plan_batch(chunks).await;
         }
-        let outcome = match self.execute(&work).await {
+        let works: Vec<&RepairWork> = plans.iter().flatten().collect();
+        let results = self.execute(&works).await;
+        drop(permit);
+        let results = works.iter().zip(results).map(|(work, result)| match result {
             Err(
-                RepairError::TargetUnwritable | RepairError::AwaitsRebuild | RepairError::Append(_),
+                RepairError::TargetUnwritable | RepairError::AwaitsRebuild | RepairError::Append,
             ) if work.located.unresponsive.is_empty()
                 && !self.must_evacuate(&work.located)
                 && self.is_complete_in_layout(&work.located, &[]) =>
@@ -184,37 +189,92 @@ impl Inner {
                 Err(RepairError::Misplaced)
             }
             result => result,
-        };
-        drop(permit);
+        });
+        let mut results = results.collect::<Vec<_>>().into_iter();
         // A chunk that tolerates no further loss does not yield to client transfers.
-        if work.located.margin() > 0 {
+        if works.iter().all(|work| work.located.margin() > 0) {
             self.transfers.rest_since(&self.world, began).await;
         }
-        outcome
+        let without_work = plans.into_iter().map(Result::err);
+        without_work.filter_map(|result| result.or_else(|| results.next())).collect()
+    }
+
+    /// Returns the work for each chunk, or its result if there is none to do now.
+    async fn plan_batch(
+        self: &Arc<Self>,
+        chunks: &[(ChunkKey, Shape)],
+    ) -> Vec<Result<RepairWork, RepairResult>> {
+        let plan = |located: LocatedChunk| {
+            let is_here = located.found.iter().any(|it| self.drive_index(it.drive).is_some());
+            if !is_here || located.is_trashed() {
+                Err(Ok(RepairOutcome::Unchanged))
+            } else if self.awaits_reencoding(&located) {
+                Err(Err(RepairError::Reencoding))
+            } else {
+                Ok(self.plan_work(located))
+            }
+        };
+        self.locate(chunks).await.into_iter().map(plan).collect()
     }
 
     /// Writes the moved and rebuilt shards, and then drops redundant copies.
-    async fn execute(self: &Arc<Self>, work: &RepairWork) -> Result<RepairOutcome, RepairError> {
-        let key = work.located.key;
+    async fn execute(self: &Arc<Self>, works: &[&RepairWork]) -> Vec<RepairResult> {
         // Checked before and after the read, because a write may finish in between.
-        let was_unfinished = self.may_be_unfinished(&key);
-        let Some(shards) = self.prepare_shards(work).await? else {
-            if was_unfinished || self.may_be_unfinished(&key) {
-                return Err(RepairError::Unfinished);
+        let were_unfinished: Vec<bool> =
+            works.iter().map(|work| self.may_be_unfinished(&work.located.key)).collect();
+        let (mut results, mut ready) = (vec![Ok(RepairOutcome::Lost); works.len()], Vec::new());
+        for (at, prepared) in self.prepare_shards(works).await.into_iter().enumerate() {
+            match prepared {
+                Ok(Some(shards)) => ready.push((at, shards)),
+                Ok(None)
+                    if were_unfinished[at] || self.may_be_unfinished(&works[at].located.key) =>
+                {
+                    results[at] = Err(RepairError::Unfinished);
+                }
+                Ok(None) => {
+                    let evacuated = Box::pin(self.evacuate_remains(works[at])).await;
+                    results[at] = evacuated.map(|()| RepairOutcome::Lost);
+                }
+                Err(error) => results[at] = Err(error),
             }
-            return Box::pin(self.evacuate_remains(work)).await.map(|()| RepairOutcome::Lost);
-        };
+        }
         // A receiver may become responsible for the remaining shards, so it must scan.
-        let are_others_lacking = work.diagnosis.plan.writes.len() > shards.len();
-        let written =
-            self.send_shards(&shards, are_others_lacking || work.is_target_refusing).await;
-        let is_clear = self.drop_redundant(&work.located, &work.diagnosis, &written).await?;
+        let needs_scan = ready.iter().any(|(at, shards)| {
+            works[*at].diagnosis.plan.writes.len() > shards.len() || works[*at].is_target_refusing
+        });
+        let outgoing: Vec<_> = ready.iter().map(|(_, shards)| &shards[..]).collect();
+        let written = self.send_shards(&outgoing, needs_scan).await;
+        let ready_works = ready.iter().map(|(at, _)| works[*at]);
+        let redundant: Vec<_> =
+            ready_works.zip(&written).map(|(work, it)| self.find_redundant(work, it)).collect();
+        let duplicates: Vec<Duplicate> = redundant.iter().flatten().flatten().copied().collect();
+        let mut dropped = self.drop_duplicates(&duplicates).await.into_iter();
+        for (((at, shards), written), redundant) in ready.iter().zip(written).zip(redundant) {
+            let own = dropped.by_ref().take(redundant.as_ref().map_or(0, Vec::len));
+            let errors: Vec<RepairError> = own.filter_map(Result::err).collect();
+            results[*at] = match errors.first() {
+                Some(error) => Err(*error),
+                None => self.conclude(works[*at], shards.len(), &written, redundant.is_some()),
+            };
+        }
+        results
+    }
+
+    /// Returns the result of a repair that has sent `sent` shards. Without `is_clear`, a redundant
+    /// copy is still waiting to be dropped.
+    fn conclude(
+        &self,
+        work: &RepairWork,
+        sent: usize,
+        written: &[(u8, DriveId)],
+        is_clear: bool,
+    ) -> RepairResult {
         if work.is_target_refusing {
             self.request_scan();
         }
         let is_refused =
             |location: &(u8, DriveId)| !written.contains(location) && self.is_refusing(location.1);
-        match (written.len(), shards.len()) {
+        match (written.len(), sent) {
             _ if work.rebuilds.iter().any(is_refused) => Err(RepairError::Refused),
             (0, _) if work.moves.iter().any(|(index, _, to)| is_refused(&(*index, *to))) => {
                 Err(RepairError::Refused)
@@ -233,8 +293,9 @@ impl Inner {
         if !self.must_evacuate(&work.located) {
             return Ok(());
         }
-        let moved = self.read_moved(work.located.key, work.moves.clone()).await?;
-        let shards = [work.located.intact(), self.send_shards(&moved, true).await].concat();
+        let moved = self.read_moved(&[work]).await.remove(0)?;
+        let written = self.send_shards(&[&moved], true).await.concat();
+        let shards = [work.located.intact(), written].concat();
         let layout = self.layout();
         let stays = |index| shards.iter().any(|it| it.0 == index && layout.is_active(it.1));
         let mut own = shards.iter().filter(|(_, drive)| self.drive_index(*drive).is_some());
@@ -250,9 +311,7 @@ impl Inner {
             && self.drive_index(to).is_some_and(|at| self.drives[at].is_low_on_space())
     }
 
-    /// Returns `None` if the chunk is in the trash, awaiting deletion.
-    async fn plan_work(self: &Arc<Self>, key: ChunkKey, shape: Shape) -> Option<RepairWork> {
-        let mut located = self.locate(&[(key, shape)]).await.pop()?;
+    fn plan_work(&self, mut located: LocatedChunk) -> RepairWork {
         if self.must_evacuate(&located) {
             self.replace_refusing_targets(&mut located);
         }
@@ -279,13 +338,7 @@ impl Inner {
         for (index, _) in unplaced {
             rebuilds.extend(self.spare_for(&located, &rebuilds).map(|spare| (index, spare)));
         }
-        (!located.is_trashed()).then_some(RepairWork {
-            located,
-            diagnosis,
-            moves,
-            rebuilds,
-            is_target_refusing,
-        })
+        RepairWork { located, diagnosis, moves, rebuilds, is_target_refusing }
     }
 
     /// Whether this node has a shard of the chunk on a drive that is being drained.
@@ -386,97 +439,13 @@ impl Inner {
         }
     }
 
-    /// Returns the shards to write with their destinations, or `None` if the chunk is lost.
-    async fn prepare_shards(
-        self: &Arc<Self>,
-        work: &RepairWork,
-    ) -> Result<Option<Vec<(Shard, DriveId)>>, RepairError> {
-        let (key, rebuilds) = (work.located.key, work.rebuilds.clone());
-        let mut shards = self.read_moved(key, work.moves.clone()).await?;
-        if rebuilds.is_empty() {
-            return Ok(Some(shards));
-        }
-        let CollectResult { assembled, unresponsive, .. } =
-            self.collect(key, Class::ShardBackground).await;
-        let Some(assembled) = assembled else {
-            return if unresponsive > 0 { Err(RepairError::Unreadable) } else { Ok(None) };
-        };
-        let buffers = self.buffers.clone();
-        shards.extend(
-            self.world.blocking(move || rebuild_shards(&assembled, &rebuilds, &buffers)).await,
-        );
-        Ok(Some(shards))
-    }
-
-    async fn read_moved(
-        self: &Arc<Self>,
-        key: ChunkKey,
-        moves: Vec<(u8, DriveId, DriveId)>,
-    ) -> Result<Vec<(Shard, DriveId)>, RepairError> {
-        let inner = Arc::clone(self);
-        let sources: Vec<DriveId> = moves.iter().map(|(_, from, _)| *from).collect();
-        let read = move || {
-            let mut shards = Vec::with_capacity(moves.len());
-            for (index, from, to) in moves {
-                let Some((on, at)) = inner.shard_at(&key, index, from) else { continue };
-                let (header, body) = match read_checked(&inner.drives[on], &at) {
-                    Err(ReadError::Removed) => continue,
-                    read => read.map_err(|_| RepairError::Unreadable)?,
-                };
-                shards.push(((header, Bytes::from(body)), to));
-            }
-            Ok(shards)
-        };
-        self.read_drives(&sources, read).await.ok_or(RepairError::Unreadable)?
-    }
-
-    /// Returns the shards that became durable. `needs_scan` triggers a repair scan on the
-    /// receivers.
-    async fn send_shards(
-        self: &Arc<Self>,
-        shards: &[(Shard, DriveId)],
-        needs_scan: bool,
-    ) -> Vec<(u8, DriveId)> {
-        let layout = self.layout();
-        let mut by_node: BTreeMap<NodeId, Vec<&(Shard, DriveId)>> = BTreeMap::new();
-        for shard in shards {
-            if let Some(node) = layout.node_of(shard.1) {
-                by_node.entry(node).or_default().push(shard);
-            }
-        }
-        let mut written = Vec::with_capacity(shards.len());
-        for (node, shards) in by_node {
-            let drives: Vec<DriveId> = shards.iter().map(|(_, to)| *to).collect();
-            let bodies: Vec<Shard> = shards.iter().map(|(shard, _)| shard.clone()).collect();
-            let indexes: Vec<u8> = bodies.iter().map(|(header, _)| header.index).collect();
-            let statuses = if node == self.settings.node {
-                self.store_shards(drives.clone(), bodies, false).await
-            } else {
-                let request = Request::Put { drives: drives.clone(), needs_scan };
-                match self.call(node, Class::ShardBackground, &request, &bodies).await {
-                    Ok((Reply::Put(statuses), _)) => statuses,
-                    _ => Vec::new(),
-                }
-            };
-            for (to, status) in drives.iter().zip(&statuses) {
-                if matches!(status, PutStatus::Full | PutStatus::Failed | PutStatus::NoSuchDrive) {
-                    lock(&self.refusing).insert(*to, self.world.now());
-                }
-            }
-            let all = indexes.into_iter().zip(drives).zip(statuses);
-            let durable = all.filter(|(_, status)| *status == PutStatus::Durable);
-            written.extend(durable.map(|(location, _)| location));
-        }
-        written
-    }
-
-    /// Drops redundant local copies if the chunk is complete. Returns false if some must wait.
-    async fn drop_redundant(
-        self: &Arc<Self>,
-        located: &LocatedChunk,
-        diagnosis: &Diagnosis,
+    /// Returns the redundant local copies to drop, or `None` if they must wait until the chunk is
+    /// complete.
+    fn find_redundant(
+        &self,
+        RepairWork { located, diagnosis, .. }: &RepairWork,
         written: &[(u8, DriveId)],
-    ) -> Result<bool, RepairError> {
+    ) -> Option<Vec<Duplicate>> {
         let final_drives = &diagnosis.plan.final_drives;
         let is_present = |location: (u8, DriveId)| {
             let mut intact = located.found.iter().filter(|found| found.is_intact);
@@ -499,28 +468,11 @@ impl Inner {
             redundant.retain(|found| !self.layout().is_active(found.drive));
         } else if !is_complete {
             // A lost chunk will never be complete, so there is nothing to wait for.
-            return Ok(redundant.is_empty() || !located.is_enough());
+            return (redundant.is_empty() || !located.is_enough()).then(Vec::new);
         }
-        let mut are_all_gone = true;
-        for ShardInfo { index, drive, .. } in redundant {
-            let Some(keeper) = final_drives.get(&index) else { continue };
-            are_all_gone &= self.drop_duplicate(&located.key, index, drive, *keeper).await?;
-        }
-        if are_all_gone { Ok(true) } else { Err(RepairError::Unconfirmed) }
+        let duplicate = |ShardInfo { index, drive, .. }| {
+            Some(Duplicate { key: located.key, index, drive, keeper: *final_drives.get(&index)? })
+        };
+        Some(redundant.into_iter().filter_map(duplicate).collect())
     }
-}
-
-fn rebuild_shards(
-    assembled: &AssembledChunk,
-    wanted: &[(u8, DriveId)],
-    buffers: &BufferPool,
-) -> Vec<(Shard, DriveId)> {
-    // Cannot fail: the chunk was encoded with these parameters before.
-    let shards = encode(assembled.header.shape, &assembled.stored, buffers).unwrap_or_default();
-    let rebuild_shards = |(index, to): &(u8, DriveId)| {
-        let body = shards.get(usize::from(*index))?.clone();
-        let header = ShardHeader { index: *index, checksum: checksum(&body), ..assembled.header };
-        Some(((header, body), *to))
-    };
-    wanted.iter().filter_map(rebuild_shards).collect()
 }

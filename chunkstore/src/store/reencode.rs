@@ -1,4 +1,4 @@
-//! Re-encodes a chunk with the current *profile* (the number of data and parity shards), which
+//! Re-encodes chunks with the current *profile* (the number of data and parity shards), which
 //! changes with the cluster's size. Also has the background reads that this needs.
 //!
 //! The copy gets a new generation, which is part of a chunk's key, so the old shards stay
@@ -10,12 +10,16 @@ use bytes::Bytes;
 use chunkstore_core::gather::AssembledChunk;
 use chunkstore_core::redundancy::count_shards;
 use chunkstore_core::shard::ChunkKey;
+use chunkstore_core::stripe::Shape;
+use futures_util::StreamExt;
 use node_base::{Generation, NodeId, Profile, Sha256, TenantId};
 use node_world::Class;
 
+use super::collect_many::SINGLE_READS;
 use super::error::{GetError, PutError};
 use super::locate::LocatedChunk;
 use super::read::chunk_or_error;
+use super::throttle::CONCURRENT_BATCHES;
 use super::write::{NewChunk, StoredChunk};
 use super::{Inner, Store, lock, stats};
 
@@ -27,6 +31,22 @@ pub enum ReencodeError {
     Put(#[from] PutError),
 }
 
+/// A stored chunk, as its record describes it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct KnownChunk {
+    pub key: ChunkKey,
+    pub profile: Profile,
+    /// The uncompressed size in bytes.
+    pub size: u32,
+}
+
+impl KnownChunk {
+    /// Returns the likely encoding. Compression and encryption change the length.
+    fn shape_with(&self, profile: Profile) -> Shape {
+        Shape::new(profile, (self.size as usize).max(1))
+    }
+}
+
 /// What the caller's re-encoding is doing. Moving a shard that it replaces would be wasted work.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Reencoding {
@@ -36,7 +56,7 @@ pub enum Reencoding {
 }
 
 impl Inner {
-    fn is_reencoding(&self) -> bool {
+    pub(super) fn is_reencoding(&self) -> bool {
         let state = *lock(&self.reencoding);
         state.is_some_and(|it| it != Reencoding::Idle(self.layout().current().profile()))
     }
@@ -83,6 +103,39 @@ impl Store {
         Ok(Box::pin(self.0.content_of(assembled?)).await?.plain)
     }
 
+    /// Like [`Self::get_in_background`] for each chunk, in the order given. A batch of them costs
+    /// two messages per peer.
+    pub async fn get_many_in_background(
+        &self,
+        mut chunks: &[KnownChunk],
+    ) -> Vec<Result<Bytes, GetError>> {
+        let mut results = Vec::with_capacity(chunks.len());
+        while !chunks.is_empty() {
+            let shapes = chunks.iter().map(|chunk| chunk.shape_with(chunk.profile));
+            let batch;
+            (batch, chunks) = chunks.split_at(self.0.throttle.batch_len(shapes));
+            results.extend(Box::pin(self.get_batch_in_background(batch)).await);
+        }
+        results
+    }
+
+    async fn get_batch_in_background(&self, chunks: &[KnownChunk]) -> Vec<Result<Bytes, GetError>> {
+        let shapes: Vec<_> = chunks.iter().map(|it| (it.key, it.shape_with(it.profile))).collect();
+        let located = self.0.locate(&shapes).await;
+        let assembled = self.0.collect_many(&Vec::from_iter(&located)).await;
+        let mut reads = Vec::with_capacity(chunks.len());
+        for (chunk, assembled) in chunks.iter().zip(assembled) {
+            reads.push(async move {
+                match assembled {
+                    Some(AssembledChunk { plain: Some(plain), .. }) => Ok(plain),
+                    Some(encrypted) => Ok(Box::pin(self.0.content_of(encrypted)).await?.plain),
+                    None => Box::pin(self.get_in_background(&chunk.key)).await,
+                }
+            });
+        }
+        futures_util::stream::iter(reads).buffered(SINGLE_READS).collect().await
+    }
+
     /// Checks that a chunk can be reconstructed. Needs no key.
     ///
     /// # Errors
@@ -99,29 +152,61 @@ impl Store {
         chunk_or_error(collected)
     }
 
-    /// Stores a durable copy of a chunk of about `size` bytes under `generation`. Counts against
-    /// the repair rate limit.
-    ///
-    /// # Errors
-    /// If the chunk cannot be read, or too few drives accept the copy.
+    /// Stores a durable copy of each chunk under the generation beside it, and returns the results
+    /// in the order given. Counts against the repair rate limit.
     pub async fn reencode(
         &self,
-        key: &ChunkKey,
-        size: u32,
-        generation: Generation,
-    ) -> Result<StoredChunk, ReencodeError> {
-        let bytes = (size as usize).saturating_mul(2);
-        let _permit = self.0.throttle.admit_repair(&self.0.world, bytes).await;
-        let payload = self.get_in_background(key).await?.into();
-        let chunk = NewChunk { tenant: key.tenant, generation, payload, expected: Some(key.hash) };
-        let put = Arc::clone(&self.0).put_batch(vec![chunk], Class::ShardBackground, None, None);
-        let stored = put.await.pop().unwrap_or(Err(PutError::NotDurable { durable: 0 }));
-        if stored.is_err() {
-            // Retries would fill the drives. Shards that this misses are later garbage-collected.
-            let _ = Box::pin(self.withdraw(vec![ChunkKey { generation, ..*key }])).await;
+        mut chunks: &[(KnownChunk, Generation)],
+    ) -> Vec<Result<StoredChunk, ReencodeError>> {
+        let (profile, mut batches) = (self.profile(), Vec::new());
+        while !chunks.is_empty() {
+            let shapes = chunks.iter().map(|(chunk, _)| chunk.shape_with(profile));
+            let batch;
+            (batch, chunks) = chunks.split_at(self.0.throttle.batch_len(shapes));
+            batches.push(Box::pin(self.reencode_batch(batch)));
         }
-        let stored = stored?;
-        stats::add(&self.0.counts.reencoded_chunks, 1);
-        Ok(stored)
+        futures_util::stream::iter(batches).buffered(CONCURRENT_BATCHES).concat().await
+    }
+
+    async fn reencode_batch(
+        &self,
+        chunks: &[(KnownChunk, Generation)],
+    ) -> Vec<Result<StoredChunk, ReencodeError>> {
+        let known: Vec<KnownChunk> = chunks.iter().map(|(chunk, _)| *chunk).collect();
+        let bytes = known.iter().map(|chunk| (chunk.size as usize).saturating_mul(2)).sum();
+        let _permit = self.0.throttle.admit_repair(&self.0.world, bytes).await;
+        let contents = self.get_many_in_background(&known).await;
+        let mut new = Vec::with_capacity(chunks.len());
+        for ((KnownChunk { key, .. }, generation), content) in chunks.iter().zip(&contents) {
+            let Ok(content) = content else { continue };
+            let (generation, payload) = (*generation, content.clone().into());
+            new.push(NewChunk {
+                tenant: key.tenant,
+                generation,
+                payload,
+                expected: Some(key.hash),
+            });
+        }
+        let mut stored = match new.is_empty() {
+            true => Vec::new(),
+            false => Arc::clone(&self.0).put_batch(new, Class::ShardBackground, None, None).await,
+        }
+        .into_iter();
+        let (mut results, mut failed) = (Vec::with_capacity(chunks.len()), Vec::new());
+        for ((chunk, generation), content) in chunks.iter().zip(contents) {
+            results.push(content.map_err(ReencodeError::Get).and_then(|_| {
+                let stored = stored.next().unwrap_or(Err(PutError::NotDurable { durable: 0 }));
+                failed.extend(
+                    stored.is_err().then_some(ChunkKey { generation: *generation, ..chunk.key }),
+                );
+                Ok(stored?)
+            }));
+        }
+        if !failed.is_empty() {
+            // Retries would fill the drives. Shards that this misses are later garbage-collected.
+            let _ = Box::pin(self.withdraw(failed)).await;
+        }
+        stats::add(&self.0.counts.reencoded_chunks, results.iter().flatten().count() as u64);
+        results
     }
 }

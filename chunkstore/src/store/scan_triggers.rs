@@ -5,6 +5,8 @@
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+use tokio::sync::Notify;
+
 pub(super) struct ScanTriggers {
     raised: AtomicU64,
     /// The value of `raised` at the start of the last scan, and of the last clean scan.
@@ -12,6 +14,7 @@ pub(super) struct ScanTriggers {
     cleared: AtomicU64,
     /// The next scan skips its backoff, because an obstacle is gone or there is a new risk.
     are_urgent: AtomicBool,
+    became_urgent: Notify,
 }
 
 impl Default for ScanTriggers {
@@ -19,7 +22,7 @@ impl Default for ScanTriggers {
     fn default() -> Self {
         let none = || AtomicU64::new(0);
         let (raised, are_urgent) = (AtomicU64::new(1), AtomicBool::new(true));
-        Self { raised, scanned: none(), cleared: none(), are_urgent }
+        Self { raised, scanned: none(), cleared: none(), are_urgent, became_urgent: Notify::new() }
     }
 }
 
@@ -31,6 +34,14 @@ impl ScanTriggers {
     pub(super) fn raise_urgent(&self) {
         self.are_urgent.store(true, Ordering::Relaxed);
         self.raise();
+        self.became_urgent.notify_one();
+    }
+
+    /// Waits for an urgent trigger that no scan has begun to handle.
+    pub(super) async fn until_urgent(&self) {
+        while !self.are_urgent() {
+            self.became_urgent.notified().await;
+        }
     }
 
     /// Returns the value to pass to [`Self::clear`] if the scan finds nothing to do.

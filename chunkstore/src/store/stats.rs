@@ -90,6 +90,10 @@ pub(crate) struct Counters {
 }
 
 impl Counters {
+    pub(crate) fn lacking(&self) -> [u64; MISSING_BUCKETS] {
+        self.lacking_chunks.each_ref().map(|count| count.load(Ordering::Relaxed))
+    }
+
     pub(crate) fn set_lacking(&self, chunks: [u64; MISSING_BUCKETS]) {
         for (count, chunks) in self.lacking_chunks.iter().zip(chunks) {
             count.store(chunks, Ordering::Relaxed);
@@ -154,7 +158,7 @@ impl Store {
             misplaced_shards: counts.misplaced_shards.load(Ordering::Relaxed),
             is_scan_pending: !self.0.scan_triggers.are_cleared()
                 || self.due_content_check().is_some(),
-            lacking_chunks: counts.lacking_chunks.each_ref().map(|it| it.load(Ordering::Relaxed)),
+            lacking_chunks: counts.lacking(),
             settled: counts.settled.load(Ordering::Relaxed).checked_sub(1).map(Epoch),
             failed_calls: counts.failed_calls.load(Ordering::Relaxed),
             refused_messages: counts.refused_messages.load(Ordering::Relaxed),

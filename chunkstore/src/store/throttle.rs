@@ -5,16 +5,25 @@
 
 use std::sync::Mutex;
 
+use chunkstore_core::stripe::Shape;
 use node_base::Duration;
 use node_world::{Instant, World};
 use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 
 use super::{Store, lock};
+use crate::peer::{KEYS_MAX, SHARDS_MAX};
 
 /// The memory limit of repair. The largest chunk with its shards fits twice.
 const MEMORY_MAX: usize = 64 << 20;
-/// The most that one chunk counts against that limit.
+/// The most that one batch counts against that limit.
 const CHUNK_MAX: u32 = 32 << 20;
+/// Limits of one batch. It fits one message, even with a duplicate of every shard.
+const BATCH_BYTES_MAX: u64 = 4 << 20;
+const BATCH_SHARDS_MAX: usize = SHARDS_MAX / 2;
+/// A rate limit is divided into at least this many batches a second, so that it has no bursts.
+const BATCHES_PER_SECOND_MIN: u64 = 10;
+/// Batches that one caller processes at the same time.
+pub(super) const CONCURRENT_BATCHES: usize = 4;
 
 pub(super) struct Throttle {
     memory: Semaphore,
@@ -53,6 +62,19 @@ impl Default for Throttle {
 }
 
 impl Throttle {
+    /// Returns how many of these chunks form the next batch. The first one always fits.
+    pub(super) fn batch_len(&self, chunks: impl Iterator<Item = Shape>) -> usize {
+        let rate = lock(&self.repair).bytes_per_second.unwrap_or(u64::MAX);
+        let bytes_max = BATCH_BYTES_MAX.min(rate / BATCHES_PER_SECOND_MIN);
+        let (mut bytes, mut shards) = (0, 0);
+        let fits = |(at, shape): &(usize, Shape)| {
+            bytes += (shape.shards() * shape.shard_len()) as u64;
+            shards += shape.shards();
+            *at == 0 || (bytes <= bytes_max && shards <= BATCH_SHARDS_MAX)
+        };
+        chunks.take(KEYS_MAX).enumerate().take_while(fits).count()
+    }
+
     /// Waits until a repair may process `bytes`. The permit reserves its memory.
     pub(super) async fn admit_repair(
         &self,

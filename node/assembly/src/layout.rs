@@ -34,7 +34,7 @@ impl LayoutWatcher {
     pub(crate) async fn start(ops: &Ops) -> Result<Self, OpError> {
         register_drives(ops).await?;
         let latest = read_topology(ops).await?;
-        update_store(ops, &latest);
+        update_store(ops, None, &latest);
         Ok(Self(ops.world.spawn(watch(ops.clone(), latest))))
     }
 
@@ -83,9 +83,13 @@ async fn read_topology(ops: &Ops) -> Result<Topology, OpError> {
     .await
 }
 
-fn update_store(ops: &Ops, latest: &Topology) {
+fn update_store(ops: &Ops, previous: Option<&Topology>, latest: &Topology) {
     ops.store().set_level(latest.level);
-    ops.store().set_peers(latest.peers.iter().cloned());
+    // Setting the peers makes the node count all its shards again.
+    if previous.is_none_or(|it| it.peers != latest.peers || it.incarnations != latest.incarnations)
+    {
+        ops.store().set_peers(latest.peers.iter().cloned());
+    }
     if !latest.layouts.is_empty() {
         ops.store().set_layouts(latest.layouts.clone());
     }
@@ -98,7 +102,7 @@ async fn watch(ops: Ops, mut current: Topology) {
         if let Some(latest) =
             monitor.report(read_topology(&ops).await).filter(|latest| *latest != current)
         {
-            update_store(&ops, &latest);
+            update_store(&ops, Some(&current), &latest);
             current = latest;
         }
         ops.raft().applied_after(applied).await;

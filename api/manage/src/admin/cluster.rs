@@ -147,7 +147,7 @@ pub(crate) async fn explain_role_error(
     } else if !found.is_up {
         format!(
             "Node {node} is down, and its data is rebuilt only once it is marked out \
-                 (raft.out_after_ms). Try again after that"
+             (raft.out_after_ms). Try again after that, or run `scaidrived drain {node}`"
         )
     } else if found.row.desired_role == DesiredRole::Drains {
         format!(

@@ -1,7 +1,6 @@
 //! The replicated job. It alternates between counting outdated chunks and converting them.
 
-use chunkstore::{ChunkKey, GetError, PutError, ReencodeError};
-use futures_util::StreamExt;
+use chunkstore::{GetError, KnownChunk, PutError, ReencodeError};
 use futures_util::future::BoxFuture;
 use node_base::plant::{self, Bug};
 use node_base::{Duration, NodeId, Sha256, TenantId};
@@ -24,10 +23,9 @@ use crate::{lost, reencode};
 /// Chunk records that one step reads, to count and to convert.
 const COUNTED_ROWS: usize = 20_000;
 const SCANNED_ROWS: usize = 1_000;
-/// What one step converts at most, and how many chunks at the same time.
+/// What one step converts at most.
 const STEP_CHUNKS: usize = 128;
 const STEP_BYTES: u64 = 32 << 20;
-const CONCURRENCY: usize = 8;
 /// The pause while the job waits for other nodes, and after a failure.
 const POLL: Duration = Duration::from_millis(250);
 const RETRY: Duration = Duration::from_secs(2);
@@ -208,17 +206,11 @@ impl Checkpoint {
         batch: Vec<(Sha256, Chunk)>,
     ) -> Result<(), OpError> {
         let (began, ticket) = (ops.world.now(), ops.lease.ticket());
-        let mut copies = Vec::new();
-        for (hash, chunk) in batch {
-            let key = ChunkKey { tenant, hash, generation: chunk.generation };
-            let generation = ticket.next().ok_or(OpError::unavailable())?;
-            copies
-                .push(async move { (key, reencode::copy(ops, key, chunk.size, generation).await) });
-        }
-        let results: Vec<_> =
-            futures_util::stream::iter(copies).buffer_unordered(CONCURRENCY).collect().await;
+        let known = batch.iter().map(|(hash, row)| reencode::known_chunk(tenant, *hash, row));
+        let known: Vec<_> = known.collect();
+        let results = reencode::copy_all(ops, &ticket, &known).await?;
         let (mut chunks, mut missing) = (Vec::new(), Vec::new());
-        for (key, result) in results {
+        for (KnownChunk { key, .. }, result) in known.into_iter().zip(results) {
             match result {
                 Ok(copy) => chunks.push(copy),
                 Err(ReencodeError::Get(error)) if error.is_lost() => missing.push(key),

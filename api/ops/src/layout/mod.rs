@@ -9,6 +9,7 @@ pub use chunkstore::{DriveCondition, DriveReport};
 use node_base::plant::{self, Bug};
 use node_base::{Drive, DriveId, DriveLayout, NodeId};
 use raft_meta::Reader;
+use raft_meta::command::cluster::SetOut;
 use raft_meta::query::chunk::{self, ChunkState};
 use raft_meta::query::layout::{LayoutInputs, has_several_nodes, has_several_zones};
 
@@ -41,6 +42,25 @@ pub struct StorageReport {
 }
 
 impl LayoutOps<'_> {
+    /// Marks a draining node out if it is down, because the drain would otherwise wait for
+    /// `raft.out_after_ms`. That wait stays if a chunk may need the shards of the nodes that are
+    /// down. The leader marks the node in again if it returns.
+    ///
+    /// # Errors
+    /// If the metadata cannot be read, or the command cannot be committed.
+    pub async fn mark_out_if_down(self, node: NodeId) -> Result<(), OpError> {
+        let status = Box::pin(self.ops.cluster().cluster_status()).await?;
+        let down: Vec<_> = status.nodes.iter().filter(|it| it.is_needed && !it.is_up).collect();
+        let mut stored = status.coded.iter().filter(|(_, chunks)| **chunks > 0);
+        if down.iter().any(|it| it.row.id == node && !it.row.is_out)
+            && stored.all(|(profile, _)| usize::from(profile.parity) >= down.len())
+        {
+            self.ops.propose_as_node(SetOut { node, is_out: true }).await?;
+            tracing::warn!(%node, "a draining node does not respond: marked it out");
+        }
+        Ok(())
+    }
+
     /// Collects the reports of the nodes that respond according to `status`.
     ///
     /// # Errors

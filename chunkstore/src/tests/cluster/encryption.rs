@@ -250,7 +250,8 @@ fn a_wipe_after_conversion_leaves_no_content_hash_or_tombstone() {
         let convert = |store: Store| async move {
             let shard_id = |key| store.0.drives[0].codec().shard_id(key, 0, false).0.to_be_bytes();
             let traces = [&noise(1, 16)[..], &old.hash.0[..8], &shard_id(&old)].map(<[u8]>::to_vec);
-            store.reencode(&old, 1_000, new.generation).await.unwrap();
+            let known = crate::KnownChunk { key: old, profile: store.profile(), size: 1_000 };
+            store.reencode(&[(known, new.generation)]).await.remove(0).unwrap();
             store.delete(vec![old], Timestamp::default()).await.unwrap();
             assert_eq!(store.wipe(Selection::Plaintext).await.unwrap(), 1);
             store.purge(vec![old]).await.unwrap();

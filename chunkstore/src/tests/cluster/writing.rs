@@ -311,7 +311,8 @@ fn two_frames_of_one_chunk_stay_apart_through_repair_and_can_be_reencoded() {
             }
         }
         let copy = cluster.on(nodes[0], |store| async move {
-            store.reencode(&key(1), 160_000, Generation(3)).await
+            let known = crate::KnownChunk { key: key(1), profile: store.profile(), size: 160_000 };
+            store.reencode(&[(known, Generation(3))]).await.remove(0)
         });
         copy.await.expect("re-encoded");
         assert!(cluster.get(nodes[1], key(3)).await.expect("intact") == plain);
