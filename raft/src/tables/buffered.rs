@@ -237,11 +237,9 @@ impl Engine for Buffered {
     fn sync(&self) -> Result<(), TableError> {
         let _flushing = lock(&self.flushing);
         let Some((frozen, state, upto)) = lock(&self.buffer).freeze() else { return Ok(()) };
-        let flush = &mut |rows: &mut dyn Writer| {
-            frozen.iter().try_for_each(|layer| layer.flush_to(rows))?;
-            Ok(state.clone())
-        };
-        self.below.write(flush, true)?;
+        let layers = frozen.iter().map(|it| it.rows.read().unwrap_or_else(PoisonError::into_inner));
+        let layers: Vec<_> = layers.collect();
+        self.below.flush(&Vec::from_iter(layers.iter().flat_map(|rows| rows.latest())), &state)?;
         let base = CachedView::of(&*self.below)?;
         lock(&self.buffer).finish_flush(base, frozen.len(), upto);
         Ok(())
@@ -365,11 +363,6 @@ impl Layer {
     fn get(&self, key: &[u8], at: u64) -> Option<Option<Vec<u8>>> {
         let rows = self.rows.read().unwrap_or_else(PoisonError::into_inner);
         Some(rows.get(key, at)?.1.map(<[u8]>::to_vec))
-    }
-
-    fn flush_to(&self, to: &mut dyn Writer) -> Result<(), TableError> {
-        let rows = self.rows.read().unwrap_or_else(PoisonError::into_inner);
-        rows.latest().try_for_each(|table| to.write_sorted(&table))
     }
 }
 

@@ -53,6 +53,15 @@ pub(crate) trait Engine: Send + Sync {
     fn snapshot(&self) -> Result<Box<dyn Snapshot>, TableError>;
     /// Runs `work` atomically. With `durable`, it and all earlier writes survive a power loss.
     fn write(&self, work: Work<'_>, durable: bool) -> Result<(), TableError>;
+    /// Durably writes lists of sorted rows, in turn. A power loss keeps all of them or none, but
+    /// the caller must not take a read view or write meanwhile.
+    fn flush(&self, tables: &[Vec<Write<'_>>], state: &[u8]) -> Result<(), TableError> {
+        let mut work = |rows: &mut dyn Writer| {
+            tables.iter().try_for_each(|table| rows.write_sorted(table))?;
+            Ok(state.to_vec())
+        };
+        self.write(&mut work, true)
+    }
     /// Makes everything written so far durable.
     fn sync(&self) -> Result<(), TableError>;
     /// Returns whether so many changes are held in memory that [`Self::sync`] should run now.

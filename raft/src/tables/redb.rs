@@ -5,12 +5,14 @@
 //! Opening verifies every page. Durable commits enable redb's quick repair, so a crash adds no
 //! time. A new store or an incoming snapshot is written to a second file and renamed into place.
 
+mod flush;
+
 use std::fmt::{self, Debug};
 use std::io;
 use std::ops::{Bound, ControlFlow};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use node_world::{File, OpenMode, World};
 use raft_meta::tables::Visitor;
@@ -50,11 +52,20 @@ struct Backend {
     file: Arc<dyn File>,
     purpose: Purpose,
     checksums: PageChecksums,
+    /// Set after a flush that failed halfway. The file must then stay as it is.
+    is_abandoned: Arc<AtomicBool>,
 }
 
 impl Backend {
     fn new(file: Arc<dyn File>, purpose: Purpose) -> Self {
-        Self { file, purpose, checksums: PageChecksums::default() }
+        Self { file, purpose, checksums: PageChecksums::default(), is_abandoned: Arc::default() }
+    }
+
+    fn check_writable(&self) -> io::Result<()> {
+        if self.is_abandoned.load(Ordering::SeqCst) {
+            return Err(io::Error::other("an earlier flush has failed"));
+        }
+        Ok(())
     }
 }
 
@@ -82,6 +93,7 @@ impl StorageBackend for Backend {
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
+        self.check_writable()?;
         self.checksums.truncate(len);
         self.file.set_len(len)
     }
@@ -96,6 +108,7 @@ impl StorageBackend for Backend {
         if matches!(&self.purpose, Purpose::Temporary(it) if it.measure() >= SpaceLevel::Low) {
             return Err(io::ErrorKind::StorageFull.into());
         }
+        self.check_writable()?;
         self.checksums.record(offset, data);
         self.file.write_at(data, offset)?;
         if let Purpose::Durable(unsynced) = &self.purpose
@@ -111,6 +124,7 @@ pub(crate) struct Redb {
     database: Database,
     file: Arc<dyn File>,
     location: StoreFolder,
+    is_abandoned: Arc<AtomicBool>,
     /// The unsynced bytes of an incoming snapshot.
     unsynced: usize,
 }
@@ -184,14 +198,13 @@ impl StoreFolder {
         let disk = self.world.disk();
         let file = disk.open(&self.folder.join(name), mode).map_err(engine)?;
         disk.sync_folder(&self.folder).map_err(engine)?;
+        let backend = Backend::new(Arc::clone(&file), Purpose::Durable(AtomicUsize::new(0)));
+        let is_abandoned = Arc::clone(&backend.is_abandoned);
         let database = Database::builder()
             .set_cache_size(self.cache_bytes)
-            .create_with_backend(Backend::new(
-                Arc::clone(&file),
-                Purpose::Durable(AtomicUsize::new(0)),
-            ))
+            .create_with_backend(backend)
             .map_err(engine)?;
-        let redb = Redb { database, file, location: self, unsynced: 0 };
+        let redb = Redb { database, file, location: self, is_abandoned, unsynced: 0 };
         // Read transactions cannot create redb tables.
         redb.commit(true, |transaction| {
             transaction.open_table(ROWS).map_err(engine)?;
@@ -296,6 +309,10 @@ impl Engine for Redb {
             let state = work(&mut RedbWriter(rows))?;
             set_apply_state(transaction, &state)
         })
+    }
+
+    fn flush(&self, tables: &[Vec<Write<'_>>], state: &[u8]) -> Result<(), TableError> {
+        self.flush_in_parts(tables, state)
     }
 
     fn sync(&self) -> Result<(), TableError> {
