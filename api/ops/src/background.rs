@@ -10,7 +10,7 @@
 use std::sync::Arc;
 
 use chunkstore::{ChunkKey, ListCursor, TrashCursor};
-use node_base::{Duration, Epoch, Timestamp, feature, limits};
+use node_base::{Duration, Epoch, Profile, Timestamp, feature, limits};
 use node_world::{Instant, Task};
 use raft_meta::query::chunk::{self, ChunkState, GarbageChunk};
 use raft_meta::query::clock;
@@ -101,6 +101,8 @@ struct MaintenanceLoop {
     searched_at: Instant,
     uncommitted_checked_at: Instant,
     retired: Vec<RetiredLease>,
+    /// The profile of new chunks. Leases below this id were opened under an earlier one.
+    profile: (Profile, u64),
     search: Option<ListCursor>,
     trash: TrashCursor,
     deleted_up_to: u64,
@@ -120,6 +122,7 @@ impl MaintenanceLoop {
     fn new(ops: Ops, settings: BackgroundSettings) -> Self {
         let now = ops.world.now();
         Self {
+            profile: (ops.store.profile(), 0),
             ops,
             settings,
             expired_at: None,
@@ -163,7 +166,7 @@ impl MaintenanceLoop {
             self.maintain_metadata().await?;
         }
         // Every step runs even if an earlier one fails, so a bad drive does not block the rest.
-        let deleted = self.delete_pending().await;
+        let deleted = self.close_leases_of_old_profile().await.and(self.delete_pending().await);
         let settled = self.report_rebalanced().await;
         let emptied = self.empty_trash().await.and(self.free_replaced().await);
         if emptied.is_err() {
@@ -231,12 +234,14 @@ impl MaintenanceLoop {
     }
 
     /// Moves the shards of chunks that are pending deletion to the trash, and commits the log index
-    /// that this node has reached. A row is dropped once every node is past it.
+    /// that this node has reached. A row is dropped once every node is past it. Re-encoding keeps
+    /// adding rows, so the rest of the round does not wait for an empty queue.
     async fn delete_pending(&mut self) -> Result<(), OpError> {
         let node = self.ops.node;
         // More than one command can queue for deletion.
         let mut limit = BATCH_CHUNKS + self.settings.rows_per_command as usize;
-        loop {
+        let mut commands = 0;
+        while commands < COMMANDS_PER_ROUND {
             let deleted = self.deleted_up_to;
             let read = move |tables: &dyn Reader| {
                 let row = table::get::<Nodes>(tables, &(node.0,))?;
@@ -261,7 +266,12 @@ impl MaintenanceLoop {
             self.ops.propose_as_node(forget).await?;
             // The local replica may not have applied the command yet.
             self.deleted_up_to = up_to;
+            if pending.len() < limit {
+                break;
+            }
+            commands += 1;
         }
+        Ok(())
     }
 
     /// Reports the layout under which the last repair scan found no misplaced shard. Older layouts
@@ -421,7 +431,22 @@ impl MaintenanceLoop {
         self.rotate_lease(close).await
     }
 
-    /// Stops writing under leases from before a key change, and closes those that are idle. The
+    /// Closes the leases whose chunks are about to be re-encoded. Each replaced copy of an open
+    /// lease needs a row, and those rows would be inserted in random order.
+    async fn close_leases_of_old_profile(&mut self) -> Result<(), OpError> {
+        let (profile, writer) = (self.ops.store.profile(), self.ops.lease.writer());
+        if profile != self.profile.0 {
+            self.profile = (profile, writer + 1);
+        }
+        let before = self.profile.1;
+        let is_due = writer < before || self.retired.iter().any(|it| it.writer() < before);
+        if is_due && self.ops.read_local(level::active).await? >= feature::ENCRYPTION {
+            self.close_leases_before(before).await?;
+        }
+        Ok(())
+    }
+
+    /// Stops writing under leases from before a log index, and closes those that are idle. The
     /// metadata also lists leases whose opening this node never saw confirmed.
     async fn close_leases_before(&mut self, index: u64) -> Result<(), OpError> {
         if self.ops.lease.writer() < index {
