@@ -267,17 +267,19 @@ impl RestoreTarget {
     ///
     /// # Errors
     /// If the drive or `work` fails.
-    pub async fn change(
+    pub async fn change<T: Send + 'static>(
         &self,
-        work: impl Fn(&mut dyn Writer) -> Result<(), TableError> + Send + 'static,
-    ) -> Result<(), TableError> {
+        work: impl Fn(&mut dyn Writer) -> Result<T, TableError> + Send + 'static,
+    ) -> Result<T, TableError> {
         let tables = Arc::clone(&self.tables);
         let write = move || {
+            let mut output = None;
             let mut work = |rows: &mut dyn Writer| {
-                work(rows)?;
+                output = Some(work(rows)?);
                 Ok(ApplyState::default().encode())
             };
-            tables.write(&mut work, false)
+            tables.write(&mut work, false)?;
+            output.ok_or(TableError::Invariant("a transaction did not run"))
         };
         self.world.blocking(write).await
     }

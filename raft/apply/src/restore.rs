@@ -21,6 +21,7 @@ use raft_schema::table::cluster::{
 };
 use raft_schema::table::connector::ConnectorStates;
 use raft_schema::table::conversion::{Conversion, Conversions, Stage};
+use raft_schema::table::expiry::due;
 use raft_schema::table::job::JobState;
 use raft_schema::table::keys::{Encryption, Encryptions, RootKey, RootKeys, TenantKeys};
 use raft_schema::table::people::Tenants;
@@ -113,13 +114,12 @@ pub fn bootstrap(tables: &mut dyn Writer, new_cluster: NewCluster) -> Result<(),
     clear::<JoinTokens>(tables)?;
     clear::<Authorities>(tables)?;
     clear::<BackupPins>(tables)?;
-    clear::<PendingDeletions>(tables)?;
     // The new cluster runs its own check for lost chunks.
     clear::<LostChunks>(tables)?;
     close_leases(tables)?;
     invalidate_cursors(tables, new_cluster.at)?;
     raft_schema::hidden::write(tables, &hidden, crate::rules::notice::discard_pending)?;
-    raft_schema::hidden::write(tables, &hidden, drop_unreferenced)?;
+    drop_garbage(tables, u32::MAX)?;
     recount_chunks(tables)
 }
 
@@ -170,9 +170,23 @@ pub(crate) fn close_leases(tables: &mut dyn Writer) -> Result<(), TableError> {
     Ok(())
 }
 
-/// A backup does not contain the data of unreferenced chunks.
-fn drop_unreferenced(tables: &mut dyn Writer) -> Result<(), TableError> {
-    for ((at, tenant, hash), ()) in table::all::<UnreferencedChunks>(tables, &())? {
+/// Deletes up to `limit` rows from each queue of the old cluster's garbage collection, and returns
+/// whether more may be left. [`bootstrap`] deletes the rest in its one transaction.
+///
+/// # Errors
+/// If the store fails.
+pub fn drop_garbage(tables: &mut dyn Writer, limit: u32) -> Result<bool, TableError> {
+    let pending = due::<PendingDeletions>(tables, limit, |_| true)?;
+    pending.iter().try_for_each(|(key, _)| table::delete::<PendingDeletions>(tables, key))?;
+    let hidden = raft_schema::staging::hidden_tenants(tables)?;
+    let dropped = raft_schema::hidden::write(tables, &hidden, |it| drop_unreferenced(it, limit))?;
+    Ok(pending.len().max(dropped) >= limit as usize)
+}
+
+/// A backup does not contain the data of unreferenced chunks. Returns how many it examined.
+fn drop_unreferenced(tables: &mut dyn Writer, limit: u32) -> Result<usize, TableError> {
+    let rows = due::<UnreferencedChunks>(tables, limit, |_| true)?;
+    for &((at, tenant, hash), ()) in &rows {
         table::delete::<UnreferencedChunks>(tables, &(at, tenant, hash))?;
         let chunk = table::get::<Chunks>(tables, &(tenant, hash))?;
         if chunk.is_some_and(|chunk| chunk.references == 0) {
@@ -181,7 +195,7 @@ fn drop_unreferenced(tables: &mut dyn Writer) -> Result<(), TableError> {
             crate::rules::antivirus::remove_with_chunk(tables, tenant, hash)?;
         }
     }
-    Ok(())
+    Ok(rows.len())
 }
 
 /// Recomputes physical usage and the number of chunks per erasure-coding scheme.
@@ -223,11 +237,26 @@ mod tests {
     };
     use raft_schema::outcome::CommandOutput;
     use raft_schema::table;
+    use raft_schema::table::chunk::{Chunk, Chunks, PendingDeletions, UnreferencedChunks};
     use raft_schema::table::cluster::Nodes;
     use raft_schema::table::upload::Writers;
 
-    use super::{NewCluster, bootstrap, stored};
+    use super::{NewCluster, bootstrap, drop_garbage, stored};
     use crate::fixture::Fixture;
+
+    fn start_node(fixture: &mut Fixture) -> u64 {
+        let start = MaintenanceCommand::StartNode {
+            node: NodeId(1),
+            address: "a:1".to_owned(),
+            zone: "z".to_owned(),
+        };
+        let Ok(CommandOutput::Lease(lease)) =
+            fixture.run_as(Caller::Node(NodeId(1)), Command::Maintenance(start))
+        else {
+            panic!("a lease")
+        };
+        lease
+    }
 
     fn commit(fixture: &mut Fixture, lease: u64, name: &str) {
         let generation = Generation::new(lease, 1).expect("the sequence number fits");
@@ -249,18 +278,35 @@ mod tests {
     }
 
     #[test]
+    fn garbage_is_dropped_in_steps_of_limited_size() {
+        let mut fixture = Fixture::new();
+        let lease = start_node(&mut fixture);
+        commit(&mut fixture, lease, "kept");
+        let (tables, tenant) = (&mut fixture.tables, fixture.tenant);
+        let kept = table::all::<Chunks>(tables, &()).unwrap();
+        let garbage = Chunk { references: 0, unreferenced_at: Some(9), ..kept[0].1 };
+        for number in 0..7 {
+            let hash = sha256(&[number]);
+            table::put::<Chunks>(tables, &(tenant, hash), &garbage).unwrap();
+            table::put::<UnreferencedChunks>(tables, &(9, tenant, hash), &()).unwrap();
+            if number < 4 {
+                let key = (8, tenant, hash, garbage.generation);
+                table::put::<PendingDeletions>(tables, &key, &fixture.now).unwrap();
+            }
+        }
+        for expected in [(true, 1, 4), (true, 0, 1), (false, 0, 0)] {
+            let has_more = drop_garbage(tables, 3).unwrap();
+            let pending = table::all::<PendingDeletions>(tables, &()).unwrap().len();
+            let unreferenced = table::all::<UnreferencedChunks>(tables, &()).unwrap().len();
+            assert_eq!((has_more, pending, unreferenced), expected);
+        }
+        assert_eq!(table::all::<Chunks>(tables, &()).unwrap(), kept);
+    }
+
+    #[test]
     fn a_restore_keeps_counters_correct_and_expires_cursors() {
         let mut fixture = Fixture::new();
-        let start = MaintenanceCommand::StartNode {
-            node: NodeId(1),
-            address: "a:1".to_owned(),
-            zone: "z".to_owned(),
-        };
-        let Ok(CommandOutput::Lease(lease)) =
-            fixture.run_as(Caller::Node(NodeId(1)), Command::Maintenance(start))
-        else {
-            panic!("a lease")
-        };
+        let lease = start_node(&mut fixture);
         commit(&mut fixture, lease, "kept");
         let viewer = fixture.viewer(fixture.ann);
         let read = |fixture: &Fixture, cursor: &str, stream: Stream| {

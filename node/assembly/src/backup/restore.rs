@@ -15,7 +15,9 @@ use futures_util::future::BoxFuture;
 use node_base::{Levels, NodeId, Sha256, Timestamp};
 use node_world::{OpenMode, World};
 use raft::RestoreTarget;
-use raft_apply::restore::{NewCluster, adopt_root, bootstrap, enable_encryption, stored};
+use raft_apply::restore::{
+    NewCluster, adopt_root, bootstrap, drop_garbage, enable_encryption, stored,
+};
 use raft_meta::backup::{BackupChunk, cluster_of};
 use raft_meta::table::chunk::ContentChecks;
 use raft_meta::table::keys::RootKey;
@@ -32,6 +34,7 @@ pub(crate) const RESTORE_MARKER: &str = "restoring";
 /// Rows are written in key order, so a larger cache or buffer would only cost memory.
 const CACHE_BYTES: usize = 8 << 20;
 const BUFFERED_ROWS_MAX: usize = 20_000;
+const GARBAGE_ROWS_MAX: u32 = 5_000;
 
 #[derive(Debug)]
 pub struct RestoreReport {
@@ -143,6 +146,9 @@ async fn fill_directories(
     let damage = Box::pin(backup.find_damaged_files()).await?;
     let backup_at = Timestamp::from_millis(backup.summary.at_ms);
     let origin = NewCluster { cluster, at: world.wall(), backup_at };
+    while target.change(|tables| drop_garbage(tables, GARBAGE_ROWS_MAX)).await? {
+        target.flush().await?;
+    }
     target.change(move |tables| bootstrap(tables, origin)).await?;
     if backup.summary.missing_chunks > 0 {
         // The cluster must not report itself healthy before it has recorded these losses.
