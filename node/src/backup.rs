@@ -224,8 +224,16 @@ impl BackupSession<'_> {
         Repository::open(target, keys).await.map_err(failed)?.store_keys().await.map_err(failed)
     }
 
-    /// Downloads the metadata snapshot only as far as the cluster id.
     async fn cluster_id(&self) -> Result<u128, Failure> {
+        match self.args.admin.call_async(endpoints::BACKUP_CLUSTER_ID, &()).await {
+            Err(failure) if failure.is_not_found() => self.cluster_id_from_tables().await,
+            id => id,
+        }
+    }
+
+    /// Downloads the metadata snapshot as far as the cluster id, which follows the rows of all
+    /// files. Releases up to 0.5.0 offer no other way.
+    async fn cluster_id_from_tables(&self) -> Result<u128, Failure> {
         let (mut reader, mut id) = (ClusterIdReader::default(), None);
         let no_id = || backup_failure(&BackupError::Tables("it has no cluster id".to_owned()));
         let mut take = |bytes: &[u8]| {

@@ -203,6 +203,7 @@ fn cluster_routes() -> Routes {
 fn backup_routes() -> Routes {
     Routes(Router::new())
         .serve(endpoints::BACKUP_PIN, backup::hold)
+        .serve(endpoints::BACKUP_CLUSTER_ID, backup::cluster_id)
         .serve(endpoints::BACKUP_KEYS, backup::keys)
         .serve(endpoints::BACKUP_TABLES, backup::tables)
         .serve(endpoints::BACKUP_CHUNKS, backup::chunks)

@@ -4,13 +4,18 @@
 //! exists until the pin ends. A chunk is read through its current record, because it may have been
 //! re-encoded since. These reads have low priority and verify the hash.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
-use chunkstore::ChunkKey;
+use chunkstore::{ChunkKey, KnownChunk};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use node_base::limits::STRIPE_MIN;
 use node_base::{Sha256, TenantId, Timestamp};
 use raft::MetadataDump;
 use raft_meta::query::{chunk, restore};
+use raft_meta::table::chunk::Chunk;
 use raft_meta::table::restore::Integration;
-use raft_meta::{Refusal, command};
+use raft_meta::{Reader, Refusal, TableError, command};
 
 use crate::authority::Authority;
 use crate::call::Ops;
@@ -19,6 +24,14 @@ use crate::gate::exempt;
 
 /// Attempts to read one chunk.
 const READ_ATTEMPTS: usize = 3;
+/// One call reads at most this many chunks, and stops at the one that reaches this many bytes.
+const BATCH_CHUNKS_MAX: usize = 1_000;
+const BATCH_BYTES: u64 = 8 << 20;
+/// The limit for chunks that are read on their own.
+const CONCURRENT_READS: usize = 4;
+
+/// A chunk, and its row if it has one.
+type Record = ((TenantId, Sha256), Option<Chunk>);
 
 /// The result of reading a chunk for a backup.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -154,8 +167,51 @@ impl BackupOps<'_> {
     ///
     /// # Errors
     /// If the drive fails.
-    pub async fn scratch_tables(self) -> Result<raft::ScratchTables, raft_meta::TableError> {
+    pub async fn scratch_tables(self) -> Result<raft::ScratchTables, TableError> {
         self.ops.raft.scratch_tables().await
+    }
+
+    /// Reads and decodes the leading chunks of `wanted`: at least one, and about 8 MiB.
+    ///
+    /// # Errors
+    /// If one is temporarily unreadable.
+    pub async fn copy_chunks(
+        self,
+        wanted: &[(TenantId, Sha256)],
+    ) -> Result<Vec<CopiedChunk>, OpError> {
+        let wanted = wanted[..wanted.len().min(BATCH_CHUNKS_MAX)].to_vec();
+        let records = self.ops.read_local(move |tables| leading_records(tables, wanted)).await?;
+        let mut contents = self.read_small(&records).await;
+        // A read on its own also finds out why one in a batch has failed.
+        let mut reads = Vec::new();
+        for (position, ((tenant, hash), _)) in records.into_iter().enumerate() {
+            let plain = contents.remove(&position);
+            reads.push(async move {
+                match plain {
+                    Some(plain) => Ok(CopiedChunk::Intact(plain)),
+                    None => Box::pin(self.copy_chunk(tenant, hash)).await,
+                }
+            });
+        }
+        stream::iter(reads).buffered(CONCURRENT_READS).boxed().try_collect().await
+    }
+
+    /// Reads the small chunks together. Returns those that could be read, by their position.
+    async fn read_small(self, records: &[Record]) -> BTreeMap<usize, Bytes> {
+        let small = records.iter().enumerate().filter_map(|(position, &((tenant, hash), row))| {
+            let Chunk { generation, profile, size, .. } = row?;
+            let chunk = KnownChunk { key: ChunkKey { tenant, hash, generation }, profile, size };
+            ((size as usize) < STRIPE_MIN).then_some((position, chunk))
+        });
+        let (positions, chunks): (Vec<_>, Vec<_>) = small.unzip();
+        if chunks.is_empty() {
+            return BTreeMap::new();
+        }
+        let began = self.ops.world.now();
+        let reads = Box::pin(exempt::read_many_for_backup(self.ops, &chunks)).await;
+        self.ops.store.transfers().rest_since(&self.ops.world, began).await;
+        let reads = positions.into_iter().zip(reads);
+        reads.filter_map(|(position, read)| Some((position, read.ok()?))).collect()
     }
 
     /// Reads and decodes a chunk.
@@ -189,4 +245,21 @@ impl BackupOps<'_> {
             }
         }
     }
+}
+
+/// Looks up chunks until they add up to [`BATCH_BYTES`].
+fn leading_records(
+    tables: &dyn Reader,
+    wanted: Vec<(TenantId, Sha256)>,
+) -> Result<Vec<Record>, TableError> {
+    let (mut records, mut bytes) = (Vec::new(), 0);
+    for (tenant, hash) in wanted {
+        let row = chunk::present(tables, tenant, hash)?;
+        records.push(((tenant, hash), row));
+        bytes += row.map_or(0, |row| u64::from(row.size));
+        if bytes >= BATCH_BYTES {
+            break;
+        }
+    }
+    Ok(records)
 }

@@ -6,6 +6,7 @@
 //!
 //! The index lists the pack's chunks, for verification and for continuing an interrupted backup.
 
+use std::collections::VecDeque;
 use std::mem::take;
 
 use bytes::{Buf, BufMut, Bytes};
@@ -25,6 +26,9 @@ const PACK_BYTES_MIN: usize = 1 << 20;
 pub(super) const PACK_BYTES_MAX: usize = 16 << 20;
 /// Blobs at most this far apart are read with one request.
 const GAP_BYTES_MAX: u64 = 64 << 10;
+
+/// The plain bytes of a blob, with its key if it is a chunk.
+pub(super) type Blob = (Option<Vec<u8>>, Bytes);
 
 /// Fills packs in memory and uploads them.
 pub(super) struct PackWriter {
@@ -53,33 +57,58 @@ impl PackWriter {
         }
     }
 
-    async fn append(&mut self, plain: Bytes) -> Location {
-        let (key, world) = (self.key.clone(), self.target.world.clone());
-        let (pack, offset) = (self.name, self.bytes.len() as u32);
-        let seal = move || key.seal(&world, &pack.path(DATA), offset, &plain);
-        let sealed = self.target.world.blocking(seal).await;
-        self.bytes.extend_from_slice(&sealed);
-        Location { pack, offset, len: sealed.len() as u32 }
+    /// Adds a block of rows, which is durable after the next flush.
+    pub(super) async fn add_block(&mut self, plain: Bytes) -> Result<Location> {
+        Ok(self.add_all(VecDeque::from([(None, plain)])).await?[0])
     }
 
-    /// Adds a blob, which is durable after the next flush. Chunk keys must ascend.
-    pub(super) async fn add(&mut self, chunk_key: Option<&[u8]>, plain: Bytes) -> Result<Location> {
-        let location = self.append(plain).await;
-        if let Some(key) = chunk_key {
-            push_row(&mut self.index, key, &encode(&location));
+    /// Adds blobs, which are durable after the next flush. Chunk keys must ascend.
+    pub(super) async fn add_all(&mut self, mut blobs: VecDeque<Blob>) -> Result<Vec<Location>> {
+        let mut locations = Vec::new();
+        while !blobs.is_empty() {
+            locations.extend(self.append(&mut blobs).await);
+            if self.bytes.len() + self.index.len() >= self.limit {
+                self.flush().await?;
+            }
         }
-        if self.bytes.len() + self.index.len() >= self.limit {
-            self.flush().await?;
-        }
-        Ok(location)
+        Ok(locations)
+    }
+
+    /// Seals at least one of the leading blobs, and more until the pack is full. For a small chunk,
+    /// a change of threads would cost more than the work.
+    async fn append(&mut self, blobs: &mut VecDeque<Blob>) -> Vec<Location> {
+        let (key, world) = (self.key.clone(), self.target.world.clone());
+        let (pack, limit) = (self.name, self.limit);
+        let (mut bytes, mut index) = (take(&mut self.bytes), take(&mut self.index));
+        let mut rest = take(blobs);
+        let seal = move || {
+            let (path, mut locations) = (pack.path(DATA), Vec::new());
+            while let Some((chunk_key, plain)) = rest.pop_front() {
+                let offset = bytes.len() as u32;
+                let sealed = key.seal(&world, &path, offset, &plain);
+                let location = Location { pack, offset, len: sealed.len() as u32 };
+                bytes.extend_from_slice(&sealed);
+                if let Some(chunk_key) = chunk_key {
+                    push_row(&mut index, &chunk_key, &encode(&location));
+                }
+                locations.push(location);
+                if bytes.len() + index.len() >= limit {
+                    break;
+                }
+            }
+            (bytes, index, rest, locations)
+        };
+        let locations;
+        (self.bytes, self.index, *blobs, locations) = self.target.world.blocking(seal).await;
+        locations
     }
 
     pub(super) async fn flush(&mut self) -> Result<()> {
         if self.bytes.is_empty() {
             return Ok(());
         }
-        let index = take(&mut self.index);
-        let index = self.append(index.into()).await;
+        let mut index = VecDeque::from([(None, take(&mut self.index).into())]);
+        let index = self.append(&mut index).await[0];
         self.bytes.put_u32_le(index.len);
         // Before the upload, so that a failed one cannot lead to two contents under one name.
         self.name.id = Name::random_pack_id(&self.target.world, self.name.upload_epoch());

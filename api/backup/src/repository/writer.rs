@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::mem::take;
 
 use api_ops::{CopiedChunk, Ops};
-use futures_util::{StreamExt, TryStreamExt, stream};
+use bytes::Bytes;
 use node_base::{Sha256, sha256, sha256_each};
 use raft::DumpReader;
 use raft_meta::backup::{BackupChunk, needed};
@@ -24,8 +24,6 @@ const BLOCK_BYTES: usize = 128 << 10;
 /// The content that one step copies or verifies.
 const BATCH_BYTES: u64 = 8 << 20;
 const BATCH_CHUNKS_MAX: usize = 500;
-/// Concurrent reads from the cluster.
-const COPIES_MAX: usize = 4;
 
 fn invalid_source(reason: impl ToString) -> RepositoryError {
     RepositoryError::Source(reason.to_string())
@@ -55,7 +53,7 @@ impl BlockWriter {
 
     async fn flush(&mut self, packs: &mut PackWriter) -> Result<()> {
         if !self.bytes.is_empty() {
-            let location = packs.add(None, take(&mut self.bytes).into()).await?;
+            let location = packs.add_block(take(&mut self.bytes).into()).await?;
             self.blocks.push(Block { first_key: take(&mut self.first_key), location });
         }
         Ok(())
@@ -175,8 +173,11 @@ impl SnapshotWriter {
     /// If the cluster or the target fails.
     pub async fn copy_chunks(&mut self, ops: &Ops) -> Result<bool> {
         let Some(wanted) = Box::pin(self.next_chunks()).await? else { return Ok(false) };
-        let reads = stream::iter(wanted).map(|it| ops.backup().copy_chunk(it.tenant, it.hash));
-        let chunks = reads.buffered(COPIES_MAX).boxed().try_collect().await?;
+        let wanted: Vec<_> = wanted.iter().map(|chunk| (chunk.tenant, chunk.hash)).collect();
+        let mut chunks = Vec::new();
+        while chunks.len() < wanted.len() {
+            chunks.extend(Box::pin(ops.backup().copy_chunks(&wanted[chunks.len()..])).await?);
+        }
         Box::pin(self.add_chunks(chunks)).await?;
         Ok(true)
     }
@@ -256,11 +257,20 @@ impl SnapshotWriter {
             chunks.into_iter().zip(hashes)
         };
         let mut chunks = self.repository.target.world.blocking(hash).await;
+        let (mut stored, mut blobs) = (Vec::new(), VecDeque::new());
         for (chunk, action) in take(&mut self.batch) {
-            let location = match action {
-                Action::Reuse(location) => Some(location),
-                Action::Copy { fallback } => self.store(chunk, chunks.next(), fallback).await?,
+            let (reused, plain) = match action {
+                Action::Reuse(location) => (Some(location), None),
+                Action::Copy { fallback } => {
+                    (None, self.checked_content(chunk, chunks.next(), fallback).await?)
+                }
             };
+            stored.push((chunk, reused, plain.is_some()));
+            blobs.extend(plain.map(|plain| (Some(chunk_key(chunk.tenant, chunk.hash)), plain)));
+        }
+        let mut copies = self.content.add_all(blobs).await?.into_iter();
+        for (chunk, reused, is_copied) in stored {
+            let location = if is_copied { copies.next() } else { reused };
             if let Some(location) = location {
                 *self.used.entry(location.pack).or_default() += u64::from(location.len);
                 let row = (chunk_key(chunk.tenant, chunk.hash), encode(&location));
@@ -276,12 +286,13 @@ impl SnapshotWriter {
         Ok(())
     }
 
-    async fn store(
+    /// Returns the content to store for a chunk, or `None` if there is no intact copy.
+    async fn checked_content(
         &mut self,
-        BackupChunk { tenant, hash, .. }: BackupChunk,
+        BackupChunk { hash, .. }: BackupChunk,
         copied: Option<(CopiedChunk, Sha256)>,
         fallback: Option<Location>,
-    ) -> Result<Option<Location>> {
+    ) -> Result<Option<Bytes>> {
         let plain = match (copied, fallback) {
             (Some((CopiedChunk::Intact(plain), actual)), _) => Some((actual, plain)),
             (Some((CopiedChunk::Lost, _)), Some(old)) => {
@@ -300,7 +311,7 @@ impl SnapshotWriter {
         }
         self.info.copied_chunks += 1;
         self.info.copied_bytes += plain.len() as u64;
-        self.content.add(Some(&chunk_key(tenant, hash)), plain).await.map(Some)
+        Ok(Some(plain))
     }
 
     /// Deletes the uploaded metadata, which no later writer can use. The content stays.

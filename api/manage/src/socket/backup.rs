@@ -15,19 +15,17 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use bytes::{BufMut, BytesMut};
-use futures_util::{StreamExt, stream};
+use futures_util::stream;
 use http::header;
 use node_base::crypto::{KeyFingerprint, SecretKey};
-use node_base::{Sha256, TenantId, limits};
+use node_base::{Sha256, TenantId};
 use serde::{Deserialize, Serialize};
 
 use crate::admin::backup_restores;
 use crate::state::ApiState;
 
-/// Limits per request. The client requests the chunks that did not fit again.
+/// The limit per request. The client requests the chunks that did not fit the response again.
 const CHUNKS_MAX: usize = 1_000;
-const RESPONSE_BYTES_MAX: usize = 2 * limits::CHUNK_MAX;
-const CONCURRENT_READS: usize = 4;
 
 /// Sent instead of a length: the chunk has no record, or too few of its shards remain.
 pub const GONE: u32 = u32::MAX;
@@ -128,6 +126,13 @@ pub(super) async fn keys(
     Ok(Json(Some(BackupKeys { cluster: owner.cluster, keys, scheduled_location })))
 }
 
+pub(super) async fn cluster_id(
+    State(state): State<ApiState>,
+    (): (),
+) -> Result<Json<u128>, ApiError> {
+    Ok(Json(state.backups.targets.owner(None).await.map_err(OpError::from)?.cluster))
+}
+
 pub(super) async fn hold(
     State(state): State<ApiState>,
     JsonBody(request): JsonBody<PinRequest>,
@@ -163,14 +168,10 @@ pub(super) async fn chunks(
     let parsed = request.hashes.iter().map(|hash| hash.parse::<Sha256>());
     let hashes = parsed.collect::<Result<Vec<_>, _>>();
     let hashes = hashes.map_err(|_| invalid("hashes", "must be SHA-256 hashes in hexadecimal"))?;
-    let reads = stream::iter(hashes).map(|hash| {
-        let ops = state.ops.clone();
-        async move { ops.backup().copy_chunk(tenant, hash).await }
-    });
-    let mut reads = std::pin::pin!(reads.buffered(CONCURRENT_READS));
+    let wanted: Vec<_> = hashes.into_iter().map(|hash| (tenant, hash)).collect();
     let mut body = BytesMut::new();
-    while let Some(read) = reads.next().await {
-        match read? {
+    for chunk in Box::pin(state.ops.backup().copy_chunks(&wanted)).await? {
+        match chunk {
             CopiedChunk::Intact(chunk) => {
                 // At most CHUNK_MAX.
                 body.put_u32_le(chunk.len() as u32);
@@ -178,9 +179,6 @@ pub(super) async fn chunks(
             }
             CopiedChunk::Gone => body.put_u32_le(GONE),
             CopiedChunk::Lost => body.put_u32_le(LOST),
-        }
-        if body.len() >= RESPONSE_BYTES_MAX {
-            break;
         }
     }
     Ok(bytes(Body::from(body.freeze())))

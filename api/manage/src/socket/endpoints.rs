@@ -116,6 +116,7 @@ endpoints! {
     BACKUP_PIN: POST "/backup/hold", JsonBody<PinRequest> => Json<BackupPin>;
     /// Responds with `null` if the cluster is not encrypted.
     BACKUP_KEYS: POST "/backup/keys", JsonBody<BackupKeysRequest> => Json<Option<BackupKeys>>;
+    BACKUP_CLUSTER_ID: GET "/backup/cluster-id", () => Json<u128>;
     /// Streams a snapshot of the metadata, as a backup stores it.
     BACKUP_TABLES: GET "/backup/tables", () => Response;
     /// Responds with the length and the bytes of each chunk.

@@ -1,7 +1,7 @@
 //! Every reader of content that does not pass the gate, each with its reason.
 
 use bytes::Bytes;
-use chunkstore::{ChunkKey, GetError, VerifiedChunk};
+use chunkstore::{ChunkKey, GetError, KnownChunk, VerifiedChunk};
 use futures_util::stream::{Stream, TryStreamExt};
 use node_base::{FileId, TenantId};
 use raft_meta::query::version::NumberedVersion;
@@ -24,6 +24,14 @@ pub(crate) fn open_for_ediscovery(
 /// A backup or a tenant's archive must be complete, because a verdict can be wrong.
 pub(crate) async fn read_for_backup(ops: &Ops, key: &ChunkKey) -> Result<Bytes, GetError> {
     ops.store.get_in_background(key).await
+}
+
+/// The same for several chunks.
+pub(crate) async fn read_many_for_backup(
+    ops: &Ops,
+    chunks: &[KnownChunk],
+) -> Vec<Result<Bytes, GetError>> {
+    ops.store.get_many_in_background(chunks).await
 }
 
 /// The virus scanner produces the verdict.

@@ -30,7 +30,7 @@ async fn request_chunks(router: Router, wanted: &[BackupChunk]) -> (StatusCode, 
     (status, to_bytes(response.into_body(), 64 << 20).await.expect("a body"))
 }
 
-async fn back_up(cluster: &Cluster, number: usize, to: &str, keep: u32) -> Report {
+pub(super) async fn back_up(cluster: &Cluster, number: usize, to: &str, keep: u32) -> Report {
     let (world, node) = cluster.node(number);
     let (inner, ops, to) = (world.clone(), node.ops().clone(), PathBuf::from(to));
     let back_up = async move {

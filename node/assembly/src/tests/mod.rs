@@ -8,6 +8,7 @@ mod first_starts;
 mod levels;
 mod recoveries;
 mod replacement;
+mod scale;
 mod scenarios;
 
 use std::path::PathBuf;
