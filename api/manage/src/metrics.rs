@@ -48,6 +48,7 @@ async fn metrics(State(state): State<ApiState>) -> Response {
         tokio::join!(Box::pin(status(&state)), Box::pin(gauges::write(&mut page, &state)));
     if let Ok(status) = status {
         problems::write(&mut page, &assess(&status, ""));
+        problems::write_time_left(&mut page, status.time_left);
     }
     ([(header::CONTENT_TYPE, OPEN_METRICS)], page.text + "# EOF\n").into_response()
 }

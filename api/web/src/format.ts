@@ -42,10 +42,21 @@ export function formatRelative(time: string, now = Date.now()): string {
   return formatDate(time);
 }
 
+const TIME_UNITS = [
+  ['day', 86_400],
+  ['hour', 3600],
+  ['minute', 60],
+] as const;
+
+/** Formats a duration that is already rounded, in the largest unit that fits it: "90 minutes". */
+export function formatWholeDuration(seconds: number): string {
+  const [unit, size] = TIME_UNITS.find(([, size]) => seconds % size === 0) ?? ['second', 1];
+  return (seconds / size).toLocaleString(region, { style: 'unit', unit, unitDisplay: 'long' });
+}
+
 /** Formats a duration in its largest unit: "40 seconds", "3 hours". */
 export function formatDuration(seconds: number): string {
-  const steps = [['day', 86_400] as const, ['hour', 3600] as const, ['minute', 60] as const];
-  const [unit, size] = steps.find(([, size]) => seconds >= size * 1.5) ?? ['second', 1];
+  const [unit, size] = TIME_UNITS.find(([, size]) => seconds >= size * 1.5) ?? ['second', 1];
   const value = Math.max(1, Math.round(seconds / size));
   return value.toLocaleString(region, { style: 'unit', unit, unitDisplay: 'long' });
 }

@@ -13,7 +13,7 @@ use node_os::RealWorld;
 use node_world::World;
 use serde_json::Value;
 
-use self::render::headline;
+use self::render::{headline, time_left};
 use crate::cluster::runtime;
 use crate::failure::{Exit, Failure};
 use crate::input::duration;
@@ -70,7 +70,9 @@ async fn poll(world: &World, args: &StatusArgs) -> Result<(Value, Status, Health
                 } else if health.is_settled || !keeps_waiting {
                     return Ok((document, status, health));
                 }
-                headline(&health)
+                let mut parts = vec![headline(&health)];
+                parts.extend(status.time_left.map(time_left));
+                parts.join(" ")
             }
             // The node itself may be restarting.
             Err(failure) if keeps_waiting && failure.is_retryable() => failure.message().to_owned(),

@@ -3,7 +3,7 @@
 //!
 //! The input has the released JSON field names. The printed labels say what each one means.
 
-use node_assembly::socket::health::{HealthReport, sum, weak_chunks};
+use node_assembly::socket::health::{HealthReport, TimeLeft, sum, weak_chunks};
 use node_assembly::socket::{
     ClusterHealth, ClusterLine, JobTotals, LoopLine, Node, NodeSeat, Status,
 };
@@ -21,6 +21,7 @@ pub(super) fn lines(status: &Status, health: &HealthReport) -> Vec<String> {
     if health.verdict != ClusterHealth::Unavailable {
         lines.push(tolerance(health));
     }
+    lines.extend(status.time_left.map(time_left));
     for problem in &health.problems {
         match &problem.cause {
             Some(cause) => lines.push(format!("Problem: {}: {cause}", problem.message)),
@@ -87,6 +88,18 @@ fn tolerance(health: &HealthReport) -> String {
         (0, None) => "Tolerates no further node failure.".to_owned(),
         (nodes, None) => format!("Tolerates {}.", count(nodes, "more node failure")),
     }
+}
+
+pub(super) fn time_left(time_left: TimeLeft) -> String {
+    let Some(seconds) = time_left.seconds else {
+        return "Time until redundancy is restored: unknown, because the work makes no progress."
+            .to_owned();
+    };
+    // The node has rounded the time to a whole number of some unit.
+    let units = [(86_400, "day"), (3_600, "hour"), (60, "minute")];
+    let unit = units.into_iter().find(|(size, _)| seconds.is_multiple_of(*size));
+    let (size, unit) = unit.unwrap_or((1, "second"));
+    format!("Time until redundancy is restored: about {}.", count(seconds / size, unit))
 }
 
 fn row(node: &Node, this_node: u64) -> Vec<String> {

@@ -1,5 +1,5 @@
 use expect_test::expect;
-use node_assembly::socket::health::assess;
+use node_assembly::socket::health::{TimeLeft, assess};
 use node_assembly::socket::{JobTotals, Status};
 use serde_json::{Value, json};
 
@@ -50,6 +50,30 @@ fn status(nodes: u64, profile: &str, edits: &str) -> Status {
 
 const DOWN: &str = r#"nodes/2/state="down" nodes/2/drives=null"#;
 const OUT: &str = r#"nodes/2/state="out" nodes/2/drives=null"#;
+
+#[test]
+fn the_time_left_follows_the_tolerance() {
+    let mut status = status(3, "2+1", r#"chunks={"1+0":3} chunks_to_recode=3"#);
+    assert!(lines(&status, &assess(&status, ""))[2].starts_with("Next: No action is needed."));
+    let times = [20, 60, 240, 5_400, 7_200, 259_200].map(TimeLeft::about).map(Some);
+    let mut text = String::new();
+    for time_left in times.into_iter().chain([Some(TimeLeft::stalled())]) {
+        status.time_left = time_left;
+        text += &format!("{}\n", lines(&status, &assess(&status, ""))[2]);
+    }
+    expect![[r"
+        Time until redundancy is restored: about 20 seconds.
+        Time until redundancy is restored: about 1 minute.
+        Time until redundancy is restored: about 4 minutes.
+        Time until redundancy is restored: about 90 minutes.
+        Time until redundancy is restored: about 2 hours.
+        Time until redundancy is restored: about 3 days.
+        Time until redundancy is restored: unknown, because the work makes no progress.
+    "]]
+    .assert_eq(&text);
+    let steps = assess(&status, "").next_steps;
+    assert!(matches!(&steps[..], [step] if step.starts_with("Redundancy is not")), "{steps:?}");
+}
 
 #[test]
 fn the_verdict_names_its_cause() {

@@ -11,7 +11,7 @@ use std::fmt;
 
 use api_ops::problems::{ProblemKind, Severity, UNCOUNTED_PACK};
 use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
-pub use api_types::v1::console::{HealthProblem, HealthReport};
+pub use api_types::v1::console::{HealthProblem, HealthReport, TimeLeft};
 
 use self::steps::next_step;
 use super::cluster::{ClusterLine, NodeLine, PlacementLine};
@@ -27,6 +27,8 @@ const SUMMARY_PROBLEMS_MAX: usize = 5;
 const UNFINISHED_CHECK: &str = "No file is known to be unreadable, but the check has not finished.";
 const PARTIAL_ZONES_STEP: &str = "First set `zone` on the other nodes, and restart them one at a \
     time: applying only some zones can lower the tolerance. ";
+const STALLED_STEP: &str = "Redundancy is not being restored. Check that all nodes are up and have \
+    free space, and that the repair rate is not too low.";
 
 fn count(number: u64, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
@@ -554,6 +556,9 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
     found.add_data(cluster);
     found.add_reported(status);
     found.explain_clocks(status);
+    if status.time_left.is_some_and(|time_left| time_left.is_stalled) {
+        found.steps.push(STALLED_STEP.to_owned());
+    }
     found.problems.sort_by_key(|problem| kind_of(problem).severity());
     let spare = spare_domains(cluster).filter(|_| !found.has(ProblemKind::ContentUnchecked));
     let spare = spare.filter(|spare| *spare >= domains_with(cluster, &["missing"]));

@@ -14,4 +14,5 @@ pub mod health;
 pub(crate) mod lost_files;
 pub(crate) mod resume;
 pub(crate) mod status;
+mod time_left;
 pub(crate) mod transfers;

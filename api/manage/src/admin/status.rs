@@ -3,6 +3,7 @@
 use api_http::error::ApiError;
 use api_ops::loops::{self, LoopStatus};
 use api_ops::problems::Problem;
+use api_types::v1::console::TimeLeft;
 use api_types::v1::encryption::KeyProblem;
 use axum::Json;
 use node_base::Timestamp;
@@ -48,6 +49,9 @@ pub struct Status {
     /// What the metadata and the nodes report, beyond the figures in `cluster`.
     #[serde(default)]
     pub reported_problems: Vec<ProblemLine>,
+    /// `None` if no data waits for its redundancy, and until a rate has been measured.
+    #[serde(default)]
+    pub time_left: Option<TimeLeft>,
     pub cluster: ClusterLine,
 }
 
@@ -171,6 +175,7 @@ pub(crate) async fn status(state: &ApiState) -> Result<Json<Status>, ApiError> {
         jobs: Some(JobTotals { queued: jobs.queued, running: jobs.running, failed: jobs.failed }),
         loops: loops::statuses(&state.ops).into_iter().map(loop_line).collect(),
         reported_problems: problems.into_iter().map(problem_line).collect(),
+        time_left: super::time_left::estimate(state, &cluster),
         cluster,
     }))
 }

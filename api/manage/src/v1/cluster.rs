@@ -20,6 +20,7 @@ use api_types::v1::cluster::{
     NodeList, NodeState, OpenJoinTokenList, PatchRepair, RemoveNodeQuery, RepairStatus,
     ScrubStatus,
 };
+use api_types::v1::console::DetailedHealthReport;
 use api_types::v1::lost_files::{LostFileList, LostFilesQuery};
 use api_types::v1::restore::{PausedIntegrations, ResumeIntegrations};
 use axum::Json;
@@ -28,7 +29,7 @@ use node_base::{NodeId, limits};
 
 use crate::admin::cluster::{SECONDS, USES, explain_role_error, open_join_tokens};
 use crate::admin::cluster_layout::require_space_for_drain;
-use crate::admin::health::{HealthReport, assess, blocks_restart};
+use crate::admin::health::{assess, blocks_restart};
 use crate::admin::{lost_files, resume};
 use crate::present::cluster as present;
 use crate::state::ApiState;
@@ -119,7 +120,7 @@ async fn get_status(
         && repair.silent_node_ids.is_empty()
         && !repair.nodes.iter().any(|node| node.is_survey_wanted)
         && [repair.shards_to_repair, repair.lost_chunks, repair.chunks_to_recode] == [0; 3]
-        && !blocks_restart(&health(&state).await?.problems);
+        && !blocks_restart(&health(&state).await?.report.problems);
     Ok(Json(ClusterStatus {
         status: match (raft.leader, is_healthy) {
             (None, _) => ClusterHealth::Unavailable,
@@ -244,21 +245,21 @@ async fn promote_node(
 
 /// Get the cluster's health
 ///
-/// Returns a verdict, the failures that the cluster still tolerates, and what to do next. With
-/// `consistency=stale` it also responds without a quorum.
+/// Returns a verdict, the failures that the cluster still tolerates, the time until redundancy is
+/// restored, and what to do next. With `consistency=stale` it also responds without a quorum.
 #[route(get, path = "/cluster/health", operation_id = "get_cluster_health", tag = "cluster",
-    responses((status = 200, description = "The cluster's health.", body = HealthReport)))]
+    responses((status = 200, description = "The cluster's health.", body = DetailedHealthReport)))]
 async fn get_health(
     State(state): State<ApiState>,
     Authenticated(call): Authenticated,
-) -> Result<Json<HealthReport>, ApiError> {
+) -> Result<Json<DetailedHealthReport>, ApiError> {
     require_super_admin(&state, &call).await?;
     health(&state).await.map(Json)
 }
 
-async fn health(state: &ApiState) -> Result<HealthReport, ApiError> {
+async fn health(state: &ApiState) -> Result<DetailedHealthReport, ApiError> {
     let Json(status) = Box::pin(crate::admin::status::status(state)).await?;
-    Ok(assess(&status, ""))
+    Ok(DetailedHealthReport::new(assess(&status, ""), status.time_left))
 }
 
 async fn set_desired_role(
@@ -269,6 +270,9 @@ async fn set_desired_role(
 ) -> Result<Json<Node>, ApiError> {
     let command = command::cluster::SetDesiredRole { node, desired_role };
     check_role_change(state, node, state.ops.propose(call, command).await).await?;
+    if desired_role == DesiredRole::Drains {
+        state.ops.layout().mark_out_if_down(node).await?;
+    }
     let cluster = authorized_status(state, call).await?;
     let mut nodes = nodes(state, &cluster).into_iter();
     let node = nodes.find(|shown| shown.id == node.0);

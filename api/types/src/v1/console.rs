@@ -138,6 +138,46 @@ pub struct HealthReport {
     pub problems: Vec<HealthProblem>,
 }
 
+/// The cluster's health, as `scaidrived status` reports it.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+// Generated clients know the schema by its released name.
+#[schema(as = HealthReport)]
+pub struct DetailedHealthReport {
+    #[serde(flatten)]
+    #[schema(inline)]
+    pub report: HealthReport,
+    /// Absent if no data waits for its redundancy, and until a rate has been measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time_left: Option<TimeLeft>,
+}
+
+impl DetailedHealthReport {
+    pub fn new(report: HealthReport, time_left: Option<TimeLeft>) -> Self {
+        Self { report, time_left }
+    }
+}
+
+/// The time until re-encoding and rebuilding have restored redundancy, at their recent rate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct TimeLeft {
+    /// Rounded to 10 seconds, or to whole minutes, hours or days. Null if the work is stalled.
+    pub seconds: Option<u64>,
+    /// The work has made no progress for a minute, or would take more than 100 days.
+    pub is_stalled: bool,
+}
+
+impl TimeLeft {
+    pub const fn about(seconds: u64) -> Self {
+        Self { seconds: Some(seconds), is_stalled: false }
+    }
+
+    pub const fn stalled() -> Self {
+        Self { seconds: None, is_stalled: true }
+    }
+}
+
 /// Something that needs attention. It is listed until its cause is gone.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct HealthProblem {

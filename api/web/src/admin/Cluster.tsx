@@ -5,7 +5,7 @@ import { api, fetchAll, type Schemas, unwrap } from '../api/client';
 import { knownOr } from '../api/enums';
 import { Page } from '../components/Page';
 import { Loaded } from '../components/States';
-import { formatBytes } from '../format';
+import { formatBytes, formatWholeDuration } from '../format';
 import { Facts, Section, useDialogs } from '../forms/Forms';
 import { UsageMeter } from '../forms/Usage';
 import { clusterText as text, formsText } from '../messages';
@@ -30,6 +30,11 @@ const VERDICTS = {
 export const describeProblem = ({ message, cause }: Schemas['HealthProblem']) =>
   message.charAt(0).toUpperCase() + message.slice(1) + (cause ? `: ${cause}` : '');
 
+function TimeLeft({ seconds }: Schemas['TimeLeft']) {
+  if (seconds == null) return <p className="danger">{text.redundancyStalled}</p>;
+  return <p>{text.redundancyTimeLeft(formatWholeDuration(seconds))}</p>;
+}
+
 function Verdict({ health }: { health: Schemas['HealthReport'] }) {
   const { summary, next_steps, tolerated_drive_failures: drives } = health;
   const verdict = knownOr(VERDICTS, health.verdict, 'degraded');
@@ -51,6 +56,7 @@ function Verdict({ health }: { health: Schemas['HealthReport'] }) {
                 : text.driveTolerance(drives))}
           </p>
         </div>
+        {health.time_left && <TimeLeft {...health.time_left} />}
         {details.length > 0 && (
           <ul className="plain-list small wrap-anywhere" aria-label={text.problems}>
             {details.map((problem, at) => (
@@ -101,6 +107,7 @@ export function Cluster() {
       ),
     ),
   );
+  const lacksRedundancy = !!health.data?.problems.some((one) => one.kind === 'redundancy_reduced');
   return (
     <Page
       title={text.title}
@@ -137,7 +144,7 @@ export function Cluster() {
       <Drives nodes={nodes.data} dialogs={dialogs} />
       <JoinTokens dialogs={dialogs} />
       <div className="columns columns-wide">
-        <Repair dialogs={dialogs} />
+        <Repair dialogs={dialogs} lacksRedundancy={lacksRedundancy} />
         <Scrub />
       </div>
       {dialogs.element}

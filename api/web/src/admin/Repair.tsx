@@ -27,14 +27,22 @@ const alarming = (count: number) => (
   <span className={count > 0 ? 'danger' : undefined}>{formatNumber(count)}</span>
 );
 
-function RepairProgress({ repair, atMs }: { repair: Schemas['RepairStatus']; atMs: number }) {
+interface ProgressProps {
+  repair: Schemas['RepairStatus'];
+  atMs: number;
+  /** The verdict then has the server's estimate, which a second one could contradict. */
+  lacksRedundancy: boolean;
+}
+
+function RepairProgress({ repair, atMs, lacksRedundancy }: ProgressProps) {
   const remaining = repair.shards_to_repair + repair.misplaced_shards + repair.chunks_to_recode;
   const sample = { atMs, remaining, completed: repair.mended_shards + repair.recoded_chunks };
   const [previous, setPrevious] = useState<RepairSample>();
   const baseline = nextBaseline(previous, sample);
   if (baseline.atMs !== previous?.atMs) setPrevious(baseline);
   const { fraction, secondsLeft } = progressSince(baseline, sample);
-  const estimate = secondsLeft !== undefined && text.timeLeft(formatDuration(secondsLeft));
+  const estimate =
+    !lacksRedundancy && secondsLeft !== undefined && text.timeLeft(formatDuration(secondsLeft));
   const isScanning = repair.nodes.some((node) => node.is_survey_wanted);
   const idle = isScanning ? text.scanPending : text.repairIdle;
   return (
@@ -47,7 +55,13 @@ function RepairProgress({ repair, atMs }: { repair: Schemas['RepairStatus']; atM
   );
 }
 
-export function Repair({ dialogs }: { dialogs: Dialogs }) {
+export function Repair({
+  dialogs,
+  lacksRedundancy,
+}: {
+  dialogs: Dialogs;
+  lacksRedundancy: boolean;
+}) {
   const path = '/api/v1/cluster/repair';
   const query = useQuery(polled('repair', () => unwrap(api.GET(path))));
   const rate = query.data?.bytes_per_second_max;
@@ -73,7 +87,11 @@ export function Repair({ dialogs }: { dialogs: Dialogs }) {
       <Loaded query={query}>
         {(repair) => (
           <>
-            <RepairProgress repair={repair} atMs={query.dataUpdatedAt} />
+            <RepairProgress
+              repair={repair}
+              atMs={query.dataUpdatedAt}
+              lacksRedundancy={lacksRedundancy}
+            />
             <Facts
               facts={[
                 [text.toRebuild, formatNumber(repair.shards_to_repair)],

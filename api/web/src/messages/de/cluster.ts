@@ -49,6 +49,9 @@ export const clusterText = {
       ? 'Verkraftet keinen Laufwerks- oder Knotenausfall.'
       : `Verkraftet den Ausfall von ${plural(count, 'Laufwerk', 'Laufwerken')}, ` +
         'aber nicht den des Knotens.',
+  redundancyTimeLeft: (duration: string) =>
+    `Zeit bis zur Wiederherstellung der Redundanz: etwa ${duration}.`,
+  redundancyStalled: 'Die Wiederherstellung der Redundanz kommt nicht voran.',
   nextSteps: 'Nächste Schritte',
   nodesUp: 'Knoten online',
   capacity: 'Speicherplatz',

@@ -45,6 +45,8 @@ export const clusterText = {
     count === 0
       ? 'Tolerates no drive or node failure.'
       : `Tolerates the failure of ${plural(count, 'drive')}, but not of the node.`,
+  redundancyTimeLeft: (duration: string) => `Time until redundancy is restored: about ${duration}.`,
+  redundancyStalled: 'Restoring redundancy makes no progress.',
   nextSteps: 'Next steps',
   nodesUp: 'Nodes up',
   capacity: 'Drive space',

@@ -46,6 +46,9 @@ export const clusterText = {
     count === 0
       ? 'No tolera la pérdida de ningún disco o nodo.'
       : `Tolera la pérdida de ${plural(count, 'disco', 'discos')}, pero no la del nodo.`,
+  redundancyTimeLeft: (duration: string) =>
+    `Tiempo hasta restablecer la redundancia: aprox. ${duration}.`,
+  redundancyStalled: 'El restablecimiento de la redundancia no avanza.',
   nextSteps: 'Próximos pasos',
   nodesUp: 'Nodos activos',
   capacity: 'Espacio en disco',

@@ -47,6 +47,8 @@ export const clusterText = {
     count === 0
       ? 'Ne tolère aucune panne de disque ou de nœud.'
       : `Tolère la panne de ${plural(count, 'disque', 'disques')}, mais pas celle du nœud.`,
+  redundancyTimeLeft: (duration: string) => `La redondance sera rétablie dans ${duration} environ.`,
+  redundancyStalled: 'Le rétablissement de la redondance ne progresse pas.',
   nextSteps: 'Étapes suivantes',
   nodesUp: 'Nœuds actifs',
   capacity: 'Espace disque',

@@ -48,6 +48,9 @@ export const clusterText = {
       ? 'Kan de uitval van een schijf of node niet opvangen.'
       : `Kan de uitval van ${plural(count, 'schijf', 'schijven')} opvangen, ` +
         'maar niet die van de node.',
+  redundancyTimeLeft: (duration: string) =>
+    `Tijd tot de redundantie is hersteld: ongeveer ${duration}.`,
+  redundancyStalled: 'Het herstel van de redundantie vordert niet.',
   nextSteps: 'Vervolgstappen',
   nodesUp: 'Nodes online',
   capacity: 'Schijfruimte',
