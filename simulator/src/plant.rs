@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use node_base::plant::Bug;
 
-use crate::options::{DriveTrial, Options, Seed, Workload};
+use crate::options::{DamageLimit, DriveTrial, Options, Seed, Workload};
 use crate::run::{Run, RunResult};
 use crate::sync::script::{Obstacle, Routine, Script, SyncOptions, Theme};
 
@@ -200,8 +200,10 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
             options.workload.uploaders = 1;
         }
         Bug::WrongDecoding => {
-            options = Options { nodes: 3, drives: 1, length_ms: 5_000, ..quiet(options) };
-            options.workload.uploaders = 1;
+            // While all data shards exist, a read that rejects the decoding uses those.
+            let damages = DamageLimit::Tolerated;
+            options = Options { nodes: 3, drives: 1, damages, length_ms: 8_000, ..quiet(options) };
+            (options.workload.uploaders, options.faults.drive_lost_ms) = (2, Some(4_000));
         }
         Bug::StackShards => options = with_full_drives(options, 3),
         Bug::AssumeTolerance => options = with_full_drives(options, 5),
