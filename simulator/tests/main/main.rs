@@ -1,6 +1,7 @@
 //! Tests of the simulator's command line.
 
 mod calls;
+mod decoding;
 mod determinism;
 mod one_tree;
 mod pinned_seeds;
