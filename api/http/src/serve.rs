@@ -93,6 +93,9 @@ impl PeerAddress {
 
 /// The limit for a request line and its headers.
 pub const HEADER_BYTES_MAX: usize = 64 << 10;
+/// The buffer of an HTTP/1 connection. A request's headers keep one alive, so each upload request
+/// allocates another for its body. The allocator reuses blocks of this size without page faults.
+const BUFFER_BYTES_MAX: usize = 256 << 10;
 
 /// Serves `router` until `stop` completes, then waits up to `stop_seconds` for running requests.
 pub async fn serve<L>(
@@ -266,8 +269,8 @@ fn protocols(settings: &ServeSettings) -> auto::Builder<TokioExecutor> {
         .http1()
         // hyper's timeout would include the idle time between requests: see `timeouts`.
         .header_read_timeout(None)
-        // A transfer then takes few system calls. `timeouts` limits the headers.
-        .max_buf_size(HEADER_BYTES_MAX.max(1 << 20))
+        // `timeouts` limits the headers.
+        .max_buf_size(HEADER_BYTES_MAX.max(BUFFER_BYTES_MAX))
         .http2()
         .timer(TokioTimer::new())
         .keep_alive_interval(Duration::from_secs(20))
