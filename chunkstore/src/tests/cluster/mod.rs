@@ -3,11 +3,13 @@
 mod batching;
 mod durability;
 mod encryption;
+mod formats;
 mod invalid_messages;
 mod overload;
 mod reading;
 mod redundancy;
 mod repair;
+mod repair_batches;
 mod writing;
 
 use std::collections::{BTreeMap, BTreeSet};
