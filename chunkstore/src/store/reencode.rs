@@ -187,11 +187,7 @@ impl Store {
                 expected: Some(key.hash),
             });
         }
-        let mut stored = match new.is_empty() {
-            true => Vec::new(),
-            false => Arc::clone(&self.0).put_batch(new, Class::ShardBackground, None, None).await,
-        }
-        .into_iter();
+        let mut stored = self.put_in_background(new).await.into_iter();
         let (mut results, mut failed) = (Vec::with_capacity(chunks.len()), Vec::new());
         for ((chunk, generation), content) in chunks.iter().zip(contents) {
             results.push(content.map_err(ReencodeError::Get).and_then(|_| {
@@ -207,6 +203,27 @@ impl Store {
             let _ = Box::pin(self.withdraw(failed)).await;
         }
         stats::add(&self.0.counts.reencoded_chunks, results.iter().flatten().count() as u64);
+        results
+    }
+
+    /// If the drives have no space for the whole batch, stores as many of its chunks as fit.
+    async fn put_in_background(&self, chunks: Vec<NewChunk>) -> Vec<Result<StoredChunk, PutError>> {
+        let put = |chunks| {
+            Box::pin(Arc::clone(&self.0).put_batch(chunks, Class::ShardBackground, None, None))
+        };
+        if chunks.is_empty() {
+            return Vec::new();
+        }
+        let mut results = put(chunks.clone()).await;
+        let is_batch = chunks.len() > 1;
+        for (chunk, result) in chunks.into_iter().zip(&mut results) {
+            if is_batch && matches!(result, Err(PutError::Full)) {
+                match put(vec![chunk]).await.pop() {
+                    Some(Ok(stored)) => *result = Ok(stored),
+                    _ => break,
+                }
+            }
+        }
         results
     }
 }
