@@ -192,6 +192,7 @@ impl Group {
             let built = async { metrics.wait_for(|now| now.snapshot.is_some()).await.is_ok() };
             let _ = self.world.within(SNAPSHOT_WAIT, built).await;
         }
+        tracing::debug!("new nodes now start from a snapshot");
         let _ = self.raft.trigger().purge_log(0).await;
     }
 

@@ -447,6 +447,7 @@ impl RaftNetwork<Types> for PeerClient {
             piece_bytes: self.network.snapshot_piece_bytes,
         };
         let node = self.peer.node.0;
+        tracing::info!(node, entry = transfer.upto, "sending a snapshot of the metadata");
         self.network.catching_up.send_if_modified(|nodes| nodes.insert(node));
         let sent = tokio::select! {
             biased;

@@ -77,7 +77,7 @@ impl Group {
             Some(next) if part.number < next => return Ok(ConsensusReply::PieceStored),
             _ => return Ok(ConsensusReply::PieceUnknown),
         }
-        let (group, request) = (Arc::clone(self), request.clone());
+        let (group, request, upto) = (Arc::clone(self), request.clone(), part.upto);
         let Some(record) = record else {
             // After a failure no snapshot is incoming, which the next piece reports.
             drop(self.world.spawn(async move { group.write_piece(&mut incoming, request).await }));
@@ -86,7 +86,7 @@ impl Group {
         // The task outlives a sender that times out.
         let installing = self.world.spawn(async move {
             group.write_piece(&mut incoming, request).await?;
-            group.install_received(incoming, vote, record.into()).await
+            group.install_received(incoming, vote, record.into(), upto).await
         });
         installing.await.map_err(refuse)?
     }
@@ -115,9 +115,13 @@ impl Group {
         mut incoming: IncomingLock,
         vote: Vote,
         applied: ApplyState,
+        first_upto: u64,
     ) -> Result<ConsensusReply, Refusal> {
         let Some(complete) = incoming.take() else { return Ok(ConsensusReply::PieceUnknown) };
         let meta = applied.meta();
+        let entry = meta.last_log_id.map_or(0, |id| id.index);
+        let (pieces, entries_meanwhile) = (complete.next, entry.saturating_sub(first_upto));
+        tracing::info!(entry, pieces, entries_meanwhile, "received a snapshot of the metadata");
         let snapshot = Box::new(SnapshotData::Received(complete.tables, applied));
         let reply = self.raft.install_full_snapshot(vote, openraft::Snapshot { meta, snapshot });
         Ok(ConsensusReply::SnapshotDone(reply.await.map_err(refuse)?.vote.into()))
