@@ -204,6 +204,8 @@ fn a_returning_drive_is_wiped_of_tenants_that_no_longer_exist() {
             let folders = ["/data", "/x"];
             let (mut cluster, files) = Cluster::filled(&sim, 1, &folders).await;
             let tenant = cluster.store_for_unknown_tenant(1).await;
+            // With a second shard in its pack, the wipe has to write.
+            cluster.upload(1, &cluster.share(1).await, "small", "content").await;
             cluster.remount(&[("/x", "/away")], &folders).await;
             sim.sleep(Duration::from_secs(5)).await;
             assert!(cluster.holds(tenant).await);
