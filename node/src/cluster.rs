@@ -6,6 +6,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use node_assembly::socket::health::sum;
 use node_assembly::socket::{
     JoinTokenRequest, LayoutChange, NodeSeat, RepairRateRequest, RoleRequest, endpoints,
 };
@@ -342,7 +343,10 @@ pub(crate) fn drain(DrainArgs { node, flags }: &DrainArgs) -> Result<(), Failure
             let message = format!("the drain was cancelled: node {node} was promoted or demoted");
             return Err(Failure::new(Exit::Conflict, message));
         }
-        Ok(line.shown.is_needed.then(|| line.shown.drives.as_ref().map_or(0, |it| it.shards)))
+        // The shards of a node that is down are rebuilt by the others.
+        let to_rebuild = sum(cluster, |drives| drives.shards_to_repair);
+        let left = line.shown.drives.as_ref().map_or(to_rebuild, |drives| drives.shards);
+        Ok(line.shown.is_needed.then_some(left))
     })?;
     let next = format!("Node {node} may be removed: scaidrived remove {node}{}", admin.flags());
     print_result(admin, &json!({ "node": node, "may_be_removed": true }), &next)

@@ -211,7 +211,8 @@ fn a_replacement_is_recognized_and_the_dead_node_counts_once() {
     elsewhere.cluster.nodes[3].is_new = true;
     for (status, step) in [
         (replacing(""), "join a replacement"),
-        (replacing(r#"nodes/3/address="n3:8001""#), "Node 4 replaces node 3. Wait until"),
+        (replacing(r#"nodes/3/address="n3:8001""#), "Node 4 replaces node 3. Rebuild the"),
+        (replacing(r#"nodes/3/address="n3:8001""#), "remove it: scaidrived drain 3"),
         (elsewhere, "unless the new node 4 replaces it"),
     ] {
         let steps = assess(&status, "").next_steps;

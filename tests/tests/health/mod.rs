@@ -3,6 +3,7 @@
 mod alerts;
 mod failures;
 mod site;
+mod time_left;
 
 use std::fs;
 

@@ -277,7 +277,7 @@ fn replacement_step(cluster: &ClusterLine, dead: &Node, flags: &str) -> Option<S
     let rest = match (dead.state, dead.is_needed) {
         (NodeState::Up, _) => return None,
         (NodeState::Down, _) => {
-            format!("Wait until node {id} is marked out and its data is rebuilt, then remove it.")
+            format!("Rebuild the data of node {id}, then remove it: scaidrived drain {id}{flags}")
         }
         (NodeState::Out, true) => {
             format!("Wait until the data of node {id} is rebuilt, then remove it.")

@@ -99,11 +99,14 @@ async fn sample(ops: &Ops) -> bool {
     });
     // Without a quorum, the next sample is tried later. Other loops report that failure.
     let Ok((weak_chunks, is_rebalancing)) = read.await else { return true };
-    record(ops, Backlog::Reencoding, weak_chunks, 0);
+    // A batch of large chunks can take over a minute to be committed. Its copies count earlier.
+    let mut copied_chunks: u64 = 0;
     for (node, summary) in ops.store.node_summaries().await {
         let Some(summary) = summary else { continue };
         record(ops, Backlog::Rebuilding(node), summary.shards_to_repair, summary.repaired_shards);
+        copied_chunks = copied_chunks.wrapping_add(summary.reencoded_chunks);
     }
+    record(ops, Backlog::Reencoding, weak_chunks, copied_chunks);
     let (mut histories, now) = (histories(ops), ops.world.now());
     histories.retain(|_, history| !history.is_expired(now));
     is_rebalancing || !histories.is_empty()
