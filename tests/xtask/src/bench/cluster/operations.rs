@@ -140,7 +140,9 @@ fn summary_rows(pass: &Pass) -> Vec<Row> {
     ];
     if let Some(failover) = costs().filter_map(|cost| cost.requests.failover).max() {
         let failover = Figure::Seconds(failover.as_secs_f64());
-        rows.push(Row::reported(name("user-failover"), failover, "the slowest after a kill"));
+        rows.push(Row::reported(name("user-failover"), failover, "until a save after a kill"));
+        let errors = Figure::Count(costs().map(|cost| cost.requests.failover_failures).sum());
+        rows.push(Row::reported(name("user-failover-errors"), errors, "errors until then"));
     }
     rows
 }

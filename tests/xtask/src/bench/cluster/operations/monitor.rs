@@ -55,14 +55,17 @@ impl fmt::Display for Step {
         let took = self.took.map_or("FAILED".to_owned(), |it| format!("{:.2} s", it.as_secs_f64()));
         write!(f, "{}: {took}; CPU {cpu_seconds:.1} s; ", self.name)?;
         write!(f, "memory {memory} ({largest_process}); disk {disk}, largest {folder_disk}")?;
-        let Requests { count, failures, slowest, slowest_was: (kind, at), failover } = requests;
+        let Requests { count, failures, slowest, slowest_was: (kind, at), .. } = requests;
         if *count > 0 {
             write!(f, "; user: {failures} of {count} failed")?;
         }
         if !slowest.is_zero() {
             write!(f, ", slowest {slowest:.1?} ({kind} after {at:.1?})")?;
         }
-        failover.iter().try_for_each(|failover| write!(f, ", failover {failover:.1?}"))
+        if let Some(failover) = requests.failover {
+            write!(f, ", failover {failover:.1?} with {} errors", requests.failover_failures)?;
+        }
+        Ok(())
     }
 }
 

@@ -18,6 +18,8 @@ const ATTEMPTS: u32 = 5;
 const SAMPLES: u64 = 200;
 /// The other user's pause after each round of requests.
 const PAUSE: Duration = Duration::from_millis(200);
+/// A write that a killed leader did not confirm gets 503. Later errors are not part of a failover.
+const FAILOVER_MAX: Duration = Duration::from_secs(10);
 /// A step prints this many of the other user's errors.
 const PRINTED_ERRORS_MAX: u64 = 5;
 
@@ -122,17 +124,30 @@ pub(super) struct Requests {
     pub(super) slowest: Duration,
     /// The kind of the slowest request, and when in the step it began.
     pub(super) slowest_was: (&'static str, Duration),
-    /// The slowest request of the first round after a node was killed. `slowest` omits that round.
+    /// After a node was killed: the time until a round succeeded. `slowest` omits that time.
     pub(super) failover: Option<Duration>,
+    /// The requests that failed in that time, which `failures` omits.
+    pub(super) failover_failures: u64,
+    is_failing_over: bool,
 }
 
 impl Requests {
-    fn record(&mut self, kind: &'static str, at: Duration, took: Duration, is_failover: bool) {
+    fn record(&mut self, kind: &'static str, at: Duration, took: Duration) {
         self.count += 1;
-        if is_failover {
-            self.failover = self.failover.max(Some(took));
-        } else if took > self.slowest {
+        if !self.is_failing_over && took > self.slowest {
             (self.slowest, self.slowest_was) = (took, (kind, at));
+        }
+    }
+
+    /// `at` is the time since the step began.
+    fn end_round(&mut self, at: Duration, is_ok: bool) {
+        if self.is_failing_over && !is_ok && at < FAILOVER_MAX {
+            self.failover_failures += 1;
+            return;
+        }
+        self.failures += u64::from(!is_ok);
+        if std::mem::take(&mut self.is_failing_over) {
+            self.failover = Some(at);
         }
     }
 }
@@ -151,23 +166,23 @@ impl OtherUser {
         Self { account, url, attempted: 0, saved: Vec::new(), random: Bytes::seeded(1) }
     }
 
-    /// Works for at least one round. `is_failover` says that a node has just been killed.
-    pub(super) fn work_until(&mut self, is_done: &AtomicBool, mut is_failover: bool) -> Requests {
-        let (mut requests, mut connection, start) = (Requests::default(), None, Instant::now());
+    /// Works for at least one round, and to the end of the failover if a node was just killed.
+    pub(super) fn work_until(&mut self, is_done: &AtomicBool, is_failing_over: bool) -> Requests {
+        let mut requests = Requests { is_failing_over, ..Requests::default() };
+        let (mut connection, start) = (None, Instant::now());
         loop {
-            let mut record = |kind, sent: Instant| {
-                requests.record(kind, sent - start, sent.elapsed(), is_failover);
-            };
-            if let Err(failure) = self.work_once(&mut connection, &mut record) {
-                requests.failures += 1;
-                if requests.failures <= PRINTED_ERRORS_MAX {
+            let mut record =
+                |kind, sent: Instant| requests.record(kind, sent - start, sent.elapsed());
+            let result = self.work_once(&mut connection, &mut record);
+            requests.end_round(start.elapsed(), result.is_ok());
+            if let Err(failure) = result {
+                if requests.failures + requests.failover_failures <= PRINTED_ERRORS_MAX {
                     println!("  the other user, after {:.1?}: {failure}", start.elapsed());
                 }
                 connection = None;
             }
-            is_failover = false;
             std::thread::park_timeout(PAUSE);
-            if is_done.load(Ordering::Relaxed) {
+            if is_done.load(Ordering::Relaxed) && !requests.is_failing_over {
                 return requests;
             }
         }
@@ -222,14 +237,29 @@ mod tests {
         assert!(contents.iter().all(|content| content.len() == 130));
     }
 
-    #[test]
-    fn a_failover_is_kept_apart_from_the_slowest_request() {
-        let (mut requests, seconds) = (Requests::default(), Duration::from_secs);
-        for (at, took, is_failover) in [(0, 9, true), (9, 1, true), (10, 3, false), (13, 2, false)]
-        {
-            requests.record("save", seconds(at), seconds(took), is_failover);
+    /// Each round is one request after a kill: its seconds, and whether it succeeds.
+    fn after_kill(rounds: &[(u64, bool)]) -> Requests {
+        let mut requests = Requests { is_failing_over: true, ..Requests::default() };
+        let mut at = Duration::ZERO;
+        for &(seconds, is_ok) in rounds {
+            requests.record("save", at, Duration::from_secs(seconds));
+            at += Duration::from_secs(seconds);
+            requests.end_round(at, is_ok);
         }
-        assert_eq!((requests.count, requests.failover), (4, Some(seconds(9))));
-        assert_eq!((requests.slowest, requests.slowest_was.1), (seconds(3), seconds(10)));
+        requests
+    }
+
+    #[test]
+    fn a_failover_ends_with_the_first_round_that_succeeds() {
+        let requests = after_kill(&[(1, false), (4, true), (3, true), (2, false)]);
+        assert_eq!((requests.failover_failures, requests.failures, requests.count), (1, 1, 4));
+        assert_eq!(requests.failover, Some(Duration::from_secs(5)));
+        assert_eq!(requests.slowest, Duration::from_secs(3));
+    }
+
+    #[test]
+    fn errors_count_once_a_failover_has_taken_too_long() {
+        let requests = after_kill(&[(9, false), (1, false), (1, false)]);
+        assert_eq!((requests.failover_failures, requests.failures), (1, 2));
     }
 }
