@@ -18,6 +18,7 @@ from production import SETTINGS_PATH, Cluster
 CONFIG = f"--config {SETTINGS_PATH} --data-dir DATA"
 SERVE = f"scaidrived serve {CONFIG}"
 RECOVER = f"scaidrived recover --survivor --accept-loss {CONFIG}"
+DRAIN_AND_REMOVE = ["scaidrived drain 3 --data-dir DATA", "scaidrived remove 3 --data-dir DATA"]
 NODES, QUORUM, RESTORE, FILES, UPGRADE, CLOCK = (
     f"runbooks/{name}.md"
     for name in ["lost-node", "lost-quorum", "restore", "lost-files", "upgrade", "wrong-clock"]
@@ -74,14 +75,16 @@ def nodes(cluster):
 
     cluster.kill(3)
     join(cluster, 4)
-    await_summary(cluster, "node 3 is down and marked out")
-    retry(lambda: cluster.follow(NODES, "scaidrived remove 3"))
+    for command in DRAIN_AND_REMOVE:
+        cluster.follow(NODES, command)
+    cluster.follow(NODES, "scaidrived status --wait --data-dir DATA")
+    assert cluster.status()["health"]["tolerated_node_failures"] == 1
 
     join(cluster, 5)
     cluster.follow(NODES, "scaidrived demote", options="4")
     cluster.follow(NODES, "scaidrived promote", options="4")
     cluster.follow(NODES, "scaidrived status --wait --data-dir DATA")
-    for command in ["scaidrived drain 3 --data-dir DATA", "scaidrived remove 3 --data-dir DATA"]:
+    for command in DRAIN_AND_REMOVE:
         cluster.follow(NODES, command, values={" 3 ": " 2 "})
     cluster.verify_tree(5)
 

@@ -103,3 +103,43 @@ test(
     expect((await admin.read('/data.bin')).equals(content)).toBe(true);
   },
 );
+
+test('the time until redundancy is restored is shown while the cluster grows', async ({
+  page,
+  startNode,
+  createUser,
+}) => {
+  const env = { SCAIDRIVE_CHUNKS_CARE_SECONDS: '1' };
+  const first = await startNode({ env });
+  const admin = await createUser({ role: 'super_admin' }, first);
+  const names = Array.from({ length: 200 }, (_, number) => `${number}.bin`);
+  await admin.putFiles(Object.fromEntries(names.map((name) => [name, randomBytes(200_000)])));
+  await admin.signIn(page, '/admin/cluster');
+  const health = page.getByRole('region', { name: 'Health' });
+  const limitRate = async (megabytes: string) => {
+    await button(page, 'Limit rate').click();
+    const rate = { 'Per node and second': megabytes, 'Unit of Per node and second': 'MB' };
+    await submit(dialog(page, 'Limit rate'), 'Save', rate);
+  };
+  await limitRate('1');
+  await expect(health).not.toContainText('Time until');
+
+  await startNode({ env, join: first });
+  const estimate = /Time until redundancy is restored: about \d+ (second|minute)s?\./;
+  await expect(health).toContainText(estimate, { timeout: 60_000 });
+  await expect(page.getByRole('region', { name: 'Repair' })).not.toContainText('about');
+  await checkScreen(page, 'admin-cluster-time-left');
+
+  // A real stall takes a minute to be reported.
+  await page.route('**/cluster/health?*', async (route) => {
+    const response = await route.fetch();
+    const report = (await response.json()) as object;
+    await route.fulfill({ json: { ...report, time_left: { seconds: null, is_stalled: true } } });
+  });
+  await expect(health).toContainText('Restoring redundancy makes no progress.');
+  await page.unrouteAll({ behavior: 'wait' });
+
+  await limitRate('1000');
+  await expect(health).toContainText('Healthy', { timeout: 60_000 });
+  await expect(health).not.toContainText(/Time until|no progress/);
+});
