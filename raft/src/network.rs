@@ -38,6 +38,7 @@ use crate::snapshot::send::{PieceReader, Transfer};
 use crate::types::{Entry, LogId, StorageError, Types, Vote, encode_entry};
 use crate::wire::{Consensus, ConsensusReply, Raw, WireError, pack, unpack_reply};
 
+const PIECE_RETRIES: usize = 2;
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(200);
 
 /// The pause before checking again whether a withheld membership entry is committed.
@@ -279,7 +280,7 @@ impl PeerClient {
         loop {
             let (piece, reader) = next;
             let piece = piece?.ok_or(CallError::UnexpectedReply)?;
-            let (reply, following) = join(self.send(piece, limit), read(reader)).await;
+            let (reply, following) = join(self.send_piece(piece, limit), read(reader)).await;
             match reply? {
                 ConsensusReply::PieceStored => next = following,
                 ConsensusReply::SnapshotDone(vote) => return Ok(vote.into()),
@@ -287,6 +288,17 @@ impl PeerClient {
                 _ => return Err(CallError::UnexpectedReply.into()),
             }
         }
+    }
+
+    /// Repeats a piece that timed out, because a failure starts the entire snapshot again.
+    async fn send_piece(&self, piece: Bytes, limit: Duration) -> Result<ConsensusReply, CallError> {
+        for _ in 0..PIECE_RETRIES {
+            match self.send(piece.clone(), limit).await {
+                Err(CallError::Net(NetError::Elapsed)) => {}
+                reply => return reply,
+            }
+        }
+        self.send(piece, limit).await
     }
 }
 

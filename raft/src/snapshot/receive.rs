@@ -56,11 +56,11 @@ impl Group {
         let mut incoming = Arc::clone(&self.incoming).lock_owned().await;
         self.require_space(&mut incoming).await?;
         let is_known = incoming.as_ref().is_some_and(|partial| partial.transfer == part.transfer);
-        if part.number == 0 && !is_known {
-            // An earlier transfer may have succeeded after its sender timed out.
-            if self.machine.progress().borrow().entry >= Some(part.upto) {
-                return Ok(ConsensusReply::SnapshotDone(mine.into()));
-            }
+        // This transfer, or an earlier one, may have succeeded after its sender timed out.
+        if !is_known && self.machine.progress().borrow().entry >= Some(part.upto) {
+            return Ok(ConsensusReply::SnapshotDone(mine.into()));
+        }
+        if !is_known && part.number == 0 {
             let abandoned = incoming.take();
             let restart = move |tables: &dyn Engine| {
                 drop(abandoned);

@@ -161,6 +161,25 @@ fn a_long_snapshot_moves_on_with_the_leader_and_is_the_only_one() {
 }
 
 #[test]
+fn a_snapshot_is_not_sent_again_when_its_last_reply_is_lost() {
+    run(7, async |sim| {
+        let mut cluster = Cluster::keeping_its_log(&sim, LONG_LOG).await;
+        delay_messages(&sim, 20);
+        cluster.add(2).await;
+        while cluster.snapshot_end(1) == 0 {
+            sim.sleep(Duration::from_millis(1)).await;
+        }
+        let end = cluster.snapshot_end(1);
+        sim.partition(NodeId(1), NodeId(2));
+        cluster.write(2, 1, 0).await;
+        assert_eq!(cluster.nodes[0].1.group.matched()[&2], None, "the reply was lost");
+        sim.heal();
+        assert!(cluster.rows(1).await == cluster.rows(0).await);
+        assert_eq!(cluster.snapshot_end(1), end);
+    });
+}
+
+#[test]
 fn a_voter_starts_no_election_while_an_idle_leader_sends_it_a_snapshot() {
     run(5, async |sim| {
         let mut cluster = Cluster::of_three(sim.clone()).await;
