@@ -128,6 +128,7 @@ test('the time until redundancy is restored is shown while the cluster grows', a
   const estimate = /Time until redundancy is restored: about \d+ (second|minute)s?\./;
   await expect(health).toContainText(estimate, { timeout: 60_000 });
   await expect(page.getByRole('region', { name: 'Repair' })).not.toContainText('about');
+  await health.scrollIntoViewIfNeeded();
   await checkScreen(page, 'admin-cluster-time-left');
 
   // A real stall takes a minute to be reported.
