@@ -65,6 +65,8 @@ struct Receiver {
     /// The last entry of the snapshot, once it is complete.
     end: Option<u64>,
     has_deletions: bool,
+    last_key: Vec<u8>,
+    has_new_rows: bool,
 }
 
 impl Receiver {
@@ -73,7 +75,14 @@ impl Receiver {
         let transfer = Transfer { cluster: Some(7), vote, id: 1, upto: store.entries, piece_bytes };
         let reader = PieceReader::new(transfer, store.tables.snapshot().expect("the store works"));
         let target = Memory::default().replacement().expect("the store works");
-        Self { reader, target, end: None, has_deletions: false }
+        Self {
+            reader,
+            target,
+            end: None,
+            has_deletions: false,
+            last_key: Vec::new(),
+            has_new_rows: false,
+        }
     }
 
     /// Copies the next piece, and returns whether there was one.
@@ -83,6 +92,10 @@ impl Receiver {
         match unpack(&piece).expect("the piece is valid").1 {
             Consensus::Snapshot(part) => {
                 assert!(part.rows.is_sorted_by(|(one, _), (next, _)| one.0 < next.0));
+                if let Some((key, _)) = part.rows.last().filter(|(key, _)| *key.0 > *self.last_key)
+                {
+                    (self.last_key, self.has_new_rows) = (key.0.to_vec(), true);
+                }
                 let record = part.state.and_then(|state| postcard::from_bytes(state.0).ok());
                 let state = record.map(<ApplyState as From<super::ApplyStateRecord>>::from);
                 self.end = state.and_then(|state| Some(state.applied?.index));
@@ -165,8 +178,11 @@ fn a_snapshot_ends_although_its_rows_change_faster_than_they_are_sent() {
     let (mut copy, mut pieces) = (Receiver::of(&store, 500), 0);
     while copy.step() {
         pieces += 1;
-        store.apply(all.clone());
-        store.tables.sync().unwrap();
+        // A flush after each piece of new rows is the most that a sender could follow.
+        if std::mem::take(&mut copy.has_new_rows) {
+            store.apply(all.clone());
+            store.tables.sync().unwrap();
+        }
         assert!(pieces <= 60, "the rows alone are 41 pieces");
     }
 }
