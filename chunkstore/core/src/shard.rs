@@ -332,7 +332,8 @@ mod tests {
             let (at, mut altered) = (at % plain.len(), plain.clone());
             altered[at] ^= 1 << bit;
             prop_assert!(header.confirms(&hash, &plain));
-            prop_assert!(!header.confirms(&hash, &altered) && !header.confirms(&hash, &plain[..at]));
+            prop_assert!(!header.confirms(&hash, &altered));
+            prop_assert!(!header.confirms(&hash, &plain[..at]));
             prop_assert!(!header.confirms(&sha256(b"another"), &plain));
             prop_assert!(!sample().confirms(&hash, &plain));
         }

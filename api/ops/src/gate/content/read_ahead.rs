@@ -40,8 +40,8 @@ struct Depth {
 impl Depth {
     const FULL: Self = Self { group_bytes_max: 8 << 20, budget_bytes: 18 << 20 };
     /// A stripe takes twice its size while it is decoded, and memory on its peers too. At `2+1`,
-    /// each node's shards of such a group fit one buffer of 2 MiB.
-    const STRIPES: Self = Self { group_bytes_max: 15 << 18, budget_bytes: 12 << 20 };
+    /// such a group fits one buffer of 2 MiB, and each node's shards one of 1 MiB.
+    const STRIPES: Self = Self { group_bytes_max: 15 << 17, budget_bytes: 8 << 20 };
 
     /// Returns the depth for the group after `previous`. Stripes without a chunk checksum are
     /// hashed, and need more chunks to fill the lanes.
@@ -266,14 +266,14 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_of_stripes_holds_three_shorter_groups() {
+    fn a_reader_of_stripes_holds_four_shorter_groups() {
         let mut usage = Usage { node_bytes: 0, reader_bytes: 0, reader_groups: 0 };
         while let Some(count) = usage.count_next(&[CHUNK; 128], Depth::STRIPES) {
             usage.node_bytes += count * CHUNK;
             usage.reader_bytes = usage.node_bytes;
             usage.reader_groups += 1;
         }
-        assert_eq!((usage.reader_groups, usage.node_bytes), (3, 36 * CHUNK));
+        assert_eq!((usage.reader_groups, usage.node_bytes), (4, 24 * CHUNK));
     }
 
     #[test]
