@@ -32,13 +32,18 @@ fn with_key(mut start: Start, home: &TempDir) -> Start {
     start
 }
 
-pub(crate) fn unpack(release: &str) -> (TempDir, Recording) {
-    let archive = format!("{}/fixtures/release-{release}.tar.gz", env!("CARGO_MANIFEST_DIR"));
+fn extract(fixture: &str) -> TempDir {
+    let archive = format!("{}/fixtures/{fixture}", env!("CARGO_MANIFEST_DIR"));
     let home = tempfile::tempdir().expect("a temporary folder");
     let mut tar = Command::new("tar");
     tar.args(["--extract", "--no-same-owner", "--file", &archive]).current_dir(home.path());
     let unpacked = Ran::of(&mut tar);
     assert_eq!(unpacked.code, Some(0), "{}", unpacked.errors);
+    home
+}
+
+pub(crate) fn unpack(release: &str) -> (TempDir, Recording) {
+    let home = extract(&format!("release-{release}.tar.gz"));
     let recording = Recording::load(&home.path().join("responses.ndjson"));
     (home, recording)
 }
@@ -78,6 +83,35 @@ async fn a_released_encrypted_data_directory_returns_the_same_responses() {
         let (home, recording) = unpack(release);
         let start = with_key(Start::at(&home.path().join("encrypted/data")), &home);
         check_data_directory(&start, &recording).await;
+    }
+}
+
+/// The archives of the releases have one drive, and so only full copies. In `stripes.tar.xz`, each
+/// release has stored one file on a node with three drives, with and without encryption.
+#[tokio::test]
+async fn released_stripes_are_read_from_any_two_shards() {
+    let blocks = (0..2_049_u32).flat_map(|n| node_base::sha256(&n.to_le_bytes()).0);
+    let content: Vec<u8> = blocks.chain(*b"!").collect();
+    for release in ["0.4.0", "0.5.0"] {
+        for (kind, damaged) in
+            ["plain", "encrypted"].into_iter().flat_map(|it| [(it, 0), (it, 1), (it, 2)])
+        {
+            let home = extract("stripes.tar.xz");
+            let at = |name: &str| home.path().join(format!("{release}/{name}"));
+            let data_dirs = Vec::from_iter((0..3).map(|drive| at(&format!("{kind}/{drive}"))));
+            let pack = data_dirs[damaged].join("chunks/packs/00000000.pack");
+            let mut bytes = fs::read(&pack).expect("a pack");
+            bytes[1_000] ^= 1;
+            fs::write(&pack, bytes).expect("writable");
+            let mut start = Start { data_dirs, ..Start::at(home.path()) }.without_search();
+            let key = at("content.key").display().to_string();
+            start.environment.push(("SCAIDRIVE_ENCRYPTION_KEY_FILE".to_owned(), key));
+            let server = start.ready();
+            let file = fs::read_to_string(at(&format!("{kind}/file-id"))).expect("an id");
+            let ann = sign_in(&server, "ann@example.com");
+            let read = ann.get(&format!("/files/{file}/content")).await.bytes().await;
+            assert!(read.expect("a body") == content, "{release}, {kind}, drive {damaged}");
+        }
     }
 }
 
