@@ -213,6 +213,10 @@ fn a_replacement_is_recognized_and_the_dead_node_counts_once() {
         (replacing(""), "join a replacement"),
         (replacing(r#"nodes/3/address="n3:8001""#), "Node 4 replaces node 3. Rebuild the"),
         (replacing(r#"nodes/3/address="n3:8001""#), "remove it: scaidrived drain 3"),
+        (
+            replacing(r#"nodes/2/state="out" nodes/2/seat="drains""#),
+            "Wait until the data of node 3",
+        ),
         (elsewhere, "unless the new node 4 replaces it"),
     ] {
         let steps = assess(&status, "").next_steps;

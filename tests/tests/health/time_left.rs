@@ -99,5 +99,7 @@ fn the_time_left_is_shown_during_growth_and_replacement() {
     drain.args(["drain", "3", "--data-dir"]).arg(servers[0].data_dir());
     let drained = std::thread::spawn(move || Ran::of(&mut drain));
     follow_work(&runtime, &servers, &["redundancy_reduced", "node_down"]);
-    assert_eq!(drained.join().unwrap().code, Some(0));
+    let drained = drained.join().unwrap();
+    assert_eq!(drained.code, Some(0), "{}", drained.errors);
+    assert!(!drained.errors.contains("fewer failures"), "{}", drained.errors);
 }

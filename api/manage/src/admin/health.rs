@@ -286,6 +286,9 @@ fn replacement_step(cluster: &ClusterLine, dead: &Node, flags: &str) -> Option<S
             format!("Node {id} holds no needed data: scaidrived remove {id}{flags}")
         }
     };
+    if dead.seat == NodeSeat::Drains && dead.state == NodeState::Out {
+        return Some(rest);
+    }
     let is_later = |line: &&NodeLine| line.node > id && line.shown.state == NodeState::Up;
     let later = || cluster.nodes.iter().filter(is_later);
     if let Some(line) = later().find(|line| line.shown.address == dead.address) {

@@ -102,10 +102,15 @@ impl LayoutOps<'_> {
         let [old, new] = &estimate.layouts;
         let [voters_before, voters_after] = [&before, &after].map(|it| count_voters(it, &status));
         let quorum_tolerances = [voters_before, voters_after].map(quorum_tolerance);
+        let loses_parity = during < now
+            || new.profile().parity < old.profile().parity
+                && counts_nodes == has_several_nodes(&old.drives);
+        // A dead node beside its replacement widens the profile, but that protects no stored chunk.
+        let ends_replacement = matches!(failed, [1.., 0])
+            && matches!(&status.layouts[..], [first, _, ..]
+                if first.profile().parity <= new.profile().parity);
         Ok(ChangePreview {
-            lowers_tolerance: during < now
-                || new.profile().parity < old.profile().parity
-                    && counts_nodes == has_several_nodes(&old.drives)
+            lowers_tolerance: (loses_parity && !ends_replacement)
                 || quorum_tolerances[1] < quorum_tolerances[0]
                 || voters_after.0.div_ceil(2) < voters_before.0.div_ceil(2)
                 || (failed[1] > 0 && new.domains() < old.domains()),
