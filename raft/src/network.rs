@@ -6,6 +6,7 @@
 //! or simulated I/O and time.
 
 use std::collections::BTreeSet;
+use std::convert::Infallible;
 use std::future::Future;
 use std::sync::Arc;
 
@@ -39,6 +40,7 @@ use crate::types::{Entry, LogId, StorageError, Types, Vote, encode_entry};
 use crate::wire::{Consensus, ConsensusReply, Raw, WireError, pack, unpack_reply};
 
 const PIECE_RETRIES: usize = 2;
+const SNAPSHOT_HEARTBEAT: Duration = Duration::from_millis(150);
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(200);
 
 /// The pause before checking again whether a withheld membership entry is committed.
@@ -290,6 +292,21 @@ impl PeerClient {
         }
     }
 
+    /// An idle openraft sends no heartbeats beside a snapshot. A piece can take longer than an
+    /// election timeout, and an election would end the transfer.
+    async fn send_heartbeats(&self, vote: Vote) -> Infallible {
+        let (vote, entries) = (vote.into(), Vec::new());
+        let message = Consensus::Append { vote, previous: None, committed: None, entries };
+        let (request, world) =
+            (pack(*self.network.cluster.borrow(), &message), &self.network.world);
+        loop {
+            let (peer, request) = (self.destination(), request.clone());
+            let call = world.net().call(peer, Class::Consensus, request, SNAPSHOT_HEARTBEAT);
+            // The reply to the next piece reports any failure.
+            let _ = join(call, world.sleep(SNAPSHOT_HEARTBEAT)).await;
+        }
+    }
+
     /// Repeats a piece that timed out, because a failure starts the entire snapshot again.
     async fn send_piece(&self, piece: Bytes, limit: Duration) -> Result<ConsensusReply, CallError> {
         for _ in 0..PIECE_RETRIES {
@@ -466,6 +483,7 @@ impl RaftNetwork<Types> for PeerClient {
             // The log stays retained: after a membership change, the next transfer may have begun.
             closed = cancel => return Err(StreamingError::Closed(closed)),
             sent = self.send_pieces(PieceReader::new(transfer, tables), option.hard_ttl()) => sent,
+            never = self.send_heartbeats(vote) => match never {},
         };
         match sent {
             Ok(theirs) => {

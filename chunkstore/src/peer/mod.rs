@@ -36,6 +36,8 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(5);
 const FOREGROUND_TIMEOUT: Duration = Duration::from_secs(3);
 const BACKGROUND_TIMEOUT: Duration = Duration::from_secs(15);
 const BYTES_PER_SECOND_MIN: u64 = 1 << 20;
+/// The time that a busy hard disk may need for each shard of a background batch.
+const SHARD_READ_TIME: Duration = Duration::from_millis(50);
 /// A timeout is at least this multiple of the slowest recent call, up to [`STRETCHED_MAX`].
 const STRETCH_FACTOR: u32 = 3;
 const STRETCHED_MAX: Duration = Duration::from_secs(30);
@@ -183,9 +185,15 @@ impl Inner {
         let is_read = matches!(request, Request::Get { .. } | Request::GetMany { .. });
         let by_size = transfer_time(len + if is_read { limits::CHUNK_MAX } else { 0 });
         let is_awaited = class == Class::ShardForeground && (is_read || !shards.is_empty());
+        let reads = match request {
+            Request::GetMany { wanted } => wanted.len(),
+            Request::ConfirmMany { shards } => shards.len(),
+            _ => 0,
+        };
+        let by_reads = SHARD_READ_TIME.saturating_mul(u32::try_from(reads).unwrap_or(u32::MAX));
         let limit = match class {
             _ if is_awaited => REQUIRED_PEER_TIMEOUT,
-            Class::ShardBackground => self.stretched(BACKGROUND_TIMEOUT + by_size),
+            Class::ShardBackground => self.stretched(BACKGROUND_TIMEOUT + by_size + by_reads),
             _ => self.stretched(FOREGROUND_TIMEOUT + by_size),
         };
         let (net, started) = (self.world.net(), self.world.now());

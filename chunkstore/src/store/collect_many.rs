@@ -32,10 +32,12 @@ struct LocalWanted {
 
 impl Inner {
     /// Returns each chunk, verified, or `None` if its read met any damage or failure. The chunks
-    /// must fit one [batch](super::throttle::Throttle::batch_len).
+    /// must fit one [batch](super::throttle::Throttle::batch_len). Without `keeps_plain`, the
+    /// content is dropped once it is verified: it can be far larger than its compressed shards.
     pub(super) async fn collect_many(
         self: &Arc<Self>,
         chunks: &[&LocatedChunk],
+        keeps_plain: bool,
     ) -> Vec<Option<AssembledChunk>> {
         if chunks.is_empty() {
             return Vec::new();
@@ -59,7 +61,11 @@ impl Inner {
                 for (header, body) in local.shards.into_iter().chain(fetched) {
                     collector.add((), header, body);
                 }
-                decoded.push(collector.finish().ok().filter(|_| !local.is_damaged));
+                let mut chunk = collector.finish().ok().filter(|_| !local.is_damaged);
+                if let Some(chunk) = chunk.as_mut().filter(|_| !keeps_plain) {
+                    chunk.plain = None;
+                }
+                decoded.push(chunk);
             }
             decoded
         };

@@ -155,11 +155,11 @@ impl Store {
     async fn scan_when_due(&self) {
         let interval = self.0.settings.maintenance_interval;
         let (world, triggers) = (&self.0.world, &self.0.scan_triggers);
-        let (mut scanned_at, mut wait) = (world.now(), interval);
+        let (mut scanned_at, mut wait, mut urgent_wait) = (world.now(), interval, URGENT_SCAN_WAIT);
         loop {
             if world.within(wait.min(interval), triggers.until_urgent()).await.is_ok() {
                 wait = URGENT_SCAN_WAIT;
-                world.sleep(wait).await;
+                world.sleep(urgent_wait).await;
             } else if world.now().since(scanned_at)
                 < if triggers.are_new() { wait } else { SCAN_INTERVAL_MAX }
             {
@@ -169,6 +169,10 @@ impl Store {
             let report = self.repair_scan().await;
             scanned_at = world.now();
             let took = scanned_at.since(begun);
+            // A peer that keeps failing and returning must not cause scans without a pause.
+            let is_futile = report.repaired_chunks == 0 && triggers.are_urgent();
+            urgent_wait =
+                if is_futile { backoff::next(urgent_wait, interval) } else { URGENT_SCAN_WAIT };
             let longest = took.saturating_mul(SCAN_WAIT_FACTOR);
             let longest = longest.clamp(SCAN_WAIT_MIN, SCAN_WAIT_MAX).max(interval);
             wait = match (report.repaired_chunks, report.postponed_chunks) {

@@ -7,7 +7,8 @@ use std::sync::atomic::Ordering;
 
 use super::stats::{Counters, MISSING_BUCKETS};
 
-/// An unfinished scan that has found fewer missing shards publishes no estimate.
+/// An unfinished scan that has found fewer missing shards publishes nothing. They are repaired
+/// only after the scan, and would look stalled until then.
 const SAMPLE_MIN: u64 = 1_000;
 
 #[derive(Default)]
@@ -64,10 +65,10 @@ impl MissingShards {
         let (mut shards, mut chunks) = (self.shards, self.chunks);
         if unseen > 0 {
             let found = self.shards + self.resolved;
-            shards = match found {
-                ..SAMPLE_MIN => shards.max(counts.shards_to_repair.load(Ordering::Relaxed)),
-                _ => shards + found.saturating_mul(unseen) / seen.max(1),
-            };
+            if found < SAMPLE_MIN {
+                return;
+            }
+            shards += found.saturating_mul(unseen) / seen.max(1);
             for (now, earlier) in chunks.iter_mut().zip(counts.lacking()) {
                 *now = if *now == 0 { earlier } else { *now };
             }
@@ -91,7 +92,7 @@ mod tests {
         let (counts, mut missing) = (Counters::default(), MissingShards::of_scan(40_000));
         missing.add_scanned(1_000);
         missing.add_chunk(2);
-        assert_eq!(published(&missing, &counts), (2, [0, 1, 0, 0]), "too few for an estimate");
+        assert_eq!(published(&missing, &counts), (0, [0; 4]), "too few for an estimate");
         missing.add_scanned(3_000);
         (0..1_998).for_each(|_| missing.add_chunk(1));
         assert_eq!(published(&missing, &counts), (20_000, [1_998, 1, 0, 0]));

@@ -122,7 +122,7 @@ impl Store {
     async fn get_batch_in_background(&self, chunks: &[KnownChunk]) -> Vec<Result<Bytes, GetError>> {
         let shapes: Vec<_> = chunks.iter().map(|it| (it.key, it.shape_with(it.profile))).collect();
         let located = self.0.locate(&shapes).await;
-        let assembled = self.0.collect_many(&Vec::from_iter(&located)).await;
+        let assembled = self.0.collect_many(&Vec::from_iter(&located), true).await;
         let mut reads = Vec::with_capacity(chunks.len());
         for (chunk, assembled) in chunks.iter().zip(assembled) {
             reads.push(async move {

@@ -37,7 +37,7 @@ impl Inner {
         let positions: Vec<usize> = (0..works.len()).filter(needs_rebuild).collect();
         let located: Vec<_> = positions.iter().map(|at| &works[*at].located).collect();
         let (mut chunks, mut retries) = (Vec::with_capacity(positions.len()), Vec::new());
-        for (at, assembled) in positions.into_iter().zip(self.collect_many(&located).await) {
+        for (at, assembled) in positions.into_iter().zip(self.collect_many(&located, false).await) {
             let key = works[at].located.key;
             match assembled {
                 Some(assembled) => chunks.push((at, assembled, works[at].rebuilds.clone())),
@@ -48,7 +48,7 @@ impl Inner {
         }
         let mut retries = futures_util::stream::iter(retries).buffer_unordered(SINGLE_READS);
         while let Some((at, collected)) = retries.next().await {
-            match collected.assembled {
+            match collected.assembled.map(|it| AssembledChunk { plain: None, ..it }) {
                 Some(assembled) => chunks.push((at, assembled, works[at].rebuilds.clone())),
                 None if collected.unresponsive > 0 => prepared[at] = Err(RepairError::Unreadable),
                 None => prepared[at] = Ok(None),

@@ -184,6 +184,7 @@ pub fn drop_garbage(tables: &mut dyn Writer, limit: u32) -> Result<bool, TableEr
 }
 
 /// A backup does not contain the data of unreferenced chunks. Returns how many it examined.
+/// Derived chunks that this releases are dropped too, and their shards are collected as orphans.
 fn drop_unreferenced(tables: &mut dyn Writer, limit: u32) -> Result<usize, TableError> {
     let rows = due::<UnreferencedChunks>(tables, limit, |_| true)?;
     for &((at, tenant, hash), ()) in &rows {

@@ -44,8 +44,6 @@ impl Group {
         if vote < mine {
             return Ok(ConsensusReply::SnapshotDone(mine.into()));
         }
-        // An idle leader sends no heartbeats beside a snapshot, and an election would end it.
-        self.leader_seen.send_replace(self.world.now());
         if !part.rows.is_sorted_by(|(one, _), (next, _)| one.0 < next.0)
             || !deleted.is_sorted_by(|one, next| one.0 < next.0)
         {

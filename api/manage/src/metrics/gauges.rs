@@ -178,7 +178,7 @@ fn shards(page: &mut Page, stats: &StorageStats) {
         ),
         (
             "shards_to_repair",
-            "Shards that this node must rebuild, as of its last repair scan",
+            "Shards that this node must rebuild, estimated during a repair scan",
             stats.shards_to_repair,
         ),
         (

@@ -106,7 +106,7 @@ impl LayoutOps<'_> {
             || new.profile().parity < old.profile().parity
                 && counts_nodes == has_several_nodes(&old.drives);
         // A dead node beside its replacement widens the profile, but that protects no stored chunk.
-        let ends_replacement = matches!(failed, [1.., 0])
+        let ends_replacement = matches!(failed, [(1..), 0])
             && matches!(&status.layouts[..], [first, _, ..]
                 if first.profile().parity <= new.profile().parity);
         Ok(ChangePreview {
