@@ -9,6 +9,7 @@
 //! assigned any one of the shards, not a specific index, so adding a drive renumbers none.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hint::select_unpredictable;
 
 use node_base::{Drive, DriveId, DriveLayout, NodeId, Sha256, TenantId};
 
@@ -93,13 +94,10 @@ fn minus_log2(draw: u64) -> u64 {
     let mut log = 0_u64;
     for _ in 0..FRACTION {
         let square = u128::from(mantissa) * u128::from(mantissa);
-        log <<= 1;
-        if square >> 127 == 1 {
-            log |= 1;
-            mantissa = (square >> 64) as u64;
-        } else {
-            mantissa = (square >> 63) as u64;
-        }
+        // The bit is random, so a branch on it would be mispredicted half of the time.
+        let is_set = square >> 127 == 1;
+        log = log << 1 | u64::from(is_set);
+        mantissa = select_unpredictable(is_set, (square >> 64) as u64, (square >> 63) as u64);
     }
     // log₂(draw / 2⁶⁴) = 63 - zeros + fraction - 64.
     ((u64::from(zeros) + 1) << FRACTION) - log
