@@ -269,7 +269,7 @@ def drives(cluster):
     shutil.rmtree(cluster.home / "3a")
     join(cluster, 3)
     await_summary(cluster, "node 3 is down and marked out")
-    retry(lambda: cluster.follow(NODES, "scaidrived remove 3"))
+    retry(lambda: cluster.follow(NODES, "scaidrived remove 3 --data-dir DATA"))
     cluster.stop(3)
     cluster.configure(3, "ac")
     cluster.serve(3)

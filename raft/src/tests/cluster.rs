@@ -492,7 +492,6 @@ fn an_old_leader_whose_last_entries_were_replaced_by_a_snapshot_can_lead_again()
         for node in (1..=3).map(NodeId).filter(|node| *node != isolated) {
             sim.partition(isolated, node);
         }
-        // Each in a batch of its own.
         let (world, raft) = cluster.nodes[leader].clone();
         for count in 0..3 {
             let raft = Arc::clone(&raft);
@@ -507,7 +506,10 @@ fn an_old_leader_whose_last_entries_were_replaced_by_a_snapshot_can_lead_again()
             }
         }
         sim.heal();
-        assert_eq!(cluster.rows(leader).await.len(), 160);
+        let rows = cluster.rows(leader).await;
+        // The other two proposals waited in the queue, and may be forwarded to the new leader.
+        assert!(rows.iter().all(|(row, _)| *row != key(31, 0)), "the entry was replaced");
+        assert!((160..=162).contains(&rows.len()));
         while let Some(at) = cluster.leader().filter(|at| *at != leader) {
             sim.crash(NodeId(at as u64 + 1));
             while cluster.leader().is_none_or(|next| next == at) {

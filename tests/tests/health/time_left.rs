@@ -46,6 +46,9 @@ fn checked_status(server: &Server, kinds: &[&str]) -> Value {
 
 /// Follows throttled work until all nodes agree on its time, and then lets it finish.
 fn follow_work(runtime: &Runtime, servers: &[Server], kinds: &[&str]) {
+    wait("every node reaches the new ones", || {
+        servers.iter().all(|server| !server.command(&["status"]).contains("is starting"))
+    });
     wait("all nodes give about the same time", || {
         let seconds = |server| checked_status(server, kinds)["time_left"]["seconds"].as_u64();
         let times: Option<Vec<u64>> = servers.iter().map(seconds).collect();

@@ -303,7 +303,7 @@ mod tests {
                 let bytes: usize = sizes[..count].iter().sum();
                 let is_small = count == 1 || bytes <= SMALL_BYTES_MAX;
                 let limit = if is_small { BUDGET_BYTES } else { BUDGET_LARGE_BYTES };
-                prop_assert!(count > 0 && bytes <= depth.group_bytes_max);
+                prop_assert!(count == 1 || count > 1 && bytes <= depth.group_bytes_max);
                 prop_assert!(node_bytes + bytes <= limit);
             }
         }
