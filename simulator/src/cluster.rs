@@ -579,7 +579,8 @@ fn settings(options: &Options, node: NodeId) -> Settings {
     settings.raft.log_segment_bytes = tuning.log_segment_bytes;
     // Small sizes make new nodes start from a snapshot, and make it outlast a flush.
     settings.raft.replay_bytes_max = tuning.log_segment_bytes / 16;
-    settings.raft.snapshot_piece_bytes = (tuning.log_segment_bytes / 64) as usize;
+    // Each piece takes a round trip. Smaller ones would be slower than any supported network.
+    settings.raft.snapshot_piece_bytes = (tuning.log_segment_bytes / 64).max(8 << 10) as usize;
     settings.raft.durable_every_ms = tuning.durable_every_ms;
     settings.raft.tables_cache_bytes = 4 << 20;
     settings.raft.out_after_ms = tuning.out_after_ms;
