@@ -116,6 +116,11 @@ pub(crate) async fn ensure_cluster(
 
 fn warn_no_quorum(raft: &Raft) {
     let status = raft.status();
+    // A joining node learns of the members from the leader's log or snapshot.
+    if status.members.is_empty() {
+        tracing::info!(node = %status.node, "waiting for the metadata from the cluster's leader");
+        return;
+    }
     let others = status.members.iter().filter(|member| member.node != status.node);
     let others: Vec<&str> = others.map(|member| member.address.as_str()).collect();
     tracing::warn!(
