@@ -125,7 +125,7 @@ spec:
         # The first pod creates the cluster while there is no join token; the others join.
         # A volume that already belongs to a node is left unchanged.
         - name: enter
-          image: scaidrive:0.6.0-dev
+          image: scaidrive:1.0.0
           command:
             - sh
             - -c
@@ -165,7 +165,7 @@ spec:
             - {name: join, mountPath: /join, readOnly: true}
       containers:
         - name: node
-          image: scaidrive:0.6.0-dev
+          image: scaidrive:1.0.0
           # The output may contain the initial password (also in data/first-sign-in).
           command: [sh, -c, "exec scaidrived serve >/dev/null"]
           env: *environment

@@ -31,3 +31,8 @@ fn the_python_tests_of_0_4_0_pass() {
 fn the_python_tests_of_0_5_0_pass() {
     check_release("0.5.0");
 }
+
+#[test]
+fn the_python_tests_of_1_0_0_pass() {
+    check_release("1.0.0");
+}
