@@ -5,6 +5,7 @@ export const filesText = {
   name: 'Name',
   modified: 'Geändert',
   modifiedBy: 'Geändert von',
+  lastActivity: 'Letzte Aktivität',
   size: 'Größe',
   location: 'Speicherort',
   owner: 'Eigentümer',

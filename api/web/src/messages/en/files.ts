@@ -4,6 +4,7 @@ export const filesText = {
   name: 'Name',
   modified: 'Modified',
   modifiedBy: 'Modified by',
+  lastActivity: 'Last activity',
   size: 'Size',
   location: 'Location',
   owner: 'Owner',

@@ -5,6 +5,7 @@ export const filesText = {
   name: 'Nombre',
   modified: 'Modificado',
   modifiedBy: 'Modificado por',
+  lastActivity: 'Última actividad',
   size: 'Tamaño',
   location: 'Ubicación',
   owner: 'Propietario',

@@ -20,10 +20,10 @@ export const searchText = {
   },
   ages: {
     '': 'Cualquier fecha',
-    day: 'Últimas 24 horas',
-    week: 'Última semana',
-    month: 'Último mes',
-    year: 'Último año',
+    day: 'Actividad: últimas 24 horas',
+    week: 'Actividad: última semana',
+    month: 'Actividad: último mes',
+    year: 'Actividad: último año',
   },
   sizes: {
     '': 'Cualquier tamaño',

@@ -5,6 +5,7 @@ export const filesText = {
   name: 'Nom',
   modified: 'Modifié',
   modifiedBy: 'Modifié par',
+  lastActivity: 'Dernière activité',
   size: 'Taille',
   location: 'Emplacement',
   owner: 'Propriétaire',

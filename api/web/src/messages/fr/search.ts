@@ -20,10 +20,10 @@ export const searchText = {
   },
   ages: {
     '': 'Toutes dates',
-    day: 'Depuis 24 heures',
-    week: 'Depuis 7 jours',
-    month: 'Depuis un mois',
-    year: 'Depuis un an',
+    day: 'Activité depuis 24 heures',
+    week: 'Activité depuis 7 jours',
+    month: 'Activité depuis un mois',
+    year: 'Activité depuis un an',
   },
   sizes: {
     '': 'Toutes tailles',

@@ -5,6 +5,7 @@ export const filesText = {
   name: 'Naam',
   modified: 'Gewijzigd',
   modifiedBy: 'Gewijzigd door',
+  lastActivity: 'Laatste activiteit',
   size: 'Grootte',
   location: 'Locatie',
   owner: 'Eigenaar',

@@ -20,10 +20,10 @@ export const searchText = {
   },
   ages: {
     '': 'Elke datum',
-    day: 'Afgelopen 24 uur',
-    week: 'Afgelopen week',
-    month: 'Afgelopen maand',
-    year: 'Afgelopen jaar',
+    day: 'Activiteit: afgelopen 24 uur',
+    week: 'Activiteit: afgelopen week',
+    month: 'Activiteit: afgelopen maand',
+    year: 'Activiteit: afgelopen jaar',
   },
   sizes: {
     '': 'Elke grootte',
