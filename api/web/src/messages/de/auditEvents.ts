@@ -250,6 +250,7 @@ export const auditEventsText = {
   'user.password_chosen': 'Passwort per Link oder Code gewählt',
   'user.password_removed': 'Benutzerpasswort entfernt',
   'user.password_set': 'Benutzerpasswort festgelegt',
+  'user.directory_sign_in_refused': 'Verzeichnisanmeldung abgelehnt: Domain nicht zugewiesen',
   'user.previous_password_used': 'Vorheriges Verzeichnispasswort verwendet',
   'user.recovery_code_used': 'Wiederherstellungscode verwendet',
   'user.recovery_codes_replaced': 'Wiederherstellungscodes ersetzt',

@@ -250,6 +250,7 @@ export const auditEventsText = {
   'user.password_chosen': 'Password chosen by link or code',
   'user.password_removed': 'User password removed',
   'user.password_set': 'User password set',
+  'user.directory_sign_in_refused': 'Directory sign-in refused: domain not assigned',
   'user.previous_password_used': 'Previous directory password used',
   'user.recovery_code_used': 'User recovery code used',
   'user.recovery_codes_replaced': 'User recovery codes replaced',

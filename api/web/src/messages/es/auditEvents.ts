@@ -250,6 +250,7 @@ export const auditEventsText = {
   'user.password_chosen': 'Contraseña elegida con enlace o código',
   'user.password_removed': 'Contraseña de usuario eliminada',
   'user.password_set': 'Contraseña definida',
+  'user.directory_sign_in_refused': 'Acceso por directorio rechazado: dominio no asignado',
   'user.previous_password_used': 'Contraseña anterior del directorio utilizada',
   'user.recovery_code_used': 'Código de recuperación usado',
   'user.recovery_codes_replaced': 'Códigos de recuperación reemplazados',

@@ -250,6 +250,7 @@ export const auditEventsText = {
   'user.password_chosen': 'Mot de passe choisi par lien ou code',
   'user.password_removed': 'Mot de passe de l’utilisateur supprimé',
   'user.password_set': 'Mot de passe défini',
+  'user.directory_sign_in_refused': 'Connexion par l’annuaire refusée : domaine non attribué',
   'user.previous_password_used': 'Ancien mot de passe de l’annuaire utilisé',
   'user.recovery_code_used': 'Code de récupération utilisé',
   'user.recovery_codes_replaced': 'Codes de récupération remplacés',

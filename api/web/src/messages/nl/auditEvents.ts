@@ -250,6 +250,7 @@ export const auditEventsText = {
   'user.password_chosen': 'Wachtwoord gekozen via link of code',
   'user.password_removed': 'Gebruikerswachtwoord verwijderd',
   'user.password_set': 'Wachtwoord ingesteld',
+  'user.directory_sign_in_refused': 'Inloggen via directory geweigerd: domein niet toegewezen',
   'user.previous_password_used': 'Vorig directorywachtwoord gebruikt',
   'user.recovery_code_used': 'Herstelcode gebruikt',
   'user.recovery_codes_replaced': 'Herstelcodes vervangen',
