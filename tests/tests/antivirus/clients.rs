@@ -339,3 +339,26 @@ fn the_app_follows_the_verdicts_and_the_policy_for_files_that_are_not_scanned() 
     let local = office.ann.client.path("Team/large.bin");
     wait("the file arrives", || fs::read(&local).is_ok_and(|content| content == large));
 }
+
+#[test]
+fn keeping_ones_own_copy_replaces_an_infected_version() {
+    let office = Office::new(Clamd::start());
+    let ann = &office.ann;
+    office.put("a.txt", b"clean");
+    let id = office.stat("a.txt")["id"].clone();
+    let app = Desktop::start(ann.client.home());
+    let route = format!("POST /api/folders/{}/conflicts", app.add_folder("Team", &office.share_id));
+    ann.wait_for_local("Team/a.txt", "clean");
+    app.call("POST /api/pause", Null);
+    app.wait_for("/folders/0/status", "paused");
+    office.put("a.txt", &marked(b"theirs"));
+    ann.write("Team/a.txt", "mine");
+    app.call("POST /api/resume", Null);
+
+    let copy = app.wait_for_conflict(0, "a.txt")["folders"][0]["conflicts"][0]["copy"].clone();
+    app.call(&route, json!({"copy": copy, "keep": "copy"}));
+    wait("the edit is the third version", || office.stat("a.txt")["version"] == 3);
+    ann.wait_for_remote("Team:/a.txt", "mine");
+    app.wait_for("/folders/0/conflicts", json!([]));
+    assert_eq!(office.stat("a.txt")["id"], id);
+}

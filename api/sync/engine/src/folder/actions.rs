@@ -6,7 +6,7 @@
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use api_sync_core::{join, split};
+use api_sync_core::{Base, BaseFile, Remote, RemoteFile, Stamp, join, split};
 use node_base::{Name, NamePolicy, Timestamp};
 
 use crate::failure::{Cause, Failure, SkipCause};
@@ -76,7 +76,7 @@ pub fn perform(
             state.write(&paths.map(|path| Edit::Forget { path }).collect::<Vec<_>>())?;
         }
         Action::AnswerMove { id, allow } => questions::answer(pair, id, *allow)?,
-        Action::Resolve { copy, keep } => resolve(pair, copy, *keep, now)?,
+        Action::Resolve { copy, keep } => resolve(pair, state, copy, *keep, now)?,
         Action::Rename { path, name } => rename(pair, path, name)?,
         Action::Ignore { path } => ignore::add_paths(state, [path.as_str()].into_iter())?,
         Action::IgnoreAll { cause } => {
@@ -105,13 +105,26 @@ pub fn parse_copy(copy: &str) -> Option<(String, &str)> {
     (!matches!(&*name, "" | "." | "..")).then(|| (join(folder, &name), label))
 }
 
-fn resolve(pair: &Pair, copy: &str, keep: Keep, now: Timestamp) -> Result<(), Failure> {
+fn resolve(
+    pair: &Pair,
+    state: &State,
+    copy: &str,
+    keep: Keep,
+    now: Timestamp,
+) -> Result<(), Failure> {
     let (original, _) = parse_copy(copy).ok_or_else(|| gone(copy))?;
     let found = (find(pair, copy)?.ok_or_else(|| gone(copy))?, find(pair, &original)?);
     let trash = Trash::new(&pair.host, &pair.trash, &pair.root, now);
     match (keep, found) {
         (Keep::Both, _) => rename(pair, copy, &split(copy).1.replace(CONFLICT_MARK, " (")),
-        (Keep::Copy, (_, None)) => rename(pair, copy, split(&original).1),
+        (Keep::Copy, ((from, kind), None)) => match (kind, undelivered(pair, state, &original)?) {
+            (Kind::File { executable, .. }, Some(remote)) => {
+                supersede(pair, state, (&from, executable), original, remote)?;
+                let trashed = trash.put(&from, copy);
+                trashed.map(drop).map_err(|error| Failure::file("deleting", &from, &error))
+            }
+            _ => rename(pair, copy, split(&original).1),
+        },
         (Keep::Original, (_, None)) => Err(gone(&original)),
         (_, ((from, Kind::File { .. }), Some((to, Kind::File { .. })))) => {
             if keep == Keep::Copy {
@@ -134,6 +147,40 @@ fn overwrite(pair: &Pair, from: &Path, to: &Path, path: &str, trash: &Trash) -> 
     Part::claim(&pair.host, &part, true)?.copy_from(from, executable, to)?;
     trash.put(to, path)?;
     pair.host.rename_no_replace(&part, to)
+}
+
+/// Returns the server's file at `path` if its version has not reached this device, for example
+/// because it is infected.
+fn undelivered(pair: &Pair, state: &State, path: &str) -> Result<Option<RemoteFile>, Failure> {
+    let view = state.view()?;
+    let Some(Remote::File(file)) = view.nodes.find(pair.root_id(), path)? else { return Ok(None) };
+    let base = view.base(path)?;
+    let is_synced = matches!(base, Some(Base::File(base)) if base.version_id == file.version_id);
+    Ok((!is_synced).then_some(file))
+}
+
+/// Saves the content of `from` as `path`, and records it as an edit of the `remote` version.
+fn supersede(
+    pair: &Pair,
+    state: &State,
+    (from, executable): (&Path, bool),
+    path: String,
+    remote: RemoteFile,
+) -> Result<(), Failure> {
+    let to = from.with_file_name(split(&path).1);
+    let part = to.with_file_name(scan::part_name(&path, "conflict"));
+    let save = || -> io::Result<Stamp> {
+        let (stamp, _) = Part::claim(&pair.host, &part, true)?.copy_from(from, executable, from)?;
+        pair.host.rename_no_replace(&part, &to)?;
+        Ok(stamp)
+    };
+    let saved = save().map_err(|error| Failure::file("replacing", &to, &error))?;
+    // With a size that the file does not have, the next round finds it changed.
+    let stamp = Stamp { size: saved.size + 1, modified: 0, ..saved };
+    let RemoteFile { id, version_id, .. } = remote;
+    let executable = remote.executable.unwrap_or(executable);
+    let base = Base::File(BaseFile { id, version_id, stamp, executable });
+    Ok(state.write(&[Edit::Base { path, base, chunks: Some(Vec::new()) }])?)
 }
 
 fn rename(pair: &Pair, path: &str, name: &str) -> Result<(), Failure> {

@@ -44,7 +44,7 @@ pub struct Pair {
 
 impl Pair {
     /// Returns the id of the synced folder in the state, where the share's root has the empty one.
-    pub(super) fn root_id(&self) -> &str {
+    pub(crate) fn root_id(&self) -> &str {
         self.folder_id.as_deref().unwrap_or_default()
     }
 }
