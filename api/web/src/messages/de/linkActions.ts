@@ -19,7 +19,9 @@ export const linkActionsText = {
     UPLOAD: 'Jeder mit dem Link kann Dateien hinzufügen, sieht aber nicht, was im Ordner liegt.',
   },
   internal: 'Nur Personen, die bereits Zugriff haben, können ihn öffnen.',
-  omitsRestricted: 'Eingeschränkte Elemente in diesem Ordner werden ausgelassen.',
+  omitsRestricted:
+    'Eingeschränkte Elemente in diesem Ordner werden ausgelassen, ebenso Elemente, ' +
+    'die der Ersteller des Links nicht teilen darf.',
   needsPassword: 'Dazu ist das Passwort nötig.',
   needsEmail: 'Dazu muss eine E-Mail-Adresse bestätigt werden.',
   expires: (time: string) => `Er läuft am ${time} ab.`,

@@ -18,7 +18,9 @@ export const linkActionsText = {
     UPLOAD: 'Anyone with the link can add files, and sees nothing that is in the folder.',
   },
   internal: 'Only people who already have access can open it.',
-  omitsRestricted: 'Restricted items in this folder are left out.',
+  omitsRestricted:
+    'Restricted items in this folder are left out, as are items that the link’s ' +
+    'creator may not share.',
   needsPassword: 'They need the password.',
   needsEmail: 'They must confirm an e-mail address.',
   expires: (time: string) => `It expires on ${time}.`,

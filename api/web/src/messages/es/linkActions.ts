@@ -19,7 +19,9 @@ export const linkActionsText = {
     UPLOAD: 'Cualquiera con el enlace puede añadir archivos, sin ver el contenido de la carpeta.',
   },
   internal: 'Solo pueden abrirlo quienes ya tienen acceso.',
-  omitsRestricted: 'Se omiten los elementos restringidos de esta carpeta.',
+  omitsRestricted:
+    'Se omiten los elementos restringidos de esta carpeta y los que el creador del ' +
+    'enlace no puede compartir.',
   needsPassword: 'Se necesita la contraseña.',
   needsEmail: 'Hay que confirmar una dirección de correo.',
   expires: (time: string) => `Caduca el ${time}.`,

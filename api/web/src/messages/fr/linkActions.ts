@@ -21,7 +21,9 @@ export const linkActionsText = {
       'dossier.',
   },
   internal: 'Seules les personnes qui ont déjà accès peuvent l’ouvrir.',
-  omitsRestricted: 'Les éléments restreints de ce dossier sont exclus.',
+  omitsRestricted:
+    'Les éléments restreints de ce dossier sont exclus, ainsi que ceux que le ' +
+    'créateur du lien ne peut pas partager.',
   needsPassword: 'Le mot de passe est nécessaire.',
   needsEmail: 'Une adresse e-mail doit être confirmée.',
   expires: (time: string) => `Il expire le ${time}.`,

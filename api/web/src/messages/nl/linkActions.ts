@@ -19,7 +19,9 @@ export const linkActionsText = {
     UPLOAD: 'Iedereen met de link kan bestanden toevoegen, maar ziet niet wat er in de map staat.',
   },
   internal: 'Alleen mensen die al toegang hebben, kunnen de link openen.',
-  omitsRestricted: 'Beperkte items in deze map worden weggelaten.',
+  omitsRestricted:
+    'Beperkte items in deze map worden weggelaten, net als items die de maker van de ' +
+    'link niet mag delen.',
   needsPassword: 'Daarvoor is het wachtwoord nodig.',
   needsEmail: 'Daarvoor moet een e-mailadres worden bevestigd.',
   expires: (time: string) => `De link verloopt op ${time}.`,
