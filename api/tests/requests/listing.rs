@@ -78,3 +78,32 @@ fn a_path_leads_to_its_item() {
         desk.get(&format!("/shares/{}/items", desk.share)).await.expect(422);
     });
 }
+
+#[test]
+fn client_time_sorts_files_by_their_own_times() {
+    run(|fixture| async move {
+        let desk = Desk::new(fixture).await;
+        let mut paths = Vec::new();
+        for (name, year) in [("a", 2003), ("b", 2001), ("c", 2002)] {
+            desk.fixture.world.sleep(Duration::from_secs(1)).await;
+            let path = format!("/files/{}", text(&desk.file(name, b"old").await["id"]));
+            let time = json!({"client_modified_at": format!("{year}-01-01T00:00:00Z")});
+            desk.fixture.call("PATCH", &desk.token, &path, Some(time)).await.expect(200);
+            paths.push(path);
+        }
+        let names = async |order: &str| {
+            let list = format!("/folders/root/children?share_id={}&{order}", desk.share);
+            let page = desk.get(&list).await.expect(200).json();
+            let items = page["items"].as_array().expect("a list");
+            items.iter().map(|item| text(&item["name"])).collect::<String>()
+        };
+        assert_eq!(names("sort=modified_at&client_time=true").await, "bca");
+        assert_eq!(names("sort=modified_at&natural=true").await, "abc");
+        assert_eq!(names("sort=name&client_time=true").await, "abc");
+
+        let content = format!("{}/content", paths[1]);
+        let edited = desk.send("PUT", &content, "text/plain", "new".into()).await;
+        assert_eq!(edited.expect(200).json()["client_modified_at"], Value::Null);
+        assert_eq!(names("sort=modified_at&client_time=true&order=desc").await, "bac");
+    });
+}

@@ -1,5 +1,8 @@
-import { act, button, item } from './support/app';
+import { utimes } from 'node:fs/promises';
+
+import { act, button, drop, expectNames, item, writeTree } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
+import { createLink } from './support/links';
 
 test(
   'folder sizes, and the activity of a share, a folder and a file',
@@ -40,3 +43,38 @@ test(
     await checkScreen(page, 'activity');
   },
 );
+
+test('files show their own dates, and sort by them', async ({ page, user }, info) => {
+  const years = { 'plan.txt': 2003, 'budget.txt': 2001, 'notes.txt': 2002 };
+  for (const [name, year] of Object.entries(years)) {
+    const [file] = await user.putFiles({ [`Work/${name}`]: 'Stored' });
+    const client_modified_at = `${year}-06-15T12:00:00Z`;
+    await user.api('PATCH', `/files/${file?.id}`, { client_modified_at });
+  }
+  const folder = await user.item('/Work');
+  const plan = await user.item('/Work/plan.txt');
+  const date = item(page, 'plan.txt').locator('time');
+  await user.signIn(page, `/open/folder/${folder.id}`);
+  await expect(date).toHaveText('Jun 15, 2003');
+  await button(page, 'Modified').click();
+  await expectNames(page, ['plan.txt', 'notes.txt', 'budget.txt']);
+
+  const chosen = info.outputPath('plan.txt');
+  await writeTree(info.outputPath(), { 'plan.txt': 'Newer content' });
+  await utimes(chosen, new Date(), new Date('2004-06-15T12:00:00Z'));
+  await drop(page, [chosen]);
+  await expect(page.getByRole('dialog')).toContainText(/Yours: Jun 15, 2004.*Stored: Jun 15, 2003/);
+  await button(page, 'Skip').click();
+  await act(page, 'plan.txt', 'Details');
+  await expect(page.getByRole('region', { name: 'Details' })).toContainText('ModifiedJun 15, 2003');
+
+  await user.api('GET', `/search?q=plan&wait_for_file=${plan.id}&wait_ms=60000`);
+  await page.goto(`${user.node.url}/search?q=plan`);
+  await expect(date).toHaveText('Jun 15, 2003');
+  await page.goto(`${user.node.url}/recent`);
+  await expect(page.getByRole('columnheader', { name: 'Last activity' })).toBeVisible();
+  await expect(date).toHaveAttribute('datetime', plan.modified_at);
+
+  await page.goto(await createLink(user, '/Work', 'DOWNLOAD'));
+  await expect(page.locator('time[datetime^="2003-06-15"]')).toBeVisible();
+});

@@ -213,7 +213,8 @@ pub async fn open_drop_zone(
     Ok(())
 }
 
-/// Lists a folder below a link. The landing page gets natural order and the sizes of folders.
+/// Lists a folder below a link. The landing page gets natural order, the sizes of folders and the
+/// files' own modification times.
 pub async fn items(
     state: &FileState,
     visitor: &Visitor,
@@ -249,7 +250,10 @@ pub async fn items(
             }
             let items = page.items.iter().filter_map(|view| {
                 let row = view.item.as_ref()?;
-                let item = present::link::item(format!("{path}/{}", row.name), row);
+                let mut item = present::link::item(format!("{path}/{}", row.name), row);
+                if is_landing {
+                    item.modified_at = api_types::Time(row.client_time());
+                }
                 let folder = sizes.get(&Target::Item(view.id)).copied().flatten();
                 Some(LinkItem { size: item.size.or(folder.map(|size| size.bytes)), ..item })
             });

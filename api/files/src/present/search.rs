@@ -24,7 +24,12 @@ pub(crate) fn results(query: Query, found: ItemHits) -> SearchPage {
     let highlighted = |mut hit: ItemHit| {
         let name = hit.name_highlight.as_ref().map(marked);
         let own = attributes(std::mem::take(&mut hit.found.attributes));
+        let client_modified_at = match &hit.found.item.body {
+            Body::File(file) => file.client_modified_at.map(Time),
+            Body::Folder => None,
+        };
         let mut highlighted = HighlightedResult::new(result(hit), name);
+        highlighted.client_modified_at = client_modified_at;
         highlighted.attributes = own;
         highlighted
     };

@@ -17,7 +17,8 @@ use api_types::v1::Item;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::folders::{Children, ChildrenQuery, Order, ROOT, Sort};
 use api_types::v1::listing::{
-    ChildrenPage, CursorQuery, FolderSize, FolderSizes, FolderSizesQuery, NaturalQuery, PathQuery,
+    ChildrenPage, ClientTimeQuery, CursorQuery, FolderSize, FolderSizes, FolderSizesQuery,
+    NaturalQuery, PathQuery,
 };
 use axum::Json;
 use axum::extract::{Path, State};
@@ -85,7 +86,7 @@ pub fn query_error(error: OpError) -> ApiError {
 /// every page, and changes to the folder do not make it skip or repeat other items.
 #[route(
     get, path = "/folders/{id}/children", operation_id = "list_children", tag = "folders",
-    params(("id" = String, Path), ChildrenQuery, CursorQuery, NaturalQuery),
+    params(("id" = String, Path), ChildrenQuery, CursorQuery, NaturalQuery, ClientTimeQuery),
     responses((status = 200, description = "A page of files and folders.", body = ChildrenPage)),
 )]
 pub async fn children(
@@ -95,18 +96,22 @@ pub async fn children(
     Query(query): Query<ChildrenQuery>,
     Query(CursorQuery { cursor }): Query<CursorQuery>,
     Query(NaturalQuery { natural }): Query<NaturalQuery>,
+    Query(ClientTimeQuery { client_time, .. }): Query<ClientTimeQuery>,
 ) -> Result<Json<ChildrenPage>, ApiError> {
     let folder = folder_ref(&call, &text, query.share_id.as_deref())?;
     let (offset, limit) = bounds(query.limit, query.offset, limits::CHILDREN_PAGE_MAX)?;
+    let sort = match query.sort {
+        Sort::Name => RowSort::Name,
+        Sort::ModifiedAt if client_time => RowSort::ClientTime,
+        Sort::ModifiedAt => RowSort::ModifiedAt,
+        Sort::Size => RowSort::Size,
+    };
     let options = ListOptions {
         include_deleted: query.include_deleted,
-        sort: match query.sort {
-            Sort::Name => RowSort::Name,
-            Sort::ModifiedAt => RowSort::ModifiedAt,
-            Sort::Size => RowSort::Size,
-        },
+        sort,
         descending: query.order == Order::Desc,
-        natural,
+        // Only natural order is cached between pages.
+        natural: natural || sort == RowSort::ClientTime,
         cursor,
         offset,
         limit,

@@ -22,7 +22,7 @@ use api_search::{Document, SearchError, VersionText};
 use api_types::v1::Item;
 use api_types::v1::error::{Detail, ErrorCode, Loc};
 use api_types::v1::folders::{ChildrenQuery, ROOT};
-use api_types::v1::listing::{CursorQuery, NaturalQuery, PathQuery};
+use api_types::v1::listing::{ClientTimeQuery, CursorQuery, NaturalQuery, PathQuery};
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{Path, Request, State};
@@ -292,7 +292,8 @@ impl UserTools {
         let caller = Authenticated(self.call.clone());
         let query = Query(ChildrenQuery { share_id, limit, ..Default::default() });
         let (cursor, order) = (Query(CursorQuery { cursor }), Query(NaturalQuery::default()));
-        let page = listing::children(state, caller, Path(folder), query, cursor, order).await?;
+        let (folder, time) = (Path(folder), Query(ClientTimeQuery::default()));
+        let page = listing::children(state, caller, folder, query, cursor, order, time).await?;
         Ok(summarize(json!(page.0), "items"))
     }
 

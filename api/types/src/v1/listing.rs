@@ -33,7 +33,7 @@ impl ChildrenPage {
 #[into_params(parameter_in = Query)]
 pub struct CursorQuery {
     /// The `next_cursor` of the previous page, in place of `offset`. Repeat that page's `sort`,
-    /// `order`, `natural` and `include_deleted`; `limit` may change.
+    /// `order`, `natural`, `client_time` and `include_deleted`; `limit` may change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cursor: Option<String>,
 }
@@ -54,6 +54,17 @@ pub struct NaturalQuery {
     /// numbers in them by value: `2.txt` comes before `10.txt`.
     #[serde(default)]
     pub natural: bool,
+}
+
+/// Selects the time that `sort=modified_at` compares.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct ClientTimeQuery {
+    /// With `sort=modified_at`, list in natural order, and compare the `client_modified_at` of the
+    /// files that have one. A folder with more than 50,000 children is sorted by `modified_at`.
+    #[serde(default)]
+    pub client_time: bool,
 }
 
 /// The folders to measure.

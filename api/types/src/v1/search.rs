@@ -188,11 +188,14 @@ pub struct HighlightedResult {
     /// The item's attributes. Absent if it has none.
     #[serde(default, skip_serializing_if = "Attributes::is_empty")]
     pub attributes: Attributes,
+    /// The modification time of the file on the client. Absent if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_modified_at: Option<Time>,
 }
 
 impl HighlightedResult {
     pub fn new(result: SearchResult, name_highlight: Option<String>) -> Self {
-        Self { result, name_highlight, attributes: Attributes::default() }
+        Self { result, name_highlight, attributes: Attributes::default(), client_modified_at: None }
     }
 }
 

@@ -16,7 +16,7 @@ import { Time } from '../components/Time';
 import { toast, toastError } from '../components/Toast';
 import { Location } from '../files/columns';
 import { FileIcon } from '../files/FileIcon';
-import { isFile } from '../files/items';
+import { isFile, modifiedAt } from '../files/items';
 import { downloadContent } from '../files/operations';
 import { contentUrl } from '../files/paths';
 import { conflictsText, filesText, shellText } from '../messages';
@@ -151,7 +151,7 @@ function Comparison({ conflict }: { conflict: Conflict }) {
           left,
           isFile(item) && (
             <>
-              <Person id={item.modified_by} /> · <Time value={item.modified_at} />
+              <Person id={item.modified_by} /> · <Time value={modifiedAt(item)} />
             </>
           ),
           button('SERVER_WINS', conflictsText.keepCurrent),
@@ -160,7 +160,8 @@ function Comparison({ conflict }: { conflict: Conflict }) {
           conflictsText.other,
           right,
           <>
-            <Person id={conflict.user_id} /> · <Time value={conflict.created_at} />
+            <Person id={conflict.user_id} /> ·{' '}
+            <Time value={copy ? modifiedAt(copy) : conflict.created_at} />
           </>,
           (!copy || isFile(item)) && button('CLIENT_WINS', conflictsText.useOther),
         )}

@@ -30,7 +30,7 @@ import type { Crumb } from './Breadcrumbs';
 import { Location } from './columns';
 import { Thumbnail } from './FileIcon';
 import { useFolderSize } from './FolderSize';
-import { isFile, type Item } from './items';
+import { isFile, type Item, modifiedAt } from './items';
 import { kindOf } from './kinds';
 import { LockNotices } from './LockMarks';
 import { OpenNotice } from './OpenMarks';
@@ -73,7 +73,7 @@ function Facts({ item }: { item: Item }) {
         {isFile(item) ? fact(filesText.size, formatBytes(item.size)) : <SizeFacts id={item.id} />}
         {fact(filesText.location, <Location item={item} />)}
         {fact(filesText.owner, <Person id={item.owner_id} />)}
-        {fact(filesText.modified, formatDateTime(item.modified_at))}
+        {fact(filesText.modified, formatDateTime(modifiedAt(item)))}
         {isFile(item) && fact(filesText.modifiedBy, <LastAuthor item={item} />)}
         {item.sender && fact(linkActionsText.sentBy, <Visitor name={item.sender.name} />)}
         {fact(detailsText.created, formatDateTime(item.created_at))}

@@ -11,7 +11,7 @@ import { usePhone } from '../components/phone';
 import { EmptyState, Loading } from '../components/States';
 import { browsingText, filesText, shellText } from '../messages';
 import { Browser } from './Browser';
-import { locationColumn, modifiedByColumn, modifiedColumn } from './columns';
+import { activityColumn, locationColumn, modifiedByColumn } from './columns';
 import { FileIcon } from './FileIcon';
 import { itemUrl } from './paths';
 import { useTeamFolders } from './queries';
@@ -19,7 +19,7 @@ import { useRecentSource } from './recent';
 
 const Greeting = lazy(async () => ({ default: (await import('../checklist/Checklist')).Greeting }));
 
-const COLUMNS = [locationColumn, modifiedColumn, modifiedByColumn];
+const COLUMNS = [locationColumn, activityColumn, modifiedByColumn];
 /** More team folders would push the recent files off the screen. */
 const FOLDERS_MAX = { phone: 4, desktop: 8 };
 

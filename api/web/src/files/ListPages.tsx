@@ -14,6 +14,7 @@ import Invitations from '../sharing/Invitations';
 import { useSetParams } from '../shell/params';
 import { Browser } from './Browser';
 import {
+  activityColumn,
   type ItemColumn,
   locationColumn,
   modifiedByColumn,
@@ -95,7 +96,7 @@ export function RecentPage() {
   const source = useRecentSource(by || 'me');
   const hint = by ? undefined : browsingText.emptyRecentHint;
   const empty = <EmptyState icon={Clock} title={filesText.emptyRecent} hint={hint} />;
-  const columns = by ? [locationColumn, modifiedColumn, modifiedByColumn, sizeColumn] : COLUMNS;
+  const columns = [locationColumn, activityColumn, ...(by ? [modifiedByColumn] : []), sizeColumn];
   return (
     <Page title={shellText.recent} fill>
       <Browser label={shellText.recent} source={source} columns={columns} empty={empty}>

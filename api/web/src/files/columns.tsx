@@ -7,7 +7,7 @@ import { formatBytes } from '../format';
 import { filesText, shellText } from '../messages';
 import { LastAuthor } from '../sharing/Visitor';
 import { FolderSize } from './FolderSize';
-import { isFile, type Item, type Order, splitPath } from './items';
+import { isFile, type Item, modifiedAt, type Order, splitPath } from './items';
 import { useMyShares } from './queries';
 
 /** A column of an item list, after the name. */
@@ -40,6 +40,13 @@ export const modifiedColumn: ItemColumn = {
   header: filesText.modified,
   kind: 'time',
   sort: 'modified_at',
+  cell: (item) => <Time value={modifiedAt(item)} />,
+};
+
+/** For lists of recent changes, in which a file's own date can be years old. */
+export const activityColumn: ItemColumn = {
+  header: filesText.lastActivity,
+  kind: 'time',
   cell: (item) => <Time value={item.modified_at} />,
 };
 

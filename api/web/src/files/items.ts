@@ -32,6 +32,11 @@ export function isFile(item: Item | undefined): item is FileItem {
   return item?.type === 'file';
 }
 
+/** Returns the date that users see: a file's own, or else that of the last change on the server. */
+export function modifiedAt(item: { modified_at: string; client_modified_at?: string | null }) {
+  return item.client_modified_at ?? item.modified_at;
+}
+
 export interface Order {
   sort: 'name' | 'modified_at' | 'size';
   order: 'asc' | 'desc';

@@ -32,7 +32,7 @@ export async function refreshFiles(): Promise<void> {
   await invalidate(['files']);
 }
 
-type ListOrder = Partial<Order> & { natural?: boolean };
+type ListOrder = Partial<Order> & { natural?: boolean; client_time?: boolean };
 type ChildrenQuery = ListOrder & { limit: number; offset?: number; cursor?: string };
 
 export function fetchChildren({ shareId, folderId }: Place, query: ChildrenQuery) {

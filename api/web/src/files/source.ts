@@ -85,7 +85,7 @@ const FOLDER_PAGE = 100;
 const LOADED_MAX = 2000;
 
 export function useFolderSource(place: Place, sorting: Order): ItemSource {
-  const order = { ...sorting, natural: true };
+  const order = { ...sorting, natural: true, client_time: true };
   return useItemSource({
     key: ['folder', place.shareId, place.folderId, order],
     pageSize: FOLDER_PAGE,

@@ -7,7 +7,7 @@ import { formatBytes, formatDateTime } from '../format';
 import { accessText, errorsText, uploadText } from '../messages';
 import { foldName } from '../upload/entry';
 import { fetchNeighbours } from './caseClash';
-import { isFile, type Item, type MovedItem, numberedName, type Place } from './items';
+import { isFile, type Item, modifiedAt, type MovedItem, numberedName, type Place } from './items';
 import { nameQuestion } from './nameQuestion';
 import { permissionsQuery, resourceOf } from './queries';
 
@@ -47,7 +47,7 @@ export async function findClashes(items: MovedItem[], place: Place): Promise<Cla
 
 function Row({ item, existing }: Clash) {
   const facts = (file: Item & { size: number }) =>
-    [formatDateTime(file.modified_at), formatBytes(file.size)] as const;
+    [formatDateTime(modifiedAt(file)), formatBytes(file.size)] as const;
   const isSpelledOtherwise = existing && existing.name.normalize() !== nameOf(item).normalize();
   return (
     <li className="wrap-anywhere">

@@ -6,7 +6,7 @@ import { api, probe, request, unwrap } from '../api/client';
 import { ApiError, errorMessage, isWithheld } from '../api/errors';
 import { meQuery, queryClient } from '../api/queries';
 import { toast } from '../components/Toast';
-import type { FileItem } from '../files/items';
+import { type FileItem, modifiedAt } from '../files/items';
 import { contentUrl } from '../files/paths';
 import { OFFLINE_DATABASE, localOwner, openUserStore, writeLocal } from '../installed/local';
 import { keepShell } from '../installed/shell';
@@ -95,7 +95,7 @@ async function fetchCopy(file: ServerFile): Promise<Copy> {
 
 /** Stores the file's current version. If that fails, an earlier copy stays. */
 async function storeCopy(file: ServerFile): Promise<void> {
-  const { id, size, version_id: versionId, modified_at: modifiedAt } = file;
+  const { id, size, version_id: versionId } = file;
   if (!(id in readOfflineFiles())) return;
   if ((await readCopy(id))?.versionId !== versionId) {
     const { quota = Infinity, usage = 0 } = (await navigator.storage?.estimate()) ?? {};
@@ -104,7 +104,7 @@ async function storeCopy(file: ServerFile): Promise<void> {
     if (id in readOfflineFiles()) await set(id, copy, store);
   }
   if (id in readOfflineFiles())
-    update(id, { stored: { versionId, size, modifiedAt }, problem: undefined });
+    update(id, { stored: { versionId, size, modifiedAt: modifiedAt(file) }, problem: undefined });
   else await remove([id]);
 }
 

@@ -89,7 +89,7 @@ function Filters({ hasMeaning }: { hasMeaning: boolean }) {
     <div className="search-filters row wrap">
       {hasMeaning && filter('match', searchText.match, searchText.matches)}
       {filter('type', searchText.type, searchText.types)}
-      {filter('modified', filesText.modified, searchText.ages)}
+      {filter('modified', filesText.lastActivity, searchText.ages)}
       {filter('size', filesText.size, searchText.sizes)}
       {filter('share', filesText.location, {
         '': searchText.everywhere,

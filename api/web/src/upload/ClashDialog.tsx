@@ -2,7 +2,7 @@ import { useState } from 'react';
 
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
-import { isFile, splitPath } from '../files/items';
+import { isFile, modifiedAt, splitPath } from '../files/items';
 import { formatBytes, formatDateTime } from '../format';
 import { errorsText, uploadText as text } from '../messages';
 import { LastAuthor } from '../sharing/Visitor';
@@ -22,7 +22,7 @@ function Versions({ entry, item }: Clash) {
       <span className="small muted">{text.chosen(chosenAt, formatBytes(entry.size))}</span>
       <span className="small muted">
         {isFile(item)
-          ? text.stored(formatDateTime(item.modified_at), formatBytes(item.size))
+          ? text.stored(formatDateTime(modifiedAt(item)), formatBytes(item.size))
           : text.storedFolder}{' '}
         · <LastAuthor item={item} />
       </span>

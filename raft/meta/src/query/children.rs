@@ -20,7 +20,7 @@ use super::item;
 use crate::access::{FolderFilter, Viewer};
 use raft_schema::table;
 pub use raft_schema::table::listing::Sort;
-use raft_schema::table::listing::{Backfill, ListingBackfill};
+use raft_schema::table::listing::{Backfill, ListingBackfill, Section};
 use raft_schema::table::share::Share;
 use raft_schema::tables::{Reader, TableError};
 
@@ -30,6 +30,10 @@ use source::Source;
 /// Separates the case-folded name from the exact one in the keys of a case-sensitive share. A
 /// portable name has no control characters.
 const CASE_SEPARATOR: char = '\u{1}';
+
+/// [`Sort::ClientTime`] reads the row of every child, so a folder with more readable children is
+/// sorted by [`Sort::ModifiedAt`] instead.
+const CLIENT_TIME_CHILDREN_MAX: u64 = if cfg!(test) { 100 } else { 50_000 };
 
 /// Returns a name's key in [`Children`].
 pub fn key(name: &Name, policy: NamePolicy) -> String {
@@ -195,10 +199,13 @@ fn read_page(
         return Err(Refusal::invalid("cursor", rule).into());
     }
     let folder = open(tables, viewer, listing)?;
-    let decode = |text| cursor::decode(tables, viewer, listing, natural.is_some(), text);
-    let after = cursor.map(decode).transpose()?;
     let filter = FolderFilter::of(tables, viewer, &folder)?;
     let source = Source { tables, viewer, filter: &filter, folder: folder.target(), listing };
+    // A cursor belongs to the order in effect, so it is refused once the folder crosses the limit.
+    let listing = &Listing { sort: affordable_sort(&source)?, ..*listing };
+    let source = Source { listing, ..source };
+    let decode = |text| cursor::decode(tables, viewer, listing, natural.is_some(), text);
+    let after = cursor.map(decode).transpose()?;
     let offset = usize::try_from(listing.offset).unwrap_or(usize::MAX);
     let limit = listing.limit as usize;
     // One more than the page holds shows whether another page follows.
@@ -231,6 +238,17 @@ fn read_page(
         items.push(ItemView { id, item: Some(row), path, is_deleted, attributes });
     }
     Ok(ChildrenPage { items, path, total, next_cursor })
+}
+
+/// Returns the listing's order, or its substitute in a folder that is too large for it.
+fn affordable_sort(source: &Source<'_>) -> Result<Sort, TableError> {
+    let Listing { sort, include_deleted, .. } = *source.listing;
+    if sort != Sort::ClientTime {
+        return Ok(sort);
+    }
+    let trashed = if include_deleted { source.count(Section::Trashed)? } else { 0 };
+    let total = source.count(Section::Live)? + trashed;
+    Ok(if total > CLIENT_TIME_CHILDREN_MAX { Sort::ModifiedAt } else { sort })
 }
 
 fn open(tables: &dyn Reader, viewer: &Viewer, listing: &Listing) -> Result<Chain, Denied> {

@@ -137,6 +137,14 @@ impl Item {
     pub fn has_own_acl(&self) -> bool {
         self.has_own_entries || !self.inherits
     }
+
+    /// Returns the time that users see: a file's own if it has one, or else `modified_at`.
+    pub fn client_time(&self) -> Timestamp {
+        match &self.body {
+            Body::File(file) => file.client_modified_at.unwrap_or(self.modified_at),
+            Body::Folder => self.modified_at,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

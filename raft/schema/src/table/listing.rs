@@ -7,7 +7,7 @@
 //! nothing but a child's own ACL and its owner, so children are counted in groups of equal ACL, and
 //! a total costs one evaluation per group, however many children the group has.
 
-use node_base::{AceId, NamePolicy, Sha256, TenantId, UserId};
+use node_base::{AceId, NamePolicy, Sha256, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::acl::{Acls, Entry, Target};
@@ -91,18 +91,23 @@ pub enum Sort {
     ModifiedAt = 1,
     /// Folders come before all files.
     Size = 2,
+    /// By [`Item::client_time`]. The index does not hold this order.
+    ClientTime = 3,
 }
 
 impl Sort {
+    /// The orders that the index holds.
     pub const ALL: [Self; 3] = [Self::Name, Self::ModifiedAt, Self::Size];
 
     /// The item's [`Position::value`] in this order.
     pub fn value(self, item: &Item) -> u64 {
+        // Flipping the sign bit keeps the order of signed numbers.
+        let of_time = |time: Timestamp| (time.millis() ^ i64::MIN).cast_unsigned();
         match (self, &item.body) {
             (Self::Name, _) | (Self::Size, Body::Folder) => 0,
             (Self::Size, Body::File(file)) => file.size.saturating_add(1),
-            // Flipping the sign bit keeps the order of signed numbers.
-            (Self::ModifiedAt, _) => (item.modified_at.millis() ^ i64::MIN).cast_unsigned(),
+            (Self::ModifiedAt, _) => of_time(item.modified_at),
+            (Self::ClientTime, _) => of_time(item.client_time()),
         }
     }
 }

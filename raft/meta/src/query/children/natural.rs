@@ -179,13 +179,19 @@ fn sorted_folder(
         return Ok(sorted);
     }
     let (mut entries, mut bytes) = (Vec::new(), 0);
-    let prefix = (tenant, source.folder, Section::Live, index_of(sort));
+    let index = if sort == Sort::ClientTime { Sort::ModifiedAt } else { index_of(sort) };
+    let prefix = (tenant, source.folder, Section::Live, index);
     table::scan::<SortedChildren>(tables, &prefix, &mut |(.., position), own| {
         let key = SortKey::new(sort, position);
         bytes += size_of::<Entry>() + key.collated.len() + key.name.len();
         entries.push((key, own));
         ControlFlow::Continue(())
     })?;
+    if sort == Sort::ClientTime {
+        for (key, _) in entries.iter_mut().filter(|(key, _)| key.is_file) {
+            key.value = sort.value(&source.item(key.item)?);
+        }
+    }
     entries.sort_unstable();
     entries.shrink_to_fit();
     let sorted = Arc::new(SortedFolder { epoch, change: feed.last, entries });

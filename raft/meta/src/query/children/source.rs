@@ -1,5 +1,6 @@
 //! Reads the positions of a folder's readable children: from the listing index or, until that has
-//! been built for the tenant, by sorting the whole folder. Both give the same order.
+//! been built for the tenant, by sorting the whole folder. Both give the same order. An order
+//! that the index does not hold always sorts the folder.
 
 use node_base::Permission;
 use raft_schema::table;
@@ -33,7 +34,8 @@ impl Source<'_> {
         after: Option<&Position>,
         count: usize,
     ) -> Result<(Vec<Position>, u64), TableError> {
-        let is_indexed = super::is_indexed(self.tables, self.viewer.tenant())?;
+        let is_indexed = Sort::ALL.contains(&self.listing.sort)
+            && super::is_indexed(self.tables, self.viewer.tenant())?;
         let sections = match self.listing.include_deleted {
             true => &[Section::Live, Section::Trashed][..],
             false => &[Section::Live],

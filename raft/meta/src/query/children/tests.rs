@@ -4,13 +4,13 @@
 use std::cell::Cell;
 use std::collections::BTreeSet;
 
-use node_base::{NamePolicy, Permission, PermissionSet, UserId};
+use node_base::{FileId, NamePolicy, Permission, PermissionSet, Timestamp, UserId};
 use proptest::collection::vec;
 use proptest::prelude::{ProptestConfig, proptest};
 use proptest::test_runner::RngSeed;
 use raft_schema::backup;
 use raft_schema::chain::Chain;
-use raft_schema::command::{Command, ItemCommand, ParentRef, PermissionCommand};
+use raft_schema::command::{Command, FileDestination, ItemCommand, ParentRef, PermissionCommand};
 use raft_schema::outcome::{Expired, Refusal};
 use raft_schema::table::acl::{AppliesTo, Effect, Target, Trustee};
 use raft_schema::table::item::{Body, Item, ItemId, ItemState};
@@ -21,8 +21,8 @@ use raft_schema::table::{self, Table};
 use raft_schema::tables::{MemoryTables, Reader, TableError, Visitor, Writer};
 
 use super::{
-    ChildrenPage, Listing, OrderCache, Sort, collation, is_index_complete, natural_page, page,
-    page_after,
+    CLIENT_TIME_CHILDREN_MAX, ChildrenPage, Listing, OrderCache, Sort, collation,
+    is_index_complete, natural_page, page, page_after,
 };
 use crate::fixture::follower::Tree;
 use crate::query::workload::{Workload, operations};
@@ -86,7 +86,10 @@ fn sort_key(sort: Sort, item: &Item) -> (i64, String) {
     let value = match (sort, &item.body) {
         (Sort::Name, _) | (Sort::Size, Body::Folder) => -1,
         (Sort::Size, Body::File(file)) => i64::try_from(file.size).expect("it is small"),
-        (Sort::ModifiedAt, _) => item.modified_at.millis(),
+        (Sort::ModifiedAt, _) | (Sort::ClientTime, Body::Folder) => item.modified_at.millis(),
+        (Sort::ClientTime, Body::File(file)) => {
+            file.client_modified_at.unwrap_or(item.modified_at).millis()
+        }
     };
     (value, item.name.key(NamePolicy::Portable).into())
 }
@@ -401,6 +404,8 @@ proptest! {
                     let mut listing = listing(place, Sort::ALL[mode % 3], 3);
                     (listing.descending, listing.include_deleted) = (mode % 2 == 1, mode % 5 == 0);
                     check_natural(&workload.tree, user, &listing, &cache);
+                    listing.sort = Sort::ClientTime;
+                    check_natural(&workload.tree, user, &listing, &cache);
                 }
                 std::mem::swap(&mut workload.tree.fixture.tables, &mut other);
             }
@@ -424,4 +429,46 @@ fn a_natural_page_after_a_change_reads_no_more_rows_in_a_larger_folder() {
         tables.1.get()
     };
     assert_eq!(rows_read(100), rows_read(10));
+}
+
+fn set_client_time(tree: &mut Tree, file: FileId, millis: i64) {
+    let update = ItemCommand::Update {
+        item: ItemId::File(file),
+        name: None,
+        client_modified_at: Some(Some(Timestamp::from_millis(millis))),
+        executable: None,
+        restore: false,
+    };
+    tree.run(tree.fixture.ann, update).expect("the owner may");
+}
+
+#[test]
+fn files_sort_by_their_own_time_until_the_folder_is_too_large() {
+    let (mut tree, cache) = (Tree::new(), OrderCache::default());
+    let [a, b, c] = ["a", "b", "c"].map(|name| tree.file(None, name, 0));
+    let first = listing(tree.place(None), Sort::ClientTime, 3);
+    let page = |tree: &Tree, cursor: Option<&str>| {
+        natural_page(&tree.fixture.tables, &tree.viewer(tree.fixture.bob), &first, cursor, &cache)
+    };
+    let check = |tree: &Tree, expected: [FileId; 3]| {
+        assert_eq!(ids(&page(tree, None).unwrap()), expected.map(ItemId::File));
+        check_natural(tree, tree.fixture.bob, &Listing { limit: 2, ..first }, &cache);
+    };
+    set_client_time(&mut tree, c, -5);
+    check(&tree, [c, a, b]);
+    set_client_time(&mut tree, b, 5);
+    check(&tree, [c, b, a]);
+    // New content without a time of its own does not keep the old one.
+    tree.commit(tree.fixture.ann, FileDestination::Replace { file: c, base: None }, 1).unwrap();
+    check(&tree, [b, a, c]);
+
+    for n in 3..CLIENT_TIME_CHILDREN_MAX {
+        tree.file(None, &n.to_string(), 0);
+    }
+    check(&tree, [b, a, c]);
+    let cursor = page(&tree, None).unwrap().next_cursor;
+    tree.file(None, "one too many", 0);
+    assert_eq!(ids(&page(&tree, None).unwrap()), [a, b, c].map(ItemId::File));
+    let refused = page(&tree, cursor.as_deref());
+    assert!(matches!(refused, Err(Denied::Refused(Refusal::Invalid { .. }))));
 }
