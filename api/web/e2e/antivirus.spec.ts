@@ -53,8 +53,10 @@ test(
     await expect(mark(page, 'notes.txt')).toHaveCount(0);
     const downloads: string[] = [];
     page.on('download', (download) => downloads.push(download.suggestedFilename()));
-    await act(page, 'invoice.txt', 'Download');
-    await expect(alert(page, REFUSAL)).toBeVisible();
+    await item(page, 'invoice.txt').click({ button: 'right' });
+    await expect(page.getByRole('menuitem', { name: 'Details' })).toBeVisible();
+    await expect(page.getByRole('menuitem', { name: /Preview|Download/ })).toHaveCount(0);
+    await page.keyboard.press('Escape');
     await checkScreen(page, 'antivirus-list');
     await downloaded(page, () => act(page, 'notes.txt', 'Download'));
     expect(downloads).toEqual(['notes.txt']);

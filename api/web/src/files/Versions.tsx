@@ -39,6 +39,7 @@ export function Versions({ file }: { file: FileItem }) {
     getNextPageParam: (page, _, offset) => (offset + PAGE < page.total ? offset + PAGE : undefined),
   });
   const scans = useVersionStates(file, versions.data?.pages.length ?? 1, PAGE);
+  const isInfected = (number: number) => scans.get(number)?.status === 'infected';
   const remove = async (number: number) => {
     await api.DELETE('/api/v1/files/{id}/versions/{number}', { params: { path: { id, number } } });
     await refreshFiles();
@@ -68,41 +69,43 @@ export function Versions({ file }: { file: FileItem }) {
                   {formatBytes(version.size)}
                 </p>
               </div>
-              <Menu
-                trigger={
-                  <IconButton
-                    icon={Ellipsis}
-                    label={filesText.actionsFor(detailsText.version(number))}
-                  />
-                }
-                items={[
-                  {
-                    label: filesText.preview,
-                    icon: Eye,
-                    onSelect: () =>
-                      setParams({ preview: id, version: at > 0 ? String(number) : '' }),
-                  },
-                  {
-                    label: filesText.download,
-                    icon: Download,
-                    onSelect: () => downloadContent(id, contentUrl(id, number)),
-                  },
-                  at > 0 &&
-                    may?.can_write &&
-                    scans.get(number)?.status !== 'infected' && {
-                      label: detailsText.restore,
-                      icon: RotateCcw,
-                      onSelect: () => void restoreVersion(file, number).catch(toastError),
+              {(!isInfected(number) || (at > 0 && may?.can_delete)) && (
+                <Menu
+                  trigger={
+                    <IconButton
+                      icon={Ellipsis}
+                      label={filesText.actionsFor(detailsText.version(number))}
+                    />
+                  }
+                  items={[
+                    !isInfected(number) && {
+                      label: filesText.preview,
+                      icon: Eye,
+                      onSelect: () =>
+                        setParams({ preview: id, version: at > 0 ? String(number) : '' }),
                     },
-                  at > 0 &&
-                    may?.can_delete && {
-                      label: filesText.delete,
-                      icon: Trash2,
-                      danger: true,
-                      onSelect: () => setDoomed(number),
+                    !isInfected(number) && {
+                      label: filesText.download,
+                      icon: Download,
+                      onSelect: () => downloadContent(id, contentUrl(id, number)),
                     },
-                ]}
-              />
+                    at > 0 &&
+                      may?.can_write &&
+                      !isInfected(number) && {
+                        label: detailsText.restore,
+                        icon: RotateCcw,
+                        onSelect: () => void restoreVersion(file, number).catch(toastError),
+                      },
+                    at > 0 &&
+                      may?.can_delete && {
+                        label: filesText.delete,
+                        icon: Trash2,
+                        danger: true,
+                        onSelect: () => setDoomed(number),
+                      },
+                  ]}
+                />
+              )}
             </li>
           ))}
       </ul>

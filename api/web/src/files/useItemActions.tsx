@@ -18,9 +18,10 @@ import {
 import { type KeyboardEvent, lazy, Suspense, useState } from 'react';
 import { useLocation } from 'wouter';
 
+import { useScanState } from '../antivirus/states';
 import { offline } from '../api/connection';
 import { useMe } from '../api/queries';
-import type { MenuAction, MenuEntry } from '../components/Menu';
+import type { MenuEntry } from '../components/Menu';
 import { toast } from '../components/Toast';
 import { sendAction } from '../installed/sendAction';
 import { filesText, grantsText, offlineText, restoreText, sharedItemsText } from '../messages';
@@ -93,6 +94,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
   const may = ofItem.data ?? ofFolder.data;
   const mayRestore = useMayRestore(one?.share_id, may?.can_manage_permissions);
   const edit = useEditorAction(isFile(one) ? one : undefined);
+  const isInfected = useScanState(isFile(one) ? one : undefined)?.status === 'infected';
   const locking = useLockActions(total > 0 ? folder : undefined, one, may?.can_write);
   const follow = useFollowAction(one);
   const keepOffline = useOfflineAction(items);
@@ -126,7 +128,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
       icon: UserPlus,
       onSelect: () => setDialog({ kind: 'share', item: one }),
     };
-  const save: MenuAction = {
+  const save: MenuEntry = !isInfected && {
     label: filesText.download,
     icon: Download,
     onSelect: () =>
@@ -173,7 +175,7 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
     keepOffline,
     follow,
     'separator',
-    isFile(one) && sendAction(one),
+    isFile(one) && !isInfected && sendAction(one),
     { label: filesText.copyTo, icon: Copy, onSelect: () => setDialog({ kind: 'copy', items }) },
     isReceived && rename,
     isFile(one) && may?.can_write && newVersionAction(one),
@@ -199,11 +201,12 @@ export function useItemActions({ selection, total, folder, trail }: Context) {
   ];
   // At most nine of these apply to one item. Further actions belong in `more`.
   const menu: MenuEntry[] = [
-    one && {
-      label: isFile(one) ? filesText.preview : filesText.open,
-      icon: isFile(one) ? Eye : FolderOpen,
-      onSelect: () => open(one),
-    },
+    one &&
+      !isInfected && {
+        label: isFile(one) ? filesText.preview : filesText.open,
+        icon: isFile(one) ? Eye : FolderOpen,
+        onSelect: () => open(one),
+      },
     edit,
     folder ? details : reveal,
     save,
