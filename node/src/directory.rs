@@ -269,13 +269,14 @@ fn set_role(request: &NewRole, admin: &AdminClient) -> Result<(), Failure> {
     let fields = [("Id", Some(&user.id)), ("E-mail", Some(&user.email)), ("Role", role.as_ref())];
     report(admin, &change, done, &fields)?;
     if !admin.json && !paused.is_empty() {
-        note("These integrations depended on the role, and are now paused:");
+        note("These depended on the role, and are now paused:");
         for label in paused {
             note(&format!("  {}", printable(label)));
         }
         note(
             "To resume them, an administrator adopts them under Off-boarding in the console, or \
-             with `scaidrive belongings adopt`.",
+             with `scaidrive belongings adopt`. A partner administrator can do that for a \
+             customer's tenant.",
         );
     }
     Ok(())

@@ -406,3 +406,37 @@ fn administrators_get_mail_when_a_suspension_or_a_demotion_pauses_an_integration
     // Only the node's first administrator has messages left.
     assert!(smtp.messages().iter().all(|message| !message.to.ends_with("@example.org")));
 }
+
+#[test]
+fn the_operator_and_the_customer_learn_what_a_partners_demotion_pauses() {
+    const CUSTOMER: &str = "boss@green.example";
+    let (home, smtp) = (tempfile::tempdir().expect("a directory"), Smtp::start());
+    let server = Start { environment: smtp.environment(), ..Start::at(home.path()) }.ready();
+    let partner = server.command(&["partner", "add", "acme"]);
+    server.command(&["tenant", "add", "staff", "--partner", "acme"]);
+    let set_up = |staff: &str, tenant: &str| {
+        server.command(&["user", "add", staff, "--role", "partner_admin", "--tenant", "staff"]);
+        let token = server.command(&["token", "--user", staff, "--tenant", "staff"]);
+        let post = |path: String, body: Value| {
+            call(&server, token.trim(), &format!("POST /admin/{path}"), &body, 201)
+        };
+        let new = post(format!("partners/{}/tenants", partner.trim()), json!({"name": tenant}));
+        let (id, email) = (text(&new["id"]), format!("boss@{tenant}.example"));
+        post(format!("tenants/{id}/keys"), json!({"name": "Backend"}));
+        post(format!("tenants/{id}/administrators"), json!({"email": email}));
+    };
+    set_up("ann@acme.example", "green");
+    set_up("bob@acme.example", "blue");
+
+    let set_role = |role| {
+        server.try_command(&["user", "role", "ann@acme.example", role, "--tenant", "staff"]).errors
+    };
+    assert!(!set_role("super_admin").contains("paused"));
+    let report = set_role("tenant_admin");
+    let listed = Vec::from_iter(report.lines().filter(|line| line.contains(" in tenant ")));
+    assert!(listed.len() == 2 && listed.iter().all(|line| line.ends_with("green")), "{report}");
+    assert!(report.contains("Backend") && report.contains(CUSTOMER), "{report}");
+    let Message { body, .. } = smtp.wait_for(CUSTOMER);
+    assert!(body.contains("ann@acme.example is no longer") && body.contains("Backend"), "{body}");
+    assert!(!set_role("tenant_admin").contains("paused"));
+}

@@ -110,10 +110,14 @@ test('deciding about what a suspended administrator set up', async ({
   await colleague.close();
 });
 
-test('a suspension or demotion lists what it pauses', async ({ page, startNode, createUser }) => {
+test('a suspension, demotion or deletion lists what it pauses', async ({
+  page,
+  startNode,
+  createUser,
+}) => {
   const node = await startNode();
   const admin = await createUser({ name: 'Site Admin', role: 'tenant_admin' }, node);
-  for (const name of ['Ann', 'Bob']) {
+  for (const name of ['Ann', 'Bob', 'Cleo']) {
     const other = await createUser({ name: `${name} Admin`, role: 'tenant_admin' }, node);
     const account = { name: `Robot of ${name}`, scopes: ['files:read'] };
     const robot = await admin.api('POST', '/admin/service-accounts', account);
@@ -135,5 +139,15 @@ test('a suspension or demotion lists what it pauses', async ({ page, startNode, 
   await submit(dialog(page, 'Bob Admin'), 'Save');
   expect(await admin.api('GET', '/admin/belongings')).toMatchObject({
     items: [{ name: 'Export (Robot of Bob)', is_paused: true }],
+  });
+
+  await choose(page, 'Cleo Admin', 'Delete');
+  const deletion = dialog(page, 'Cleo Admin');
+  await button(deletion, 'Delete').click();
+  await expect(deletion.getByRole('listitem')).toHaveText(['Export (Robot of Cleo) (API key)']);
+  await submit(deletion, 'Delete', { 'Adopt them, so that they keep working': true });
+  expect(await admin.api('GET', '/admin/belongings')).toMatchObject({
+    items: [{ name: 'Export (Robot of Bob)' }],
+    awaiting_offboarding: [{ display_name: 'Ann Admin' }, { is_deleted: true }],
   });
 });

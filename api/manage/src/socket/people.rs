@@ -7,7 +7,7 @@ use api_ops::OpError;
 use api_ops::meta::command::{self, NewUser};
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::directory;
-use api_ops::meta::query::source::running_integrations;
+use api_ops::meta::query::source::running_of_source;
 use api_ops::meta::table::people::{ProvisioningSource, User};
 use api_ops::meta::{Reader, Refusal};
 use api_types::v1::admin::{TenantStatus, UserStatus as StatusName};
@@ -39,7 +39,7 @@ pub struct UserLine {
 pub struct RoleChange {
     #[serde(flatten)]
     pub user: UserLine,
-    /// The kinds and names of the tenant's integrations that the change has paused.
+    /// The kinds and names of the integrations and passwords that it has paused, in any tenant.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub paused: Vec<String>,
 }
@@ -346,8 +346,8 @@ pub(super) async fn set_role(
     JsonBody(new): JsonBody<NewRole>,
 ) -> Result<Json<RoleChange>, ApiError> {
     let found = find_named(&state, new.tenant, &new.user).await?;
-    let (tenant, now) = (found.tenant, state.world.wall());
-    let running = move |tables: &dyn Reader| running_integrations(tables, now, tenant);
+    let (source, now) = ((found.tenant, found.id), state.world.wall());
+    let running = move |tables: &dyn Reader| running_of_source(tables, now, source);
     let mut paused = state.ops.read_linearizable(running).await?;
     let update = command::people::UpdateUser {
         user: found.id,
@@ -360,10 +360,8 @@ pub(super) async fn set_role(
     let again = find(&state, found.tenant, &id).await?;
     let user = again.ok_or_else(|| ApiError::not_found(ResourceKind::User))?.line();
     let still_running = state.ops.read_linearizable(running).await?;
-    paused.retain(|it| {
-        it.source == found.id && still_running.iter().all(|other| other.belonging != it.belonging)
-    });
-    Ok(Json(RoleChange { user, paused: paused.into_iter().map(|it| it.label).collect() }))
+    paused.retain(|it| still_running.iter().all(|other| (other.0, other.1) != (it.0, it.1)));
+    Ok(Json(RoleChange { user, paused: paused.into_iter().map(|(_, _, label)| label).collect() }))
 }
 
 pub(super) async fn list_tenants(

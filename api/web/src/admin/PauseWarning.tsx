@@ -1,4 +1,5 @@
-// Lists the integrations that a suspension or demotion would pause, and offers to take them over.
+// Lists the integrations that a suspension, deletion or demotion would pause, and offers to take
+// them over.
 
 import { api, type Schemas, unwrap } from '../api/client';
 import { Checkbox } from '../components/Field';

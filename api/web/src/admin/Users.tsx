@@ -220,13 +220,19 @@ function UserMenu({ user, dialogs }: { user: User; dialogs: Dialogs }) {
         />
       </EditDialog>
     ));
+  const deletion = {
+    ...change,
+    title: adminText.deleteTitle(name),
+    submitLabel: formsText.delete,
+    apply: () => api.DELETE(PATH, { params }),
+  };
   const remove = () =>
     dialogs.confirm({
-      title: adminText.deleteTitle(name),
+      title: deletion.title,
       message: text.deleteWarning,
-      submitLabel: formsText.delete,
+      submitLabel: deletion.submitLabel,
       refreshes,
-      onSubmit: () => api.DELETE(PATH, { params }),
+      onSubmit: () => (user.is_guest ? deletion.apply() : applyOrWarn(dialogs, deletion)),
     });
   const isOther = user.id !== me.id;
   const isGuest = user.is_guest ?? false;

@@ -260,21 +260,15 @@ pub fn running_integrations(
         return Ok(found);
     }
     for ((_, belonging), users) in table::all::<Sponsors>(tables, &(tenant,))? {
-        let is_running = belonging.is_unattended()
-            && needs_decision(tables, tenant, belonging)?
-            && is_enabled(tables, tenant, belonging)?
-            && !is_paused(tables, tenant, belonging)?
-            && !has_expired(tables, now, tenant, belonging)?;
-        let summary = if is_running { describe(tables, now, tenant, belonging)? } else { None };
-        // What an off-boarding hands over, such as a local model, never pauses.
-        let Some(summary) = summary.filter(|it| it.disposition != Disposition::HandOver) else {
+        if !belonging.is_unattended() {
             continue;
-        };
+        }
+        let Some(label) = label_if_running(tables, now, tenant, belonging)? else { continue };
         for source in users {
             let row = table::get::<Users>(tables, &(tenant, source))?;
             found.extend(row.map(|row| RunningIntegration {
                 belonging,
-                label: format!("{} \"{}\"", summary.kind, summary.name),
+                label: label.clone(),
                 source,
                 source_address: row.email,
             }));
@@ -282,6 +276,48 @@ pub fn running_integrations(
     }
     found.sort_by_key(|it| it.belonging.account().is_some());
     Ok(found)
+}
+
+/// Returns the running integrations and the passwords that depend on a user, in all tenants, each
+/// with a label. Checks no permission.
+pub fn running_of_source(
+    tables: &dyn Reader,
+    now: Timestamp,
+    (own, user): (TenantId, UserId),
+) -> Result<Vec<(TenantId, Belonging, String)>, TableError> {
+    let (mut keys, mut found) = (Vec::new(), Vec::new());
+    table::scan::<Sponsors>(tables, &(), &mut |key, users| {
+        let is_listed = key.1.is_unattended() || matches!(key.1, Belonging::Password(_));
+        keys.extend((is_listed && users.contains(&user)).then_some(key));
+        ControlFlow::Continue(())
+    })?;
+    for (tenant, belonging) in keys {
+        if let Some(row) = table::get::<Tenants>(tables, &(tenant,))?
+            && let Some(label) = label_if_running(tables, now, tenant, belonging)?
+        {
+            let label =
+                if tenant == own { label } else { format!("{label} in tenant {}", row.name) };
+            found.push((tenant, belonging, label));
+        }
+    }
+    Ok(found)
+}
+
+/// Returns the kind and name of a belonging that works now, and that a departure would pause.
+fn label_if_running(
+    tables: &dyn Reader,
+    now: Timestamp,
+    tenant: TenantId,
+    belonging: Belonging,
+) -> Result<Option<String>, TableError> {
+    let is_running = needs_decision(tables, tenant, belonging)?
+        && is_enabled(tables, tenant, belonging)?
+        && !is_paused(tables, tenant, belonging)?
+        && !has_expired(tables, now, tenant, belonging)?;
+    let summary = if is_running { describe(tables, now, tenant, belonging)? } else { None };
+    // What an off-boarding hands over, such as a local model, never pauses.
+    let summary = summary.filter(|it| it.disposition != Disposition::HandOver);
+    Ok(summary.map(|it| format!("{} \"{}\"", it.kind, it.name)))
 }
 
 /// Returns the belongings of a tenant and of the cluster, with their sources.

@@ -62,7 +62,11 @@ pub(in crate::rules) fn put_user(
     if old.admin_role >= partner && new.admin_role < partner || has_left && old.admin_role.is_some()
     {
         for tenant in other_tenants(txn, key)? {
+            let was_active = !table::has::<InactiveSources>(txn.reader(), &(tenant, key.1))?;
             set_inactive(txn, (tenant, key.1), Some(&new.email))?;
+            if was_active && !is_offboarded {
+                announce_pause(txn, (tenant, key.1), &new.email)?;
+            }
         }
     } else if !has_left
         && new.admin_role >= partner
