@@ -45,3 +45,17 @@ pub(crate) fn record_throttled(ops: &Ops, (tenant, user): (TenantId, UserId), cl
         ops.audit().record_event(tenant, Origin::of_sign_in(user, false, client.clone()), event);
     }
 }
+
+/// Records that a password was not sent to the user's directory, because it may be meant for
+/// another tenant. The event does not name that tenant.
+pub(crate) fn record_contested(ops: &Ops, (tenant, user): (TenantId, UserId), client: &ClientInfo) {
+    let action = "user.directory_sign_in_refused";
+    if !ops.audit().is_first_this_minute(&(action, user)) {
+        return;
+    }
+    let reason = "another tenant may use this address too; ask a super administrator to assign \
+                  its domain to this tenant under Tenants > Single sign-on";
+    tracing::warn!(%tenant, %user, "refused a directory sign-in, because {reason}");
+    let event = NewEvent::warning(Category::Authentication, action, user).with("reason", reason);
+    ops.audit().record_event(tenant, Origin::of_sign_in(user, false, client.clone()), event);
+}

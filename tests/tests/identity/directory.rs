@@ -263,6 +263,11 @@ fn a_password_goes_only_to_the_linked_entry_of_the_right_tenant() {
     let before = binds(&slapd);
     site.enter(ZOE, PASSWORD).shows(401, WRONG);
     assert_eq!(binds(&slapd), before);
+    // Ann's refusals had other causes.
+    let events = site.get("/enterprise/audit/events?action=user.directory_sign_in_refused");
+    let [event] = &events["events"].as_array().expect("a list")[..] else { panic!("{events}") };
+    assert!(site.path(ZOE).ends_with(&text(&event["resource_id"])), "{event}");
+    assert!(event.to_string().contains("assign its domain"), "{event}");
     let tenant = text(&site.get("/users/me")["tenant_id"]);
     site.call(
         &format!("PUT /admin/tenants/{tenant}/sign-in-domains"),

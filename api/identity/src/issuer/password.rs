@@ -19,7 +19,7 @@ use futures_util::future::join_all;
 use node_base::{Duration, TenantId, Timestamp, UserId, limits};
 
 use super::{OwnIssuer, grant};
-use crate::sign_in_audit::record_throttled;
+use crate::sign_in_audit::{record_contested, record_throttled};
 
 pub const PASSWORD_MAX: usize = 1_024;
 pub const PASSWORD_MIN: usize = 8;
@@ -274,17 +274,15 @@ impl OwnIssuer {
                 record_throttled(ops, (tenant, user), client);
                 continue;
             }
+            let user = (tenant, user);
             let verdict = match &entry {
                 Some(entry) => {
-                    let typed = only.is_none().then(|| email.clone());
-                    let asked =
-                        self.ask_directory(ops, (tenant, entry.as_slice()), typed, password);
-                    Box::pin(asked).await?
+                    let typed = only.is_none().then(|| (email.clone(), client));
+                    Box::pin(self.ask_directory(ops, user, entry, typed, password)).await?
                 }
                 None if is_match => PasswordVerdict::Right(None),
                 None => PasswordVerdict::Wrong,
             };
-            let user = (tenant, user);
             match verdict {
                 PasswordVerdict::Right(stamp) => {
                     if let Some(why) = Box::pin(accept(ops, user, &status, client)).await? {
@@ -323,23 +321,20 @@ impl OwnIssuer {
         directory.schedule_recheck((known.user, &known.phc), entry, password, stamp).await
     }
 
-    /// `typed_email` is the address of a user who is not signed in to this tenant yet.
+    /// `typed` has the address and the client of a user who is not signed in to this tenant yet.
     async fn ask_directory(
         &self,
         ops: &Ops,
-        (tenant, entry): (TenantId, &[u8]),
-        typed_email: Option<String>,
+        user @ (tenant, _): (TenantId, UserId),
+        entry: &[u8],
+        typed: Option<(String, &ClientInfo)>,
         password: &str,
     ) -> Result<PasswordVerdict, OpError> {
         let Some(directory) = &self.directory else { return Ok(PasswordVerdict::Unavailable) };
-        if let Some(email) = typed_email
+        if let Some((email, client)) = typed
             && ops.read_local(move |tables| is_contested(tables, tenant, &email)).await?
         {
-            tracing::warn!(
-                %tenant,
-                "refused a directory sign-in, because another tenant has the address too; assign \
-                 its domain to this tenant"
-            );
+            record_contested(ops, user, client);
             return Ok(PasswordVerdict::Wrong);
         }
         directory.check_password(tenant, entry, password).await
