@@ -11,7 +11,7 @@ pub const READ_CHARACTERS_MAX: usize = 200_000;
 pub const TEXT_FILE_BYTES_MAX: usize = 1 << 20;
 
 const WAIT_FOR_FILE: &str = "Wait until the latest change of this file is indexed. If the result \
-    has pending, OCR is still reading that many awaited scans; search again later.";
+    has pending, the virus scanner or OCR is still reading that many files; search again later.";
 
 /// A tool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -64,7 +64,7 @@ pub struct ItemHits {
     pub is_semantic: bool,
     /// The query with the spelling corrections that were applied.
     pub suggestion: Option<String>,
-    /// The awaited files whose text from OCR is not searchable yet.
+    /// The awaited files whose text still waits for OCR or for a virus scan.
     pub pending_scans: u64,
 }
 
@@ -88,7 +88,7 @@ pub struct PassageHit {
 #[derive(Debug, Clone)]
 pub struct PassageHits {
     pub passages: Vec<PassageHit>,
-    /// The awaited files whose text from OCR is not searchable yet.
+    /// The awaited files whose text still waits for OCR or for a virus scan.
     pub pending_scans: u64,
 }
 
@@ -99,7 +99,7 @@ pub struct Context {
     pub tokens: u32,
     pub is_truncated: bool,
     pub is_semantic: bool,
-    /// The awaited files whose text from OCR is not searchable yet.
+    /// The awaited files whose text still waits for OCR or for a virus scan.
     pub pending_scans: u64,
 }
 

@@ -5,10 +5,12 @@ use std::net::TcpStream;
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use tests::smtp::Smtp;
 use tests::{Api, Bench, Clamd, Server, Start, TIMEOUT, wait, wait_until_scanned};
 use tokio::runtime::Runtime;
 
 use super::relay::{HOLD, Relay};
+use crate::identity::{call, get, text};
 
 const MIB: usize = 1 << 20;
 
@@ -262,6 +264,63 @@ fn a_file_whose_scan_always_hangs_is_given_up() {
     wait_until_scanned(&server);
     assert_eq!(relay.held(), 3);
     admin.check_policies(&held, "failed", &clean);
+}
+
+#[test]
+fn a_search_waits_for_a_verdict_that_it_needs_or_reports_the_file_as_pending() {
+    let clamd = Clamd::on_tcp(&[]);
+    let relay = Relay::start(clamd.address());
+    let home = tempfile::tempdir().expect("a folder");
+    let server = Start::at(home.path()).ready();
+    let (admin, token) = (Admin::new(&server), server.token("admin@scaidrive.local"));
+    enable(&server, &relay, &[]);
+    // Returns the number of passages, and that of pending files.
+    let search = |token: &str, (name, awaited): &(&str, String), millis: u32| {
+        let body = json!({"query": "lighthouse", (*name): awaited, "wait_ms": millis});
+        let found = call(&server, token, "POST /search/context", &body, 200);
+        (found["context"].as_array().map_or(0, Vec::len), found["pending"].as_u64())
+    };
+    let latest = |token: &str| {
+        let feed = get(&server, token, "/sync/changes?cursor=latest", 200);
+        ("wait_for_cursor", text(&feed["cursor"]))
+    };
+    let held = admin.upload("held.txt", format!("lighthouse {HOLD}"));
+    let waits = [("wait_for_file", held), latest(&token)];
+    assert_eq!(waits.each_ref().map(|it| search(&token, it, 60_000)), [(1, None); 2]);
+
+    admin.set_policy("refuse");
+    assert_eq!(waits.each_ref().map(|it| search(&token, it, 50)), [(0, Some(1)); 2]);
+    let stranger = server.token("bob@example.org");
+    assert_eq!(search(&stranger, &latest(&stranger), 60_000), (0, None));
+    std::thread::scope(|scope| {
+        let (search, token) = (&search, token.as_str());
+        let searches = waits.each_ref().map(|it| scope.spawn(move || search(token, it, 60_000)));
+        wait("both searches wait", || metric(&server, "sync_waiting_requests") == 2);
+        relay.open();
+        assert_eq!(searches.map(|it| it.join().expect("a result")), [(1, None); 2]);
+    });
+
+    let infected = admin.upload("infected.txt", Clamd::marked("another lighthouse "));
+    assert_eq!(search(&token, &("wait_for_file", infected), 60_000), (1, None));
+}
+
+#[test]
+fn the_mail_to_an_administrator_names_the_folder_and_the_uploader() {
+    let (clamd, smtp) = (Clamd::start(), Smtp::start());
+    let home = tempfile::tempdir().expect("a folder");
+    let server = Start { environment: smtp.environment(), ..Start::at(home.path()) }.ready();
+    server.command(&["user", "add", "root@example.org", "--role", "tenant_admin"]);
+    server.command(&["user", "add", "bob@example.org", "--name", "Bob Baker"]);
+    clamd.enable(&server);
+    let (runtime, token) = (Runtime::new().expect("tokio"), server.token("bob@example.org"));
+    let share = text(&call(&server, &token, "POST /shares", &json!({"name": "Tools"}), 201)["id"]);
+    let bob = Admin { runtime, api: Api::new(&server.url, &token, TIMEOUT), share };
+    bob.upload("setup.exe", Clamd::marked("setup"));
+
+    let body = smtp.wait_for("root@example.org").body;
+    assert!(body.contains("Folder: Tools") && body.contains("Uploaded by: Bob Baker"), "{body}");
+    let body = smtp.wait_for("bob@example.org").body;
+    assert!(body.contains("Folder: Tools") && !body.contains("Uploaded by"), "{body}");
 }
 
 #[test]

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use node_base::{FileId, TenantId};
+use node_world::Instant;
 use raft::Consistency;
+use raft_meta::query::antivirus::ScanState;
 use raft_meta::query::version::NumberedVersion;
 use raft_meta::query::{antivirus, content_rule};
 use raft_meta::table::content_rule::RuleAction;
@@ -16,7 +18,7 @@ use crate::error::OpError;
 
 impl Ops {
     /// Returns those of the caller's search results whose text the caller must not get. A file that
-    /// cannot be checked is among them. A search waits for no scan, so the policy decides at once.
+    /// cannot be checked is among them. This waits for no scan, so the policy decides at once.
     ///
     /// # Errors
     /// If the caller is rejected, or the metadata cannot be read.
@@ -57,6 +59,48 @@ impl Ops {
         }
         Ok(withheld)
     }
+
+    /// Waits until `end` for the verdicts without which a search must leave out the text of these
+    /// files, and returns the files that still lack one. The file `urgent` is scanned first.
+    ///
+    /// # Errors
+    /// If the caller is rejected, the metadata cannot be read, or the node stops.
+    pub async fn wait_for_verdicts(
+        &self,
+        call: &Call,
+        files: BTreeSet<FileId>,
+        urgent: Option<FileId>,
+        end: Instant,
+    ) -> Result<Vec<FileId>, OpError> {
+        let reader = Call { consistency: Consistency::Stale, ..Call::new(call.actor.clone()) };
+        let found = self.query(&reader, move |tables, viewer| {
+            let mut candidates = Vec::new();
+            for file in files {
+                if let Some(numbered) = current_version(tables, viewer.tenant(), file)? {
+                    let candidate = Candidate::of_version(tables, viewer, file, numbered)?;
+                    if candidate.scan.as_ref().is_some_and(needs_verdict) {
+                        candidates.push(*candidate);
+                    }
+                }
+            }
+            Ok(candidates)
+        });
+        let (gate, candidates) = (self.gate(call), found.await?);
+        let requested = Vec::from_iter(candidates.iter().find(|it| Some(it.file) == urgent));
+        Box::pin(gate.request_scans(requested)).await;
+        let mut pending = Vec::new();
+        for candidate in &candidates {
+            let state = Box::pin(gate.wait_for_verdict(candidate, end, None)).await?;
+            if state.as_ref().is_some_and(needs_verdict) {
+                pending.push(candidate.file);
+            }
+        }
+        Ok(pending)
+    }
+}
+
+const fn needs_verdict(state: &ScanState) -> bool {
+    state.is_withheld && state.is_due()
 }
 
 fn has_blocking_rules(tables: &dyn Reader, tenant: TenantId) -> Result<bool, TableError> {

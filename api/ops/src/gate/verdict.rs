@@ -61,18 +61,26 @@ impl Gate<'_> {
         candidate: &Candidate,
         state: &ScanState,
     ) -> Result<(), OpError> {
-        let withheld = match self.awaits(candidate, state) {
-            true => self.wait_for_verdict(candidate).await?.as_ref().and_then(Withheld::of),
-            false => Withheld::of(state),
+        let withheld = if self.awaits(candidate, state) {
+            let own_end = self.ops.world.now().after(WAIT_MAX);
+            let end = self.shared_wait.map_or(own_end, |wait| *wait.0.get_or_init(|| own_end));
+            let state = self.wait_for_verdict(candidate, end, Some(WAIT_MAX)).await?;
+            state.as_ref().and_then(Withheld::of)
+        } else {
+            Withheld::of(state)
         };
         withheld.map_or(Ok(()), |withheld| Err(OpError::Withheld(withheld)))
     }
 
-    /// Returns the state once it has a current verdict, every scanner is down, or the time is up.
-    async fn wait_for_verdict(self, candidate: &Candidate) -> Result<Option<ScanState>, OpError> {
+    /// Returns the state once it has a current verdict, every scanner is down, it is `end`, or the
+    /// content has been urgent for `urgent_max`.
+    pub(super) async fn wait_for_verdict(
+        self,
+        candidate: &Candidate,
+        end: Instant,
+        urgent_max: Option<Duration>,
+    ) -> Result<Option<ScanState>, OpError> {
         let (ops, tenant, subject) = (self.ops, self.call.tenant(), candidate.subject);
-        let own_end = ops.world.now().after(WAIT_MAX);
-        let end = self.shared_wait.map_or(own_end, |wait| *wait.0.get_or_init(|| own_end));
         loop {
             // Taken before the read, so that no later verdict is missed.
             let applied = ops.raft.applied();
@@ -84,7 +92,8 @@ impl Gate<'_> {
             });
             let (Some(state), is_down, now) = read.await? else { return Ok(None) };
             let urgent_for = state.urgent_since.map_or(Duration::ZERO, |since| now.since(since));
-            let left = end.since(ops.world.now()).min(WAIT_MAX.saturating_sub(urgent_for));
+            let left = end.since(ops.world.now());
+            let left = urgent_max.map_or(left, |max| left.min(max.saturating_sub(urgent_for)));
             if !state.is_due() || is_down || left.is_zero() {
                 return Ok(Some(state));
             }

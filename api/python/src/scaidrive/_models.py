@@ -280,7 +280,7 @@ class _Ranking:
     semantic: bool = False
     """Whether meaning contributed to the ranking. Otherwise only keywords did."""
     pending: int = 0
-    """The number of awaited files that OCR has yet to read, so that the results may lack them."""
+    """The number of awaited files that may be missing until OCR or the virus scanner reads them."""
 
     def _read_status(self, body: Mapping[str, Any]) -> None:
         self.semantic, self.pending = bool(body.get("semantic")), body.get("pending") or 0

@@ -47,7 +47,10 @@ def _with_budget(options: dict[str, Any], count: int) -> dict[str, Any]:
 def _with_metadata(passages: list[Passage], count: int) -> Found:
     # A subclass of the client may return a plain list.
     if pending := getattr(passages, "pending", 0):
-        warnings.warn(f"OCR has yet to read {pending} of the awaited files", stacklevel=1)
+        warnings.warn(
+            f"OCR has yet to read {pending} of the awaited files, or they await a virus scan",
+            stacklevel=1,
+        )
     shared = {"text": None, "semantic": getattr(passages, "semantic", None)}
     return [
         (it, without_none(asdict(it) | shared | {"attributes": it.attributes or None}))

@@ -1,13 +1,15 @@
-//! Makes a search wait until the index holds a write.
+//! Makes a search wait until the index holds a write, and until its text may be delivered.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use api_ops::meta::Refusal;
 use api_ops::meta::outcome::ResourceKind;
 use api_ops::meta::query::catalog::Filter;
 use api_ops::meta::query::feed::{self, CursorReach};
-use api_ops::meta::query::{Denied, item, vectorization};
+use api_ops::meta::query::{Denied, antivirus, item, vectorization};
 use api_ops::meta::table::acl::Target;
+use api_ops::meta::table::antivirus::UnscannedFiles;
 use api_ops::meta::table::item::ItemId;
 use api_ops::{Call, Consistency, OpError};
 use api_search::{Query, SearchError, Wait};
@@ -24,8 +26,8 @@ const QUEUE_POLL_EVERY: Duration = Duration::from_millis(250);
 
 impl Engine {
     /// Waits as the query asks. OCR can take minutes, so this only returns the number of awaited
-    /// files that still need it. They are counted before the query runs, so that none is missing
-    /// from both the count and the results.
+    /// files that still need it, or whose virus scan has outlasted the wait. They are counted
+    /// before the query runs, so that none is missing from both the count and the results.
     pub(crate) async fn wait(
         self: &Arc<Self>,
         call: &Call,
@@ -33,26 +35,37 @@ impl Engine {
         uses_vectors: bool,
     ) -> Result<u64, SearchError> {
         let Some(wait) = query.wait.clone() else { return Ok(0) };
-        Box::pin(self.wait_for_index(call, query, wait.clone(), uses_vectors)).await?;
+        let ops = &self.shared.contents.ops;
+        let end = ops.world.now().after(wait.limit);
+        let files = Box::pin(self.wait_for_index(call, query, wait.clone(), uses_vectors)).await?;
+        let unscanned = match files.is_empty() {
+            true => Vec::new(),
+            false => Box::pin(ops.wait_for_verdicts(call, files, wait.file, end)).await?,
+        };
         let filter = query.filter.clone();
-        let count = move |scope: &Scope<'_>| scope.count_scans(&wait, &filter, uses_vectors);
+        let count =
+            move |scope: &Scope<'_>| scope.count_scans(&wait, &filter, &unscanned, uses_vectors);
         Box::pin(self.scoped(&again(call), &query.filter.indexed_part(), count)).await
     }
 
     /// Returns when the keyword index, and the vectors if they are used, hold what the query waits
-    /// for. It holds no snapshot, lock or query slot meanwhile.
+    /// for. It holds no snapshot, lock or query slot meanwhile. Returns the awaited files that may
+    /// need a virus scan.
     async fn wait_for_index(
         self: &Arc<Self>,
         call: &Call,
         query: &Query,
         wait: Wait,
         uses_vectors: bool,
-    ) -> Result<(), SearchError> {
+    ) -> Result<BTreeSet<FileId>, SearchError> {
         // A stale snapshot may lack the write.
         let call = Call { consistency: Consistency::Linearizable, ..call.clone() };
         let (limit, filter) = (wait.limit, query.filter.clone());
-        let begin = move |scope: &Scope<'_>| scope.begin_wait(&wait, &filter, uses_vectors);
-        let ticket = self.scoped(&call, &query.filter.indexed_part(), begin).await?;
+        let begin = move |scope: &Scope<'_>| {
+            let ticket = scope.begin_wait(&wait, &filter, uses_vectors)?;
+            Ok((ticket, scope.files_needing_verdicts(&wait, &filter)?))
+        };
+        let (ticket, files) = self.scoped(&call, &query.filter.indexed_part(), begin).await?;
         let world = &self.shared.contents.ops.world;
         let started = world.now();
         if let Some(mut ticket) = ticket {
@@ -69,7 +82,7 @@ impl Engine {
             }
             world.sleep(remaining.min(QUEUE_POLL_EVERY)).await;
         }
-        Ok(())
+        Ok(files)
     }
 
     /// A failure ends the wait, so that hybrid search still falls back on keywords during an
@@ -138,11 +151,39 @@ impl Scope<'_> {
         Ok(ticket)
     }
 
-    /// Counts the awaited files in the scope whose text from OCR is not searchable yet.
+    /// Returns the awaited files in the scope that the tenant's policy may withhold until their
+    /// virus scan. The scanner's queue has no positions in the feed, so a cursor covers all of it.
+    fn files_needing_verdicts(
+        &self,
+        wait: &Wait,
+        filter: &Filter,
+    ) -> Result<BTreeSet<FileId>, SearchError> {
+        let mut files = BTreeSet::new();
+        if antivirus::policy(self.tables, self.tenant.id)? != UnscannedFiles::Refuse {
+            return Ok(files);
+        }
+        let reach = wait.cursor.as_ref().map(|it| feed::cursor_reach(self.tables, self.viewer, it));
+        let reach = reach.transpose().map_err(search_error)?;
+        if reach.is_some() {
+            files = antivirus::newly_queued(self.tables, self.tenant.id)?;
+        }
+        let state = self.tenant.state.blocking_read();
+        let key_of = |file: &FileId| file_key(&state, *file).filter(|key| self.keys.contains(*key));
+        if let Some(reach) = reach {
+            let keys = covered(&state, files.iter().filter_map(key_of).collect(), reach, filter);
+            files.retain(|file| key_of(file).is_some_and(|key| keys.contains(key)));
+        }
+        files.extend(wait.file.filter(|file| key_of(file).is_some()));
+        Ok(files)
+    }
+
+    /// Counts the awaited files in the scope whose text from OCR is not searchable yet, together
+    /// with those that are `unscanned` for viruses.
     fn count_scans(
         &self,
         wait: &Wait,
         filter: &Filter,
+        unscanned: &[FileId],
         uses_vectors: bool,
     ) -> Result<u64, SearchError> {
         let reach = wait.cursor.as_ref().map(|it| feed::cursor_reach(self.tables, self.viewer, it));
@@ -155,10 +196,11 @@ impl Scope<'_> {
             scans |= &state.reread & &state.vectors.pending;
         }
         scans &= &*self.keys;
-        let file = wait.file.and_then(|file| state.catalog.key(Target::Item(ItemId::File(file))));
+        let file = wait.file.and_then(|file| file_key(&state, file));
         let file = file.filter(|key| scans.contains(*key));
         let mut keys = reach.map(|reach| covered(&state, scans, reach, filter)).unwrap_or_default();
         keys.extend(file);
+        keys.extend(unscanned.iter().filter_map(|file| file_key(&state, *file)));
         Ok(keys.len())
     }
 
@@ -174,6 +216,10 @@ impl Scope<'_> {
             Err(Denied::Failed(error)) => Err(error.into()),
         }
     }
+}
+
+fn file_key(state: &TenantState, file: FileId) -> Option<u32> {
+    state.catalog.key(Target::Item(ItemId::File(file)))
 }
 
 /// Returns those of `keys` that pass a filter, and whose work began with a change up to a cursor.

@@ -159,7 +159,10 @@ async fn search_passages(
 
 fn warn_of_scans(cli: &Cli, pending: Option<u64>) {
     if let Some(count) = pending {
-        let text = format!("warning: OCR has yet to read {count} of the files; search again later");
+        let text = format!(
+            "warning: the virus scanner or OCR has yet to read {count} of the files; search again \
+             later"
+        );
         cli.output.message(&text);
     }
 }

@@ -17,7 +17,8 @@ pub use infected::{
     InfectedFile, InfectedPage, ListedVersion, ScanSummary, infected, listed, summary,
 };
 pub use queue::{
-    PreparedScan, Unclaimed, has_backlog, has_claimable, prepare, queued, subject_version,
+    PreparedScan, Unclaimed, has_backlog, has_claimable, newly_queued, prepare, queued,
+    subject_version,
 };
 pub use state::{ScanState, VersionScan, current_states, state, verdict, version_states};
 

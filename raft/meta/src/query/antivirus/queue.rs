@@ -1,8 +1,9 @@
 //! Reads the queue of content that waits for a virus scan.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use node_base::{Sha256Hasher, TenantId, Timestamp};
+use node_base::{FileId, Sha256Hasher, TenantId, Timestamp};
 use raft_schema::command::antivirus::{SCAN_LEASE, ScanTask};
 use raft_schema::table::antivirus::{
     ContentKey, ContentScans, QueuedScans, ScanClaims, ScanPriority, ScanQueue, ScanSize,
@@ -20,6 +21,8 @@ use crate::query::log_time;
 const EXAMINED_MAX: usize = 1_000;
 /// Entries in a lane of existing files at which the job waits for the scanners.
 const BACKLOG_MAX: u64 = 1_000;
+/// Entries of a tenant that a search for new files examines.
+const NEW_FILES_MAX: usize = 10_000;
 
 /// Iterates over the entries of one lane whose content no node is scanning, oldest first.
 pub struct Unclaimed {
@@ -86,6 +89,22 @@ pub fn queued(tables: &dyn Reader, tenant: Option<TenantId>, max: u64) -> Result
         Some(tenant) => count::<QueuedScans>(tables, &(tenant,), max),
         None => count::<QueuedScans>(tables, &(), max),
     }
+}
+
+/// Returns the files with a queued version, except those that only the job or a rescan has queued.
+/// Checks no permission.
+pub fn newly_queued(tables: &dyn Reader, tenant: TenantId) -> Result<BTreeSet<FileId>, TableError> {
+    let (mut files, mut examined) = (BTreeSet::new(), 0);
+    table::scan_back::<QueuedScans>(tables, &(tenant,), &mut |(_, subject), entry| {
+        if let ScanSubject::Version(file, _) = subject
+            && entry.priority != ScanPriority::Existing
+        {
+            files.insert(file);
+        }
+        examined += 1;
+        if examined < NEW_FILES_MAX { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    Ok(files)
 }
 
 /// Returns whether so many existing files are queued that the job should add no more.
