@@ -147,6 +147,14 @@ test('wrong arguments name their remedy, and send nothing', async () => {
   expect(wire.paths).toEqual([]);
 });
 
+test('a file that hides its size is refused, and an empty one is not', async () => {
+  const empty = join(await temporaryDirectory(), 'empty');
+  await writeFile(empty, '');
+  expect((await fileSource(empty)).size).toBe(0);
+  if (process.platform === 'linux')
+    await expect(fileSource('/proc/version')).rejects.toThrow('streamSource');
+});
+
 test('a token that may only create uploads into its folder', async () => {
   const { client, folder } = await setUp();
   const scanner = await client.narrow(folder, { permissions: ['CREATE'] });

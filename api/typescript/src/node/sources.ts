@@ -26,6 +26,17 @@ async function readAt(handle: FileHandle, offset: number, length: number): Promi
   return bytes;
 }
 
+/** Files such as those in `/proc` report a size of 0, although they have content. */
+async function hidesItsSize(path: string): Promise<boolean> {
+  const handle = await open(path);
+  try {
+    const { bytesRead } = await handle.read(Buffer.alloc(1), 0, 1, 0);
+    return bytesRead > 0 && (await handle.stat()).size === 0;
+  } finally {
+    await handle.close();
+  }
+}
+
 /**
  * Returns the content that a file has now. If the file changes later, an upload of the source
  * throws `IntegrityError`. The source holds no file open, so a program can have any number of them.
@@ -35,6 +46,8 @@ export async function fileSource(path: string | URL): Promise<Source> {
   if (!status.isFile())
     throw new TypeError(`${String(path)} is not a regular file; for a pipe, use \`streamSource\``);
   const resolved = await realpath(path);
+  if (status.size === 0n && (await hidesItsSize(resolved)))
+    throw new TypeError(`${String(path)} does not report its size; use \`streamSource\``);
   const read = async (offset: number, length: number) => {
     const handle = await open(resolved).catch((error: NodeJS.ErrnoException) => {
       throw error.code === 'ENOENT' ? changedError(error) : error;
