@@ -134,7 +134,7 @@ class Client:
         """Returns a client that is limited to a resource and to permissions such as `READ`.
 
         Each of its tokens lasts at most `expires_in` seconds, and never longer than this client's
-        token. It renews them as needed.
+        token. It renews them as needed. If `resource` is `None`, it reaches all the user's files.
         """
         return self._exchange(None, resource, permissions, expires_in)
 
