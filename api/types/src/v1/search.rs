@@ -218,8 +218,8 @@ pub struct SearchPage {
     /// in an item that the caller may read. The results already include its matches.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub suggestion: Option<String>,
-    /// The number of awaited files whose scanned pages OCR has yet to read, so that the results
-    /// may lack them. Search again later. Absent if there are none.
+    /// The number of awaited files that the virus scanner or OCR has yet to read, so that the
+    /// results may lack them. Search again later. Absent if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<u64>,
 }
@@ -624,8 +624,8 @@ pub struct ContextSearch {
 pub struct SemanticPage {
     pub query: String,
     pub semantic_results: Vec<SemanticResult>,
-    /// The number of awaited files whose scanned pages OCR has yet to read, so that the results
-    /// may lack them. Search again later. Absent if there are none.
+    /// The number of awaited files that the virus scanner or OCR has yet to read, so that the
+    /// results may lack them. Search again later. Absent if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<u64>,
 }
@@ -642,8 +642,8 @@ pub struct ContextPage {
     pub truncated: bool,
     /// Whether meaning contributed to the ranking.
     pub semantic: bool,
-    /// The number of awaited files whose scanned pages OCR has yet to read, so that the results
-    /// may lack them. Search again later. Absent if there are none.
+    /// The number of awaited files that the virus scanner or OCR has yet to read, so that the
+    /// results may lack them. Search again later. Absent if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<u64>,
 }
