@@ -173,6 +173,9 @@ fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) ->
     if let Some(folder) = mail.locations.get(&notice.target) {
         blocks.push(Block::Note(language.tr_with("Folder: {path}", &[("path", &line(folder))])));
     }
+    if let Some(name) = &mail.uploader {
+        blocks.push(Block::Note(language.tr_with("Uploaded by: {who}", &[("who", &line(name))])));
+    }
     blocks.extend((!detail.is_empty()).then_some(Block::Text(detail)));
     blocks.extend(other_items(language, mail, notice));
     blocks.extend(Block::quote(notice.text.as_deref()));

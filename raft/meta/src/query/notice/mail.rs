@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use node_base::{Permission, TenantId, Timestamp, UserId};
 use raft_schema::chain::Chain;
 use raft_schema::table::acl::Target;
+use raft_schema::table::item::ItemId;
 use raft_schema::table::notice::{
     DIGEST_ITEMS_MAX, Mailings, NoticeCategory, NoticeKind, NoticeMail, Notices, SECTION_MAX,
 };
@@ -18,7 +19,7 @@ use crate::access::Viewer;
 use crate::query::cipher::Cipher;
 use crate::query::dav::shared_folder::own_name;
 use crate::query::mail::has_room;
-use crate::query::{item, people};
+use crate::query::{antivirus, item, people};
 
 /// Followed items that one message lists.
 const NOTICES_MAX: usize = 20;
@@ -44,6 +45,8 @@ pub struct ResolvedMail {
     pub author: Option<UserId>,
     /// The folders that contain the items, as far up as the recipient may read them.
     pub locations: BTreeMap<Target, String>,
+    /// For an administrator, the name of the user who uploaded an infected file.
+    pub uploader: Option<String>,
 }
 
 impl ResolvedMail {
@@ -131,6 +134,19 @@ pub fn resolve(
             locations.extend(location(tables, &viewer, target)?.map(|path| (target, path)));
         }
     }
+    let mut uploader = None;
+    // Administrators see the same folder and name in their list of infected files.
+    if let NoticeKind::Infected { version, .. } = notices[0].kind
+        && let target @ Target::Item(ItemId::File(file)) = notices[0].target
+        && view::administers(tables, &viewer)?
+        && let Some(found) = antivirus::listed(tables, (tenant, file, version))?
+    {
+        let folders = found.chain.items.iter().skip(1).rev().map(|(_, item)| item.name.as_str());
+        let names = Vec::from_iter([found.chain.share.name.as_str()].into_iter().chain(folders));
+        locations.insert(target, names.join(" / "));
+        let row = table::get::<Users>(tables, &(tenant, found.version.created_by))?;
+        uploader = row.map(|row| row.display_name);
+    }
     Ok(Some(ResolvedMail {
         tenant,
         to: row.email,
@@ -140,6 +156,7 @@ pub fn resolve(
         unsubscribe_token,
         author,
         locations,
+        uploader,
     }))
 }
 

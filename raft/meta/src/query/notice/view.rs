@@ -145,7 +145,7 @@ pub(super) fn of(
 }
 
 /// Reads the stored role, because the viewer of a notice has none.
-fn administers(tables: &dyn Reader, viewer: &Viewer) -> Result<bool, TableError> {
+pub(super) fn administers(tables: &dyn Reader, viewer: &Viewer) -> Result<bool, TableError> {
     let key = (viewer.tenant(), viewer.user());
     let role = table::get_part::<Users, _>(tables, &key, |user| user.admin_role)?.flatten();
     Ok(role >= Some(AdminRole::TenantAdmin) && !viewer.actor().is_narrowed())
