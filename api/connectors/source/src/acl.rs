@@ -110,7 +110,8 @@ impl Acl {
     /// add up, but the kernel uses only the first class that matches: the owner, a named user, the
     /// groups, or the others (`acl(5)`). Mode 604 therefore excludes the group.
     pub(crate) fn apply_unix_precedence(&mut self, owner: &str) {
-        const MODE: u8 = Rights::READ | Rights::WRITE | Rights::CREATE | Rights::TRAVERSE;
+        const MODE: u8 =
+            Rights::READ | Rights::WRITE | Rights::CREATE | Rights::SHARE | Rights::TRAVERSE;
         const NAMED_USERS: u8 = 1;
         let class = |entry: &AclEntry| match entry.principal.kind {
             _ if entry.principal.id == owner => 0,

@@ -151,7 +151,10 @@ impl Descriptor {
         let is_unix = self.unix_owner().is_some();
         for ace in dacl {
             let rule = self.rule(ace)?.filter(|rule| is_unix || rule.rights.0 != 0);
-            let Some(rule) = rule else { continue };
+            let Some(mut rule) = rule else { continue };
+            if is_unix && !rule.children {
+                rule.rights.0 |= self.implied_by_mode(&rule);
+            }
             // Windows splits an inherited entry with generic rights into two.
             let half = rules.last_mut().filter(|last| {
                 (&last.sid, last.allow, last.rights) == (&rule.sid, rule.allow, rule.rights)
@@ -167,6 +170,23 @@ impl Descriptor {
         Ok(rules)
     }
 
+    /// Samba shows "Change permissions" only for `rwx`, which a folder has and its documents lack.
+    /// The owner can change any mode, and `rw` shares a file as `rwx` shares its folder.
+    fn implied_by_mode(&self, rule: &Rule) -> u8 {
+        const USE: u8 = Rights::READ | Rights::WRITE;
+        let owner_rights = Sid::well_known(3, 4);
+        let limits_owner = |ace: &Ace| ace.body.get(4..) == Some(owner_rights.as_bytes());
+        if !rule.this || self.dacl.iter().flatten().any(limits_owner) {
+            0
+        } else if self.owner.as_ref() == Some(&rule.sid) {
+            Rights::SHARE | Rights::MANAGE_PERMISSIONS
+        } else if rule.rights.0 & (USE | Rights::TRAVERSE) == USE {
+            Rights::SHARE
+        } else {
+            0
+        }
+    }
+
     /// Returns the owner's part of a Unix mode, or what the owner has through a `CREATOR OWNER`
     /// entry of the `folder` that the item inherits from.
     pub(super) fn owner_grant(
@@ -177,12 +197,12 @@ impl Descriptor {
         let own = self.rules()?.into_iter().filter(|it| it.sid == *owner && it.allow && it.this);
         let mut rights = own.fold(0, |sum, rule| sum | rule.rights.0);
         if self.unix_owner().is_none() {
-            rights &= folder.map_or(0, Self::creator_owner_rights);
+            rights &= folder.map_or(0, Self::creator_owner_rights) & !Rights::SHARE;
         } else if rights & Rights::WRITE != 0 {
             // Even a folder with the sticky bit lets an owner delete.
             rights |= Rights::DELETE;
         }
-        let rights = Rights(rights & (Rights::EDIT | Rights::TRAVERSE));
+        let rights = Rights(rights & !Rights::MANAGE_PERMISSIONS);
         Ok((rights.0 != 0).then(|| OwnerGrant { owner: owner.to_string(), rights }))
     }
 

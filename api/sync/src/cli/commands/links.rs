@@ -127,7 +127,10 @@ async fn create(cli: &Cli, client: &Client, new: NewLink) -> Result<(), Failure>
         return Ok(());
     }
     if link.resource_type != ResourceType::File && link.link_type != LinkType::Upload {
-        cli.output.message("note: the link leaves out the restricted items in this folder");
+        cli.output.message(
+            "note: the link leaves out the restricted items in this folder, and the items that \
+             you may not share",
+        );
     }
     let expiry = link.expires_at.map_or("never".to_owned(), |time| cli.output.time(time));
     cli.output
