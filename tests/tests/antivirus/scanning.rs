@@ -290,8 +290,8 @@ fn a_search_waits_for_a_verdict_that_it_needs_or_reports_the_file_as_pending() {
 
     admin.set_policy("refuse");
     assert_eq!(waits.each_ref().map(|it| search(&token, it, 50)), [(0, Some(1)); 2]);
-    let stranger = server.token("bob@example.org");
-    assert_eq!(search(&stranger, &latest(&stranger), 60_000), (0, None));
+    let outsider = server.token("bob@example.org");
+    assert_eq!(search(&outsider, &latest(&outsider), 60_000), (0, None));
     std::thread::scope(|scope| {
         let (search, token) = (&search, token.as_str());
         let searches = waits.each_ref().map(|it| scope.spawn(move || search(token, it, 60_000)));
