@@ -1,9 +1,11 @@
 //! People and access: who gets which account, and that no user gains access at any moment.
 
+mod directory;
 mod guards;
 mod links;
 mod model;
 mod people;
+mod resharing;
 
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -197,7 +199,9 @@ fn check_random_source(site: &mut Site, seed: u64) {
         site.import_cleanly(&model.name, &model.records(), &[]);
         assert_eq!(*gains.lock().expect("not poisoned"), [], "seed {seed}, pass {generation}");
         assert_eq!(site.admin.observe(&model), after, "seed {seed}, pass {generation}");
-        assert!(!site.report().contains("access_"), "{}", site.report());
+        let report = site.report();
+        let mut differences = report.lines().filter(|line| line.starts_with("access_"));
+        assert!(differences.all(|line| line.contains("can only create links")), "{report}");
         before = after;
     }
 }

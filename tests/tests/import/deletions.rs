@@ -52,6 +52,7 @@ fn deletions_wait_while_the_export_cannot_read_a_folder() {
         assert_eq!((&target.tree("A"), is_link_open(&target)), (&before, true));
         assert_eq!((ran.code, &ran.json()["findings"]["failed"]), (Some(1), &json!(2)));
         assert!(ran.errors.contains("--allow-deletions"), "{ran:?}");
+        assert!(ran.errors.contains("could not read (locked)"), "{ran:?}");
         let listed = Client::new(&target.server, "bob@example.org").try_run(&["ls", "A:/"]);
         assert!(listed.code == Some(0) && !listed.output.contains("moved"), "{listed:?}");
     }

@@ -11,10 +11,11 @@ use api_ops::meta::command::directory_sync::{
 };
 use api_ops::meta::query::{directory_sign_in, directory_sync as query};
 use api_ops::meta::table::directory_sync::{DirectoryKind, DirectorySettings, ListKind, SyncMode};
+use api_types::v1::PageQuery;
 use api_types::v1::directory_sync::{
     ConfirmDirectoryChanges, ConnectDirectoryQuery, DirectoryChangeList, DirectoryChangesQuery,
-    DirectoryListType, DirectorySignIn, DirectorySync, DirectorySyncMode, DirectorySyncSettings,
-    DirectoryType, DisconnectDirectoryQuery, StartDirectorySync,
+    DirectoryGroupList, DirectoryListType, DirectorySignIn, DirectorySync, DirectorySyncMode,
+    DirectorySyncSettings, DirectoryType, DisconnectDirectoryQuery, StartDirectorySync,
 };
 use axum::Json;
 use axum::extract::State;
@@ -31,6 +32,7 @@ pub(crate) fn routes() -> Routes<ApiState> {
         .routes(routes!(get_directory, set_directory, remove_directory))
         .routes(routes!(sync_directory))
         .routes(routes!(get_directory_sign_in, set_directory_sign_in))
+        .routes(routes!(list_directory_groups))
         .routes(routes!(list_directory_changes))
         .routes(routes!(confirm_directory_changes))
 }
@@ -150,6 +152,23 @@ async fn sync_directory(
     };
     state.ops.propose(&call, Request { mode }).await?;
     Ok((StatusCode::ACCEPTED, show(&state, &call).await?.1))
+}
+
+/// List the groups that follow the directory
+#[route(get, path = "/admin/directory/groups", tag = "people", params(PageQuery),
+    responses((status = 200, description = "A page of groups.", body = DirectoryGroupList)))]
+async fn list_directory_groups(
+    State(state): State<ApiState>,
+    Authenticated(call): Authenticated,
+    Query(page): Query<PageQuery>,
+) -> Result<Json<DirectoryGroupList>, ApiError> {
+    let range = bounds(page.limit, page.offset, limits::PAGE_MAX)?;
+    let page =
+        state.ops.query(&call, move |tables, viewer| query::groups(tables, viewer, range)).await?;
+    let mut list = DirectoryGroupList::default();
+    list.groups = page.items.into_iter().map(present::directory_sync::group).collect();
+    list.total = page.total;
+    Ok(Json(list))
 }
 
 /// List the changes of a dry run, or those that wait for confirmation

@@ -215,6 +215,9 @@ final class Export
         }
         foreach ($root->hasRules ? $managers : [] as $principal) {
             $root->managers += array_fill_keys($this->people->members($principal), true);
+            if ($this->people->isFromDirectory($principal)) {
+                $root->managingGroups[] = $principal;
+            }
         }
         ksort($root->managers);
     }

@@ -8,6 +8,7 @@ namespace ScaiDrive\Nextcloud;
 final class Links
 {
     private const MAIL = 4;
+    private const TITLE_BYTES_MAX = 200;
 
     public function __construct(
         private readonly Database $database,
@@ -57,7 +58,6 @@ final class Links
         if (($access->of($creator) & $needed) !== $needed || $this->people->isDisabled($creator)) {
             $creator = $owner;
         }
-        $recipient = $share->int('share_type') === self::MAIL ? $share->text('share_with') : null;
         $this->manifest->write('link', [
             'id' => $share->text('id'),
             'item' => $item,
@@ -66,11 +66,20 @@ final class Links
             'kind' => $kind,
             'password_hash' => $hash,
             'expires_at' => $end === PHP_INT_MAX ? null : Manifest::time($end),
-            'name' => $share->textOrNull('label') ?? $recipient,
+            'name' => $share->textOrNull('label') ?? self::title($share, $path),
             'message' => $share->textOrNull('note'),
             'max_downloads' => $kind === 'download' ? $downloads : null,
             'created_at' => Manifest::time($share->int('stime')),
         ]);
+    }
+
+    /** Names a share by mail after its item and recipient. Without a name, the item's is shown. */
+    private static function title(Row $share, string $path): ?string
+    {
+        $name = array_slice(explode('/', $path), -1)[0];
+        $title = "$name ({$share->text('share_with')})";
+        $fits = strlen($title) <= self::TITLE_BYTES_MAX;
+        return $share->int('share_type') === self::MAIL && $fits ? $title : null;
     }
 
     private function allowsLinks(Row $share, string $owner): bool

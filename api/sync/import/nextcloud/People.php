@@ -24,6 +24,8 @@ final class People
     private array $members = [];
     /** @var array<string, string> The users and groups that the Teams app represents as circles. */
     private array $aliases = [];
+    /** @var array<string, string> The groups from LDAP, each with the UUID of its entry. */
+    private array $directoryIds = [];
 
     public function __construct(private readonly Database $database)
     {
@@ -75,6 +77,11 @@ final class People
     public function includes(string $principal, string $user): bool
     {
         return isset($this->members[$principal][$user]);
+    }
+
+    public function isFromDirectory(string $principal): bool
+    {
+        return isset($this->directoryIds[$principal]);
     }
 
     public function name(string $principal): string
@@ -142,7 +149,13 @@ final class People
         foreach ($this->groupNames as $group => $name) {
             $members = array_map(self::id(...), $this->members($group));
             sort($members, SORT_STRING);
-            $manifest->write('group', ['id' => $group, 'name' => $name, 'members' => $members]);
+            $manifest->write('group', [
+                'id' => $group,
+                'name' => $name,
+                'members' => $members,
+                'is_from_directory' => $this->isFromDirectory($group) ?: null,
+                'directory_id' => ($this->directoryIds[$group] ?? '') ?: null,
+            ]);
         }
     }
 
@@ -212,6 +225,10 @@ final class People
             foreach ($this->database->rows($members) as $row) {
                 $this->addMember("group:{$row->text('gid')}", "user:{$row->text('uid')}");
             }
+        }
+        foreach ($this->database->all('ldap_group_mapping') as $row) {
+            $group = "group:{$row->text('owncloud_name')}";
+            $this->directoryIds[$group] = $row->text('directory_uuid');
         }
     }
 

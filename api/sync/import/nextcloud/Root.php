@@ -13,6 +13,8 @@ final class Root
     public array $users = [];
     /** @var array<string, true> The users who may change the rules. */
     public array $managers = [];
+    /** @var list<string> The LDAP groups among the managers, whose right follows the directory. */
+    public array $managingGroups = [];
     public bool $hasRules = false;
     public bool $deniesByDefault = false;
 

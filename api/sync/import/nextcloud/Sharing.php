@@ -206,9 +206,10 @@ final class Sharing
                 }
             }
             // The importer denies a group's grant to the members who lack it. If those are the
-            // majority, single grants are shorter.
+            // majority, single grants are shorter, but would outlast a membership in LDAP.
             $isGroup = !str_starts_with($principal, 'user:');
-            if ($isGroup && 2 * count($holders) >= count($recipients[$index])) {
+            $isCommon = 2 * count($holders) >= count($recipients[$index]);
+            if ($isGroup && ($isCommon || $this->people->isFromDirectory($principal))) {
                 $holders = [$principal => $share->int('permissions') & $limit];
             }
             $end = Manifest::time($share->time('expiration')) ?? '';
@@ -262,6 +263,9 @@ final class Sharing
             foreach (array_filter($root->memberships) as $principal => $bits) {
                 $this->writeGrant($item, $principal, $bits, null);
                 $denies[$principal] = $root->hasRules && $root->deniesByDefault ? $everything : 0;
+            }
+            foreach ($root->managingGroups as $group) {
+                $allows[$group] = Permissions::MANAGE;
             }
             foreach (array_keys($root->managers) as $user) {
                 $allows[$user] = $access->direct($user)

@@ -19,6 +19,8 @@ use crate::people::Successors;
 /// The scratch table of items that still exist at the source, with all that is below them.
 /// The empty key stands for any item.
 pub(crate) const KEPT: &str = "core.kept";
+/// The scratch table of the paths that the export has given for those items.
+pub(crate) const KEPT_PATHS: &str = "core.kept_paths";
 /// Ids that several items have. A later child could belong to either.
 const AMBIGUOUS: &str = "core.ambiguous";
 /// The names of users, which personal shares are called by.
@@ -130,7 +132,9 @@ impl Intake<'_> {
             }
             Record::Skipped(Skipped { reason, path, item, keep }) => {
                 if keep {
-                    scratch.put(KEPT, item.as_deref().unwrap_or_default(), &true)?;
+                    let item = item.unwrap_or_default();
+                    scratch.put(KEPT, &item, &true)?;
+                    scratch.put(KEPT_PATHS, &item, &path)?;
                 }
                 self.pass.report(FindingKind::LeftBehind, path, reason);
                 return self.records.add(text);

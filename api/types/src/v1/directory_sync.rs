@@ -241,3 +241,23 @@ pub struct PasswordStatus {
     /// Whether the tenant's directory checks the password, so that it cannot be changed here.
     pub managed_by_directory: bool,
 }
+
+/// A group whose members follow the directory.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DirectoryGroup {
+    /// The group's id in ScaiDrive.
+    pub id: String,
+    pub name: String,
+    /// The entry's `objectGUID` in its usual text form, or its `nsUniqueId`, `entryUUID` or
+    /// `ipaUniqueID`.
+    pub directory_id: String,
+}
+
+/// One page of the groups that follow the directory.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DirectoryGroupList {
+    pub groups: Vec<DirectoryGroup>,
+    pub total: u64,
+}

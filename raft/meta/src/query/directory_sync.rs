@@ -17,6 +17,7 @@ use raft_schema::table::restore::Integration;
 use raft_schema::tables::{Reader, TableError};
 use raft_schema::{field, table};
 
+use super::page::{Page, Pager};
 use super::vectorization::administered_tenant;
 use super::{Denied, offboarding, people, restore};
 use crate::access::Viewer;
@@ -46,6 +47,21 @@ pub fn find(tables: &dyn Reader, tenant: TenantId) -> Result<Box<DirectoryView>,
         is_private: table::has::<PrivateDirectories>(tables, &(tenant,))?,
         is_paused: restore::is_paused(tables, Integration::Directory)?,
     }))
+}
+
+/// Returns a page of the synced groups, with their names and GUIDs. Requires an administrator.
+pub fn groups(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    (offset, limit): (u64, u32),
+) -> Result<Page<(GroupId, String, Vec<u8>)>, Denied> {
+    let (tenant, mut pager) = (administered_tenant(viewer)?, Pager::new(offset, limit));
+    for (key, ids) in table::all::<DirectoryGroups>(tables, &(tenant,))? {
+        if let Some(row) = table::get::<Groups>(tables, &key)? {
+            pager.push((key.1, row.name, ids.guid));
+        }
+    }
+    Ok(pager.page())
 }
 
 /// Returns the active tenants whose sync is due, starting with the one that has waited longest.

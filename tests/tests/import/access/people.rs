@@ -21,7 +21,7 @@ pub(super) fn file(name: &str, parent: &str) -> Value {
     })
 }
 
-fn user(id: &str, more: &Value) -> Value {
+pub(super) fn user(id: &str, more: &Value) -> Value {
     let mut user = json!({"type": "user", "id": id, "name": id, "login": id});
     user["email"] = json!(format!("{id}@example.org"));
     user.as_object_mut().expect("an object").extend(more.as_object().cloned().expect("an object"));
@@ -42,11 +42,11 @@ impl Site {
         found.unwrap_or_else(|| panic!("no account has {email}: {}", self.report()))
     }
 
-    fn id(&self, user: &str) -> String {
+    pub(super) fn id(&self, user: &str) -> String {
         text(&self.account(&format!("{user}@example.org"))["id"])
     }
 
-    fn assert_reported(&self, parts: &[&str]) {
+    pub(super) fn assert_reported(&self, parts: &[&str]) {
         let report = self.report();
         let is_found = report.lines().any(|line| parts.iter().all(|part| line.contains(part)));
         assert!(is_found, "{parts:?} is not in {report}");

@@ -43,6 +43,8 @@ add('accounts', uid: 'fay', data: '{"displayname": {"value": "fay"}}');
 foreach (['staff' => 'staff', 'sales' => 'Sales & Marketing', 'interns' => null] as $id => $name) {
     add('groups', gid: $id, displayname: $name);
 }
+add('ldap_group_mapping', owncloud_name: 'engineers', directory_uuid: '597ae2f6-16a6');
+add('ldap_group_membership', groupid: 'engineers', userid: 'fay');
 $preferences = [
     ['ann', 'settings', 'email', 'ann@example.com'],
     ['ann', 'files', 'quota', '1.5 GB'],

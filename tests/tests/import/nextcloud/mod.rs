@@ -88,6 +88,12 @@ fn check_company(database: Database) {
     for (path, words) in LEFT_BEHIND {
         assert!(is_reported(&records, path, words), "{path}: {words}");
     }
+    let synced = of_type(&records, "group").filter(|group| group["is_from_directory"] == true);
+    assert_eq!(
+        synced.map(|group| text(&group["directory_id"])).collect::<String>(),
+        "597ae2f6-16a6"
+    );
+    assert!(of_type(&records, "link").any(|it| it["name"] == "plan.txt (outside@example.com)"));
     node.import(&installation);
     for user in USERS {
         assert_eq!(node.sign_in(user, &format!("{user}-test-password")), user);

@@ -52,7 +52,7 @@ pub(crate) fn is_administrator(entry: &ItemAccessEntry) -> bool {
     entry.access.reasons.iter().any(|it| it.reason == AccessReasonType::Administrator)
 }
 
-fn words(permissions: PermissionSet) -> String {
+pub(super) fn words(permissions: PermissionSet) -> String {
     let held = WORDS.iter().filter(|(permission, _)| permissions.contains(*permission));
     let words: Vec<&str> = held.map(|(_, word)| *word).collect();
     if words.is_empty() { "none".to_owned() } else { words.join(", ") }

@@ -159,13 +159,14 @@ impl Guards {
 fn denials(source: &Source, mut users: Access, slot: Slot) -> Acl {
     users.retain(|_, permissions| !permissions.is_empty());
     let mut entries = Entries::new();
+    let present =
+        |group: usize| source.members[group].users.difference(&source.members[group].absent);
     while users.len() > USERS_MAX {
-        let covered = |group: &usize| {
-            source.members[*group].iter().filter(|user| users.contains_key(*user)).count()
-        };
+        let covered =
+            |group: &usize| present(*group).filter(|user| users.contains_key(*user)).count();
         let groups = (0..source.groups.len()).filter(|group| source.groups[*group].id.is_some());
         let Some(group) = groups.max_by_key(covered).filter(|it| covered(it) > 1) else { break };
-        for permissions in source.members[group].iter().filter_map(|user| users.remove(user)) {
+        for permissions in present(group).filter_map(|user| users.remove(user)) {
             acl::add(&mut entries, (Principal::Group(group), slot), Terms::lasting(permissions));
         }
     }

@@ -12,6 +12,7 @@ mod guards;
 mod links;
 mod places;
 mod plan;
+mod resharing;
 mod source;
 mod write;
 
@@ -20,7 +21,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use api_sync_engine::{Exit, Failure};
 use node_base::limits::ACL_ENTRIES_MAX;
 
-use crate::findings::FindingKind::{Failed, LeftBehind};
+use crate::findings::Finding;
+use crate::findings::FindingKind::{Changed, Failed, LeftBehind};
 use crate::people::{groups, shares};
 use crate::{Pass, tree};
 use acl::{Acl, Slot, Terms};
@@ -161,6 +163,7 @@ pub(crate) async fn narrow(pass: &Pass) -> Result<(), Failure> {
         return Ok(());
     }
     let mut items = Items::load(pass)?;
+    Box::pin(resharing::narrow(pass, &items.source)).await?;
     let mut changes = groups::member_changes(pass)?;
     if !items.open.is_empty() {
         let mut guards = Guards::for_new_items(pass, &items.source)?;
@@ -212,8 +215,9 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     }
     let mut items = Items::load(pass)?;
     describe(pass, &items.source)?;
+    report_personal_entries(pass, &items.source);
     if pass.options.dry_run {
-        return Ok(());
+        return Box::pin(resharing::import(pass, &items.source, &BTreeSet::new())).await;
     }
     let mut guards = Guards::default();
     let mut strays = Box::pin(guards.cover_strays(pass, &items.source)).await?;
@@ -237,7 +241,36 @@ pub(crate) async fn import(pass: &Pass) -> Result<(), Failure> {
     let ready = items.shares.iter().filter(|(_, share)| !closed.contains(*share));
     let ready: Vec<&str> = ready.map(|(item, _)| item.as_str()).collect();
     let wanted = |item: &str, base: &Acl| guards.add_to(item, items.planned(item, base));
-    items.sweep(&wanted, true).run(&ready).await.map(drop)
+    let failed = items.sweep(&wanted, true).run(&ready).await?;
+    closed.extend(failed.iter().map(|item| items.share_of(item)));
+    Box::pin(resharing::import(pass, &items.source, &closed)).await
+}
+
+/// Reports the entries that give one user what, at the source, also takes a synced group. An ACL
+/// entry cannot name both.
+fn report_personal_entries(pass: &Pass, source: &Source) {
+    for (at, point) in source.points.iter().enumerate() {
+        for (&(principal, slot), terms) in &point.entries {
+            let (Principal::User(user), Slot::Allow) = (principal, slot) else { continue };
+            let grants = plan::chain(&source.points, at).flat_map(|point| &point.grants);
+            let own = plan::union(grants.filter(|it| it.0 == principal).map(|it| it.1.permissions));
+            let extra = terms.permissions & point.relevant() & !own;
+            let groups = plan::synced_groups(&source.points, at, &source.members, user);
+            if extra.is_empty() || groups.is_empty() {
+                continue;
+            }
+            let names: Vec<&str> = groups.iter().map(|it| &*source.groups[*it].source_id).collect();
+            let detail = format!(
+                "The source's rules give this user more here than the others in {}: {}. That \
+                 needs an entry of their own, which stays if they leave the group in the \
+                 directory. Then run `scaidrive sharing remove SHARE USER --all`.",
+                names.join(", "),
+                compare::words(extra)
+            );
+            let (path, user) = (pass.path(&point.item), Some(source.users[user].source_id.clone()));
+            pass.findings.add(Finding { kind: Changed, path, user, detail });
+        }
+    }
 }
 
 /// Reports what the plan cannot carry and, in a dry run, counts what it would write.

@@ -35,6 +35,17 @@ pub(super) struct Rule {
     pub(super) deny: PermissionSet,
 }
 
+/// The users of a group, by their positions.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Members {
+    /// Its members at the source.
+    pub(super) users: BTreeSet<usize>,
+    /// The directory decides who is in it, so entries for single members would outlast that.
+    pub(super) is_synced: bool,
+    /// The `users` whom the synced group lacks.
+    pub(super) absent: BTreeSet<usize>,
+}
+
 /// A share, or an item at which access can change.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Point {
@@ -66,25 +77,46 @@ impl Point {
 
     /// Returns whether a group's grant becomes one for each member. Otherwise a member who has left
     /// the grant needs a deny entry, and a link above ends at such an entry.
-    pub(super) fn splits(&self, granted: PermissionSet, members: &BTreeSet<usize>) -> bool {
+    pub(super) fn splits(&self, granted: PermissionSet, members: &Members) -> bool {
         let Some(target) = &self.target else { return false };
         let reads = |user: &usize| of_user(target, *user).contains(Permission::Read);
         self.is_below_link
             && self.rules.is_empty()
             && target.len() <= SPLIT_USERS_MAX
             && granted.contains(Permission::Read)
-            && members.iter().any(reads)
-            && !members.iter().all(reads)
+            && !members.is_synced
+            && members.users.iter().any(reads)
+            && !members.users.iter().all(reads)
     }
 }
 
 /// Returns a point and those above it, the nearest first.
-fn chain(points: &[Point], at: usize) -> impl Iterator<Item = &Point> {
+pub(super) fn chain(points: &[Point], at: usize) -> impl Iterator<Item = &Point> {
     std::iter::successors(points.get(at), |point| points.get(point.parent?))
 }
 
+/// Returns the user's synced groups that the source gives access at a point or above it.
+pub(super) fn synced_groups(
+    points: &[Point],
+    at: usize,
+    groups: &[Members],
+    user: usize,
+) -> BTreeSet<usize> {
+    let giving = chain(points, at).flat_map(|point| {
+        let allowing = point.rules.iter().filter(|rule| !rule.allow.is_empty());
+        point.grants.iter().map(|grant| grant.0).chain(allowing.map(|rule| rule.principal))
+    });
+    let giving = giving.filter_map(|principal| match principal {
+        Principal::Group(group) => Some(group),
+        Principal::User(_) => None,
+    });
+    giving
+        .filter(|group| groups[*group].is_synced && groups[*group].users.contains(&user))
+        .collect()
+}
+
 /// Sets the entries of all points. A point comes after the one above it.
-pub(super) fn plan(points: &mut [Point], groups: &[BTreeSet<usize>], now: Timestamp) {
+pub(super) fn plan(points: &mut [Point], groups: &[Members], now: Timestamp) {
     for at in 0..points.len() {
         let mut planner = Planner { points, at, groups, now, entries: Entries::new() };
         let access = planner.run();
@@ -96,7 +128,7 @@ pub(super) fn plan(points: &mut [Point], groups: &[BTreeSet<usize>], now: Timest
 struct Planner<'a> {
     points: &'a [Point],
     at: usize,
-    groups: &'a [BTreeSet<usize>],
+    groups: &'a [Members],
     now: Timestamp,
     entries: Entries<Principal>,
 }
@@ -122,6 +154,7 @@ impl<'a> Planner<'a> {
             }
             Arc::new(self.evaluate())
         };
+        self.bind_absent_members();
         let now = self.now;
         self.entries.retain(|_, terms| terms.is_live(now));
         if point.parent.is_none()
@@ -145,17 +178,31 @@ impl<'a> Planner<'a> {
         acl::add(&mut self.entries, (principal, slot), Terms { permissions, ..terms });
     }
 
+    /// Gives a synced group's deny entries to those who are its members only at the source.
+    fn bind_absent_members(&mut self) {
+        let groups = self.groups;
+        for ((principal, slot), terms) in self.entries.clone() {
+            if let Principal::Group(group) = principal
+                && slot != Slot::Allow
+            {
+                for user in &groups[group].absent {
+                    self.add(Principal::User(*user), slot, terms);
+                }
+            }
+        }
+    }
+
     fn users(&self, principal: Principal) -> Vec<usize> {
         match principal {
             Principal::User(user) => vec![user],
-            Principal::Group(group) => self.groups[group].iter().copied().collect(),
+            Principal::Group(group) => self.groups[group].users.iter().copied().collect(),
         }
     }
 
     fn includes(&self, principal: Principal, user: usize) -> bool {
         match principal {
             Principal::User(other) => other == user,
-            Principal::Group(group) => self.groups[group].contains(&user),
+            Principal::Group(group) => self.groups[group].users.contains(&user),
         }
     }
 
@@ -264,7 +311,10 @@ impl<'a> Planner<'a> {
             }
             let end = self.end_of(user, missing);
             // With all of the user's permissions, the entry is a role that the share dialog names.
-            let permissions = if self.end_of(user, wanted) == end { wanted } else { missing };
+            // But it must not repeat what a synced group gives.
+            let is_role = self.end_of(user, wanted) == end
+                && synced_groups(self.points, self.at, self.groups, user).is_empty();
+            let permissions = if is_role { wanted } else { missing };
             let terms = Terms { permissions, end };
             if terms.is_live(self.now) {
                 self.add(Principal::User(user), Slot::Allow, terms);
@@ -273,6 +323,6 @@ impl<'a> Planner<'a> {
     }
 }
 
-fn union(sets: impl Iterator<Item = PermissionSet>) -> PermissionSet {
+pub(super) fn union(sets: impl Iterator<Item = PermissionSet>) -> PermissionSet {
     sets.fold(PermissionSet::NONE, |all, set| all | set)
 }

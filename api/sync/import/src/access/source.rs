@@ -8,11 +8,11 @@ use api_sync_engine::Failure;
 use node_base::{Permission, PermissionSet};
 
 use super::acl::{Acl, Entries, Terms};
-use super::plan::{self, Access, Point, Principal, Rule};
+use super::plan::{self, Access, Members, Point, Principal, Rule};
 use crate::Pass;
 use crate::journal::Kind;
 use crate::manifest::{self, Record};
-use crate::people::{self, groups};
+use crate::people::{self, directory, groups};
 
 /// No tree is deeper, so a longer walk has met a cycle.
 const DEPTH_MAX: usize = 4_096;
@@ -28,8 +28,8 @@ pub(super) struct Named {
 pub(super) struct Source {
     pub(super) users: Vec<Named>,
     pub(super) groups: Vec<Named>,
-    /// The positions of each group's users.
-    pub(super) members: Vec<BTreeSet<usize>>,
+    /// In the order of `groups`.
+    pub(super) members: Vec<Members>,
     /// A point comes after the one above it.
     pub(super) points: Vec<Point>,
     pub(super) positions: BTreeMap<String, usize>,
@@ -85,6 +85,19 @@ impl Reader {
         found
     }
 
+    fn members(&self, pass: &Pass, group: &manifest::Group) -> Result<Members, Failure> {
+        let users = group.members.iter().filter_map(|user| self.users.get(user));
+        let mut members = Members { users: users.copied().collect(), ..Members::default() };
+        if let Some(accounts) = directory::members(pass, &group.id)? {
+            let is_absent = |user: &usize| {
+                self.source.users[*user].id.as_ref().is_some_and(|id| !accounts.contains(id))
+            };
+            members.absent = members.users.iter().copied().filter(is_absent).collect();
+            members.is_synced = true;
+        }
+        Ok(members)
+    }
+
     fn read(&mut self, pass: &Pass, record: Record) -> Result<(), Failure> {
         match record {
             Record::User(user) => {
@@ -93,8 +106,7 @@ impl Reader {
                 self.source.users.push(Named { source_id: user.id, id });
             }
             Record::Group(group) => {
-                let members = group.members.iter().filter_map(|user| self.users.get(user));
-                self.source.members.push(members.copied().collect());
+                self.source.members.push(self.members(pass, &group)?);
                 self.groups.insert(group.id.clone(), self.source.groups.len());
                 let id = groups::group_id(pass, &group.id)?;
                 self.source.groups.push(Named { source_id: group.id, id });

@@ -99,8 +99,9 @@ impl Output<'_> {
                     (id, Record::User(user))
                 }
                 Member::Group(name) => {
-                    let (id, members) = (group_id(&name), Vec::new());
-                    (id.clone(), Record::Group(Group { id, name, members, use_existing: true }))
+                    let id = group_id(&name);
+                    let group = Group { id, name, use_existing: true, ..Group::default() };
+                    (group.id.clone(), Record::Group(group))
                 }
             };
             if written.insert(id) {

@@ -88,7 +88,7 @@ pub struct User {
 }
 
 /// A group of users.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Group {
     pub id: String,
     pub name: String,
@@ -97,6 +97,12 @@ pub struct Group {
     /// It stands for ScaiDrive's group of this name, if there is one.
     #[serde(default)]
     pub use_existing: bool,
+    /// The source reads it from LDAP. It stands for the group that ScaiDrive syncs from there.
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Not::not")]
+    pub is_from_directory: bool,
+    /// The UUID of its entry in the directory.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory_id: Option<String>,
 }
 
 /// Whether a share belongs to one user or to a team.

@@ -1,5 +1,6 @@
-//! Groups and their members. An existing group is used only if the manifest asks for it: otherwise
-//! its members would gain the imported access, and the imported members would gain its access.
+//! Groups and their members. An existing group is used only if the manifest asks for it, or both
+//! come from the directory: otherwise its members would gain the imported access, and the imported
+//! members would gain its access.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,12 +11,16 @@ use api_types::v1::admin::{AddGroupMember, CreateGroup, Group as Present, GroupL
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use super::{CONCURRENCY, folded, free_name, label, list, origin, user_id};
+use super::{CONCURRENCY, directory, folded, free_name, label, list, origin, user_id};
 use crate::Pass;
-use crate::findings::FindingKind::{LeftBehind, Renamed};
+use crate::findings::FindingKind::{Changed, LeftBehind, Renamed};
 use crate::manifest::{Group, Record};
 
 const TABLE: &str = "groups";
+const NOT_SYNCED: &str = "The source reads this group from LDAP, but ScaiDrive syncs no such \
+    group. Its copy does not follow the directory, so a member who leaves there keeps the access. \
+    Let directory sync read the group, with link_existing_groups if the copy has its name, and \
+    run another pass.";
 
 /// What the last pass wrote for a group.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -25,6 +30,9 @@ struct Imported {
     name: String,
     source_name: String,
     is_deleted: bool,
+    /// The directory sync manages it, so the import leaves its name and members alone.
+    #[serde(default)]
+    is_synced: bool,
     /// The accounts that the import has added.
     members: BTreeSet<String>,
     /// The accounts that an interrupted pass may have added or removed.
@@ -56,8 +64,20 @@ pub(super) async fn import(pass: &Pass) -> Result<(), Failure> {
         row.is_deleted = row.id.as_deref().is_some_and(|id| !present.contains_key(id));
         pass.journal.put(TABLE, &group, &row)?;
     }
+    let mut synced = directory::find_groups(pass).await?;
     for record in pass.records()? {
         let Record::Group(group) = record? else { continue };
+        if let Some(found) = synced.remove(&group.id) {
+            let (id, name) = (Some(found.id), found.name);
+            let row = Imported { id, name, is_synced: true, ..Imported::default() };
+            pass.journal.put(TABLE, &group.id, &row)?;
+        }
+        let row = pass.journal.get::<Imported>(TABLE, &group.id)?;
+        if let Some(id) = row.filter(|row| row.is_synced && !row.is_deleted).and_then(|row| row.id)
+        {
+            directory::load_members(pass, &group.id, &id).await?;
+            continue;
+        }
         let carried = carry(pass, &group, &present, &mut ids).await;
         carried.or_else(|failure| pass.fail(format!("Group {}", group.name), failure))?;
     }
@@ -106,6 +126,9 @@ async fn carry(
         ids.insert(folded(&row.name), own.id.clone());
         pass.count("groups", 1);
     }
+    if group.is_from_directory && !group.use_existing {
+        pass.report(Changed, &subject, NOT_SYNCED);
+    }
     if row.name.starts_with(&format!("{wanted} (imported")) {
         let detail = format!("Another group has this name. This one is named {}.", row.name);
         pass.report(Renamed, subject, detail);
@@ -135,7 +158,9 @@ pub(crate) fn member_changes(pass: &Pass) -> Result<Vec<MemberChange>, Failure> 
     let mut changes = Vec::new();
     for entry in pass.journal.scan::<Imported>(TABLE, "") {
         let (group, row) = entry?;
-        let Some(id) = row.id.clone().filter(|_| !row.is_deleted) else { continue };
+        let Some(id) = row.id.clone().filter(|_| !row.is_deleted && !row.is_synced) else {
+            continue;
+        };
         let wanted = members.remove(&group).unwrap_or_default();
         let joining = &wanted - &(&row.members - &row.uncertain);
         let leaving = &(&row.members | &row.uncertain) - &wanted;

@@ -1,6 +1,7 @@
 //! Users, groups and shares. New shares are closed, and new groups empty: `access` opens and fills
 //! them in a safe order.
 
+pub(crate) mod directory;
 mod forecast;
 pub(crate) mod groups;
 pub(crate) mod shares;

@@ -24,13 +24,11 @@ pub(super) const MOVED_IN_DRY_RUN: &str = "tree.moved_in_dry_run";
 
 /// The manifest ids of the items whose deletions this pass has held.
 const HELD: &str = "tree.held";
-/// Its one row is the result of [`are_held`].
-const ARE_HELD: &str = "tree.are_held";
+/// Its one row is the result of [`unreadable_folders`].
+const UNREADABLE: &str = "tree.unreadable";
 
 const KEPT: &str = "it was deleted at the source, and stays because it was changed in ScaiDrive, \
                     or got a link or comment there";
-const MAY_EXIST: &str = "it was not deleted, because it may have moved into a folder that the \
-                         export could not read; make that readable, or add --allow-deletions";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Deletion {
@@ -46,20 +44,30 @@ pub(super) enum Deletion {
 /// Whether the export could not read a share or folder of the import. Any missing item may be
 /// there.
 pub(super) fn are_held(pass: &Pass) -> Result<bool, Failure> {
-    if pass.options.allow_deletions {
-        return Ok(false);
+    Ok(!pass.options.allow_deletions && unreadable_folders(pass)?.is_some())
+}
+
+/// Names the first of those shares and folders, and counts the others.
+fn unreadable_folders(pass: &Pass) -> Result<Option<String>, Failure> {
+    if let Some(named) = pass.scratch.get(UNREADABLE, "")? {
+        return Ok(named);
     }
-    if let Some(are_held) = pass.scratch.get(ARE_HELD, "")? {
-        return Ok(are_held);
-    }
-    let mut are_held = false;
+    let (mut first, mut count) = (None, 0_u64);
     for row in pass.scratch.scan::<bool>(intake::KEPT, "") {
         let (id, _) = row?;
         let imported = pass.journal.item(&id)?.map(|placed| placed.kind);
         let kind = pass.listed(&id)?.map(|listed| listed.kind).or(imported);
-        are_held |= kind.is_some_and(|kind| kind != Kind::File);
+        if kind.is_some_and(|kind| kind != Kind::File) {
+            first.get_or_insert(id);
+            count += 1;
+        }
     }
-    pass.scratch.put(ARE_HELD, "", &are_held).map(|()| are_held)
+    let mut named = None;
+    if let Some(id) = first {
+        let path = pass.scratch.get(intake::KEPT_PATHS, &id)?.unwrap_or_else(|| pass.path(&id));
+        named = Some(if count == 1 { path } else { format!("{path} and {} more", count - 1) });
+    }
+    pass.scratch.put(UNREADABLE, "", &named).map(|()| named)
 }
 
 /// Returns the manifest ids of the items whose deletions this pass has held.
@@ -73,11 +81,15 @@ impl Tree<'_> {
             let detail = match Box::pin(self.delete_item(&id)).await? {
                 Deletion::Done | Deletion::Kept => return Ok(()),
                 Deletion::Waiting => {
-                    "it was not deleted, because items in it could not be moved out"
+                    "it was not deleted, because items in it could not be moved out".to_owned()
                 }
                 Deletion::Held => {
                     self.pass.scratch.put(HELD, &id, &true)?;
-                    MAY_EXIST
+                    format!(
+                        "it was not deleted, because it may have moved into a folder that the \
+                         export could not read ({}); make that readable, or add --allow-deletions",
+                        unreadable_folders(self.pass)?.unwrap_or_default()
+                    )
                 }
             };
             if let Some(entry) = self.entry(&id)? {

@@ -1,6 +1,5 @@
 //! Plans for random sources, evaluated as the server evaluates entries.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use node_base::{PermissionSet, Timestamp};
@@ -9,7 +8,7 @@ use proptest::prelude::{Strategy, any};
 use proptest::test_runner::{Config, RngSeed};
 use proptest::{prop_assert, prop_assert_eq, proptest};
 
-use super::{Access, Point, Principal, Rule, of_user, plan};
+use super::{Access, Members, Point, Principal, Rule, of_user, plan};
 use crate::access::acl::{Entries, Slot, Terms, strictest};
 
 const USERS: usize = 5;
@@ -18,7 +17,7 @@ const PARENTS: [Option<usize>; 5] = [None, Some(0), Some(1), Some(2), Some(1)];
 const NOW: Timestamp = Timestamp::from_millis(100);
 const END: Timestamp = Timestamp::from_millis(200);
 
-type Groups = Vec<BTreeSet<usize>>;
+type Groups = Vec<Members>;
 
 fn permissions() -> impl Strategy<Value = PermissionSet> {
     (0..64_u8).prop_map(|bits| PermissionSet::from_bits(bits).unwrap())
@@ -30,7 +29,9 @@ fn principal() -> impl Strategy<Value = Principal> {
 }
 
 fn groups() -> impl Strategy<Value = Groups> {
-    vec(btree_set(0..USERS, 0..USERS), GROUPS)
+    let group = (btree_set(0..USERS, 0..USERS), any::<bool>())
+        .prop_map(|(users, is_synced)| Members { users, is_synced, ..Members::default() });
+    vec(group, GROUPS)
 }
 
 /// The answers are independent of the grants and rules, so they stand for any source's semantics.
@@ -61,7 +62,7 @@ fn planned(mut points: Vec<Point>, groups: &Groups) -> Vec<Entries<Principal>> {
 
 fn includes(groups: &Groups, principal: Principal, user: usize) -> bool {
     principal == Principal::User(user)
-        || matches!(principal, Principal::Group(group) if groups[group].contains(&user))
+        || matches!(principal, Principal::Group(group) if groups[group].users.contains(&user))
 }
 
 /// The first entry that names a permission decides it.
@@ -89,6 +90,22 @@ fn effective(
 
 fn places() -> impl Iterator<Item = (usize, usize)> {
     (0..PARENTS.len()).flat_map(|at| (0..USERS).map(move |user| (at, user)))
+}
+
+#[test]
+fn below_a_link_only_the_grant_of_a_local_group_is_split() {
+    for (is_synced, holder) in [(false, Principal::User(0)), (true, Principal::Group(0))] {
+        let point = Point {
+            is_below_link: true,
+            grants: vec![(Principal::Group(0), Terms::lasting(PermissionSet::READ))],
+            target: Some(Arc::new(Access::from([(0, PermissionSet::READ)]))),
+            ..Point::default()
+        };
+        let group = Members { users: [0, 1].into(), is_synced, ..Members::default() };
+        let entries = planned(vec![point], &vec![group]).remove(0);
+        let allowed = entries.into_keys().filter(|key| key.1 == Slot::Allow);
+        assert_eq!(allowed.map(|key| key.0).collect::<Vec<_>>(), [holder]);
+    }
 }
 
 proptest! {
