@@ -274,3 +274,7 @@ pub const CHUNK_CHECKSUMS: u32 = 6;
 pub const MOVING_SNAPSHOTS: u32 = 6;
 /// A node can ask a peer to confirm several shards in one request.
 pub const BATCHED_CONFIRMATIONS: u32 = 6;
+/// A request for access reaches a person who can answer it, or else the administrators.
+pub const REQUEST_APPROVERS: u32 = 6;
+/// Sharing is refused if a deny entry would keep the recipient from reading the item.
+pub const DENIED_GRANTS: u32 = 6;

@@ -7,7 +7,7 @@ use api_ops::meta::table::sharing::LimitedRole;
 use api_types::Time;
 use api_types::v1::sharing::{
     AccessGrant, AccessRequest, EffectiveGrant, GrantedRecipient, InnerGrant, LimitedRoleName,
-    OutsideAccess, SharingDetails,
+    OutsideAccess, SharingDetails, SharingManager,
 };
 
 use super::people::principal_id;
@@ -34,6 +34,12 @@ pub fn sharing((view, effect): (rows::Sharing, rows::SharingEffect)) -> SharingD
     shown.is_limited_to_existing_access = effect.is_limited_to_existing_access;
     shown.can_hide_history = effect.can_hide_history;
     shown.grantable_limited_roles = effect.limited_roles.into_iter().map(limited_role).collect();
+    for (id, user) in effect.managers {
+        let mut manager = SharingManager::default();
+        manager.user_id = id.to_string();
+        (manager.name, manager.email) = (user.display_name, user.email);
+        shown.managers.push(manager);
+    }
     shown
 }
 

@@ -352,6 +352,19 @@ pub struct SharingDetails {
     /// The limited roles that the caller can give.
     #[serde(default, deserialize_with = "crate::unknown::omit")]
     pub grantable_limited_roles: Vec<LimitedRoleName>,
+    /// Up to three people whom a member who cannot share the resource can ask by e-mail. They are
+    /// administrators if no one else has the right and an address.
+    #[serde(default)]
+    pub managers: Vec<SharingManager>,
+}
+
+/// A person who can share a resource.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct SharingManager {
+    pub user_id: String,
+    pub name: String,
+    pub email: String,
 }
 
 /// The marks of those items that have any.

@@ -1,35 +1,14 @@
 // What the share dialog offers to a user who may not share the item.
 
-import { useQuery } from '@tanstack/react-query';
 import { Mail } from 'lucide-react';
 
 import type { Schemas } from '../api/client';
-import { useMe } from '../api/queries';
 import { Button } from '../components/Button';
-import { useMyShares } from '../files/queries';
 import { useDialogs } from '../forms/Forms';
 import { grantsText, peopleText, sharingText } from '../messages';
-import { type Grant, hasEnded, nameOf, sharingQuery } from './grants';
 import { addressInApp } from './itemLink';
 import RequestDialog from './RequestDialog';
 import type { Target } from './target';
-
-const MANAGERS_MAX = 3;
-
-/** Returns the users who manage the team folder, the owner first. Only members may know them. */
-function useManagers(shareId: string): Grant[] {
-  const me = useMe();
-  const isMember = useMyShares(me.id).data?.some(({ id }) => id === shareId);
-  const { data } = useQuery({
-    ...sharingQuery({ type: 'share', id: shareId }),
-    enabled: !me.is_guest && !!isMember,
-    refetchOnMount: false,
-  });
-  const others = data?.grants.filter((one) => one.principal_id !== me.id && !hasEnded(one)) ?? [];
-  return (['owner', 'admin'] as const)
-    .flatMap((role) => others.filter((one) => one.role === role && one.email))
-    .slice(0, MANAGERS_MAX);
-}
 
 function mailUrl(email: string, target: Target): string {
   const [to, subject, body] = [
@@ -40,9 +19,14 @@ function mailUrl(email: string, target: Target): string {
   return `mailto:${to?.replace('%40', '@')}?subject=${subject}&body=${body}`;
 }
 
-export function AskToShare({ target, mine }: { target: Target; mine: Schemas['Effective'] }) {
+interface Props {
+  target: Target;
+  mine: Schemas['Effective'];
+  managers?: Schemas['SharingManager'][];
+}
+
+export function AskToShare({ target, mine, managers = [] }: Props) {
   const dialogs = useDialogs();
-  const managers = useManagers(target.shareId);
   const ask = () =>
     dialogs.open((onClose) => <RequestDialog resource={target} hasAccess onClose={onClose} />);
   return (
@@ -51,12 +35,12 @@ export function AskToShare({ target, mine }: { target: Target; mine: Schemas['Ef
       <div className="row wrap ask-to-share">
         {managers.map((one) => (
           <a
-            key={one.principal_id}
+            key={one.user_id}
             className="button button-secondary"
-            href={mailUrl(one.email ?? '', target)}
+            href={mailUrl(one.email, target)}
           >
             <Mail size={16} aria-hidden />
-            {peopleText.askToShare(nameOf(one))}
+            {peopleText.askToShare(one.name)}
           </a>
         ))}
         {!mine.can_write && <Button onClick={ask}>{grantsText.askToEdit}</Button>}

@@ -44,6 +44,7 @@ import {
   grantOptions,
   type GrantRole,
   grantRoleOf,
+  isRaisedByEntry,
   rankOf,
   roleFields,
 } from './roles';
@@ -225,8 +226,9 @@ function IneffectiveRole({
 }
 
 function GrantRow(props: RowProps) {
-  const { grant, effective = grant } = props;
-  const given = grant.can_change ? grantRoleOf(grant) : undefined;
+  const { grant, sharing, effective = grant } = props;
+  const isChoice = grant.can_change && !isRaisedByEntry(grant, sharing.grants);
+  const given = isChoice ? grantRoleOf(grant) : undefined;
   const actual = grantRoleOf(effective);
   const isHigher =
     rankOf(actual) > rankOf(given) ||
@@ -353,7 +355,7 @@ export function People({ target, mine, children }: PeopleProps) {
           ) : sharing.grantable_roles.length > 0 && !sharing.is_limited_to_existing_access ? (
             <AddPeople {...{ target, sharing }} />
           ) : (
-            <AskToShare {...{ target, mine }} />
+            <AskToShare {...{ target, mine }} managers={sharing.managers} />
           )}
           {sharing.is_limited_to_existing_access && sharing.is_restricted && (
             <AddBack {...{ target, sharing }} />

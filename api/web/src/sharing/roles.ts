@@ -26,6 +26,18 @@ export function grantRoleOf(grant: {
   return LIMITED[basic.join()] ?? roleOf(basic);
 }
 
+type Given = Pick<
+  Schemas['AccessGrant'],
+  'principal_id' | 'inherited_from' | 'role' | 'permissions'
+>;
+
+/** Whether a member manages the share through an entry of their own, which no role changes. */
+export function isRaisedByEntry(member: Given, grants: Given[]): boolean {
+  const manages = (grant: Given) => grant.permissions.includes('MANAGE_PERMISSIONS');
+  const own = grants.filter((one) => one.principal_id === member.principal_id);
+  return !manages(member) && own.some((one) => !one.inherited_from && manages(one));
+}
+
 /** Names a grant's role. Only the Advanced pages list single permissions. */
 export function describeGrant(grant: Parameters<typeof grantRoleOf>[0]): string {
   const role = grant.role ?? grantRoleOf(grant) ?? roleOf(grant.permissions);

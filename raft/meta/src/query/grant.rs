@@ -1,6 +1,7 @@
 //! Lists the grants (memberships and ACL allow entries) and access requests of an item or share.
 
 pub mod limited;
+pub mod managers;
 mod marks;
 mod restricted;
 
@@ -14,7 +15,7 @@ use raft_schema::table::acl::{
     Acls, AclsByTrustee, AppliesTo, Effect, Entry, ItemsWithAcl, Target, Trustee,
 };
 use raft_schema::table::link::OwnFileLinkShares;
-use raft_schema::table::people::{Groups, Principal, UserStatus, Users};
+use raft_schema::table::people::{Groups, Principal, User, UserStatus, Users};
 use raft_schema::table::share::{Member, Members};
 use raft_schema::table::sharing::{AccessRequest, AccessRequests, LimitedRole, REQUEST_KEPT};
 use raft_schema::table::{self, level};
@@ -380,6 +381,8 @@ pub struct SharingEffect {
     pub can_hide_history: bool,
     /// The limited roles (editor, uploader) that the viewer may give.
     pub limited_roles: Vec<LimitedRole>,
+    /// Whom a viewer who cannot share the target can ask.
+    pub managers: Vec<(UserId, User)>,
 }
 
 /// Returns [`sharing`] with its effect. A viewer who does not manage the target learns only their
@@ -427,16 +430,19 @@ pub fn sharing_with_effect(
         }
     }
     let can_hide_history = level::active(tables)? >= feature::HIDDEN_HISTORY;
+    let is_limited_to_existing_access = can_hide_history
+        && manages
+        && !chain.share.contributors_can_share
+        && is_limited(tables, viewer, &chain)?;
+    let must_ask = view.roles.is_empty() || is_limited_to_existing_access;
     let effect = SharingEffect {
         grants: grants.into_values().collect(),
         outside: check.evaluate(&chain)?,
         is_restricted: chain.item().is_some_and(|item| !item.inherits),
         limits_owners: !access::owner_limits(tables, tenant, &chain)?.is_empty(),
         can_limit_owners: level::active(tables)? >= feature::OWNER_LIMITS,
-        is_limited_to_existing_access: can_hide_history
-            && manages
-            && !chain.share.contributors_can_share
-            && is_limited(tables, viewer, &chain)?,
+        is_limited_to_existing_access,
+        managers: if must_ask { managers::to_ask(tables, viewer, &chain)? } else { Vec::new() },
         can_hide_history,
         limited_roles: limited::grantable(tables, viewer, &chain)?,
     };
@@ -612,8 +618,8 @@ fn requests_for(
     Ok(views)
 }
 
-/// Returns a page of the requests that the viewer can answer without an administrator's override of
-/// the ACLs, oldest first.
+/// Returns a page of the requests that the viewer can answer, oldest first. An administrator's
+/// override of the ACLs counts only where no one else can answer.
 pub fn requests(
     tables: &dyn Reader,
     viewer: &Viewer,
@@ -629,6 +635,11 @@ pub fn requests(
         let Some(chain) = chain.filter(|chain| !chain.is_trashed()) else { continue };
         let verdict = viewer.verdict(tables, &chain)?;
         if grants_with(verdict.listed & verdict.cap, &chain) {
+            views.extend(requests_for(tables, viewer, &chain)?);
+        } else if grants_with(verdict.mask(), &chain)
+            && managers::is_unmanaged(tables, (viewer.tenant(), viewer.now()), &chain)?
+        {
+            viewer.note_verdict(target, verdict, Permission::ManagePermissions);
             views.extend(requests_for(tables, viewer, &chain)?);
         }
     }

@@ -204,8 +204,8 @@ async fn add(cli: &Cli, client: &Client, new: NewGrants) -> Result<(), Failure> 
         };
         created.recipients.iter().map(line).collect()
     })?;
-    if limited_role.is_some()
-        && let Ok(mut sharing) = client.sharing_details(resource.kind, &resource.id).await
+    if let Ok(mut sharing) = client.sharing_details(resource.kind, &resource.id).await
+        && (limited_role.is_some() || sharing.has_denials)
     {
         let is_new = |id: &str| created.recipients.iter().any(|one| one.principal_id == id);
         sharing.effective_grants.retain(|it| is_new(&it.principal_id));

@@ -10,14 +10,16 @@ pub(crate) mod request;
 #[cfg(test)]
 mod tests;
 
-use node_base::{Permission, PermissionSet, Role, Timestamp};
+use std::collections::BTreeMap;
+
+use node_base::{Permission, PermissionSet, Role, Timestamp, feature};
 use raft_meta::query::grant::DirectGrant;
 use raft_meta::{access, query};
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
 use raft_schema::command::sharing::{Granted, RECIPIENTS_MAX, Recipient, SharingCommand};
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
-use raft_schema::table::acl::Target;
+use raft_schema::table::acl::{Acls, AppliesTo, Effect, Target, Trustee};
 use raft_schema::table::expiry::due;
 use raft_schema::table::notice::NoticeKind;
 use raft_schema::table::people::{Principal, UserStatus, Users};
@@ -31,6 +33,10 @@ use super::permission::grant::{self, Edit};
 use super::permission::{self, expiry, own_end};
 use super::{Abort, Txn, guest, notice, share};
 use crate::rules::{authorize, history};
+
+const DENIED: &str = "would get no access, because a deny entry on this item applies to them; \
+                      first remove it under Advanced in the share dialog, or with \
+                      `scaidrive acl remove ITEM WHO --deny`";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum GrantRole {
@@ -181,7 +187,7 @@ impl Granter {
         let own = self.own_end(txn, permissions)?;
         let is_shortened = own_end::is_later(expires_at, own);
         let expires_at = if is_shortened { own } else { expires_at };
-        let mut granted: Vec<Granted> = Vec::new();
+        let (mut granted, mut positions) = (Vec::<Granted>::new(), BTreeMap::new());
         for (index, recipient) in recipients.iter().enumerate() {
             let new = self.admit(txn, recipient, permissions).map_err(|stop| about(index, stop))?;
             let old = self.present(txn, new.principal)?;
@@ -191,6 +197,7 @@ impl Granter {
                 return Err(about(index, field::rule("principal_id", rule).into()));
             }
             if granted.iter().all(|known| known.principal != new.principal) {
+                positions.insert(new.principal, index);
                 granted.push(Granted { expires_at, ..new });
             }
         }
@@ -198,6 +205,10 @@ impl Granter {
         self.store(txn, &principals, role, expires_at)?;
         let (tenant, target) = (txn.author()?.0, self.chain.target());
         for principal in principals {
+            if is_denied(txn, target, principal)? {
+                let index = positions.get(&principal).copied().unwrap_or_default();
+                return Err(about(index, field::rule("principal_id", DENIED).into()));
+            }
             if let Principal::User(user) = principal {
                 request::remove(txn, (tenant, target, user))?;
             }
@@ -364,6 +375,34 @@ impl Granter {
         }
         Ok(())
     }
+}
+
+/// Returns whether a deny entry keeps a principal from opening the target that it has just been
+/// given. Only the target's own entries come before that grant.
+fn is_denied(txn: &Txn<'_>, target: Target, principal: Principal) -> Result<bool, Abort> {
+    if txn.level()? < feature::DENIED_GRANTS {
+        return Ok(false);
+    }
+    let (tables, (tenant, _)) = (txn.reader(), txn.author()?);
+    let mut denials = table::get::<Acls>(tables, &(tenant, target))?.unwrap_or_default();
+    denials.retain(|entry| {
+        entry.effect == Effect::Deny
+            && entry.permissions.contains(Permission::Read)
+            && entry.applies_to != AppliesTo::ChildrenOnly
+    });
+    if denials.is_empty() {
+        return Ok(false);
+    }
+    let Principal::User(user) = principal else {
+        let trustees = [Trustee::from(principal), Trustee::Everyone];
+        let is_share = matches!(target, Target::Share(_));
+        return Ok(denials
+            .iter()
+            .any(|entry| trustees.contains(&entry.trustee) && (entry.layer == 0 || is_share)));
+    };
+    let Some(chain) = Chain::of_target(tables, tenant, target)? else { return Ok(false) };
+    let recipient = access::Viewer::of_user(tables, txn.now, tenant, user)?;
+    Ok(!recipient.verdict(tables, &chain)?.listed.contains(Permission::Read))
 }
 
 /// Refuses a user who cannot sign in. A guest whose account has expired is renewed by a grant.

@@ -2,17 +2,16 @@
 //! exists.
 
 use node_base::{Duration, Permission, Role, TenantId, Timestamp, UserId};
-use raft_meta::access::{self, Viewer, id_text};
-use raft_meta::query::grant;
+use raft_meta::access::{Viewer, id_text};
+use raft_meta::query::grant::{self, managers};
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
 use raft_schema::command::sharing::Recipient;
 use raft_schema::outcome::{Refusal, ResourceKind};
-use raft_schema::table::acl::{Acls, Effect, Target, Trustee};
+use raft_schema::table::acl::Target;
 use raft_schema::table::audit::Category;
 use raft_schema::table::notice::NoticeKind;
 use raft_schema::table::people::Principal;
-use raft_schema::table::share::Members;
 use raft_schema::table::sharing::{
     AccessRequest, AccessRequestTimes, AccessRequests, AccessRequestsByAge, REQUEST_KEPT,
 };
@@ -82,32 +81,15 @@ fn count(txn: &mut Txn<'_>) -> Result<(), Abort> {
     Ok(table::put::<AccessRequestTimes>(txn.tables, &key, &times)?)
 }
 
-/// Returns the owners and admins who can give access, the closest to the item first.
+/// Returns those who can give access, the closest to the item first. If no person can, the
+/// administrators come before them.
 fn approvers(txn: &Txn<'_>, tenant: TenantId, chain: &Chain) -> Result<Vec<Principal>, Abort> {
-    let tables = txn.reader();
-    let mut candidates = Vec::from_iter(chain.item().map(|item| Principal::User(item.owner)));
-    candidates.push(chain.share.owner);
-    for (id, item) in &chain.items {
-        let entries = table::get::<Acls>(tables, &(tenant, Target::Item(*id)))?;
-        let managing = entries.into_iter().flatten().filter(|entry| {
-            entry.effect == Effect::Allow
-                && entry.permissions.contains(Permission::ManagePermissions)
-                && entry.is_live(txn.now)
-        });
-        candidates.extend(managing.filter_map(|entry| match entry.trustee {
-            Trustee::User(user) => Some(Principal::User(user)),
-            Trustee::Group(group) => Some(Principal::Group(group)),
-            Trustee::Everyone | Trustee::CreatorOwner | Trustee::OwnersExcept(_) => None,
-        }));
-        if !item.inherits {
-            break;
-        }
+    let (tables, mut candidates) = (txn.reader(), Vec::new());
+    if managers::is_unmanaged(tables, (tenant, txn.now), chain)? {
+        let administrators = managers::administrators(tables, tenant, APPROVERS_MAX, |_| true)?;
+        candidates.extend(administrators.into_iter().map(|(user, _)| Principal::User(user)));
     }
-    for (key, member) in table::all::<Members>(tables, &(tenant, chain.share_id))? {
-        if member.role == Role::Admin && access::is_live(&member, txn.now) {
-            candidates.push(key.2);
-        }
-    }
+    candidates.extend(managers::candidates(tables, (tenant, txn.now), chain)?);
     let mut approvers = Vec::new();
     for candidate in candidates {
         let may_grant = match candidate {

@@ -1,6 +1,6 @@
 //! Decides whether a user may see a notification (a *notice*) now, and resolves its ids to names.
 
-use node_base::{Permission, Timestamp};
+use node_base::{Permission, Timestamp, feature};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::Target;
@@ -101,7 +101,11 @@ pub(super) fn of(
     }
     // Administrators see the same name in their list of infected files.
     let lists_infections = is_infection && administers(tables, viewer)?;
-    let chain = chain.filter(|_| mask.contains(Permission::Read) || lists_infections);
+    let is_readable = mask.contains(Permission::Read)
+        || lists_infections
+        || (matches!(notice.kind, NoticeKind::AccessRequested { .. })
+            && answers_any_request(tables, viewer)?);
+    let chain = chain.filter(|_| is_readable);
     let mut view = NoticeView {
         number,
         at: notice.at,
@@ -149,6 +153,15 @@ pub(super) fn administers(tables: &dyn Reader, viewer: &Viewer) -> Result<bool, 
     let key = (viewer.tenant(), viewer.user());
     let role = table::get_part::<Users, _>(tables, &key, |user| user.admin_role)?.flatten();
     Ok(role >= Some(AdminRole::TenantAdmin) && !viewer.actor().is_narrowed())
+}
+
+/// Administrators get the requests for access that no one else can answer.
+fn answers_any_request(tables: &dyn Reader, viewer: &Viewer) -> Result<bool, TableError> {
+    if table::level::active(tables)? < feature::REQUEST_APPROVERS || viewer.actor().is_narrowed() {
+        return Ok(false);
+    }
+    let user = table::get::<Users>(tables, &(viewer.tenant(), viewer.user()))?;
+    Ok(user.is_some_and(|user| grant::managers::overrides_acls(&user)))
 }
 
 /// The first item that is still kept back becomes the target, and the others are listed.
@@ -227,7 +240,8 @@ fn add_details(
             view.web_path = format!("{}?share=1", open_path(target));
             let Some(requester) = notice.author else { return Ok(false) };
             Ok(grant::is_requested(tables, viewer.now(), viewer.tenant(), target, requester)?
-                && grant::may_grant(tables, viewer, chain)?)
+                && (grant::may_grant(tables, viewer, chain)?
+                    || answers_any_request(tables, viewer)?))
         }
         (
             NoticeKind::Mentioned { comment: id }

@@ -137,3 +137,30 @@ fn grants_in_the_trash_are_removed_with_the_others_and_do_not_return() {
     scene.run(ann, item::Restore { item: ItemId::Folder(plans) }).unwrap();
     assert_eq!(scene.tree.fixture.mask(bob, Some(file)), NONE);
 }
+
+#[test]
+fn a_grant_that_a_deny_entry_would_cancel_is_refused() {
+    let mut scene = Scene::new();
+    let Scene { ann, bob, cleo, plans, drafts, file, .. } = scene;
+    let group = scene.group_of(cleo);
+    let to = |target, principals: &[Principal]| ShareWith {
+        recipients: principals.iter().copied().map(Recipient::Principal).collect(),
+        ..with(target, cleo, Role::Contributor, None)
+    };
+    scene.run(ann, entry(folder(plans), group.into(), Effect::Deny, READ)).unwrap();
+    for denied in [Principal::User(cleo), group] {
+        let refusal = scene.run(ann, to(folder(plans), &[Principal::User(bob), denied]));
+        let Err(Refusal::Invalid { field, reason }) = refusal else { panic!("{refusal:?}") };
+        assert_eq!(field, ["recipients", "1"]);
+        assert!(reason.to_string().contains("deny entry"), "{reason}");
+    }
+    assert_eq!(scene.mask(cleo, file), NONE);
+
+    // A grant overrides a deny entry above it, and one that leaves reading alone is no obstacle.
+    scene.run(ann, entry(folder(drafts), Trustee::User(cleo), Effect::Deny, EDIT & !READ)).unwrap();
+    scene.run(ann, to(folder(drafts), &[Principal::User(cleo), group])).unwrap();
+    assert_eq!(scene.mask(cleo, file), READ);
+    scene.run(ann, to(folder(plans), &[Principal::User(bob)])).unwrap();
+    table::put::<ActiveLevels>(&mut scene.tree.fixture.tables, &(), &5).unwrap();
+    scene.run(ann, to(folder(plans), &[Principal::User(cleo)])).unwrap();
+}

@@ -1,22 +1,23 @@
 //! Requests for access.
 
-use node_base::Role;
+use node_base::{PermissionSet, Role, UserId};
 use raft_meta::query::grant;
 use raft_schema::command::sharing::{ApproveRequest, DeclineRequest, RequestAccess};
 use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table;
-use raft_schema::table::acl::Target;
+use raft_schema::table::acl::{Effect, Target, Trustee};
 use raft_schema::table::notice::NoticeKind;
+use raft_schema::table::people::{User, Users};
 use raft_schema::table::sharing::{AccessRequests, AccessRequestsByAge, REQUEST_KEPT};
 
-use super::{EDIT, HOUR, NONE, READ, Scene, folder, with};
+use super::{EDIT, HOUR, NONE, READ, Scene, entry, folder, with};
 use crate::rules::sharing::request::USER_REQUESTS_MAX;
 
 fn ask(target: Target, role: Role) -> RequestAccess {
     RequestAccess { target, role, message: Some("Please".to_owned()) }
 }
 
-fn waiting(scene: &Scene, user: node_base::UserId) -> u64 {
+fn waiting(scene: &Scene, user: UserId) -> u64 {
     grant::requests(&scene.tree.fixture.tables, &scene.tree.viewer(user), (0, 10)).unwrap().total
 }
 
@@ -73,5 +74,51 @@ fn outcome_and_limit_are_the_same_for_an_item_that_does_not_exist() {
         let tables = &scene.tree.fixture.tables;
         assert!(table::all::<AccessRequests>(tables, &()).unwrap().is_empty());
         assert!(table::all::<AccessRequestsByAge>(tables, &()).unwrap().is_empty());
+    }
+}
+
+fn is_asked(scene: &Scene, user: UserId) -> bool {
+    scene.notices(user).iter().any(|kind| matches!(kind, NoticeKind::AccessRequested { .. }))
+}
+
+fn whom_to_ask(scene: &Scene, user: UserId) -> Vec<UserId> {
+    let (tables, viewer) = (&scene.tree.fixture.tables, scene.tree.viewer(user));
+    let (_, effect) = grant::sharing_with_effect(tables, &viewer, folder(scene.plans)).unwrap();
+    effect.managers.into_iter().map(|(user, _)| user).collect()
+}
+
+fn edit_user(scene: &mut Scene, user: UserId, edit: fn(&mut User)) {
+    let (key, tables) = ((scene.tree.fixture.tenant, user), &mut scene.tree.fixture.tables);
+    let mut row = table::get::<Users>(tables, &key).unwrap().unwrap();
+    edit(&mut row);
+    table::put::<Users>(tables, &key, &row).unwrap();
+}
+
+#[test]
+fn a_request_reaches_a_person_who_manages_the_share_or_else_the_administrators() {
+    for has_manager in [true, false] {
+        let mut scene = Scene::new();
+        let Scene { ann, bob, cleo, plans, .. } = scene;
+        let (root, share) = (scene.tree.fixture.root, Target::Share(scene.tree.fixture.share));
+        for user in [root, ann, bob] {
+            edit_user(&mut scene, user, |user| user.is_service_account = false);
+        }
+        scene.run(ann, with(share, cleo, Role::Reader, None)).unwrap();
+        assert_eq!((whom_to_ask(&scene, cleo), whom_to_ask(&scene, ann)), (vec![ann], vec![]));
+        if has_manager {
+            let managing = entry(share, Trustee::User(bob), Effect::Allow, PermissionSet::ALL);
+            scene.run(ann, managing).unwrap();
+        }
+        edit_user(&mut scene, ann, |ann| ann.is_service_account = true);
+        scene.run(cleo, ask(folder(plans), Role::Contributor)).unwrap();
+
+        let (approver, other) = if has_manager { (bob, root) } else { (root, bob) };
+        assert_eq!([approver, other].map(|user| is_asked(&scene, user)), [true, false]);
+        assert_eq!([approver, other].map(|user| waiting(&scene, user)), [1, 0]);
+        assert_eq!(whom_to_ask(&scene, cleo), [approver]);
+        edit_user(&mut scene, bob, |bob| bob.email = "bob@imported.invalid".to_owned());
+        assert_eq!(whom_to_ask(&scene, cleo), [root]);
+        let (target, user) = (folder(plans), cleo);
+        scene.run(approver, ApproveRequest { target, user, role: None, expires_at: None }).unwrap();
     }
 }
