@@ -278,3 +278,5 @@ pub const BATCHED_CONFIRMATIONS: u32 = 6;
 pub const REQUEST_APPROVERS: u32 = 6;
 /// Sharing is refused if a deny entry would keep the recipient from reading the item.
 pub const DENIED_GRANTS: u32 = 6;
+/// An item that a link leaves out stays hidden when the linked folder loses a reader.
+pub const LINK_MARKS: u32 = 6;

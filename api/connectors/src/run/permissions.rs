@@ -284,8 +284,12 @@ impl Pass<'_> {
             permissions.read_all();
             found.extend(self.find_differences(permissions).await?);
         }
-        // Items stop inheriting before their folders change, and start inheriting after it.
-        found.sort_by(|(a, x), (b, y)| (x.inherits, a).cmp(&(y.inherits, b)));
+        // Items stop inheriting before their folders change. All others change after their folders,
+        // or a link would take an item of a tightened tree for a restricted one.
+        found.sort_by_cached_key(|(path, acl)| {
+            let old = self.snapshot.items.get(path).and_then(|item| item.acl.as_ref());
+            (acl.inherits || old.is_some_and(|old| !old.inherits), path.clone())
+        });
         let mut changes = Box::pin(self.find_unlisted(permissions, steps, &found)).await?;
         changes.extend(found);
         // An item must not keep its old readers because its new ACL was refused.

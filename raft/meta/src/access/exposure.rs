@@ -9,6 +9,7 @@ use raft_schema::actor::{Actor, LinkVisitor};
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::{Acls, Effect, Target, Trustee};
+use raft_schema::table::change::PreviousAcl;
 use raft_schema::table::item::{Item, ItemId, Parent};
 use raft_schema::table::link::{Link, LinkKind, Links, LinksByTarget};
 use raft_schema::table::people::{GroupMembers, UserStatus, Users};
@@ -171,6 +172,29 @@ impl ExposureCheck {
         }
         Ok(Some(users))
     }
+}
+
+/// Returns whether a user can read the chain's item who could not while it had the ACL `before`.
+/// With too many possible readers to tell, it returns false.
+pub fn gains_reader(
+    tables: &dyn Reader,
+    (tenant, now): (TenantId, Timestamp),
+    chain: &Chain,
+    before: &PreviousAcl,
+) -> Result<bool, TableError> {
+    let Some((id, item)) = chain.items.first() else { return Ok(false) };
+    let users = ExposureCheck::new(tenant, now).possible_readers(tables, chain, (*id, item))?;
+    for user in users.into_iter().flatten() {
+        let viewer = Viewer::of_user(tables, now, tenant, user)?;
+        if viewer.mask(tables, chain)?.contains(Permission::Read)
+            && !viewer.could_read(tables, chain, chain.target(), before)?
+            && table::get::<Users>(tables, &(tenant, user))?
+                .is_some_and(|row| row.status != UserStatus::Deleted)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Returns an anonymous visitor of a link.

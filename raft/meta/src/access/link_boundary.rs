@@ -4,26 +4,32 @@
 //! A connector may import such an ACL for every item. In its target, an item is therefore only
 //! restricted if it denies READ where the linked folder does not, or leaves out one of its readers.
 //! Entries are compared instead of users, so joining a group reveals nothing.
+//!
+//! A folder that loses a reader would thus reveal the items that left out only that reader. Every
+//! such change compares the link's [`HiddenItems`] before and after, and gives those items a link
+//! mark ([`Entry::link_mark`]), which keeps them hidden.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
-use node_base::{Permission, PermissionSet, ShareId, TenantId, feature};
+use node_base::{LinkId, Permission, PermissionSet, ShareId, TenantId, Timestamp, feature};
+use raft_schema::actor::Actor;
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::{AppliesTo, Effect, Entry, Target, Trustee};
 use raft_schema::table::connector::{ConnectorTargets, Connectors, FormerTargets};
 use raft_schema::table::guest::{Guests, is_guest};
-use raft_schema::table::item::ItemId;
-use raft_schema::table::people::{GroupMembers, UserGroups, Users};
-use raft_schema::table::share::Members;
+use raft_schema::table::item::{Children, ItemId, Items};
+use raft_schema::table::link::{Link, Links};
+use raft_schema::table::people::{DeletedUsers, GroupMembers, UserGroups, Users};
+use raft_schema::table::share::{MemberExpiries, Members};
 use raft_schema::table::sharing::LimitedRole;
 use raft_schema::tables::{Reader, TableError};
 use serde::Serialize;
 
 use super::decide::Decision;
 use super::filter::AclReader;
-use super::is_live;
+use super::{Viewer, is_live, link_visitor};
 
 /// What a link leaves out of one folder that it shows.
 #[derive(Debug, Clone)]
@@ -57,9 +63,13 @@ impl LinkBoundary {
         }
         let passes_access_down =
             decisions.iter().any(|it| !(it.allowed & acls.viewer.cap()).is_empty());
+        Ok(Some(Self::new(target, passes_access_down)))
+    }
+
+    fn new(target: Target, passes_access_down: bool) -> Self {
         let (readers, digest) = (OnceLock::new(), OnceLock::new());
         let linked = Arc::new(LinkedFolder { target, passes_access_down, readers, digest });
-        Ok(Some(Self { linked, hides_inheriting: !passes_access_down }))
+        Self { linked, hides_inheriting: !passes_access_down }
     }
 
     /// Returns whether the link leaves out a child with this ACL, and everything in it.
@@ -69,6 +79,12 @@ impl LinkBoundary {
         entries: &[Entry],
         inherits: bool,
     ) -> Result<bool, TableError> {
+        for mark in entries.iter().filter(|entry| entry.is_link_mark()) {
+            let times = created_at(acls)?.zip(mark.grant);
+            if times.is_none_or(|(created_at, grant)| created_at <= grant.granted_at) {
+                return Ok(true);
+            }
+        }
         self.is_restricted(acls, entries, inherits, AppliesTo::ChildrenOnly)
     }
 
@@ -97,7 +113,7 @@ impl LinkBoundary {
                 containing.push(readers.containing(acls.tables, rule.trustee)?);
             }
         }
-        let inputs = (readers, containing, self.linked.passes_access_down);
+        let inputs = (readers, containing, self.linked.passes_access_down, created_at(acls)?);
         let bytes = postcard::to_extend(&inputs, Vec::<u8>::new())
             .map_err(|_| TableError::Invariant("a folder's readers cannot be encoded"))?;
         let digest = self.linked.digest.get_or_init(|| blake3::hash(&bytes).into());
@@ -157,6 +173,78 @@ impl LinkBoundary {
     }
 }
 
+/// Returns when the link that the viewer visits was created.
+fn created_at(acls: &AclReader<'_>) -> Result<Option<Timestamp>, TableError> {
+    let Some(visitor) = acls.viewer.link() else { return Ok(None) };
+    table::get_part::<Links, _>(acls.tables, &(visitor.tenant, visitor.link), |it| it.created_at)
+}
+
+/// The topmost items at which a link on a folder or share ends. They do not depend on the
+/// permissions of its creator, who can be replaced.
+#[derive(Debug)]
+pub struct HiddenItems {
+    visitor: Viewer,
+    root: Target,
+    passes_access_down: bool,
+    items: BTreeSet<ItemId>,
+}
+
+impl HiddenItems {
+    /// Reads every folder that the link shows. Its root must exist.
+    pub fn of(
+        tables: &dyn Reader,
+        now: Timestamp,
+        (tenant, id): (TenantId, LinkId),
+        link: &Link,
+    ) -> Result<Self, TableError> {
+        let visitor = Viewer::of_actor(tables, now, Actor::Link(link_visitor(tenant, id, link)))?;
+        let is_passed =
+            |it: &Rule| it.effect == Effect::Allow && it.applies_to != AppliesTo::ThisOnly;
+        let readers = Readers::of(&AclReader::now(tables, &visitor), link.root)?;
+        let passes_access_down = readers.is_none_or(|it| it.rules.iter().any(is_passed));
+        let empty = Self { visitor, root: link.root, passes_access_down, items: BTreeSet::new() };
+        Ok(Self { items: empty.find(tables)?, ..empty })
+    }
+
+    /// Returns those at which the link no longer ends.
+    pub fn revealed(&self, tables: &dyn Reader) -> Result<Vec<ItemId>, TableError> {
+        if self.items.is_empty() {
+            return Ok(Vec::new());
+        }
+        Ok(self.items.difference(&self.find(tables)?).copied().collect())
+    }
+
+    fn find(&self, tables: &dyn Reader) -> Result<BTreeSet<ItemId>, TableError> {
+        let (tenant, acls) = (self.visitor.tenant(), AclReader::now(tables, &self.visitor));
+        let mut hidden = BTreeSet::new();
+        let Some(chain) = Chain::of_target(tables, tenant, self.root)? else { return Ok(hidden) };
+        let top = match self.root {
+            Target::Share(_) => None,
+            Target::Item(ItemId::Folder(folder)) => Some(folder),
+            Target::Item(ItemId::File(_)) => return Ok(hidden),
+        };
+        let mut open = vec![(top, LinkBoundary::new(self.root, self.passes_access_down))];
+        while let Some((folder, boundary)) = open.pop() {
+            for (_, child) in table::all::<Children>(tables, &(tenant, chain.share_id, folder))? {
+                let (entries, inherits) = if child.own_permissions {
+                    let item = table::get::<Items>(tables, &(tenant, child.item))?;
+                    let item = item.ok_or(TableError::Invariant("a listed item is missing"))?;
+                    acls.of_item(child.item, &item)?
+                } else {
+                    (Vec::new(), true)
+                };
+                if boundary.hides(&acls, &entries, inherits)? {
+                    hidden.insert(child.item);
+                } else if let ItemId::Folder(below) = child.item {
+                    let inner = boundary.descend(&acls, &entries, inherits)?;
+                    open.extend(inner.map(|inner| (Some(below), inner)));
+                }
+            }
+        }
+        Ok(hidden)
+    }
+}
+
 /// Returns whether a folder is in a target into which a connector imports permissions, or did.
 pub fn is_imported(
     tables: &dyn Reader,
@@ -198,13 +286,16 @@ struct Rule {
     is_membership: bool,
 }
 
-/// Who can read a linked folder, or what inherits from it.
+/// Who can read a linked folder, or what inherits from it. From feature level 6, an expired reader
+/// counts until a command has handled the expiry, and with it the link marks.
 #[derive(Debug, Serialize)]
 struct Readers {
     tenant: TenantId,
     share: ShareId,
-    /// The share's unexpired members, and everyone if it is public.
+    /// The share's members, and everyone if it is public.
     members: BTreeSet<Trustee>,
+    /// The deleted users whose entries are still being removed, one ACL after the other.
+    deleted: BTreeSet<Trustee>,
     /// In the order of evaluation.
     rules: Vec<Rule>,
     /// The trustees of the rules that allow.
@@ -220,12 +311,25 @@ impl Readers {
             return Ok(None);
         }
         let (share, mut members) = (chain.share_id, BTreeSet::new());
-        for (key, member) in table::all::<Members>(acls.tables, &(tenant, share))? {
-            members.extend(is_live(&member, acls.viewer.now()).then_some(Trustee::from(key.2)));
+        let has_marks = table::level::active(acls.tables)? >= feature::LINK_MARKS;
+        for ((_, _, who), member) in table::all::<Members>(acls.tables, &(tenant, share))? {
+            let mut counts = is_live(&member, acls.viewer.now());
+            if let Some(end) = member.expires_at.filter(|_| has_marks && !counts) {
+                counts = table::has::<MemberExpiries>(acls.tables, &(end, tenant, share, who))?;
+            }
+            members.extend(counts.then_some(Trustee::from(who)));
         }
         members.extend(chain.share.is_public.then_some(Trustee::Everyone));
-        let readers = Self { tenant, share, members, rules: Vec::new(), allowed: BTreeSet::new() };
-        let rules = readers.rules_at(acls, &chain)?;
+        let (mut viewer, mut deleted) = (acls.viewer.clone(), BTreeSet::new());
+        if has_marks {
+            viewer.now = Timestamp::MIN;
+            let keys = table::some::<DeletedUsers>(acls.tables, &(tenant,), usize::MAX)?;
+            deleted.extend(keys.into_iter().map(|key| Trustee::User(key.1)));
+        }
+        let (rules, allowed) = (Vec::new(), BTreeSet::new());
+        let readers = Self { tenant, share, members, deleted, rules, allowed };
+        let acls = AclReader { tables: acls.tables, viewer: &viewer, before: acls.before };
+        let rules = readers.rules_at(&acls, &chain)?;
         let allows = rules.iter().filter(|rule| rule.effect == Effect::Allow);
         let allowed = allows.map(|rule| rule.trustee).collect();
         Ok(Some(Self { rules, allowed, ..readers }))
@@ -268,6 +372,7 @@ impl Readers {
                     let member = of.principal.map_or(Trustee::Everyone, Trustee::from);
                     of.share == self.share && self.members.contains(&member)
                 }
+                None if self.deleted.contains(&trustee) => false,
                 None if (effect, applies_to, permissions) == opens => !is_uploader(trustee),
                 None => permissions.contains(Permission::Read),
             };

@@ -45,10 +45,10 @@ use raft_schema::tables::{Reader, TableError};
 
 pub use decide::{allowed_by, sort};
 pub use explain::{Explained, Reason, explain};
-pub use exposure::ExposureCheck;
 pub(crate) use exposure::link_visitor;
+pub use exposure::{ExposureCheck, gains_reader};
 pub use filter::{FilterCache, FolderFilter};
-pub use link_boundary::is_imported;
+pub use link_boundary::{HiddenItems, is_imported};
 
 use filter::AclReader;
 use overrides::Overrides;

@@ -428,11 +428,10 @@ fn target_item(
     let mut acl = None;
     if item.has_own_acl() {
         let list = table::get::<Acls>(tables, &(view.tenant, Target::Item(id)))?;
-        // The source can neither end an entry nor limit owners.
-        let lasting = list
-            .into_iter()
-            .flatten()
-            .filter(|entry| entry.expires_at().is_none() && !entry.is_owner_limit());
+        // The source has no end dates, owner limits or link marks.
+        let lasting = list.into_iter().flatten().filter(|entry| {
+            entry.expires_at().is_none() && !entry.is_owner_limit() && !entry.is_link_mark()
+        });
         let entries = lasting.map(|entry| ImportedEntry {
             layer: entry.layer,
             effect: entry.effect,

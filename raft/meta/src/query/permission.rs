@@ -176,9 +176,10 @@ fn add_entries(
     entries: &mut Vec<EntryView>,
 ) -> Result<(), TableError> {
     let list = table::get::<Acls>(tables, &(viewer.tenant(), target))?.unwrap_or_default();
-    // An owner limit is part of the restriction, and is not edited as an entry.
+    // Owner limits and link marks are not edited as entries.
     let reaches = |entry: &Entry| {
         !entry.is_owner_limit()
+            && !entry.is_link_mark()
             && (inherited_from.is_none() || entry.applies_to != AppliesTo::ThisOnly)
     };
     for entry in list.into_iter().filter(reaches).filter(|entry| entry.is_live(viewer.now())) {

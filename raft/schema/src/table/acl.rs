@@ -161,6 +161,27 @@ impl Entry {
         matches!(self.trustee, Trustee::OwnersExcept(_))
     }
 
+    /// Returns a *link mark*, which hides its item from the links on the folders above it that were
+    /// created up to `grant.granted_at`. It allows nothing, and no request can add an entry of this
+    /// form. From feature level 6.
+    pub fn link_mark(id: AceId, grant: Grant) -> Self {
+        Self {
+            id,
+            trustee: Trustee::CreatorOwner,
+            effect: Effect::Allow,
+            permissions: PermissionSet::NONE,
+            applies_to: AppliesTo::ThisOnly,
+            layer: 0,
+            membership: None,
+            grant: Some(grant),
+        }
+    }
+
+    pub fn is_link_mark(&self) -> bool {
+        (self.trustee, self.effect, self.applies_to)
+            == (Trustee::CreatorOwner, Effect::Allow, AppliesTo::ThisOnly)
+    }
+
     pub fn expires_at(&self) -> Option<Timestamp> {
         self.grant?.expires_at
     }

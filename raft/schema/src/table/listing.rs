@@ -174,8 +174,10 @@ impl OwnAcl {
         };
         for entry in &mut entries {
             entry.id = AceId::from(0);
-            // Of a grant, only the end decides who may read.
-            entry.grant.take_if(|grant| grant.expires_at.is_none());
+            // Of a grant, only the end decides who may read. A link mark needs its time.
+            if !entry.is_link_mark() {
+                entry.grant.take_if(|grant| grant.expires_at.is_none());
+            }
         }
         Ok(Self { entries, inherits: item.inherits })
     }

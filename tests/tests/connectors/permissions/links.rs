@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use tests_remote::{Ace, Samba};
 
 use super::Site;
-use crate::connectors::assert_run;
+use crate::connectors::{assert_run, put_unix, unix_server};
 
 #[test]
 fn a_link_leaves_out_only_the_files_that_omit_a_reader_of_its_folder() {
@@ -26,11 +26,79 @@ fn a_link_leaves_out_only_the_files_that_omit_a_reader_of_its_folder() {
 
     let (alice, share) = (site.client(0), &site.connector.share);
     alice.run(&["link", "create", &format!("{share}:/docs")]);
-    let is_linked = |path: &str| {
-        let notices = alice.run(&["sharing", "list", &format!("{share}:/{path}")]).errors;
-        notices.contains("Anyone with the link can open this.")
-    };
-    assert_eq!(files.map(is_linked), [true, true, false]);
+    let shown = || files.map(|path| is_linked(&site, path));
+    assert_eq!(shown(), [true, true, false]);
     site.admin.call(204, "DELETE", &site.connector.path, Value::Null);
-    assert_eq!(files.map(is_linked), [true, true, false], "after a migration");
+    assert_eq!(shown(), [true, true, false], "after a migration");
+}
+
+/// Returns whether a link shows the item at a path, as Alice is told.
+fn is_linked(site: &Site, path: &str) -> bool {
+    let place = format!("{}:/{path}", site.connector.share);
+    let notices = site.client(0).run(&["sharing", "list", &place]).errors;
+    notices.contains("Anyone with the link can open this.")
+}
+
+#[test]
+fn a_folder_that_loses_readers_reveals_no_restricted_file_needs_root() {
+    for deletes_user in [true, false] {
+        // Bob is not in the group. He reads the folder as its owner, or as one of the others.
+        let (owner, mode) = if deletes_user { ("bob", 0o770) } else { ("alice", 0o775) };
+        let (samba, files) = (unix_server(), ["Deal/open.txt", "Deal/prices.txt"]);
+        put_unix(&samba, "Deal", owner, mode);
+        put_unix(&samba, files[0], "alice", 0o774);
+        put_unix(&samba, files[1], "alice", 0o770);
+        let site = Site::new(samba, json!({}));
+        site.sync();
+        site.client(0).run(&["link", "create", &format!("{}:/Deal", site.connector.share)]);
+        let shown = || files.map(|path| is_linked(&site, path));
+        assert_eq!(shown(), [true, false]);
+        if deletes_user {
+            let path = format!("/admin/users/{}", site.users[1]);
+            site.admin.call(204, "DELETE", &path, Value::Null);
+        } else {
+            put_unix(&site.samba, "Deal", "alice", 0o770);
+            put_unix(&site.samba, files[0], "alice", 0o770);
+        }
+        for _ in 0..2 {
+            site.sync();
+            assert_eq!(shown(), [true, false], "{deletes_user}");
+        }
+        if !deletes_user {
+            put_unix(&site.samba, "Deal", "alice", 0o775);
+            for path in files {
+                put_unix(&site.samba, path, "alice", 0o774);
+            }
+            site.sync();
+            assert_eq!(shown(), [true, true]);
+        }
+    }
+}
+
+#[test]
+fn owners_and_writers_link_files_that_are_not_executable_needs_root() {
+    let samba = unix_server();
+    put_unix(&samba, "Offer", "alice", 0o775);
+    // The owner, the mode, and whether Alice, Bob and Carol may link the file.
+    let files = [
+        ("Offer/team.txt", "alice", 0o664, [true, false, true]),
+        ("Offer/own.txt", "alice", 0o444, [true, false, false]),
+        ("Offer/carol.txt", "carol", 0o664, [true, false, true]),
+        ("Offer/read.txt", "carol", 0o644, [false, false, true]),
+        ("Offer/others.txt", "carol", 0o646, [false, true, true]),
+    ];
+    for (path, owner, mode, _) in files {
+        put_unix(&samba, path, owner, mode);
+    }
+    let site = Site::new(samba, json!({}));
+    site.sync();
+    let at = |path: &str| format!("{}:/{path}", site.connector.share);
+    let clients = [0, 1, 2].map(|user| site.client(user));
+    let note = clients[0].run(&["link", "create", &at("Offer")]).errors;
+    assert!(note.contains("the items that you may not share"), "{note}");
+    for (path, _, _, expected) in files {
+        assert_eq!(is_linked(&site, path), expected[0], "{path}");
+        let links = |client: &tests::Client| client.try_run(&["link", "create", &at(path)]).code;
+        assert_eq!(clients.each_ref().map(|it| links(it) == Some(0)), expected, "{path}");
+    }
 }

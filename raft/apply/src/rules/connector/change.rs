@@ -114,12 +114,19 @@ fn apply_one(
     scope: &Scope,
     change: &ConnectorChange,
 ) -> Result<(AppliedChange, Redundant), Abort> {
+    let moved = match change.action {
+        ChangeAction::Move { item, .. } => Chain::of(txn.reader(), scope.lease.tenant, item)?,
+        _ => None,
+    };
+    let watch = |chain: Chain| permission::LinkWatch::of_folder(txn, scope.lease.tenant, &chain);
+    let links = moved.map(watch).transpose()?;
     let (item, conflict, redundant) = act(txn, scope, &change.action)?;
     if let Some(acl) = &change.acl
         && !(acl.inherits && has_moved_on(txn, scope, item, change)?)
     {
-        permission::import(txn, item, acl)?;
+        permission::import(txn, item, acl, links.is_some())?;
     }
+    links.unwrap_or_default().finish(txn)?;
     if let Some(conflict) = conflict.filter(|_| scope.strategy != ConflictStrategy::Manual) {
         let resolve = SyncCommand::ResolveConflict { conflict, strategy: scope.strategy };
         rules::run(txn, &Command::Sync(resolve))?;

@@ -1,5 +1,6 @@
 mod deletions;
 mod former;
+mod links;
 mod locks;
 mod restrictions;
 

@@ -106,6 +106,7 @@ pub(crate) fn execute(txn: &mut Txn<'_>, transfer: &Transfer) -> Result<ItemView
     let (id, item) = leaf(&transfer.source)?;
     crate::rules::save::history::note_leaving(txn, txn.author()?.0, id, &item)?;
     second_stage::left_trash::before_move(txn, transfer, usize::MAX)?;
+    let links = permission::LinkWatch::of_folder(txn, txn.author()?.0, &transfer.source)?;
     if transfer.target.share_id == item.share {
         let kept = match transfer.keeps_imported_acl {
             true => permission::mirrored::KeptAcl::of(txn, &transfer.source, &transfer.target)?,
@@ -116,6 +117,7 @@ pub(crate) fn execute(txn: &mut Txn<'_>, transfer: &Transfer) -> Result<ItemView
     } else {
         move_across_shares(txn, transfer)?;
     }
+    links.finish(txn)?;
     super::view(txn, id)
 }
 

@@ -145,6 +145,7 @@ pub(super) fn destroy(
         .into());
     }
     permission::denials::pass_to_members(txn, tenant, group, &users)?;
+    let links = permission::LinkWatch::of_tenant(txn, tenant)?;
     for user in users {
         unlink(txn, tenant, group, user)?;
         feed::log_group_change(txn, (tenant, user), group)?;
@@ -158,6 +159,7 @@ pub(super) fn destroy(
     table::delete::<GroupsByName>(txn.tables, &(tenant, field::folded(&row.name)))?;
     table::delete_children::<Groups>(txn.tables, &(tenant, group))?;
     table::delete::<Groups>(txn.tables, &(tenant, group))?;
+    links.finish(txn)?;
     record(txn, tenant, "group.deleted", group, vec![("name", row.name)])?;
     Ok(CommandOutput::Done)
 }

@@ -371,6 +371,7 @@ pub(crate) fn delete(txn: &mut Txn<'_>, user: UserId) -> Result<CommandOutput, A
     let (tenant, mut row) = load_for_provisioner(txn, user)?;
     authorize::require_revision(txn, row.revision)?;
     require_not_self(txn, user)?;
+    let links = crate::rules::permission::LinkWatch::of_tenant(txn, tenant)?;
     table::delete::<UsersByEmail>(txn.tables, &(tenant, field::folded(&row.email)))?;
     share::invitation::revoke_all(txn, tenant, &row.email)?;
     guest::forget(txn, (tenant, user))?;
@@ -400,6 +401,7 @@ pub(crate) fn delete(txn: &mut Txn<'_>, user: UserId) -> Result<CommandOutput, A
     row.admin_role = None;
     row.revision = txn.index;
     belonging::source::put_user(txn, (tenant, user), &row)?;
+    links.finish(txn)?;
     audit::record(txn, tenant, Draft::warning(Category::Admin, "user.deleted", user, Vec::new()))?;
     Ok(CommandOutput::Done)
 }

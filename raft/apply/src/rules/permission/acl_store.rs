@@ -21,6 +21,7 @@ use raft_schema::table::share::{Members, Shares, role_permissions};
 use raft_schema::tables::{Reader, TableError};
 
 use super::expiry;
+use super::link_marks::{self, LinkWatch};
 use crate::rules::feed::{self, Draft};
 use crate::rules::item::index;
 use crate::rules::{Abort, Txn, history};
@@ -50,8 +51,20 @@ pub(crate) fn before(
     Ok(PreviousAcl { entries, inherits, owner: None, group_change: None })
 }
 
-/// Writes an ACL and its indexes, and gives its item or share a new revision.
+/// Like [`write()`], and keeps hidden what links would reveal because a folder loses a reader.
 pub(super) fn save(
+    txn: &mut Txn<'_>,
+    tenant: TenantId,
+    chain: &Chain,
+    acl: Acl,
+) -> Result<(), TableError> {
+    let links = LinkWatch::of_acl(txn, tenant, chain, &acl)?;
+    write(txn, tenant, chain, acl)?;
+    links.finish(txn)
+}
+
+/// Writes an ACL and its indexes, and gives its item or share a new revision.
+pub(super) fn write(
     txn: &mut Txn<'_>,
     tenant: TenantId,
     chain: &Chain,
@@ -97,6 +110,9 @@ pub(crate) fn drop_trustee(
     };
     let Some(chain) = chain else { return Ok(()) };
     let mut acl = load_acl(txn.reader(), tenant, &chain)?;
+    if let Trustee::User(user) = trustee {
+        link_marks::replace_denial(txn, (tenant, user), &chain, &mut acl)?;
+    }
     acl.entries.retain(|entry| entry.trustee != trustee);
     save(txn, tenant, &chain, acl)
 }

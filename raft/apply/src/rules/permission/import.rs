@@ -7,10 +7,16 @@ use raft_schema::table::item::ItemId;
 use raft_schema::table::people::Principal;
 
 use super::acl_store::Acl;
-use super::{change, manageable, record, require_known};
+use super::{change, change_unwatched, manageable, record, require_known};
 use crate::rules::{Abort, Txn, audit};
 
-pub(crate) fn import(txn: &mut Txn<'_>, item: ItemId, acl: &ImportedAcl) -> Result<(), Abort> {
+/// `is_watched` says that the caller has a [`LinkWatch`](super::LinkWatch) on the item.
+pub(crate) fn import(
+    txn: &mut Txn<'_>,
+    item: ItemId,
+    acl: &ImportedAcl,
+    is_watched: bool,
+) -> Result<(), Abort> {
     let target = Target::Item(item);
     let chain = manageable(txn, target)?;
     let is_plain = chain.item().is_some_and(|item| item.inherits && !item.has_own_entries);
@@ -51,6 +57,7 @@ pub(crate) fn import(txn: &mut Txn<'_>, item: ItemId, acl: &ImportedAcl) -> Resu
         ("old_inherit_from_parent", old.inherits.to_string()),
     ];
     let payload = audit::with_details(txn, payload, old)?;
-    change(txn, &chain, Acl { entries, inherits: acl.inherits })?;
+    let store = if is_watched { change_unwatched } else { change };
+    store(txn, &chain, Acl { entries, inherits: acl.inherits })?;
     record(txn, tenant, "permission.imported", target, payload)
 }

@@ -357,7 +357,7 @@ impl KeptAcl {
         let Self { key, record, entries } = self;
         let chain = Chain::of(txn.reader(), key.0, key.3)?;
         let chain = chain.ok_or(TableError::Invariant("a moved item is missing"))?;
-        super::change(txn, &chain, Acl { entries, inherits: false })?;
+        super::change_unwatched(txn, &chain, Acl { entries, inherits: false })?;
         let record = SyncRecord { is_exported: false, ..record };
         Ok(table::put::<SyncRecords>(txn.tables, &key, &record)?)
     }

@@ -11,6 +11,7 @@ mod import;
 pub(crate) mod imported_access;
 mod intersect;
 pub(crate) mod item_owner;
+mod link_marks;
 pub(crate) mod mirrored;
 pub(crate) mod own_end;
 pub(crate) mod owner;
@@ -47,6 +48,7 @@ pub(crate) use acl_store::{
     membership_before,
 };
 pub(crate) use import::import;
+pub(crate) use link_marks::LinkWatch;
 
 use acl_store::{Acl, load_acl, save};
 
@@ -510,11 +512,21 @@ fn private_acl(
 }
 
 fn change(txn: &mut Txn<'_>, chain: &Chain, acl: Acl) -> Result<(), Abort> {
+    let links = LinkWatch::of_acl(txn, txn.author()?.0, chain, &acl)?;
+    change_unwatched(txn, chain, acl)?;
+    Ok(links.finish(txn)?)
+}
+
+/// For a caller with its own [`LinkWatch`]. Between a move and the ACL that belongs to it, a folder
+/// has readers that it must not be seen to lose.
+fn change_unwatched(txn: &mut Txn<'_>, chain: &Chain, mut acl: Acl) -> Result<(), Abort> {
+    acl.entries.retain(|entry| !entry.is_link_mark());
     check_length(&acl.entries)?;
     let (tenant, _) = txn.author()?;
     let before = acl_store::before(txn.reader(), tenant, chain)?;
     acl_store::forget_origin(txn, tenant, chain.target())?;
-    save(txn, tenant, chain, acl)?;
+    acl_store::write(txn, tenant, chain, acl)?;
+    link_marks::keep_mark(txn, tenant, chain.target(), &before)?;
     announce(txn, tenant, chain, before)
 }
 

@@ -14,6 +14,7 @@ use raft_schema::table::share::{ExpiryBackfill, ExpiryBackfills, Member, MemberE
 use raft_schema::tables::TableError;
 
 use super::member;
+use crate::rules::permission::LinkWatch;
 use crate::rules::{Abort, Txn};
 
 type MemberKey = (TenantId, ShareId, Principal);
@@ -58,8 +59,10 @@ pub(crate) fn expire(txn: &mut Txn<'_>, limit: u32) -> Result<u32, Abort> {
     let due = table::expiry::due::<MemberExpiries>(txn.reader(), limit, |key| key.0 <= txn.now)?;
     let announced = u32::try_from(due.len()).unwrap_or(limit);
     for (key, role) in due {
-        table::delete::<MemberExpiries>(txn.tables, &key)?;
         let (_, tenant, share, principal) = key;
+        let links = LinkWatch::of_share(txn, tenant, share)?;
+        table::delete::<MemberExpiries>(txn.tables, &key)?;
+        links.finish(txn)?;
         let Some(chain) = Chain::root(txn.reader(), tenant, share)? else { continue };
         member::announce(txn, tenant, &chain, principal, Some(role))?;
         member::log_event(txn, tenant, share, "share.member_expired", principal, Some(role), None)?;

@@ -232,7 +232,10 @@ pub(super) fn update(
     (row.modified_at, row.revision) = (txn.now, txn.index);
     let kind = if row.name == chain.share.name { ChangeKind::Updated } else { ChangeKind::Renamed };
     let is_public = row.is_public;
+    let watch = || permission::LinkWatch::of_share(txn, tenant, share);
+    let links = (was_public && !is_public).then(watch).transpose()?;
     table::put::<Shares>(txn.tables, &(tenant, share), &row)?;
+    links.unwrap_or_default().finish(txn)?;
     announce(txn, tenant, share, kind)?;
     if is_public != was_public {
         permission::index_public(txn, tenant, share, is_public)?;

@@ -37,13 +37,25 @@ pub(crate) fn drop_member_row(
     share: ShareId,
     principal: Principal,
 ) -> Result<(), TableError> {
+    let links = permission::LinkWatch::of_share(txn, tenant, share)?;
+    delete_rows(txn, tenant, share, principal)?;
+    links.finish(txn)
+}
+
+fn delete_rows(
+    txn: &mut Txn<'_>,
+    tenant: TenantId,
+    share: ShareId,
+    principal: Principal,
+) -> Result<(), TableError> {
     expiry::reindex(txn, (tenant, share, principal), None)?;
     history::member_is_removed(txn, (tenant, share, principal))?;
     table::delete::<Members>(txn.tables, &(tenant, share, principal))?;
     table::delete::<PrincipalShares>(txn.tables, &(tenant, principal, share))
 }
 
-/// For a deleted user or group. An owner's membership stays until the share is transferred.
+/// For a deleted user or group. An owner's membership stays until the share is transferred. The
+/// caller watches the links.
 pub(crate) fn drop_member(
     txn: &mut Txn<'_>,
     tenant: TenantId,
@@ -52,7 +64,7 @@ pub(crate) fn drop_member(
 ) -> Result<(), TableError> {
     match table::get::<Members>(txn.reader(), &(tenant, share, principal))? {
         Some(member) if member.role == Role::Owner => Ok(()),
-        _ => drop_member_row(txn, tenant, share, principal),
+        _ => delete_rows(txn, tenant, share, principal),
     }
 }
 
