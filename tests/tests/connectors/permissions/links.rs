@@ -32,7 +32,7 @@ fn a_link_leaves_out_only_the_files_that_omit_a_reader_of_its_folder() {
     assert_eq!(shown(), [true, true, false], "after a migration");
 }
 
-/// Returns whether a link shows the item at a path, as Alice is told.
+/// Returns whether a link shows the item at a path, according to the notices for Alice.
 fn is_linked(site: &Site, path: &str) -> bool {
     let place = format!("{}:/{path}", site.connector.share);
     let notices = site.client(0).run(&["sharing", "list", &place]).errors;
