@@ -13,24 +13,10 @@ use api_types::v1::directory_sync::{
 };
 use node_base::{GroupId, Timestamp};
 
-pub(crate) fn group((id, name, guid): (GroupId, String, Vec<u8>)) -> DirectoryGroup {
+pub(crate) fn group((id, name, guid): (GroupId, String, String)) -> DirectoryGroup {
     let mut shown = DirectoryGroup::default();
-    (shown.id, shown.name, shown.directory_id) = (id.to_string(), name, guid_text(&guid));
+    (shown.id, shown.name, shown.directory_id) = (id.to_string(), name, guid);
     shown
-}
-
-/// Only Active Directory's id is binary. Its first three parts are little-endian (MS-DTYP, 2.3.4).
-fn guid_text(guid: &[u8]) -> String {
-    const PARTS: [&[usize]; 5] =
-        [&[3, 2, 1, 0], &[5, 4], &[7, 6], &[8, 9], &[10, 11, 12, 13, 14, 15]];
-    if guid.len() != 16 {
-        return String::from_utf8_lossy(guid).into_owned();
-    }
-    let hex = |part: &[usize]| {
-        let number = part.iter().fold(0_u64, |number, at| (number << 8) | u64::from(guid[*at]));
-        format!("{number:0digits$x}", digits = part.len() * 2)
-    };
-    PARTS.map(hex).join("-")
 }
 
 pub(crate) fn directory(view: DirectoryView, now: Timestamp) -> DirectorySync {
@@ -165,17 +151,4 @@ fn change(row: ListedChange) -> DirectoryChange {
     let mut shown = DirectoryChange::default();
     (shown.action, shown.name, shown.detail) = (action.to_owned(), row.name, row.detail);
     shown
-}
-
-#[cfg(test)]
-mod tests {
-    use super::guid_text;
-
-    #[test]
-    fn a_directory_id_has_the_form_that_directory_tools_show() {
-        let binary: Vec<u8> = (0..16).collect();
-        assert_eq!(guid_text(&binary), "03020100-0504-0706-0809-0a0b0c0d0e0f");
-        let text = "597ae2f6-16a6-1027-98f4-d28b5365dc14";
-        assert_eq!(guid_text(text.as_bytes()), text);
-    }
 }

@@ -54,14 +54,28 @@ pub fn groups(
     tables: &dyn Reader,
     viewer: &Viewer,
     (offset, limit): (u64, u32),
-) -> Result<Page<(GroupId, String, Vec<u8>)>, Denied> {
+) -> Result<Page<(GroupId, String, String)>, Denied> {
     let (tenant, mut pager) = (administered_tenant(viewer)?, Pager::new(offset, limit));
     for (key, ids) in table::all::<DirectoryGroups>(tables, &(tenant,))? {
         if let Some(row) = table::get::<Groups>(tables, &key)? {
-            pager.push((key.1, row.name, ids.guid));
+            pager.push((key.1, row.name, guid_text(&ids.guid)));
         }
     }
     Ok(pager.page())
+}
+
+/// Only Active Directory's id is binary. Its first three parts are little-endian (MS-DTYP, 2.3.4).
+fn guid_text(guid: &[u8]) -> String {
+    const PARTS: [&[usize]; 5] =
+        [&[3, 2, 1, 0], &[5, 4], &[7, 6], &[8, 9], &[10, 11, 12, 13, 14, 15]];
+    if guid.len() != 16 {
+        return String::from_utf8_lossy(guid).into_owned();
+    }
+    let hex = |part: &[usize]| {
+        let number = part.iter().fold(0_u64, |number, at| (number << 8) | u64::from(guid[*at]));
+        format!("{number:0digits$x}", digits = part.len() * 2)
+    };
+    PARTS.map(hex).join("-")
 }
 
 /// Returns the active tenants whose sync is due, starting with the one that has waited longest.
@@ -241,4 +255,17 @@ pub fn taken_names(tables: &dyn Reader, tenant: TenantId) -> Result<TakenNames, 
         names.groups.insert(field::folded(&row.name), holder);
     }
     Ok(names)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::guid_text;
+
+    #[test]
+    fn a_directory_id_has_the_form_that_directory_tools_show() {
+        let binary: Vec<u8> = (0..16).collect();
+        assert_eq!(guid_text(&binary), "03020100-0504-0706-0809-0a0b0c0d0e0f");
+        let text = "597ae2f6-16a6-1027-98f4-d28b5365dc14";
+        assert_eq!(guid_text(text.as_bytes()), text);
+    }
 }

@@ -1,7 +1,7 @@
 //! Lists the grants (memberships and ACL allow entries) and access requests of an item or share.
 
+pub mod approvers;
 pub mod limited;
-pub mod managers;
 mod marks;
 mod restricted;
 
@@ -442,7 +442,7 @@ pub fn sharing_with_effect(
         limits_owners: !access::owner_limits(tables, tenant, &chain)?.is_empty(),
         can_limit_owners: level::active(tables)? >= feature::OWNER_LIMITS,
         is_limited_to_existing_access,
-        managers: if must_ask { managers::to_ask(tables, viewer, &chain)? } else { Vec::new() },
+        managers: if must_ask { approvers::to_ask(tables, viewer, &chain)? } else { Vec::new() },
         can_hide_history,
         limited_roles: limited::grantable(tables, viewer, &chain)?,
     };
@@ -637,7 +637,7 @@ pub fn requests(
         if grants_with(verdict.listed & verdict.cap, &chain) {
             views.extend(requests_for(tables, viewer, &chain)?);
         } else if grants_with(verdict.mask(), &chain)
-            && managers::is_unmanaged(tables, (viewer.tenant(), viewer.now()), &chain)?
+            && approvers::is_unmanaged(tables, (viewer.tenant(), viewer.now()), &chain)?
         {
             viewer.note_verdict(target, verdict, Permission::ManagePermissions);
             views.extend(requests_for(tables, viewer, &chain)?);

@@ -3,7 +3,7 @@
 
 use node_base::{Duration, Permission, Role, TenantId, Timestamp, UserId};
 use raft_meta::access::{Viewer, id_text};
-use raft_meta::query::grant::{self, managers};
+use raft_meta::query::grant::{self, approvers};
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
 use raft_schema::command::sharing::Recipient;
@@ -85,11 +85,11 @@ fn count(txn: &mut Txn<'_>) -> Result<(), Abort> {
 /// administrators come before them.
 fn approvers(txn: &Txn<'_>, tenant: TenantId, chain: &Chain) -> Result<Vec<Principal>, Abort> {
     let (tables, mut candidates) = (txn.reader(), Vec::new());
-    if managers::is_unmanaged(tables, (tenant, txn.now), chain)? {
-        let administrators = managers::administrators(tables, tenant, APPROVERS_MAX, |_| true)?;
+    if approvers::is_unmanaged(tables, (tenant, txn.now), chain)? {
+        let administrators = approvers::administrators(tables, tenant, APPROVERS_MAX, |_| true)?;
         candidates.extend(administrators.into_iter().map(|(user, _)| Principal::User(user)));
     }
-    candidates.extend(managers::candidates(tables, (tenant, txn.now), chain)?);
+    candidates.extend(approvers::candidates(tables, (tenant, txn.now), chain)?);
     let mut approvers = Vec::new();
     for candidate in candidates {
         let may_grant = match candidate {

@@ -161,7 +161,7 @@ fn answers_any_request(tables: &dyn Reader, viewer: &Viewer) -> Result<bool, Tab
         return Ok(false);
     }
     let user = table::get::<Users>(tables, &(viewer.tenant(), viewer.user()))?;
-    Ok(user.is_some_and(|user| grant::managers::overrides_acls(&user)))
+    Ok(user.is_some_and(|user| grant::approvers::overrides_acls(&user)))
 }
 
 /// The first item that is still kept back becomes the target, and the others are listed.
