@@ -131,6 +131,12 @@ pub(crate) fn overrides_acls(user: &User) -> bool {
     matches!(user.admin_role, Some(AdminRole::TenantAdmin | AdminRole::SuperAdmin))
 }
 
+/// Placeholders, and the address that a cluster's first administrator starts with, get no mail.
+fn has_mailbox(user: &User) -> bool {
+    let email = user.email.to_ascii_lowercase();
+    !email.ends_with(".invalid") && !email.ends_with("@scaidrive.local")
+}
+
 /// Returns a few people whom the viewer can ask by mail to share the target. Only the share's
 /// members may know them.
 pub(super) fn to_ask(
@@ -142,7 +148,6 @@ pub(super) fn to_ask(
     if access::roles(tables, viewer, chain.share_id)?.is_empty() {
         return Ok(Vec::new());
     }
-    let has_mailbox = |user: &User| !user.email.to_ascii_lowercase().ends_with(".invalid");
     let mut found = people(tables, (viewer.tenant(), viewer.now()), chain, SHOWN_MAX, has_mailbox)?;
     if found.is_empty() {
         found = administrators(tables, viewer.tenant(), SHOWN_MAX, has_mailbox)?;

@@ -118,6 +118,8 @@ fn a_request_reaches_a_person_who_manages_the_share_or_else_the_administrators()
         assert_eq!(whom_to_ask(&scene, cleo), [approver]);
         edit_user(&mut scene, bob, |bob| bob.email = "bob@imported.invalid".to_owned());
         assert_eq!(whom_to_ask(&scene, cleo), [root]);
+        edit_user(&mut scene, root, |root| root.email = "admin@scaidrive.local".to_owned());
+        assert!(whom_to_ask(&scene, cleo).is_empty());
         let (target, user) = (folder(plans), cleo);
         scene.run(approver, ApproveRequest { target, user, role: None, expires_at: None }).unwrap();
     }
