@@ -294,3 +294,21 @@ async fn deleting_the_originals_of_synced_copies_needs_no_confirmation() {
         assert_eq!((outcome.held.files, share.list("file").len()), (held, 22), "{folder}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_held_deletion_includes_its_files_that_have_a_copy_but_not_later_ones() {
+    let share = Share::new().await;
+    let ann = Person::new(&share);
+    let folders = [("trip", 0..32), ("best", 0..10), ("import", 40..62), ("album", 40..62)];
+    for (folder, numbers) in folders.clone() {
+        numbers.for_each(|it| ann.write(&format!("{folder}/{it}"), it.to_string().as_bytes()));
+    }
+    ann.sync().await;
+    for ((folder, numbers), on_server) in [(folders[0].clone(), 86), (folders[2].clone(), 64)] {
+        numbers.for_each(|it| fs::remove_file(ann.path(&format!("{folder}/{it}"))).expect("gone"));
+        for _ in 0..2 {
+            let (_, outcome) = ann.sync_with(|_| ()).await;
+            assert_eq!((outcome.held.files, share.list("file").len()), (32, on_server), "{folder}");
+        }
+    }
+}

@@ -75,7 +75,8 @@ impl DeletionSeries {
     }
 }
 
-/// Plans a slice. Holds a mass deletion of content that the share has nowhere else.
+/// Plans a slice. Holds a mass deletion of content that the share has nowhere else. Files that have
+/// a copy do not count, but they wait with the others, so that one answer covers all of them.
 pub(super) async fn plan(
     engine: &Engine,
     pair: &Pair,
@@ -86,7 +87,7 @@ pub(super) async fn plan(
     let (mut plan, mut is_late) = plan_series(engine, pair, state, trees, options).await?;
     if !plan.held.is_empty() && !options.other_folder {
         let mut series: DeletionSeries = state.ledger().load(RECORD)?.unwrap_or_default();
-        let (count, mut options) = (series.files.len(), options.clone());
+        let (count, mut freed) = (series.files.len(), options.clone());
         let copies = find_copies(pair, state, trees, &plan, &mut series)?;
         if series.files.len() < count {
             series.store(state);
@@ -94,9 +95,19 @@ pub(super) async fn plan(
         if !copies.is_empty() || series.files.len() < count {
             // The folders of the other files are held again with them.
             let free = trees.base.iter().filter(|it| copies.contains(it.0) || it.1.is_folder());
-            free.for_each(|(_, base)| drop(options.held.take(base.id())));
+            free.for_each(|(_, base)| drop(freed.held.take(base.id())));
+            let mut bases = copies.iter().filter_map(|path| trees.base.get(path));
+            let were_held = bases.any(|base| options.held.contains(base.id()));
+            let exempt = trees.regenerated.clone();
             trees.regenerated.extend(copies);
-            (plan, is_late) = plan_series(engine, pair, state, trees, &options).await?;
+            let rest;
+            (rest, is_late) = plan_series(engine, pair, state, trees, &freed).await?;
+            // An earlier deletion that still waits is no reason to hold these files.
+            if rest.held.is_empty() || (!were_held && rest.held_ids.is_subset(&options.held)) {
+                plan = rest;
+            } else {
+                trees.regenerated = exempt;
+            }
         }
     }
     if is_late {
