@@ -56,7 +56,7 @@ impl BackupEntry {
     pub(super) fn of_item(id: ItemId, row: &Item) -> Self {
         Self {
             size: if let Body::File(file) = &row.body { Some(file.size) } else { None },
-            modified_at: Some(row.client_time()),
+            modified_at: Some(row.modified_at),
             trashed_at: if let ItemState::Trashed(it) = row.state { Some(it.at) } else { None },
             ..Self::new(EntryId::Item(id), row.name.to_string())
         }
