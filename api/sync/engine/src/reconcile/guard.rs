@@ -96,17 +96,23 @@ pub(super) async fn plan(
             // The folders of the other files are held again with them.
             let free = trees.base.iter().filter(|it| copies.contains(it.0) || it.1.is_folder());
             free.for_each(|(_, base)| drop(freed.held.take(base.id())));
-            let mut bases = copies.iter().filter_map(|path| trees.base.get(path));
-            let were_held = bases.any(|base| options.held.contains(base.id()));
+            let is_new = |path: &&String| {
+                trees.base.get(*path).is_some_and(|base| !options.held.contains(base.id()))
+            };
+            let new_copies = Vec::from_iter(copies.iter().filter(is_new).cloned());
             let exempt = trees.regenerated.clone();
             trees.regenerated.extend(copies);
             let rest;
             (rest, is_late) = plan_series(engine, pair, state, trees, &freed).await?;
-            // An earlier deletion that still waits is no reason to hold these files.
-            if rest.held.is_empty() || (!were_held && rest.held_ids.is_subset(&options.held)) {
+            if rest.held.is_empty() {
                 plan = rest;
             } else {
                 trees.regenerated = exempt;
+                // An earlier deletion that still waits is no reason to hold these files.
+                if !new_copies.is_empty() && rest.held_ids.is_subset(&options.held) {
+                    trees.regenerated.extend(new_copies);
+                    (plan, is_late) = plan_series(engine, pair, state, trees, options).await?;
+                }
             }
         }
     }
