@@ -77,7 +77,13 @@ impl Providers {
         }
         let api_key = self.unseal_key(tenant, row).await?;
         let embedder = self.embedders()?.open(ProviderConfig { api_key, ..config(row) })?;
-        self.open().insert((tenant, id), (row.clone(), embedder.clone()));
+        // Another caller may have opened one meanwhile, whose health must not be lost.
+        let mut open = self.open();
+        match open.get(&(tenant, id)) {
+            Some((known, first)) if is_same_embedder(known, row) => return Ok(first.clone()),
+            Some((known, _)) if known.updated_at > row.updated_at => {}
+            _ => drop(open.insert((tenant, id), (row.clone(), embedder.clone()))),
+        }
         Ok(embedder)
     }
 
@@ -243,12 +249,16 @@ impl Providers {
     fn cached(&self, tenant: TenantId, id: ProviderId, row: &Provider) -> Option<Embedder> {
         let open = self.open();
         let (known, embedder) = open.get(&(tenant, id))?;
-        (config(known) == config(row) && known.api_key == row.api_key).then(|| embedder.clone())
+        is_same_embedder(known, row).then(|| embedder.clone())
     }
 
     fn open(&self) -> MutexGuard<'_, OpenEmbedders> {
         self.0.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn is_same_embedder(one: &Provider, other: &Provider) -> bool {
+    config(one) == config(other) && one.api_key == other.api_key
 }
 
 /// Returns a row's configuration, without its key.
