@@ -169,18 +169,27 @@ fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) ->
         NoticeKind::Changed { .. } => (language.tr("Changes in {item}"), String::new(), open),
     };
     let subject = fill(subject, &[("who", &who), ("item", &item)]);
-    let mut blocks = Vec::new();
+    let mut blocks = folder_and_uploader(context, mail, notice);
+    blocks.extend((!detail.is_empty()).then_some(Block::Text(detail)));
+    blocks.extend(other_items(language, mail, notice));
+    blocks.extend(Block::quote(notice.text.as_deref()));
+    blocks.push(Block::Button(next, link(context, mail, &notice.web_path)));
+    Letter { subject, blocks }
+}
+
+fn folder_and_uploader(
+    context: &MailContext,
+    mail: &ResolvedMail,
+    notice: &NoticeView,
+) -> Vec<Block> {
+    let (language, mut blocks) = (context.language, Vec::new());
     if let Some(folder) = mail.locations.get(&notice.target) {
         blocks.push(Block::Note(language.tr_with("Folder: {path}", &[("path", &line(folder))])));
     }
     if let Some(name) = &mail.uploader {
         blocks.push(Block::Note(language.tr_with("Uploaded by: {who}", &[("who", &line(name))])));
     }
-    blocks.extend((!detail.is_empty()).then_some(Block::Text(detail)));
-    blocks.extend(other_items(language, mail, notice));
-    blocks.extend(Block::quote(notice.text.as_deref()));
-    blocks.push(Block::Button(next, link(context, mail, &notice.web_path)));
-    Letter { subject, blocks }
+    blocks
 }
 
 fn digest(context: &MailContext, mail: &ResolvedMail) -> Letter {
