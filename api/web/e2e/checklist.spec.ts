@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import type { Page } from '@playwright/test';
+import type { Page, Route } from '@playwright/test';
 
 import { button, choose, expectNames, goTo } from './support/app';
 import { checkScreen, expect, test } from './support/fixtures';
@@ -90,4 +90,20 @@ test('the first administrator starts with their name and address', async ({ page
   await expect(titles(page, 'done')).toHaveText([PROFILE]);
   await button(page, 'Account menu').click();
   await expect(page.getByRole('menu')).toContainText('Maria');
+});
+
+test('the overview shows the checklist once it can no longer move', async ({
+  page,
+  startNode,
+  createUser,
+}) => {
+  const admin = await createUser({ role: 'tenant_admin' }, await startNode());
+  await admin.signIn(page);
+  const slowCheck = new Promise<Route>((hold) => void page.route('**/admin/directory', hold));
+  await page.goto(`${admin.node.url}/admin`);
+  const held = await slowCheck;
+  const checklist = page.locator('.checklist');
+  await expect(checklist.waitFor({ timeout: 5000 })).rejects.toThrow();
+  await held.continue();
+  await expect(checklist).toBeVisible();
 });

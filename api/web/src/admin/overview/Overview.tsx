@@ -53,10 +53,10 @@ function Findings({ findings }: { findings: (Finding & { name: string; title: st
 }
 
 /** Cannot be hidden, because a missing backup matters. The app is each user's own choice. */
-function CompanyChecklist() {
+function CompanyChecklist({ isReady }: { isReady: boolean }) {
   const steps = useSteps() ?? [];
   const isOpen = steps.some(({ name, status }) => name !== 'app' && status === 'open');
-  return isOpen && <Checklist steps={steps} />;
+  return isReady && isOpen && <Checklist steps={steps} />;
 }
 
 export function Overview() {
@@ -98,7 +98,8 @@ export function Overview() {
           </p>
         )}
       </Section>
-      {actsAs('tenant_admin') && <CompanyChecklist />}
+      {/* Findings that arrive later would move its buttons away from the pointer. */}
+      {actsAs('tenant_admin') && <CompanyChecklist isReady={!isPending} />}
       {!isPending && ofKind('setup').length > 0 && (
         <Section card title={text.setup} description={text.setupHint}>
           <Findings findings={ofKind('setup')} />
