@@ -8,7 +8,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use serde_json::Value::Null;
 use serde_json::{Value, json};
@@ -175,6 +175,7 @@ async fn upgrade(server: &Server, ids: &[String], computer: &Computer, kills: &[
     }
     let binaries = std::path::absolute(tests::binaries()).expect("a path");
     let inodes = computer.inodes();
+    let upgraded_ms = UNIX_EPOCH.elapsed().expect("a later time").as_millis();
     for millis in kills {
         let mut app = computer.command(&binaries).spawn().expect("the app starts");
         std::thread::sleep(Duration::from_millis(*millis));
@@ -186,7 +187,9 @@ async fn upgrade(server: &Server, ids: &[String], computer: &Computer, kills: &[
     app.stop();
     assert_eq!(state["alerts"], json!([]), "{state:#}");
     assert_eq!(state["folders"][0]["excluded"], json!([EXCLUDED]));
-    let mut activity = state["activity"].as_array().expect("a list").iter();
+    // The activity also has what the released app did.
+    let is_new = |it: &&Value| u128::from(it["time_ms"].as_u64().expect("a time")) >= upgraded_ms;
+    let mut activity = state["activity"].as_array().expect("a list").iter().filter(is_new);
     assert!(!activity.any(|it| text(&it["path"]).starts_with("files")), "{state:#}");
     assert!(computer.inodes() == inodes, "unchanged files were replaced or removed");
     let mut files = 0;
