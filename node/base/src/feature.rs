@@ -280,3 +280,36 @@ pub const REQUEST_APPROVERS: u32 = 6;
 pub const DENIED_GRANTS: u32 = 6;
 /// An item that a link leaves out stays hidden when the linked folder loses a reader.
 pub const LINK_MARKS: u32 = 6;
+
+/// Nodes report how their chunks are spread over zones.
+pub const ZONE_REPORTS: u32 = 7;
+/// The bytes of an upload replace a stored chunk that is damaged.
+pub const CHUNK_REPLACEMENTS: u32 = 7;
+/// A rollback of the cluster is recorded, and changes the data fingerprint.
+pub const ROLLBACK_REPORTS: u32 = 7;
+/// A link that is used up gives its visitors nothing new.
+pub const USED_UP_LINKS: u32 = 7;
+/// A restriction ends the links inside it, unless the user keeps them.
+pub const ENCLOSED_LINKS: u32 = 7;
+/// Content that a rule could not read is shared with outsiders only after a confirmation.
+pub const UNCHECKED_CONTENT: u32 = 7;
+/// Other users get a file after its virus scan, and the change feed reports verdicts.
+pub const PENDING_DELIVERY: u32 = 7;
+/// The temporary file of a WebDAV save reaches nobody who cannot read the document.
+pub const PRIVATE_TEMPORARY_FILES: u32 = 7;
+/// An administrator can list the files that were not scanned, and release one.
+pub const UNSCANNED_RELEASE: u32 = 7;
+/// A deactivated account that SCIM reactivates for another person waits for an administrator.
+pub const SCIM_REVIEWS: u32 = 7;
+/// The pending check of a directory password is replicated.
+pub const REPLICATED_RECHECKS: u32 = 7;
+/// With encryption on, stored credentials are under the root key.
+pub const WRAPPED_CREDENTIALS: u32 = 7;
+/// Users get mail when their password, second factor or app passwords change.
+pub const SECURITY_MAIL: u32 = 7;
+/// A connector checks every user who changed an item since its last run.
+pub const CONNECTOR_EDITORS: u32 = 7;
+/// An item in the trash stays hidden from a link when the linked folder loses a reader.
+pub const TRASHED_LINK_MARKS: u32 = 7;
+/// A WebDAV client's cleanup after a refused update leaves the file in place.
+pub const REFUSED_UPDATES: u32 = 7;

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 pub const FIRST_LEVEL: u32 = 1;
 
 /// The levels of this version. [`crate::feature`] lists what each one adds.
-pub const LEVELS: Levels = Levels { oldest: FIRST_LEVEL, newest: 6 };
+pub const LEVELS: Levels = Levels { oldest: FIRST_LEVEL, newest: 7 };
 
 const _: () = assert!(LEVELS.oldest <= LEVELS.newest && LEVELS.oldest >= FIRST_LEVEL);
 
