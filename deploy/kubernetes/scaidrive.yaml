@@ -81,10 +81,11 @@ metadata:
 spec:
   serviceName: scaidrive-nodes
   replicas: 3
-  # Start all pods at once, because none becomes ready without a quorum. Updates still replace one
-  # pod at a time, each after the previous one is ready.
+  # Start all pods at once, because none becomes ready without a quorum.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  # A rolling update of parallel pods stops one while another is down, and ignores the disruption
+  # budget. deploy/kubernetes/restart replaces each pod when that is safe.
+  updateStrategy: {type: OnDelete}
   minReadySeconds: 10
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:

@@ -191,6 +191,23 @@ groups:
           summary: "{{ $value }} chunks are lost"
           description: Some files are unreadable. `scaidrived lost-files` lists them.
           runbook: deploy/runbooks/lost-files.md
+      - alert: ScaiDriveSingleCopies
+        expr: max(scaidrive_single_copy_chunks) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} chunks are stored in only one zone, node or drive"
+          description: One more failure loses files. Bring back the other nodes, or give them space.
+          runbook: deploy/manual/admin/cluster.md#single-copies
+      - alert: ScaiDriveZoneIndispensable
+        # With two zones, the quorum always needs one of them.
+        expr: max(scaidrive_tolerated_zone_failures) == 0 and max(scaidrive_zones) > 2
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The loss of one zone could stop the cluster or make files unreadable
+          description: "`scaidrived status` shows the cause and the next step."
+          runbook: deploy/manual/admin/cluster.md#zones
       - alert: ScaiDriveRepairStalls
         expr: >-
           sum(scaidrive_shards_to_repair) > 0

@@ -56,6 +56,16 @@ Examples:
   scaidrived status --wait --timeout 30m
   scaidrived status --json | jq -r .health.verdict")]
     Status(status::StatusArgs),
+    /// Say whether a node or a zone may be stopped now
+    #[command(after_help = "\
+The exit code is 0 if the other nodes keep a quorum and can read every file.
+Otherwise it is 6, and the message gives the reasons.
+
+Examples:
+  scaidrived may-stop
+  scaidrived may-stop 2 5
+  scaidrived may-stop --zone rack-a")]
+    MayStop(status::may_stop::MayStopArgs),
     /// Print every setting with its value, default and source
     #[command(after_help = "\
 Examples:
@@ -362,6 +372,7 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
             serve::run(&crate::identity::with_client_secrets(node.settings()?)?, node.json)
         }
         Command::Status(args) => status::run(&args),
+        Command::MayStop(args) => status::may_stop::run(args),
         Command::Settings(WithNode { args, .. }) if args.example => {
             print_line(settings::catalog::example().trim_end())
         }

@@ -62,7 +62,7 @@ pub use group::{GossipHandler, ReportHandler};
 pub use handle::{BootstrapError, EntryDigest, FatalError, Raft, Status};
 pub use join::{JoinError, JoinRequest, identity, join, required_key};
 pub use log::{LogError, LogReport};
-pub use members::VOTERS_MAX;
+pub use members::count_votes;
 pub use open::OpenError;
 pub use propose::ProposeError;
 pub use read::{Consistency, ReadError};

@@ -5,6 +5,7 @@
 //!
 //! - A new node starts as a learner. It can become a voter once it responds and has caught up.
 //! - Voters are an odd number, at most seven, spread over the zones. Current voters are preferred.
+//! - With three or more zones, fewer nodes vote if one zone would otherwise have a majority.
 //! - The voters change only if a majority of the new set responds.
 //! - A leader never removes its own vote; it transfers the leadership first. openraft does not
 //!   elect a node whose log says that it is no voter, and no other log may have that entry yet.
@@ -29,7 +30,7 @@ use crate::types::Members;
 use crate::wire::{Control, ControlReply, pack, unpack_reply};
 
 /// The most voters that a cluster has. Its other nodes are learners.
-pub const VOTERS_MAX: usize = 7;
+const VOTERS_MAX: usize = 7;
 /// The most entries by which a learner may lag when it is promoted.
 const LAG_MAX: u64 = 200;
 /// A node is down after this many probe intervals without a reply.
@@ -307,6 +308,18 @@ fn next_step(
     (!gone.is_empty()).then_some(Step::Change(Change::RemoveNodes(gone)))
 }
 
+/// Returns how many of these nodes vote: the largest odd number that leaves a quorum after the
+/// loss of any one zone. With fewer than three zones there is none, and it is the largest odd one.
+pub fn count_votes<'a>(candidates: impl Iterator<Item = &'a Node>) -> usize {
+    let mut zones: BTreeMap<&str, usize> = BTreeMap::new();
+    candidates.for_each(|node| *zones.entry(&node.zone).or_default() += 1);
+    let counts = || (1..=zones.values().sum::<usize>().min(VOTERS_MAX)).step_by(2);
+    let survives_zone = |votes: &usize| {
+        zones.values().map(|nodes| (votes / 2).min(*nodes)).sum::<usize>() >= *votes
+    };
+    counts().filter(survives_zone).max().or_else(|| counts().max()).unwrap_or(0)
+}
+
 fn choose_voters(
     rows: &[Node],
     votes: &BTreeSet<u64>,
@@ -319,8 +332,7 @@ fn choose_voters(
             && (votes.contains(&id) || (ready(id) && up(id) && !row.is_out))
     };
     let mut candidates: Vec<&Node> = rows.iter().filter(is_eligible).collect();
-    let count = candidates.len().min(VOTERS_MAX);
-    let count = if count.is_multiple_of(2) { count.saturating_sub(1) } else { count };
+    let count = count_votes(candidates.iter().copied());
     let mut zones: BTreeMap<&str, usize> = BTreeMap::new();
     let mut chosen = BTreeSet::new();
     while chosen.len() < count {

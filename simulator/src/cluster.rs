@@ -573,6 +573,7 @@ fn settings(options: &Options, node: NodeId) -> Settings {
         data_dirs: (0..options.drives).map(|drive| folder(node, drive)).collect(),
         ..Settings::default()
     };
+    settings.zone = options.zone_of(node).map_or(settings.zone, String::from);
     let tuning = &options.tuning;
     settings.raft.snapshot_entries = tuning.snapshot_entries;
     settings.raft.kept_entries = tuning.kept_entries;

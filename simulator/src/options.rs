@@ -9,13 +9,16 @@ use std::str::FromStr;
 use node_base::{Duration, LEVELS, NodeId};
 use simulator_world::Chance;
 
-use crate::fault::Plan;
+use crate::fault::{Plan, victim};
 use crate::sync::script::SyncOptions;
 
-pub(crate) const VERSION: u32 = 23;
+pub(crate) const VERSION: u32 = 24;
 
 /// The share of seeds that start below the newest format version.
 const OLD_LEVEL_SHARE: f64 = 0.3;
+/// Half of the seeds with this many nodes have zones. Some zone has several nodes in each case.
+const ZONE_LAYOUTS: [&str; 7] =
+    ["abca", "abcab", "aaabc", "abcabc", "aabbcd", "aaaabbc", "abcdabc"];
 /// Leaves time for work before, during and after a rolling upgrade.
 const OLD_LEVEL_LENGTH_MS_MIN: u64 = 30_000;
 
@@ -88,6 +91,8 @@ pub(crate) struct Options {
     pub(crate) level: u32,
     /// 1 to 7.
     pub(crate) nodes: u64,
+    /// A letter for the zone of each initial node, as in `abca`. `None` if all share one zone.
+    pub(crate) zones: Option<&'static str>,
     /// Per node.
     pub(crate) drives: u64,
     pub(crate) members: Members,
@@ -279,6 +284,10 @@ impl Options {
         }
         let (mut options, chance) =
             (Self::draw_at_newest_level(seed), Chance::new(seed.0, "level"));
+        let zones = Chance::new(seed.0, "zones");
+        let mut layouts = ZONE_LAYOUTS.to_vec();
+        layouts.retain(|layout| layout.len() as u64 == options.nodes);
+        options.zones = (!layouts.is_empty() && zones.happens(0.5)).then(|| pick(&zones, &layouts));
         options.loses_packs = Chance::new(seed.0, "lost packs").happens(0.2);
         let operator = Chance::new(seed.0, "operator");
         options.workload.layout = options.nodes >= 3 && operator.happens(0.3);
@@ -305,6 +314,7 @@ impl Options {
             seed,
             level: LEVELS.newest,
             nodes,
+            zones: None,
             drives: pick(&chance, &[1, 1, 2, 3]),
             members: Members::draw(&Chance::new(seed, "members"), nodes),
             length_ms: chance.range(10_000..45_001),
@@ -387,6 +397,22 @@ impl Options {
     /// Returns the id of the node that replaces a destroyed one.
     pub(crate) fn successor(&self) -> NodeId {
         NodeId(self.nodes + self.members.joiners + 1)
+    }
+
+    /// A replacement is in the zone of the node that it replaces. Other new nodes take turns.
+    pub(crate) fn zone_of(&self, node: NodeId) -> Option<char> {
+        let zones = self.zones?;
+        let is_successor = node == self.successor() && self.members.leave == Some(Leave::Replaced);
+        let node = if is_successor { victim(self).0 } else { node };
+        zones.chars().cycle().nth(usize::try_from(node.0 - 1).ok()?)
+    }
+
+    /// Returns the nodes that fail together with this one: those of its zone, or only itself.
+    pub(crate) fn domain_of(&self, node: NodeId) -> Vec<NodeId> {
+        let is_beside = |other: &NodeId| {
+            *other == node || self.zones.is_some() && self.zone_of(*other) == self.zone_of(node)
+        };
+        (1..=self.node_id_max()).map(NodeId).filter(is_beside).collect()
     }
 
     /// Returns the highest node id of the run.

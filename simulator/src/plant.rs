@@ -19,6 +19,7 @@ pub(crate) const fn name(bug: Bug) -> (&'static str, &'static str) {
         Bug::ReuseGeneration => ("reuse-generation", "a new copy gets an earlier generation"),
         Bug::ResumeAsLeader => ("resume-as-leader", "a restarted leader keeps its old term"),
         Bug::StackShards => ("stack-shards", "a write is acknowledged without redundancy"),
+        Bug::CountNodesAsZones => ("count-nodes-as-zones", "a write counts nodes, not zones"),
         Bug::AssumeTolerance => ("assume-tolerance", "status ignores where the shards are"),
         Bug::PruneLastCopy => ("prune-last-copy", "pruning deletes a lost chunk's last copy"),
         Bug::ForgetDrainedDrive => ("forget-drained-drive", "a layout change ends a drive's drain"),
@@ -206,6 +207,9 @@ fn tailored_run(bug: Bug, seed: Seed) -> Run {
             (options.workload.uploaders, options.faults.drive_lost_ms) = (2, Some(4_000));
         }
         Bug::StackShards => options = with_full_drives(options, 3),
+        Bug::CountNodesAsZones => {
+            options = Options { zones: Some("abca"), ..with_full_drives(options, 4) };
+        }
         Bug::AssumeTolerance => options = with_full_drives(options, 5),
         Bug::ForgetDrainedDrive => {
             options = Options { nodes: 3, drives: 2, length_ms: 8_000, ..quiet(options) };

@@ -100,6 +100,7 @@ pub(crate) fn describe_run(run: &Run) -> String {
         *length_ms as f64 / 1_000.0
     );
     let _ = writeln!(text, "feature level: {}, at the beginning", run.options.level);
+    let _ = writeln!(text, "zones: {}", run.options.zones.unwrap_or("one"));
     let _ = writeln!(text, "network: {network:?}");
     let _ = writeln!(text, "chunks: {}, at the beginning", profile(&run.options));
     let _ = writeln!(text, "members: {members:?}");

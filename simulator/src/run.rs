@@ -146,16 +146,19 @@ impl Run {
         let _ = within(cluster, self.options.length(), Box::pin(faults)).await;
         cluster.note(format_args!("phase liveness"));
         self.plan.heal(cluster);
-        let absent = Plan::node_to_keep_down(&self.options).filter(|_| cluster.can_lose_a_voter());
-        if let Some(node) = absent {
+        let mut absent = Plan::nodes_to_keep_down(&self.options);
+        if !cluster.can_lose_a_voter() || !cluster.has_quorum_without(&absent) {
+            absent.clear();
+        }
+        for &node in &absent {
             cluster.note(format_args!("absent {node}"));
             cluster.keep_down(node);
             cluster.crash(node);
         }
-        wait_until_up_except(cluster, absent, "after all else was healed").await?;
+        wait_until_up_except(cluster, &absent, "after all else was healed").await?;
         let stopped = within(cluster, FINISH_TIMEOUT, Box::pin(running.stop())).await;
         let history = stopped.ok_or_else(|| stuck("clients have not finished", FINISH_TIMEOUT))?;
-        if let Some(node) = absent {
+        for node in absent {
             cluster.allow_restart(node);
         }
         wait_until_up(cluster, "after all was healed").await?;
@@ -207,15 +210,15 @@ pub(crate) async fn within<T>(
 }
 
 pub(crate) async fn wait_until_up(cluster: &Cluster, when: &str) -> Result<(), Violation> {
-    wait_until_up_except(cluster, None, when).await
+    wait_until_up_except(cluster, &[], when).await
 }
 
 async fn wait_until_up_except(
     cluster: &Cluster,
-    absent: Option<NodeId>,
+    absent: &[NodeId],
     when: &str,
 ) -> Result<(), Violation> {
-    let is_ready = |node: NodeId| Some(node) == absent || cluster.is_up(node);
+    let is_ready = |node: NodeId| absent.contains(&node) || cluster.is_up(node);
     let since = cluster.now();
     let up = async {
         while !cluster.nodes().into_iter().all(is_ready) {

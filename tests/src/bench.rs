@@ -72,6 +72,8 @@ pub struct Bench {
     made: u8,
     /// Environment variables of every node.
     settings: Vec<(String, String)>,
+    /// A letter for the zone of each node, in the order in which they join. May be empty.
+    zones: String,
 }
 
 impl Bench {
@@ -82,12 +84,17 @@ impl Bench {
 
     /// The same with the server of another build.
     pub fn form_with(home: &Path, nodes: usize, proxied: bool, binaries: &Path) -> Self {
-        Self::build(home, nodes, proxied, binaries, &[])
+        Self::build(home, nodes, proxied, binaries, &[], "")
     }
 
     /// Forms a cluster whose nodes have these environment variables.
     pub fn form_with_settings(home: &Path, nodes: usize, settings: &[(&str, &str)]) -> Self {
-        Self::build(home, nodes, false, &binaries(), settings)
+        Self::build(home, nodes, false, &binaries(), settings, "")
+    }
+
+    /// Forms a cluster with a node for each letter, which names its zone.
+    pub fn form_in_zones(home: &Path, zones: &str) -> Self {
+        Self::build(home, zones.len(), false, &binaries(), &[], zones)
     }
 
     fn build(
@@ -96,6 +103,7 @@ impl Bench {
         proxied: bool,
         binaries: &Path,
         settings: &[(&str, &str)],
+        zones: &str,
     ) -> Self {
         let settings = settings.iter().map(|&(name, value)| (name.into(), value.into())).collect();
         static NETS: AtomicU8 = AtomicU8::new(0);
@@ -117,6 +125,7 @@ impl Bench {
             net,
             made: 0,
             settings,
+            zones: zones.to_owned(),
         };
         let first = bench.prepare();
         first.link.iter().for_each(Link::open);
@@ -148,6 +157,8 @@ impl Bench {
             ..Start::at(&self.home.join(format!("node{}", self.made)))
         };
         start.environment.extend(self.settings.iter().cloned());
+        let zone = self.zones.chars().nth(usize::from(self.made) - 1);
+        start.environment.extend(zone.map(|zone| ("SCAIDRIVE_ZONE".to_owned(), zone.into())));
         let link = self.proxies.as_ref().map(|(runtime, faults)| {
             let at = free(Ipv4Addr::new(127, 1, self.net, self.made));
             start.flags.extend(["--advertise".to_owned(), at.to_string()]);
@@ -352,7 +363,9 @@ impl Bench {
     /// Waits until the cluster reports all running nodes as up, and has promoted its voters.
     pub fn wait_until_up(&self) {
         let up = self.up();
-        let votes = (up.len() - usize::from(up.len().is_multiple_of(2))).min(7);
+        // Fewer nodes vote if a zone would otherwise have a majority.
+        let votes_max = if self.zones.is_empty() { 7 } else { 3 };
+        let votes = (up.len() - usize::from(up.len().is_multiple_of(2))).min(votes_max);
         wait("all nodes are up", || {
             let seen = self.seen();
             let is_up = |number: u64| {

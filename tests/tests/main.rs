@@ -72,6 +72,7 @@ mod tenant_deletion;
 mod three_clients;
 mod tour;
 mod uploads;
+mod zones;
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;

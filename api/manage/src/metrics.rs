@@ -14,7 +14,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use http::{StatusCode, header};
 
-use crate::admin::health::assess;
+use crate::admin::health::{assess_in_detail, count_zones};
 use crate::admin::status::status;
 use crate::state::ApiState;
 
@@ -47,7 +47,9 @@ async fn metrics(State(state): State<ApiState>) -> Response {
     let (status, ()) =
         tokio::join!(Box::pin(status(&state)), Box::pin(gauges::write(&mut page, &state)));
     if let Ok(status) = status {
-        problems::write(&mut page, &assess(&status, ""));
+        let health = assess_in_detail(&status, "");
+        problems::write(&mut page, &health.report);
+        problems::write_tolerance(&mut page, &health, count_zones(&status.cluster));
         problems::write_time_left(&mut page, status.time_left);
     }
     ([(header::CONTENT_TYPE, OPEN_METRICS)], page.text + "# EOF\n").into_response()

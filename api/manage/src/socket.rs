@@ -181,6 +181,7 @@ fn cluster_routes() -> Routes {
         .serve(endpoints::START_VIRUS_SCAN, antivirus::scan)
         .serve(endpoints::SET_NODE_ROLE, cluster::set_desired_role)
         .serve(endpoints::LIST_DRIVES, cluster::list_drives)
+        .serve(endpoints::MAY_STOP, cluster::may_stop)
         .serve(endpoints::STAGE_LAYOUT, cluster::stage_layout)
         .serve(endpoints::PREVIEW_LAYOUT, cluster::preview_layout)
         .serve(endpoints::APPLY_LAYOUT, cluster::apply_layout)

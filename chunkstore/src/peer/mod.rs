@@ -19,9 +19,10 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock, Weak};
 
 use bytes::Bytes;
 use chunkstore_core::hedge::RecentLatencies;
-use node_base::{DriveLayout, Duration, NodeId, feature, limits};
+use node_base::{Duration, NodeId, feature, limits};
 use node_world::{Class, Instant, NetError, PeakDelay, Peer, World};
 
+use crate::store::layout::ActiveLayouts;
 use crate::store::{Inner, Store, lock, stats};
 pub(crate) use collect::CollectResult;
 pub(crate) use fetch::Fetch;
@@ -74,6 +75,10 @@ impl Peers {
 
     pub(crate) fn support_chunk_checksums(&self) -> bool {
         self.level.load(Ordering::Relaxed) >= feature::CHUNK_CHECKSUMS
+    }
+
+    pub(crate) fn support_single_copy_counts(&self) -> bool {
+        self.level.load(Ordering::Relaxed) >= feature::SINGLE_COPY_COUNTS
     }
 
     pub(crate) fn support_positions(&self) -> bool {
@@ -219,17 +224,17 @@ impl Inner {
         !addresses.contains_key(&node) || self.is_suspect(node)
     }
 
-    /// Probes the suspects if a write would otherwise go to one node only: a suspect may have
-    /// returned since it was last tried.
-    async fn probe_before_single_copy(self: &Arc<Self>, layout: &DriveLayout) {
+    /// Probes the suspects if a write would otherwise go to one node or zone only: a suspect may
+    /// have returned since it was last tried.
+    async fn probe_before_single_copy(self: &Arc<Self>, layout: &ActiveLayouts) {
         if lock(&self.peers.suspects).is_empty() {
             return;
         }
-        let nodes: BTreeSet<NodeId> =
-            layout.drives.iter().filter(|drive| drive.weight > 0).map(|drive| drive.node).collect();
+        let drives = layout.current().drives.iter().filter(|drive| drive.weight > 0);
+        let nodes: BTreeSet<NodeId> = drives.map(|drive| drive.node).collect();
         let (down, up): (Vec<_>, Vec<_>) =
             nodes.into_iter().partition(|node| self.is_unreachable(*node));
-        if up.len() > 1 {
+        if up.iter().any(|node| layout.domain_of_node(*node) != layout.domain_of_node(up[0])) {
             return;
         }
         let probes = down.into_iter().map(|node| async move {

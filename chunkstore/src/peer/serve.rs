@@ -170,6 +170,7 @@ impl Inner {
             Request::Report { down } => {
                 (Reply::Report(Box::pin(self.report(&down)).await), Vec::new())
             }
+            Request::CountSingleCopies => (Reply::SingleCopies(self.single_copies()), Vec::new()),
             Request::Summary => {
                 let stats = Store(Arc::clone(&self)).stats();
                 (Reply::Summary(stats.into()), Vec::new())

@@ -1,10 +1,12 @@
 //! Writes the shards of new chunks to several drives, on one node or many.
 //!
-//! Each shard goes to its own failure domain (a node, or a drive on a single node), in the order in
-//! which placement ranks the drives. If a drive fails or is late, the next one is used, and a
-//! repair scan moves the shard later. If one domain gets too many shards, another gets duplicates.
-//! A chunk is acknowledged once it survives the loss of any one domain (guarantee P9), and its
-//! other shards follow. A late reply still counts while a chunk needs it.
+//! Each shard goes to its own failure domain (a zone, a node, or a drive on a single node), in the
+//! order in which placement ranks the drives. If a drive fails or is late, the next one is used,
+//! and a repair scan moves the shard later. If one domain gets too many shards, another gets
+//! duplicates. A chunk is acknowledged once it survives the loss of any one domain (guarantee P9),
+//! and its other shards follow. A late reply still counts while a chunk needs it.
+//!
+//! If only one of two zones can store a chunk, the same rules apply to that zone's nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -38,7 +40,15 @@ struct Target {
     drive: DriveId,
     node: NodeId,
     domain: FailureDomain,
+    /// Differs from `domain` only in a cluster with zones.
+    within_zone: FailureDomain,
 }
+
+/// Selects one of a target's two failure domains.
+type DomainOf = fn(&Target) -> FailureDomain;
+
+/// The widest first.
+const DOMAINS: [DomainOf; 2] = [|target| target.domain, |target| target.within_zone];
 
 /// A chunk whose shards are being written.
 struct Chunk {
@@ -92,7 +102,8 @@ pub(crate) async fn spread(
 ) -> Vec<PutResult> {
     let layout = inner.layout();
     let target = |drive| {
-        Some(Target { drive, node: layout.node_of(drive)?, domain: layout.domain_of(drive) })
+        let (domain, within_zone) = (layout.domain_of(drive), layout.domain_within_zone(drive));
+        Some(Target { drive, node: layout.node_of(drive)?, domain, within_zone })
     };
     let (mut chunks, mut receivers) = (Vec::new(), Vec::new());
     for coded in coded {
@@ -105,7 +116,7 @@ pub(crate) async fn spread(
             receiver
         }));
     }
-    inner.probe_before_single_copy(layout.current()).await;
+    inner.probe_before_single_copy(&layout).await;
     let spread = BatchWrite {
         inner: Arc::clone(&inner),
         class,
@@ -145,11 +156,12 @@ impl Chunk {
         &self.ranked[..self.coded.shape.shards().min(self.ranked.len())]
     }
 
-    /// Assigns a shard to the candidate whose domain has the fewest.
+    /// Assigns a shard to the candidate whose domain has the fewest, then its node, then its drive.
     fn place(&mut self, index: u8, candidates: impl Iterator<Item = Target>) -> bool {
         let load = |target: &Target| {
             let in_domain = || self.placed.iter().filter(|(_, it)| it.domain == target.domain);
-            (in_domain().count(), in_domain().filter(|(_, it)| it == target).count())
+            let on_node = in_domain().filter(|(_, it)| it.node == target.node).count();
+            (in_domain().count(), on_node, in_domain().filter(|(_, it)| it == target).count())
         };
         let best = candidates.min_by_key(load);
         self.placed.extend(best.map(|target| (index, target)));
@@ -263,10 +275,14 @@ impl BatchWrite {
                 self.inner.request_scan();
             }
         }
-        while chunk.needs_redundancy()
-            && let Some((index, domain)) = exposed_shard(shape.needed(), &by_domain(&chunk.placed))
-            && chunk.place(index, candidates.iter().copied().filter(|it| it.domain != domain))
-        {
+        for domain_of in DOMAINS {
+            while chunk.needs_redundancy()
+                && let Some((index, domain)) =
+                    exposed_shard(shape.needed(), &by_domain(&chunk.placed, domain_of))
+                && chunk
+                    .place(index, candidates.iter().copied().filter(|it| domain_of(it) != domain))
+            {
+            }
         }
     }
 
@@ -351,12 +367,20 @@ impl BatchWrite {
 
     /// Returns the failures that a chunk survives, if it may be acknowledged.
     fn safe_tolerance(&self, chunk: &Chunk) -> Option<usize> {
-        let (shape, placement) = (chunk.coded.shape, by_domain(&chunk.durable));
+        let shape = chunk.coded.shape;
+        let placement = by_domain(&chunk.durable, |it| it.domain);
         let failures = tolerance(shape.needed(), &placement)?;
         let healthy = chunk.ranked.iter().filter(|it| self.is_healthy(it));
-        let writable = count_domains(healthy.chain(chunk.durable.iter().map(|(_, it)| it)));
+        let targets = healthy.chain(chunk.durable.iter().map(|(_, it)| it));
+        let writable = count_domains(targets.clone());
+        let is_spread_within_zone = || {
+            let parts: BTreeSet<_> = targets.map(|it| it.within_zone).collect();
+            let placement = by_domain(&chunk.durable, |it| it.within_zone);
+            parts.len() == 1 || tolerance(shape.needed(), &placement) > Some(0)
+        };
         // A background write replaces an existing copy, so it can wait for a second domain.
-        let may_stay_alone = writable == 1 && self.class == Class::ShardForeground;
+        let may_stay_alone =
+            writable == 1 && self.class == Class::ShardForeground && is_spread_within_zone();
         let is_best_possible = count_shards(&placement) == shape.shards()
             && (may_stay_alone || !chunk.needs_redundancy());
         ((failures > 0 || is_best_possible) && chunk.has_quorum_with(writable)).then_some(failures)
@@ -372,8 +396,8 @@ impl BatchWrite {
     }
 }
 
-fn by_domain(shards: &[(u8, Target)]) -> Vec<(u8, FailureDomain)> {
-    shards.iter().map(|(index, target)| (*index, target.domain)).collect()
+fn by_domain(shards: &[(u8, Target)], domain_of: DomainOf) -> Vec<(u8, FailureDomain)> {
+    shards.iter().map(|(index, target)| (*index, domain_of(target))).collect()
 }
 
 fn count_domains<'a>(targets: impl Iterator<Item = &'a Target>) -> usize {

@@ -93,6 +93,8 @@ pub(crate) enum Request {
     /// [`Request::Confirm`] for several shards, each with its chunk, index and drive. Needs feature
     /// level 6.
     ConfirmMany { shards: Vec<(WireKey, u8, DriveId)> },
+    /// Count the chunks that only the node's failure domain holds. Needs feature level 7.
+    CountSingleCopies,
 }
 
 /// Up to `count` shards of a chunk, other than those with an index in `skip`.
@@ -135,6 +137,7 @@ pub(crate) enum Reply {
     Report(NodeReport),
     /// One answer per requested shard.
     ConfirmMany(Vec<bool>),
+    SingleCopies(u64),
 }
 
 pub(crate) type Shard = (ShardHeader, Bytes);
@@ -224,7 +227,7 @@ pub(crate) fn decode_request(
         }
         Request::Report { down } => (down.len() <= KEYS_MAX, 0),
         Request::ConfirmMany { shards } => (shards.len() <= KEYS_MAX, 0),
-        Request::Confirm { .. } | Request::Summary => (true, 0),
+        Request::Confirm { .. } | Request::Summary | Request::CountSingleCopies => (true, 0),
     };
     match is_bounded && shards.len() == expected {
         true => Ok((request, shards)),
@@ -253,6 +256,7 @@ pub(crate) fn decode_reply(
         | (Request::Purge { .. }, Reply::Purge(_))
         | (Request::Report { .. }, Reply::Report(_))
         | (Request::Summary, Reply::Summary(_))
+        | (Request::CountSingleCopies, Reply::SingleCopies(_))
         | (Request::Trash { .. }, Reply::Trash(_)) => true,
         _ => false,
     };

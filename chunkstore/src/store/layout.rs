@@ -9,14 +9,17 @@ use chunkstore_core::placement::{candidates, rank};
 use chunkstore_core::redundancy::{count_shards, tolerance};
 use chunkstore_core::shard::ChunkKey;
 use chunkstore_core::stripe::Shape;
+use node_base::plant::{self, Bug};
 use node_base::{DriveId, DriveLayout, Epoch, NodeId};
 
 /// The earlier layouts that `followed_by` retains. Older shards are found by asking every node.
 const EARLIER_MAX: usize = 4;
 
-/// A node, or a drive if one node has all of them.
+/// A zone if there are several, else a node, or a drive if one node has all of them.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum FailureDomain {
+    /// Identified by its lowest node.
+    Zone(NodeId),
     Node(NodeId),
     Drive(DriveId),
 }
@@ -27,6 +30,8 @@ pub(crate) struct ActiveLayouts {
     /// Newest first.
     earlier: Vec<DriveLayout>,
     nodes: BTreeMap<DriveId, NodeId>,
+    /// The zone of each node. Empty if the newest layout has only one.
+    zones: BTreeMap<NodeId, FailureDomain>,
     spans_nodes: bool,
 }
 
@@ -37,10 +42,11 @@ impl ActiveLayouts {
         let drives = layouts.iter().flat_map(|layout| &layout.drives);
         // A later layout overrides an earlier one.
         let nodes = drives.map(|drive| (drive.id, drive.node)).collect();
+        let zones = number_zones(&layouts);
         let current = layouts.pop().unwrap_or_default();
         layouts.reverse();
         let spans_nodes = current.drives.iter().any(|it| it.node != current.drives[0].node);
-        Self { current, earlier: layouts, nodes, spans_nodes }
+        Self { current, earlier: layouts, nodes, zones, spans_nodes }
     }
 
     pub(crate) fn followed_by(&self, layout: DriveLayout) -> Self {
@@ -68,9 +74,20 @@ impl ActiveLayouts {
     }
 
     pub(crate) fn domain_of(&self, drive: DriveId) -> FailureDomain {
+        let zone = self.node_of(drive).and_then(|node| self.zones.get(&node));
+        zone.copied().unwrap_or_else(|| self.domain_within_zone(drive))
+    }
+
+    /// Returns the failure domain that protects a chunk while only one zone can store it.
+    pub(crate) fn domain_within_zone(&self, drive: DriveId) -> FailureDomain {
         self.node_of(drive)
             .filter(|_| self.spans_nodes)
             .map_or(FailureDomain::Drive(drive), FailureDomain::Node)
+    }
+
+    /// Returns the failure domain of a node in a cluster of several.
+    pub(crate) fn domain_of_node(&self, node: NodeId) -> FailureDomain {
+        self.zones.get(&node).copied().unwrap_or(FailureDomain::Node(node))
     }
 
     /// Whether the newest layout places shards on a drive.
@@ -84,6 +101,13 @@ impl ActiveLayouts {
         let known = shards.iter().filter(|(_, drive)| self.nodes.contains_key(drive));
         let placement: Vec<_> = known.map(|(index, on)| (*index, self.domain_of(*on))).collect();
         tolerance(shape.needed(), &placement)
+    }
+
+    /// Whether one failure domain holds every shard of a chunk that should be in several.
+    pub(crate) fn is_single_copy(&self, shape: Shape, shards: &[(u8, DriveId)]) -> bool {
+        shape.profile.parity > 0
+            && count_shards(shards) == shape.shards()
+            && shards.windows(2).all(|pair| self.domain_of(pair[0].1) == self.domain_of(pair[1].1))
     }
 
     /// Whether these are all shards of a chunk and, if it has parity, survive a failure.
@@ -126,10 +150,30 @@ impl ActiveLayouts {
     }
 }
 
+/// Assigns each node the zone that it had last. The layouts are sorted by epoch.
+fn number_zones(layouts: &[DriveLayout]) -> BTreeMap<NodeId, FailureDomain> {
+    let newest = layouts.last().into_iter().flat_map(|layout| &layout.drives);
+    let active: BTreeSet<&str> =
+        newest.filter(|drive| drive.weight > 0).map(|drive| drive.zone.as_str()).collect();
+    if active.len() < 2 || plant::on(Bug::CountNodesAsZones) {
+        return BTreeMap::new();
+    }
+    let mut names = BTreeMap::new();
+    for drive in layouts.iter().flat_map(|layout| &layout.drives) {
+        names.insert(drive.node, drive.zone.as_str());
+    }
+    let mut lowest = BTreeMap::new();
+    let number = |(node, name)| (node, FailureDomain::Zone(*lowest.entry(name).or_insert(node)));
+    names.into_iter().map(number).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use chunkstore_core::shard::ChunkKey;
-    use node_base::{Drive, DriveId, DriveLayout, Epoch, Generation, NodeId, TenantId, sha256};
+    use chunkstore_core::stripe::Shape;
+    use node_base::{
+        Drive, DriveId, DriveLayout, Epoch, Generation, NodeId, Profile, TenantId, sha256,
+    };
 
     use super::ActiveLayouts;
 
@@ -142,6 +186,31 @@ mod tests {
         };
         let drives = nodes.iter().map(drive).collect();
         DriveLayout { epoch: Epoch(epoch), drives, profile: None }
+    }
+
+    /// P9.
+    #[test]
+    fn nodes_of_one_zone_fail_together() {
+        let in_zones = |epoch, zones: &str| {
+            let mut layout = map(epoch, &[1, 2, 3, 4]);
+            layout
+                .drives
+                .iter_mut()
+                .zip(zones.chars())
+                .for_each(|(it, zone)| it.zone = zone.into());
+            layout
+        };
+        let shape = Shape::new(Profile { data: 2, parity: 1 }, 1 << 20);
+        let tolerance = |layouts: &[&str], nodes: [u128; 3]| {
+            let layouts = (1..).zip(layouts).map(|(epoch, zones)| in_zones(epoch, zones)).collect();
+            let shards: Vec<_> = (0..).zip(nodes.map(DriveId)).collect();
+            ActiveLayouts::new(layouts).tolerance(shape, &shards)
+        };
+        assert_eq!(tolerance(&["abca"], [1, 2, 3]), Some(1));
+        assert_eq!(tolerance(&["abca"], [1, 2, 4]), Some(0));
+        assert_eq!(tolerance(&["aaaa"], [1, 2, 4]), Some(1));
+        assert_eq!(tolerance(&["abcd", "abca"], [1, 2, 4]), Some(0));
+        assert_eq!(tolerance(&["abca", "aaaa"], [1, 2, 4]), Some(1));
     }
 
     #[test]

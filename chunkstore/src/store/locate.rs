@@ -165,6 +165,7 @@ impl Inner {
             (ChunkView { targets, shards, needed, seen: &seen, unresponsive }, self.layout());
         let mut plan = plan(&view);
         plan.keep_redundancy(&view, |it| layout.domain_of(it), |it| layout.is_active(it));
+        plan.keep_redundancy(&view, |it| layout.domain_within_zone(it), |it| layout.is_active(it));
         let drive = responsible_drive(targets, &seen);
         Diagnosis {
             plan,

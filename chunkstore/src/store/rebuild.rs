@@ -380,7 +380,8 @@ impl Inner {
         }
     }
 
-    /// Returns a spare drive without a shard of the chunk, on the node that has the fewest.
+    /// Returns a spare drive without a shard of the chunk, in the zone and then on the node that
+    /// has the fewest.
     fn spare_for(&self, located: &LocatedChunk, rebuilds: &[(u8, DriveId)]) -> Option<DriveId> {
         let layout = self.layout();
         let holders = located.found.iter().filter(|found| found.is_intact).map(|found| found.drive);
@@ -390,11 +391,14 @@ impl Inner {
             let is_spare = !located.targets.contains(drive) && !taken.contains(drive);
             is_present && is_spare && !self.is_refusing(*drive)
         };
-        let on_its_node = |drive: &DriveId| {
-            taken.iter().filter(|other| layout.node_of(**other) == layout.node_of(*drive)).count()
+        let load = |drive: &DriveId| {
+            let in_domain =
+                taken.iter().filter(|it| layout.domain_of(**it) == layout.domain_of(*drive));
+            let on_node = taken.iter().filter(|it| layout.node_of(**it) == layout.node_of(*drive));
+            (in_domain.count(), on_node.count())
         };
         let ranked = layout.ranked(&located.key, located.targets.len() + SPARES_MAX);
-        ranked.into_iter().filter(may_take).min_by_key(on_its_node)
+        ranked.into_iter().filter(may_take).min_by_key(load)
     }
 
     fn is_refusing(&self, drive: DriveId) -> bool {

@@ -103,22 +103,56 @@ impl Store {
     /// Returns the reports of the nodes that are not `down` and respond. Peers are asked only from
     /// feature level (cluster-wide protocol version) 5 on.
     pub async fn reports(&self, down: &[NodeId]) -> BTreeMap<NodeId, NodeReport> {
-        let (inner, request) = (&self.0, &Request::Report { down: down.to_vec() });
-        let mut peers = inner.peer_ids();
-        peers.retain(|node| inner.peers.support_reports() && !down.contains(node));
-        let calls = peers.into_iter().map(|node| async move {
-            let call = inner.call(node, Class::ShardForeground, request, &[]);
-            match inner.world.within(REPORT_TIMEOUT, call).await {
-                Ok(Ok((Reply::Report(report), _))) => Some((node, report)),
-                _ => None,
-            }
+        self.reports_without(down, &[]).await
+    }
+
+    /// Like [`Self::reports`], but the tolerances are those that remain without `stopped`.
+    pub async fn reports_without(
+        &self,
+        down: &[NodeId],
+        stopped: &[NodeId],
+    ) -> BTreeMap<NodeId, NodeReport> {
+        let (inner, absent) = (&self.0, [down, stopped].concat());
+        let request = Request::Report { down: absent.clone() };
+        let replies = inner.ask_peers(&request, down, inner.peers.support_reports());
+        let (own, replies) = tokio::join!(Box::pin(inner.report(&absent)), replies);
+        let others = replies.into_iter().filter_map(|(node, reply)| match reply {
+            Reply::Report(report) => Some((node, report)),
+            _ => None,
         });
-        let (own, others) = tokio::join!(Box::pin(inner.report(down)), join_all(calls));
-        others.into_iter().flatten().chain([(inner.settings.node, own)]).collect()
+        others.chain([(inner.settings.node, own)]).collect()
+    }
+
+    /// Counts the chunks with parity whose shards are all in one failure domain, on the nodes that
+    /// are not `down`. Peers are asked only from feature level 7 on.
+    pub async fn count_single_copies(&self, down: &[NodeId]) -> u64 {
+        let is_supported = self.0.peers.support_single_copy_counts();
+        let replies = self.0.ask_peers(&Request::CountSingleCopies, down, is_supported).await;
+        let counts = replies.into_iter().map(|(_, reply)| match reply {
+            Reply::SingleCopies(chunks) => chunks,
+            _ => 0,
+        });
+        counts.fold(self.0.single_copies(), u64::saturating_add)
     }
 }
 
 impl Inner {
+    /// Returns the replies of the peers that are not `down` and respond in time.
+    async fn ask_peers(
+        self: &Arc<Self>,
+        request: &Request,
+        down: &[NodeId],
+        is_supported: bool,
+    ) -> Vec<(NodeId, Reply)> {
+        let peers = self.peer_ids().into_iter().filter(|node| is_supported && !down.contains(node));
+        let calls = peers.map(|node| async move {
+            let call = self.call(node, Class::ShardForeground, request, &[]);
+            let (reply, _) = self.world.within(REPORT_TIMEOUT, call).await.ok()?.ok()?;
+            Some((node, reply))
+        });
+        join_all(calls).await.into_iter().flatten().collect()
+    }
+
     pub(crate) async fn report(self: &Arc<Self>, down: &[NodeId]) -> NodeReport {
         let redundancy = self.report_redundancy(down).await;
         let store = Store(Arc::clone(self));

@@ -1,4 +1,4 @@
-//! Tracks *weak* chunks, whose *tolerance* (the node or drive failures that they survive) is below
+//! Tracks *weak* chunks, whose *tolerance* (the failure domains that they can lose) is below
 //! their number of parity shards, so that the cluster status does not overstate redundancy.
 //!
 //! Writes and repair scans (searches for missing shards) record where a chunk's shards are. A
@@ -17,6 +17,8 @@ use crate::peer::{KEYS_MAX, Reply, Request, WireKey};
 
 /// Of further chunks, only the lowest tolerance is kept.
 const ENTRIES_MAX: usize = 10_000;
+/// Further chunks with a single copy are not counted. An entry takes about 30 bytes.
+const SINGLE_COPIES_MAX: usize = 1_000_000;
 /// A report waits this long for the last shards of running writes, and for its peers.
 const WRITE_WAIT: Duration = Duration::from_millis(200);
 const PEER_WAIT: Duration = Duration::from_millis(700);
@@ -24,6 +26,9 @@ const PEER_WAIT: Duration = Duration::from_millis(700);
 #[derive(Default)]
 pub(super) struct WeakChunks {
     entries: BTreeMap<ChunkKey, (Shape, Vec<(u8, DriveId)>)>,
+    /// The chunks that only this node's failure domain holds, by [`fingerprint`], each with the
+    /// latest scan at that time. The node with a chunk's first shard counts it.
+    single_copies: BTreeMap<u64, u64>,
     /// The number of the latest repair scan. A scan replaces what was recorded before it began.
     scan: u64,
     /// The lowest tolerance among the chunks that did not fit, by scan.
@@ -40,6 +45,12 @@ impl WeakChunks {
     pub(super) fn invalidate(&mut self) {
         self.valid_from = self.scan + 1;
     }
+}
+
+/// Tells chunks apart well enough to count them.
+fn fingerprint(key: &ChunkKey) -> u64 {
+    let [a, b, c, d, e, f, g, h, ..] = key.hash.0;
+    u64::from_le_bytes([a, b, c, d, e, f, g, h]) ^ key.generation.0
 }
 
 /// One node's weakest chunks. A tolerance of `None` means that a chunk is unreadable.
@@ -61,7 +72,7 @@ impl RedundancyReport {
 
 impl Inner {
     /// Records a chunk's intact shards. `down` are its target nodes that did not respond: the
-    /// status subtracts those from every chunk's tolerance anyway.
+    /// status subtracts their failure domains from every chunk's tolerance anyway.
     pub(crate) fn record_placement(
         &self,
         key: ChunkKey,
@@ -72,14 +83,25 @@ impl Inner {
         let layout = self.layout();
         shards.retain(|(_, drive)| layout.node_of(*drive).is_none_or(|it| !down.contains(&it)));
         let tolerance = layout.tolerance(shape, &shards);
-        let expected = usize::from(shape.profile.parity).saturating_sub(down.len());
+        let failed: BTreeSet<_> = down.iter().map(|node| layout.domain_of_node(*node)).collect();
+        let expected = usize::from(shape.profile.parity).saturating_sub(failed.len());
+        // The rest of a failed node's zone may be stopped, so a chunk must not rely on it unseen.
+        let mut elsewhere = shards.clone();
+        elsewhere.retain(|(_, drive)| !failed.contains(&layout.domain_of(*drive)));
+        let is_regular = layout.tolerance(shape, &elsewhere) >= Some(expected);
+        let is_single_copy = layout.is_single_copy(shape, &shards)
+            && shards.iter().min().is_some_and(|(_, drive)| self.drive_index(*drive).is_some());
         let mut weak = lock(&self.weak_chunks);
         let scan = weak.scan;
+        weak.single_copies.remove(&fingerprint(&key));
+        if is_single_copy && weak.single_copies.len() < SINGLE_COPIES_MAX {
+            weak.single_copies.insert(fingerprint(&key), scan);
+        }
         weak.unseen.extend(down.iter().map(|node| (*node, scan)));
         if !down.is_empty() {
             self.request_scan();
         }
-        if tolerance >= Some(expected) {
+        if is_regular {
             weak.entries.remove(&key);
         } else if weak.entries.len() < ENTRIES_MAX || weak.entries.contains_key(&key) {
             weak.entries.insert(key, (shape, shards));
@@ -87,6 +109,10 @@ impl Inner {
             let lowest = weak.overflow.entry(scan).or_insert(tolerance);
             *lowest = tolerance.min(*lowest);
         }
+    }
+
+    pub(crate) fn single_copies(&self) -> u64 {
+        lock(&self.weak_chunks).single_copies.len() as u64
     }
 
     /// Returns the number of a scan that begins now.
@@ -102,6 +128,7 @@ impl Inner {
         let mut weak = lock(&self.weak_chunks);
         weak.overflow.retain(|number, _| *number >= scan);
         weak.unseen.retain(|_, number| *number >= scan);
+        weak.single_copies.retain(|_, number| *number >= scan);
         weak.counted = Some((scan, epoch));
     }
 
@@ -138,6 +165,7 @@ impl Inner {
                 || layout.tolerance(*shape, shards) >= Some(usize::from(shape.profile.parity))
             {
                 weak.entries.remove(key);
+                weak.single_copies.remove(&fingerprint(key));
             }
         }
     }

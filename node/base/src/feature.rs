@@ -281,8 +281,8 @@ pub const DENIED_GRANTS: u32 = 6;
 /// An item that a link leaves out stays hidden when the linked folder loses a reader.
 pub const LINK_MARKS: u32 = 6;
 
-/// Nodes report how their chunks are spread over zones.
-pub const ZONE_REPORTS: u32 = 7;
+/// A node can ask its peers how many chunks they alone hold.
+pub const SINGLE_COPY_COUNTS: u32 = 7;
 /// The bytes of an upload replace a stored chunk that is damaged.
 pub const CHUNK_REPLACEMENTS: u32 = 7;
 /// A rollback of the cluster is recorded, and changes the data fingerprint.

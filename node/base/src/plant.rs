@@ -130,10 +130,12 @@ pub enum Bug {
     ForgetCopyScan,
     /// The erasure code restores a missing shard with a wrong byte.
     WrongDecoding,
+    /// The failure domains of a cluster with zones are its nodes.
+    CountNodesAsZones,
 }
 
 impl Bug {
-    pub const ALL: [Self; 62] = [
+    pub const ALL: [Self; 63] = [
         Self::AcknowledgeBeforeSync,
         Self::ReadWithoutIndex,
         Self::CollectPinned,
@@ -196,6 +198,7 @@ impl Bug {
         Self::SkipGateForOldVersions,
         Self::ForgetCopyScan,
         Self::WrongDecoding,
+        Self::CountNodesAsZones,
     ];
 }
 

@@ -1,12 +1,13 @@
 //! `scaidrived status`: prints the cluster's health. With `--wait`, it first polls until the
 //! cluster has settled: no node is down, and no repair or rebalancing is pending.
 
+pub(crate) mod may_stop;
 mod render;
 #[cfg(test)]
 mod tests;
 
 use clap::Args;
-use node_assembly::socket::health::{HealthReport, Problem, assess};
+use node_assembly::socket::health::{DetailedHealthReport, Problem, assess_in_detail};
 use node_assembly::socket::{Status, endpoints};
 use node_base::Duration;
 use node_os::RealWorld;
@@ -48,14 +49,17 @@ pub(crate) fn run(args: &StatusArgs) -> Result<(), Failure> {
     } else {
         print_lines(&render::lines(&status, &health))?;
     }
-    if args.wait && !health.is_settled {
+    if args.wait && !health.report.is_settled {
         return Err(Failure::new(Exit::Unavailable, "timed out before the cluster settled"));
     }
     Ok(())
 }
 
 /// Returns the last status, as raw JSON and parsed, with its assessment.
-async fn poll(world: &World, args: &StatusArgs) -> Result<(Value, Status, HealthReport), Failure> {
+async fn poll(
+    world: &World,
+    args: &StatusArgs,
+) -> Result<(Value, Status, DetailedHealthReport), Failure> {
     let (started, mut retries, mut reported) = (world.now(), STARTUP_RETRIES, String::new());
     loop {
         let waited = world.now().since(started).as_secs();
@@ -63,14 +67,14 @@ async fn poll(world: &World, args: &StatusArgs) -> Result<(Value, Status, Health
         let progress = match args.admin.call_async(endpoints::STATUS.untyped(), &()).await {
             Ok(document) => {
                 let status: Status = parse(document.clone())?;
-                let health = assess(&status, &args.admin.flags());
+                let health = assess_in_detail(&status, &args.admin.flags());
                 let mut problems = status.cluster.nodes.iter().filter_map(Problem::of);
                 if retries > 0 && problems.any(|problem| problem.may_be_starting()) {
                     retries -= 1;
-                } else if health.is_settled || !keeps_waiting {
+                } else if health.report.is_settled || !keeps_waiting {
                     return Ok((document, status, health));
                 }
-                let mut parts = vec![headline(&health)];
+                let mut parts = vec![headline(&health.report)];
                 parts.extend(status.time_left.map(time_left));
                 parts.join(" ")
             }

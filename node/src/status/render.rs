@@ -3,7 +3,9 @@
 //!
 //! The input has the released JSON field names. The printed labels say what each one means.
 
-use node_assembly::socket::health::{HealthReport, TimeLeft, sum, weak_chunks};
+use node_assembly::socket::health::{
+    DetailedHealthReport, HealthReport, TimeLeft, sum, weak_chunks,
+};
 use node_assembly::socket::{
     ClusterHealth, ClusterLine, JobTotals, LoopLine, Node, NodeSeat, Status,
 };
@@ -15,11 +17,13 @@ const HEADINGS: [&str; 11] = [
     "SHARDS",
 ];
 
-pub(super) fn lines(status: &Status, health: &HealthReport) -> Vec<String> {
-    let cluster = &status.cluster;
+pub(super) fn lines(status: &Status, detailed: &DetailedHealthReport) -> Vec<String> {
+    let (cluster, health) = (&status.cluster, &detailed.report);
     let mut lines = vec![headline(health)];
     if health.verdict != ClusterHealth::Unavailable {
         lines.push(tolerance(health));
+        let zones = detailed.tolerated_zone_failures;
+        lines.extend(zones.filter(|_| !health.is_tolerance_provisional).map(zone_tolerance));
     }
     lines.extend(status.time_left.map(time_left));
     for problem in &health.problems {
@@ -87,6 +91,14 @@ fn tolerance(health: &HealthReport) -> String {
         }
         (0, None) => "Tolerates no further node failure.".to_owned(),
         (nodes, None) => format!("Tolerates {}.", count(nodes, "more node failure")),
+    }
+}
+
+fn zone_tolerance(zones: u64) -> String {
+    match zones {
+        0 => "The loss of one zone could stop the cluster or make files unreadable.".to_owned(),
+        1 => "Tolerates the loss of any one zone.".to_owned(),
+        zones => format!("Tolerates the loss of any {zones} zones."),
     }
 }
 

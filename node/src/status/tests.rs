@@ -1,5 +1,5 @@
 use expect_test::expect;
-use node_assembly::socket::health::{TimeLeft, assess};
+use node_assembly::socket::health::{TimeLeft, assess, assess_in_detail};
 use node_assembly::socket::{JobTotals, Status};
 use serde_json::{Value, json};
 
@@ -54,12 +54,14 @@ const OUT: &str = r#"nodes/2/state="out" nodes/2/drives=null"#;
 #[test]
 fn the_time_left_follows_the_tolerance() {
     let mut status = status(3, "2+1", r#"chunks={"1+0":3} chunks_to_recode=3"#);
-    assert!(lines(&status, &assess(&status, ""))[2].starts_with("Next: No action is needed."));
+    assert!(
+        lines(&status, &assess_in_detail(&status, ""))[2].starts_with("Next: No action is needed.")
+    );
     let times = [20, 60, 240, 5_400, 7_200, 259_200].map(TimeLeft::about).map(Some);
     let mut text = String::new();
     for time_left in times.into_iter().chain([Some(TimeLeft::stalled())]) {
         status.time_left = time_left;
-        text += &format!("{}\n", lines(&status, &assess(&status, ""))[2]);
+        text += &format!("{}\n", lines(&status, &assess_in_detail(&status, ""))[2]);
     }
     expect![[r"
         Time until redundancy is restored: about 20 seconds.
@@ -141,7 +143,7 @@ fn tolerance_is_the_least_of_quorum_and_data() {
         assert_eq!(health.tolerated_node_failures, tolerated, "{nodes} at {profile}: {edits}");
     }
     let counting = status(3, "2+1", "nodes/0/drives/is_survey_wanted=true");
-    assert!(lines(&counting, &assess(&counting, ""))[1].contains("tolerance is unknown"));
+    assert!(lines(&counting, &assess_in_detail(&counting, ""))[1].contains("tolerance is unknown"));
     let single = assess(&status(1, "2+1", "nodes/0/drives/drives=3"), "");
     assert_eq!((single.tolerated_node_failures, single.tolerated_drive_failures), (0, Some(1)));
 }
@@ -151,7 +153,7 @@ fn a_rebuilt_node_is_named_for_removal() {
     let edits = format!("{OUT} nodes/2/is_needed=false nodes/0/level=2 repair_rate=50000000");
     let jobs = Some(JobTotals { queued: 0, running: 1, failed: 2 });
     let status = Status { jobs, ..status(3, "2+1", &edits) };
-    let health = assess(&status, "");
+    let health = assess_in_detail(&status, "");
     expect![[r#"
         DEGRADED: node 3 is down and marked out. All files are readable.
         Tolerates no further node failure.
@@ -245,7 +247,7 @@ fn a_failing_loop_shows_its_error() {
         {"name": "jobs", "is_failing": true, "last_error_at": 60, "last_error": "no quorum"},
     ]));
     let status = Status { loops: loops.unwrap(), ..status(3, "2+1", "") };
-    let last = lines(&status, &assess(&status, "")).pop().unwrap();
+    let last = lines(&status, &assess_in_detail(&status, "")).pop().unwrap();
     assert!(last.starts_with("jobs  failing  -") && last.ends_with(": no quorum"), "{last}");
 }
 
@@ -260,9 +262,9 @@ fn a_reported_problem_degrades_the_verdict_without_holding_up_a_restart() {
         document["reported_problems"] =
             json!([{"kind": kind, "node": 2, "message": "it fails", "cause": "no route"}]);
         let status: Status = parse(document).expect("a complete status");
-        let health = assess(&status, "");
+        let health = assess_in_detail(&status, "");
         let text = lines(&status, &health);
-        assert!(text[0].starts_with(verdict) && health.is_settled, "{text:?}");
+        assert!(text[0].starts_with(verdict) && health.report.is_settled, "{text:?}");
         assert_eq!(text[2], "Problem: node 2: it fails: no route");
         assert!(text[3].starts_with("Next: "), "{text:?}");
     }
@@ -290,6 +292,35 @@ fn one_of_two_nodes_cannot_know_what_the_other_stored_alone() {
     let edits = r#"nodes/1/state="down" nodes/1/drives=null nodes/1/role="learner""#;
     let summary = assess(&status(2, "1+1", edits), "").summary;
     assert!(summary.contains("Files are readable, except"), "{summary}");
+}
+
+/// P9.
+#[test]
+fn a_zone_may_fail_only_if_the_votes_and_the_shards_allow_it() {
+    let learners = r#"nodes/1/role="learner" nodes/2/role="learner""#;
+    for (zones, profile, edits, limit, tolerated) in [
+        ("aaa", "2+1", "", 255, None),
+        ("abc", "2+1", "", 255, Some(1)),
+        ("abc", "2+1", "", 0, Some(0)),
+        ("abc", "2+1", DOWN, 255, Some(0)),
+        ("aab", "1+1", "", 255, Some(0)),
+        ("abcab", "2+1", "", 255, Some(1)),
+        ("aaabc", "2+1", "", 255, Some(0)),
+        ("aaabc", "2+1", learners, 255, Some(1)),
+        ("abcde", "3+2", "", 255, Some(2)),
+    ] {
+        let mut status = status(zones.len() as u64, profile, edits);
+        for (line, zone) in status.cluster.nodes.iter_mut().zip(zones.chars()) {
+            line.shown.zone = zone.into();
+        }
+        let placement = json!({"tolerance_limit": limit, "is_counted": true});
+        status.cluster.placement = Some(parse(placement).expect("a placement"));
+        let health = assess_in_detail(&status, "");
+        assert_eq!(health.tolerated_zone_failures, tolerated, "{zones}: {edits}");
+        let names_zone = health.report.summary.contains("the quorum needs zone a");
+        assert_eq!(names_zone, ["aab", "aaabc"].contains(&zones) && edits.is_empty(), "{zones}");
+        assert_eq!(lines(&status, &health)[2].contains("zone"), tolerated.is_some(), "{zones}");
+    }
 }
 
 #[test]

@@ -5,7 +5,7 @@ use openraft::ChangeMembers;
 use proptest::prelude::{Just, Strategy, any, prop_assert, proptest};
 use raft_meta::table::cluster::{DesiredRole, Node};
 
-use super::{Change, Step, VOTERS_MAX, next_step};
+use super::{Change, Step, VOTERS_MAX, choose_voters, next_step};
 use crate::types::Members;
 
 fn row(id: u64, zone: &str, desired_role: DesiredRole, is_out: bool) -> Node {
@@ -72,8 +72,18 @@ fn voters_are_odd_in_number_and_at_most_seven() {
 #[test]
 fn voters_are_spread_over_zones() {
     check(&[1, 2, 3], "1a 2a 3a 4b", &[], Some(&[1, 2, 4]));
-    check(&[1, 2, 4], "1a 2a 3a 4b 5c", &[], Some(&[1, 2, 3, 4, 5]));
     check(&[2], "1a 2a 3b 4c", &[], Some(&[2, 3, 4]));
+}
+
+#[test]
+fn no_zone_gets_a_majority_if_fewer_voters_avoid_it() {
+    check(&[1, 2, 4], "1a 2a 3a 4b 5c", &[], Some(&[1, 4, 5]));
+    check(&[1, 2, 3, 4, 5], "1a 2a 3a 4b 5c", &[], Some(&[1, 4, 5]));
+    check(&[1, 4, 5], "1a 2a 3a 4b 5c", &[5], None);
+    check(&[1, 4, 5], "1a 2a 3a 4b 5c 6b", &[], Some(&[1, 2, 4, 5, 6]));
+    check(&[1, 2, 3], "1a 2b 3c 4a 5b", &[], Some(&[1, 2, 3, 4, 5]));
+    // Two zones leave no such choice.
+    check(&[1, 2, 4], "1a 2a 3a 4b 5b", &[], Some(&[1, 2, 3, 4, 5]));
 }
 
 #[test]
@@ -160,6 +170,23 @@ fn sketches() -> impl Strategy<Value = Vec<(Node, bool, bool)>> {
 }
 
 proptest! {
+    #[test]
+    fn three_zones_keep_a_quorum_without_any_one(
+        zones in proptest::collection::vec(b'a'..b'f', 3..14), votes: BTreeSet<u64>,
+    ) {
+        let in_zone = |(id, zone): (u64, &u8)| {
+            row(id, &char::from(*zone).to_string(), DesiredRole::MayVote, false)
+        };
+        let rows: Vec<Node> = (1..).zip(&zones).map(in_zone).collect();
+        let votes = votes.into_iter().map(|id| id % 14).collect();
+        let chosen = choose_voters(&rows, &votes, |_| true, |_| true);
+        let zones: BTreeSet<&String> = rows.iter().map(|row| &row.zone).collect();
+        for zone in zones.iter().filter(|_| zones.len() >= 3) {
+            let left = rows.iter().filter(|row| row.zone != **zone && chosen.contains(&row.id.0));
+            prop_assert!(left.count() * 2 > chosen.len(), "{:?} without {}", chosen, zone);
+        }
+    }
+
     /// For any node table the membership converges, and each new set has a responding majority.
     #[test]
     fn changes_converge_on_responsive_voters(nodes in sketches()) {

@@ -1,5 +1,5 @@
-//! Checks P9 at random times: every committed chunk must keep enough shards without any one node,
-//! and without as many nodes as the `status` command claims to tolerate.
+//! Checks P9 at random times: every committed chunk must keep enough shards without any one node
+//! or zone, and without as many of them as the `status` command claims to tolerate.
 //!
 //! The check reads the drives' indexes directly and tries every set of nodes, so it shares no
 //! arithmetic with the product and does not disturb the run.
@@ -22,7 +22,7 @@ use crate::run::Run;
 /// The backup workload destroys a chunk of this size on purpose.
 pub(crate) const DESTROYED_CHUNK_BYTES: u32 = 5_000;
 
-/// A shard's index, and the number of its node or drive.
+/// A shard's index, and the number of its zone, node or drive.
 type Shard = (u8, u128);
 
 /// Returns the first violation, and never returns without one.
@@ -57,7 +57,8 @@ async fn check(cluster: &Cluster, run: &Run, node: NodeId) -> Option<String> {
         before.push(locate(cluster, key, row, by_drive, false));
         // With two failure domains, one of them may have been unable to store the chunk.
         let (needed, mut shards) = locate(cluster, key, row, run.options.nodes == 1, true);
-        shards.retain(|(_, domain)| victim.is_none_or(|node| *domain != u128::from(node.0)));
+        shards = by_zone(run, shards);
+        shards.retain(|(_, domain)| victim.is_none_or(|node| *domain != zone_number(run, node)));
         let failures = u64::from(victim.is_none());
         // While one of two nodes is marked out, the other's drives are the failure domains.
         let is_spread_over_drives = || {
@@ -72,7 +73,8 @@ async fn check(cluster: &Cluster, run: &Run, node: NodeId) -> Option<String> {
     let request = endpoints::STATUS.request(&()).expect("the request has no input");
     let response = Box::pin(cluster.call_admin(node, request)).await.ok()?;
     let status: Status = serde_json::from_slice(response.body()).ok()?;
-    let report = health::assess(&status, "");
+    let health = health::assess_in_detail(&status, "");
+    let (report, zones) = (health.report, health.tolerated_zone_failures.unwrap_or(0));
     let drive_failures = report.tolerated_drive_failures.filter(|_| by_drive);
     let failures = drive_failures.unwrap_or(report.tolerated_node_failures);
     cluster.note(format_args!("status of {node} tolerates {failures}"));
@@ -88,12 +90,29 @@ async fn check(cluster: &Cluster, run: &Run, node: NodeId) -> Option<String> {
                     *key,
                     format!("status tolerates {failures}, but {key:?} has {after:?}"),
                 ));
+            } else if before == after && !survives(after.0, &by_zone(run, after.1.clone()), zones) {
+                let what = format!("status tolerates {zones} zones, but {key:?} has {after:?}");
+                faults.push((*key, what));
             }
         }
     }
     faults.first()?;
     let current = committed(cluster, node).await?;
     faults.into_iter().find(|(key, _)| current.iter().any(|it| it.0 == *key)).map(|it| it.1)
+}
+
+/// Returns the number of a node's zone, or of the node itself in a run without zones.
+fn zone_number(run: &Run, node: NodeId) -> u128 {
+    run.options.zone_of(node).map_or(node.0.into(), u128::from)
+}
+
+/// Replaces the node of each shard with its zone, in a run that has zones.
+fn by_zone(run: &Run, shards: Vec<Shard>) -> Vec<Shard> {
+    let zone = |(index, node): Shard| {
+        let zone = u64::try_from(node).ok().and_then(|node| run.options.zone_of(NodeId(node)));
+        (index, zone.map_or(node, u128::from))
+    };
+    shards.into_iter().map(zone).collect()
 }
 
 async fn committed(cluster: &Cluster, node: NodeId) -> Option<Vec<(ChunkKey, Chunk)>> {

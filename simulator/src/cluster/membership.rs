@@ -132,6 +132,13 @@ impl Cluster {
         })
     }
 
+    /// Whether the voters are settled, and have a quorum without these nodes.
+    pub(crate) fn has_quorum_without(&self, nodes: &[NodeId]) -> bool {
+        self.raft_status().is_some_and(|Status { voters, are_voters_certain, .. }| {
+            are_voters_certain && voters.is_quorum(|node| !nodes.contains(&node))
+        })
+    }
+
     /// Destroys a node with its drives and adds another, unless that could lose the quorum.
     pub(crate) fn replace(&self, node: NodeId, successor: NodeId) {
         if !self.can_lose_a_voter() {

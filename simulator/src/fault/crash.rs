@@ -36,7 +36,20 @@ pub(super) fn draw(options: &Options) -> Vec<Span<Crash>> {
         after_changes: chance.happens(0.5).then(|| chance.range(0..200)),
         is_kill: chance.happens(0.4),
     };
-    super::draw(options, &chance, options.faults.crash_ms, 8_000, crash)
+    let mut spans = super::draw(options, &chance, options.faults.crash_ms, 8_000, crash);
+    spans.extend(draw_zone_outages(options));
+    spans
+}
+
+/// All nodes of a zone lose power at once.
+fn draw_zone_outages(options: &Options) -> Vec<Span<Crash>> {
+    let chance = Chance::new(options.seed, "zone outages");
+    let mean_ms = options.faults.crash_ms.filter(|_| options.zones.is_some()).map(|ms| ms * 2);
+    let zone = |chance: &Chance| options.domain_of(super::pick_node(options, chance));
+    let crashes = |Span { at_ms, for_ms, fault }: Span<Vec<NodeId>>| {
+        fault.into_iter().map(move |node| Span { at_ms, for_ms, fault: Crash::of(node) })
+    };
+    super::draw(options, &chance, mean_ms, 12_000, zone).into_iter().flat_map(crashes).collect()
 }
 
 impl Crash {

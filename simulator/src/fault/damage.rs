@@ -5,6 +5,7 @@
 //! [`DamageLimit::Beyond`] lifts that limit. Data may then be lost, and the checks require that
 //! nodes report the loss, never return wrong bytes, and recover when the data is uploaded again.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use node_base::{NodeId, Profile};
@@ -61,11 +62,12 @@ pub(crate) fn victim(options: &Options) -> (NodeId, u64) {
     (NodeId(1 + at / options.drives), at % options.drives)
 }
 
-/// Returns the initial numbers of data and parity shards. The failure domains are the nodes, or the
-/// drives of a single node.
+/// Returns the initial numbers of data and parity shards. The failure domains are the zones, the
+/// nodes, or the drives of a single node.
 pub(crate) fn profile(options: &Options) -> Profile {
     let domains = if options.nodes == 1 { options.drives } else { options.nodes };
-    Profile::for_domains(usize::try_from(domains).unwrap_or(0))
+    let zones = options.zones.map(|zones| zones.chars().collect::<BTreeSet<_>>().len());
+    Profile::for_domains(zones.unwrap_or(usize::try_from(domains).unwrap_or(0)))
 }
 
 /// Returns all drives that the run may damage.

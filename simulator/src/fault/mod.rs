@@ -145,12 +145,15 @@ impl Plan {
         self.0.iter().find_map(|planned| planned.fault.damaged_node())
     }
 
-    /// Returns a node that stays down after the faults end, while clients finish. It is the one
-    /// whose drives may be damaged, so only one failure domain is affected.
-    pub(crate) fn node_to_keep_down(options: &Options) -> Option<NodeId> {
+    /// Returns the nodes that stay down after the faults end, while clients finish: the one whose
+    /// drives may be damaged, and the rest of its zone. Only one failure domain is affected.
+    pub(crate) fn nodes_to_keep_down(options: &Options) -> Vec<NodeId> {
         let is_tolerated = options.damages == DamageLimit::Tolerated;
         let all_stay = options.nodes > 2 && options.members == Members::default();
-        (is_tolerated && all_stay).then_some(damage::victim(options).0)
+        match is_tolerated && all_stay {
+            true => options.domain_of(damage::victim(options).0),
+            false => Vec::new(),
+        }
     }
 
     /// The Raft log's timestamps follow the fastest clock, so they may then be ahead too.

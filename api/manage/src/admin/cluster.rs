@@ -78,6 +78,9 @@ pub struct PlacementLine {
     pub tolerance_limit: Option<u64>,
     /// Every responding node has counted its shards since the last restart or layout change.
     pub is_counted: bool,
+    /// The chunks with parity whose shards are all in one failure domain.
+    #[serde(default)]
+    pub single_copy_chunks: u64,
 }
 
 pub(super) async fn overview(state: &ApiState) -> Result<ClusterLine, ApiError> {
@@ -100,6 +103,7 @@ pub(super) async fn overview(state: &ApiState) -> Result<ClusterLine, ApiError> 
     let placement = PlacementLine {
         tolerance_limit: report.tolerance_limit.map(|failures| failures as u64),
         is_counted: report.is_counted,
+        single_copy_chunks: report.single_copy_chunks,
     };
     let (_, reencodable_chunks) = Box::pin(state.ops.coding()).await?;
     let coded = status.coded.iter();

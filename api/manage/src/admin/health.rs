@@ -5,16 +5,27 @@
 //! previous version during an upgrade.
 
 mod steps;
+mod stop;
+mod tolerance;
+mod votes;
 
 use std::collections::BTreeSet;
 use std::fmt;
 
-use api_ops::problems::{ProblemKind, Severity, UNCOUNTED_PACK};
-use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeRole, NodeSeat, NodeState};
-pub use api_types::v1::console::{HealthProblem, HealthReport, TimeLeft};
+use api_ops::problems::{ProblemKind, Severity};
+use api_types::v1::cluster::{ClusterHealth, Node, NodeDrives, NodeSeat, NodeState};
+pub use api_types::v1::console::{DetailedHealthReport, HealthProblem, HealthReport, TimeLeft};
 
 use self::steps::next_step;
-use super::cluster::{ClusterLine, NodeLine, PlacementLine};
+pub(crate) use self::stop::may_stop;
+pub use self::stop::{StopRequest, StopVerdict};
+pub use self::tolerance::weak_chunks;
+use self::tolerance::{
+    Profile, are_zones_domains, awaits_only_checks, domains_with, has_one_domain_left,
+    has_partial_zones, is_absent_holder, single_copies, spare_domains, spreads_over_zones,
+};
+use self::votes::{Votes, majority_zone, voters};
+use super::cluster::{ClusterLine, NodeLine};
 use super::status::Status;
 
 /// A node is nearly full when less than one part in this many is free.
@@ -115,28 +126,6 @@ impl fmt::Display for Problem {
     }
 }
 
-/// An erasure-coding profile, parsed from a name such as `2+1`.
-#[derive(Clone, Copy)]
-struct Profile {
-    data: u64,
-    parity: u64,
-}
-
-impl Profile {
-    fn parse(name: &str) -> Option<Self> {
-        let (data, parity) = name.split_once('+')?;
-        Some(Self { data: data.parse().ok()?, parity: parity.parse().ok()? })
-    }
-
-    /// How many of `domains` failure domains can fail when a chunk already lacks `missing` shards.
-    /// Shards are spread evenly, so with few domains one failure takes several of them.
-    fn survives(self, domains: u64, missing: u64) -> u64 {
-        let (shards, domains) = (self.data + self.parity, domains.max(1));
-        let lost = |failed: u64| failed * (shards / domains) + failed.min(shards % domains);
-        (1..domains).take_while(|failed| lost(*failed) + missing <= self.parity).count() as u64
-    }
-}
-
 /// Sums a figure over the nodes that report their drives.
 pub fn sum(cluster: &ClusterLine, figure: impl Fn(&NodeDrives) -> u64) -> u64 {
     nodes(cluster).filter_map(|node| node.drives.as_ref()).map(figure).sum()
@@ -144,131 +133,6 @@ pub fn sum(cluster: &ClusterLine, figure: impl Fn(&NodeDrives) -> u64) -> u64 {
 
 fn nodes(cluster: &ClusterLine) -> impl Iterator<Item = &Node> {
     cluster.nodes.iter().map(|line| &line.shown)
-}
-
-fn is_voter(node: &Node) -> bool {
-    matches!(node.role, NodeRole::Leader | NodeRole::Voter)
-}
-
-/// The number of voters, and of those that are up.
-fn voters(cluster: &ClusterLine) -> (u64, u64) {
-    let votes = |node: &&Node| is_voter(node);
-    let up = nodes(cluster).filter(votes).filter(|node| node.state == NodeState::Up);
-    (nodes(cluster).filter(votes).count() as u64, up.count() as u64)
-}
-
-/// Chunks that wait to be re-encoded and have less parity than new chunks.
-pub fn weak_chunks(cluster: &ClusterLine) -> u64 {
-    let parity = |name: &str| Profile::parse(name).map(|profile| profile.parity);
-    let mut wanted = cluster.profile.as_deref().and_then(parity);
-    let in_state = |state| nodes(cluster).filter(|node| node.state == state).count();
-    // A dead node beside its replacement widens the profile, but no chunk is re-encoded for that.
-    if cluster.maps > 1 && in_state(NodeState::Down) > 0 {
-        let survivors = node_base::Profile::for_domains(in_state(NodeState::Up));
-        wanted = wanted.min(Some(u64::from(survivors.parity)));
-    }
-    let weak = cluster.chunks.iter().filter(|(name, _)| parity(name) < wanted);
-    weak.map(|(_, chunks)| *chunks).sum::<u64>().min(cluster.chunks_to_recode)
-}
-
-/// How many more failure domains can fail without making a chunk unreadable; `None` if some may be
-/// unreadable now. Domains are zones if there are several, else nodes, else drives.
-///
-/// The profiles give the figure for chunks whose shards are in place. The nodes count the others.
-fn spare_domains(cluster: &ClusterLine) -> Option<u64> {
-    let spare = spare_by_profiles(cluster);
-    let spare = cluster.placement.map_or(spare, |placement| spare.min(placement.tolerance_limit));
-    spare.filter(|_| cluster.lost_chunks == 0)
-}
-
-/// Returns the nodes that hold needed shards, each with its zone in the layout.
-fn holders(cluster: &ClusterLine) -> Vec<(&Node, &String)> {
-    let lines = cluster.nodes.iter().filter(|line| line.shown.is_needed);
-    lines.map(|line| (&line.shown, line.layout_zone.as_ref().unwrap_or(&line.shown.zone))).collect()
-}
-
-/// Returns the profiles of the stored chunks, and that of new ones.
-fn profiles(cluster: &ClusterLine) -> impl Iterator<Item = Profile> {
-    let stored = cluster.chunks.iter().filter(|(_, chunks)| **chunks > 0).map(|(name, _)| name);
-    stored.chain(&cluster.profile).filter_map(|name| Profile::parse(name))
-}
-
-fn spare_by_profiles(cluster: &ClusterLine) -> Option<u64> {
-    let holders = holders(cluster);
-    let by_zone = holders.iter().any(|(_, zone)| *zone != holders[0].1);
-    let domains = |counts: fn(&Node) -> bool| {
-        let nodes = holders.iter().filter(|(node, _)| counts(node));
-        let domains = nodes.map(|(node, zone)| (zone, if by_zone { 0 } else { node.id }));
-        domains.collect::<BTreeSet<_>>().len() as u64
-    };
-    let all = match holders[..] {
-        [(only, _)] => only.drives.as_ref().map_or(1, |drives| drives.drives),
-        _ => domains(|_| true),
-    };
-    let lacks = |shards: &usize| {
-        sum(cluster, |drives| drives.lacking_chunks.get(shards - 1).copied().unwrap_or(0)) > 0
-    };
-    let is_damaged = sum(cluster, |drives| drives.rotten_shards + drives.shards_to_repair) > 0;
-    let missing = (1..=4).rfind(lacks).map_or(u64::from(is_damaged), |shards| shards as u64);
-    // The scan counts the shards of a node that is out as missing: they must not count twice.
-    // After a change of the layout, such as a replacement, that holds for any unreachable node.
-    let counted = match cluster.maps {
-        0 | 1 => domains(|node| node.state == NodeState::Out),
-        _ => domains(|node| node.state == NodeState::Out || node.drives.is_none()),
-    };
-    let is_corrupt = sum(cluster, |drives| drives.rotten_shards) > 0;
-    let missing = missing.saturating_sub(counted).max(u64::from(is_corrupt));
-    let tolerated = profiles(cluster).map(|it| it.survives(all, missing)).min().unwrap_or(0);
-    tolerated.checked_sub(domains(|node| node.drives.is_none()))
-}
-
-/// Whether an unfinished check is the only reason to doubt that all files are readable: it concerns
-/// no more nodes than every profile tolerates.
-fn awaits_only_checks(cluster: &ClusterLine, problems: &[HealthProblem]) -> bool {
-    let unchecked = problems.iter().filter(|it| kind_of(it) == ProblemKind::ContentUnchecked);
-    let absent = nodes(cluster).filter(|node| is_absent_holder(node)).map(|node| node.id);
-    let missing = cluster.storage.drives.iter().filter(|drive| drive.state == "missing");
-    let unavailable = absent.chain(missing.map(|drive| drive.node_id)).map(Some);
-    // `None` stands for the check of the entire cluster, which follows a sign of loss.
-    let mut affected: BTreeSet<_> = unchecked.map(|it| it.node).chain(unavailable).collect();
-    for problem in problems.iter().filter(|problem| problem.message.ends_with(UNCOUNTED_PACK)) {
-        affected.remove(&None);
-        affected.insert(problem.node);
-    }
-    // A node that has just started has counted shards before it could reach its peers.
-    let is_recounting = |it: PlacementLine| !it.is_counted && !nodes(cluster).any(is_absent_holder);
-    cluster.nodes.len() > 1
-        && !affected.contains(&None)
-        && profiles(cluster).all(|profile| profile.parity >= affected.len() as u64)
-        && spare_by_profiles(cluster).is_some()
-        && cluster.placement.is_none_or(|it| it.tolerance_limit.is_some() || is_recounting(it))
-}
-
-/// Whether some nodes wait with a new zone, while others still have the layout's only one.
-fn has_partial_zones(cluster: &ClusterLine) -> bool {
-    let holders = holders(cluster);
-    let changed = holders.iter().filter(|(node, zone)| node.zone != **zone).count();
-    holders.iter().all(|(_, zone)| *zone == holders[0].1) && (1..holders.len()).contains(&changed)
-}
-
-/// With two failure domains, a write that one could not store is acknowledged without redundancy,
-/// and only the other one knows.
-fn has_one_domain_left(cluster: &ClusterLine) -> bool {
-    let holders = holders(cluster);
-    let zones = holders.iter().map(|(_, zone)| zone).collect::<BTreeSet<_>>().len();
-    (zones == 2 || holders.len() == 2) && nodes(cluster).any(is_absent_holder)
-}
-
-/// Counts the nodes, or the drives of a single node, with shards on a drive in one of these states.
-fn domains_with(cluster: &ClusterLine, states: &[&str]) -> u64 {
-    let drives = cluster.storage.drives.iter().filter(|it| states.contains(&it.state.as_str()));
-    let used = drives.filter(|it| matches!(it.usage.as_str(), "active" | "draining"));
-    let domains = used.map(|it| (it.node_id, (cluster.nodes.len() == 1).then_some(&it.id)));
-    domains.collect::<BTreeSet<_>>().len() as u64
-}
-
-fn is_absent_holder(node: &Node) -> bool {
-    node.is_needed && node.drives.is_none()
 }
 
 /// Returns the next step for a dead node if another one has joined since.
@@ -473,6 +337,15 @@ impl Findings<'_> {
             let message = format!("{} {what}", count(number, noun));
             self.add(ProblemKind::RedundancyReduced, None, message);
         }
+        if single_copies(cluster) > weak_chunks(cluster) {
+            let place = match cluster.nodes.len() {
+                1 => "on only one drive",
+                _ if spreads_over_zones(cluster) => "in only one zone",
+                _ => "on only one node",
+            };
+            let message = format!("{} stored {place}", count(single_copies(cluster), "chunk"));
+            self.add(ProblemKind::RedundancyReduced, None, message);
+        }
         if cluster.maps > 1 || sum(cluster, |drives| drives.misplaced_shards) > 0 {
             self.pending.push("rebalancing".to_owned());
         }
@@ -508,13 +381,11 @@ impl Findings<'_> {
         }
     }
 
-    /// A voter that cannot store metadata responds, but cannot be relied on for a quorum.
-    fn spare_voters(&self, cluster: &ClusterLine) -> u64 {
-        let kinds = [ProblemKind::MetadataFull, ProblemKind::MetadataDeleted];
-        let full = self.problems.iter().filter(|it| kinds.contains(&kind_of(it)));
-        let full = full.filter_map(|it| nodes(cluster).find(|node| Some(node.id) == it.node));
-        let (voters, up) = voters(cluster);
-        up.saturating_sub(voters / 2 + 1 + full.filter(|node| is_voter(node)).count() as u64)
+    /// A zone that is only staged is reported as such.
+    fn add_majority_zone(&mut self, cluster: &ClusterLine) {
+        if let Some(zone) = majority_zone(cluster).filter(|_| !cluster.storage.is_staged) {
+            self.add(ProblemKind::QuorumNeedsZone, None, format!("the quorum needs zone {zone}"));
+        }
     }
 
     fn messages(&self) -> Vec<String> {
@@ -551,6 +422,11 @@ impl Findings<'_> {
 
 /// `flags` make a suggested command reach the same node as this one.
 pub fn assess(status: &Status, flags: &str) -> HealthReport {
+    assess_in_detail(status, flags).report
+}
+
+/// Like [`assess`], with the figures on zones, single copies and the time left.
+pub fn assess_in_detail(status: &Status, flags: &str) -> DetailedHealthReport {
     let cluster = &status.cluster;
     let mut found = Findings { flags, ..Findings::default() };
     found.add_leader(status);
@@ -558,6 +434,7 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
     found.add_drives(cluster);
     found.add_data(cluster);
     found.add_reported(status);
+    found.add_majority_zone(cluster);
     found.explain_clocks(status);
     if status.time_left.is_some_and(|time_left| time_left.is_stalled) {
         found.steps.push(STALLED_STEP.to_owned());
@@ -590,13 +467,14 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
     let spare = spare.filter(|_| verdict != ClusterHealth::Unavailable).unwrap_or(0);
     let is_single = cluster.nodes.len() == 1;
     let spare = spare.saturating_sub(domains_with(cluster, &["hung", "missing", "failing"]));
-    let spare_voters = found.spare_voters(cluster);
+    let votes = Votes::count(cluster, &found.problems);
+    let spare_voters = votes.spare_nodes();
     let is_scanning = sum(cluster, |drives| u64::from(drives.is_survey_wanted)) > 0;
     let is_tolerance_provisional = spare > 0
         && (is_single || spare_voters > 0)
         && cluster.placement.map_or(is_scanning, |placement| !placement.is_counted);
     let spare = if is_counted { spare } else { 0 };
-    HealthReport {
+    let report = HealthReport {
         verdict,
         is_settled: !blocks_restart(&found.problems)
             && found.pending.is_empty()
@@ -608,7 +486,16 @@ pub fn assess(status: &Status, flags: &str) -> HealthReport {
         summary,
         next_steps: found.next_steps(),
         problems: found.problems,
-    }
+    };
+    let mut detailed = DetailedHealthReport::new(report, status.time_left);
+    let spare_zones = if are_zones_domains(cluster) { spare.min(votes.spare_zones()) } else { 0 };
+    detailed.tolerated_zone_failures = (count_zones(cluster) > 1).then_some(spare_zones);
+    detailed.single_copy_chunks = single_copies(cluster);
+    detailed
+}
+
+pub(crate) fn count_zones(cluster: &ClusterLine) -> usize {
+    nodes(cluster).map(|node| &node.zone).collect::<BTreeSet<_>>().len()
 }
 
 fn healthy_summary(cluster: &ClusterLine, found: &Findings<'_>) -> String {

@@ -1,8 +1,8 @@
-//! The verdict, its problems and the time left as metrics.
+//! The verdict, its problems, the failure tolerance and the time left as metrics.
 
 use api_ops::problems::ProblemKind;
 use api_types::v1::cluster::ClusterHealth;
-use api_types::v1::console::{HealthReport, TimeLeft};
+use api_types::v1::console::{DetailedHealthReport, HealthReport, TimeLeft};
 
 use super::page::Page;
 
@@ -16,6 +16,18 @@ pub(super) fn write(page: &mut Page, health: &HealthReport) {
         let count = health.problems.iter().filter(|problem| problem.kind == kind.name()).count();
         page.sample(&[("kind", &kind.name()), ("severity", &kind.severity().name())], count);
     }
+}
+
+pub(super) fn write_tolerance(page: &mut Page, health: &DetailedHealthReport, zones: usize) {
+    page.gauge("zones", "Zones that the nodes are in; cluster-wide", zones);
+    let help = "Further zones that can fail, with quorum kept and all files readable; \
+                cluster-wide. Absent with one zone";
+    page.metric("gauge", "scaidrive_tolerated_zone_failures", help);
+    if let Some(failures) = health.tolerated_zone_failures {
+        page.sample(&[], failures);
+    }
+    let help = "Chunks that are stored in only one of several zones, nodes or drives; cluster-wide";
+    page.gauge("single_copy_chunks", help, health.single_copy_chunks);
 }
 
 pub(super) fn write_time_left(page: &mut Page, time_left: Option<TimeLeft>) {

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::admin::cluster::{SECONDS, USES, explain_role_error, open_join_tokens};
 use crate::admin::cluster_layout::{self, require_space_for_drain};
+use crate::admin::health::{self, StopRequest, StopVerdict};
 use crate::present;
 use crate::state::ApiState;
 
@@ -105,6 +106,13 @@ pub(super) async fn set_repair_rate(
         },
     )?;
     Ok(Json(request))
+}
+
+pub(super) async fn may_stop(
+    State(state): State<ApiState>,
+    JsonBody(request): JsonBody<StopRequest>,
+) -> Result<Json<StopVerdict>, ApiError> {
+    health::may_stop(&state, &request).await
 }
 
 pub(super) async fn list_drives(

@@ -26,6 +26,7 @@ use super::brand::BrandRequest;
 use super::certificate::CertificateStatus;
 use super::clock::{ClockChange, ResetClock};
 use super::guests::GuestChange;
+use super::health::{StopRequest, StopVerdict};
 use super::{
     AccountLink, AddUserRequest, BackupEntriesQuery, BackupEntryList, BackupKeys,
     BackupKeysRequest, BackupMatchList, BackupMatchesQuery, BackupPin, BackupRestore, BackupRun,
@@ -97,6 +98,7 @@ endpoints! {
     START_VIRUS_SCAN: POST "/antivirus/scans", JsonBody<StartVirusScan> => Json<AntivirusStatus>;
     SET_NODE_ROLE: POST "/cluster/seat", JsonBody<RoleRequest> => Json<RoleRequest>;
     LIST_DRIVES: GET "/cluster/drives", () => Json<ClusterDriveList>;
+    MAY_STOP: POST "/cluster/may-stop", JsonBody<StopRequest> => Json<StopVerdict>;
     STAGE_LAYOUT: POST "/cluster/layout/stage", () => Json<()>;
     PREVIEW_LAYOUT: POST "/cluster/layout/preview", JsonBody<LayoutChange> => Json<LayoutPreview>;
     APPLY_LAYOUT: POST "/cluster/layout/apply", JsonBody<LayoutChange> => Json<LayoutPreview>;

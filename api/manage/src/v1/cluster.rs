@@ -29,7 +29,7 @@ use node_base::{NodeId, limits};
 
 use crate::admin::cluster::{SECONDS, USES, explain_role_error, open_join_tokens};
 use crate::admin::cluster_layout::require_space_for_drain;
-use crate::admin::health::{assess, blocks_restart};
+use crate::admin::health::{assess_in_detail, blocks_restart};
 use crate::admin::{lost_files, resume};
 use crate::present::cluster as present;
 use crate::state::ApiState;
@@ -259,7 +259,7 @@ async fn get_health(
 
 async fn health(state: &ApiState) -> Result<DetailedHealthReport, ApiError> {
     let Json(status) = Box::pin(crate::admin::status::status(state)).await?;
-    Ok(DetailedHealthReport::new(assess(&status, ""), status.time_left))
+    Ok(assess_in_detail(&status, ""))
 }
 
 async fn set_desired_role(

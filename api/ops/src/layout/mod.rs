@@ -39,6 +39,8 @@ pub struct StorageReport {
     pub tolerance_limit: Option<usize>,
     /// Whether every responding node has counted its shards since the last restart or change.
     pub is_counted: bool,
+    /// The chunks with parity whose shards are all in one failure domain.
+    pub single_copy_chunks: u64,
 }
 
 impl LayoutOps<'_> {
@@ -66,9 +68,24 @@ impl LayoutOps<'_> {
     /// # Errors
     /// If this node's metadata cannot be read.
     pub async fn report(self, status: &ClusterStatus) -> Result<StorageReport, OpError> {
+        self.report_without(status, &[]).await
+    }
+
+    /// Like [`Self::report`], but the tolerance is the one that remains if these nodes stop.
+    ///
+    /// # Errors
+    /// If this node's metadata cannot be read.
+    pub async fn report_without(
+        self,
+        status: &ClusterStatus,
+        stopped: &[NodeId],
+    ) -> Result<StorageReport, OpError> {
         let down = status.nodes.iter().filter(|node| node.drives.is_none());
         let down: Vec<NodeId> = down.map(|node| node.row.id).collect();
-        let nodes = Box::pin(self.ops.store.reports(&down)).await;
+        let (nodes, single_copy_chunks) = tokio::join!(
+            Box::pin(self.ops.store.reports_without(&down, stopped)),
+            Box::pin(self.ops.store.count_single_copies(&down))
+        );
         let mut holders = status.nodes.iter().filter(|it| it.is_needed && it.drives.is_some());
         let is_counted = holders.all(|node| {
             let epoch = nodes.get(&node.row.id).and_then(|it| it.redundancy.counted_epoch);
@@ -89,7 +106,7 @@ impl LayoutOps<'_> {
             Ok((LayoutInputs::read(tables)?, limit))
         };
         let (inputs, tolerance_limit) = self.ops.read_local(read).await?;
-        Ok(StorageReport { inputs, nodes, tolerance_limit, is_counted })
+        Ok(StorageReport { inputs, nodes, tolerance_limit, is_counted, single_copy_chunks })
     }
 }
 

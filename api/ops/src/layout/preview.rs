@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chunkstore::{DriveCondition, Shape, rank, tolerance};
 use node_base::limits::STRIPE_MIN;
 use node_base::{Drive, DriveId, DriveLayout, NodeId, Profile, Sha256, TenantId};
-use raft::VOTERS_MAX;
+use raft::count_votes;
 use raft_meta::Reader;
 use raft_meta::query::chunk::{self, CodingPolicy};
 use raft_meta::query::layout::{LayoutInputs, has_several_nodes};
@@ -211,14 +211,14 @@ fn tolerances(
     [before, before.min(after).min(moved), after]
 }
 
-/// Returns how many nodes may vote, and how many of them do not respond.
+/// Returns how many nodes get a vote, and how many of the candidates do not respond.
 fn count_voters(inputs: &LayoutInputs, status: &ClusterStatus) -> (usize, usize) {
     let eligible = inputs
         .nodes
         .iter()
         .filter(|node| node.desired_role == DesiredRole::MayVote && !node.is_out);
     let down = eligible.clone().filter(|node| !responds(status, node.id));
-    (eligible.count().min(VOTERS_MAX), down.count())
+    (count_votes(eligible), down.count())
 }
 
 fn quorum_tolerance((voters, down): (usize, usize)) -> u64 {

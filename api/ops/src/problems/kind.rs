@@ -85,6 +85,7 @@ kinds! {
     Other "other" Warning,
     LowSpace "low_space" Info,
     LayoutStaged "layout_staged" Info,
+    QuorumNeedsZone "quorum_needs_zone" Info,
     Paused "paused" Info,
     BackupPaused "backup_paused" Info,
     EventSetAside "audit_event_set_aside" Info,

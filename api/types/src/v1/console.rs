@@ -150,11 +150,20 @@ pub struct DetailedHealthReport {
     /// Absent if no data waits for its redundancy, and until a rate has been measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time_left: Option<TimeLeft>,
+    /// How many more zones can fail, whichever they are, with quorum kept and all files readable.
+    /// Absent if all nodes are in one zone. It is 0 while the tolerance is provisional.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tolerated_zone_failures: Option<u64>,
+    /// The chunks that are stored in only one zone, node or drive, although the cluster has
+    /// several. A small file is one chunk.
+    #[serde(default)]
+    #[schema(required)]
+    pub single_copy_chunks: u64,
 }
 
 impl DetailedHealthReport {
     pub fn new(report: HealthReport, time_left: Option<TimeLeft>) -> Self {
-        Self { report, time_left }
+        Self { report, time_left, ..Self::default() }
     }
 }
 

@@ -37,6 +37,7 @@ function TimeLeft({ seconds }: Schemas['TimeLeft']) {
 
 function Verdict({ health }: { health: Schemas['HealthReport'] }) {
   const { summary, next_steps, tolerated_drive_failures: drives } = health;
+  const zones = health.tolerated_zone_failures;
   const verdict = knownOr(VERDICTS, health.verdict, 'degraded');
   const { Icon, tone } = VERDICTS[verdict];
   const details = health.problems.filter((one) => !!one.cause || !summary.includes(one.message));
@@ -54,6 +55,7 @@ function Verdict({ health }: { health: Schemas['HealthReport'] }) {
               (drives == null
                 ? text.nodeTolerance(health.tolerated_node_failures)
                 : text.driveTolerance(drives))}
+            {!health.is_tolerance_provisional && zones != null && ` ${text.zoneTolerance(zones)}`}
           </p>
         </div>
         {health.time_left && <TimeLeft {...health.time_left} />}

@@ -10,6 +10,7 @@ mod recoveries;
 mod replacement;
 mod scale;
 mod scenarios;
+mod zones;
 
 use std::path::PathBuf;
 

@@ -50,6 +50,10 @@ const STEPS: &[(&[Kind], &str)] = &[
          drive out may need a reboot.",
     ),
     (
+        &[Kind::QuorumNeedsZone],
+        "To keep serving without any one zone, run nodes that may vote in at least three zones.",
+    ),
+    (
         &[Kind::LayoutStaged],
         "Review the changes with `scaidrived layout show{flags}`, then run: scaidrived layout \
          apply{flags}",

@@ -44,6 +44,10 @@ export const clusterText = {
     count === 0
       ? 'Verkraftet keinen Knotenausfall.'
       : `Verkraftet den Ausfall von ${plural(count, 'Knoten', 'Knoten')}.`,
+  zoneTolerance: (count: number) =>
+    count === 0
+      ? 'Der Ausfall einer Zone kann den Cluster anhalten oder Dateien unlesbar machen.'
+      : `Verkraftet den Ausfall von ${plural(count, 'Zone', 'Zonen')}.`,
   driveTolerance: (count: number) =>
     count === 0
       ? 'Verkraftet keinen Laufwerks- oder Knotenausfall.'

@@ -41,6 +41,10 @@ export const clusterText = {
     count === 0
       ? 'Tolerates no node failure.'
       : `Tolerates the failure of ${plural(count, 'node')}.`,
+  zoneTolerance: (count: number) =>
+    count === 0
+      ? 'The loss of one zone could stop the cluster or make files unreadable.'
+      : `Tolerates the failure of ${plural(count, 'zone')}.`,
   driveTolerance: (count: number) =>
     count === 0
       ? 'Tolerates no drive or node failure.'

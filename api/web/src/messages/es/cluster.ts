@@ -42,6 +42,10 @@ export const clusterText = {
     count === 0
       ? 'No tolera la caída de ningún nodo.'
       : `Tolera la caída de ${plural(count, 'nodo', 'nodos')}.`,
+  zoneTolerance: (count: number) =>
+    count === 0
+      ? 'La pérdida de una zona podría detener el clúster o dejar archivos ilegibles.'
+      : `Tolera la pérdida de ${plural(count, 'zona', 'zonas')}.`,
   driveTolerance: (count: number) =>
     count === 0
       ? 'No tolera la pérdida de ningún disco o nodo.'

@@ -43,6 +43,10 @@ export const clusterText = {
     count === 0
       ? 'Ne tolère aucune panne de nœud.'
       : `Tolère la panne de ${plural(count, 'nœud', 'nœuds')}.`,
+  zoneTolerance: (count: number) =>
+    count === 0
+      ? 'La panne d’une zone pourrait arrêter le cluster ou rendre des fichiers illisibles.'
+      : `Tolère la panne de ${plural(count, 'zone', 'zones')}.`,
   driveTolerance: (count: number) =>
     count === 0
       ? 'Ne tolère aucune panne de disque ou de nœud.'

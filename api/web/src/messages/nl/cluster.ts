@@ -43,6 +43,10 @@ export const clusterText = {
     count === 0
       ? 'Kan de uitval van een node niet opvangen.'
       : `Kan de uitval van ${plural(count, 'node', 'nodes')} opvangen.`,
+  zoneTolerance: (count: number) =>
+    count === 0
+      ? 'De uitval van één zone kan het cluster stilleggen of bestanden onleesbaar maken.'
+      : `Kan de uitval van ${plural(count, 'zone', 'zones')} opvangen.`,
   driveTolerance: (count: number) =>
     count === 0
       ? 'Kan de uitval van een schijf of node niet opvangen.'
