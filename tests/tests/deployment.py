@@ -122,6 +122,9 @@ def check_kubernetes(root):
                 wrong.append(f"{place}: {list(error.path)}: {error.message}")
             if resource["kind"] == "StatefulSet":
                 wrong += check_probes(root, place, resource)
+                # With parallel pods, a rolling update stops one while another is down.
+                if resource["spec"]["updateStrategy"]["type"] != "OnDelete":
+                    wrong.append(f"{place}: an update restarts pods without asking the cluster")
     return wrong
 
 
