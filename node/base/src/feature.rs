@@ -283,6 +283,8 @@ pub const LINK_MARKS: u32 = 6;
 
 /// A node can ask its peers how many chunks they alone hold.
 pub const SINGLE_COPY_COUNTS: u32 = 7;
+/// The default embedding provider cannot be deleted while there is another.
+pub const CHOSEN_PROVIDERS: u32 = 7;
 /// The bytes of an upload replace a stored chunk that is damaged.
 pub const CHUNK_REPLACEMENTS: u32 = 7;
 /// A rollback of the cluster is recorded, and changes the data fingerprint.

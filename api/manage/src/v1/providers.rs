@@ -170,12 +170,12 @@ async fn update_provider(
 
 /// Delete an embedding provider
 ///
-/// If it was the default, the oldest remaining provider takes its place. Deleting the last one
-/// turns `vectorization_enabled` off.
+/// The default can be deleted only if it is the last provider, which turns
+/// `vectorization_enabled` off.
 #[route(delete, path = "/vectorization/providers/{id}", tag = "vectorization",
     responses(
         (status = 204, description = "The provider was deleted."),
-        (status = 422, description = "A policy uses the provider.",
+        (status = 422, description = "A policy uses the provider, or it is the default.",
             body = api_types::v1::error::ErrorBody)))]
 async fn delete_provider(
     State(state): State<ApiState>,

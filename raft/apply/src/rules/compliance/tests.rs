@@ -259,6 +259,48 @@ fn an_export_contains_the_open_conflicts_of_a_held_file() {
 }
 
 #[test]
+fn an_export_is_complete_or_refused_after_a_conflict_is_resolved() {
+    for strategy in
+        [ConflictStrategy::ServerWins, ConflictStrategy::ClientWins, ConflictStrategy::KeepBoth]
+    {
+        let mut tree = Tree::new();
+        let file = tree.file(None, "a.txt", 1);
+        tree.fixture.pass(DAY);
+        let stale = FileDestination::Replace { file, base: Some(1.into()) };
+        let stale = tree.commit(tree.fixture.ann, stale, 2);
+        let Ok(CommandOutput::Conflicted { conflict, .. }) = stale else { panic!("{stale:?}") };
+        let (id, until) = (hold(&mut tree, Subject::File(file)), tree.fixture.now);
+        tree.fixture.pass(DAY);
+        resolve(&mut tree, conflict, strategy);
+        let viewer = tree.viewer(tree.fixture.root);
+        if held_files(&tree.fixture.tables, &viewer, (id, until), None).is_ok() {
+            assert_eq!(exported_sizes(&tree, id, until), [2, 3], "{strategy:?}");
+        } else {
+            assert_ne!(strategy, ConflictStrategy::ServerWins, "that keeps the content in place");
+        }
+        assert_eq!(exported_sizes(&tree, id, tree.fixture.now), [2, 3], "{strategy:?}");
+    }
+}
+
+#[test]
+fn an_export_contains_what_a_hold_keeps_in_the_second_stage() {
+    let mut tree = Tree::new();
+    let (ann, bob, share) = (tree.fixture.ann, tree.fixture.bob, tree.fixture.share);
+    let folder = tree.folder(None, "plans");
+    tree.file(Some(folder), "a.txt", 1);
+    let own = ItemId::File(tree.file(None, "b.txt", 2));
+    for (user, item) in [(bob, ItemId::Folder(folder)), (ann, own)] {
+        tree.run(user, ItemCommand::Delete { item }).expect("a contributor may");
+        tree.run(user, ItemCommand::Purge { item }).expect("a contributor may");
+    }
+    let id = hold(&mut tree, Subject::Share(share));
+    let viewer = tree.viewer(tree.fixture.root);
+    let page = held_files(&tree.fixture.tables, &viewer, (id, tree.fixture.now), None).unwrap();
+    let files: Vec<_> = page.files.iter().map(|it| (it.path.as_str(), it.is_trashed)).collect();
+    assert_eq!(files, [("/plans/a.txt", true)], "the owner's own purge is final");
+}
+
+#[test]
 fn the_content_of_a_conflict_stays_held_after_any_resolution() {
     for strategy in [
         ConflictStrategy::ServerWins,

@@ -6,7 +6,7 @@ mod tests;
 
 use std::fmt::Display;
 
-use node_base::{ProviderId, TenantId, VectorPolicyId, limits};
+use node_base::{ProviderId, TenantId, VectorPolicyId, feature, limits};
 use raft_schema::command::VectorizationCommand;
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
 use raft_schema::table::audit::Category;
@@ -166,9 +166,15 @@ fn delete_provider(txn: &mut Txn<'_>, tenant: TenantId, id: ProviderId) -> Resul
         let rule = format!("the policy '{}' uses this provider; change it first", policy.name);
         return Err(field::rule("id", &rule).into());
     }
+    let mut others = table::all::<Providers>(txn.reader(), &(tenant,))?;
+    others.retain(|(key, _)| key.1 != id);
+    // The text of all files goes to the default, so only an administrator may choose it.
+    if old.is_default && !others.is_empty() && txn.level()? >= feature::CHOSEN_PROVIDERS {
+        let rule = "this provider is the default; make another one the default first";
+        return Err(field::rule("id", rule).into());
+    }
     table::delete::<Providers>(txn.tables, &(tenant, id))?;
     let mut payload = vec![("name", old.name)];
-    let others = table::all::<Providers>(txn.reader(), &(tenant,))?;
     match others.into_iter().min_by_key(|(_, other)| other.created_at) {
         None => set_enabled(txn, tenant, false)?,
         Some((key, oldest)) if old.is_default => {

@@ -80,7 +80,8 @@ fn a_tenant_with_providers_has_exactly_one_default() {
     assert_eq!((changed.default, changed.providers[&first].is_default), (third, false));
     assert_eq!(run(fixture, update(first, true)), Err(Refusal::PreconditionFailed));
 
-    for (id, default) in [(third, Some(first)), (second, Some(first)), (first, None)] {
+    assert_eq!(invalid_field(run(fixture, DeleteProvider { id: third })), "id");
+    for (id, default) in [(first, Some(third)), (second, Some(third)), (third, None)] {
         run(fixture, DeleteProvider { id }).unwrap();
         assert_eq!(current(fixture).map(|plan| plan.default), default);
     }

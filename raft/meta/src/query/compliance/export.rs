@@ -1,16 +1,18 @@
 //! Lists the files, versions and attributes under a legal hold, for an eDiscovery export.
 
-use node_base::{ConflictId, ExportId, FileId, LegalHoldId, Timestamp, UserId};
+use node_base::limits::DEPTH_MAX;
+use node_base::{ConflictId, ExportId, FileId, LegalHoldId, TenantId, Timestamp, UserId};
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
 use raft_schema::field;
 use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table::attribute::{Attributes, ItemAttributes, KeptAttributes};
 use raft_schema::table::compliance::{Export, Exports, LegalHold, RuleId, Subject};
-use raft_schema::table::conflict::{ConflictAttributes, Conflicts, ItemConflicts};
-use raft_schema::table::item::{ItemId, Version, Versions};
+use raft_schema::table::conflict::{Conflict, ConflictAttributes, Conflicts, ItemConflicts};
+use raft_schema::table::item::{Item, ItemId, ItemState, Items, Version, Versions};
+use raft_schema::table::second_stage::RetainedItems;
 use raft_schema::table::{self, Rows, range};
-use raft_schema::tables::Reader;
+use raft_schema::tables::{Reader, TableError};
 
 use super::coverage::Coverage;
 use super::{administered_tenant, files_after, path, subject_name};
@@ -125,7 +127,7 @@ pub fn held_files(
         if !is_held || item.created_at > until {
             continue;
         }
-        let Some(chain) = Chain::of(tables, tenant, ItemId::File(id))? else { continue };
+        let Some(chain) = locate(tables, tenant, id, &item)? else { continue };
         let mut versions = Vec::new();
         for ((_, _, number), row) in table::all::<Versions>(tables, &(tenant, id))? {
             if row.created_at <= until {
@@ -135,9 +137,11 @@ pub fn held_files(
         }
         let key = (tenant, ItemId::File(id));
         for ((_, _, conflict), ()) in table::all::<ItemConflicts>(tables, &key)? {
-            let content =
-                table::get::<Conflicts>(tables, &(tenant, conflict))?.and_then(|row| row.content);
-            if let Some(row) = content.filter(|row| row.created_at <= until) {
+            let Some(found) = table::get::<Conflicts>(tables, &(tenant, conflict))? else {
+                continue;
+            };
+            require_unchanged(&found, &versions, until)?;
+            if let Some(row) = found.content.filter(|row| row.created_at <= until) {
                 let author = email(row.created_by)?;
                 versions.push(HeldVersion { number: 0, conflict: Some(conflict), author, row });
             }
@@ -148,7 +152,8 @@ pub fn held_files(
         files.push(HeldFile {
             id,
             path: path(&chain),
-            is_trashed: chain.is_trashed(),
+            is_trashed: chain.is_trashed()
+                || chain.items.iter().any(|(_, item)| item.state == ItemState::Purging),
             share_name: chain.share.name,
             name: item.name.as_str().to_owned(),
             owner: email(item.owner)?,
@@ -158,6 +163,49 @@ pub fn held_files(
         });
     }
     Ok(HeldFiles { files, next: page.next })
+}
+
+/// Returns a file with the folders above it. Unlike [`Chain::of`], it also finds a file in the
+/// second stage of the trash, whose folders may be gone.
+fn locate(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    file: FileId,
+    item: &Item,
+) -> Result<Option<Chain>, TableError> {
+    if let Some(chain) = Chain::of(tables, tenant, ItemId::File(file))? {
+        return Ok(Some(chain));
+    }
+    let mut items = vec![(ItemId::File(file), item.clone())];
+    while items.len() <= DEPTH_MAX
+        && let Some(id) = items.last().and_then(|(_, item)| item.parent).map(ItemId::Folder)
+        && let Some(folder) = table::get::<Items>(tables, &(tenant, id))?
+    {
+        items.push((id, folder));
+    }
+    match items.iter().find(|(_, item)| item.state == ItemState::Purging) {
+        Some((top, _)) if table::has::<RetainedItems>(tables, &(tenant, *top))? => {
+            Ok(Chain::root(tables, tenant, item.share)?.map(|root| Chain { items, ..root }))
+        }
+        _ => Ok(None),
+    }
+}
+
+/// Refuses to continue an export if a conflict that belongs in it has since left its file, for
+/// example as a copy that is newer than the export.
+fn require_unchanged(
+    conflict: &Conflict,
+    versions: &[HeldVersion],
+    until: Timestamp,
+) -> Result<(), Refusal> {
+    let was_open =
+        conflict.created_at <= until && conflict.resolved.is_some_and(|it| it.at > until);
+    if was_open && versions.iter().all(|version| version.row.created_at != conflict.created_at) {
+        let rule = "a conflict of a held file was resolved since this export was created; create \
+                    a new export";
+        return Err(field::rule("id", rule));
+    }
+    Ok(())
 }
 
 /// Returns a page of a held file's attributes as they were known at `until`, oldest first, and the

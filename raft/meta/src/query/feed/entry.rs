@@ -597,7 +597,12 @@ fn detailed(
     };
     let has_old = kind != ChangeKind::Created && kind == change.kind;
     if let Some((parent, name)) = change.old.as_ref().filter(|_| has_old) {
-        entry.old_path = Some(path_to(reader, row.share, parent.filter(|_| !is_root), name)?);
+        let mut path = path_to(reader, row.share, parent.filter(|_| !is_root), name)?;
+        if !is_root && !was_readable_in(reader, row, *parent)? {
+            path.pop();
+            path.push(None);
+        }
+        entry.old_path = Some(path);
     }
     if kind == ChangeKind::Deleted {
         entry.old_path = path;
@@ -652,6 +657,23 @@ fn hide_unreadable_location(
         (entry.parent, entry.name) = (item.parent, Some(item.name));
     }
     Ok(())
+}
+
+/// Whether the viewer may know the name that an item had in a folder. A move can bring an item out
+/// of a folder in which the viewer could not read it.
+fn was_readable_in(
+    reader: &mut ReaderAccess<'_>,
+    row: Row<'_>,
+    parent: Parent,
+) -> Result<bool, TableError> {
+    let Target::Item(id) = row.change.target else { return Ok(true) };
+    if row.change.kind != ChangeKind::Moved && !has_moved_since(reader, row)? {
+        return Ok(true);
+    }
+    let item = table::get::<Items>(reader.tables, &(reader.viewer.tenant(), id))?;
+    let item = item.filter(|item| item.share == row.share);
+    let item = item.unwrap_or_else(|| placeholder(row.share, parent, UserId::from(0)));
+    Ok(reader.item_in(id, &item, parent)?.visibility == Visibility::Itself)
 }
 
 /// A deleted ancestor is masked like an unreadable one.

@@ -105,6 +105,28 @@ fn a_hidden_folder_is_reported_only_as_deleted() {
     );
 }
 
+/// P7.
+#[test]
+fn the_names_that_a_file_had_in_a_hidden_folder_stay_hidden() {
+    let mut tree = Tree::new();
+    let folder = tree.folder(None, "plans");
+    let (ann, bob) = (tree.fixture.ann, tree.fixture.bob);
+    deny(&mut tree, Target::Item(ItemId::Folder(folder)), bob);
+    let item = ItemId::File(tree.file(Some(folder), "dismiss bob.txt", 1));
+    for (parent, name) in [(Some(folder), "dismiss all.txt"), (None, "notes.txt")] {
+        let (to, name) = (tree.place(parent), Some(name.to_owned()));
+        tree.run(ann, ItemCommand::Move { item, to, name }).expect("moved");
+    }
+    let knows_old_name = |user| {
+        let (stream, viewer) = (Stream::Share(tree.fixture.share), tree.viewer(user));
+        let page = changes(&tree.fixture.tables, &viewer, stream, Since::Beginning, 100);
+        let entries = format!("{:?}", page.expect("the feed is readable").changes);
+        assert!(entries.contains("notes.txt"), "{entries}");
+        ["dismiss bob", "dismiss all"].map(|name| entries.contains(name))
+    };
+    assert_eq!((knows_old_name(ann), knows_old_name(bob)), ([true; 2], [false; 2]));
+}
+
 #[test]
 fn forged_and_foreign_cursors_are_refused() {
     let mut tree = Tree::new();
