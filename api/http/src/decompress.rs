@@ -1,6 +1,6 @@
-//! Request bodies with `Content-Encoding: zstd`.
+//! Encoded request bodies. Some routes decode zstd, and any other coding is refused.
 //!
-//! A body is one frame that declares its decoded size. It is decoded when the handler first reads
+//! A zstd body is one frame that declares its decoded size. It is decoded when the handler first reads
 //! it, so after authentication, and the handler sees none of it unless all of it is valid.
 
 use std::io;
@@ -24,9 +24,13 @@ use crate::state::HttpState;
 const UPLOADS: &str = "/api/v1/uploads";
 /// The prefixes of the routes that accept compressed bodies.
 const ROUTES: [&str; 3] = [UPLOADS, "/api/v1/files/batch", "/api/v1/sync/apply"];
-/// Other values of `Content-Encoding` are ignored, because some programs send a charset there.
-const COMPRESSIONS: [&str; 6] = ["gzip", "x-gzip", "deflate", "compress", "br", "zstd"];
-const NOT_DECODED: &str = "299 - \"Content-Encoding was ignored: the body was stored as sent\"";
+/// The headers that can say that a body, or a part of a form, differs from its content.
+const CODING_HEADERS: [&str; 3] =
+    ["content-encoding", "transfer-encoding", "content-transfer-encoding"];
+/// The values that leave nothing to decode. The HTTP library has already removed `chunked`.
+const PLAIN_CODINGS: [&str; 7] = ["", "identity", "none", "chunked", "binary", "8bit", "7bit"];
+/// The starts of the names of charsets, which some programs send as a coding.
+const CHARSETS: [&str; 6] = ["utf", "ascii", "us-ascii", "iso-8859", "windows-125", "cp125"];
 const UNEXPECTED_FORM: &str = "Send the content as the body, not in a form. \
                                PUT /api/v1/files/{id}/content accepts a form with ?multipart=true.";
 
@@ -41,19 +45,18 @@ pub(crate) async fn around<F: Future<Output = Response>>(
     let is_upload = route.starts_with(UPLOADS);
     let is_accepted = ROUTES.iter().any(|prefix| route.starts_with(prefix));
     let encoding = request.headers().get(header::CONTENT_ENCODING);
-    let is_zstd = encoding.is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"zstd"));
+    let is_zstd = encoding.is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"zstd"))
+        && codings(request.headers()).count() == 1;
     let mut response = if is_accepted && is_zstd {
-        Box::pin(run_decoded(state.world.clone(), request, next)).await
+        let world = state.world.clone();
+        Box::pin(run_decoded(request, |body| read_decoded(world, body), next)).await
+    } else if let Err(refusal) = require_plain(request.headers()) {
+        // The handler still runs, because a WebDAV client may react to a failed upload.
+        Box::pin(run_decoded(request, |_| std::future::ready(Err(refusal)), next)).await
     } else if is_unexpected_form(&request, is_api) {
         ApiError::new(ErrorCode::UnsupportedMediaType, UNEXPECTED_FORM).into_response()
     } else {
-        // Not refused, because programs that guess headers from a name send this for a `.tar.gz`.
-        let is_compressed = is_compressed_put(&request);
-        let mut response = next(request).await;
-        if is_compressed && response.status().is_success() {
-            response.headers_mut().append(header::WARNING, HeaderValue::from_static(NOT_DECODED));
-        }
-        response
+        next(request).await
     };
     if is_upload {
         response.headers_mut().insert(CHUNK_COMPRESSION, HeaderValue::from_static("zstd"));
@@ -70,9 +73,24 @@ fn put_header(request: &Request, name: header::HeaderName) -> Option<String> {
     Some(value.to_str().ok()?.to_ascii_lowercase())
 }
 
-fn is_compressed_put(request: &Request) -> bool {
-    put_header(request, header::CONTENT_ENCODING)
-        .is_some_and(|list| list.split(',').any(|it| COMPRESSIONS.contains(&it.trim())))
+/// Returns the codings that would have to be undone, in lower case.
+fn codings(headers: &HeaderMap) -> impl Iterator<Item = String> {
+    let values = CODING_HEADERS.into_iter().flat_map(|name| headers.get_all(name));
+    let names = values.flat_map(|value| value.as_bytes().split(|byte| *byte == b','));
+    names.map(|name| String::from_utf8_lossy(name).trim().to_ascii_lowercase()).filter(|name| {
+        !PLAIN_CODINGS.contains(&name.as_str()) && !CHARSETS.iter().any(|it| name.starts_with(it))
+    })
+}
+
+/// Refuses a body, or a part of a form, that is encoded. Decoding it would be a guess: programs
+/// that derive headers from a name also send `gzip` for a `.tar.gz` file that must stay as it is.
+pub(crate) fn require_plain(headers: &HeaderMap) -> Result<(), ApiError> {
+    let Some(coding) = codings(headers).next() else { return Ok(()) };
+    let message = format!(
+        "The content is declared as encoded with \"{coding:.40}\", which this request does not \
+         accept. Send the file's own bytes, without Content-Encoding or a transfer encoding."
+    );
+    Err(ApiError::new(ErrorCode::UnsupportedMediaType, message))
 }
 
 /// Whether a whole form, with its boundaries, would be stored as the file's content.
@@ -83,19 +101,25 @@ fn is_unexpected_form(request: &Request, is_api: bool) -> bool {
     is_form && !(is_api && query.any(|pair| pair == "multipart=true"))
 }
 
-async fn run_decoded<F: Future<Output = Response>>(
-    world: World,
+/// Runs the handler with the body that `decode` gives when it is first read.
+async fn run_decoded<D, F>(
     request: Request,
+    decode: impl FnOnce(Body) -> D,
     next: impl FnOnce(Request) -> F,
-) -> Response {
+) -> Response
+where
+    D: Future<Output = Result<Bytes, ApiError>> + Send + 'static,
+    F: Future<Output = Response>,
+{
     let (mut parts, body) = request.into_parts();
     parts.headers.remove(header::CONTENT_ENCODING);
     parts.headers.remove(header::CONTENT_LENGTH);
     // A handler only learns that its body failed, so the reason is kept here.
     let failure: Arc<OnceLock<ApiError>> = Arc::default();
     let reported = Arc::clone(&failure);
+    let decoding = decode(body);
     let decoded = stream::once(async move {
-        read_decoded(world, body).await.map_err(|error| {
+        decoding.await.map_err(|error| {
             reported.get_or_init(|| error);
             io::Error::from(io::ErrorKind::InvalidData)
         })

@@ -67,6 +67,9 @@ impl Form {
     pub async fn next(&mut self) -> Result<Option<Part<'_>>, ApiError> {
         let field = self.parts.next_field().await.map_err(|error| malformed_form(&error))?;
         self.skipped.store(0, Ordering::Relaxed);
+        if let Some(field) = &field {
+            crate::decompress::require_plain(field.headers())?;
+        }
         Ok(field.map(|field| Part { file_name: file_name(&field), field, skipped: &self.skipped }))
     }
 }

@@ -10,6 +10,7 @@ mod phones;
 mod properties;
 mod shared_items;
 mod speed;
+mod updates;
 mod webdav;
 
 use std::sync::LazyLock;

@@ -85,8 +85,7 @@ fn content_is_replaced_conditionally(http: &Http, file: &Value) {
     let outdated = format!("{path}?base_version_id={}", text(&file["version_id"]));
     let conflict = http.raw("PUT", &outdated, &[], b"other").expect(409);
     assert_eq!(conflict["error"]["code"], "VERSION_CONFLICT");
-    let stored = http.raw("PUT", &path, &[("content-encoding", "gzip")], b"third");
-    assert!(stored.header("warning").contains("stored as sent"));
+    http.raw("PUT", &path, &[("content-encoding", "gzip")], b"packed").expect(415);
     let form = ("content-type", "multipart/form-data; boundary=b");
     http.raw("PUT", &path, &[form], b"wrapped").expect(415);
     assert_eq!(http.get(&path).text, "third");

@@ -23,6 +23,7 @@ use super::app::App;
 use super::checksum::{self, Verifier};
 use super::conditions::{Conditions, Effect};
 use super::error::DavError;
+use super::failed_update;
 use super::properties::{etag, http_date};
 use super::proppatch::parse_time;
 use super::request::{DavRequest, Resource, header};
@@ -61,10 +62,23 @@ pub(super) async fn get(request: &DavRequest) -> Result<Response, DavError> {
 }
 
 pub(super) async fn put(request: &DavRequest, body: &mut Body) -> Result<Response, DavError> {
+    let resource = request.resolve(LockSelection::Covering).await?;
+    let record = failed_update::record_name(request, &resource);
+    let stored = Box::pin(store(request, resource, body));
+    match record {
+        Some(name) => Box::pin(failed_update::record(request, name, stored)).await,
+        None => stored.await,
+    }
+}
+
+async fn store(
+    request: &DavRequest,
+    resource: Resource,
+    body: &mut Body,
+) -> Result<Response, DavError> {
     if request.header("content-range").is_some() || request.header("oc-chunked").is_some() {
         return Err(DavError::bad_request("A PUT must contain the complete file."));
     }
-    let resource = request.resolve(LockSelection::Covering).await?;
     let conditions = Conditions::check(request, &resource, None).await?;
     let resource = with_parents(request, resource, &conditions).await?;
     let upload = Upload::plan(request, &request.parts.headers, &resource, &conditions)?;

@@ -10,6 +10,7 @@ mod conditions;
 mod content;
 mod details;
 mod error;
+mod failed_update;
 mod lock;
 mod nextcloud;
 mod properties;

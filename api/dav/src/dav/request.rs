@@ -49,6 +49,10 @@ impl DavRequest {
             || self.address.area == Area::Uploads && self.app() == App::Ios
     }
 
+    pub(super) fn is_from_rclone(&self) -> bool {
+        self.header("user-agent").is_some_and(|agent| agent.starts_with("rclone/"))
+    }
+
     pub(super) fn header(&self, name: &str) -> Option<&str> {
         header(&self.parts.headers, name)
     }

@@ -41,7 +41,7 @@ pub(super) async fn require_deletable(request: &DavRequest, entry: &Entry) -> Re
         (EntryKind::SharedFolder, _) => None,
         (EntryKind::SharedItem, Some(Target::Item(ItemId::Folder(folder)))) => Some(folder),
         (EntryKind::SharedItem, _) => {
-            if is_from_rclone(request) {
+            if request.is_from_rclone() {
                 request.files().note_refused_deletion().await?;
             }
             return Err(not_removable(""));
@@ -62,7 +62,7 @@ pub(super) async fn after_deletion(
     resource: &Resource,
     result: &Result<(), OpError>,
 ) -> Result<(), OpError> {
-    let mount = resource.found.location.shared_mount.as_ref().filter(|_| is_from_rclone(request));
+    let mount = resource.found.location.shared_mount.as_ref().filter(|_| request.is_from_rclone());
     match (mount.map(|mount| mount.item), result) {
         (Some(ItemId::Folder(folder)), Ok(())) => {
             request.files().undo_emptying_after_refusal(folder).await
@@ -72,8 +72,4 @@ pub(super) async fn after_deletion(
         }
         _ => Ok(()),
     }
-}
-
-fn is_from_rclone(request: &DavRequest) -> bool {
-    request.header("user-agent").is_some_and(|agent| agent.starts_with("rclone/"))
 }

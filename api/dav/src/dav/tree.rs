@@ -20,7 +20,7 @@ use super::conditions::{Conditions, Effect};
 use super::content::{item_response, next_bytes};
 use super::error::DavError;
 use super::request::{DavRequest, Resource};
-use super::shared_items;
+use super::{failed_update, shared_items};
 
 pub(super) async fn mkcol(request: &DavRequest, body: &mut Body) -> Result<Response, DavError> {
     if next_bytes(body).await?.is_some_and(|bytes| !bytes.is_empty()) {
@@ -46,6 +46,7 @@ pub(super) async fn mkcol(request: &DavRequest, body: &mut Body) -> Result<Respo
 
 pub(super) async fn delete(request: &DavRequest) -> Result<Response, DavError> {
     let resource = request.resolve(LockSelection::WithDescendants).await?;
+    Box::pin(failed_update::refuse_cleanup(request, &resource)).await?;
     Box::pin(shared_items::require_deletable(request, resource.existing()?)).await?;
     let item = item_of(&resource)?;
     if matches!(item, ItemId::Folder(_)) && !is_deep(request) {
