@@ -13,7 +13,7 @@ use crate::conversions::Conversions;
 use crate::thumbnail::Thumbnails;
 
 /// Raise it when stored images should be replaced.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 
 pub(crate) struct MediaThumbnails {
     contents: Contents,

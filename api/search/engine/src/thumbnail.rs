@@ -11,9 +11,9 @@ use tokio::sync::Semaphore;
 use crate::content::{Contents, FileContent, Outcome, outcome};
 
 /// Raise it when stored images should be replaced.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 /// The same for images above [`THUMBNAIL_SIZE_MAX`], whose number of pages viewers rely on.
-const PAGE_VERSION: u32 = 2;
+const PAGE_VERSION: u32 = 3;
 /// The files that are in memory at a time to be rendered.
 const RENDERS_MAX: usize = 3;
 /// The audit log records a larger image as a preview.

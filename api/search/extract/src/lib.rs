@@ -6,6 +6,7 @@
 //!
 //! Never here: users, permissions or the index.
 
+mod colour;
 mod document;
 mod error;
 mod format;
@@ -43,4 +44,4 @@ pub use worker::run_worker;
 
 /// Identifies the behaviour of extraction. Raise it when stored results should be replaced, and
 /// name the files that it concerns in the engine's `text_version`.
-pub const VERSION: u32 = 4;
+pub const VERSION: u32 = 5;

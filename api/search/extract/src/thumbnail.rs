@@ -15,6 +15,7 @@ use image::{
     DynamicImage, ExtendedColorType, ImageDecoder, ImageEncoder, ImageError, ImageReader, RgbaImage,
 };
 
+use crate::colour::{self, Conversion};
 use crate::error::ExtractError;
 use crate::format::Format;
 use crate::parse::pdf;
@@ -25,8 +26,6 @@ use crate::tiff_variants::readable_page;
 pub const THUMBNAIL_SIZES: RangeInclusive<u32> = 16..=2048;
 /// The most memory for an image's pixels: 170 megapixels in 8-bit colour.
 const PIXEL_BYTES_MAX: u64 = 512 << 20;
-/// The largest colour profile that is copied to a thumbnail.
-const PROFILE_BYTES_MAX: usize = 16 << 10;
 const JPEG_QUALITY: u8 = 85;
 
 pub(crate) fn render(
@@ -80,10 +79,9 @@ pub(crate) fn scale_image(
     }
     let orientation =
         orientation.or(decoder.orientation().ok()).unwrap_or(Orientation::NoTransforms);
-    let profile = decoder.icc_profile().ok().flatten().filter(|profile| {
-        profile.len() <= PROFILE_BYTES_MAX && profile.get(16..20) == Some(b"RGB ")
-    });
-    let mut image = DynamicImage::from_decoder(decoder).map_err(convert)?;
+    let profile = colour::tiff_profile(content).or_else(|| decoder.icc_profile().ok().flatten());
+    let profile = profile.filter(|profile| !profile.is_empty());
+    let (mut image, conversion) = decode(decoder, content, profile.as_deref())?;
     let edge = image.width().max(image.height());
     // Averaging blocks of pixels is much faster than filtering, and looks the same at this ratio.
     if edge >= 2 * size {
@@ -97,7 +95,30 @@ pub(crate) fn scale_image(
         image = image.resize_exact(fit(width), fit(height), FilterType::Triangle);
     }
     image.apply_orientation(orientation);
-    encode(image, profile, pages)
+    if let Some(conversion) = conversion {
+        image = conversion.apply(image).ok_or(ExtractError::Unsupported)?;
+    }
+    encode(image, profile.filter(|profile| colour::is_copied(profile)), pages)
+}
+
+/// Returns the pixels, and the conversion that they need. That is cheaper once they are scaled.
+fn decode(
+    decoder: impl ImageDecoder,
+    content: &[u8],
+    profile: Option<&[u8]>,
+) -> Result<(DynamicImage, Option<Conversion>), ExtractError> {
+    let profile = profile.filter(|profile| !colour::is_copied(profile));
+    let mut conversion = profile.and_then(Conversion::new);
+    // Viewers ignore a profile for other channels than the picture has.
+    if conversion.is_some() && profile.is_some_and(colour::is_cmyk) {
+        match colour::decode_inks(content, decoder.dimensions()) {
+            Some(inks) => return Ok((inks, conversion)),
+            None => conversion = None,
+        }
+    } else if profile.is_some_and(colour::is_grey) && decoder.color_type().has_color() {
+        conversion = None;
+    }
+    Ok((DynamicImage::from_decoder(decoder).map_err(convert)?, conversion))
 }
 
 fn encode(

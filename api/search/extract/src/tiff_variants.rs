@@ -43,23 +43,27 @@ fn value(source: &mut Source<'_>, tag: Tag) -> u32 {
 /// Returns the start of an uncompressed file, which the pixels follow.
 ///
 /// ```text
-/// signature (8) │ two resolutions (16) │ count (2) │ 10 entries (120) │ no next page (4)
+/// signature (8) │ two resolutions (16) │ count (2) │ 11 entries (132) │ no next page (4) │ profile
 /// ```
 fn header(source: &mut Source<'_>, (width, height): (u32, u32), samples: u32) -> Vec<u8> {
     const LONG: u32 = 4 << 16;
     const RATIONAL: u32 = 5 << 16;
+    const UNDEFINED: u32 = 7 << 16;
+    const PROFILE_START: u32 = 162;
+    let profile = source.get_tag_u8_vec(Tag::IccProfile).unwrap_or_default();
+    let profile_bytes = profile.len() as u32;
     let mut file = b"II*\0\x18\0\0\0".to_vec();
     for tag in [Tag::XResolution, Tag::YResolution] {
         let fraction = source.get_tag_u32_vec(tag).ok().and_then(|it| it.try_into().ok());
         file.extend(fraction.unwrap_or([1_u32, 1]).map(u32::to_le_bytes).concat());
     }
-    file.extend([10, 0]);
+    file.extend([11, 0]);
     for (tag, kind, value) in [
         (Tag::ImageWidth, LONG, width),
         (Tag::ImageLength, LONG, height),
         (Tag::BitsPerSample, LONG, 8),
         (Tag::PhotometricInterpretation, LONG, if samples == 1 { 1 } else { 2 }),
-        (Tag::StripOffsets, LONG, 150),
+        (Tag::StripOffsets, LONG, PROFILE_START + profile_bytes),
         (Tag::Orientation, LONG, value(source, Tag::Orientation).max(1)),
         (Tag::SamplesPerPixel, LONG, samples),
         (Tag::StripByteCounts, LONG, width * height * samples),
@@ -68,7 +72,9 @@ fn header(source: &mut Source<'_>, (width, height): (u32, u32), samples: u32) ->
     ] {
         file.extend([kind | u32::from(tag.to_u16()), 1, value].map(u32::to_le_bytes).concat());
     }
-    file.extend([0; 4]);
+    let tag = UNDEFINED | u32::from(Tag::IccProfile.to_u16());
+    file.extend([tag, profile_bytes, PROFILE_START, 0].map(u32::to_le_bytes).concat());
+    file.extend(profile);
     file
 }
 

@@ -24,6 +24,8 @@ const CODE_BYTES_MAX: usize = 1_024;
 const REPEATED_BYTES_MAX: usize = 32 << 10;
 /// What Excel shows for a date that does not exist.
 const OUT_OF_RANGE: &str = "########";
+/// The characters with which formats mark a negative number.
+const NEGATIVE_MARKS: [char; 11] = ['-', '−', '–', '－', '(', '（', '<', '▲', '△', '▼', '↓'];
 /// The library's numerators have 32 bits.
 const FRACTION_MAX: f64 = 1e9;
 
@@ -56,7 +58,8 @@ impl CellFormat {
         }
         let Some((section, is_signed)) = self.section(value) else { return general(value) };
         let shown = catch_unwind(AssertUnwindSafe(|| show(section, value, is_signed, epoch)));
-        shown.unwrap_or_else(|_| general(value))
+        let shown = shown.unwrap_or_else(|_| general(value));
+        if value < 0.0 && !section.is_date { with_minus(shown) } else { shown }
     }
 
     /// Returns a text as it is shown, or `None` if the format has no section for text.
@@ -105,6 +108,17 @@ impl CellFormat {
         }
         None
     }
+}
+
+/// Adds a minus sign to the text of a negative number unless it has a sign. A format such as
+/// `0;[Red]0` shows the sign only as a colour, which text does not have.
+pub(crate) fn with_minus(shown: String) -> String {
+    let has_sign = shown.contains(NEGATIVE_MARKS)
+        || shown
+            .split(|c: char| !c.is_alphabetic())
+            .any(|word| ["CR", "DR"].iter().any(|mark| word.eq_ignore_ascii_case(mark)));
+    let is_amount = shown.contains(|c: char| c.is_numeric() && c != '0');
+    if is_amount && !has_sign { format!("-{}", shown.trim_start()) } else { shown }
 }
 
 fn is_only_negative(condition: Condition) -> bool {

@@ -13,6 +13,7 @@ use super::supplement::Supplement;
 use super::xml::{self, XmlEvent};
 use crate::document::{Coverage, DocumentBuilder, RowCell};
 use crate::error::ExtractError;
+use crate::number_format::with_minus;
 
 /// Elements whose text is not part of the document: deleted text, images and note numbers.
 const SKIPPED: [&str; 5] = ["tracked-changes", "binary-data", "note-citation", "creator", "date"];
@@ -111,6 +112,9 @@ pub(super) fn read_xml(
         aside: String::new(),
         objects: Vec::new(),
         value: None,
+        depth: 0,
+        negative_cell: None,
+        negative_text: None,
         spellings: Spellings::default(),
         run_styles: run_styles([styles, text])?,
         spans: Vec::new(),
@@ -163,6 +167,12 @@ struct OdfReader<'a> {
     objects: Vec<String>,
     /// The value of the open cell of a sheet, and where its text starts.
     value: Option<(String, usize)>,
+    /// The number of open elements.
+    depth: u32,
+    /// The depth of the open cell, if its value is negative.
+    negative_cell: Option<u32>,
+    /// The text so far of that cell's paragraph, which may lack a sign.
+    negative_text: Option<String>,
     spellings: Spellings,
     run_styles: BTreeMap<String, RunStyle>,
     /// The style of each open span.
@@ -175,6 +185,7 @@ struct OdfReader<'a> {
 
 impl OdfReader<'_> {
     fn start(&mut self, name: &str, tag: &BytesStart<'_>) {
+        self.depth += 1;
         // A date field in a paragraph is content, unlike the date of a comment.
         let is_read = tag.name().0 == "text:date"
             || (name == "tracked-changes" && self.out.coverage == Coverage::All);
@@ -215,6 +226,8 @@ impl OdfReader<'_> {
                 self.paragraph_depth += 1;
                 if name == "h" || self.is_title_frame {
                     self.heading.get_or_insert_default();
+                } else if self.negative_cell == Some(self.depth - 1) {
+                    self.negative_text = Some(String::new());
                 }
             }
             "span" => {
@@ -231,6 +244,8 @@ impl OdfReader<'_> {
                 self.begin_cell(tag);
                 self.cell_depth += 1;
                 let value = if self.is_spreadsheet { stored_value(tag) } else { None };
+                let is_negative = value.as_ref().is_some_and(|it| it.starts_with('-'));
+                self.negative_cell = is_negative.then_some(self.depth);
                 self.value = value.map(|value| (value, self.out.text().len()));
             }
             "s" | "tab" | "line-break" => self.text(" "),
@@ -254,6 +269,7 @@ impl OdfReader<'_> {
     }
 
     fn end(&mut self, name: &str) {
+        self.depth = self.depth.saturating_sub(1);
         if self.skipped_depth > 0 {
             self.skipped_depth -= 1;
             return;
@@ -262,6 +278,9 @@ impl OdfReader<'_> {
             _ if self.aside_depth > 0 => self.aside_depth -= 1,
             _ if matches!(name, "p" | "h") || DECLARATIONS.contains(&name) => {
                 self.paragraph_depth = self.paragraph_depth.saturating_sub(1);
+                if let Some(shown) = self.negative_text.take() {
+                    self.out.push_collapsed(&with_minus(shown));
+                }
                 match self.heading.take() {
                     Some(heading) => self.out.push_heading(&heading),
                     None if self.cell_depth > 0 => self.out.separate("\t"),
@@ -274,6 +293,7 @@ impl OdfReader<'_> {
             "frame" => self.is_title_frame = false,
             "table-cell" => {
                 self.cell_depth = self.cell_depth.saturating_sub(1);
+                self.negative_cell = None;
                 if let Some((value, start)) = self.value.take() {
                     self.spellings.add(value, &self.out.text()[start..]);
                 }
@@ -291,10 +311,10 @@ impl OdfReader<'_> {
 
     fn text(&mut self, text: &str) {
         let style = self.spans.last().copied().unwrap_or_default();
-        match &mut self.heading {
+        match self.heading.as_mut().or(self.negative_text.as_mut()) {
             _ if self.skipped_depth > 0 || self.paragraph_depth == 0 => {}
             _ if self.aside_depth > 0 => self.aside.push_str(text),
-            Some(heading) => heading.extend([self.runs.separator(style, text), text]),
+            Some(held) => held.extend([self.runs.separator(style, text), text]),
             None => {
                 self.out.push(self.runs.separator(style, text));
                 self.out.push_collapsed(text);

@@ -12,6 +12,7 @@ use quick_xml::events::BytesStart;
 use super::grid::{COLUMNS_MAX, Grid, ROWS_MAX};
 use super::{delimited, xml_workbook};
 use crate::error::ExtractError;
+use crate::number_format::with_minus;
 use crate::parse::COMPOUND_FILE;
 use crate::parse::archive::Archive;
 use crate::parse::cells::{CellReader, stored_value};
@@ -107,6 +108,7 @@ struct OdsReader {
     text: String,
     /// The open cell's value, until a paragraph says how it is shown.
     value: Option<String>,
+    is_negative: bool,
     /// The open row's filled cells, by column.
     cells: Vec<(usize, String)>,
 }
@@ -145,6 +147,7 @@ impl OdsReader {
                 self.columns = next(self.columns.end, "number-columns-repeated");
                 self.text.clear();
                 self.value = stored_value(tag);
+                self.is_negative = self.value.as_ref().is_some_and(|it| it.starts_with('-'));
             }
             "p" => (self.is_in_paragraph, self.value) = (true, None),
             "s" | "tab" => self.push(" "),
@@ -162,6 +165,9 @@ impl OdsReader {
     fn end(&mut self, name: &str) {
         if name == "table-cell" && self.skipped_depth == 0 {
             self.text.extend(self.value.take());
+            if self.is_negative {
+                self.text = with_minus(std::mem::take(&mut self.text));
+            }
         }
         match name {
             _ if self.skipped_depth > 0 => self.skipped_depth -= 1,

@@ -1,6 +1,8 @@
 //! Tests of extraction, on documents that they generate.
 
 #[cfg(test)]
+mod colours;
+#[cfg(test)]
 #[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "tests real processes")]
 mod conversions;
 #[cfg(test)]

@@ -188,6 +188,41 @@ async fn an_open_document_cell_is_found_by_its_text_and_its_value() {
     assert_eq!(text(Format::Office, &ods), expected);
 }
 
+#[tokio::test]
+async fn a_negative_number_that_is_only_red_gets_a_sign() {
+    let cases = [
+        (("#,##0.00;[Red]#,##0.00", "-1234.5"), "-1,234.50"),
+        (("#,##0.00;[Red]#,##0.00", "1234.5"), "1,234.50"),
+        (("[Red][<0]$0;$0", "-5"), "-$5"),
+        // Conditional formatting may colour this one.
+        (("0%;0%", "-0.25"), "-25%"),
+        (("0;[Red]0", "-0.2"), "0"),
+        (("0;[Red](0)", "-5"), "(5)"),
+        (("0;[Red]0-", "-5"), "5-"),
+        (("0;[Red]\"▲\"0", "-5"), "▲5"),
+        (("0;[Red]0\" CR\"", "-5"), "5 CR"),
+        (("0;[Red]\"loss\"", "-5"), "loss"),
+    ];
+    let (cells, expected): (Vec<_>, Vec<_>) = cases.into_iter().unzip();
+    let extractor = extractor(Limits::default());
+    let check = async |name: &str, content: Vec<u8>, expected: &[&str]| {
+        assert_eq!(preview(&extractor, name, &content).await.sheets[0].rows.concat(), expected);
+        let text = text(Format::Office, &content);
+        assert!(text.starts_with(&format!("Sheet\n\n{}", expected.join("\n"))), "{name}: {text}");
+    };
+    check("a.xlsx", xlsx(&cells, false), &expected).await;
+    check("a.xls", xls(&cells, false), &expected).await;
+
+    let rows =
+        [("-1234.5", "1.234,50 &#8364;"), ("-5", "(5)"), ("7", "7")].map(|(value, shown)| {
+            format!(
+                "<table-row><table-cell value='{value}'><p>{shown}</p></table-cell></table-row>"
+            )
+        });
+    let sheet = format!("<spreadsheet><table name='Sheet'>{}</table></spreadsheet>", rows.concat());
+    check("a.ods", open_document(&sheet), &["-1.234,50 €", "(5)", "7"]).await;
+}
+
 fn runner() -> TestRunner {
     TestRunner::new(Config { rng_seed: RngSeed::Fixed(1), ..Config::with_cases(32) })
 }
