@@ -8,8 +8,8 @@ use std::process::Command;
 use crate::failure::Failure;
 use crate::project::{Project, cargo, run};
 
-/// The commit of release 0.5.0.
-const RELEASED: &str = "13b2f0fe";
+/// The commit of release 1.0.0.
+const RELEASED: &str = "60f0d5ec";
 
 /// Takes `[--from DIR] [CHECK...]`, where `DIR` holds the released binaries.
 pub(crate) fn check(project: &Project, arguments: &[String]) -> Result<(), Failure> {

@@ -1,8 +1,8 @@
 //! A program that uses every public item of the last release's `api-types` and `api-client`. The
 //! check is that it compiles.
 //!
-//! An error in `items.in` means that a change breaks released programs. Keep the old item, and add
-//! a new one: see `deploy/manual/develop/api-compatibility.md`.
+//! An error in `items.in` means that a change breaks released programs. That needs a gain for
+//! users and an upgrade step: see `deploy/manual/develop/api-compatibility.md`.
 
 #![allow(unused, deprecated, non_snake_case, clippy::all, reason = "generated, and never run")]
 #![allow(clippy::wildcard_imports, reason = "each block uses all of one module")]
