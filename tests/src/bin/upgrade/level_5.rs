@@ -11,11 +11,11 @@ use crate::sample::{ADMIN, BOB, id, send};
 const GUEST: &str = "hal@example.net";
 const LEAVER: &str = "lea@example.com";
 
-fn run(client: &Client, command: &str) -> Value {
+pub(crate) fn run(client: &Client, command: &str) -> Value {
     client.json(&Vec::from_iter(command.split(' ')))
 }
 
-fn put(client: &Client, path: &str, content: &str) {
+pub(crate) fn put(client: &Client, path: &str, content: &str) {
     fs::write(client.path("upload"), content).expect("the home folder is writable");
     client.run(&["put", "upload", path]);
 }

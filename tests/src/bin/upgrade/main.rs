@@ -16,6 +16,7 @@ mod desktop;
 mod fixture;
 mod level_4;
 mod level_5;
+mod level_6;
 #[expect(dead_code, reason = "the identity tests use the rest of their browser")]
 #[path = "../../../tests/identity/pages.rs"]
 mod pages;
