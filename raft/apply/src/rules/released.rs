@@ -131,3 +131,8 @@ fn logs_of_level_4_give_the_released_outcomes_and_rows() {
 fn logs_of_level_5_give_the_released_outcomes_and_rows() {
     replay(include_bytes!("../../golden/level-5.zst"), 5, 220);
 }
+
+#[test]
+fn logs_of_level_6_give_the_released_outcomes_and_rows() {
+    replay(include_bytes!("../../golden/level-6.zst"), 6, 235);
+}
