@@ -9,7 +9,7 @@
 //! such change compares the link's [`HiddenItems`] before and after, and gives those items a link
 //! mark ([`Entry::link_mark`]), which keeps them hidden.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
 
 use node_base::{LinkId, Permission, PermissionSet, ShareId, TenantId, Timestamp, feature};
@@ -19,9 +19,10 @@ use raft_schema::table;
 use raft_schema::table::acl::{AppliesTo, Effect, Entry, Target, Trustee};
 use raft_schema::table::connector::{ConnectorTargets, Connectors, FormerTargets};
 use raft_schema::table::guest::{Guests, is_guest};
-use raft_schema::table::item::{Children, ItemId, Items};
+use raft_schema::table::item::{Child, Children, ItemId, Items, Parent, TrashedChildren};
 use raft_schema::table::link::{Link, Links};
 use raft_schema::table::people::{DeletedUsers, GroupMembers, UserGroups, Users};
+use raft_schema::table::second_stage::RetainedByAge;
 use raft_schema::table::share::{MemberExpiries, Members};
 use raft_schema::table::sharing::LimitedRole;
 use raft_schema::tables::{Reader, TableError};
@@ -180,7 +181,7 @@ fn created_at(acls: &AclReader<'_>) -> Result<Option<Timestamp>, TableError> {
 }
 
 /// The topmost items at which a link on a folder or share ends. They do not depend on the
-/// permissions of its creator, who can be replaced.
+/// permissions of its creator, who can be replaced. Deleted items count, because they can return.
 #[derive(Debug)]
 pub struct HiddenItems {
     visitor: Viewer,
@@ -224,8 +225,21 @@ impl HiddenItems {
             Target::Item(ItemId::File(_)) => return Ok(hidden),
         };
         let mut open = vec![(top, LinkBoundary::new(self.root, self.passes_access_down))];
+        let counts_deleted = table::level::active(tables)? >= feature::TRASHED_LINK_MARKS;
+        let mut retained = match counts_deleted {
+            true => retained_children(tables, tenant, chain.share_id)?,
+            false => BTreeMap::new(),
+        };
         while let Some((folder, boundary)) = open.pop() {
-            for (_, child) in table::all::<Children>(tables, &(tenant, chain.share_id, folder))? {
+            let key = (tenant, chain.share_id, folder);
+            let mut deleted = retained.remove(&folder).unwrap_or_default();
+            if counts_deleted {
+                let trashed = table::some::<TrashedChildren>(tables, &key, usize::MAX)?;
+                deleted.extend(trashed.into_iter().map(|key| key.3));
+            }
+            let live = table::all::<Children>(tables, &key)?.into_iter().map(|row| row.1);
+            let deleted = deleted.into_iter().map(|item| Child { item, own_permissions: true });
+            for child in live.chain(deleted) {
                 let (entries, inherits) = if child.own_permissions {
                     let item = table::get::<Items>(tables, &(tenant, child.item))?;
                     let item = item.ok_or(TableError::Invariant("a listed item is missing"))?;
@@ -243,6 +257,21 @@ impl HiddenItems {
         }
         Ok(hidden)
     }
+}
+
+/// Returns the items in a share's second-stage trash, by the folder that they were in.
+fn retained_children(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    share: ShareId,
+) -> Result<BTreeMap<Parent, Vec<ItemId>>, TableError> {
+    let mut children = BTreeMap::<Parent, Vec<ItemId>>::new();
+    for (.., id) in table::some::<RetainedByAge>(tables, &(tenant, share), usize::MAX)? {
+        if let Some(parent) = table::get_part::<Items, _>(tables, &(tenant, id), |it| it.parent)? {
+            children.entry(parent).or_default().push(id);
+        }
+    }
+    Ok(children)
 }
 
 /// Returns whether a folder is in a target into which a connector imports permissions, or did.

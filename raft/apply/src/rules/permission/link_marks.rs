@@ -6,12 +6,14 @@
 
 use node_base::{Permission, ShareId, TenantId, Timestamp, UserId, feature};
 use raft_meta::access::{self, HiddenItems};
+use raft_meta::query::second_stage;
 use raft_schema::chain::Chain;
 use raft_schema::table;
 use raft_schema::table::acl::{AppliesTo, Effect, Entry, Grant, Target, Trustee};
 use raft_schema::table::change::PreviousAcl;
-use raft_schema::table::item::{Children, ItemId};
+use raft_schema::table::item::{Children, ItemId, TrashedChildren};
 use raft_schema::table::link::{Link, LinkKind, Links, LinksByTarget};
+use raft_schema::table::second_stage::RetainedByAge;
 use raft_schema::tables::TableError;
 
 use super::acl_store::{Acl, load_acl, write};
@@ -107,7 +109,7 @@ impl LinkWatch {
     pub(crate) fn finish(self, txn: &mut Txn<'_>) -> Result<(), TableError> {
         for (tenant, grant, hidden) in self.0 {
             for id in hidden.revealed(txn.reader())? {
-                let Some(chain) = Chain::of(txn.reader(), tenant, id)? else { continue };
+                let Some(chain) = second_stage::chain(txn.reader(), tenant, id)? else { continue };
                 let mut acl = load_acl(txn.reader(), tenant, &chain)?;
                 add_mark(txn, &mut acl, grant);
                 write(txn, tenant, &chain, acl)?;
@@ -117,16 +119,22 @@ impl LinkWatch {
     }
 }
 
-/// Returns whether the chain's target is an imported folder with items in it.
+/// Returns whether the chain's target is an imported folder that may have items, also deleted ones.
 fn is_watched(txn: &Txn<'_>, tenant: TenantId, chain: &Chain) -> Result<bool, TableError> {
     let folder = match chain.target() {
         Target::Share(_) => None,
         Target::Item(ItemId::Folder(folder)) => Some(folder),
         Target::Item(ItemId::File(_)) => return Ok(false),
     };
-    Ok(txn.level()? >= feature::LINK_MARKS
-        && !table::some::<Children>(txn.reader(), &(tenant, chain.share_id, folder), 1)?.is_empty()
-        && access::is_imported(txn.reader(), tenant, chain)?)
+    let (tables, level, key) = (txn.reader(), txn.level()?, (tenant, chain.share_id, folder));
+    if level < feature::LINK_MARKS {
+        return Ok(false);
+    }
+    let has_items = !table::some::<Children>(tables, &key, 1)?.is_empty()
+        || level >= feature::TRASHED_LINK_MARKS
+            && !(table::some::<TrashedChildren>(tables, &key, 1)?.is_empty()
+                && table::some::<RetainedByAge>(tables, &(key.0, key.1), 1)?.is_empty());
+    Ok(has_items && access::is_imported(tables, tenant, chain)?)
 }
 
 fn contains(folder: &Chain, other: &Chain) -> bool {

@@ -182,6 +182,29 @@ fn a_tightened_folder_reveals_an_item_only_once_that_gains_a_reader() {
 }
 
 #[test]
+fn an_item_in_the_trash_stays_hidden_when_its_folder_loses_a_reader() {
+    let level = feature::TRASHED_LINK_MARKS;
+    for (level, purges) in [(level - 1, false), (level, false), (level, true)] {
+        let mut scene = Scene::new(level);
+        let deal = scene.folder(None, "abc");
+        let linked = scene.linked(Some(deal), ["abc", "ab"]);
+        for item in linked.items {
+            let bob = scene.fixture.bob;
+            scene.fixture.run(bob, Command::Item(ItemCommand::Delete { item })).unwrap();
+            if purges {
+                scene.fixture.run(bob, Command::Item(ItemCommand::Purge { item })).unwrap();
+            }
+        }
+        scene.set(deal, "ab");
+        for item in linked.items {
+            scene.as_admin(Command::Item(ItemCommand::Restore { item }));
+        }
+        let is_revealed = level < feature::TRASHED_LINK_MARKS;
+        assert_eq!(scene.shown(&linked), [true, is_revealed], "{level} {purges}");
+    }
+}
+
+#[test]
 fn deleting_a_user_or_group_reveals_nothing() {
     for (folder, items) in [("ac", ["ac", "a"]), ("e", ["e", "!e"]), ("!ae", ["!ae", "a"])] {
         let mut scene = Scene::new(feature::LINK_MARKS);
