@@ -208,6 +208,31 @@ fn collabora_asks_before_it_overwrites_after_an_export_or_a_timeout() {
 }
 
 #[test]
+fn a_save_without_a_timestamp_overwrites_no_outside_change() {
+    let office = Office::start();
+    let (_, mut collabora) = office.open(Product::Collabora, "a.odt");
+    let document = collabora.document.clone();
+    for content in ["second", "third"] {
+        document.put(LOCK, content, &[]).expect(200);
+    }
+    put(&office.team.bob, "a.odt", "outside");
+    for content in ["fourth", "fifth"] {
+        document.put(LOCK, content, &[]).expect(409);
+        office.check_kept("a.odt", content);
+        // A viewer, or another server, loads the new version.
+        document.request("GET", "/contents", &[], "").expect(200);
+    }
+    collabora.time_out();
+    assert_eq!(collabora.save("sixth", false), Reaction::AsksUser);
+    assert_eq!(office.team.content("a.odt"), "outside");
+
+    document.operate("UNLOCK", LOCK).expect(200);
+    document.operate("LOCK", LOCK).expect(200);
+    document.request("GET", "/contents", &[], "").expect(200);
+    document.put(LOCK, "reopened", &[]).expect(200);
+}
+
+#[test]
 fn an_editor_exceeds_a_quota_once_and_stores_nothing_without_access() {
     let office = Office::start();
     let (id, session) = office.open(Product::Collabora, "a.odt");

@@ -60,8 +60,11 @@ pub(super) async fn get_file(
     let (headers, disposition) = (&request.headers, Disposition::Attachment);
     let response = api_http::download::serve(&state, &open, &method, headers, disposition).await?;
     if method == Method::GET && response.status() == StatusCode::OK {
-        let base = EditorBase::new(open.numbered.version.created_at);
-        state.ops.files(&request.call).set_editor_base(request.grant.file, base).await;
+        let (files, id) = (state.ops.files(&request.call), request.grant.file);
+        // A viewer or a second editor server must not vouch for the session that holds the lock.
+        if !files.stat_for_editor(id).await?.is_written_under_editor_lock() {
+            files.set_editor_base(id, EditorBase::new(open.numbered.version.created_at)).await;
+        }
     }
     Ok(with_version(response, open.numbered.version.id))
 }

@@ -94,14 +94,17 @@ async fn replaceable(state: &WopiState, request: &EditorRequest) -> Result<Edito
             return Err(Refusal::EditorLockMismatch { current: other.map(str::to_owned) }.into());
         }
     }
-    let base = file.editor_base.filter(|_| is_collabora(request));
-    let is_outdated = match loaded {
-        Some(loaded) => loaded.parse().ok() != Some(file.written_at),
+    let is_outdated = match (loaded, file.editor_base) {
+        (Some(loaded), _) => loaded.parse().ok() != Some(file.written_at),
         // Collabora omits it when the user chooses to overwrite, but also after a failed upload.
-        None => base.is_some_and(|base| !base.knows(file.written_at)),
+        (None, Some(base)) if is_collabora(request) => !base.knows(file.written_at),
+        (None, _) if file.size == 0 => false,
+        // Other editors never send it, and do not ask their user before they save again.
+        (None, Some(base)) => base.loaded != file.written_at,
+        (None, None) => file.is_written_under_editor_lock(),
     };
     if is_outdated {
-        if let Some(base) = base {
+        if let Some(base) = file.editor_base.filter(|_| is_collabora(request)) {
             files.set_editor_base(id, EditorBase { reported: Some(file.written_at), ..base }).await;
         }
         return Err(Refusal::PreconditionFailed.into());

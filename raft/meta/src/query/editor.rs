@@ -37,6 +37,13 @@ pub struct EditorFile {
     pub is_locked_elsewhere: bool,
 }
 
+impl EditorFile {
+    /// Returns whether the current version is newer than the editor session that holds the lock.
+    pub fn is_written_under_editor_lock(&self) -> bool {
+        self.editor_lock.as_ref().is_some_and(|lock| lock.created_at < self.written_at)
+    }
+}
+
 /// Returns a file that is not in the trash. Requires READ.
 ///
 /// # Errors
