@@ -12,7 +12,7 @@ mod service;
 mod transfer;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Barrier, Mutex, MutexGuard, PoisonError};
 
 use axum::Router;
 use axum::extract::Request;
@@ -58,6 +58,8 @@ pub enum Fault {
     LoseSession { at_fragment: u32 },
     /// This fragment is stored, but its response is a 500.
     LoseResponse { at_fragment: u32 },
+    /// A user saves `theirs` into the file just before the next upload session is committed.
+    EditBeforeCommit,
     /// From now on, uploads exceed the quota.
     Full,
     /// From now on, `/content` returns the bytes and an upload URL needs a token for SharePoint, as
@@ -154,6 +156,16 @@ impl Graph {
         }
     }
 
+    /// Like [`Self::grant`], at the moment when the next upload session is created.
+    pub fn grant_during_upload(&self, path: &str, roles: &[(&str, &str)]) {
+        lock(&self.service).pending_grant = Some((path.to_owned(), permissions(roles)));
+    }
+
+    /// Stops the service when the next upload session is created. It waits at the barrier twice.
+    pub fn pause_upload(&self) -> Arc<Barrier> {
+        Arc::clone(lock(&self.service).pause.insert(Arc::new(Barrier::new(2))))
+    }
+
     /// Takes the violations so far, so that they do not fail the test.
     pub fn violations(&self) -> Vec<String> {
         std::mem::take(&mut lock(&self.service).violations)
@@ -207,12 +219,7 @@ impl Graph {
 
     /// Stops inheritance at an item, and gives each e-mail address a role.
     pub fn grant(&self, path: &str, roles: &[(&str, &str)]) {
-        let permission = |&(email, role): &(&str, &str)| {
-            let name = email.split('@').next();
-            let user = json!({ "id": format!("id-{email}"), "displayName": name, "email": email });
-            json!({ "id": email, "roles": [role], "grantedToV2": { "user": user } })
-        };
-        self.set_permissions(path, roles.iter().map(permission).collect());
+        self.set_permissions(path, permissions(roles));
     }
 
     /// Stops inheritance at an item, and sets its `permission` resources.
@@ -254,6 +261,15 @@ impl Drop for Graph {
         let violations = self.violations();
         assert!(violations.is_empty() || std::thread::panicking(), "{violations:#?}");
     }
+}
+
+fn permissions(roles: &[(&str, &str)]) -> Vec<Value> {
+    let permission = |&(email, role): &(&str, &str)| {
+        let name = email.split('@').next();
+        let user = json!({ "id": format!("id-{email}"), "displayName": name, "email": email });
+        json!({ "id": email, "roles": [role], "grantedToV2": { "user": user } })
+    };
+    roles.iter().map(permission).collect()
 }
 
 fn lock(service: &Mutex<Service>) -> MutexGuard<'_, Service> {

@@ -39,12 +39,12 @@ fn a_file_that_is_open_on_the_server_is_no_problem_of_the_cluster() {
     assert_eq!(admin.metric(&server, "connectors{state=\"failing\"}"), 0);
     assert!(!is_reported());
 
-    admin.write(&connector, "Thumbs.db", "reserved");
+    std::os::unix::fs::symlink(".", samba.path().join("loop")).unwrap();
     admin.sync(&connector);
     assert_eq!(admin.metric(&server, "connectors{state=\"failing\"}"), 1);
     tests::wait("another error is reported", is_reported);
 
-    admin.call(204, "DELETE", &admin.route(&connector, "Thumbs.db"), Value::Null);
+    std::fs::remove_file(samba.path().join("loop")).unwrap();
     admin.sync(&connector);
     tests::wait("the problem ends while the file is still open", || !is_reported());
 }

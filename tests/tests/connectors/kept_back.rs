@@ -184,3 +184,42 @@ fn an_item_with_imported_permissions_can_be_released_and_a_restricted_one_cannot
     assert_run(&admin.sync(&connector), "partial", &[("pushed", 1)]);
     assert_eq!(kept_back(&admin, &connector), ["/own.txt restricted"]);
 }
+
+#[test]
+fn a_conflict_copy_of_a_private_file_stays_out_of_sharepoint() {
+    let files = ["open.txt", "private.txt"];
+    let (home, graph) = (tempfile::tempdir().unwrap(), library(&files, &files[1..]));
+    let server = node(home.path());
+    let admin = Admin::new(&server);
+    let connector = admin.connect(ROUTES, graph.connector(), json!({}));
+    admin.sync(&connector);
+    for path in files {
+        admin.write(&connector, path, "ours");
+        graph.write(path, b"theirs");
+    }
+    assert_eq!(admin.sync(&connector)["conflicts"], 2);
+    let has_copy = |stem: &str| graph.files().keys().any(|path| path.starts_with(stem));
+    assert_eq!(["open (", "private ("].map(has_copy), [true, false]);
+    let kept = kept_back(&admin, &connector);
+    assert!(kept.len() == 1 && kept[0].ends_with(".txt private"), "{kept:?}");
+}
+
+#[test]
+fn a_private_file_stays_back_if_its_folder_loses_readers_while_it_is_deleted() {
+    let files = ["Deal/open.txt", "Deal/here.txt", "Deal/there.txt"];
+    let (home, graph) = (tempfile::tempdir().unwrap(), library(&files, &files[1..]));
+    graph.grant("Deal", &[("staff", "read"), ("board", "read")]);
+    let server = node(home.path());
+    let admin = Admin::new(&server);
+    let connector = admin.connect(ROUTES, graph.connector(), json!({}));
+    admin.sync(&connector);
+    let mut routes = vec![admin.route(&connector, files[2])];
+    graph.delete(files[2]);
+    routes.extend(delete(&admin, &connector, &files[..2]));
+    graph.grant("Deal", &[("board", "read")]);
+    restore(&admin, &routes);
+    assert_run(&admin.sync(&connector), "partial", &[("pushed", 1)]);
+    let mut kept = kept_back(&admin, &connector);
+    kept.sort();
+    assert_eq!(kept, ["Deal/here.txt private", "Deal/there.txt private"]);
+}

@@ -14,6 +14,7 @@ mod sharepoint;
 mod speed;
 mod sponsors;
 mod two_way;
+mod write_back;
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -2,6 +2,7 @@
 
 mod authors;
 mod cases;
+mod editors;
 mod entitlement;
 mod links;
 mod namesakes;

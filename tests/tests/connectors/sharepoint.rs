@@ -109,3 +109,29 @@ fn a_rollback_is_remembered_until_a_run_has_handled_it() {
     graph.delete("lost.txt");
     assert_run(&admin.sync(&connector), "succeeded", &[("deleted", 1)]);
 }
+
+#[test]
+fn a_rollback_while_the_node_is_down_deletes_nothing() {
+    let (home, graph) = (tempfile::tempdir().unwrap(), Graph::start());
+    // An enumeration of one page sends no token, which could be refused.
+    graph.set_page_items(100);
+    let mut server = node(home.path());
+    let mut admin = Admin::new(&server);
+    for name in ["kept.txt", "deleted.txt", "lost.txt"] {
+        graph.write(name, name.as_bytes());
+    }
+    let connector = admin.connect(ROUTES, graph.connector(), json!({}));
+    assert_run(&admin.sync(&connector), "succeeded", &[("pulled", 3)]);
+    for (name, count) in [("deleted.txt", "deleted"), ("lost.txt", "pushed")] {
+        let start = server.kill();
+        graph.delete(name);
+        if name == "lost.txt" {
+            graph.inject(Fault::Resync(Resync::UploadDifferences));
+        }
+        server = start.ready();
+        admin.token = server.token(ADMIN);
+        admin.turn_to(&server);
+        assert_run(&admin.sync(&connector), "succeeded", &[(count, 1)]);
+    }
+    assert_eq!(Vec::from_iter(graph.files().into_keys()), ["kept.txt", "lost.txt"]);
+}

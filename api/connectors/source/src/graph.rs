@@ -14,7 +14,6 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use api_egress::{EgressPolicy, Method, Request};
 use futures_util::future::BoxFuture;
-use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::Mutex;
 
@@ -23,7 +22,7 @@ use self::delta::DriveTree;
 use self::library::Library;
 use self::permissions::{Access, Permission};
 use self::sharing::ACL_LIFETIME;
-use self::types::{DriveItem, Item, Page, Resource, parse_time};
+use self::types::{DriveItem, Item, ItemVersion, Page, Resource, parse_time};
 use self::upload::CONFLICT_BEHAVIOR;
 use crate::acl::Acl;
 use crate::config::SharePointConfig;
@@ -46,14 +45,6 @@ pub struct Drive {
     pub id: String,
     pub name: String,
     pub url: String,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct ItemVersion {
-    id: String,
-    size: u64,
-    last_modified_date_time: Option<String>,
 }
 
 pub struct SharePointSource {
@@ -215,6 +206,14 @@ impl Source for SharePointSource {
         })
     }
 
+    fn position(&self) -> BoxFuture<'_, Option<String>> {
+        Box::pin(async move { self.tree.lock().await.position() })
+    }
+
+    fn resume_from<'a>(&'a self, position: &'a str) -> BoxFuture<'a, ()> {
+        Box::pin(async move { self.tree.lock().await.resume_from(self.client.link(position).ok()) })
+    }
+
     fn stat<'a>(&'a self, path: &'a str) -> SourceFuture<'a, Option<Entry>> {
         Box::pin(async move {
             let library = self.library().await?;
@@ -297,6 +296,10 @@ impl Source for SharePointSource {
 
     fn permissions<'a>(&'a self, entry: &'a Entry) -> SourceFuture<'a, Acl> {
         Box::pin(async move { Ok(self.access(entry).await?.acl) })
+    }
+
+    fn current_permissions<'a>(&'a self, entry: &'a Entry) -> SourceFuture<'a, Acl> {
+        Box::pin(async move { Ok(self.read_access(&entry.id).await?.0.acl) })
     }
 
     fn readers<'a>(&'a self, entry: &'a Entry, is_fresh: bool) -> SourceFuture<'a, Acl> {

@@ -12,6 +12,7 @@ mod scan;
 mod share;
 mod share_info;
 mod status;
+mod sticky;
 mod watch;
 mod write;
 
@@ -164,6 +165,26 @@ impl Source for SmbSource {
             }
             let folder = share.descriptor(crate::source::split_path(&entry.path).0).await?.1;
             item.owner_grant(Some(&Descriptor::parse(&folder)?))
+        })
+    }
+
+    fn is_sticky<'a>(
+        &'a self,
+        folder: &'a Entry,
+        files: &'a [Entry],
+    ) -> SourceFuture<'a, Option<bool>> {
+        Box::pin(async move {
+            let share = self.share().await?;
+            let acl = self.acl(Arc::clone(&share), &folder.path).await?;
+            let user = share::account(&self.config).1.split('@').next().unwrap_or_default();
+            let is_own = acl.entries.iter().map(|entry| &entry.principal).any(|principal| {
+                acl.unix_owner.as_ref() == Some(&principal.id)
+                    && principal
+                        .display_name
+                        .as_ref()
+                        .is_some_and(|it| it.eq_ignore_ascii_case(user))
+            });
+            if is_own { Ok(None) } else { sticky::probe(&share, folder, files).await }
         })
     }
 

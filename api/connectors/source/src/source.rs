@@ -130,6 +130,16 @@ pub trait Source: Send + Sync {
         Box::pin(std::future::ready(()))
     }
 
+    /// Returns the place in the server's history that the last scan has reached, if it has one.
+    fn position(&self) -> BoxFuture<'_, Option<String>> {
+        Box::pin(std::future::ready(None))
+    }
+
+    /// Has the next scan also report a rollback since an earlier process read this `position`.
+    fn resume_from<'a>(&'a self, _position: &'a str) -> BoxFuture<'a, ()> {
+        Box::pin(std::future::ready(()))
+    }
+
     /// Returns what is at a path now.
     fn stat<'a>(&'a self, path: &'a str) -> SourceFuture<'a, Option<Entry>>;
 
@@ -149,6 +159,21 @@ pub trait Source: Send + Sync {
     fn delete<'a>(&'a self, entry: &'a Entry) -> SourceFuture<'a, ()>;
 
     fn permissions<'a>(&'a self, entry: &'a Entry) -> SourceFuture<'a, Acl>;
+
+    /// Like [`Self::permissions`], and bypasses any cache.
+    fn current_permissions<'a>(&'a self, entry: &'a Entry) -> SourceFuture<'a, Acl> {
+        self.permissions(entry)
+    }
+
+    /// Returns whether a Unix folder lets only owners delete, if the server reveals that for one of
+    /// these `files` in it.
+    fn is_sticky<'a>(
+        &'a self,
+        _folder: &'a Entry,
+        _files: &'a [Entry],
+    ) -> SourceFuture<'a, Option<bool>> {
+        Box::pin(async { Ok(None) })
+    }
 
     /// Like [`Self::permissions`], with every way of reading the item, even one that cannot be
     /// imported. `is_fresh` bypasses any cache. Fails if the source may leave out a reader.

@@ -8,13 +8,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
-use api_connectors_source::{Entry, EntryKind, Rights};
+use api_connectors_source::{Acl, Entry, EntryKind, Rights};
 use api_ops::meta::table::connector::RunMode;
 use api_ops::meta::table::item::{ItemId, Parent};
 use api_sync_core::{is_within, join, split};
 use node_base::{UserId, save_names};
 
-use super::actors::{Action, Actor, Actors};
+use super::actors::{self, Action, Actor, Question};
 use super::commit::for_each;
 use super::error::{Failure, Stop};
 use super::pass::{Pass, WIDTH};
@@ -33,11 +33,27 @@ pub(super) struct Approvals {
     by_path: BTreeMap<String, BTreeSet<(ItemId, Action)>>,
     /// The changes that need no rights.
     exempt: BTreeSet<(ItemId, Action)>,
+    /// The items whose changes rest on their users' rights.
+    pub(super) limited: BTreeSet<ItemId>,
+    /// The ACLs that those rights came from, by path at the source.
+    pub(super) acls: BTreeMap<String, Acl>,
 }
 
 impl Approvals {
-    pub(super) fn follow_move(&mut self, from: &str, to: &str) {
+    pub(super) fn follow_move(&mut self, from: &str, to: &str, keeps_acls: bool) {
         api_sync_core::rename(&mut self.by_path, from, to);
+        for path in api_sync_core::rename(&mut self.acls, from, to) {
+            if !keeps_acls {
+                self.acls.remove(&path);
+            }
+        }
+    }
+
+    /// Has the next pass check the changes of these items again.
+    pub(super) fn withdraw(&mut self, items: &[ItemId]) {
+        for keys in self.by_path.values_mut().chain([&mut self.exempt]) {
+            keys.retain(|(item, _)| !items.contains(item));
+        }
     }
 }
 
@@ -46,7 +62,7 @@ impl Approvals {
 pub(super) struct UserChange<'a> {
     pub(super) item: ItemId,
     pub(super) action: Action,
-    /// The path of the item's record. For a new item, that of its folder's.
+    /// The path of the item's record. For a new item, that of the nearest folder that has one.
     pub(super) recorded: &'a str,
     /// The item's path in the share. For a deleted item, that of its record.
     pub(super) path: &'a str,
@@ -173,32 +189,72 @@ impl<'a> Authorizer<'a> {
             }
         }
         // A new destination is checked as a change of its own.
-        let parent = self.pass.parent(change.path).ok().filter(|_| change.action == Action::Move);
+        let is_checked = change.action == Action::Move && actor.chose_folder;
+        let parent = self.pass.parent(change.path).ok().filter(|_| is_checked);
         match parent.and_then(|to| self.folders.get(&to.parent)) {
             Some(recorded) => self.may_create_in(actor.user, recorded).await,
             None => Ok(true),
         }
     }
 
-    async fn allows(&self, change: UserChange<'_>, actor: Actor) -> Result<bool, Failure> {
-        let (key, places) = ((change.item, change.action), self.locate(change.recorded));
+    async fn allows(
+        &self,
+        change: UserChange<'_>,
+        actor: Actor,
+        places: &[String],
+    ) -> Result<bool, Failure> {
         if places.is_empty() && matches!(change.action, Action::Edit(_)) {
             return self.may_create_in(actor.user, split(change.recorded).0).await;
         }
-        let approvals = &self.pass.run.approvals;
         for place in places {
-            if lock(approvals).by_path.get(&place).is_some_and(|known| known.contains(&key)) {
-                continue;
-            }
-            if !Box::pin(self.allows_at(change, actor, &place)).await? {
+            if !Box::pin(self.allows_at(change, actor, place)).await? {
                 return Ok(false);
-            }
-            // Another move of the item would have the same key.
-            if change.action != Action::Move {
-                lock(approvals).by_path.entry(place).or_default().insert(key);
             }
         }
         Ok(true)
+    }
+
+    /// Returns those of a change's users who may not make it.
+    async fn refused(
+        &self,
+        change: UserChange<'_>,
+        actors: &[Actor],
+    ) -> Result<Vec<UserId>, Failure> {
+        let (key, places) = ((change.item, change.action), self.locate(change.recorded));
+        let approvals = &self.pass.run.approvals;
+        let is_approved =
+            |place: &String| lock(approvals).by_path.get(place).is_some_and(|it| it.contains(&key));
+        let mut refused = Vec::new();
+        if !places.is_empty() && places.iter().all(is_approved) {
+            return Ok(refused);
+        }
+        for actor in actors.iter().filter(|actor| actor.is_limited) {
+            if !Box::pin(self.allows(change, *actor, &places)).await? {
+                refused.push(actor.user);
+            }
+        }
+        let mut approvals = lock(approvals);
+        approvals.limited.insert(change.item);
+        match change.action {
+            _ if !refused.is_empty() => {}
+            // Another move of the item would have the same key.
+            Action::Move => {}
+            // At the source, the item's new folder will belong to the connector's account.
+            Action::Create(to) if !self.folders.contains_key(&to) => {
+                approvals.exempt.insert(key);
+            }
+            _ => {
+                for place in places {
+                    approvals.by_path.entry(place).or_default().insert(key);
+                }
+            }
+        }
+        Ok(refused)
+    }
+
+    /// Returns whether a folder is the one whose record has this path.
+    pub(super) fn is_at(&self, folder: Parent, recorded: &str) -> bool {
+        self.folders.get(&folder) == Some(&recorded)
     }
 
     /// Returns the nearest folder at or above a record's path that the user can still read at the
@@ -273,7 +329,7 @@ impl Pass<'_> {
         changes
     }
 
-    /// Returns the new items that a pass would put into a folder that the source has.
+    /// Returns the new items that a pass would put at the source, with folders first.
     fn creations<'p>(&'p self, new: BTreeMap<ItemId, &'p String>) -> Vec<UserChange<'p>> {
         let planner = &self.run.planner;
         // These runs copy items back that users created long ago.
@@ -287,50 +343,60 @@ impl Pass<'_> {
         for (item, path) in new {
             let Ok(to) = self.parent(path) else { continue };
             let action = Action::Create(to.parent);
-            match folders.get(&to.parent) {
-                // The check of a new folder covers its contents.
-                None => drop(lock(&self.run.approvals).exempt.insert((item, action))),
-                Some(_) if planner.filter.excludes(path, matches!(item, ItemId::Folder(_))) => {}
-                Some(recorded) if *recorded == split(path).0 || self.run.checks_traversal() => {
-                    changes.push(UserChange { item, action, recorded, path });
-                }
-                Some(_) => {}
+            let known = upwards(split(path).0).chain([""]).find_map(|at| {
+                let folder = lock(&self.folders).get(at).copied()?;
+                Some((at, *folders.get(&folder)?))
+            });
+            let Some((at, recorded)) = known else { continue };
+            let mut new_folders = upwards(split(path).0).take_while(|folder| *folder != at);
+            if new_folders.any(|folder| planner.filter.excludes(folder, true))
+                || at != split(path).0 && self.local_acl_at(split(path).0).is_some()
+            {
+                // It stays back with its folder.
+                lock(&self.run.approvals).exempt.insert((item, action));
+            } else if !planner.filter.excludes(path, matches!(item, ItemId::Folder(_)))
+                && (recorded == at || self.run.checks_traversal())
+            {
+                changes.push(UserChange { item, action, recorded, path });
             }
         }
+        changes.sort_by_key(|change| change.path);
         changes
     }
 
-    /// Returns the user who made each change.
+    /// Returns the users who made each change, the last one first.
     pub(super) async fn find_actors(
         &self,
         changes: &[UserChange<'_>],
-    ) -> Result<Vec<Option<Actor>>, Stop> {
+    ) -> Result<Vec<Vec<Actor>>, Stop> {
         let live: BTreeSet<Parent> = lock(&self.folders).values().copied().collect();
-        let mut questions = Vec::new();
-        for change in changes {
-            let above =
-                upwards(split(change.recorded).0).filter(|_| change.action == Action::Delete);
-            let above = above.filter_map(|path| self.snapshot.records.get(path)).map(|row| row.0);
-            let gone =
-                above.filter(|it| matches!(it, ItemId::Folder(id) if !live.contains(&Some(*id))));
-            questions.push((change.item, change.action, gone.collect::<Vec<_>>()));
+        let (records, mut questions) = (&self.snapshot.records, Vec::new());
+        for &UserChange { item, action, recorded, path } in changes {
+            let own = records.get(recorded);
+            let folders: Vec<ItemId> = match action {
+                Action::Delete => {
+                    let above = upwards(split(recorded).0).filter_map(|at| records.get(at));
+                    let is_gone = |it: &ItemId| matches!(it, ItemId::Folder(id) if !live.contains(&Some(*id)));
+                    above.map(|row| row.0).filter(is_gone).collect()
+                }
+                Action::Create(_) => {
+                    let above = upwards(split(path).0).filter_map(|at| self.snapshot.items.get(at));
+                    above.map(|it| it.id).take_while(|id| Some(*id) != own.map(|it| it.0)).collect()
+                }
+                Action::Move | Action::Edit(_) => Vec::new(),
+            };
+            let record = own.filter(|row| row.0 == item).map(|row| row.1.clone());
+            questions.push(Question { item, action, record, folders });
         }
         let view = Arc::clone(&self.run.view);
-        let read = self.run.ops().read_local(move |tables| {
-            let (mut actors, mut found) = (Actors::new(tables, &view)?, Vec::new());
-            for (item, action, folders) in questions {
-                found.push(actors.find(item, action, &folders)?);
-            }
-            Ok(found)
-        });
-        Ok(read.await?)
+        Ok(self.run.ops().read_local(move |tables| actors::find(tables, &view, &questions)).await?)
     }
 
-    /// Returns the changes by users whom the source's permissions limit.
+    /// Returns the changes by users whom the source's permissions limit, with all their users.
     async fn limited_changes(
         &self,
         stuck: &BTreeSet<String>,
-    ) -> Result<Vec<(UserChange<'_>, Actor)>, Stop> {
+    ) -> Result<Vec<(UserChange<'_>, Vec<Actor>)>, Stop> {
         let mut changes = self.user_changes();
         changes.retain(|change| {
             !stuck.contains(&id_text(change.item))
@@ -339,14 +405,16 @@ impl Pass<'_> {
         if changes.is_empty() {
             return Ok(Vec::new());
         }
-        let (actors, mut limited) = (self.find_actors(&changes).await?, Vec::new());
-        for (change, actor) in changes.into_iter().zip(actors) {
+        let (all, mut limited) = (self.find_actors(&changes).await?, Vec::new());
+        for (change, actors) in changes.into_iter().zip(all) {
             let is_new = matches!(change.action, Action::Create(_));
-            match actor.filter(|actor| actor.is_limited) {
-                Some(_) if is_new && self.is_released(change.path).await? => {}
-                Some(actor) => limited.push((change, actor)),
-                None if change.action == Action::Move => {}
-                None => drop(lock(&self.run.approvals).exempt.insert((change.item, change.action))),
+            match actors.iter().any(|actor| actor.is_limited) {
+                true if is_new && self.is_released(change.path).await? => {}
+                true => limited.push((change, actors)),
+                false if change.action == Action::Move => {}
+                false => {
+                    drop(lock(&self.run.approvals).exempt.insert((change.item, change.action)))
+                }
             }
         }
         Ok(limited)
@@ -364,15 +432,15 @@ impl Pass<'_> {
             return Ok(false);
         }
         let authorizer = Authorizer::new(self, permissions);
-        // By position: the failure of the check, or `None` if the user lacks a right.
+        // By position: the users who lack a right, or the failure of the check.
         let denied = Mutex::new(BTreeMap::new());
         let (all, checker, found) = (&changes, &authorizer, &denied);
         let check = move |position: usize| async move {
-            let (change, actor) = all[position];
-            match Box::pin(checker.allows(change, actor)).await {
-                Ok(true) => {}
+            let (change, actors) = &all[position];
+            match Box::pin(checker.refused(*change, actors)).await {
+                Ok(refused) if refused.is_empty() => {}
                 Err(Failure::Stop(stop)) => return Err(stop),
-                verdict => drop(lock(found).insert(position, verdict.err())),
+                verdict => drop(lock(found).insert(position, verdict)),
             }
             Ok(())
         };
@@ -380,14 +448,16 @@ impl Pass<'_> {
         let denied = std::mem::take(&mut *lock(&denied));
         let is_conclusive = !denied.is_empty() && authorizer.rights.is_conclusive().await?;
         let (mut undone, mut waiting) = (BTreeSet::new(), Vec::new());
-        for (position, failure) in denied {
-            let (change, actor) = changes[position];
-            let result = match failure {
+        for (position, verdict) in denied {
+            let (change, ref actors) = changes[position];
+            let result = match verdict {
                 // The next pass sees what is left of it.
                 _ if is_within(&undone, change.path) => continue,
-                Some(failure) => Err(failure),
-                None if !is_conclusive => Err(Failure::Path(UNCERTAIN.to_owned())),
-                None => Box::pin(self.undo_forbidden(&authorizer, change, actor.user)).await,
+                Err(failure) => Err(failure),
+                Ok(_) if !is_conclusive => Err(Failure::Path(UNCERTAIN.to_owned())),
+                Ok(users) => {
+                    Box::pin(self.undo_forbidden(&authorizer, change, actors, &users)).await
+                }
             };
             match result {
                 Ok(is_changed) => undone.extend(is_changed.then(|| change.path.to_owned())),

@@ -72,9 +72,6 @@ impl Pass<'_> {
 
     /// Fills `originals` and `successors` for the items that `steps` create at the source.
     pub(super) async fn find_originals(&mut self, steps: &[Step]) -> Result<(), Stop> {
-        if !self.reads_permissions() {
-            return Ok(());
-        }
         self.successors = Box::pin(self.find_successors(steps)).await?;
         let mut copies: Vec<&str> = Vec::new();
         for step in steps {

@@ -25,6 +25,7 @@ impl Pass<'_> {
         if let Some(item) = self.snapshot.items.get(path) {
             lock(&self.run.kept_back).insert(item.id, reason);
         }
+        lock(&self.run.decision_messages).insert(message.to_owned());
         Failure::Path(message.to_owned())
     }
 

@@ -22,6 +22,7 @@ mod planning;
 mod pull;
 mod push;
 mod readers;
+mod recheck;
 mod records;
 mod refusals;
 mod review;
@@ -82,6 +83,8 @@ struct Run {
     errors: Mutex<BTreeMap<String, String>>,
     /// The error messages that mean that a user has a file open.
     lock_messages: Mutex<BTreeSet<String>>,
+    /// The error messages of items that are closed or kept back until someone decides on them.
+    decision_messages: Mutex<BTreeSet<String>>,
     /// The items that this run has refused to publish.
     kept_back: Mutex<BTreeMap<ItemId, KeptBackReason>>,
     approvals: Mutex<Approvals>,
@@ -177,6 +180,7 @@ impl Run {
     async fn scan(&self, progress: &mut Progress) -> Result<(), Stop> {
         let planner = Arc::clone(&self.planner);
         let descend = move |entry: &Entry| !planner.filter.excludes_entry(entry);
+        let position = Box::pin(self.resume_source()).await?;
         let listing = match self.source.scan(&descend).await {
             Err(error) if error.kind == ErrorKind::RolledBack => {
                 Box::pin(self.store_rollback()).await?;
@@ -184,6 +188,7 @@ impl Run {
             }
             result => result?,
         };
+        Box::pin(self.store_position(position)).await?;
         if let Some(problem) = listing.problems.iter().find(|problem| problem.path.is_empty()) {
             return Err(problem.error.clone().into());
         }
@@ -275,19 +280,21 @@ impl Run {
         Ok(())
     }
 
+    /// Returns each path's error.
+    fn all_errors(&self, progress: &Progress) -> BTreeMap<String, String> {
+        let mut all = progress.skipped.clone();
+        all.extend(lock(&self.errors).clone());
+        let failed = lock(&self.failed);
+        all.extend(failed.iter().map(|(step, message)| (step.path().to_owned(), message.clone())));
+        all
+    }
+
     fn report(&self, progress: &Progress) -> RunReport {
-        let (errors, failed) = (lock(&self.errors), lock(&self.failed));
-        let mut all: BTreeMap<&str, &str> = BTreeMap::new();
-        for (path, message) in progress.skipped.iter().chain(errors.iter()) {
-            all.insert(path, message);
-        }
-        for (step, message) in failed.iter() {
-            all.insert(step.path(), message);
-        }
-        let listed = all.iter().take(RunReport::LISTED_MAX).map(|(path, message)| PathError {
-            path: (*path).to_owned(),
-            message: shortened(message),
-        });
+        let all = self.all_errors(progress);
+        let listed = all
+            .iter()
+            .take(RunReport::LISTED_MAX)
+            .map(|(path, message)| PathError { path: path.clone(), message: shortened(message) });
         let (error_count, errors) = (all.len() as u64, listed.collect());
         RunReport { error_count, errors, ..progress.report.clone() }
     }

@@ -72,6 +72,7 @@ impl Pass<'_> {
     ) -> Result<(), Failure> {
         match step {
             Step::MakeLocalFolder { path, .. } => {
+                Box::pin(self.recheck_rights(None, &[path])).await?;
                 let authored = self.create_at_source(path).await?;
                 self.run.commit_all(authored.into_iter().map(Into::into).collect()).await?;
             }
@@ -124,6 +125,7 @@ impl Pass<'_> {
         to: &str,
     ) -> Result<(), Failure> {
         let (entry, target) = (self.entry(from)?, self.source_path(to)?);
+        Box::pin(self.recheck_rights(item, &[from, split(to).0])).await?;
         match (self.run.source.rename(&entry, &target).await, item) {
             (Ok(renamed), _) => lock(&self.run.tree).rename(from, to, renamed),
             (Err(error), Some(item)) if self.is_refusal(&error) => {
@@ -131,7 +133,7 @@ impl Pass<'_> {
             }
             (Err(error), _) => return Err(error.into()),
         }
-        lock(&self.run.approvals).follow_move(from, to);
+        lock(&self.run.approvals).follow_move(from, to, self.run.checks_traversal());
         if let Some(permissions) = self.run.permissions.as_ref()
             && split(from).0 != split(to).0
         {

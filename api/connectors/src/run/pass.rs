@@ -111,9 +111,16 @@ impl<'a> Pass<'a> {
     /// Does a step's work at the source, and returns what to commit for it.
     pub(super) async fn prepare(&self, step: &Step) -> Result<Vec<Box<Prepared>>, Failure> {
         let is_export = self.run.planner.direction == Direction::Export;
+        if let Step::Download { path, over: Some(_), .. } | Step::DeleteLocalFile { path, .. } =
+            step
+            && let Some(change) = Box::pin(self.find_unseen_edit(path)).await?
+        {
+            return Ok(vec![Prepared::of(change)]);
+        }
         let change = match step {
             Step::MakeRemoteFolder { path } => Some(Box::pin(self.import_folder(path)).await?),
             Step::MakeLocalFolder { path, .. } => {
+                Box::pin(self.recheck_write(path)).await?;
                 let (authored, change) =
                     (self.create_at_source(path).await?, self.adopt_folder(path)?);
                 Some(ConnectorChange { action: authored.unwrap_or(change.action), ..change })
@@ -143,6 +150,7 @@ impl<'a> Pass<'a> {
                 self.forget(path, RunCounts { deleted, ..RunCounts::default() }).filter(|_| is_done)
             }
             Step::DeleteRemote { path, .. } => {
+                Box::pin(self.note_private_losses(path)).await?;
                 return Ok(self.delete_in_share(path).into_iter().map(Box::new).collect());
             }
             Step::Forget { path } => self.forget(path, RunCounts::default()),
@@ -250,8 +258,13 @@ impl<'a> Pass<'a> {
     /// stays. It keeps its record, or it would be imported again.
     async fn delete_at_source(&self, path: &str) -> Result<bool, Failure> {
         Box::pin(self.note_last_readers(path)).await?;
+        let item = self.snapshot.records.get(path).map(|(item, _)| *item);
+        Box::pin(self.recheck_rights(item, &[path])).await?;
         match self.run.source.delete(&self.entry(path)?).await {
-            Ok(()) => drop(lock(&self.run.tree).entries.remove(path)),
+            Ok(()) => {
+                lock(&self.run.tree).entries.remove(path);
+                lock(&self.run.approvals).acls.remove(path);
+            }
             Err(error)
                 if error.kind == ErrorKind::NotEmpty
                     && !lock(&self.run.tree).has_contents(path) =>

@@ -17,7 +17,7 @@ mod traversal;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
-use api_connectors_source::{Acl, Entry, EntryKind, ErrorKind, Rights};
+use api_connectors_source::{Acl, Entry, EntryKind, ErrorKind, Rights, SourceError};
 use api_ops::meta::command::connector::{
     ChangeAction, ConnectorChange, ImportedAcl, PRINCIPALS_MAX,
 };
@@ -34,6 +34,7 @@ pub(super) use self::present::PresentRights;
 use self::audience::{Gate, Memberships};
 use self::namesakes::Namesakes;
 use self::stored::{CLOSED, INHERITED};
+use self::traversal::{OuterAcls, OuterChecks};
 use super::Run;
 use super::commit::for_each;
 use super::error::{Failure, Stop};
@@ -51,6 +52,7 @@ pub(super) struct Permissions {
     memberships: OnceCell<Memberships>,
     /// Of the SMB share and the folders above the base folder.
     outer_gate: OnceCell<Arc<Gate>>,
+    outer_checks: OuterChecks,
     state: Mutex<State>,
     namesakes: Mutex<Namesakes>,
 }
@@ -64,6 +66,10 @@ struct State {
     checked: BTreeSet<String>,
     /// The SMB share's own ACL, as read for the outer gate.
     share_acl: Option<Acl>,
+    /// What the source answered when the outer gate was read.
+    outer_acls: Option<OuterAcls>,
+    /// By Unix folder, whether it has the sticky bit, if the server reveals that.
+    sticky: BTreeMap<String, Arc<OnceCell<Option<bool>>>>,
     /// The folders whose ACL in the share equals the source's.
     verified: BTreeMap<String, Arc<Acl<Trustee>>>,
     /// By folder, the users who reach its contents at the source.
@@ -86,6 +92,7 @@ impl Permissions {
             identities,
             memberships,
             outer_gate,
+            outer_checks: OuterChecks::default(),
             state: Mutex::default(),
             namesakes: Mutex::default(),
         }
@@ -109,6 +116,7 @@ impl Permissions {
         state.verified.clear();
         state.gates.clear();
         state.folder_acls.clear();
+        state.sticky.clear();
         state.authors.clear();
     }
 
@@ -186,7 +194,15 @@ impl Pass<'_> {
 impl Run {
     /// Returns `None`, and notes the error, if the ACL cannot be read.
     pub(super) async fn read_acl(&self, path: &str, entry: &Entry) -> Result<Option<Acl>, Failure> {
-        match self.source.permissions(entry).await {
+        self.accept_acl(path, self.source.permissions(entry).await)
+    }
+
+    fn accept_acl(
+        &self,
+        path: &str,
+        read: Result<Acl, SourceError>,
+    ) -> Result<Option<Acl>, Failure> {
+        match read {
             Ok(acl) => {
                 self.permissions.iter().for_each(|all| all.note_principals(path, &acl));
                 Ok(Some(acl))

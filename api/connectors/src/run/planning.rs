@@ -45,6 +45,8 @@ pub(super) struct Planner {
     pub(super) has_readers: bool,
     /// Whether the feature level can list the items that are kept back.
     pub(super) lists_kept_back: bool,
+    /// Whether the feature level can copy an earlier version, and store a source's position.
+    pub(super) has_editors: bool,
     /// The records are from a backup.
     pub(super) is_merging: bool,
     /// Goes before the extension of a conflict copy at the source.

@@ -15,6 +15,7 @@ use node_base::{FileId, Name, NamePolicy, Sha256, Sha256Hasher};
 use super::error::Failure;
 use super::pass::{FILE_BUFFER_MAX, Pass};
 use super::planning::checksum;
+use super::recheck::guarded;
 use crate::lock;
 
 impl Pass<'_> {
@@ -71,17 +72,19 @@ impl Pass<'_> {
         let content = content.read(0..file.size).map_err(|error| {
             SourceError::new(ErrorKind::Other, format!("Reading it in ScaiDrive failed: {error}."))
         });
+        let (content, verdict) = guarded(content.boxed(), Box::pin(self.recheck_write(path)));
         let upload = Upload {
             path: &target,
             replaces: replaced.as_ref(),
             original: original.filter(|_| self.reads_permissions()),
             size: file.size,
             modified_ms: self.item(path)?.modified_ms,
-            content: content.boxed(),
+            content,
         };
         let mut charge = self.charge(file.size).await?;
-        let entry =
-            self.run.source.write(upload).await.inspect_err(|_| charge.refund(file.size))?;
+        let (written, verdict) = tokio::join!(self.run.source.write(upload), Box::pin(verdict));
+        let written = verdict.and_then(|()| Ok(written?));
+        let entry = written.inspect_err(|_| charge.refund(file.size))?;
         self.run.connectors.stats().written_bytes.fetch_add(file.size, Ordering::Relaxed);
         lock(&self.run.tree).entries.insert(path.to_owned(), entry.clone());
         let counts = RunCounts { pushed: 1, bytes: file.size, ..RunCounts::default() };
@@ -125,7 +128,7 @@ impl Pass<'_> {
                            rename or delete it at the source.";
             return Err(Failure::Path(message.to_owned()));
         }
-        Box::pin(self.check_publishable(path, None)).await?;
+        Box::pin(self.check_publishable(path, Some(&entry))).await?;
         // The source's file stays in its place if ours is withheld.
         Box::pin(self.open_file(path)).await?;
         let (folder, name) = split(path);

@@ -6,6 +6,9 @@
 //!
 //! With imported permissions, the item's own ACL has its readers. A row without readers then marks
 //! it as *removed*: that ACL was current when the source's item was deleted.
+//!
+//! An item that was private when it was deleted stays so, even if its folder loses the readers whom
+//! it left out. The folder can get them back.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -23,16 +26,16 @@ use super::commit::for_each;
 use super::error::Stop;
 use super::pass::{Pass, WIDTH};
 use super::permissions::upwards;
-use super::source_tree::{hash, stamp};
+use super::source_tree::{hash, inside, stamp};
 use crate::lock;
 
-/// About how many unchanged files have their ACL read again in one run. Each costs a request.
-const SAMPLE_FILES: usize = 5_000;
 /// Items whose rows are read and committed together.
 const BATCH_ITEMS: usize = 2_000;
 /// The most readers that are stored for an item. One with more counts as private.
 const PRINCIPALS_MAX: usize = 100;
 const EVERYONE: u64 = 0;
+/// Takes the place of the content's hash in the mark of a removed item that was private.
+const PRIVATE: u64 = 0;
 
 /// An item with its path and its record.
 type Recorded<'a> = (&'a String, &'a (ItemId, SyncRecord));
@@ -162,7 +165,7 @@ impl Pass<'_> {
         let changes = Mutex::new(Vec::new());
         if self.tracks_readers() {
             let reading = Reading { item: *item, entry, row: self.new_row(record), known };
-            self.read_readers(reading, true, &changes).await?;
+            self.read_readers(reading, Some(path), &changes).await?;
         } else {
             lock(&changes).extend(known.map(|_| ChangeAction::NoteReaders(*item, None)));
         }
@@ -170,16 +173,56 @@ impl Pass<'_> {
         self.run.commit_all(changes.into_iter().map(Into::into).collect()).await.map(drop)
     }
 
+    /// Forgets the readers of the private items at and below a path that the source has lost.
+    pub(super) async fn note_private_losses(&self, path: &str) -> Result<(), Stop> {
+        if !self.tracks_readers() {
+            return Ok(());
+        }
+        let records = &self.snapshot.records;
+        let lost = records.get_key_value(path).into_iter().chain(records.range(inside(path)));
+        let lost: Vec<Recorded<'_>> = lost.collect();
+        let rows = self.stored_readers(lost.iter().map(|(_, (id, _))| *id).collect()).await?;
+        // All of them are compared with the same folder, and most have the same readers.
+        let (mut last, mut changes) = (None::<(Readers, bool)>, Vec::new());
+        for ((_, (id, _)), row) in lost.into_iter().zip(rows) {
+            let Some(mut row) = row else { continue };
+            let Some(readers) = row.readers.take() else { continue };
+            let is_private = match last.take().filter(|last| last.0 == readers) {
+                Some((_, is_private)) => is_private,
+                None => self.would_gain_readers(path, &readers).await?,
+            };
+            last = Some((readers, is_private));
+            changes.extend(is_private.then(|| ChangeAction::NoteReaders(*id, Some(Box::new(row)))));
+        }
+        self.run.commit_all(changes.into_iter().map(Into::into).collect()).await.map(drop)
+    }
+
     /// Marks the items that have their records at these paths as removed.
     pub(super) async fn note_removed(&self, paths: Vec<&str>) -> Result<(), Stop> {
         let mut changes = Vec::new();
         for path in paths.into_iter().filter(|_| self.run.planner.has_readers) {
-            if let Some((item, record)) = self.snapshot.records.get(path) {
-                let row = Box::new(self.new_row(record));
-                changes.push(ChangeAction::NoteReaders(*item, Some(row)).into());
+            let Some((item, record)) = self.snapshot.records.get(path) else { continue };
+            let is_private = match self.entry(path) {
+                _ if self.record(path).is_some() => Box::pin(self.is_private_copy(path)).await?,
+                Ok(entry) => match self.source_acl(&entry).await?.as_ref().and_then(readers_of) {
+                    Some(readers) => self.would_gain_readers(path, &readers).await?,
+                    None => false,
+                },
+                Err(_) => false,
+            };
+            let mut row = Box::new(self.new_row(record));
+            if is_private {
+                row.content = PRIVATE;
             }
+            changes.push(ChangeAction::NoteReaders(*item, Some(row)).into());
         }
         self.run.commit_all(changes).await.map(drop)
+    }
+
+    /// Returns whether an item with imported permissions was private when it was removed.
+    pub(super) async fn was_private(&self, item: ItemId) -> Result<bool, Stop> {
+        let row = self.stored_readers(vec![item]).await?.pop().flatten();
+        Ok(row.is_some_and(|row| row.readers.is_none() && row.content == PRIVATE))
     }
 
     /// Returns those of the items that are marked as removed from the present source.
@@ -198,8 +241,8 @@ impl Pass<'_> {
     }
 
     /// Stores the readers of new, moved and changed items. A scheduled or requested run adds all
-    /// folders and a sample of the other files. A connector that no longer tracks readers forgets
-    /// them, because they would become outdated.
+    /// others. A connector that no longer tracks readers forgets them, because they would become
+    /// outdated.
     pub(super) async fn refresh_readers(&self) -> Result<(), Stop> {
         let planner = &self.run.planner;
         let is_partial = planner.mode == RunMode::Change;
@@ -207,14 +250,6 @@ impl Pass<'_> {
             return Ok(());
         }
         let items: Vec<Recorded<'_>> = self.snapshot.records.iter().collect();
-        let one_in = if is_partial { 0 } else { items.len().div_ceil(SAMPLE_FILES) as u64 };
-        self.note_readers(&items, one_in).await
-    }
-
-    /// Also reads `one_in` so many unchanged files, and all folders, unless that is 0.
-    async fn note_readers(&self, items: &[Recorded<'_>], one_in: u64) -> Result<(), Stop> {
-        // The mark has the time of the run, so each run takes another sample.
-        let offset = hash(&self.run.planner.mark);
         for batch in items.chunks(BATCH_ITEMS) {
             let ids = batch.iter().map(|(_, (id, _))| *id).collect();
             let (mut due, changes) = (Vec::new(), Mutex::new(Vec::new()));
@@ -230,16 +265,14 @@ impl Pass<'_> {
                     (known.generation, known.parent, known.content)
                         == (generation, row.parent, content)
                 });
-                let is_sampled = one_in > 0
-                    && (matches!(id, ItemId::Folder(_)) || content % one_in == offset % one_in);
-                if (!is_current || is_sampled)
+                if !(is_current && is_partial)
                     && let Ok(entry) = self.entry(path)
                     && stamp(&entry).id == record.source.id
                 {
                     due.push(Reading { item: *id, entry, row, known });
                 }
             }
-            for_each(due, WIDTH, |reading: Reading| self.read_readers(reading, false, &changes))
+            for_each(due, WIDTH, |reading: Reading| self.read_readers(reading, None, &changes))
                 .await?;
             let changes = std::mem::take(&mut *lock(&changes));
             self.run.commit_all(changes.into_iter().map(Into::into).collect()).await?;
@@ -247,19 +280,25 @@ impl Pass<'_> {
         Ok(())
     }
 
+    /// `doomed` is the item's path if it is about to be deleted.
     async fn read_readers(
         &self,
         reading: Reading,
-        is_fresh: bool,
+        doomed: Option<&str>,
         changes: &Mutex<Vec<ChangeAction>>,
     ) -> Result<(), Stop> {
         let Reading { item, entry, mut row, known } = reading;
-        row.readers = match self.run.source.readers(&entry, is_fresh).await {
+        row.readers = match self.run.source.readers(&entry, doomed.is_some()).await {
             Err(error) if error.ends_run() => return Err(error.into()),
             // It was deleted since the scan, and keeps its last readers.
             Err(error) if error.kind == ErrorKind::NotFound => return Ok(()),
             result => result.ok().as_ref().and_then(readers_of),
         };
+        if let Some((path, readers)) = doomed.zip(row.readers.as_ref())
+            && self.would_gain_readers(path, readers).await?
+        {
+            row.readers = None;
+        }
         if known.as_ref() != Some(&row) {
             lock(changes).push(ChangeAction::NoteReaders(item, Some(Box::new(row))));
         }

@@ -1,6 +1,8 @@
 //! Undoes a user's change that the source refuses or does not permit, and notifies that user. With
 //! imported permissions, the source has the last word, and the share shows its decision.
 
+use std::collections::BTreeSet;
+
 use api_connectors_source::{EntryKind, ErrorKind, Rights, SourceError};
 use api_ops::meta::command::ParentRef;
 use api_ops::meta::command::connector::{
@@ -12,7 +14,7 @@ use api_ops::meta::table::item::{ItemId, Parent};
 use api_sync_core::split;
 use node_base::{Name, NamePolicy, PermissionSet, UserId};
 
-use super::actors::Action;
+use super::actors::{Action, Actor};
 use super::authorization::{Authorizer, UserChange};
 use super::error::{Failure, Stop};
 use super::pass::Pass;
@@ -23,6 +25,20 @@ const NOT_PUBLISHED: &str = "It stays in ScaiDrive, because the user who put it 
                              create items in its folder at the source.";
 const NOT_MOVED_BACK: &str = "The user who moved it may not do so at the source, and its old place \
                               is taken or deleted. Move it back in ScaiDrive.";
+const UNDONE: &str = "Your change was undone.";
+
+fn explain((verb, name): (&str, &str), is_refused: bool, outcome: &str) -> String {
+    match is_refused {
+        true => format!(
+            "The permissions on the connected server do not let you {verb} '{name}'. {outcome} Ask \
+             the server's administrator for access."
+        ),
+        false => format!(
+            "Another user has also changed '{name}', and may not {verb} it on the connected \
+             server. {outcome}"
+        ),
+    }
+}
 
 fn describe(verb: &str, path: &str, error: &SourceError) -> String {
     format!(
@@ -36,16 +52,22 @@ fn describe_copy(name: &str) -> String {
     format!("Your work is in '{name}', which is private to you and not on the server.")
 }
 
+/// Where a user finds what became of their change, and the sentence that says so.
+type Outcome = (UserId, Target, String);
+
 /// Returns the ACL of refused work. Its folder may have readers whom the user did not intend.
-fn private_acl(user: UserId) -> ImportedAcl {
-    let entry = ImportedEntry {
+fn private_acl(users: impl IntoIterator<Item = UserId>) -> ImportedAcl {
+    let entry = |user| ImportedEntry {
         layer: 0,
         effect: Effect::Allow,
         trustee: Trustee::User(user),
         applies_to: AppliesTo::ThisAndChildren,
         permissions: PermissionSet::from_bits(Rights::EDIT).expect("they are our own bits"),
     };
-    ImportedAcl { inherits: false, entries: vec![entry] }
+    ImportedAcl {
+        inherits: false,
+        entries: BTreeSet::from_iter(users).into_iter().map(entry).collect(),
+    }
 }
 
 impl Pass<'_> {
@@ -60,14 +82,23 @@ impl Pass<'_> {
         error.kind == ErrorKind::AccessDenied && self.undoes_changes()
     }
 
+    async fn actors_of(
+        &self,
+        item: ItemId,
+        action: Action,
+        path: &str,
+    ) -> Result<Vec<Actor>, Stop> {
+        let change = UserChange { item, action, recorded: path, path };
+        Ok(self.find_actors(&[change]).await?.pop().unwrap_or_default())
+    }
+
     async fn user_of(
         &self,
         item: ItemId,
         action: Action,
         path: &str,
     ) -> Result<Option<UserId>, Stop> {
-        let change = UserChange { item, action, recorded: path, path };
-        Ok(self.find_actors(&[change]).await?.pop().flatten().map(|actor| actor.user))
+        Ok(self.actors_of(item, action, path).await?.first().map(|actor| actor.user))
     }
 
     async fn notify(&self, user: Option<UserId>, target: Target, answer: &str) -> Result<(), Stop> {
@@ -96,109 +127,141 @@ impl Pass<'_> {
         self.commit_one(action.into()).await.map(drop)
     }
 
-    /// Returns the name of an item that holds refused work.
-    fn refused_name(&self, path: &str) -> Result<String, Failure> {
+    /// Returns the name of an item that holds refused work. `earlier` copies of it have others.
+    fn refused_name(&self, path: &str, earlier: usize) -> Result<String, Failure> {
         let name = Name::new(split(path).1, NamePolicy::Any);
         let name = name.map_err(|error| Failure::Path(error.to_string()))?;
-        Ok(name.marked(&self.run.planner.mark.replacen("conflict", "refused", 1)).to_string())
+        let mut mark = self.run.planner.mark.replacen("conflict", "refused", 1);
+        if earlier > 0 {
+            mark = format!("{} {})", mark.trim_end_matches(')'), earlier + 1);
+        }
+        Ok(name.marked(&mark).to_string())
     }
 
-    /// Gives the user a copy of an edited file in `folder`, and has the next pass import the
-    /// source's content again. That drops the content tag, which could identify a moved file with
-    /// a `new_id`. Returns the copy and its name.
+    /// Gives each editor a copy of their last version in their folder, and has the next pass import
+    /// the source's content again. That drops the content tag, which could identify a moved file
+    /// with a `new_id`.
     async fn set_edit_aside(
         &self,
         change: UserChange<'_>,
-        user: UserId,
-        folder: Parent,
+        editors: &[(Actor, Parent)],
         new_id: Option<u64>,
-    ) -> Result<(ItemId, String), Failure> {
-        let (item, name) = (change.item, self.refused_name(change.path)?);
-        let version = self.item(change.path)?.file.as_ref().map(|file| file.version_id);
-        let to = ParentRef { share: self.run.view.row.share, parent: folder };
-        let action = ChangeAction::CopyForUser { item, user, to, name: name.clone() };
-        let acl = Some(private_acl(user));
-        let copy = self.commit_one(ConnectorChange { acl, ..action.into() }).await?;
+    ) -> Result<Vec<Outcome>, Failure> {
+        let (item, file) = (change.item, self.item(change.path)?.file.as_ref());
+        let mut outcomes = Vec::new();
+        for &(Actor { user, version, .. }, folder) in editors {
+            let to = ParentRef { share: self.run.view.row.share, parent: folder };
+            let name = self.refused_name(change.path, outcomes.len())?;
+            let described = describe_copy(&name);
+            let earlier = version.filter(|number| change.action != Action::Edit(*number));
+            let undone = (user, self.folder_target(folder), UNDONE.to_owned());
+            let action = match earlier {
+                None => ChangeAction::CopyForUser { item, user, to, name },
+                Some(version) if self.run.planner.has_editors => {
+                    ChangeAction::CopyVersionForUser { item, version, user, to, name }
+                }
+                Some(_) => {
+                    outcomes.push(undone);
+                    continue;
+                }
+            };
+            let copy = ConnectorChange { acl: Some(private_acl([user])), ..action.into() };
+            outcomes.push(match self.commit_one(copy).await {
+                // The version may have been deleted.
+                Err(Failure::Path(_)) if earlier.is_some() => undone,
+                result => (user, Target::Item(result?), described),
+            });
+        }
+        let version = file.map(|file| file.version_id);
         let record = self.snapshot.records.get(change.recorded).map(|(_, record)| {
             let source =
                 SourceStamp { id: new_id.unwrap_or(record.source.id), tag: 0, ..record.source };
             SyncRecord { source, version, sha256: None, conflict: None, ..record.clone() }
         });
         self.commit_one(ConnectorChange { record, ..ChangeAction::Keep(item).into() }).await?;
-        Ok((copy, name))
+        Ok(outcomes)
     }
 
-    /// Makes a new item private, which keeps it back, and moves it to `folder` if its own is closed
-    /// to the user. Returns its name, or `None` if it is kept back already.
+    /// Makes a new item private to its writers, which keeps it back. With a `folder`, it moves
+    /// there. Returns its name, or `None` if it is kept back already.
     async fn set_creation_aside(
         &self,
-        change: UserChange<'_>,
-        user: UserId,
-        folder: Parent,
+        path: &str,
+        writers: Vec<UserId>,
+        folder: Option<Parent>,
     ) -> Result<Option<String>, Failure> {
-        let (item, stays) = (self.item(change.path)?, change.action == Action::Create(folder));
+        let item = self.item(path)?;
         if item.is_imported {
             return Err(Failure::Path(NOT_PUBLISHED.to_owned()));
         }
-        if stays && self.local_acl_at(change.path).is_some() {
-            return Ok(None);
-        }
-        let (action, name) = if stays {
-            (ChangeAction::Keep(item.id), split(change.path).1.to_owned())
-        } else {
-            let to = ParentRef { share: self.run.view.row.share, parent: folder };
-            let name = self.refused_name(change.path)?;
-            (ChangeAction::Move { item: item.id, to, name: name.clone() }, name)
+        let (action, name) = match folder {
+            None if self.local_acl_at(path).is_some() => return Ok(None),
+            None => (ChangeAction::Keep(item.id), split(path).1.to_owned()),
+            Some(parent) => {
+                let to = ParentRef { share: self.run.view.row.share, parent };
+                let name = self.refused_name(path, 0)?;
+                (ChangeAction::Move { item: item.id, to, name: name.clone() }, name)
+            }
         };
-        self.commit_one(ConnectorChange { acl: Some(private_acl(user)), ..action.into() }).await?;
+        let acl = Some(private_acl(writers));
+        self.commit_one(ConnectorChange { acl, ..action.into() }).await?;
         Ok(Some(name))
     }
 
-    /// Undoes a change that its user may not make at the source. Returns whether the share has
-    /// changed. The notice is about what the user can still read, or it would not be shown.
+    /// Undoes a change that the `refused` among its users may not make at the source. Returns
+    /// whether the share has changed. A notice is about what its user can still read, or it would
+    /// not be shown.
     pub(super) async fn undo_forbidden(
         &self,
         authorizer: &Authorizer<'_>,
         change: UserChange<'_>,
-        user: UserId,
+        actors: &[Actor],
+        refused: &[UserId],
     ) -> Result<bool, Failure> {
         let UserChange { item, action, recorded, path } = change;
         let is_new = matches!(action, Action::Create(_));
         let from = if is_new { recorded } else { split(recorded).0 };
-        let folder = Box::pin(authorizer.readable_folder(user, from)).await?;
-        let undone = || "Your change was undone.".to_owned();
-        let (verb, target, outcome) = match action {
+        let mut users = Vec::new();
+        for actor in actors.iter().filter(|actor| !actor.is_deleted) {
+            users.push((*actor, Box::pin(authorizer.readable_folder(actor.user, from)).await?));
+        }
+        let undone = |&(actor, folder): &(Actor, Parent)| {
+            (actor.user, self.folder_target(folder), UNDONE.to_owned())
+        };
+        let (verb, outcomes): (_, Vec<Outcome>) = match action {
             Action::Delete => {
                 self.restore_or_forget(item, true).await?;
-                ("delete", self.folder_target(folder), undone())
+                ("delete", users.iter().map(undone).collect())
             }
             Action::Move => {
                 match self.move_back(item, &self.snapshot.records[recorded].1).await {
                     Err(Failure::Path(_)) => return Err(Failure::Path(NOT_MOVED_BACK.to_owned())),
                     result => result?,
                 }
-                ("move", self.folder_target(folder), undone())
+                ("move", users.iter().map(undone).collect())
             }
             Action::Edit(_) => {
                 let new_id = authorizer.source_id(recorded);
-                let (copy, name) =
-                    Box::pin(self.set_edit_aside(change, user, folder, new_id)).await?;
-                ("change", Target::Item(copy), describe_copy(&name))
+                ("change", Box::pin(self.set_edit_aside(change, &users, new_id)).await?)
             }
-            Action::Create(_) => match self.set_creation_aside(change, user, folder).await? {
-                Some(name) => ("create", Target::Item(item), describe_copy(&name)),
-                None => return Ok(false),
-            },
+            Action::Create(_) => {
+                // It leaves a folder that is closed to a refused user.
+                let folder = users.iter().filter(|(actor, _)| refused.contains(&actor.user));
+                let folder = folder.map(|it| it.1).find(|it| !authorizer.is_at(*it, recorded));
+                let writers = Vec::from_iter(users.iter().map(|(actor, _)| actor.user));
+                let name = self.set_creation_aside(path, writers.clone(), folder).await?;
+                let Some(name) = name else { return Ok(false) };
+                let outcome = |user| (user, Target::Item(item), describe_copy(&name));
+                ("create", writers.into_iter().map(outcome).collect())
+            }
         };
         // The item's ACL in the share is outdated, also if no step touches it.
         self.run.permissions.iter().for_each(|all| all.note_moved(recorded, EntryKind::File));
         let known_path = if is_new { path } else { recorded };
-        let answer = format!(
-            "The permissions on the connected server do not let you {verb} '{}'. {outcome} Ask the \
-             server's administrator for access.",
-            split(known_path).1
-        );
-        self.notify(Some(user), target, &answer).await?;
+        for (user, target, outcome) in outcomes {
+            let answer = explain((verb, split(known_path).1), refused.contains(&user), &outcome);
+            self.notify(Some(user), target, &answer).await?;
+        }
         let message = format!("A user may not {verb} it at the source, so the change was undone.");
         lock(&self.run.errors).insert(known_path.to_owned(), message);
         Ok(true)
@@ -258,17 +321,22 @@ impl Pass<'_> {
             return Err(error.into());
         };
         let action = Action::Edit(file.version);
-        let Some(user) = self.user_of(item.id, action, path).await? else {
+        let actors = self.actors_of(item.id, action, path).await?;
+        if actors.is_empty() {
             return Err(error.into());
-        };
+        }
         let change = UserChange { item: item.id, action, recorded: path, path };
         let folder = self.parent(path)?.parent;
-        let (copy, name) = match Box::pin(self.set_edit_aside(change, user, folder, None)).await {
+        let editors = actors.into_iter().filter(|actor| !actor.is_deleted);
+        let editors = Vec::from_iter(editors.map(|actor| (actor, folder)));
+        let outcomes = match Box::pin(self.set_edit_aside(change, &editors, None)).await {
             Err(Failure::Path(_)) => return Err(error.into()),
             result => result?,
         };
-        let answer = format!("{} {}", describe("change", path, &error), describe_copy(&name));
-        self.notify(Some(user), Target::Item(copy), &answer).await?;
+        let answer = describe("change", path, &error);
+        for (user, target, outcome) in outcomes {
+            self.notify(Some(user), target, &format!("{answer} {outcome}")).await?;
+        }
         lock(&self.run.errors).insert(path.to_owned(), answer);
         Ok(())
     }

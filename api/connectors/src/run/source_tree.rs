@@ -25,6 +25,8 @@ pub(super) struct SourceTree {
     pub(super) problems: BTreeMap<String, String>,
     /// Those of them that are links.
     pub(super) links: BTreeSet<String>,
+    /// Those of them whose name is the problem.
+    misnamed: BTreeSet<String>,
     /// The source may have lost changes, so a missing item is not a deletion.
     pub(super) rolled_back: bool,
 }
@@ -36,6 +38,8 @@ impl SourceTree {
         for problem in listing.problems {
             if problem.error.kind == ErrorKind::Link {
                 tree.links.insert(normalized(&problem.path, policy));
+            } else if problem.error.kind == ErrorKind::InvalidName {
+                tree.misnamed.insert(normalized(&problem.path, policy));
             }
             tree.problems.insert(normalized(&problem.path, policy), problem.error.message);
         }
@@ -59,8 +63,14 @@ impl SourceTree {
         let excluded = &tree.excluded;
         tree.problems.retain(|path, _| !is_within(excluded, path));
         let message = "Two names at the source differ only in their Unicode form. Rename one.";
+        tree.misnamed.extend(ambiguous.iter().cloned());
         tree.problems.extend(ambiguous.into_iter().map(|path| (path, message.to_owned())));
         tree
+    }
+
+    /// Returns whether the scan has failed at a path, for another reason than its name.
+    pub(super) fn is_unreadable(&self, path: &str) -> bool {
+        self.problems.contains_key(path) && !self.misnamed.contains(path)
     }
 
     pub(super) fn file_count(&self) -> u64 {

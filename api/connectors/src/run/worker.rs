@@ -21,6 +21,7 @@ use node_base::{ConnectorId, Duration, JobId, NamePolicy, TenantId, Timestamp, f
 
 use super::copies::aside_mark;
 use super::error::Stop;
+use super::pass::NO_FOLDER;
 use super::permissions::Permissions;
 use super::planning::Planner;
 use super::review::ReviewedDeletions;
@@ -164,6 +165,7 @@ impl RunWorker {
             has_reviews: level >= feature::CONNECTOR_REVIEWS,
             has_readers: level >= feature::CONNECTOR_READERS,
             lists_kept_back: level >= feature::KEPT_BACK_ITEMS,
+            has_editors: level >= feature::CONNECTOR_EDITORS,
             is_merging: view.is_merging,
             mark: aside_mark(started_at),
             check_name: Box::new(move |path: &str| {
@@ -184,6 +186,7 @@ impl RunWorker {
             failed: Mutex::default(),
             errors: Mutex::default(),
             lock_messages: Mutex::default(),
+            decision_messages: Mutex::default(),
             kept_back: Mutex::default(),
             approvals: Mutex::default(),
         }))
@@ -230,15 +233,28 @@ impl Run {
         }
     }
 
+    /// Returns whether an error only needs a user to rename, resolve or release an item.
+    fn waits_for_user(&self, progress: &Progress, path: &str, message: &str) -> bool {
+        let is_skipped = progress.skipped.get(path).is_some_and(|reason| reason == message);
+        is_skipped && !lock(&self.tree).is_unreadable(path)
+            || message == NO_FOLDER
+            || lock(&self.decision_messages).contains(message)
+    }
+
+    /// Tells the cluster whether the run's errors are a problem of the connector.
     async fn store_locks(&self, progress: &Progress) -> Result<(), Stop> {
-        let RunReport { errors, error_count, .. } = self.report(progress);
-        if error_count == 0 || self.planner.mode == RunMode::DryRun {
+        let mut errors = self.all_errors(progress);
+        if errors.is_empty() || self.planner.mode == RunMode::DryRun {
             return Ok(());
         }
-        let is_only_locks = errors.len() as u64 == error_count
-            && errors.iter().all(|error| lock(&self.lock_messages).contains(&error.message));
-        let paths =
-            errors.iter().filter(|_| is_only_locks).map(|error| hash(&error.path)).collect();
+        errors.retain(|path, message| !self.waits_for_user(progress, path, message));
+        let is_only_locks = errors.len() <= RunReport::LISTED_MAX
+            && errors.values().all(|message| lock(&self.lock_messages).contains(message));
+        let mut paths = Vec::from_iter(errors.keys().filter(|_| is_only_locks).map(|it| hash(it)));
+        if errors.is_empty() {
+            // No other run has this entry, so it never becomes a lasting lock.
+            paths.push(hash(&self.lease.lease.job.to_string()));
+        }
         match self.ops().propose_as_node(ReportLocks { run: self.lease, paths }).await {
             // Until all nodes are upgraded, a lock is a problem like any other error.
             Err(OpError::Refused(Refusal::LevelTooLow { .. })) => Ok(()),

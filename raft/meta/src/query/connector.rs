@@ -59,7 +59,8 @@ pub struct ConnectorView {
     pub is_merging: bool,
     /// A user who set it up is no longer active, and no administrator has adopted it.
     pub is_paused_by_sponsor: bool,
-    /// Its last run had errors, other than locks that are younger than [`LOCK_PERIOD`].
+    /// Its last run had errors, other than locks that are younger than [`LOCK_PERIOD`] and items
+    /// that wait for a user, such as two names that differ only in case.
     pub has_lasting_errors: bool,
 }
 
@@ -419,28 +420,37 @@ fn walk(
     Ok(items)
 }
 
+/// Returns an item's ACL as a connector compares it, or `None` if the item only inherits.
+pub fn own_acl(
+    tables: &dyn Reader,
+    (tenant, id): (TenantId, ItemId),
+    item: &Item,
+) -> Result<Option<ImportedAcl>, TableError> {
+    if !item.has_own_acl() {
+        return Ok(None);
+    }
+    let list = table::get::<Acls>(tables, &(tenant, Target::Item(id)))?;
+    // The source has no end dates, owner limits or link marks.
+    let lasting = list.into_iter().flatten().filter(|entry| {
+        entry.expires_at().is_none() && !entry.is_owner_limit() && !entry.is_link_mark()
+    });
+    let entries = lasting.map(|entry| ImportedEntry {
+        layer: entry.layer,
+        effect: entry.effect,
+        trustee: entry.trustee,
+        applies_to: entry.applies_to,
+        permissions: entry.permissions,
+    });
+    Ok(Some(ImportedAcl { inherits: item.inherits, entries: entries.collect() }))
+}
+
 fn target_item(
     tables: &dyn Reader,
     view: &ConnectorView,
     id: ItemId,
     item: Item,
 ) -> Result<TargetItem, TableError> {
-    let mut acl = None;
-    if item.has_own_acl() {
-        let list = table::get::<Acls>(tables, &(view.tenant, Target::Item(id)))?;
-        // The source has no end dates, owner limits or link marks.
-        let lasting = list.into_iter().flatten().filter(|entry| {
-            entry.expires_at().is_none() && !entry.is_owner_limit() && !entry.is_link_mark()
-        });
-        let entries = lasting.map(|entry| ImportedEntry {
-            layer: entry.layer,
-            effect: entry.effect,
-            trustee: entry.trustee,
-            applies_to: entry.applies_to,
-            permissions: entry.permissions,
-        });
-        acl = Some(ImportedAcl { inherits: item.inherits, entries: entries.collect() });
-    }
+    let acl = own_acl(tables, (view.tenant, id), &item)?;
     let file = match item.body {
         Body::File(file) => Some(file),
         Body::Folder => None,

@@ -174,6 +174,14 @@ pub enum ChangeAction {
         to: ParentRef,
         name: String,
     },
+    /// Like `CopyForUser`, with the content of the version that has this number. Needs level 7.
+    CopyVersionForUser {
+        item: ItemId,
+        version: u32,
+        user: UserId,
+        to: ParentRef,
+        name: String,
+    },
 }
 
 /// The complete ACL of an item.

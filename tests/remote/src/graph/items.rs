@@ -56,7 +56,7 @@ impl Service {
                 let mut destination = self.destination(call, start, path, replaces)?;
                 let modified = item["fileSystemInfo"]["lastModifiedDateTime"].as_str();
                 destination.modified = modified.map(str::to_owned);
-                return self.create_session(destination);
+                return self.create_session(destination, call.json()["deferCommit"] == true);
             }
             _ => {}
         }
@@ -79,6 +79,7 @@ impl Service {
                 }
                 self.content(call, &id, number.ok_or(NOT_FOUND)?)
             }
+            ("POST", ["versions", version, "restoreVersion"]) => self.restore(&id, version),
             ("POST", ["children"]) => self.create_folder(&id, &call.json()),
             ("PATCH", [""]) => self.rename(call, &id),
             ("DELETE", [""]) => {
@@ -149,6 +150,17 @@ impl Service {
         }
         self.drive.place(id, &parent, &name);
         Ok(reply(200, self.drive.resource(id)))
+    }
+
+    /// Adds a version with the content of an earlier one.
+    fn restore(&mut self, id: &str, version: &str) -> Outcome {
+        let item = &self.drive.items[id];
+        let number = version.strip_suffix(".0").and_then(|text| text.parse::<usize>().ok());
+        let content = number.and_then(|number| item.versions.get(number.checked_sub(1)?));
+        let (content, parent) = content.cloned().zip(item.parent.clone()).ok_or(NOT_FOUND)?;
+        let name = item.name.clone();
+        self.drive.save(&parent, &name, content, None);
+        Ok(status(204).into_response())
     }
 
     /// SharePoint does not say which permissions are inherited.

@@ -1,6 +1,7 @@
 //! Sign-in, throttling, site discovery, and the routing of requests.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Barrier};
 use std::time::{Duration, Instant};
 
 use axum::response::Response;
@@ -26,6 +27,9 @@ pub(super) struct Service {
     pub(super) units: u64,
     pub(super) page_items: usize,
     pub(super) violations: Vec<String>,
+    /// A path, and the permissions that it gets when the next upload session is created.
+    pub(super) pending_grant: Option<(String, Vec<Value>)>,
+    pub(super) pause: Option<Arc<Barrier>>,
     /// The next three are keyed by opaque tokens.
     pub(super) delta_pages: BTreeMap<String, DeltaPage>,
     pub(super) sessions: BTreeMap<String, Session>,

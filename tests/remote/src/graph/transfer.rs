@@ -23,6 +23,8 @@ pub(super) struct Session {
     received: Vec<u8>,
     size: Option<usize>,
     fragments: u32,
+    /// An empty `POST` completes the upload, instead of the last fragment.
+    defers_commit: bool,
 }
 
 impl Session {
@@ -86,6 +88,7 @@ impl Service {
         match (call.method.as_str(), call.path.as_str()) {
             ("GET", "/download") => self.download(call, &token),
             ("PUT", "/upload") => self.receive(call, &token),
+            ("POST", "/upload") if call.body.is_empty() => self.commit_deferred(&token),
             ("GET", "/upload") => {
                 Ok(reply(200, self.sessions.get(&token).ok_or(NOT_FOUND)?.progress()))
             }
@@ -146,9 +149,23 @@ impl Service {
         Ok(with_header(response, "content-range", &range))
     }
 
-    pub(super) fn create_session(&mut self, destination: Destination) -> Outcome {
+    pub(super) fn create_session(
+        &mut self,
+        destination: Destination,
+        defers_commit: bool,
+    ) -> Outcome {
+        if let Some(barrier) = self.pause.take() {
+            barrier.wait();
+            barrier.wait();
+        }
+        if let Some((path, permissions)) = self.pending_grant.take() {
+            let id = self.drive.at(&path).expect("the item exists");
+            let item = self.drive.touch(&id);
+            (item.permissions, item.reshared_at) = (Some(permissions), item.changed_at);
+        }
         let token = self.new_token();
-        let session = Session { destination, received: Vec::new(), size: None, fragments: 0 };
+        let session =
+            Session { destination, received: Vec::new(), size: None, fragments: 0, defers_commit };
         let mut body = session.progress();
         let needs_token = self.faults.contains(&Fault::NoPreAuthentication);
         let parameter = if needs_token { "guid" } else { "tempauth" };
@@ -164,10 +181,10 @@ impl Service {
             return Err(NOT_FOUND);
         }
         let appended = session.append(call);
-        let is_complete = session.size == Some(session.received.len());
+        let is_complete = session.size == Some(session.received.len()) && !session.defers_commit;
         let outcome = appended.and_then(|()| {
             if is_complete {
-                self.commit(&session.destination, session.received.clone())
+                self.commit_session(&session)
             } else {
                 Ok(reply(202, session.progress()))
             }
@@ -179,6 +196,22 @@ impl Service {
             return Err(Failure::Error(500, "generalException"));
         }
         outcome
+    }
+
+    fn commit_deferred(&mut self, token: &str) -> Outcome {
+        let session = self.sessions.remove(token).ok_or(NOT_FOUND)?;
+        if !session.defers_commit || session.size != Some(session.received.len()) {
+            return Err(Failure::Violation(400, "only a complete, deferred session is committed"));
+        }
+        self.commit_session(&session)
+    }
+
+    fn commit_session(&mut self, session: &Session) -> Outcome {
+        let destination = &session.destination;
+        if self.take_fault(Fault::EditBeforeCommit) {
+            self.drive.save(&destination.parent, &destination.name, b"theirs".to_vec(), None);
+        }
+        self.commit(destination, session.received.clone())
     }
 
     pub(super) fn commit(&mut self, destination: &Destination, mut content: Vec<u8>) -> Outcome {

@@ -60,6 +60,12 @@ impl SmbUser {
         self.run(async |tree, connection| tree.read_file_pipelined(connection, path).await)
     }
 
+    /// Creates an alternate data stream, such as `file:name`, with one byte.
+    pub fn create_stream(&self, path: &str) -> Result<(), String> {
+        let access = Access::FILE_WRITE_DATA;
+        self.create(path, access, SHARE_ALL, CreateDisposition::FileCreate)?.write_at(0, b"x")
+    }
+
     pub fn create_folder(&self, path: &str) -> Result<(), String> {
         self.run(async |tree, connection| tree.create_directory(connection, path).await)
     }
@@ -132,13 +138,23 @@ impl SmbUser {
     }
 
     fn open(&self, path: &str, access: u32, sharing: u32) -> Result<OpenFile, String> {
+        self.create(path, access, sharing, CreateDisposition::FileOpen)
+    }
+
+    fn create(
+        &self,
+        path: &str,
+        access: u32,
+        sharing: u32,
+        create_disposition: CreateDisposition,
+    ) -> Result<OpenFile, String> {
         let request = CreateRequest {
             requested_oplock_level: OplockLevel::None,
             impersonation_level: ImpersonationLevel::Impersonation,
             desired_access: Access::new(access),
             file_attributes: 0,
             share_access: ShareAccess(sharing),
-            create_disposition: CreateDisposition::FileOpen,
+            create_disposition,
             create_options: 0,
             name: path.replace('/', "\\"),
             create_contexts: Vec::new(),

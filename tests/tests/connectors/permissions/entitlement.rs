@@ -20,28 +20,28 @@ const DELETE: u32 = 0x1_0000;
 const READ_ONLY: u32 = 1;
 
 impl Site {
-    fn remote(&self, path: &str) -> String {
+    pub(super) fn remote(&self, path: &str) -> String {
         format!("{}:/{path}", self.connector.share)
     }
 
-    fn put_as(&self, user: usize, path: &str, content: &str) {
+    pub(super) fn put_as(&self, user: usize, path: &str, content: &str) {
         let client = self.client(user);
         let local = client.path("upload");
         fs::write(&local, content).expect("a file");
         client.run(&["put", &local.to_string_lossy(), &self.remote(path)]);
     }
 
-    fn rename_as(&self, user: usize, path: &str, name: &str) -> u16 {
+    pub(super) fn rename_as(&self, user: usize, path: &str, name: &str) -> u16 {
         self.send_as(user, "PATCH", &route_of(&self.items()[path]), json!({ "name": name })).0
     }
 
-    fn inbox(&self, user: usize) -> String {
+    pub(super) fn inbox(&self, user: usize) -> String {
         self.client(user).try_run(&["inbox"]).output
     }
 
     /// Checks that one item starts with `prefix`, has this content, and is only the user's to read.
     #[track_caller]
-    fn assert_private_copy(&self, user: usize, prefix: &str, content: &str) {
+    pub(super) fn assert_private_copy(&self, user: usize, prefix: &str, content: &str) {
         let mut items = self.items();
         items.retain(|path, _| path.starts_with(prefix));
         assert_eq!(items.len(), 1, "{prefix} in {:?}", self.items().keys());
@@ -137,7 +137,7 @@ fn a_change_to_an_item_that_has_become_private_is_undone_with_unix_modes_needs_r
 }
 
 /// Starts a server with folders that one user or group may modify.
-fn nt_server(folders: &[(&str, &str)]) -> Samba {
+pub(super) fn nt_server(folders: &[(&str, &str)]) -> Samba {
     let samba = Samba::start();
     let owner = samba.user(Samba::ADMIN);
     for (path, who) in folders {

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use tests_remote::{Ace, Samba};
 
 use super::Site;
-use crate::connectors::{assert_run, put_unix, unix_server};
+use crate::connectors::{assert_error, assert_run, put, put_unix, route_of, unix_server};
 
 #[test]
 fn a_link_leaves_out_only_the_files_that_omit_a_reader_of_its_folder() {
@@ -72,6 +72,38 @@ fn a_folder_that_loses_readers_reveals_no_restricted_file_needs_root() {
             site.sync();
             assert_eq!(shown(), [true, true]);
         }
+    }
+}
+
+#[test]
+fn a_private_file_stays_private_if_its_folder_loses_readers_while_it_is_deleted_needs_root() {
+    for (has_link, syncs_first) in [(true, true), (true, false), (false, true)] {
+        let (samba, files) = (unix_server(), ["Deal/open.txt", "Deal/prices.txt"]);
+        put_unix(&samba, "Deal", "alice", 0o775);
+        put_unix(&samba, files[0], "alice", 0o664);
+        put_unix(&samba, files[1], "alice", 0o660);
+        (0..10).for_each(|number| put(&samba.path(), &format!("stays{number}"), "stays"));
+        let site = Site::new(samba, json!({}));
+        site.sync();
+        if has_link {
+            site.client(0).run(&["link", "create", &format!("{}:/Deal", site.connector.share)]);
+        }
+        let routes = files.map(|path| route_of(&site.items()[path]));
+        for route in &routes {
+            assert_eq!(site.send_as(0, "DELETE", route, Value::Null).0, 204);
+        }
+        if syncs_first {
+            assert_run(&site.sync(), "succeeded", &[("deleted", 2)]);
+        }
+        put_unix(&site.samba, "Deal", "alice", 0o770);
+        site.sync();
+        for route in &routes {
+            assert_eq!(site.send_as(0, "PATCH", route, json!({ "is_deleted": false })).0, 200);
+        }
+        assert_eq!(files.map(|path| is_linked(&site, path)), [has_link, false]);
+        assert_error(&site.sync(), files[1], "kept back");
+        assert_eq!(files.map(|path| site.samba.path().join(path).exists()), [true, false]);
+        assert!(!is_linked(&site, files[1]));
     }
 }
 

@@ -53,14 +53,19 @@ fn a_change_of_the_share_alone_applies_at_the_next_run() {
 }
 
 #[test]
-fn a_run_that_may_not_read_them_synchronizes_and_reports_it() {
+fn withheld_permissions_close_everything_until_the_shares_users_are_mapped() {
     let samba = Samba::with_settings("[IPC$]\ninvalid users = carol");
     put(&samba.path(), FILE, "a");
     let site = Site::new(samba, json!({ "username": "carol" }));
     let run = site.sync();
     assert_run(&run, "partial", &[("pulled", 1)]);
-    assert_error(&run, "", "own permissions were not checked");
-    assert!(site.downloads(0, &site.items()[FILE]));
+    assert_error(&run, "", "withholds the SMB share's own permissions");
+    let readers = || [0, 1, 2].map(|user| site.downloads(user, &site.items()[FILE]));
+    assert_eq!(readers(), [false; 3]);
+    let table = json!({ "mappings": [{ "source": "share:users", "target": "eng" }] });
+    site.admin.call(200, "PUT", &format!("{}/identity-mappings", site.connector.path), table);
+    assert_run(&site.sync(), "succeeded", &[]);
+    assert_eq!(readers(), [true, false, true]);
 }
 
 #[test]
@@ -77,13 +82,15 @@ fn a_refusal_lifts_no_known_restriction_even_after_a_restart() {
         site.admin.call(200, "PATCH", &site.connector.path, account);
         site.sync()
     };
+    let table = json!({ "mappings": [{ "source": "share:users", "target": "everyone" }] });
+    site.admin.call(200, "PUT", &format!("{}/identity-mappings", site.connector.path), table);
     let file = site.items()[FILE].clone();
     assert_error(&sync_as("carol"), "", "can no longer be read");
     assert_eq!(rights(&site.admin, &file, &site.users[0]), (false, false));
 
     site.samba.set_share_acl(&[Ace::allow("everyone", Ace::FULL, 0)]);
     assert_run(&sync_as(Samba::ADMIN), "succeeded", &[]);
-    assert_error(&sync_as("carol"), "", "own permissions were not checked");
+    assert_run(&sync_as("carol"), "succeeded", &[]);
     assert!(rights(&site.admin, &file, &site.users[0]).0);
 }
 

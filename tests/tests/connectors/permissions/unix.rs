@@ -131,6 +131,36 @@ fn a_file_moves_into_a_private_folder_also_by_copy_and_delete_needs_root() {
 }
 
 #[test]
+fn only_owners_delete_in_a_sticky_folder_needs_root() {
+    // The server reveals the bit to Alice's account, but not to that of an administrator.
+    for (account, expected) in
+        [("alice", [true, false, true, false]), ("admin", [true, true, false, false])]
+    {
+        let samba = unix_server();
+        let folders = [("Team", 0o775), ("Sticky", 0o1775), ("Open", 0o777), ("Tmp", 0o1777)];
+        for (folder, mode) in folders {
+            put_unix(&samba, folder, "bob", mode);
+            put_unix(&samba, &format!("{folder}/bob.txt"), "bob", 0o666);
+            put_unix(&samba, &format!("{folder}/carol.txt"), "carol", 0o666);
+        }
+        let site = Site::new(samba, json!({ "username": account }));
+        let run = site.sync();
+        if account == "admin" {
+            assert_error(&run, "Tmp", "sticky bit");
+        } else {
+            assert_eq!(run["status"], "succeeded", "{run:#}");
+        }
+        let items = site.items();
+        let deletes = |folder: &str, name: &str| {
+            let route = route_of(&items[&format!("{folder}/{name}")]);
+            site.send_as(CAROL, "DELETE", &route, Value::Null).0 == 204
+        };
+        assert_eq!(folders.map(|it| deletes(it.0, "bob.txt")), expected, "{account}");
+        assert_eq!(folders.map(|it| deletes(it.0, "carol.txt")), [true; 4], "{account}");
+    }
+}
+
+#[test]
 fn a_deletion_or_move_that_the_server_refuses_is_undone_needs_root() {
     let samba = unix_server();
     for (path, mode) in [("Open", 0o775), ("Sticky", 0o1775), ("Open/sub", 0o1775)] {
@@ -138,6 +168,10 @@ fn a_deletion_or_move_that_the_server_refuses_is_undone_needs_root() {
     }
     for path in ["Sticky/a.txt", "Sticky/b.txt", "Open/c.txt", "Open/sub/d.txt"] {
         put_unix(&samba, path, "alice", 0o664);
+    }
+    // The files that a run tries first belong to its account, so they do not reveal the bit.
+    for path in (0..8).flat_map(|it| [format!("Sticky/{it}.txt"), format!("Open/sub/{it}.txt")]) {
+        put_unix(&samba, &path, "carol", 0o664);
     }
     (0..10).for_each(|number| put(&samba.path(), &format!("stays{number}"), "stays"));
     let site = Site::new(samba, json!({ "username": "carol" }));

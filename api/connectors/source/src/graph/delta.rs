@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use api_egress::{Method, Response, Url};
 
-use super::client::{header, parse, request, with_header};
+use super::client::{failure, header, parse, request, with_header};
 use super::library::Library;
 use super::sharing::{ACL_LIFETIME, AclCache, AclSlot, Sharing, forget_failures};
 use super::types::{DriveItem, Item, Page};
@@ -29,6 +29,8 @@ pub(super) struct DriveTree {
     items: BTreeMap<String, Item>,
     /// Where the feed continues, also after an interrupted round. `None` enumerates the drive.
     link: Option<Url>,
+    /// Where an earlier reader of the feed stopped. An enumeration shows no rollback since then.
+    earlier_link: Option<Url>,
     /// The server has reported a rollback, and the caller has not acknowledged it.
     rolled_back: bool,
     /// The app may not ask for sharing changes, so permissions cannot be kept.
@@ -53,10 +55,12 @@ impl DriveTree {
         descend: Descend<'_>,
     ) -> Result<Listing, SourceError> {
         if self.drive_id != library.drive_id {
-            *self = Self { drive_id: library.drive_id.clone(), ..Self::default() };
+            let (drive_id, earlier_link) = (library.drive_id.clone(), self.earlier_link.take());
+            *self = Self { drive_id, earlier_link, ..Self::default() };
         }
         self.base_id.clone_from(&base.id);
         self.follow_feed(library).await?;
+        self.check_earlier_link(library).await?;
         self.resolve_missing_parents(library).await?;
         self.check_for_cycles()?;
         self.verify_sharing(library).await?;
@@ -65,7 +69,31 @@ impl DriveTree {
     }
 
     pub(super) fn acknowledge_rollback(&mut self) {
-        self.rolled_back = false;
+        (self.rolled_back, self.earlier_link) = (false, None);
+    }
+
+    pub(super) fn position(&self) -> Option<String> {
+        self.link.as_ref().map(Url::to_string)
+    }
+
+    /// A tree that follows the feed already gets the report of a rollback with its own link.
+    pub(super) fn resume_from(&mut self, link: Option<Url>) {
+        if self.link.is_none() {
+            self.earlier_link = link;
+        }
+    }
+
+    /// Comes after the enumeration, so that no time lies between the two links.
+    async fn check_earlier_link(&mut self, library: &Library) -> Result<(), SourceError> {
+        let Some(link) = self.earlier_link.clone() else { return Ok(()) };
+        let response = library.client.send(request(Method::GET, link)).await?;
+        self.rolled_back = match response.status.as_u16() {
+            200 => false,
+            400 | 403 | 404 | 410 => may_have_lost_changes(&response),
+            _ => return Err(failure(&response)),
+        };
+        self.earlier_link = None;
+        if self.rolled_back { Err(SourceError::rolled_back()) } else { Ok(()) }
     }
 
     /// Also called with the result of our own change, which the feed may report only later.
@@ -154,10 +182,7 @@ impl DriveTree {
             let response = self.request_page(library, self.link.clone()).await?;
             if response.status == 410 && resyncs < RESYNCS_MAX {
                 resyncs += 1;
-                let body = String::from_utf8_lossy(&response.body).to_lowercase();
-                // Only `resyncChangesApplyDifferences`, also documented without `Changes`, says
-                // that the server has lost nothing.
-                self.rolled_back |= !body.contains("applydifferences");
+                self.rolled_back |= may_have_lost_changes(&response);
                 self.restart();
                 self.link = header(&response, "location").and_then(|l| library.client.link(l).ok());
                 continue;
@@ -333,6 +358,12 @@ impl DriveTree {
         problems.sort_unstable_by(|a, b| a.path.cmp(&b.path));
         Listing { root: base.entry(String::new()), entries, problems }
     }
+}
+
+/// Judges the refusal of a link. Only `resyncChangesApplyDifferences`, also documented without
+/// `Changes`, says that the server has lost nothing.
+fn may_have_lost_changes(refusal: &Response) -> bool {
+    !String::from_utf8_lossy(&refusal.body).to_lowercase().contains("applydifferences")
 }
 
 /// Returns why an item cannot be synchronized.

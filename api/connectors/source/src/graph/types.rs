@@ -51,6 +51,15 @@ pub(super) struct DriveItem {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
+pub(super) struct ItemVersion {
+    pub(super) id: String,
+    pub(super) size: u64,
+    pub(super) last_modified_date_time: Option<String>,
+    pub(super) last_modified_by: Option<serde_json::Value>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct FileSystemInfo {
     last_modified_date_time: Option<String>,
 }

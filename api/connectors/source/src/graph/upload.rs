@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 
 use super::client::{Client, backoff, detail, failure, json_request, parse, request, with_header};
 use super::library::Library;
-use super::types::{DriveItem, Item, format_time};
+use super::types::{DriveItem, Item, ItemVersion, Page, format_time};
 use crate::error::{ErrorKind, SourceError};
 use crate::parts::Parts;
 use crate::runtime;
@@ -139,7 +139,7 @@ impl<'a> Destination<'a> {
         if let Some(time) = format_time(modified_ms) {
             item["fileSystemInfo"] = json!({ "lastModifiedDateTime": time });
         }
-        let body = json!({ "item": item });
+        let body = json!({ "item": item, "deferCommit": self.current.is_some() });
         let create = json_request(Method::POST, self.url("createUploadSession")?, &body);
         let created = parse::<SessionStatus>(&self.send_if_unchanged(create).await?)?;
         let url = client.transfer_url(&created.upload_url.unwrap_or_default())?;
@@ -176,7 +176,10 @@ pub(super) async fn write(library: &Library, upload: Upload<'_>) -> Result<Item,
     let response = match session {
         None => Box::pin(destination.put(parts, size)).await?,
         Some(session) => {
-            let result = Box::pin(send_fragments(library, &session, parts, size, replaces)).await;
+            let result = match (Box::pin(send_fragments(&session, parts, size)).await, replaces) {
+                (Ok(_), Some(file)) => Box::pin(commit(library, &session, file)).await,
+                (result, _) => result,
+            };
             if result.is_err() {
                 // A session that cannot be cancelled expires by itself.
                 let _ = session.send(&session.request(Method::DELETE)).await;
@@ -187,24 +190,56 @@ pub(super) async fn write(library: &Library, upload: Upload<'_>) -> Result<Item,
     Item::try_from(parse::<DriveItem>(&response)?)
 }
 
+/// Replaces a file with the content of a complete session.
+///
+/// `If-Match` was checked only when the session began, and a commit takes no condition. An edit
+/// that slips in after the last check is found among the versions, and becomes current again.
+async fn commit(
+    library: &Library,
+    session: &Session<'_>,
+    file: &Entry,
+) -> Result<Response, SourceError> {
+    let newest_versions =
+        || library.client.get::<Page<ItemVersion>>(library.item_url(&file.id, &["versions"]));
+    let known = newest_versions().await?.value.into_iter().next().map(|version| version.id);
+    library.unchanged(file).await.map_err(SourceError::missing_as_changed)?;
+    let post = |request: Request| with_header(request, "content-length", "0");
+    let response = session.send(&post(session.request(Method::POST))?).await?;
+    if !response.status.is_success() {
+        return Err(failure(&response));
+    }
+    let versions = newest_versions().await?.value;
+    let new = versions.iter().position(|version| Some(&version.id) == known.as_ref()).unwrap_or(0);
+    let Some((ours, between)) = versions[..new].split_first() else { return Ok(response) };
+    // An upload can make more than one version, such as an empty placeholder.
+    let is_foreign = |version: &&ItemVersion| {
+        version.last_modified_by != ours.last_modified_by || ![0, ours.size].contains(&version.size)
+    };
+    let Some(theirs) = between.iter().find(is_foreign) else { return Ok(response) };
+    let url = library.item_url(&file.id, &["versions", &theirs.id, "restoreVersion"]);
+    let restored = library.client.send(post(request(Method::POST, url))?).await?;
+    if restored.status.is_success() {
+        return Err(SourceError::changed());
+    }
+    let message = format!(
+        "the upload has replaced an edit that was saved at the same moment; restore version {} in \
+         SharePoint to see it ({})",
+        theirs.id,
+        detail(&restored)
+    );
+    Err(SourceError::new(ErrorKind::Other, message))
+}
+
 /// Returns the response to the last fragment.
 async fn send_fragments(
-    library: &Library,
     session: &Session<'_>,
     mut parts: Parts,
     size: u64,
-    replaces: Option<&Entry>,
 ) -> Result<Response, SourceError> {
     let mut start = 0;
     loop {
         let fragment = parts.next(FRAGMENT_BYTES).await?;
         let end = start + fragment.len() as u64;
-        // `If-Match` was checked only when the session began.
-        if parts.is_done()
-            && let Some(file) = replaces
-        {
-            library.unchanged(file).await.map_err(SourceError::missing_as_changed)?;
-        }
         let response = send_fragment(session, fragment, start, size).await?;
         if parts.is_done() {
             return Ok(response);

@@ -21,6 +21,8 @@ const UNIX_EPOCH_MS: i64 = 11_644_473_600_000;
 
 /// A create context that asks for the file's index on its volume (MS-SMB2 2.2.13.2.9).
 pub(super) const QUERY_INDEX: &[u8] = b"\0\0\0\0\x10\0\x04\0\0\0\0\0\0\0\0\0QFid\0\0\0\0";
+/// A create context that asks what the account may do with the item (MS-SMB2 2.2.13.2.5).
+pub(super) const QUERY_MAXIMAL_ACCESS: &[u8] = b"\0\0\0\0\x10\0\x04\0\0\0\0\0\0\0\0\0MxAc\0\0\0\0";
 
 /// Times are in units of 100 ns since 1601.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -38,7 +40,7 @@ pub(super) struct Attributes {
 impl Attributes {
     pub(super) fn from_create(response: &CreateResponse) -> Self {
         Self {
-            index: parse_index(&response.create_contexts).unwrap_or(0),
+            index: context_data(&response.create_contexts, b"QFid").unwrap_or(0),
             created: response.creation_time.0,
             modified: response.last_write_time.0,
             changed: response.change_time.0,
@@ -120,14 +122,32 @@ pub(super) fn file_time(unix_ms: i64) -> u64 {
     unix_ms.saturating_add(UNIX_EPOCH_MS).max(1).saturating_mul(10_000) as u64
 }
 
-/// Reads the response to [`QUERY_INDEX`], the only context that is requested.
-fn parse_index(context: &[u8]) -> Option<u64> {
+/// Returns the first eight bytes of a create context with this name. A request has only one.
+fn context_data(context: &[u8], name: &[u8]) -> Option<u64> {
     let at = |field: usize| {
         let offset = u16::from_le_bytes(*context.get(field..)?.first_chunk()?);
         context.get(usize::from(offset)..)
     };
-    let index = u64::from_le_bytes(*at(10)?.first_chunk()?);
-    at(4)?.starts_with(b"QFid").then_some(index)
+    let data = u64::from_le_bytes(*at(10)?.first_chunk()?);
+    at(4)?.starts_with(name).then_some(data)
+}
+
+/// Reads the response to [`QUERY_MAXIMAL_ACCESS`], which is a status and an access mask.
+pub(super) fn parse_maximal_access(context: &[u8]) -> Option<u32> {
+    let data = context_data(context, b"MxAc")?;
+    (data as u32 == 0).then_some((data >> 32) as u32)
+}
+
+/// Returns whether a file's `FileStreamInformation` list has more than the unnamed stream.
+pub(super) fn names_alternate_stream(list: &[u8]) -> smb2::Result<bool> {
+    if list.is_empty() {
+        return Ok(false);
+    }
+    let mut cursor = ReadCursor::new(list);
+    let (next, name_bytes) = (cursor.read_u32_le()?, cursor.read_u32_le()?);
+    cursor.skip(16)?;
+    let name = String::from_utf16_lossy(&utf16(cursor.read_bytes(name_bytes as usize)?));
+    Ok(next != 0 || !matches!(name.as_str(), "" | "::$DATA"))
 }
 
 pub(super) fn utf16(bytes: &[u8]) -> Vec<u16> {

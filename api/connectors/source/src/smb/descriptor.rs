@@ -318,7 +318,7 @@ mod tests {
 
     use super::{Descriptor, Rule, for_setting};
     use crate::smb::accounts::parse_account;
-    use crate::smb::attributes::parse_directory;
+    use crate::smb::attributes::{names_alternate_stream, parse_directory, parse_maximal_access};
     use crate::{Rights, SourceError};
 
     const SIDS: [&str; 4] = ["S-1-1-0", "S-1-5-21-1-2-3-1001", "S-1-22-2-7", "S-1-5-32-544"];
@@ -414,6 +414,7 @@ mod tests {
             prop_assert_eq!(for_setting(&bytes).len(), bytes.len());
             // The other parsers of a server's bytes get the same input.
             let _ = parse_account(&bytes);
+            let _ = (names_alternate_stream(&bytes), parse_maximal_access(&bytes));
             let _ = parse_directory(&bytes, &mut Vec::new());
         }
     }

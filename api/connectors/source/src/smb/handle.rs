@@ -19,7 +19,9 @@ use smb2::types::flags::FileAccessMask;
 use smb2::types::status::NtStatus;
 use smb2::types::{Command, FileId, OplockLevel, TreeId};
 
-use super::attributes::{Attributes, QUERY_INDEX, parse_directory};
+use super::attributes::{
+    Attributes, QUERY_INDEX, names_alternate_stream, parse_directory, parse_maximal_access,
+};
 use super::share::{CREDIT_BYTES, Share, charge};
 use super::status::from_error;
 use crate::error::{ErrorKind, SourceError};
@@ -39,6 +41,7 @@ pub(super) const DACL: u32 = 0x4;
 const STANDARD_INFORMATION: u8 = 5;
 const RENAME_INFORMATION: u8 = 10;
 const DISPOSITION_INFORMATION: u8 = 13;
+const STREAM_INFORMATION: u8 = 22;
 const NETWORK_OPEN_INFORMATION: u8 = 34;
 /// The pauses before a locked file is tried again.
 const LOCKED_PAUSES_MS: [u64; 3] = [100, 300, 900];
@@ -105,6 +108,8 @@ pub(super) struct Visit {
     pub(super) response: Option<Frame>,
     /// Whether the size or the modification time was different at the end.
     pub(super) has_changed: bool,
+    /// All that the account may do with the item, if the request asked for it.
+    pub(super) maximal_access: Option<u32>,
 }
 
 /// A command, its request for `FileId::SENTINEL`, and the payload's size.
@@ -164,7 +169,9 @@ impl Share {
         let has_changed = closed.flags & SMB2_CLOSE_FLAG_POSTQUERY_ATTRIB != 0
             && (closed.end_of_file, closed.last_write_time)
                 != (opened.end_of_file, opened.last_write_time);
-        Ok(Visit { attributes: Attributes::from_create(&opened), response, has_changed })
+        let attributes = Attributes::from_create(&opened);
+        let maximal_access = parse_maximal_access(&opened.create_contexts);
+        Ok(Visit { attributes, response, has_changed, maximal_access })
     }
 
     /// Returns an item's attributes and its security descriptor.
@@ -276,6 +283,23 @@ impl Handle {
         let response: QueryInfoResponse = self.call(Command::QueryInfo, &query, 0).await?;
         let count = response.output_buffer.get(16..).and_then(<[u8]>::first_chunk);
         count.copied().map(u32::from_le_bytes).ok_or_else(|| SourceError::malformed("link count"))
+    }
+
+    pub(super) async fn has_alternate_streams(&self) -> Result<bool, SourceError> {
+        let query = information_request(self.id, STREAM_INFORMATION, CREDIT_BYTES);
+        let frame = self.share.send(self.tree, Command::QueryInfo, &query, CREDIT_BYTES).await?;
+        match frame.header.status {
+            NtStatus::BUFFER_OVERFLOW => Ok(true),
+            // The file system has no streams.
+            NtStatus::INVALID_PARAMETER
+            | NtStatus::INVALID_INFO_CLASS
+            | NtStatus::NOT_IMPLEMENTED
+            | NtStatus::NOT_SUPPORTED => Ok(false),
+            _ => {
+                let list = self.share.parse::<QueryInfoResponse>(&frame)?.output_buffer;
+                names_alternate_stream(&list).map_err(from_error)
+            }
+        }
     }
 
     pub(super) async fn list(&self) -> Result<Contents, SourceError> {

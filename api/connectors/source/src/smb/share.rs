@@ -51,8 +51,10 @@ impl Share {
         let (domain, user) = account(config);
         let setup = Box::pin(Session::setup(&mut connection, user, &config.password.0, domain));
         let session = gate.attempt(async { setup.await.map_err(from_error) }).await?;
+        // Traffic is encrypted whenever the server can do that.
+        let encrypted = encrypt(&mut connection, &session);
         if config.require_encryption {
-            encrypt(&mut connection, &session)?;
+            encrypted?;
         }
         let share = config.share.trim_matches(['/', '\\']);
         let tree = Box::pin(Tree::connect(&mut connection, share)).await.map_err(|error| {
@@ -143,7 +145,7 @@ impl Share {
 }
 
 /// Returns the domain and the user.
-fn account(config: &SmbConfig) -> (&str, &str) {
+pub(super) fn account(config: &SmbConfig) -> (&str, &str) {
     config.username.split_once('\\').unwrap_or((&config.domain, &config.username))
 }
 

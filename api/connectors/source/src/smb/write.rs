@@ -7,9 +7,11 @@
 //!
 //! SMB cannot give a new file a Unix mode: Samba adds an execute bit when it creates a file, and
 //! another when it sets permissions. An original with a Unix mode is therefore refilled while it is
-//! aside, and takes its name back.
+//! aside, and takes its name back. So is one with hard links or alternate data streams, which a new
+//! file would lack.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 use std::sync::Arc;
 
 use smb2::msg::create::{CreateDisposition, CreateRequest};
@@ -18,7 +20,7 @@ use smb2::msg::write::{WriteRequest, WriteResponse};
 use smb2::types::Command;
 use smb2::types::flags::FileAccessMask as Access;
 
-use super::attributes::{ARCHIVE, Attributes, HIDDEN, SYSTEM, file_time};
+use super::attributes::{ARCHIVE, Attributes, HIDDEN, SYSTEM, file_time, path_id};
 use super::descriptor::{self, Descriptor};
 use super::handle::{
     DACL, DIRECTORY_FILE, Handle, OWNER, SHARE_ALL, SHARE_NONE, SHARE_READ, open_request,
@@ -34,7 +36,8 @@ use crate::source::{Entry, EntryKind, Upload, join_path, split_path};
 
 const BASIC_INFORMATION: u8 = 4;
 const END_OF_FILE_INFORMATION: u8 = 20;
-/// A file is missing from its folder while it is refilled, so a larger one is swapped.
+/// A file is missing from its folder while it is refilled, so a larger one is not refilled for the
+/// sake of its Unix mode.
 const REFILL_BYTES_MAX: u64 = 16 << 20;
 
 /// One file's paths during a write. They depend only on its name, so that the next attempt finds
@@ -71,7 +74,11 @@ pub(super) async fn write(share: Arc<Share>, upload: Upload<'_>) -> Result<Entry
         // After a crash between the two renames, the original has only its temporary name.
         None => match share.descriptor(&paths.aside).await {
             Err(error) if error.kind == ErrorKind::NotFound => None,
-            result => Some(result?),
+            result => {
+                let (aside, descriptor) = result?;
+                // The server reports it as hidden because of that name.
+                Some((Attributes { flags: aside.flags & !HIDDEN, ..aside }, descriptor))
+            }
         },
     };
     let copied = match copied {
@@ -87,7 +94,8 @@ pub(super) async fn write(share: Arc<Share>, upload: Upload<'_>) -> Result<Entry
     file.delete_on_close(true).await?;
     protected?;
     fill(&file, Parts::new(content, size)).await?;
-    set_attributes(&file, original.as_ref().map(|original| original.0), modified_ms).await?;
+    let before = original.as_ref().map(|original| original.0);
+    set_attributes(&file, before, file_time(modified_ms)).await?;
     runtime::detach(commit(file, paths, replaces.cloned(), original)).await
 }
 
@@ -179,11 +187,11 @@ async fn write_part(file: Arc<Handle>, offset: u64, data: Vec<u8>) -> Result<(),
 async fn set_attributes(
     file: &Handle,
     original: Option<Attributes>,
-    modified_ms: i64,
+    modified: u64,
 ) -> Result<(), SourceError> {
     // A time of zero leaves that time as it is.
     let original = original.unwrap_or_default();
-    let times = [original.created, 0, file_time(modified_ms), 0];
+    let times = [original.created, 0, modified, 0];
     let mut buffer: Vec<u8> = times.into_iter().flat_map(u64::to_le_bytes).collect();
     buffer.extend(u64::from((original.flags & (HIDDEN | SYSTEM)) | ARCHIVE).to_le_bytes());
     file.set_information(BASIC_INFORMATION, buffer.clone()).await?;
@@ -202,9 +210,10 @@ async fn commit(
     original: Option<Original>,
 ) -> Result<Entry, SourceError> {
     let share = Arc::clone(&file.share);
-    let result = match replaces.as_ref().zip(original.as_ref()) {
-        Some((entry, (_, descriptor))) => swap(&file, &paths, entry, descriptor).await,
-        None => publish(&file, &paths.target).await.map(|()| None),
+    let result = match (&replaces, &original) {
+        (Some(entry), Some((_, acl))) => Box::pin(swap(&file, &paths, entry, acl)).await,
+        (None, Some((aside, _))) => Box::pin(finish_interrupted(&file, &paths, *aside)).await,
+        (_, None) => publish(&file, &paths.target).await.map(|()| None),
     };
     let is_new_file = matches!(result, Ok(None));
     // Read while the file is still exclusive, or another program's edit could pass for this one.
@@ -225,7 +234,12 @@ async fn commit(
         }
     }
     close(file).await?;
-    Ok(attributes?.entry(paths.target))
+    let mut entry = attributes?.entry(paths.target);
+    // A scan gives the index of a file with several names to only one of them.
+    if let Some(old) = replaces.filter(|old| old.id == path_id(&old.path)) {
+        entry.id = old.id;
+    }
+    Ok(entry)
 }
 
 /// Gives the temporary file its final name, which must be free.
@@ -238,6 +252,44 @@ async fn publish(file: &Handle, path: &str) -> Result<(), SourceError> {
     result
 }
 
+/// Opens a file that is to get new content. Write access makes the server check that the file may
+/// be changed, and is not read-only.
+async fn open_original(
+    share: &Arc<Share>,
+    path: &str,
+    refills: bool,
+) -> Result<Arc<Handle>, SourceError> {
+    let access = Access::DELETE | Access::FILE_WRITE_DATA;
+    let (access, sharing) = match refills {
+        true => (access | Access::FILE_WRITE_ATTRIBUTES, SHARE_NONE),
+        false => (access, SHARE_READ),
+    };
+    let old = Handle::open(share, path, access, sharing).await;
+    Ok(Arc::new(old.map_err(SourceError::missing_as_changed)?))
+}
+
+/// Returns whether a new file under the same name would lack a part of this one.
+async fn is_irreplaceable(file: &Handle) -> Result<bool, SourceError> {
+    Ok(file.link_count().await? > 1 || file.has_alternate_streams().await?)
+}
+
+/// Completes a write whose original was left aside. Returns its attributes if it was refilled.
+async fn finish_interrupted(
+    file: &Arc<Handle>,
+    paths: &Paths,
+    before: Attributes,
+) -> Result<Option<Attributes>, SourceError> {
+    let old = open_original(&file.share, &paths.aside, true).await?;
+    if !is_irreplaceable(&old).await? {
+        close(old).await?;
+        return publish(file, &paths.target).await.map(|()| None);
+    }
+    Box::pin(grow(&old, before, file)).await?;
+    let attributes = Box::pin(refill(&old, before, file, &paths.target)).await?;
+    close(old).await?;
+    Ok(Some(attributes))
+}
+
 /// Returns the original's new attributes if it was refilled.
 async fn swap(
     file: &Arc<Handle>,
@@ -245,27 +297,34 @@ async fn swap(
     entry: &Entry,
     descriptor: &[u8],
 ) -> Result<Option<Attributes>, SourceError> {
-    let refills = Descriptor::parse(descriptor)?.unix_owner().is_some()
-        && file.current_attributes().await?.size <= REFILL_BYTES_MAX;
-    // Write access makes the server check that the file may be changed, and is not read-only.
-    let access = Access::DELETE | Access::FILE_WRITE_DATA;
-    let (access, sharing) = match refills {
-        true => (access | Access::FILE_WRITE_ATTRIBUTES, SHARE_NONE),
-        false => (access, SHARE_READ),
-    };
-    let old = Handle::open(&file.share, &paths.target, access, sharing).await;
-    let old = Arc::new(old.map_err(SourceError::missing_as_changed)?);
+    let size = file.current_attributes().await?.size;
+    let refills = Descriptor::parse(descriptor)?.unix_owner().is_some() && size <= REFILL_BYTES_MAX;
+    let mut old = open_original(&file.share, &paths.target, refills).await?;
+    let must_refill = is_irreplaceable(&old).await?;
+    if must_refill && !refills {
+        close(old).await?;
+        old = open_original(&file.share, &paths.target, true).await?;
+    }
     old.attributes.check(entry)?;
     if file.share.descriptor(&paths.target).await?.1 != descriptor {
         return Err(SourceError::changed());
     }
     old.rename(&paths.aside, true).await?;
-    // Another name of the same file, such as a backup's, must keep the old content.
-    let refills = refills && old.link_count().await == Ok(1);
-    // After a failure, the temporary file still has the complete content.
-    if refills && let Ok(attributes) = Box::pin(refill(&old, file, &paths.target)).await {
-        close(old).await?;
-        return Ok(Some(attributes));
+    if refills || must_refill {
+        let result = match Box::pin(grow(&old, old.attributes, file)).await {
+            Ok(()) => Box::pin(refill(&old, old.attributes, file, &paths.target)).await,
+            Err(error) if must_refill => {
+                return old.rename(&paths.target, false).await.and(Err(error));
+            }
+            Err(error) => Err(error),
+        };
+        match result {
+            Ok(attributes) => return close(old).await.map(|()| Some(attributes)),
+            // The original stays aside, and the next run continues with it.
+            Err(error) if must_refill => return Err(error),
+            // The temporary file still has the complete content.
+            Err(_) => {}
+        }
     }
     let result = match publish(file, &paths.target).await {
         // Another program saved under this name, which supersedes the original.
@@ -283,25 +342,44 @@ async fn swap(
     result
 }
 
-/// Copies the new content into the original, and renames that to `path`.
+/// Appends the part of the new content that lies beyond the original's end. After a failure, such
+/// as a full disk, the original is as it was `before`.
+async fn grow(old: &Arc<Handle>, before: Attributes, new: &Arc<Handle>) -> Result<(), SourceError> {
+    // Samba has marked the file as hidden when it got its temporary name, also for its other names.
+    set_attributes(old, Some(before), before.modified).await?;
+    let result = copy(new, old, before.size..new.current_attributes().await?.size).await;
+    if result.is_err() {
+        old.set_information(END_OF_FILE_INFORMATION, before.size.to_le_bytes().to_vec()).await?;
+        set_attributes(old, Some(before), before.modified).await?;
+    }
+    result
+}
+
+/// Overwrites the old content of an original that has grown, and renames it to `path`.
 async fn refill(
     old: &Arc<Handle>,
+    before: Attributes,
     new: &Arc<Handle>,
     path: &str,
 ) -> Result<Attributes, SourceError> {
     let Entry { size, modified_ms, .. } = new.current_attributes().await?.entry(String::new());
-    let part_bytes = old.share.part_bytes();
-    for offset in (0..size).step_by(part_bytes as usize) {
-        let length = (size - offset).min(part_bytes.into()) as u32;
-        let part = read_part(Arc::clone(new), offset, length).await?;
-        write_part(Arc::clone(old), offset, part.into()).await?;
-    }
+    copy(new, old, 0..size.min(before.size)).await?;
     old.set_information(END_OF_FILE_INFORMATION, size.to_le_bytes().to_vec()).await?;
     flush(old).await?;
-    set_attributes(old, Some(old.attributes), modified_ms).await?;
+    set_attributes(old, Some(before), file_time(modified_ms)).await?;
     let attributes = old.current_attributes().await?;
     old.rename(path, false).await?;
     Ok(attributes)
+}
+
+async fn copy(from: &Arc<Handle>, to: &Arc<Handle>, range: Range<u64>) -> Result<(), SourceError> {
+    let (part_bytes, end) = (to.share.part_bytes(), range.end);
+    for offset in range.step_by(part_bytes as usize) {
+        let length = (end - offset).min(part_bytes.into()) as u32;
+        let part = read_part(Arc::clone(from), offset, length).await?;
+        write_part(Arc::clone(to), offset, part.into()).await?;
+    }
+    Ok(())
 }
 
 async fn close(file: Arc<Handle>) -> Result<(), SourceError> {

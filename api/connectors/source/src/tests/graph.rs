@@ -176,6 +176,33 @@ fn a_resync_that_uploads_differences_must_be_acknowledged() {
 }
 
 #[test]
+fn a_new_process_learns_of_a_rollback_from_the_earlier_position() {
+    for resync in [None, Some(Resync::ApplyDifferences), Some(Resync::UploadDifferences)] {
+        let (graph, first) = scanned();
+        let position = first.run(first.source.position()).unwrap();
+        // An enumeration of one page sends no token.
+        graph.set_page_items(100);
+        resync.into_iter().for_each(|resync| graph.inject(Fault::Resync(resync)));
+        let second = connect(&graph, |_| ());
+        second.run(second.source.resume_from(&position));
+        if resync == Some(Resync::UploadDifferences) {
+            fails(second.scan(), ErrorKind::RolledBack, "lost changes");
+            second.run(second.source.acknowledge_rollback());
+        }
+        assert_eq!(second.paths(), TREE);
+    }
+}
+
+#[test]
+fn an_edit_just_before_the_commit_of_a_large_file_stays_current() {
+    let (graph, library) = scanned();
+    graph.inject(Fault::EditBeforeCommit);
+    let result = library.write("top.txt", Some(&library.entry("top.txt")), &pattern(LARGE_BYTES));
+    fails(result, ErrorKind::Changed, "changed");
+    assert_eq!(graph.read("top.txt").unwrap(), b"theirs");
+}
+
+#[test]
 fn the_last_occurrence_of_an_item_counts() {
     let (graph, library) = scanned();
     graph.inject(Fault::RepeatItems);

@@ -87,21 +87,21 @@ fn record(port: u16) -> (u16, Arc<Mutex<Vec<u8>>>) {
 }
 
 #[test]
-fn traffic_is_signed_and_encrypted_if_either_side_requires_it() {
-    check_protection("SMB3_11");
-    check_protection("SMB3_02");
+fn traffic_is_signed_and_encrypted_whenever_the_server_can() {
+    let encrypted = [("data", false), ("data", true), ("secret", false)];
+    check_protection("SMB3_11", &encrypted, ", encrypted).");
+    check_protection("SMB3_02", &encrypted, ", encrypted).");
+    let unable = "SMB3_11\nserver smb encrypt = off";
+    check_protection(unable, &encrypted[..1], "signed, not encrypted).");
 }
 
-fn check_protection(protocol: &str) {
+/// Each case is a share, and whether the client requires encryption.
+fn check_protection(protocol: &str, cases: &[(&str, bool)], expected: &str) {
     let secret = "[secret]\nserver smb encrypt = required";
     let samba = Samba::with_settings(&format!("server max protocol = {protocol}\n{secret}"));
     let text = b"the quarterly figures";
     fs::write(samba.path().join("file"), text).unwrap();
-    for (name, require_encryption, expected) in [
-        ("data", false, "signed, not encrypted)."),
-        ("data", true, ", encrypted)."),
-        ("secret", false, ", encrypted)."),
-    ] {
+    for &(name, require_encryption) in cases {
         let (port, sent) = record(samba.port());
         let config = SmbConfig { share: name.to_owned(), require_encryption, ..config(port) };
         let share = Blocking::new(SmbSource::new(config, loopback()));

@@ -14,6 +14,7 @@ use api_sync_core::split;
 use node_base::UserId;
 
 use super::audience::{Gate, Memberships};
+use super::deleters::UnixItem;
 use super::{Permissions, upwards};
 use crate::lock;
 use crate::run::actors::Actor;
@@ -85,7 +86,8 @@ impl<'a> PresentRights<'a> {
         let mut gate = run.outer_gate(self.permissions).await?;
         if run.checks_traversal() {
             let folder = Box::pin(self.folder(split(path).0)).await?;
-            self.permissions.add_deleters((&folder.acl, entry.kind), &theirs, &mut acl, users);
+            let item = UnixItem { path, kind: entry.kind, theirs: &theirs, author };
+            Box::pin(run.add_deleters(self.permissions, &folder.acl, item, &mut acl)).await?;
             gate = match entry.kind {
                 EntryKind::Folder => folder.gate.enter(&acl, users),
                 EntryKind::File => Arc::clone(&folder.gate),
@@ -127,8 +129,12 @@ impl<'a> PresentRights<'a> {
     }
 
     async fn read_acl(&self, path: &str, entry: &Entry) -> Result<Acl, Failure> {
-        let acl = self.pass.run.read_acl(path, entry).await?;
-        acl.ok_or_else(|| Failure::Path(UNREADABLE.to_owned()))
+        let run = self.pass.run;
+        let acl = run.accept_acl(path, run.source.current_permissions(entry).await)?;
+        let acl = acl.ok_or_else(|| Failure::Path(UNREADABLE.to_owned()))?;
+        // The first one stays, because earlier approvals rest on it.
+        lock(&run.approvals).acls.entry(path.to_owned()).or_insert_with(|| acl.clone());
+        Ok(acl)
     }
 
     /// The snapshot lacks the authors of deleted items.

@@ -4,18 +4,18 @@
 use std::collections::BTreeSet;
 
 use api_connectors_source::{AclEntry, Entry, Rights};
-use api_ops::meta::command::connector::{ChangeAction, ConnectorChange};
-use api_ops::meta::query::connector::TargetTree;
+use api_ops::meta::command::connector::{ChangeAction, ConnectorChange, ImportedAcl};
+use api_ops::meta::query::connector::{TargetItem, TargetTree};
 use api_ops::meta::table;
-use api_ops::meta::table::acl::Trustee;
+use api_ops::meta::table::acl::{Acls, Target, Trustee};
 use api_ops::meta::table::connector::{AuthoredItems, KeptBackReason, PublishedItems, RunMode};
 use api_ops::meta::table::item::ItemId;
 use api_sync_core::{Step, split};
 use node_base::Permission;
 
 use super::{Permissions, stored, upwards};
+use crate::lock;
 use crate::run::Run;
-use crate::run::copies::original_names;
 use crate::run::error::{Failure, Stop};
 use crate::run::pass::Pass;
 
@@ -84,22 +84,42 @@ impl Pass<'_> {
     /// known to have been open there.
     pub(in crate::run) async fn check_creatable(&self, path: &str) -> Result<(), Failure> {
         Box::pin(self.check_publishable(path, None)).await?;
+        if self.run.planner.has_reviews
+            && self.run.permissions.is_none()
+            && self.was_at_source(path).await?
+            && !Box::pin(self.was_open(path)).await?
+        {
+            return self.require_release(path).await;
+        }
+        Ok(())
+    }
+
+    /// Keeps an item back as private, unless an administrator has decided to publish it.
+    async fn require_release(&self, path: &str) -> Result<(), Failure> {
         let planner = &self.run.planner;
         // Undoing deletions is no decision on the other items.
         let is_decided = planner.mode == RunMode::RejectDeletions
             && (!planner.has_held_deletions || planner.reviewed.restores(path));
-        let is_sharepoint_copy = !self.reads_permissions() && !original_names(path).is_empty();
-        if planner.has_reviews
-            && !is_decided
-            && self.run.permissions.is_none()
-            && !is_sharepoint_copy
-            && self.was_at_source(path).await?
-            && !Box::pin(self.was_open(path)).await?
-            && !self.is_released(path).await?
-        {
-            return Err(self.keep_back(path, KeptBackReason::Private, UNKNOWN));
+        if is_decided || self.is_released(path).await? {
+            return Ok(());
         }
-        Ok(())
+        Err(self.keep_back(path, KeptBackReason::Private, UNKNOWN))
+    }
+
+    /// Returns whether an item's present ACL may keep it back, although the pass began without it.
+    pub(in crate::run) fn is_restricted_by(
+        &self,
+        item: &TargetItem,
+        now: Option<ImportedAcl>,
+    ) -> bool {
+        now.filter(|now| Some(now) != item.acl.as_ref()).is_some_and(|now| {
+            match &self.run.permissions {
+                Some(all) => {
+                    now != stored::INHERITED && !lock(&all.state).replaced.contains(&item.id)
+                }
+                None => stored::restricts(&now),
+            }
+        })
     }
 
     /// Includes the connector's earlier sources and targets.
@@ -135,7 +155,16 @@ impl Pass<'_> {
         }
         let Some(permissions) = &self.run.permissions else {
             let found = upwards(path).find(|at| own(at).as_ref().is_some_and(stored::restricts));
-            return found.map_or(Ok(()), |at| Err(restricted_at(at)));
+            return match (found, original) {
+                (Some(at), _) => Err(restricted_at(at)),
+                // SharePoint gives a conflict copy its folder's permissions.
+                (None, Some(original))
+                    if !self.reads_permissions() && self.is_private(path, original).await? =>
+                {
+                    self.require_release(path).await
+                }
+                _ => Ok(()),
+            };
         };
         let original = original.and(self.originals.get(path)).and_then(Option::as_deref);
         if let Some(at) = self.local_acl_at(original.unwrap_or(path)) {
@@ -148,12 +177,36 @@ impl Pass<'_> {
                 self.run.memberships(permissions).await?.gains(&there, &here, Rights::READ)
             }
             None if self.entry(path).is_ok() => false,
-            None => self.is_folder_wider(permissions, path, acl.inherits).await?,
+            None => {
+                let id = self.item(path)?.id;
+                self.was_private(id).await?
+                    || self.has_link_mark(id).await?
+                    || self.is_folder_wider(permissions, path, acl.inherits).await?
+            }
         };
         if is_wider && !self.is_released(path).await? {
             return Err(self.keep_back(path, KeptBackReason::MoreReaders, WIDER));
         }
         Ok(())
+    }
+
+    /// Returns whether an item that the source has just lost would gain readers by returning now.
+    pub(in crate::run) async fn is_private_copy(&self, path: &str) -> Result<bool, Stop> {
+        let acl = self.snapshot.items.get(path).and_then(stored::own_acl).filter(stored::restricts);
+        let Some((permissions, acl)) = self.run.permissions.as_ref().zip(acl) else {
+            return Ok(false);
+        };
+        match self.is_folder_wider(permissions, path, acl.inherits).await {
+            Err(Failure::Stop(stop)) => Err(stop),
+            result => Ok(result.unwrap_or(true)),
+        }
+    }
+
+    /// An item has the mark if it left out a reader whom its linked folder has lost since.
+    async fn has_link_mark(&self, item: ItemId) -> Result<bool, Stop> {
+        let key = (self.run.view.tenant, Target::Item(item));
+        let entries = self.run.ops().read_local(move |tables| table::get::<Acls>(tables, &key));
+        Ok(entries.await?.unwrap_or_default().iter().any(table::acl::Entry::is_link_mark))
     }
 
     /// Decides for an imported item that the source has lost.

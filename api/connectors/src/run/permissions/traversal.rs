@@ -2,8 +2,11 @@
 //! way to it.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
-use api_connectors_source::{Acl, Entry, EntryKind, ErrorKind, PrincipalKind, Rights};
+use api_connectors_source::{
+    Acl, AclEntry, Entry, EntryKind, ErrorKind, Principal, PrincipalKind, Rights, SourceError,
+};
 use api_ops::meta::command::connector::SetSourceRestricted;
 use api_ops::meta::table;
 use api_ops::meta::table::acl::Trustee;
@@ -11,6 +14,7 @@ use api_ops::meta::table::connector::{ConnectorKind, RestrictedSources, RunMode}
 use api_sync_core::split;
 
 use super::audience::{Gate, Memberships};
+use super::deleters::UnixItem;
 use super::{Permissions, upwards};
 use crate::lock;
 use crate::run::Run;
@@ -21,6 +25,28 @@ const NO_WAY_IN: &str = "no mapped user may traverse the SMB share, the base fol
                          folders above it. Map their users and groups.";
 const SHARE_ADVICE: &str = "On Windows, add the connector's account to Power Users, Server \
                             Operators or Administrators; on Samba, let it open IPC$.";
+/// The id by which the mapping table says whom an SMB share admits, if the server withholds that.
+const SHARE_USERS: &str = "share:users";
+
+/// The ACLs of the SMB share and of the folders above the base folder.
+pub(super) type OuterAcls = (Result<Option<Acl>, SourceError>, Result<Vec<Acl>, SourceError>);
+
+/// Lets concurrent steps share one reading of the [`OuterAcls`], if it began after they asked.
+#[derive(Default)]
+pub(super) struct OuterChecks {
+    asked: AtomicU64,
+    /// How many had asked before the last reading, and whether it found no change.
+    last: tokio::sync::Mutex<(u64, bool)>,
+}
+
+/// Returns what stands in for an SMB share's withheld ACL. It admits no user until it is mapped.
+fn withheld_acl() -> Acl {
+    let (id, kind) = (SHARE_USERS.to_owned(), PrincipalKind::Unknown);
+    let principal = Principal { id, kind, account: None, display_name: None, email: None };
+    let rights = Rights(Rights::ALL | Rights::TRAVERSE);
+    let entry = AclEntry { principal, allow: true, rights, this: true, children: false };
+    Acl { entries: vec![entry], ..Acl::default() }
+}
 
 /// Returns whether an SMB share's ACL may withhold anything from any user.
 fn restricts(share: &Acl) -> bool {
@@ -75,7 +101,13 @@ impl Run {
         };
         let Some(theirs) = self.read_acl(path, entry).await? else { return Ok(None) };
         let mut acl = self.translate(permissions, (path, entry), &theirs).await?;
-        permissions.decide_deletion((path, entry.kind), &theirs, &mut acl, users);
+        let is_unix_item = theirs.unix_owner.is_some() && !path.is_empty();
+        let folder = || lock(&permissions.state).folder_acls.get(split(path).0).cloned();
+        if let Some(folder) = is_unix_item.then(folder).flatten() {
+            let author = lock(&permissions.state).authors.get(path).copied();
+            let item = UnixItem { path, kind: entry.kind, theirs: &theirs, author };
+            Box::pin(self.add_deleters(permissions, &folder, item, &mut acl)).await?;
+        }
         if entry.kind == EntryKind::Folder && self.checks_traversal() {
             gate = gate.enter(&acl, users);
             self.note_gate(permissions, path, &gate, acl.clone());
@@ -150,11 +182,44 @@ impl Run {
         permissions.outer_gate.get_or_try_init(read).await.cloned()
     }
 
+    async fn read_outer_acls(&self) -> Result<OuterAcls, Stop> {
+        let acls = (self.source.share_permissions().await, self.source.permissions_above().await);
+        match acls
+            .0
+            .as_ref()
+            .err()
+            .into_iter()
+            .chain(acls.1.as_ref().err())
+            .find(|it| it.ends_run())
+        {
+            Some(error) => Err(error.clone().into()),
+            None => Ok(acls),
+        }
+    }
+
+    /// Returns whether the source still has the ACLs that the outer gate was made from.
+    pub(in crate::run) async fn is_outer_gate_current(
+        &self,
+        permissions: &Permissions,
+    ) -> Result<bool, Stop> {
+        let OuterChecks { asked, last } = &permissions.outer_checks;
+        let position = asked.fetch_add(1, Ordering::SeqCst) + 1;
+        let mut last = last.lock().await;
+        if last.0 < position {
+            let covered = asked.load(Ordering::SeqCst);
+            let now = self.read_outer_acls().await?;
+            let state = lock(&permissions.state);
+            *last = (covered, state.outer_acls.as_ref().is_none_or(|known| *known == now));
+        }
+        Ok(last.1)
+    }
+
     async fn read_outer_gate(&self, permissions: &Permissions) -> Result<Arc<Gate>, Stop> {
-        let share = self.read_share_acl(permissions).await?;
-        let acls = match self.source.permissions_above().await {
+        let (share, above) = self.read_outer_acls().await?;
+        lock(&permissions.state).outer_acls = Some((share.clone(), above.clone()));
+        let share = self.accept_share_acl(permissions, share).await?;
+        let acls = match above {
             Ok(acls) => acls,
-            Err(error) if error.ends_run() => return Err(error.into()),
             Err(error) => {
                 let message = format!(
                     "{ALL_CLOSED}, because the permissions of a folder above the base folder \
@@ -184,12 +249,16 @@ impl Run {
         Ok(Box::pin(read).await?)
     }
 
-    /// Windows shows this ACL only to privileged accounts, so a refusal is reported and limits no
-    /// user, unless the share is known to have restrictions. No failure lifts those.
-    async fn read_share_acl(&self, permissions: &Permissions) -> Result<Option<Acl>, Stop> {
+    /// Windows shows this ACL only to privileged accounts. After a refusal, the mapping table says
+    /// whom the share admits, unless it is known to have restrictions. No failure lifts those.
+    async fn accept_share_acl(
+        &self,
+        permissions: &Permissions,
+        read: Result<Option<Acl>, SourceError>,
+    ) -> Result<Option<Acl>, Stop> {
         let remembers = self.checks_traversal() && self.planner.has_reviews;
         let was_restricted = remembers && self.was_restricted().await?;
-        let acl = match self.source.share_permissions().await {
+        let acl = match read {
             Ok(acl) => {
                 let is_restricted = acl.as_ref().is_some_and(restricts);
                 if remembers
@@ -201,7 +270,6 @@ impl Run {
                 }
                 acl
             }
-            Err(error) if error.ends_run() => return Err(error.into()),
             Err(error) if error.kind == ErrorKind::AccessDenied && was_restricted => {
                 let message = format!(
                     "{ALL_CLOSED}, because the SMB share has restrictions of its own that can no \
@@ -211,13 +279,16 @@ impl Run {
                 Some(Acl::default())
             }
             Err(error) if error.kind == ErrorKind::AccessDenied => {
-                let message = format!(
-                    "The SMB share's own permissions were not checked: {error}. Files are still \
-                     synchronized, but users whom only the share restricts have more access in \
-                     ScaiDrive. {SHARE_ADVICE} Otherwise, set the same restrictions on the folders."
-                );
-                lock(&self.errors).insert(String::new(), message);
-                None
+                let acl = withheld_acl();
+                if permissions.identities.translate(&acl).entries.is_empty() {
+                    let message = format!(
+                        "{ALL_CLOSED}, because the server withholds the SMB share's own \
+                         permissions: {error}. {SHARE_ADVICE} Otherwise, look them up, and map \
+                         `{SHARE_USERS}` to `everyone` or to the group that may change files there."
+                    );
+                    lock(&self.errors).insert(String::new(), message);
+                }
+                Some(acl)
             }
             Err(error) => {
                 let message = format!(

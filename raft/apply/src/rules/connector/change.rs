@@ -218,7 +218,11 @@ fn act(
             return Ok((item, None, Vec::new()));
         }
         ChangeAction::CopyForUser { item, user, to, name } => {
-            return Ok((copy_for_user(txn, item, user, (to, &name))?, None, Vec::new()));
+            return Ok((copy_for_user(txn, (item, None), user, (to, &name))?, None, Vec::new()));
+        }
+        ChangeAction::CopyVersionForUser { item, version, user, to, name } => {
+            let copy = copy_for_user(txn, (item, Some(version)), user, (to, &name))?;
+            return Ok((copy, None, Vec::new()));
         }
         ChangeAction::Forget(item) => {
             if txn.level()? >= feature::CONNECTOR_REVIEWS {
@@ -241,12 +245,12 @@ fn act(
 /// The user's quota does not refuse the copy, which holds content that they have stored already.
 fn copy_for_user(
     txn: &mut Txn<'_>,
-    item: ItemId,
+    (item, version): (ItemId, Option<u32>),
     user: UserId,
     (to, name): (ParentRef, &str),
 ) -> Result<ItemId, Abort> {
     let (tenant, account) = txn.author()?;
-    let copy = rules::item::copy::item(txn, item, to, Some(name))?.id;
+    let copy = rules::item::copy::at_version(txn, (item, version), to, Some(name))?.id;
     let chain = Chain::of(txn.reader(), tenant, copy)?;
     let chain = chain.ok_or(TableError::Invariant("a new copy is missing"))?;
     let (_, row) = rules::item::tree::leaf(&chain)?;

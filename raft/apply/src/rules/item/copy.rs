@@ -55,9 +55,23 @@ pub(crate) fn item(
     to: ParentRef,
     text: Option<&str>,
 ) -> Result<ItemView, Abort> {
+    at_version(txn, (id, None), to, text)
+}
+
+/// Like [`item`]. With a version's number, a file's copy has that version's content.
+pub(crate) fn at_version(
+    txn: &mut Txn<'_>,
+    (id, number): (ItemId, Option<u32>),
+    to: ParentRef,
+    text: Option<&str>,
+) -> Result<ItemView, Abort> {
     let transfer = plan(txn, id, to, text, Descendants::Check)?;
     let (tenant, _) = txn.author()?;
-    let (_, source) = leaf(&transfer.source)?;
+    let (_, mut source) = leaf(&transfer.source)?;
+    if let (ItemId::File(file), Some(number)) = (id, number) {
+        let version = table::get::<Versions>(txn.reader(), &(tenant, file, number))?;
+        source.body = Body::File(file_body(&version.ok_or(Refusal::PreconditionFailed)?, number));
+    }
     let below = collect(txn.reader(), tenant, id, &source)?;
     let mut copier = Copier::new(&transfer.target);
     let parent = parent_of(&transfer.target);

@@ -88,9 +88,45 @@ fn a_replaced_file_keeps_its_unix_mode() {
         assert_eq!((listed.modified_ms, listed.hidden), (MODIFIED_MS, false));
         assert_eq!(names_on_disk(&samba), ["file"]);
     }
-    fs::hard_link(&path, path.with_file_name("snapshot")).unwrap();
-    share.write("file", Some(&share.entry("file")), b"new").unwrap();
-    assert_eq!(fs::read(path.with_file_name("snapshot")).unwrap(), pattern(20));
     connect(&samba, |config| config.share = "tidy".to_owned()).write("new", None, b"x").unwrap();
     assert_eq!(fs::metadata(path.with_file_name("new")).unwrap().mode() & 0o111, 0);
+}
+
+#[test]
+fn a_replaced_file_keeps_its_hard_links() {
+    for settings in ["vfs objects =", ""] {
+        let samba = Samba::with_settings(settings);
+        let (share, [first, second]) =
+            (connect(&samba, |_| ()), ["a", "b"].map(|name| samba.path().join(name)));
+        fs::write(&first, "old").unwrap();
+        fs::hard_link(&first, &second).unwrap();
+        for (name, size) in [("b", 700_000), ("a", 10), ("b", 20)] {
+            let written = share.write(name, Some(&share.entry(name)), &pattern(size)).unwrap();
+            assert!([&first, &second].iter().all(|it| fs::read(it).unwrap() == pattern(size)));
+            assert!(!share.entry("a").hidden && !share.entry("b").hidden);
+            let listed = share.entry(name);
+            assert_eq!((listed.id, listed.content_tag), (written.id, written.content_tag));
+        }
+        // A write was interrupted while the original had its temporary name.
+        let aside = format!(".scaidrive-smb-{}.old", &blake3::hash(b"b").to_hex()[..16]);
+        samba.user(Samba::ADMIN).rename("b", &aside).unwrap();
+        share.write("b", None, b"again").unwrap();
+        assert_eq!(fs::read(&first).unwrap(), b"again");
+        assert!(!share.entry("a").hidden && !share.entry("b").hidden);
+        assert_eq!(names_on_disk(&samba), ["a", "b"]);
+    }
+}
+
+#[test]
+fn a_replaced_file_keeps_its_alternate_streams() {
+    for (modules, size) in [("", (16 << 20) + 1), ("acl_xattr", 10)] {
+        let samba = Samba::with_settings(&format!("vfs objects = {modules} streams_xattr"));
+        let (share, user) = (connect(&samba, |_| ()), samba.user(Samba::ADMIN));
+        user.write("file", b"old").unwrap();
+        user.create_stream("file:note").unwrap();
+        share.write("file", Some(&share.entry("file")), &pattern(size)).unwrap();
+        assert!(fs::read(samba.path().join("file")).unwrap() == pattern(size));
+        assert!(user.can_read("file:note"));
+        assert_eq!(names_on_disk(&samba), ["file"]);
+    }
 }
