@@ -413,7 +413,7 @@ impl Pass<'_> {
                 true => limited.push((change, actors)),
                 false if change.action == Action::Move => {}
                 false => {
-                    drop(lock(&self.run.approvals).exempt.insert((change.item, change.action)))
+                    lock(&self.run.approvals).exempt.insert((change.item, change.action));
                 }
             }
         }
