@@ -202,15 +202,17 @@ impl Repository {
         Ok(Snapshot::new(self.clone(), name, info, manifest))
     }
 
-    /// Claims the target and begins a snapshot.
+    /// Claims the target and begins a snapshot, which reads back everything that it writes.
     ///
     /// # Errors
     /// If the target cannot be written or has another owner, or there is no key.
     pub async fn begin(&self, owner: Owner, verification: Verification) -> Result<SnapshotWriter> {
         let policy = ReusePolicy { verification, suspects: Suspects::new(), upload_epoch: 0 };
-        self.begin_with(owner, policy).await
+        let checked = Self { target: self.target.reading_back(), keys: Arc::clone(&self.keys) };
+        checked.begin_with(owner, policy).await
     }
 
+    /// Like [`Self::begin`], but the caller reads the snapshot back, with a [`Verifier`].
     pub(crate) async fn begin_with(
         &self,
         owner: Owner,

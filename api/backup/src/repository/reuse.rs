@@ -38,6 +38,8 @@ pub(super) struct StoredChunks {
     /// The number of the newest snapshot, or 0.
     pub(super) base: u32,
     policy: ReusePolicy,
+    /// Whether the packs of interrupted writers are read before they are reused.
+    checks_interrupted: bool,
     packs: Listing,
     /// Mostly unused packs. Their chunks are copied again so that the packs can expire.
     sparse: BTreeSet<Name>,
@@ -72,7 +74,8 @@ impl StoredChunks {
             ahead.extend(isolate(index)?.unwrap_or_default());
         }
         ahead.sort_by(|a, b| b.first_key.cmp(&a.first_key));
-        Ok(Self { base, policy, packs, sparse, ahead, window: BTreeMap::new() })
+        let checks_interrupted = target.reads_back();
+        Ok(Self { base, policy, checks_interrupted, packs, sparse, ahead, window: BTreeMap::new() })
     }
 
     /// Returns the newest copy of a chunk. Keys must ascend from call to call.
@@ -106,6 +109,7 @@ impl StoredChunks {
     pub(super) fn is_due(&self, location: Location) -> bool {
         match self.policy.verification {
             _ if self.policy.suspects.contains(&location.pack.tag()) => true,
+            _ if self.checks_interrupted && location.pack.number == self.base => true,
             Verification::None => false,
             Verification::Rolling => {
                 location.pack.id as u32 % ROLLING_PERIOD == self.base % ROLLING_PERIOD

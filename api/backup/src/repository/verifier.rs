@@ -20,7 +20,9 @@ use crate::error::{RepositoryError, Result, isolate};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Coverage {
     None,
-    /// `period` consecutive turns read everything once.
+    /// What the newest snapshot has added, and a part of the rest: `period` consecutive turns read
+    /// everything. A run verifies before and after it writes, so it reads its own new content and
+    /// that of the run before.
     Slice {
         turn: u32,
         period: u32,
@@ -38,10 +40,13 @@ pub(crate) struct Scope {
 }
 
 impl Scope {
-    fn is_due(&self, name: Name) -> bool {
+    /// `newest_base` is the number that the new packs of the newest snapshot have.
+    fn is_due(&self, name: Name, newest_base: u32) -> bool {
         let is_covered = match self.coverage {
             Coverage::None => false,
-            Coverage::Slice { turn, period } => name.id as u32 % period == turn % period,
+            Coverage::Slice { turn, period } => {
+                name.number >= newest_base || name.id as u32 % period == turn % period
+            }
             Coverage::All => true,
         };
         is_covered || self.suspects.contains(&name.tag())
@@ -96,6 +101,7 @@ struct Candidate {
 pub(crate) struct Verifier {
     repository: Repository,
     scope: Scope,
+    newest_base: u32,
     manifests: Listing,
     stored_packs: Listing,
     due_packs: Listing,
@@ -131,6 +137,7 @@ impl Verifier {
         snapshots.retain(|name, _| scope.snapshot.is_none_or(|number| number == name.number));
         let manifests = list_names(target, MANIFESTS).await?;
         let (mut candidates, mut packs) = (VecDeque::new(), BTreeMap::new());
+        let mut newest_base = 0;
         for (name, len) in snapshots {
             let summary = isolate(repository.read::<SnapshotInfo>(SNAPSHOTS, name, len).await)?;
             let (info, manifest) = match summary {
@@ -143,6 +150,8 @@ impl Verifier {
                 continue;
             }
             let noted = manifest.map(|manifest| {
+                // Every snapshot writes packs of metadata, so its highest pack number is its base.
+                newest_base = manifest.packs.keys().next_back().map_or(0, |pack| pack.number);
                 for (pack, used) in content_packs(manifest) {
                     let (used_max, is_scanned) = packs.entry(pack).or_insert((0, false));
                     *used_max = used.max(*used_max);
@@ -160,6 +169,7 @@ impl Verifier {
             numbers: candidates.iter().map(|it| it.name.number).collect(),
             newest: candidates.iter().rev().find_map(|it| it.info),
             scope,
+            newest_base,
             manifests,
             stored_packs,
             due_packs: Listing::new(),
@@ -178,7 +188,8 @@ impl Verifier {
     fn plan_packs(&mut self, packs: BTreeMap<Name, (u64, bool)>, cursor: &mut Cursor) {
         for (pack, (used, is_scanned)) in packs {
             let len = self.stored_packs.get(&pack).copied().unwrap_or(0);
-            let (is_due, is_passed) = (self.scope.is_due(pack), Some(pack) <= cursor.pack);
+            let is_due = self.scope.is_due(pack, self.newest_base);
+            let is_passed = Some(pack) <= cursor.pack;
             // An attempt that could not read a manifest has passed over that snapshot's packs.
             if len < used || (is_due && is_passed && !is_scanned) {
                 cursor.suspects.insert(pack.tag());
@@ -261,7 +272,7 @@ impl Verifier {
 
     fn needs_rows(&self, name: Name, manifest: &Manifest, suspects: &Suspects) -> bool {
         let mut blocks = manifest.tables.iter().chain(&manifest.chunk_index).map(|it| it.location);
-        self.scope.is_due(name)
+        self.scope.is_due(name, self.newest_base)
             || manifest.packs.keys().chain([&name]).any(|it| suspects.contains(&it.tag()))
             || blocks.any(|it| self.stored_packs.get(&it.pack).is_none_or(|len| *len < it.end()))
     }

@@ -13,7 +13,7 @@ use api_types::v1::backup_target::BackupTarget;
 use bytes::Bytes;
 use node_world::World;
 
-use crate::error::{MISSING, RepositoryError, Result};
+use crate::error::{MISSING, RepositoryError, Result, isolate};
 use directory::Directory;
 use s3::Bucket;
 
@@ -51,13 +51,15 @@ pub struct Target {
     pub(crate) world: World,
     location: Arc<str>,
     backend: Backend,
+    reads_back: bool,
 }
 
 impl Target {
     pub fn directory(world: &World, path: &Path) -> Self {
         let directory = Directory { world: world.clone(), root: path.to_owned() };
         let backend = Backend::Directory(Arc::new(directory));
-        Self { world: world.clone(), location: path.to_string_lossy().into(), backend }
+        let location = path.to_string_lossy().into();
+        Self { world: world.clone(), location, backend, reads_back: false }
     }
 
     /// Opens a target that the operator named on the command line, without an egress policy.
@@ -77,7 +79,8 @@ impl Target {
         let location = required("location", Some(&description.location))?;
         if let Some(path) = bucket_path(location) {
             let backend = Backend::Bucket(Arc::new(Bucket::new(world, path, description, client)?));
-            return Ok(Self { world: world.clone(), location: location.into(), backend });
+            let location = location.into();
+            return Ok(Self { world: world.clone(), location, backend, reads_back: false });
         }
         if !location.starts_with('/') {
             let reason = "must be an absolute path or s3://BUCKET/PREFIX";
@@ -88,6 +91,15 @@ impl Target {
             return Err(RepositoryError::invalid("location", reason));
         }
         Ok(Self::directory(world, Path::new(location)))
+    }
+
+    /// Returns the same target, on which a write succeeds only if the object reads back intact.
+    pub(crate) fn reading_back(&self) -> Self {
+        Self { reads_back: true, ..self.clone() }
+    }
+
+    pub(crate) const fn reads_back(&self) -> bool {
+        self.reads_back
     }
 
     pub fn location(&self) -> String {
@@ -128,6 +140,20 @@ impl Target {
     }
 
     pub(crate) async fn put(&self, path: &str, bytes: Vec<u8>) -> Result<()> {
+        let expected = self.reads_back.then(|| bytes.clone());
+        self.write(path, bytes).await?;
+        let Some(expected) = expected else { return Ok(()) };
+        let error = match isolate(self.get_all(path, expected.len() as u64).await)? {
+            Ok(stored) if stored == expected => return Ok(()),
+            Ok(_) => self.damaged(path, "it reads back differently than it was written"),
+            Err(error) => error,
+        };
+        // A damaged summary would list a backup that cannot be restored.
+        self.delete(path).await?;
+        Err(error)
+    }
+
+    async fn write(&self, path: &str, bytes: Vec<u8>) -> Result<()> {
         let result = match &self.backend {
             Backend::Directory(directory) => directory.put(path, bytes).await,
             Backend::Bucket(bucket) => Box::pin(bucket.put(path, bytes)).await,

@@ -7,7 +7,7 @@ use std::path::Path;
 use node_base::{NodeId, Timestamp};
 use simulator_world::{DiskFaults, Options, Simulation, run};
 
-use super::{ONE, OWNER, back_up, intact_chunks, objects, open, rows, write};
+use super::{ONE, OWNER, advance, back_up, intact_chunks, objects, open, rows, write};
 use crate::error::RepositoryError;
 use crate::repository::format::{DATA, FOLDERS, KEYS, encode};
 use crate::repository::{
@@ -37,7 +37,7 @@ async fn verify(
 }
 
 #[test]
-fn shared_content_is_read_once_in_a_verification_and_in_a_rolling_period() {
+fn older_content_is_read_once_in_a_verification_and_in_a_rolling_period() {
     run(1, async |world| {
         let (repository, none) = (open(&world, &[1]).await, Suspects::new());
         for seeds in [0..4, 0..8, 4..12] {
@@ -49,7 +49,69 @@ fn shared_content_is_read_once_in_a_verification_and_in_a_rolling_period() {
             let slice = Coverage::Slice { turn, period: 5 };
             bytes += verify(&repository, slice, &none).await.1.verified_bytes;
         }
-        assert_eq!(bytes, 12 * 96);
+        assert_eq!(bytes, (8 + 5 * 4) * 96, "every turn reads the newest 4 chunks");
+    });
+}
+
+#[test]
+fn every_turn_finds_damage_in_what_the_newest_snapshot_added() {
+    run(1, async |world| {
+        let repository = open(&world, &[1]).await;
+        back_up(&repository, 0..4).await.unwrap();
+        let older = objects(&repository.target, &[DATA]).await;
+        back_up(&repository, 0..8).await.unwrap();
+        let mut added = objects(&repository.target, &[DATA]).await;
+        added.retain(|object| !older.contains(object));
+        assert_eq!(added.len(), 3, "content, rows and index");
+        for (path, intact) in added {
+            let mut flipped = intact.clone();
+            flipped[20] ^= 1;
+            repository.target.put(&path, flipped).await.unwrap();
+            for turn in 0..3 {
+                let slice = Coverage::Slice { turn, period: 14 };
+                assert_eq!(verify(&repository, slice, &Suspects::new()).await.0, [2], "{path}");
+            }
+            repository.target.put(&path, intact).await.unwrap();
+        }
+    });
+}
+
+#[test]
+fn a_damaged_upload_of_an_interrupted_writer_is_not_reused() {
+    run(1, async |world| {
+        let repository = open(&world, &[1]).await;
+        write(&repository, 0..6_000, Verification::None).await.unwrap().abort().await;
+        for (path, mut bytes) in objects(&repository.target, &[DATA]).await {
+            bytes[20] ^= 1;
+            repository.target.put(&path, bytes).await.unwrap();
+        }
+        let writer = write(&repository, 0..6_000, Verification::None).await.unwrap();
+        assert_eq!(writer.finish().await.unwrap().damaged_chunks, 1);
+        assert_eq!(intact_chunks(&repository, None).await.unwrap(), 6_000);
+    });
+}
+
+#[test]
+fn a_write_that_reads_back_differently_fails_and_leaves_nothing() {
+    run(1, async |world| {
+        let target = open(&world, &[1]).await.target;
+        target.create_folders(&FOLDERS).await.unwrap();
+        let (checked, path) = (target.reading_back(), "data/pack");
+        checked.put(path, b"intact".to_vec()).await.unwrap();
+        let mut refusals = 0;
+        for polls in 0..20 {
+            target.delete(path).await.unwrap();
+            let mut put = Box::pin(checked.put(path, b"intact".to_vec()));
+            if advance(&mut put, polls).await {
+                break;
+            }
+            target.put(path, b"broken".to_vec()).await.unwrap();
+            if matches!(put.await, Err(RepositoryError::Damaged { .. })) {
+                assert!(!target.exists(path).await.unwrap());
+                refusals += 1;
+            }
+        }
+        assert!(refusals > 0);
     });
 }
 
