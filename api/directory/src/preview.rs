@@ -146,10 +146,11 @@ impl TenantModel {
                 take_name(&mut self.names.groups, &line.name, name).ok_or(Problem::NameTaken)
             }
             _ if self.is_protected(&line.name) => Err(Problem::ProtectedAccount),
-            Change::AddUser { ids, email, .. } | Change::UpdateUser { ids, email, .. } => {
+            Change::AddUser { ids, email, name, .. }
+            | Change::UpdateUser { ids, email, name, .. } => {
                 field::email("email", email).map_err(|_| Problem::InvalidValue)?;
                 if line.action == ListedAction::CreateUser {
-                    (line.action, line.name) = self.find_account(email, ids)?;
+                    (line.action, line.name) = self.find_account((email, name), ids)?;
                 } else if self.reports_guests
                     && self.names.users.get(&folded(email)) == Some(&NameHolder::Guest)
                 {
@@ -161,9 +162,17 @@ impl TenantModel {
         }
     }
 
-    fn find_account(&self, email: &str, ids: &EntryIds) -> Result<(ListedAction, String), Problem> {
+    fn find_account(
+        &self,
+        (email, person): (&str, &str),
+        ids: &EntryIds,
+    ) -> Result<(ListedAction, String), Problem> {
         for name in [email].into_iter().chain(ids.sign_in_name.as_deref()) {
+            let leaver = self.names.leavers.get(&folded(name));
             match self.names.users.get(&folded(name)) {
+                Some(NameHolder::Local) if leaver.is_some_and(|old| *old != folded(person)) => {
+                    return Err(Problem::EmailTaken);
+                }
                 Some(NameHolder::Local) => return Ok((ListedAction::LinkUser, name.to_owned())),
                 Some(NameHolder::Managed) => return Err(Problem::EmailTaken),
                 Some(NameHolder::Protected) => return Err(Problem::ProtectedAccount),

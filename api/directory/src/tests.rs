@@ -393,6 +393,22 @@ fn a_dry_run_shows_what_happens_to_the_holder_of_an_address() {
     }
 }
 
+#[test]
+fn a_dry_run_links_a_suspended_account_only_to_an_entry_with_its_name() {
+    let (source, linked) = (Snapshot::default(), LinkedEntries::default());
+    for (name, lines) in [("John Smith", 1), ("Jane Smith", 0)] {
+        let names = TakenNames {
+            users: [("a@x".into(), NameHolder::Local)].into(),
+            leavers: [("a@x".into(), "john smith".into())].into(),
+            ..Default::default()
+        };
+        let (ids, email, name) = (EntryIds::default(), "a@x".into(), name.into());
+        let changes = &mut [Change::AddUser { ids, email, name, is_active: true }];
+        let tenant = TenantModel { names, links_existing_groups: false, reports_guests: true };
+        assert_eq!(Describer::new(&source, &linked).dry_run(changes, tenant).len(), lines);
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..Default::default() })]
 

@@ -181,3 +181,45 @@ fn providers_manage_users_and_groups() {
     let anonymous = Http::new(&server, "wrong").get(USERS);
     assert_eq!((anonymous.status, anonymous.header("www-authenticate")), (401, "Bearer"));
 }
+
+/// P7.
+#[test]
+fn a_leavers_account_waits_for_an_administrator_if_it_returns_with_another_name() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let server = Start::at(&home.path().join("data")).ready();
+    let (http, admin) = (Http::provisioner(&server), Http::of(&server, ADMIN));
+    let (john, jane) = ("John Smith", "Jane Smith");
+    let (on, off) = (json!({ "active": true }), json!({ "active": false }));
+    let (rename, both) =
+        (json!({ "displayName": jane }), json!({ "displayName": jane, "active": true }));
+    let identified = json!({ "externalId": "e1" });
+    // The attributes at creation, the changes with their statuses, and the account's final state.
+    let cases = [
+        (&on, vec![(&off, 200), (&both, 409), (&on, 409)], (john, "suspended")),
+        (&on, vec![(&off, 200), (&rename, 200), (&on, 409)], (jane, "suspended")),
+        (&on, vec![(&off, 200), (&on, 200), (&rename, 409), (&on, 409)], (john, "suspended")),
+        (&on, vec![(&off, 200), (&on, 200)], (john, "active")),
+        (&on, vec![(&rename, 200), (&off, 200), (&on, 200)], (jane, "active")),
+        (&off, vec![(&rename, 200), (&on, 200)], (jane, "active")),
+        (&identified, vec![(&off, 200), (&both, 200)], (jane, "active")),
+    ];
+    for (number, (initial, changes, expected)) in cases.into_iter().enumerate() {
+        let mut user = initial.clone();
+        user["userName"] = format!("smith{number}@example.com").into();
+        user["displayName"] = john.into();
+        let id = create_user(&http, &user);
+        let path = format!("{USERS}/{id}");
+        for (value, status) in changes {
+            let schemas = ["urn:ietf:params:scim:api:messages:2.0:PatchOp"];
+            let operations = json!([{ "op": "replace", "value": value }]);
+            let change = json!({ "schemas": schemas, "Operations": operations });
+            let response = http.send("PATCH", &path, &change).expect(status);
+            assert!(!response.to_string().contains("scaidrive:"), "{response}");
+        }
+        let found = account(&admin, &id);
+        assert_eq!((text(&found["display_name"]), text(&found["status"])), expected, "{number}");
+        admin.send("POST", &format!("/api/v1/admin/users/{id}/activate"), &json!({})).expect(200);
+        let activated = patch(&http, &path, &json!([{ "op": "replace", "value": both }]));
+        assert!(activated["active"] == true && activated["displayName"] == jane, "{activated}");
+    }
+}

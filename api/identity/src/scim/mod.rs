@@ -9,6 +9,7 @@ mod filter;
 mod groups;
 mod patch;
 mod projection;
+mod reactivation;
 mod schema;
 mod search;
 

@@ -6,8 +6,8 @@ use api_http::response::Done;
 use api_ops::meta::command::people::DeleteUser;
 use api_ops::meta::command::provisioning::SaveUser;
 use api_ops::meta::outcome::ResourceKind;
-use api_ops::meta::query::people;
 use api_ops::meta::query::provisioning::{self, ProvisionedUser};
+use api_ops::meta::query::{level, people};
 use api_ops::meta::table::people::UserStatus;
 use api_ops::meta::table::provisioning::UserProfile;
 use api_ops::meta::{Reader, Refusal, TableError};
@@ -17,9 +17,10 @@ use axum::Router;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use axum::routing::{get, post};
-use node_base::{TenantId, Timestamp, UserId};
-use serde_json::{Value, json};
+use node_base::{TenantId, Timestamp, UserId, feature};
+use serde_json::{Map, Value, json};
 
+use super::reactivation::{MARK, Mark, Verdict, judge};
 use super::schema::USER;
 use super::search::Parameters;
 use super::{Provisioner, base_url, created, meta, patch, reference, respond};
@@ -44,7 +45,10 @@ fn attributes(user: &ProvisionedUser) -> Value {
     let account = &user.account;
     let mut attributes = match &user.profile {
         Some(profile) => {
-            Value::Object(serde_json::from_str(&profile.attributes).unwrap_or_default())
+            let mut stored: Map<_, _> =
+                serde_json::from_str(&profile.attributes).unwrap_or_default();
+            stored.remove(MARK);
+            Value::Object(stored)
         }
         None => json!({
             "userName": account.email,
@@ -56,6 +60,23 @@ fn attributes(user: &ProvisionedUser) -> Value {
         attributes["active"] = (account.status == UserStatus::Active).into();
     }
     attributes
+}
+
+fn stored_mark(user: &ProvisionedUser) -> Option<Mark> {
+    let mut stored: Map<_, _> = serde_json::from_str(&user.profile.as_ref()?.attributes).ok()?;
+    serde_json::from_value(stored.remove(MARK)?).ok()
+}
+
+/// Adds a mark to attributes that are about to be stored, unless an older node would show it.
+async fn with_mark(
+    state: &IdentityState,
+    mut attributes: Value,
+    mark: Option<Mark>,
+) -> Result<Value, OpError> {
+    if mark.is_some() && state.ops.read_local(level::active).await? >= feature::SCIM_REVIEWS {
+        attributes[MARK] = json!(mark);
+    }
+    Ok(attributes)
 }
 
 pub(super) fn read(
@@ -91,7 +112,7 @@ fn email(attributes: &Value) -> Option<&str> {
     texts.map(str::trim).find(|text| text.contains('@') && !text.contains(' '))
 }
 
-fn display_name(attributes: &Value) -> String {
+pub(super) fn display_name(attributes: &Value) -> String {
     let name = &attributes["name"];
     let parts = ["givenName", "familyName"].iter().filter_map(|part| name[part].as_str());
     let joined = parts.collect::<Vec<_>>().join(" ");
@@ -139,10 +160,6 @@ fn save_command(existing: Option<&ProvisionedUser>, mut wanted: Value) -> SaveUs
     SaveUser { existing, email, display_name, is_active, profile }
 }
 
-fn is_deactivated(user: &ProvisionedUser) -> bool {
-    matches!(user.account.status, UserStatus::Suspended | UserStatus::Inactive)
-}
-
 async fn load(state: &IdentityState, call: &Call, id: UserId) -> Result<ProvisionedUser, ApiError> {
     let user = state
         .ops
@@ -180,15 +197,21 @@ async fn update(
         if wanted == before {
             return Ok(());
         }
-        // Providers match by user name, so they send a leaver's namesake as an update.
-        if is_deactivated(&user)
-            && !user.account.is_awaited()
-            && wanted["externalId"] != before["externalId"]
-        {
-            return Err(ApiError::new(ErrorCode::AlreadyExists, DEACTIVATED));
-        }
-        match state.ops.propose(call, save_command(Some(&user), wanted)).await {
+        let (mark, now) = (stored_mark(&user), state.ops.world.wall());
+        let refusal = || Err(ApiError::new(ErrorCode::AlreadyExists, DEACTIVATED));
+        let verdict = judge(&user.account, mark, (&before, &wanted), now);
+        let saved = match verdict {
+            Verdict::Save(mark) => with_mark(state, wanted, mark).await?,
+            Verdict::Refuse if mark == Some(Mark::Contested) => return refusal(),
+            Verdict::Refuse => {
+                let mut kept = before;
+                kept["active"] = false.into();
+                with_mark(state, kept, Some(Mark::Contested)).await?
+            }
+        };
+        match state.ops.propose(call, save_command(Some(&user), saved)).await {
             Err(OpError::Refused(Refusal::PreconditionFailed)) => {}
+            Ok(_) if verdict == Verdict::Refuse => return refusal(),
             saved => return saved.map(drop).map_err(ApiError::if_exists(TAKEN)),
         }
     }
@@ -202,7 +225,8 @@ async fn create(
     JsonBody(input): JsonBody<Value>,
 ) -> Result<Response, ApiError> {
     let wanted = USER.convert(&input)?;
-    let mut command = save_command(None, wanted.clone());
+    let mark = (wanted["active"] == false).then_some(Mark::Unused);
+    let mut command = save_command(None, with_mark(&state, wanted.clone(), mark).await?);
     let (address, name) = (command.email.clone(), command.profile.user_name.clone());
     let is_named_by_address = name.eq_ignore_ascii_case(&address);
     let holders = state.ops.query(&call, move |tables, viewer| {
@@ -214,7 +238,7 @@ async fn create(
         Ok((read(by_address)?, read(by_name)?))
     });
     let (by_address, by_name) = holders.await?;
-    if by_address.iter().chain(&by_name).any(is_deactivated) {
+    if by_address.iter().chain(&by_name).any(|user| user.account.is_deactivated()) {
         return Err(ApiError::new(ErrorCode::AlreadyExists, DEACTIVATED));
     }
     // A user who has signed in before is known by address. If the user name is something else, the

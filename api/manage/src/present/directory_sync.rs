@@ -82,7 +82,8 @@ fn problem((name, problem): (String, Problem)) -> DirectorySyncProblem {
         Problem::NoEmail => "The entry has no e-mail address. Add one, or filter the entry out.",
         Problem::EmailTaken => {
             "Another entry or account has this e-mail address. Change one of the two. If the \
-             account is a former user's, off-board and delete that user."
+             account is a former user's, off-board and delete that user. If it is the same \
+             person's and is suspended, activate it."
         }
         Problem::EmailOfGuest => {
             "The user keeps their old address, because a guest has this one. Remove the guest \

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use node_base::{GroupId, Sha256, TenantId, Timestamp, UserId};
+use node_base::{GroupId, Sha256, TenantId, Timestamp, UserId, feature};
 use raft_schema::command::directory_sync::CHANGES_MAX;
 use raft_schema::table::directory_sync::{
     ChangeList, Directories, Directory, DirectoryGroups, DirectoryListPages, DirectoryLists,
@@ -234,10 +234,13 @@ pub enum NameHolder {
 pub struct TakenNames {
     pub users: BTreeMap<String, NameHolder>,
     pub groups: BTreeMap<String, NameHolder>,
+    /// The names of the deactivated users, by address. An entry with another name is not linked.
+    pub leavers: BTreeMap<String, String>,
 }
 
 pub fn taken_names(tables: &dyn Reader, tenant: TenantId) -> Result<TakenNames, TableError> {
     let mut names = TakenNames::default();
+    let guards_leavers = table::level::active(tables)? >= feature::SCIM_REVIEWS;
     for (key, row) in table::all::<Users>(tables, &(tenant,))? {
         let holder = match row.status {
             UserStatus::Deleted => continue,
@@ -247,6 +250,9 @@ pub fn taken_names(tables: &dyn Reader, tenant: TenantId) -> Result<TakenNames, 
             _ => NameHolder::Local,
         };
         names.users.insert(field::folded(&row.email), holder);
+        if guards_leavers && row.is_deactivated() {
+            names.leavers.insert(field::folded(&row.email), field::folded(&row.display_name));
+        }
     }
     for (key, row) in table::all::<Groups>(tables, &(tenant,))? {
         let is_managed = table::has::<DirectoryGroups>(tables, &key)?

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use node_base::{GroupId, PartnerId, Permission, TenantId, Timestamp, UserId};
+use node_base::{GroupId, PartnerId, Permission, TenantId, Timestamp, UserId, feature};
 use raft_schema::actor::Actor;
 use raft_schema::caller::{Scope, UserCaller};
 use raft_schema::chain::Chain;
@@ -235,6 +235,18 @@ pub fn user_by_email(
 ) -> Result<Option<(UserId, User)>, TableError> {
     let id = table::get::<UsersByEmail>(tables, &(tenant, folded(email)))?;
     with_row(tables, tenant, id)
+}
+
+/// Returns whether a person with this name, who has the account's address, may be a leaver's
+/// successor. Only an administrator can give them the account.
+pub fn is_other_than_leaver(
+    tables: &dyn Reader,
+    account: &User,
+    name: &str,
+) -> Result<bool, TableError> {
+    Ok(account.is_deactivated()
+        && folded(name) != folded(&account.display_name)
+        && table::level::active(tables)? >= feature::SCIM_REVIEWS)
 }
 
 pub fn language(

@@ -87,6 +87,13 @@ fn plan_account(
             if old.is_service_account {
                 return Err(field::rule("email", "belongs to a service account").into());
             }
+            if let Some(name) = &row.name
+                && people::is_other_than_leaver(tables, &old, name)?
+            {
+                let rule = "belongs to a suspended user with another name; for a new person, \
+                            off-board and delete that user; for the same person, activate them";
+                return Err(field::rule("email", rule).into());
+            }
             let name = !is_kept && row.name.as_ref().is_some_and(|new| *new != old.display_name);
             let role = row.is_administrator && old.admin_role.is_none();
             let account = match name || role {

@@ -196,6 +196,10 @@ impl User {
         self.source == ProvisioningSource::Guest
     }
 
+    pub fn is_deactivated(&self) -> bool {
+        matches!(self.status, UserStatus::Suspended | UserStatus::Inactive)
+    }
+
     /// Returns whether the account was created in advance, and its user has not signed in yet.
     pub fn is_awaited(&self) -> bool {
         matches!(self.source, ProvisioningSource::Admin | ProvisioningSource::Scim)

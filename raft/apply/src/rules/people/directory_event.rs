@@ -151,7 +151,13 @@ fn link_user(
 ) -> Result<UserId, Abort> {
     field::email("email", email)?;
     let user = match query::people::user_by_email(txn.reader(), origin.tenant, email)? {
-        Some((user, row)) if row.is_awaited() && !row.is_service_account => user,
+        Some((user, row))
+            if row.is_awaited()
+                && !row.is_service_account
+                && !query::people::is_other_than_leaver(txn.reader(), &row, name)? =>
+        {
+            user
+        }
         Some((_, row)) if !row.is_guest() => return Err(Refusal::AlreadyExists.into()),
         _ => provisioning::create_user(txn, origin.tenant, email, name)?,
     };

@@ -2,6 +2,7 @@
 
 use node_base::plant::{self, Bug};
 use node_base::{GroupId, TenantId, UserId, feature, limits};
+use raft_meta::query::people::is_other_than_leaver;
 use raft_schema::command::directory_sync::Change;
 use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table::audit::Category;
@@ -180,6 +181,9 @@ fn link_user(
             return Err(Refusal::AlreadyExists.into());
         }
         Some(user) => {
+            if is_other_than_leaver(txn.reader(), &user::load(txn, tenant, user)?, name)? {
+                return Err(Refusal::AlreadyExists.into());
+            }
             let draft = Draft::info(Category::Admin, "directory.user_linked", user, Vec::new());
             audit::record(txn, tenant, draft)?;
             user

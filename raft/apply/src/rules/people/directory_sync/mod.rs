@@ -3,6 +3,8 @@
 
 mod access;
 mod change;
+#[cfg(test)]
+mod leaver_tests;
 mod links;
 mod lists;
 #[cfg(test)]
