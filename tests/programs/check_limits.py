@@ -250,7 +250,7 @@ def padded(limit: str, line: str, value: Callable[[], object], media_type: str =
 
 
 def cases(make: Requests) -> Iterator[Case]:
-    link, sign_in, content = make.link(password="secret"), "Sign-in request", "File content"
+    link, sign_in, content = make.link(password="tulip"), "Sign-in request", "File content"
     yield padded("JSON", f"POST {API}/admin/groups", lambda: {"name": next(NAMES)})
     yield padded("JSON", "POST /scim/v2/Groups", lambda: {"displayName": next(NAMES)})
     yield padded("List of chunks or changes", f"POST {API}/uploads", make.new_upload)
@@ -259,8 +259,8 @@ def cases(make: Requests) -> Iterator[Case]:
     )
     yield padded(sign_in, "POST /oidc/register", lambda: {"redirect_uris": [make.node.url + "/"]})
     yield padded(sign_in, "POST /oidc/revoke", lambda: "token=a", URL_ENCODED)
-    yield padded(sign_in, f"POST {API}/external/{link}/auth", lambda: {"password": "secret"})
-    yield padded(sign_in, f"POST /s/{link}", lambda: "password=secret", URL_ENCODED)
+    yield padded(sign_in, f"POST {API}/external/{link}/auth", lambda: {"password": "tulip"})
+    yield padded(sign_in, f"POST /s/{link}", lambda: "password=tulip", URL_ENCODED)
     propfind = '<propfind xmlns="DAV:"><allprop/></propfind>'
     yield padded("WebDAV XML", f"PROPFIND /dav/Team/{make.file()['name']}", lambda: propfind)
     line = "POST /ocs/v2.php/apps/files_sharing/api/v1/shares"

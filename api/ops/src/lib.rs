@@ -20,6 +20,7 @@ pub mod certificate;
 mod clock;
 mod cluster;
 pub mod comments;
+pub mod common_password;
 pub mod compliance;
 pub mod connector;
 pub mod content_rules;

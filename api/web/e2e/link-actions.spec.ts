@@ -77,7 +77,7 @@ test('links follow the policy, and are shown without a clipboard', async ({
     if (action === 'Share') await page.getByRole('radio', { name: 'Anyone with the link' }).click();
     const form = dialog(page, type === 'UPLOAD' ? action : 'Create link');
     await button(form, 'Create link').waitFor();
-    await fill(form, { Password: 'secret' });
+    await fill(form, { Password: 'tulip-harbor' });
     await button(form, 'Create link').click();
     const result = dialog(page, title);
     await expect(result).toContainText(/They need the password\. It expires on/);

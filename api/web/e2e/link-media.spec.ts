@@ -102,8 +102,8 @@ test('photos are a grid, and keys step through them', async ({ page, user, conso
     'Trip/b.txt': 'notes',
     'Trip/c.mov': hevcMov(),
   });
-  await page.goto(await createLink(user, 'Trip', 'DOWNLOAD', { password: 'secret' }));
-  await page.getByLabel('Password').fill('secret');
+  await page.goto(await createLink(user, 'Trip', 'DOWNLOAD', { password: 'tulip-harbor' }));
+  await page.getByLabel('Password').fill('tulip-harbor');
   await button(page, 'Continue').click();
   const grid = page.getByRole('list', { name: 'Photos and videos' });
   await expect(grid.getByRole('listitem')).toHaveText(['a2.png', 'a10.png', 'c.mov']);

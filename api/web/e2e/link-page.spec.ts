@@ -248,8 +248,8 @@ test.describe('without JavaScript', () => {
     await page.getByRole('button', { name: 'Upload', exact: true }).click();
     await expect(page.getByRole('heading')).toHaveText('2 files received');
 
-    await page.goto(await createLink(user, 'Inbox', 'DOWNLOAD', { password: 'secret' }));
-    await page.getByLabel('Password').fill('secret');
+    await page.goto(await createLink(user, 'Inbox', 'DOWNLOAD', { password: 'tulip-harbor' }));
+    await page.getByLabel('Password').fill('tulip-harbor');
     await page.getByRole('button', { name: 'Continue' }).click();
     const file = await download(page, page.getByRole('link', { name: 'Download b.txt' }));
     expect(file.content.toString()).toBe('two');

@@ -68,6 +68,7 @@ async fn invalid_settings_are_refused(node: &Node) {
         json!({"notification_email": "a@example.org\r\nBcc: b@example.org"}),
         json!({"password": ""}),
         json!({"password": "x".repeat(1_025)}),
+        json!({"password": "password"}),
         json!({"max_downloads": 0}),
         json!({"max_files": 3}),
         json!({"expires_in_days": 0}),
@@ -247,8 +248,8 @@ async fn the_policy_applies_to_existing_links(node: &Node) {
     let blocked = node.ann.json(&owner_path(&link)).await;
     assert!(blocked["status"] == "disabled" && blocked["expires_at"].is_string(), "{blocked}");
     node.refuse(422, json!({})).await;
-    node.refuse(422, json!({"password": "secret", "expires_in_days": 8})).await;
-    node.link(&node.content.file, json!({"password": "secret", "expires_in_days": 7})).await;
+    node.refuse(422, json!({"password": "tulip", "expires_in_days": 8})).await;
+    node.link(&node.content.file, json!({"password": "tulip", "expires_in_days": 7})).await;
     set(json!({"link_password_required": false, "link_max_lifetime_days": null})).await;
     visitor.get("/content").await.expect(200);
 }
@@ -307,12 +308,12 @@ fn a_visitor_proves_an_address_with_a_mailed_code() {
     });
     runtime.block_on(async {
         let more = json!({
-            "password": "secret", "allowed_emails": ["@example.org"], "notify_on_download": true,
+            "password": "tulip", "allowed_emails": ["@example.org"], "notify_on_download": true,
         });
         let (link, mut visitor) = node.link(&node.content.file, more).await;
         let email = "Eve@example.org";
         visitor.auth(json!({"email": email})).await.expect(401);
-        let partial = visitor.auth(json!({"password": "secret"})).await.expect(202);
+        let partial = visitor.auth(json!({"password": "tulip"})).await.expect(202);
         assert_eq!(partial.json()["next"], "email");
         visitor.get("/content").await.expect(401);
         visitor.auth(json!({"email": "eve@example.org.test"})).await.expect(403);

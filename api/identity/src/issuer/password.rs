@@ -11,7 +11,7 @@ use api_ops::meta::command::second_factor::AcceptPassword;
 use api_ops::meta::query::second_factor::FactorStatus;
 use api_ops::meta::table::identity::{DIRECTORY_PHC, Password};
 use api_ops::meta::{Reader, Refusal, TableError, query};
-use api_ops::{OpError, Ops};
+use api_ops::{OpError, Ops, common_password};
 use argon2::Argon2;
 use argon2::password_hash::PasswordHasher;
 use argon2::password_hash::phc::PasswordHash;
@@ -47,8 +47,12 @@ pub enum SignInError {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the password must be {PASSWORD_MIN} to {PASSWORD_MAX} bytes long")]
-pub struct PasswordError;
+pub enum PasswordError {
+    #[error("the password must be {PASSWORD_MIN} to {PASSWORD_MAX} bytes long")]
+    Length,
+    #[error("the password {}", common_password::RULE)]
+    Common,
+}
 
 /// A password that a client has proved to know.
 pub struct KnownPassword {
@@ -368,12 +372,15 @@ impl OwnIssuer {
     /// Validates and hashes a new password.
     ///
     /// # Errors
-    /// If it is too short or too long.
+    /// If it is too short, too long or too common.
     pub async fn hash_chosen(&self, ops: &Ops, password: &str) -> Result<String, PasswordError> {
         if !(PASSWORD_MIN..=PASSWORD_MAX).contains(&password.len()) {
-            return Err(PasswordError);
+            return Err(PasswordError::Length);
         }
-        self.hash(ops, password).await.ok_or(PasswordError)
+        if common_password::is_common(password) {
+            return Err(PasswordError::Common);
+        }
+        self.hash(ops, password).await.ok_or(PasswordError::Length)
     }
 }
 

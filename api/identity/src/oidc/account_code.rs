@@ -15,7 +15,7 @@ use node_base::limits;
 
 use super::form::SignInForm;
 use super::sign_in::{Progress, Submission, ask_for_factor, describe, password_form};
-use crate::issuer::password::{KnownPassword, PASSWORD_MAX, PASSWORD_MIN};
+use crate::issuer::password::{KnownPassword, PASSWORD_MAX, PASSWORD_MIN, PasswordError};
 use crate::issuer::second_factor::{CodeError, SecondFactors};
 
 /// The values of the field `purpose`, and of the buttons that start each.
@@ -153,12 +153,9 @@ async fn set_password(factors: SecondFactors<'_>, form: &Submission) -> Result<P
     if form.password != form.repeated {
         return again(StatusCode::BAD_REQUEST, tr("The two passwords are different."));
     }
-    let Ok(phc) = factors.issuer.hash_chosen(factors.ops, &form.password).await else {
-        let message = tr_with(
-            "The password must have {min} to {max} characters.",
-            &[("min", &PASSWORD_MIN), ("max", &PASSWORD_MAX)],
-        );
-        return again(StatusCode::BAD_REQUEST, &message);
+    let phc = match factors.issuer.hash_chosen(factors.ops, &form.password).await {
+        Ok(phc) => phc,
+        Err(error) => return again(StatusCode::BAD_REQUEST, &describe_refusal(&error)),
     };
     if let Some(factor) = &link.factor.factor {
         match Box::pin(factors.check_code(key.account, factor, &form.code)).await {
@@ -291,4 +288,16 @@ fn without_mail(form: &Submission) -> Progress {
         (advice, SignInForm { email: &form.email, error: "" }.fields())
     };
     Progress::Form { status: StatusCode::OK, above: html! { p { (advice) } }, fields }
+}
+
+fn describe_refusal(error: &PasswordError) -> String {
+    match error {
+        PasswordError::Length => tr_with(
+            "The password must have {min} to {max} characters.",
+            &[("min", &PASSWORD_MIN), ("max", &PASSWORD_MAX)],
+        ),
+        PasswordError::Common => {
+            tr("This password is too common. Choose one that is harder to guess.").to_owned()
+        }
+    }
 }

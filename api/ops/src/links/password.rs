@@ -6,13 +6,14 @@ use argon2::Argon2;
 use argon2::password_hash::PasswordHasher;
 use argon2::password_hash::phc::PasswordHash;
 use node_base::Duration;
-use raft_meta::Refusal;
 use raft_meta::outcome::Invalid;
+use raft_meta::{Refusal, field};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use unicode_normalization::UnicodeNormalization;
 
 use super::LinkRuntime;
 use crate::call::Ops;
+use crate::common_password;
 use crate::error::OpError;
 use crate::password_hash::matches;
 
@@ -54,6 +55,9 @@ pub(super) async fn hash(ops: &Ops, password: &str) -> Result<String, OpError> {
         0 => return Err(Refusal::invalid("password", Invalid::Empty).into()),
         1..=PASSWORD_MAX => {}
         _ => return Err(too_long.into()),
+    }
+    if common_password::is_common(password) {
+        return Err(field::rule("password", common_password::RULE).into());
     }
     let (password, salt): (String, [u8; 16]) =
         (password.nfc().collect(), ops.links().random_bytes());

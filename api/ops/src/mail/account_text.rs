@@ -1,7 +1,8 @@
-//! The messages about an account: its codes, links and revoked app passwords.
+//! The messages about an account: its codes, its links, and changes to how its user signs in.
 
-use api_language::fill;
-use raft_meta::table::account_code::{AccountMail, CODE_LIFETIME};
+use api_language::{Language, fill};
+use node_base::Timestamp;
+use raft_meta::table::account_code::{AccountMail, CODE_LIFETIME, SecurityChange};
 
 use super::letter::{Block, Letter, MailContext, quoted};
 use crate::accounts::welcome_path;
@@ -33,6 +34,11 @@ pub(super) fn render(context: &MailContext, mail: &AccountMail) -> Letter {
             language.tr("Your ScaiDrive app passwords no longer work"),
             language.tr("These app passwords were revoked after your password at {name} changed:"),
             language.tr("These app passwords were revoked after your password changed:"),
+        ),
+        AccountMail::SecurityChange { change, .. } => (
+            security_subject(language, change),
+            language.tr("The way you sign in to your account at {name} has changed."),
+            language.tr("The way you sign in to your account has changed."),
         ),
     };
     let reason = Block::Text(match &context.company {
@@ -67,6 +73,9 @@ pub(super) fn render(context: &MailContext, mail: &AccountMail) -> Letter {
         AccountMail::AppPasswordsRevoked { names, total, .. } => {
             [reason].into_iter().chain(revocation_blocks(context, names, *total)).collect()
         }
+        AccountMail::SecurityChange { change, at, .. } => {
+            [reason].into_iter().chain(security_blocks(context, change, *at)).collect()
+        }
     };
     Letter { subject: subject.to_owned(), blocks }
 }
@@ -88,5 +97,41 @@ fn revocation_blocks(context: &MailContext, names: &[String], total: u32) -> [Bl
         Block::Text(advice.to_owned()),
         Block::Button(language.tr("Open ScaiDrive"), context.url("/account")),
         Block::Note(warning.to_owned()),
+    ]
+}
+
+fn security_subject(language: Language, change: &SecurityChange) -> &'static str {
+    match change {
+        SecurityChange::Password => language.tr("Your ScaiDrive password was changed"),
+        SecurityChange::SecondFactorSet => {
+            language.tr("An authenticator app was set up for your ScaiDrive account")
+        }
+        SecurityChange::SecondFactorRemoved => {
+            language.tr("Two-step verification was turned off for your ScaiDrive account")
+        }
+        SecurityChange::RecoveryCodes => language.tr("Your ScaiDrive recovery codes were replaced"),
+        SecurityChange::AppPasswordCreated { .. } => {
+            language.tr("An app password was created for your ScaiDrive account")
+        }
+        SecurityChange::AppPasswordRevoked { .. } => {
+            language.tr("An app password of your ScaiDrive account was revoked")
+        }
+    }
+}
+
+fn security_blocks(context: &MailContext, change: &SecurityChange, at: Timestamp) -> [Block; 3] {
+    let language = context.language;
+    let mut facts = vec![security_subject(language, change).to_owned()];
+    if let SecurityChange::AppPasswordCreated { name }
+    | SecurityChange::AppPasswordRevoked { name } = change
+    {
+        facts.push(quoted(language, name));
+    }
+    facts.push(context.time(at));
+    let warning = language.tr("If you did not expect this, contact your administrator.");
+    [
+        Block::List(facts),
+        Block::Text(warning.to_owned()),
+        Block::Button(language.tr("Open ScaiDrive"), context.url("/account")),
     ]
 }

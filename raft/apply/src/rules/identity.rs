@@ -8,6 +8,7 @@ use raft_meta::query::{self, directory_sign_in};
 use raft_schema::command::IdentityCommand;
 use raft_schema::command::audit::Origin;
 use raft_schema::outcome::{CommandOutput, Expired, Refusal, ResourceKind};
+use raft_schema::table::account_code::SecurityChange;
 use raft_schema::table::audit::Category;
 use raft_schema::table::belonging::Belonging;
 use raft_schema::table::identity::{
@@ -21,7 +22,7 @@ use raft_schema::{field, table};
 
 use super::audit::{self, Draft};
 use super::people::user;
-use super::{Abort, Txn, belonging, credential, session};
+use super::{Abort, Txn, belonging, credential, mail, session};
 
 /// The lifetime of an unused refresh token.
 pub(super) const REFRESH_KEPT: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -91,10 +92,18 @@ pub(super) fn set_password(
     phc: &str,
 ) -> Result<CommandOutput, Abort> {
     user::check_phc(phc)?;
-    set_checked_password(txn, tenant, id, phc)
+    // A new user's first password changes nothing that the user knows.
+    let is_change = table::has::<Passwords>(txn.reader(), &(tenant, id))?
+        || table::get::<Users>(txn.reader(), &(tenant, id))?
+            .is_some_and(|row| row.last_login_at.is_some());
+    let output = set_checked_password(txn, tenant, id, phc)?;
+    if is_change {
+        mail::report_security_change(txn, (tenant, id), SecurityChange::Password)?;
+    }
+    Ok(output)
 }
 
-/// Like [`set_password`], for a hash whose form the caller has checked.
+/// Like [`set_password`], for a hash whose form the caller has checked. It sends no mail.
 pub(super) fn set_checked_password(
     txn: &mut Txn<'_>,
     tenant: TenantId,

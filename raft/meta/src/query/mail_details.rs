@@ -30,9 +30,10 @@ pub fn is_misaddressed(
             LinkKey::parse(key).map(|key| key.account) != holder
         }
         MailContent::Account(AccountMail::Code { .. }) => holder.is_none(),
-        MailContent::Account(AccountMail::AppPasswordsRevoked { user, .. }) => {
-            holder != Some((tenant, *user))
-        }
+        MailContent::Account(
+            AccountMail::AppPasswordsRevoked { user, .. }
+            | AccountMail::SecurityChange { user, .. },
+        ) => holder != Some((tenant, *user)),
         MailContent::Invitation { .. } => {
             holder.is_none()
                 && table::all::<InvitationsByEmail>(tables, &(tenant, folded(to)))?.is_empty()

@@ -94,6 +94,23 @@ pub enum AccountMail {
         names: Vec<String>,
         total: u32,
     },
+    /// Needs `feature::SECURITY_MAIL`.
+    SecurityChange {
+        user: UserId,
+        change: SecurityChange,
+        at: Timestamp,
+    },
+}
+
+/// A change to how a user signs in.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SecurityChange {
+    Password,
+    SecondFactorSet,
+    SecondFactorRemoved,
+    RecoveryCodes,
+    AppPasswordCreated { name: String },
+    AppPasswordRevoked { name: String },
 }
 
 impl AccountMail {
@@ -103,6 +120,14 @@ impl AccountMail {
             Self::Code { .. } => 0,
             Self::Welcome { .. } => 4,
             Self::AppPasswordsRevoked { .. } => 5,
+            // A script can create many app passwords, which must not crowd out the other changes.
+            Self::SecurityChange {
+                change:
+                    SecurityChange::AppPasswordCreated { .. }
+                    | SecurityChange::AppPasswordRevoked { .. },
+                ..
+            } => 6,
+            Self::SecurityChange { .. } => 7,
         }
     }
 
@@ -110,7 +135,7 @@ impl AccountMail {
         match self {
             Self::Code { .. } => now.after(CODE_LIFETIME),
             Self::Welcome { expires_at, .. } => *expires_at,
-            Self::AppPasswordsRevoked { .. } => Timestamp::MAX,
+            Self::AppPasswordsRevoked { .. } | Self::SecurityChange { .. } => Timestamp::MAX,
         }
     }
 }

@@ -86,7 +86,7 @@ fn check_android(ann: &User, bob: &User) {
 
 /// updateShare in NCShareNetworking.swift sends back every setting as the app received it.
 fn check_ios(ann: &User) {
-    let created = ann.ocs("POST", SHARES, &format!("{NEW}&permissions=1&password=secret")).data();
+    let created = ann.ocs("POST", SHARES, &format!("{NEW}&permissions=1&password=tulip")).data();
     // parseLinkShare in the desktop's sharemanager.cpp.
     assert!(created["share_with"].is_string() && created["hide_download"] == 0, "{created}");
     let (path, end) = (format!("{SHARES}/{}", text(&created["id"])), "2999-01-02T08:00:00.000Z");
@@ -99,7 +99,7 @@ fn check_ios(ann: &User) {
     assert_eq!(ann.get(&in_web_app)["expires_at"], end);
     let sign_in = format!("{}/api/v1/external/{}/auth", ann.url, text(&created["token"]));
     let is_json = [("content-type", "application/json")];
-    send("POST", &sign_in, &is_json, r#"{"password": "secret"}"#).expect(200);
+    send("POST", &sign_in, &is_json, r#"{"password": "tulip"}"#).expect(200);
     assert_eq!(ann.get(&in_web_app)["password_required"], true);
     let cleared = ann.ocs("PUT", &path, "password=&expireDate=").data();
     assert!(cleared["password"].is_null() && cleared["expiration"].is_null(), "{cleared}");

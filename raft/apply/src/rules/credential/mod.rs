@@ -15,7 +15,7 @@ use raft_meta::query::credential::{check_root, require_sign_in};
 use raft_schema::caller::{Scope, Scopes, TokenLimit};
 use raft_schema::command::credential::{CredentialCommand, NewCredential};
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
-use raft_schema::table::account_code::AccountMail;
+use raft_schema::table::account_code::{AccountMail, SecurityChange};
 use raft_schema::table::audit::Category;
 use raft_schema::table::belonging::Belonging;
 use raft_schema::table::credential::{
@@ -112,6 +112,11 @@ fn create_app_password(
     let (owner, new) = (txn.author()?, NewCredential { scopes: Some(scopes), ..new.clone() });
     let id = insert(txn, owner, CredentialKind::AppPassword, &new, limit)?;
     belonging::inherit(txn, Belonging::Credential(owner.1, id))?;
+    mail::report_security_change(
+        txn,
+        owner,
+        SecurityChange::AppPasswordCreated { name: new.name },
+    )?;
     Ok(CommandOutput::Credential(id))
 }
 
@@ -176,7 +181,12 @@ fn revoke(txn: &mut Txn<'_>, owner: UserId, id: CredentialId) -> Result<CommandO
     }
     let key = (caller.tenant, owner, id);
     let row = table::get::<Credentials>(txn.reader(), &key)?;
-    remove(txn, key, row.ok_or(Refusal::NotFound(ResourceKind::Credential))?)?;
+    let row = row.ok_or(Refusal::NotFound(ResourceKind::Credential))?;
+    if row.kind == CredentialKind::AppPassword && caller.credential() != Some(id) {
+        let change = SecurityChange::AppPasswordRevoked { name: row.name.clone() };
+        mail::report_security_change(txn, (caller.tenant, owner), change)?;
+    }
+    remove(txn, key, row)?;
     Ok(CommandOutput::Done)
 }
 

@@ -16,7 +16,7 @@ use raft_schema::caller::Caller;
 use raft_schema::command::mail::{DeliveryResult, MailCommand};
 use raft_schema::outcome::{CommandOutput, Refusal};
 use raft_schema::table;
-use raft_schema::table::account_code::AccountMail;
+use raft_schema::table::account_code::{AccountKey, AccountMail, SecurityChange};
 use raft_schema::table::acl::Target;
 use raft_schema::table::mail::{
     Mail, MailAllowances, MailContent, MailCounters, MailKey, MailQueue, MailSenders, QueuedMail,
@@ -218,6 +218,22 @@ pub(crate) fn invite(
     let sender = txn.user().map_or(row.invited_by, |caller| caller.user);
     let origin = (sender, Target::Share(share), row.email.clone());
     super::notice::notify_undelivered(txn, tenant, origin)
+}
+
+/// Tells a user of a change to how they sign in, so that they notice one that they did not make.
+pub(crate) fn report_security_change(
+    txn: &mut Txn<'_>,
+    key: AccountKey,
+    change: SecurityChange,
+) -> Result<(), TableError> {
+    if txn.level()? < feature::SECURITY_MAIL || super::import::is_active(txn) {
+        return Ok(());
+    }
+    let row = table::get::<Users>(txn.reader(), &key)?;
+    let Some(row) = row.filter(is_reachable) else { return Ok(()) };
+    let content = AccountMail::SecurityChange { user: key.1, change, at: txn.now };
+    enqueue(txn, key.0, None, Mail { to: row.email, content: MailContent::Account(content) })
+        .map(drop)
 }
 
 /// Queues a warning for the people who are responsible for a quota or a periodic usage limit.

@@ -14,6 +14,7 @@ use raft_schema::command::second_factor::{
     CodeAttempt, CodeProof, CodeVerdict, NewFactor, SecondFactorCommand,
 };
 use raft_schema::outcome::{CommandOutput, Refusal, ResourceKind};
+use raft_schema::table::account_code::SecurityChange;
 use raft_schema::table::audit::Category;
 use raft_schema::table::identity::Passwords;
 use raft_schema::table::people::{UserStatus, Users};
@@ -24,7 +25,7 @@ use raft_schema::{field, table};
 
 use super::audit::{self, Draft};
 use super::people::user;
-use super::{Abort, Txn, identity};
+use super::{Abort, Txn, identity, mail};
 use crate::rules::authorize;
 
 /// The wrong code that starts the first wait. Each further one doubles the wait. Its maximum is far
@@ -160,6 +161,7 @@ fn enroll(txn: &mut Txn<'_>, attempt: &CodeAttempt, new: &NewFactor) -> Result<(
         blocked_until: None,
     };
     table::put::<SecondFactors>(txn.tables, &key, &row)?;
+    mail::report_security_change(txn, key, SecurityChange::SecondFactorSet)?;
     let draft = Draft::info(Category::Security, "user.second_factor_enabled", key.1, vec![]);
     record(txn, attempt, true, draft)?;
     if attempt.is_sign_in {
@@ -175,6 +177,7 @@ fn replace_codes(txn: &mut Txn<'_>, digests: &[Sha256]) -> Result<(), Abort> {
     let key = txn.author()?;
     let row = SecondFactor { recovery_codes: checked_codes(digests)?, ..load(txn, key)? };
     table::put::<SecondFactors>(txn.tables, &key, &row)?;
+    mail::report_security_change(txn, key, SecurityChange::RecoveryCodes)?;
     let draft = Draft::info(Category::Security, "user.recovery_codes_replaced", key.1, vec![]);
     audit::record(txn, key.0, draft)
 }
@@ -187,6 +190,7 @@ fn disable(txn: &mut Txn<'_>) -> Result<(), Abort> {
         return Err(Refusal::PermissionDenied.into());
     }
     table::delete::<SecondFactors>(txn.tables, &key)?;
+    mail::report_security_change(txn, key, SecurityChange::SecondFactorRemoved)?;
     let draft = Draft::warning(Category::Security, "user.second_factor_disabled", key.1, vec![]);
     audit::record(txn, key.0, draft)
 }
@@ -203,6 +207,7 @@ fn reset(txn: &mut Txn<'_>, id: UserId) -> Result<(), Abort> {
     }
     table::delete::<SecondFactors>(txn.tables, &(tenant, id))?;
     identity::end_grants(txn, tenant, id)?;
+    mail::report_security_change(txn, (tenant, id), SecurityChange::SecondFactorRemoved)?;
     let draft = Draft::warning(Category::Security, "user.second_factor_reset", id, vec![]);
     audit::record(txn, tenant, draft)
 }

@@ -5,14 +5,18 @@ use proptest::prelude::{ProptestConfig, prop_assert_eq, proptest};
 use proptest::test_runner::RngSeed;
 use raft_schema::command::TypedCommand;
 use raft_schema::command::audit::ClientInfo;
+use raft_schema::command::mail::SetSender;
 use raft_schema::command::people::DeleteUser;
 use raft_schema::command::second_factor::{
-    CodeAttempt, CodeProof, CodeVerdict, Enroll, NewFactor, SetPolicy, UseCode,
+    CodeAttempt, CodeProof, CodeVerdict, Disable, Enroll, NewFactor, ReplaceRecoveryCodes, Reset,
+    SetPolicy, UseCode,
 };
 use raft_schema::outcome::{CommandOutput, Outcome, Refusal};
 use raft_schema::secret::{KeySource, SealedSecret};
 use raft_schema::table;
+use raft_schema::table::account_code::{AccountMail, SecurityChange};
 use raft_schema::table::identity::{Password, Passwords};
+use raft_schema::table::mail::{MailContent, MailQueue};
 use raft_schema::table::second_factor::SecondFactors;
 
 use crate::fixture::Fixture;
@@ -112,4 +116,30 @@ fn codes_cannot_be_required_while_a_node_would_ignore_them() {
     let mut fixture = Fixture::at_first_level();
     let outcome = fixture.run(fixture.root, SetPolicy { is_required: true }.into_command());
     assert!(matches!(outcome, Err(Refusal::LevelTooLow { .. })));
+}
+
+#[test]
+fn every_change_of_a_second_factor_is_mailed_to_its_user() {
+    use SecurityChange::{RecoveryCodes, SecondFactorRemoved, SecondFactorSet};
+
+    let (mut fixture, revision) = enrolled();
+    let (cleo, root) = (fixture.cleo, fixture.root);
+    fixture.run_node(SetSender { is_configured: true }.into_command()).unwrap();
+    enroll(&mut fixture, "a", Some(revision)).unwrap();
+    fixture.run(cleo, ReplaceRecoveryCodes { digests: Vec::new() }.into_command()).unwrap();
+    fixture.run(cleo, Disable {}.into_command()).unwrap();
+    fixture.run(root, Reset { user: cleo }.into_command()).unwrap();
+    enroll(&mut fixture, "a", None).unwrap();
+    fixture.run(root, Reset { user: cleo }.into_command()).unwrap();
+    let queue = table::all::<MailQueue>(&fixture.tables, &()).unwrap().into_iter();
+    let mailed = queue.filter_map(|(_, row)| match row.mail.content {
+        MailContent::Account(AccountMail::SecurityChange { user, change, .. }) if user == cleo => {
+            Some(change)
+        }
+        _ => None,
+    });
+    assert_eq!(
+        mailed.collect::<Vec<_>>(),
+        [SecondFactorSet, RecoveryCodes, SecondFactorRemoved, SecondFactorSet, SecondFactorRemoved]
+    );
 }
