@@ -313,6 +313,7 @@ impl Node {
         let background = Background::start_with(&ops, settings.upkeep.clone(), workers);
         let repair =
             world.spawn(drives::maintain(ops.clone(), marked, settings.upkeep.trash_seconds));
+        world.spawn(directory.clone().watch_rechecks());
         let own = own_issuer(settings, &addresses.public_url, &secrets, directory.clone());
         let state = ApiState::new(Parts {
             world: world.clone(),

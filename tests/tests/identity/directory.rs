@@ -366,6 +366,9 @@ impl Domain {
     /// Returns app passwords from Ann's previous password, and from Zoë's current one.
     fn sign_in(&self) -> [String; 2] {
         let apps = [ANN, ZOE].map(|email| self.site.app_password(email, PASSWORD));
+        for email in [ANN, ZOE] {
+            assert!(self.smtp.wait_for(email).subject.contains("was created"));
+        }
         self.slapd.replace("Ann", "userPassword", Some("a new password"));
         apps
     }
@@ -420,15 +423,49 @@ fn an_outage_of_the_directory_only_delays_the_second_check_of_a_password() {
     domain.check_only_the_previous_password_ends(&apps);
 }
 
+impl Domain {
+    fn restart(mut self) -> Self {
+        let start = Start { environment: self.smtp.environment(), ..self.site.server.kill() };
+        self.site.server = start_with_clock_file(start, &self.clock);
+        self
+    }
+
+    fn check_access_ends(&self, app: &str) {
+        assert!(self.smtp.wait_for(ANN).subject.contains("no longer work"));
+        self.check(app, 401);
+    }
+}
+
+/// P12.
 #[test]
-fn a_restart_does_not_end_what_a_new_active_directory_password_obtained() {
-    let mut domain = Domain::start();
-    let app = domain.site.app_password(ZOE, PASSWORD);
-    let start = Start { environment: domain.smtp.environment(), ..domain.site.server.kill() };
-    set_clock(&domain.clock, "+40m");
-    domain.site.server = start_with_clock_file(start, &domain.clock);
-    domain.site.operator = domain.site.server.token(OPERATOR);
-    domain.site.call("POST /admin/directory/sync", &json!({"mode": "normal"}), 202);
-    wait("the sync ends", || domain.site.get("/admin/directory")["status"] == "idle");
-    domain.check(&app, 200);
+fn a_restart_ends_what_an_unchecked_active_directory_password_obtained() {
+    let domain = Domain::start();
+    let apps = domain.sign_in();
+    domain.restart().check_access_ends(&apps[0]);
+}
+
+/// P12.
+#[test]
+fn a_second_check_that_cannot_run_for_an_hour_ends_access() {
+    let domain = Domain::start();
+    let apps = domain.sign_in();
+    domain.slapd.set_frozen(true);
+    set_clock(&domain.clock, "+80m");
+    domain.check_access_ends(&apps[0]);
+    domain.slapd.set_frozen(false);
+}
+
+#[test]
+fn a_restart_after_the_second_check_ends_nothing() {
+    let domain = Domain::start();
+    let apps = domain.sign_in();
+    set_clock(&domain.clock, "+20m");
+    domain.check_only_the_previous_password_ends(&apps);
+    let domain = domain.restart();
+    wait("the pending checks are examined", || {
+        let status = domain.site.server.status();
+        let loops = status["loops"].as_array().cloned().unwrap_or_default();
+        loops.iter().any(|it| it["name"] == "password-rechecks" && !it["last_success_at"].is_null())
+    });
+    domain.check(&apps[1], 200);
 }

@@ -7,7 +7,7 @@ use raft_schema::table;
 use raft_schema::table::account_code::AccountKey;
 use raft_schema::table::account_link::AccountLinks;
 use raft_schema::table::credential::{CredentialKind, Credentials};
-use raft_schema::table::directory_sync::{DirectorySignIns, DirectoryUsers};
+use raft_schema::table::directory_sync::{DirectorySignIns, DirectoryUsers, PendingRechecks};
 use raft_schema::table::identity::{DIRECTORY_PHC, Password, Passwords};
 use raft_schema::table::offboarding::Offboardings;
 use raft_schema::table::people::{AdminRole, ProvisioningSource, UserStatus, Users};
@@ -99,6 +99,10 @@ pub fn rechecked_phc(old_phc: &str, index: u64) -> String {
 
 fn without_recheck(phc: &str) -> &str {
     phc.split_once('#').map_or(phc, |(stamped, _)| stamped)
+}
+
+pub fn pending_rechecks(tables: &dyn Reader) -> Result<table::Rows<PendingRechecks>, TableError> {
+    table::all::<PendingRechecks>(tables, &())
 }
 
 /// Returns whether the directory's password may have been set after this time.

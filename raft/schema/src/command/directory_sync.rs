@@ -10,7 +10,8 @@ use super::commands;
 use crate::secret::SealedSecret;
 use crate::table::belonging::Belonging;
 use crate::table::directory_sync::{
-    DirectorySettings, EntryIds, ListKind, ListedChange, Problem, ReadSummary, SyncMode,
+    DirectorySettings, EntryIds, ListKind, ListedChange, PendingRecheck, Problem, ReadSummary,
+    SyncMode,
 };
 
 pub const CHANGES_MAX: usize = 100;
@@ -70,6 +71,12 @@ commands! {
         /// in. `phc` was stored at that sign-in, so that a repeated command ends nothing more.
         RevokePreviousPassword { user: (TenantId, UserId), phc: String }
             -> (), feature_level 6, by Node, escalates_to Nothing, tenant_alive ViaRows;
+        /// Records that an accepted password must be checked again.
+        BeginRecheck { user: (TenantId, UserId), id: u64, pending: PendingRecheck }
+            -> (), feature_level 7, by Node, escalates_to Nothing, tenant_alive ViaRows;
+        /// Removes a pending check. If it has not run, the user's sessions and app passwords end.
+        EndRecheck { user: (TenantId, UserId), id: u64, has_run: bool }
+            -> (), feature_level 7, by Node, escalates_to Nothing, tenant_alive ViaRows;
     }
 }
 

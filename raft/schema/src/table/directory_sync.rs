@@ -2,10 +2,10 @@
 //! *link* ties a user or group to its LDAP entry. A *relink* moves the link to another entry, once
 //! an administrator confirms it.
 
-use node_base::{GroupId, Sha256, TenantId, Timestamp, UserId};
+use node_base::{GroupId, NodeId, Sha256, TenantId, Timestamp, UserId};
 use serde::{Deserialize, Serialize};
 
-use super::people::Groups;
+use super::people::{Groups, Users};
 use super::tables;
 use crate::secret::SealedSecret;
 
@@ -43,6 +43,20 @@ tables! {
     /// The directories whose URL a super administrator has allowed to be on a private network.
     PrivateDirectories(941, "private_directories"): (TenantId,) => (),
         owner Tenant, tenant_archive Omitted, where child_of Directories[0];
+    /// By a random id. A row exists from a sign-in until its second check has a result.
+    PendingRechecks(1130, "pending_rechecks"): (TenantId, UserId, u64) => PendingRecheck,
+        owner Tenant, tenant_archive Exported, where deleted_with Users[0, 1];
+}
+
+/// A directory has accepted a password that may be the user's previous one. The password itself is
+/// only in the memory of `node`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PendingRecheck {
+    /// What the user's row held at the sign-in.
+    pub phc: String,
+    pub node: NodeId,
+    /// When the user's access ends unless the check has run.
+    pub deadline: Timestamp,
 }
 
 /// The changes in one list. It counts the rest.

@@ -248,6 +248,7 @@ export const auditEventsText = {
   'user.linked': 'Benutzer verknüpft',
   'user.notifications_set': 'Benachrichtigungen des Benutzers festgelegt',
   'user.password_chosen': 'Passwort per Link oder Code gewählt',
+  'user.password_not_rechecked': 'Verzeichnispasswort konnte nicht erneut geprüft werden',
   'user.password_removed': 'Benutzerpasswort entfernt',
   'user.password_set': 'Benutzerpasswort festgelegt',
   'user.directory_sign_in_refused': 'Verzeichnisanmeldung abgelehnt: Domain nicht zugewiesen',

@@ -248,6 +248,7 @@ export const auditEventsText = {
   'user.linked': 'User linked',
   'user.notifications_set': 'User notifications set',
   'user.password_chosen': 'Password chosen by link or code',
+  'user.password_not_rechecked': 'Directory password could not be checked again',
   'user.password_removed': 'User password removed',
   'user.password_set': 'User password set',
   'user.directory_sign_in_refused': 'Directory sign-in refused: domain not assigned',

@@ -248,6 +248,7 @@ export const auditEventsText = {
   'user.linked': 'Usuario vinculado',
   'user.notifications_set': 'Notificaciones del usuario definidas',
   'user.password_chosen': 'Contraseña elegida con enlace o código',
+  'user.password_not_rechecked': 'No se pudo volver a comprobar la contraseña del directorio',
   'user.password_removed': 'Contraseña de usuario eliminada',
   'user.password_set': 'Contraseña definida',
   'user.directory_sign_in_refused': 'Acceso por directorio rechazado: dominio no asignado',

@@ -248,6 +248,7 @@ export const auditEventsText = {
   'user.linked': 'Utilisateur lié',
   'user.notifications_set': 'Notifications de l’utilisateur définies',
   'user.password_chosen': 'Mot de passe choisi par lien ou code',
+  'user.password_not_rechecked': 'Mot de passe de l’annuaire impossible à revérifier',
   'user.password_removed': 'Mot de passe de l’utilisateur supprimé',
   'user.password_set': 'Mot de passe défini',
   'user.directory_sign_in_refused': 'Connexion par l’annuaire refusée : domaine non attribué',

@@ -248,6 +248,7 @@ export const auditEventsText = {
   'user.linked': 'Gebruiker gekoppeld',
   'user.notifications_set': 'Meldingen van gebruiker ingesteld',
   'user.password_chosen': 'Wachtwoord gekozen via link of code',
+  'user.password_not_rechecked': 'Directorywachtwoord kon niet opnieuw worden gecontroleerd',
   'user.password_removed': 'Gebruikerswachtwoord verwijderd',
   'user.password_set': 'Wachtwoord ingesteld',
   'user.directory_sign_in_refused': 'Inloggen via directory geweigerd: domein niet toegewezen',

@@ -60,7 +60,13 @@ pub(crate) fn run(
             passwords::note_password_stamp(txn, *user, old_phc, *stamp)?;
         }
         DirectorySyncCommand::RevokePreviousPassword { user, phc } => {
-            passwords::revoke_previous_password(txn, *user, phc)?;
+            passwords::revoke_previous_password(txn, *user, phc, "user.previous_password_used")?;
+        }
+        DirectorySyncCommand::BeginRecheck { user, id, pending } => {
+            passwords::begin_recheck(txn, *user, *id, pending)?;
+        }
+        DirectorySyncCommand::EndRecheck { user, id, has_run } => {
+            passwords::end_recheck(txn, *user, *id, *has_run)?;
         }
         DirectorySyncCommand::Remove {} => remove(txn)?,
         DirectorySyncCommand::Request { mode } => {

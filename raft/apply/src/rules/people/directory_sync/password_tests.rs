@@ -1,18 +1,20 @@
 //! What a new directory password and a failed recheck end, and the mail about it.
 
-use node_base::{Duration, TenantId, Timestamp, UserId, sha256};
+use node_base::{Duration, NodeId, TenantId, Timestamp, UserId, sha256};
 use raft_meta::query;
 use raft_schema::command::TypedCommand;
 use raft_schema::command::credential::{CreateAppPassword, NewCredential};
 use raft_schema::command::directory_sync::{
-    Change, NotePasswordStamp, PasswordStamp, RevokePreviousPassword, SetDirectorySignIn,
+    BeginRecheck, Change, EndRecheck, NotePasswordStamp, PasswordStamp, RevokePreviousPassword,
+    SetDirectorySignIn,
 };
 use raft_schema::command::identity::NoteAttempt;
 use raft_schema::command::mail::SetSender;
+use raft_schema::command::people::DeleteUser;
 use raft_schema::table;
 use raft_schema::table::account_code::AccountMail;
 use raft_schema::table::credential::Credentials;
-use raft_schema::table::directory_sync::{EntryIds, Problem, SyncReport};
+use raft_schema::table::directory_sync::{EntryIds, PendingRecheck, Problem, SyncReport};
 use raft_schema::table::mail::{MailContent, MailQueue};
 
 use super::tests::{apply, begin, configure};
@@ -109,6 +111,34 @@ fn a_previous_password_ends_access_only_once() {
     scene.add_app("Tablet", None);
     scene.revoke(&second);
     assert_eq!(scene.access(), (2, 1));
+}
+
+/// P12.
+#[test]
+fn a_pending_check_ends_access_only_if_it_has_not_run() {
+    let mut scene = Scene::new();
+    let user = scene.user;
+    let begin = |scene: &mut Scene, id| {
+        let (phc, deadline) = (scene.phc(), scene.fixture.now);
+        let pending = PendingRecheck { phc, node: NodeId(1), deadline };
+        scene.run(BeginRecheck { user, id, pending });
+    };
+    scene.add_app("Phone", None);
+    for id in 1..=3 {
+        begin(&mut scene, id);
+    }
+    scene.run(EndRecheck { user, id: 1, has_run: true });
+    scene.run(EndRecheck { user, id: 1, has_run: false });
+    assert_eq!(scene.access(), (0, 1));
+    scene.run(EndRecheck { user, id: 2, has_run: false });
+    assert_eq!(scene.access(), (1, 0));
+
+    scene.add_app("Laptop", None);
+    scene.run(EndRecheck { user, id: 3, has_run: false });
+    assert_eq!(scene.access(), (1, 1), "what came after the sign-out stays");
+    begin(&mut scene, 4);
+    scene.run(DeleteUser { user: user.1 });
+    assert_eq!(query::directory_sign_in::pending_rechecks(&scene.fixture.tables).unwrap(), []);
 }
 
 #[test]

@@ -5,11 +5,13 @@ use raft_meta::query::directory_sign_in;
 use raft_schema::command::directory_sync::PasswordStamp;
 use raft_schema::table;
 use raft_schema::table::audit::Category;
+use raft_schema::table::directory_sync::{PendingRecheck, PendingRechecks};
 use raft_schema::table::identity::{DIRECTORY_PHC, Password, Passwords};
 use raft_schema::table::people::Users;
 
 use crate::rules::audit::{self, Draft};
 use crate::rules::identity::store_password;
+use crate::rules::people::user;
 use crate::rules::{Abort, Txn, credential};
 
 /// A change ends the sessions, the app passwords and a disabled local password. Any change may be a
@@ -60,6 +62,7 @@ pub(super) fn revoke_previous_password(
     txn: &mut Txn<'_>,
     key: (TenantId, UserId),
     phc: &str,
+    action: &'static str,
 ) -> Result<(), Abort> {
     // Replacing or removing the directory's password has ended its sessions already.
     let row = table::get::<Passwords>(txn.reader(), &key)?.filter(Password::is_in_directory);
@@ -68,7 +71,6 @@ pub(super) fn revoke_previous_password(
     if is_signed_out || !table::has::<Users>(txn.reader(), &key)? {
         return Ok(());
     }
-    let action = "user.previous_password_used";
     audit::record(txn, key.0, Draft::warning(Category::Security, action, key.1, Vec::new()))?;
     credential::revoke_app_passwords(txn, key.0, key.1)?;
     if row.is_some() {
@@ -76,4 +78,29 @@ pub(super) fn revoke_previous_password(
         store_password(txn, key, &phc)?;
     }
     Ok(())
+}
+
+pub(super) fn begin_recheck(
+    txn: &mut Txn<'_>,
+    (tenant, user): (TenantId, UserId),
+    id: u64,
+    pending: &PendingRecheck,
+) -> Result<(), Abort> {
+    user::load(txn, tenant, user)?;
+    Ok(table::put::<PendingRechecks>(txn.tables, &(tenant, user, id), pending)?)
+}
+
+pub(super) fn end_recheck(
+    txn: &mut Txn<'_>,
+    user: (TenantId, UserId),
+    id: u64,
+    has_run: bool,
+) -> Result<(), Abort> {
+    let key = (user.0, user.1, id);
+    let Some(pending) = table::get::<PendingRechecks>(txn.reader(), &key)? else { return Ok(()) };
+    table::delete::<PendingRechecks>(txn.tables, &key)?;
+    if has_run {
+        return Ok(());
+    }
+    revoke_previous_password(txn, user, &pending.phc, "user.password_not_rechecked")
 }
