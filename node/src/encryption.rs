@@ -260,8 +260,13 @@ fn set_root(
     }
     if !checked.are_credentials_protected {
         warn(
-            "stored credentials, such as those of connectors and of the backup bucket, remain \
-             readable from a stolen drive; set secrets.key_file and enter them again",
+            "the root key protects stored credentials, such as those of connectors, only once \
+             every node is upgraded",
+        );
+    } else if before.state == EncryptionState::Off {
+        note(
+            "Stored credentials are now protected too. Earlier copies of the metadata still reveal \
+             those that you saved before, so replace them at their providers.",
         );
     }
     Ok(())

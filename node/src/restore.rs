@@ -259,7 +259,7 @@ async fn restore(
     let restored =
         backup::restore(world, settings, source, (FIRST_NODE, &address), LEVELS, show).await;
     progress.end();
-    let RestoreReport { summary: restored, damage, encryption, paused } =
+    let RestoreReport { summary: restored, damage, encryption, paused, missing_credentials } =
         restored.map_err(|error| restore_failure(&error))?;
     let warnings = warnings(&restored, encryption);
     warnings.iter().for_each(|warning| warn(warning));
@@ -273,6 +273,7 @@ async fn restore(
         document["warnings"] = json!(warnings);
         document["node"] = json!(FIRST_NODE.0);
         document["paused"] = json!(paused);
+        document["missing_credentials"] = json!(missing_credentials);
         document["data_dir"] = json!(data_dir.display().to_string());
         document["seconds"] = json!(seconds);
         print_json(&document)?;
@@ -285,6 +286,10 @@ async fn restore(
         RestoredEncryption::Continued => "Encryption at rest is on, as in the later backups.",
         RestoredEncryption::Dropped | RestoredEncryption::Off => "Encryption at rest is off.",
     })?;
+    if !missing_credentials.is_empty() {
+        print_line("The backup lacks these credentials. Enter them again before you resume:")?;
+        missing_credentials.iter().try_for_each(|name| print_line(&format!("  {name}")))?;
+    }
     print_line("This is node 1 of a new cluster. Other nodes can join once it runs.")?;
     print_line(&format!("Paused until you resume them: {}.", paused.join(", ")))?;
     print_line(&format!("  Next  scaidrived serve{flags}"))?;

@@ -8,8 +8,8 @@ use base64::engine::general_purpose::STANDARD;
 use node_base::TenantId;
 
 /// The purposes for which keys are sealed.
-pub(crate) const ACCOUNT_KEY: &str = "acme account key";
-pub(crate) const SERVER_KEY: &str = "https key";
+pub(crate) const ACCOUNT_KEY: &str = api_ops::meta::secret::ACME_ACCOUNT_KEY;
+pub(crate) const SERVER_KEY: &str = api_ops::meta::secret::HTTPS_KEY;
 
 /// Seals keys in PKCS#8 format. They belong to no tenant, so they take an id that no tenant has.
 #[derive(Clone)]
@@ -20,7 +20,7 @@ impl KeySealer {
         self.0.seal(TenantId::from(0_u128), purpose, &STANDARD.encode(key)).await
     }
 
-    /// Returns `None` if the key was sealed with another `secrets.key_file`.
+    /// Returns `None` if the key was sealed with another `secrets.key_file`, or is missing.
     pub(crate) async fn unseal(
         &self,
         purpose: &str,

@@ -14,7 +14,7 @@ use crate::error::{RepositoryError, Result};
 use crate::repository::{Owner, Repository, RepositoryKey};
 use crate::target::{Target, bucket_path, optional, required, session_token};
 
-const SECRET_PURPOSE: &str = "backup target";
+const SECRET_PURPOSE: &str = raft_meta::secret::BACKUP_TARGET;
 /// A target's credentials belong to no tenant.
 const NO_TENANT: u128 = 0;
 

@@ -9,7 +9,7 @@ use crate::repository::RepositoryKey;
 use crate::service::invalid;
 use crate::targets::Targets;
 
-const KEY_PURPOSE: &str = "tenant archive key";
+const KEY_PURPOSE: &str = raft_meta::secret::ARCHIVE_KEY;
 
 impl Targets {
     pub(crate) async fn wrap_key(&self, key: &SecretKey) -> Result<WrappedKey> {

@@ -25,7 +25,10 @@ pub(crate) enum ReadError {
     AccountRestricted(&'static str),
     #[error("The server rejected the bind account: {0}. Set a new one, and enter it here.")]
     PasswordExpired(&'static str),
-    #[error("The stored password cannot be decrypted. Check secrets.key_file, or enter it again.")]
+    #[error(
+        "The stored password cannot be decrypted. Check the encryption key and secrets.key_file, \
+         or enter it again."
+    )]
     PasswordUnreadable,
     #[error("{operation} failed with LDAP result {code}. {} {text}", advice(*.code))]
     Rejected { operation: String, code: u32, text: String },

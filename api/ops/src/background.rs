@@ -82,6 +82,7 @@ impl Background {
         tasks.push(ops.world.spawn(crate::notices::run(ops.clone(), every)));
         tasks.push(ops.world.spawn(crate::audit::run(ops.clone())));
         tasks.push(ops.world.spawn(crate::keys::run(ops.clone(), every)));
+        tasks.push(ops.world.spawn(crate::keys::credentials::run(ops.clone(), every)));
         tasks.push(ops.world.spawn(crate::antivirus::run(ops.clone())));
         tasks.push(ops.world.spawn(crate::time_left::run(ops.clone())));
         Self { tasks, _jobs: jobs }

@@ -1,15 +1,20 @@
-//! Encrypts the credentials that tenants store, such as the API keys of embedding providers.
+//! Encrypts stored credentials, such as the password of a connector, and the tokens that clients
+//! carry.
 //!
 //! The AES-256-GCM key is derived from the cluster's random key and, if the operator sets one, a
-//! key file. Without the file, a complete copy of the metadata store can decrypt the credentials.
+//! key file. Without the file, stored credentials are under the root key while encryption at rest
+//! is on. With neither, a complete copy of the metadata store can decrypt them.
 
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use node_base::TenantId;
-use node_world::{Disk, OpenMode};
+use node_base::crypto::{KeyFingerprint, SecretKey};
+use node_world::{Disk, OpenMode, World};
+use raft_meta::archive::RawRow;
 use raft_meta::secret::{KeySource, SealedSecret};
+use raft_meta::stored_secrets::{self, SecretOwner};
 use raft_meta::table::{self, cluster::Clusters};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 use ring::hkdf::{HKDF_SHA256, Salt};
@@ -72,19 +77,21 @@ impl Secrets {
         Ok(Self { ops, key_file })
     }
 
-    /// Encrypts a credential. It decrypts only for the same tenant and `purpose`.
+    /// Encrypts a credential that will be stored. It decrypts only for the same tenant and
+    /// `purpose`.
     ///
     /// # Errors
-    /// If the metadata store cannot be read.
+    /// If the metadata store cannot be read, or the root key is needed and unavailable.
     pub async fn seal(
         &self,
         tenant: TenantId,
         purpose: &str,
         secret: &str,
     ) -> Result<SealedSecret, OpError> {
-        let mut nonce = [0; 12];
-        self.ops.world.fill_random(&mut nonce);
-        Ok(self.keys().await?.seal(nonce, &context(tenant, purpose), secret))
+        match self.sealing_root().await? {
+            Some(root) => Ok(root.seal(&self.ops.world, tenant, purpose, secret)),
+            None => self.seal_token(tenant, purpose, secret).await,
+        }
     }
 
     /// # Errors
@@ -95,37 +102,90 @@ impl Secrets {
         purpose: &str,
         sealed: &SealedSecret,
     ) -> Result<String, UnsealError> {
-        self.keys().await?.unseal(&context(tenant, purpose), sealed).ok_or(UnsealError::WrongKey)
+        let KeySource::Root(fingerprint) = sealed.key_source else {
+            return self.unseal_token(tenant, purpose, sealed).await;
+        };
+        let root = Box::pin(self.ops.keys().root_by_fingerprint(fingerprint)).await?;
+        let key = root.map(|root| CredentialKey::of_root(&root));
+        key.and_then(|key| key.unseal(tenant, purpose, sealed)).ok_or(UnsealError::WrongKey)
     }
 
-    /// Encrypts the credentials in a tenant's rows with another cluster key. `None` stands for
-    /// this cluster's. Returns how many could not be decrypted, and are unchanged.
+    /// Like [`Self::seal`], but never with the root key, so that sessions outlast an outage of the
+    /// key provider.
     ///
     /// # Errors
     /// If the metadata store cannot be read.
-    pub async fn reseal(
+    pub async fn seal_token(
         &self,
         tenant: TenantId,
-        rows: &mut [raft_meta::archive::RawRow],
-        from: Option<[u8; 32]>,
-        to: Option<[u8; 32]>,
+        purpose: &str,
+        secret: &str,
+    ) -> Result<SealedSecret, OpError> {
+        Ok(self.keys().await?.seal(self.nonce(), &context(tenant, purpose), secret))
+    }
+
+    /// # Errors
+    /// If the token was encrypted with another key, tenant or purpose.
+    pub async fn unseal_token(
+        &self,
+        tenant: TenantId,
+        purpose: &str,
+        sealed: &SealedSecret,
+    ) -> Result<String, UnsealError> {
+        self.keys().await?.unseal(&context(tenant, purpose), sealed).ok_or(UnsealError::WrongKey)
+    }
+
+    /// Encrypts the credentials in a tenant's rows for an archive, which uses `key` as its cluster
+    /// key. Returns how many could not be decrypted, and are unchanged.
+    ///
+    /// # Errors
+    /// If the metadata store cannot be read, or the root key is unavailable.
+    pub async fn reseal_for_export(
+        &self,
+        rows: &mut [RawRow],
+        key: [u8; 32],
     ) -> Result<u64, OpError> {
-        let own = self.keys().await?;
-        let from = Keys { cluster: from.unwrap_or(own.cluster), file: own.file };
-        let to = to.map_or(own, |cluster| Keys { cluster, file: None });
-        let mut unreadable = 0;
-        for row in rows {
-            let replaced = raft_meta::archive::replace_secret(row, &mut |purpose, sealed| {
-                let (context, mut nonce) = (context(tenant, purpose), [0; 12]);
-                self.ops.world.fill_random(&mut nonce);
-                match from.unseal(&context, sealed) {
-                    Some(secret) => *sealed = to.seal(nonce, &context, &secret),
-                    None => unreadable += 1,
-                }
-            });
-            unreadable += u64::from(replaced.is_err());
+        let roots = Box::pin(self.ops.keys().all_credential_keys()).await?;
+        let to = Keys { cluster: key, file: None };
+        Ok(reseal(rows, (&self.keys().await?, &roots), |owner, secret| {
+            to.seal(self.nonce(), &context(owner.sealing_tenant(), &owner.purpose), secret)
+        }))
+    }
+
+    /// Encrypts the credentials of an archive or a backup for this cluster. `key` and `roots` are
+    /// those of the source. Returns how many could not be decrypted, and are unchanged.
+    ///
+    /// # Errors
+    /// If the metadata store cannot be read, or the root key is unavailable.
+    pub async fn reseal_for_import(
+        &self,
+        rows: &mut [RawRow],
+        key: [u8; 32],
+        roots: &[CredentialKey],
+    ) -> Result<u64, OpError> {
+        let (own, root) = (self.keys().await?, self.sealing_root().await?);
+        let from = Keys { cluster: key, file: own.file };
+        Ok(reseal(rows, (&from, roots), |owner, secret| {
+            let (tenant, purpose) = (owner.sealing_tenant(), &owner.purpose);
+            match &root {
+                Some(root) => root.seal(&self.ops.world, tenant, purpose, secret),
+                None => own.seal(self.nonce(), &context(tenant, purpose), secret),
+            }
+        }))
+    }
+
+    /// Returns the key for new credentials, if they belong under the root key.
+    async fn sealing_root(&self) -> Result<Option<CredentialKey>, OpError> {
+        match self.key_file {
+            Some(_) => Ok(None),
+            None => Box::pin(self.ops.keys().credential_key()).await,
         }
-        Ok(unreadable)
+    }
+
+    fn nonce(&self) -> [u8; 12] {
+        let mut nonce = [0; 12];
+        self.ops.world.fill_random(&mut nonce);
+        nonce
     }
 
     async fn keys(&self) -> Result<Keys<'_>, OpError> {
@@ -133,6 +193,72 @@ impl Secrets {
         let row = self.ops.read_local(|tables| table::get::<Clusters>(tables, &())).await?;
         let cluster = row.ok_or(OpError::unavailable())?.cursor_key;
         Ok(Keys { cluster, file: self.key_file.as_deref() })
+    }
+}
+
+/// Seals each credential that `keys` or one of `roots` opens again. Counts the others.
+fn reseal(
+    rows: &mut [RawRow],
+    (keys, roots): (&Keys<'_>, &[CredentialKey]),
+    seal: impl Fn(&SecretOwner, &str) -> SealedSecret,
+) -> u64 {
+    let mut unreadable = 0;
+    for row in rows {
+        let visited = stored_secrets::visit(row, &mut |owner, sealed| {
+            let (tenant, purpose) = (owner.sealing_tenant(), &owner.purpose);
+            let by_root = roots.iter().find_map(|root| root.unseal(tenant, purpose, sealed));
+            match by_root.or_else(|| keys.unseal(&context(tenant, purpose), sealed)) {
+                Some(secret) => *sealed = seal(owner, &secret),
+                None => unreadable += 1,
+            }
+        });
+        unreadable += u64::from(visited.is_err());
+    }
+    unreadable
+}
+
+/// Returns the key of the backups that a root key encrypts.
+pub fn backup_key(root: &SecretKey) -> SecretKey {
+    root.derive("backup repository", &[])
+}
+
+/// The key for the credentials under one root key. It is derived through the key of backups,
+/// because a newer recovery key gives a restore only that, and not the older root key.
+#[derive(Debug, Clone)]
+pub struct CredentialKey {
+    root: KeyFingerprint,
+    key: SecretKey,
+}
+
+impl CredentialKey {
+    pub fn of_root(root: &SecretKey) -> Self {
+        Self::of_backup(root.fingerprint(), &backup_key(root))
+    }
+
+    pub fn of_backup(root: KeyFingerprint, backup_key: &SecretKey) -> Self {
+        Self { root, key: backup_key.derive("stored credentials", &[]) }
+    }
+
+    pub const fn source(&self) -> KeySource {
+        KeySource::Root(self.root)
+    }
+
+    pub fn seal(
+        &self,
+        world: &World,
+        tenant: TenantId,
+        purpose: &str,
+        secret: &str,
+    ) -> SealedSecret {
+        let (salt, context) = (world.random().to_le_bytes(), context(tenant, purpose));
+        let ciphertext = self.key.seal(salt, context.as_bytes(), secret.as_bytes());
+        // The ciphertext starts with its salt, which takes the place of a nonce.
+        SealedSecret { key_source: self.source(), nonce: [0; 12], ciphertext }
+    }
+
+    pub fn unseal(&self, tenant: TenantId, purpose: &str, sealed: &SealedSecret) -> Option<String> {
+        let bytes = self.key.open(context(tenant, purpose).as_bytes(), &sealed.ciphertext);
+        String::from_utf8(bytes.ok()?).ok()
     }
 }
 
@@ -179,6 +305,7 @@ impl Keys<'_> {
         let key = self.derive(match sealed.key_source {
             KeySource::Cluster => &[],
             KeySource::KeyFile => self.file?,
+            KeySource::Root(_) => return None,
         });
         let (nonce, mut bytes) =
             (Nonce::assume_unique_for_key(sealed.nonce), sealed.ciphertext.clone());

@@ -289,7 +289,7 @@ pub(super) const ENTRIES: &[Entry] = &[
         "secrets.key_file",
         "\"/etc/scaidrive/secrets.key\"",
         "File with at least 32 random bytes, the same on every node, that protects the API keys \
-         that tenants store. Without it, a backup holds all that is needed to decrypt them.",
+         that tenants store. Without it or encryption, a data directory can decrypt them.",
     ),
     optional(
         "encryption.key_file",

@@ -40,6 +40,10 @@ impl RootChain {
         self.all.values().find(|key| key.fingerprint() == fingerprint)
     }
 
+    pub fn all(&self) -> impl Iterator<Item = &SecretKey> {
+        self.all.values()
+    }
+
     pub fn wrap_tenant_key(&self, salt: Salt, id: (TenantId, u32), key: &SecretKey) -> Vec<u8> {
         self.newest.seal(salt, &tenant_context(id), key.expose())
     }

@@ -25,6 +25,7 @@ pub mod overlay;
 pub mod secret;
 pub mod staging;
 pub mod state_machine;
+pub mod stored_secrets;
 pub mod table;
 pub mod tables;
 pub mod transaction;

@@ -1,13 +1,20 @@
 //! The stored form of a credential. It is encrypted before it is proposed, so neither the log nor
 //! the metadata store holds it in the clear.
 
+use node_base::crypto::KeyFingerprint;
 use serde::{Deserialize, Serialize};
 
-// The purposes for which tenants seal secrets. `archive::replace_secret` must know each of them.
+// The purposes for which secrets are stored. `stored_secrets::visit` must know each of them.
+pub const ACME_ACCOUNT_KEY: &str = "acme account key";
+pub const ARCHIVE_KEY: &str = "tenant archive key";
+pub const BACKUP_TARGET: &str = "backup target";
 pub const CONNECTOR: &str = "connector";
 pub const DIRECTORY: &str = "directory bind password";
 pub const EMBEDDING_PROVIDER: &str = "embedding provider";
+pub const HTTPS_KEY: &str = "https key";
 pub const IDENTITY_PROVIDER: &str = "identity provider";
+pub const MAIL_SERVER: &str = "mail server";
+pub const ROOT_KEY: &str = "root key";
 pub const WEBHOOK: &str = "webhook secret";
 
 pub fn second_factor(user: node_base::UserId) -> String {
@@ -21,6 +28,8 @@ pub enum KeySource {
     Cluster,
     /// That key together with the operator's key file, which is in neither.
     KeyFile,
+    /// This root key of encryption at rest. Needs `feature::WRAPPED_CREDENTIALS`.
+    Root(KeyFingerprint),
 }
 
 /// A credential encrypted with AES-256-GCM.
@@ -28,6 +37,6 @@ pub enum KeySource {
 pub struct SealedSecret {
     pub key_source: KeySource,
     pub nonce: [u8; 12],
-    /// Followed by the authentication tag.
+    /// Followed by the authentication tag. Empty if an unencrypted backup has left it out.
     pub ciphertext: Vec<u8>,
 }

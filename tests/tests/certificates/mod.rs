@@ -228,19 +228,21 @@ fn a_short_certificate_is_renewed_unasked_except_after_a_restore() {
     };
     let server = start("live").ready();
     wait("there is a certificate", || fingerprint(&status(&server)).is_some());
-    wait_for_renewal(&server, &fingerprint(&status(&server)).expect("a certificate"));
+    let old = fingerprint(&status(&server)).expect("a certificate");
+    wait_for_renewal(&server, &old);
     let backup = home.path().join("backup").display().to_string();
     server.command(&["backup", "--to", &backup]);
     server.stop();
 
     let restored = start("copy").form(&["restore", "--from", &backup]).json();
     assert!(restored["paused"].to_string().contains("certificates"), "{restored}");
+    assert!(restored["missing_credentials"].to_string().contains(NAME), "{restored}");
     let copy = start("copy").ready();
-    let old = fingerprint(&status(&copy)).expect("a certificate");
+    assert_eq!(fingerprint(&status(&copy)), None);
     wait_for_problem(&copy, "certificate_missing", "scaidrived resume certificates");
     assert!(copy.try_command(&["certificate", "renew"]).errors.contains("has paused certificates"));
-    assert_eq!(request(address(&copy), None).expect("a response"), old);
     copy.command(&["resume", "certificates"]);
+    wait("there is a certificate", || fingerprint(&status(&copy)).is_some());
     wait_for_renewal(&copy, &old);
 }
 

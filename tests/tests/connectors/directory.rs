@@ -365,7 +365,7 @@ fn a_restore_pauses_the_sync() {
     site.server = start.ready();
     site.admin.token = site.server.token(super::ADMIN);
     site.admin.turn_to(&site.server);
-    site.configure(json!({ "password": null }));
+    site.configure(json!({}));
     assert!(site.admin.call(422, "POST", SYNC, json!({})).to_string().contains("resume directory"));
     super::restore::wait_for_rounds(&site.server);
     // The only connection is the one that waited for slapd to start.

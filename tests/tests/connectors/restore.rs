@@ -215,6 +215,15 @@ fn assert_export_waits(admin: &Admin, export: &Connector, root: &Path) {
     assert!(root.join("out.txt").exists());
 }
 
+fn enter_credentials(admin: &Admin, connectors: [&Connector; 2], hooks: &[String]) {
+    for connector in connectors {
+        admin.change(connector, json!({ "password": Samba::PASSWORD }));
+    }
+    for hook in hooks {
+        admin.call(200, "PATCH", hook, json!({ "secret": "s" }));
+    }
+}
+
 const FILES: [&str; 5] = ["same.txt", "damaged.txt", "gone/there.txt", "here.txt", "renamed.txt"];
 
 #[test]
@@ -233,6 +242,8 @@ fn a_restored_cluster_connects_to_nothing_until_resumed_and_then_merges() {
     let copy = start.ready();
     admin.token = copy.token(super::ADMIN);
     admin.turn_to(&copy);
+    assert_eq!(list(&restored["missing_credentials"]).len(), 4, "{restored}");
+    enter_credentials(&admin, [&connector, &export], &hooks);
     admin.call(204, "DELETE", &admin.route(&connector, "here.txt"), Value::Null);
     wait_for_rounds(&copy);
     assert_eq!(systems.connections(), [0; 4]);

@@ -1,5 +1,6 @@
 //! Key management: enabling encryption, and keys that are missing, wrong, replaced or lost.
 
+mod credentials;
 mod vault;
 
 use std::fs;
@@ -82,7 +83,7 @@ fn encryption_starts_only_with_a_provider_and_a_saved_recovery_key() {
         check(&server, &["status"], 0, "Encryption: off");
     }
     assert_eq!(fs::read(&notes).expect("readable"), b"my notes");
-    check(&server, &["enable", RECOVERY, &recovery], 0, "secrets.key_file");
+    check(&server, &["enable", RECOVERY, &recovery], 0, "Stored credentials are now protected");
     check(&server, &["enable", RECOVERY, &recovery], 0, "Key provider: key_file");
     check(&server, &["enable", RECOVERY, &path_in(home, "other")], 5, "already enabled");
     check(&server, &["rotate", "--root", RECOVERY, &recovery], 5, "name a new file");

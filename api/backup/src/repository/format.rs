@@ -35,7 +35,8 @@ impl Owner {
     }
 }
 
-/// The key that a root key or an archive key gives to a repository. It decrypts nothing else.
+/// The key that a root key or an archive key gives to a repository. It decrypts nothing
+/// else but the stored credentials in it.
 #[derive(Debug, Clone)]
 pub struct RepositoryKey {
     /// Of the key that the operator saved.
@@ -45,7 +46,7 @@ pub struct RepositoryKey {
 
 impl RepositoryKey {
     pub fn new(root: &SecretKey) -> Self {
-        Self { fingerprint: root.fingerprint(), secret: root.derive("backup repository", &[]) }
+        Self { fingerprint: root.fingerprint(), secret: api_ops::secrets::backup_key(root) }
     }
 
     /// Compresses and encrypts a blob, which opens only at this offset of this object.

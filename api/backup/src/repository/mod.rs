@@ -17,6 +17,7 @@ mod writer;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use api_ops::secrets::CredentialKey;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node_base::crypto::{KeyFingerprint, SecretKey};
 use serde::de::DeserializeOwned;
@@ -246,6 +247,11 @@ impl Repository {
             list_including(&self.target, KEYS, vec![name]).await?;
         }
         Ok(())
+    }
+
+    /// Returns the keys to the stored credentials in the backups of an encrypted cluster.
+    pub fn credential_keys(&self) -> Vec<CredentialKey> {
+        self.keys.iter().map(|key| CredentialKey::of_backup(key.fingerprint, &key.secret)).collect()
     }
 
     pub(crate) fn newest_key(&self) -> Result<&RepositoryKey> {

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use node_base::{Sha256, sha256, sha256_each};
 use raft::DumpReader;
 use raft_meta::backup::{BackupChunk, needed};
+use raft_meta::stored_secrets;
 
 use super::Repository;
 use super::format::{
@@ -90,6 +91,7 @@ pub struct SnapshotWriter {
     queue: VecDeque<BackupChunk>,
     batch: Vec<(BackupChunk, Action)>,
     done_chunks: u64,
+    omits_credentials: bool,
 }
 
 impl SnapshotWriter {
@@ -115,6 +117,7 @@ impl SnapshotWriter {
             queue: VecDeque::new(),
             batch: Vec::new(),
             done_chunks: 0,
+            omits_credentials: false,
         })
     }
 
@@ -122,12 +125,21 @@ impl SnapshotWriter {
         &self.info
     }
 
+    /// Leaves out the credentials that the snapshot itself would open.
+    pub fn omit_credentials(&mut self) {
+        self.omits_credentials = true;
+    }
+
     /// Adds rows. Keys must ascend, also from call to call.
     ///
     /// # Errors
     /// If they do not, or the target fails.
     pub async fn add_rows(&mut self, rows: Vec<Row>) -> Result<()> {
-        for (key, value) in rows {
+        for mut row in rows {
+            if self.omits_credentials {
+                stored_secrets::remove_unprotected(&mut row)?;
+            }
+            let (key, value) = row;
             if let Some(chunk) = needed(&key, &value)? {
                 self.info.chunks += 1;
                 self.info.chunk_bytes += u64::from(chunk.size);

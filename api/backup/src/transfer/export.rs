@@ -181,8 +181,7 @@ impl Attempt<'_> {
                 if bytes > archive::METADATA_MAX {
                     return Err(archive::ArchiveError::TooLarge.into());
                 }
-                unreadable +=
-                    secrets.reseal(tenant, &mut rows, None, Some(secrets_key(&self.key))).await?;
+                unreadable += secrets.reseal_for_export(&mut rows, secrets_key(&self.key)).await?;
                 Box::pin(writer.add_rows(rows)).await?;
             }
         }

@@ -99,6 +99,7 @@ impl Attempt<'_> {
             ranges.push(archive::range_of::<Grants>(&()));
         }
         let key = cluster.map_or_else(|| secrets_key(&self.key), |((), row)| row.cursor_key);
+        let roots = self.repository.credential_keys();
         let layers = read_small(snapshot, archive::range_of::<StagingLayers>(&())).await?;
         ranges.extend(TenantRows::layer_ranges(&layers)?);
         let scratch = targets.ops.backup().scratch_tables().await.map_err(ArchiveError::from)?;
@@ -113,7 +114,7 @@ impl Attempt<'_> {
                     continue;
                 }
                 unreadable +=
-                    targets.secrets.reseal(tenant, &mut page.rows, Some(key), None).await?;
+                    targets.secrets.reseal_for_import(&mut page.rows, key, &roots).await?;
                 let added = tables.with(move |tables| {
                     page.rows.into_iter().try_for_each(|row| rows.add(tables, row))?;
                     Ok(rows)

@@ -49,7 +49,8 @@ impl Authenticator {
             "expires_at_ms": self.world.wall().after(Duration::from_secs(seconds)).millis(),
         });
         let (tenant, purpose) = seal_context(provider);
-        let sealed = self.tenants.secrets.seal(tenant, &purpose, &content.to_string()).await?;
+        let sealed =
+            self.tenants.secrets.seal_token(tenant, &purpose, &content.to_string()).await?;
         let access_token = format!("{RENEWED_PREFIX}{}", sealed_text::encode(&sealed));
         Ok(Tokens { access_token, expires_in: Some(seconds), ..tokens })
     }
@@ -63,12 +64,12 @@ impl Authenticator {
         let invalid = || refused(TokenError::Signature);
         let sealed = sealed_text::decode(text).ok_or_else(invalid)?;
         let (tenant, purpose) = seal_context(provider);
-        let token: RenewedToken = match self.tenants.secrets.unseal(tenant, &purpose, &sealed).await
-        {
-            Ok(content) => serde_json::from_str(&content).map_err(|_| invalid())?,
-            Err(UnsealError::WrongKey) => return Err(invalid()),
-            Err(UnsealError::Op(error)) => return Err(error.into()),
-        };
+        let token: RenewedToken =
+            match self.tenants.secrets.unseal_token(tenant, &purpose, &sealed).await {
+                Ok(content) => serde_json::from_str(&content).map_err(|_| invalid())?,
+                Err(UnsealError::WrongKey) => return Err(invalid()),
+                Err(UnsealError::Op(error)) => return Err(error.into()),
+            };
         let until = Timestamp::from_millis(token.expires_at_ms).after(LEEWAY);
         if until <= self.world.wall() {
             return Err(refused(TokenError::Expired));

@@ -76,7 +76,8 @@ impl Authenticator {
         };
         let Some(sealed) = sealed_text::decode(text) else { return Ok(None) };
         let opened =
-            match self.tenants.secrets.unseal(TenantId::from(0), SEAL_PURPOSE, &sealed).await {
+            match self.tenants.secrets.unseal_token(TenantId::from(0), SEAL_PURPOSE, &sealed).await
+            {
                 Ok(content) => parse_content(&content),
                 Err(UnsealError::WrongKey) => None,
                 Err(UnsealError::Op(error)) => return Err(error.into()),
@@ -144,7 +145,7 @@ impl Authenticator {
         if let Some(token) = &mut tokens.refresh_token {
             let content = format!("{} {} {} {token}", key.0, key.1, key.2);
             let sealed =
-                self.tenants.secrets.seal(TenantId::from(0), SEAL_PURPOSE, &content).await?;
+                self.tenants.secrets.seal_token(TenantId::from(0), SEAL_PURPOSE, &content).await?;
             *token = format!("{SESSION_PREFIX}{}", sealed_text::encode(&sealed));
         }
         Ok(tokens)

@@ -204,7 +204,7 @@ impl TenantProviders {
         kind: TokenKind,
         token: &str,
     ) -> Result<String, ApiError> {
-        let sealed = self.secrets.seal(*id, &kind.purpose(row.revision), token).await?;
+        let sealed = self.secrets.seal_token(*id, &kind.purpose(row.revision), token).await?;
         Ok(encode_envelope(*id, row.revision, &sealed))
     }
 
@@ -215,7 +215,7 @@ impl TenantProviders {
         envelope: &str,
     ) -> Result<Option<(Arc<ExternalProvider>, String)>, ApiError> {
         let Some((id, revision, sealed)) = decode_envelope(envelope) else { return Ok(None) };
-        let token = match self.secrets.unseal(id, &kind.purpose(revision), &sealed).await {
+        let token = match self.secrets.unseal_token(id, &kind.purpose(revision), &sealed).await {
             Ok(token) => token,
             Err(UnsealError::WrongKey) => return Ok(None),
             Err(UnsealError::Op(error)) => return Err(error.into()),

@@ -58,7 +58,7 @@ pub(super) async fn check(
     }
     let drives = state.ops.storage_stats().drives.into_iter();
     let data_dirs = drives.filter_map(|drive| std::path::absolute(drive.folder.parent()?).ok());
-    let are_credentials_protected = state.ops.keys().are_credentials_protected();
+    let are_credentials_protected = state.ops.keys().can_protect_credentials().await?;
     Ok(Json(KeyCheck { data_dirs: data_dirs.collect(), are_credentials_protected }))
 }
 

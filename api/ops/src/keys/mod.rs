@@ -1,6 +1,7 @@
 //! The keys of encryption at rest: using, adding, rotating and rewrapping them.
 
 mod cache;
+pub(crate) mod credentials;
 mod node_keys;
 mod provider;
 
@@ -23,7 +24,7 @@ use crate::error::OpError;
 use crate::problems::{Problem, ProblemKind};
 use crate::secrets::{Secrets, SecretsSettings};
 
-const SECRET_PURPOSE: &str = "root key";
+const SECRET_PURPOSE: &str = raft_meta::secret::ROOT_KEY;
 const PROBE_TIMEOUT: Duration = Duration::from_secs(20);
 const PROBE_POLL: Duration = Duration::from_millis(50);
 
@@ -56,12 +57,6 @@ impl<'a> KeyOps<'a> {
 
     fn providers(self) -> Result<&'a KeyProviders, KeyError> {
         Ok(&self.state().providers.get().ok_or_else(provider::no_provider)?.0)
-    }
-
-    /// Whether `secrets.key_file` is set. The root key does not protect stored credentials, because
-    /// signing in must work while the provider is down.
-    pub fn are_credentials_protected(self) -> bool {
-        self.state().providers.get().is_some_and(|(_, secrets)| secrets.key_file.is_some())
     }
 
     /// Reads this node's replica.
@@ -160,7 +155,9 @@ impl<'a> KeyOps<'a> {
             None => None,
         };
         let previous = previous.map(|old| wrap_previous(self.salt(), &old, root));
-        self.commit(Authority::Operator, SetRoot { fingerprint, wrapped, previous }).await
+        self.commit(Authority::Operator, SetRoot { fingerprint, wrapped, previous }).await?;
+        self.protect_credentials().await;
+        Ok(())
     }
 
     /// Rotates the key of one tenant or of all, as a super administrator or as the operator.
@@ -241,7 +238,8 @@ impl<'a> KeyOps<'a> {
     }
 
     async fn wrap_as_secret(self, root: &SecretKey) -> Result<WrappedRoot, OpError> {
-        let sealed = self.secrets().await?.seal(0.into(), SECRET_PURPOSE, &root.to_text()).await?;
+        let sealed =
+            self.secrets().await?.seal_token(0.into(), SECRET_PURPOSE, &root.to_text()).await?;
         Ok(WrappedRoot::Cluster(sealed))
     }
 
@@ -249,7 +247,7 @@ impl<'a> KeyOps<'a> {
         let WrappedRoot::Cluster(sealed) = wrapped else {
             return self.providers()?.open(wrapped).await;
         };
-        let text = self.secrets().await?.unseal(0.into(), SECRET_PURPOSE, sealed).await;
+        let text = self.secrets().await?.unseal_token(0.into(), SECRET_PURPOSE, sealed).await;
         let key = text.ok().and_then(|text| SecretKey::from_text(text.as_bytes()).ok());
         key.ok_or_else(|| KeyError("the backup key needs a different secrets.key_file".to_owned()))
     }

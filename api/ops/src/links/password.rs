@@ -57,7 +57,9 @@ pub(super) async fn hash(ops: &Ops, password: &str) -> Result<String, OpError> {
         _ => return Err(too_long.into()),
     }
     if common_password::is_common(password) {
-        return Err(field::rule("password", common_password::RULE).into());
+        return Err(
+            field::rule("password", &format!("the password {}", common_password::RULE)).into()
+        );
     }
     let (password, salt): (String, [u8; 16]) =
         (password.nfc().collect(), ops.links().random_bytes());

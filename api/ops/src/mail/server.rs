@@ -19,7 +19,7 @@ use crate::call::Call;
 use crate::error::OpError;
 use crate::secrets::UnsealError;
 
-const SECRET_PURPOSE: &str = "mail server";
+const SECRET_PURPOSE: &str = raft_meta::secret::MAIL_SERVER;
 /// The server's credentials belong to no tenant.
 const NO_TENANT: u128 = 0;
 const SECRET_BYTES_MAX: usize = 8 << 10;

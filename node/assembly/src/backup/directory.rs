@@ -200,7 +200,10 @@ impl DirectoryBackup {
                 Repository::adopt(&target, owner).await?;
             }
             let repository = Repository::open_any(target.clone(), keys).await?;
-            let writer = repository.begin(owner, verification).await?;
+            let mut writer = repository.begin(owner, verification).await?;
+            if !is_encrypted {
+                writer.omit_credentials();
+            }
             Ok(Self { writer, repository, target, is_encrypted, legacy, _lock: held })
         })
     }

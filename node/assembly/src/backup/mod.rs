@@ -3,6 +3,7 @@
 //! Every new backup is a repository of `api-backup`. The format that releases up to 0.3.0 wrote for
 //! unencrypted clusters is only read and pruned, in `legacy`.
 
+mod credentials;
 mod directory;
 mod keys;
 mod legacy;

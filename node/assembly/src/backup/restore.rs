@@ -24,10 +24,10 @@ use raft_meta::table::keys::RootKey;
 use raft_meta::table::restore::Integration;
 use raft_meta::{TableError, Writer, table};
 
-use super::keys::{RestoredEncryption, choose_encryption, restore_keys};
+use super::keys::{NewRoot, RestoredEncryption, choose_encryption, restore_keys};
 use super::source::{BackupReader, Cursor, Source, Summary, chunk_batches};
 use super::verify::DamageReport;
-use super::{BackupError, disk};
+use super::{BackupError, credentials, disk};
 use crate::{ProgressCallback, Settings, StartError, open_store};
 
 pub(crate) const RESTORE_MARKER: &str = "restoring";
@@ -42,6 +42,8 @@ pub struct RestoreReport {
     pub damage: DamageReport,
     pub encryption: RestoredEncryption,
     pub paused: Vec<Integration>,
+    /// Describes the credentials that must be entered again.
+    pub missing_credentials: Vec<String>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -115,20 +117,15 @@ async fn fill_directories(
             let summary = Summary { missing_chunks: backup.absent_chunks, ..backup.summary };
             // The store is not open, so this lists only what every restore pauses.
             let paused = Integration::paused_by_restore(levels.oldest, false);
-            let damage = DamageReport::default();
-            return Ok(RestoreReport { summary, damage, encryption, paused });
+            let (damage, missing_credentials) = (DamageReport::default(), Vec::new());
+            return Ok(RestoreReport { summary, damage, encryption, paused, missing_credentials });
         }
         target => target?,
     };
     Box::pin(copy_rows(&backup, &target)).await?;
-    if let (RestoredEncryption::Continued, Some((key, wrapped))) = (encryption, root.clone()) {
-        let row = RootKey { fingerprint: key.fingerprint(), wrapped, created_at: world.wall() };
-        target.change(move |tables| enable_encryption(tables, &row)).await?;
-    }
-    if let Some(key) = &source.recovery_key {
-        let fingerprint = key.fingerprint();
-        target.change(move |tables| adopt_root(tables, fingerprint)).await?;
-    }
+    Box::pin(adopt_keys(world, source, &target, (encryption, root.as_ref()))).await?;
+    let missing_credentials = target.read(credentials::missing).await?;
+    target.change(credentials::drop_keyless).await?;
     let keys = match root {
         Some(root) => Some(restore_keys(&target, root, cluster).await?),
         None => None,
@@ -157,7 +154,28 @@ async fn fill_directories(
     let paused = target.read(raft_meta::query::restore::paused).await?;
     target.finish(node, address, backup.commands).await?;
     remove_marker(world, first_dir).await?;
-    Ok(RestoreReport { summary: backup.summary, damage, encryption, paused })
+    Ok(RestoreReport { summary: backup.summary, damage, encryption, paused, missing_credentials })
+}
+
+/// Makes the recovery key the root key of the restored metadata.
+async fn adopt_keys(
+    world: &World,
+    source: &Source,
+    target: &RestoreTarget,
+    (encryption, root): (RestoredEncryption, Option<&NewRoot>),
+) -> Result<(), RestoreError> {
+    if let (RestoredEncryption::Continued, Some((key, wrapped))) = (encryption, root.cloned()) {
+        let row = RootKey { fingerprint: key.fingerprint(), wrapped, created_at: world.wall() };
+        target.change(move |tables| enable_encryption(tables, &row)).await?;
+    }
+    if let Some(key) = &source.recovery_key {
+        let fingerprint = key.fingerprint();
+        target.change(move |tables| adopt_root(tables, fingerprint)).await?;
+    }
+    match root {
+        Some((key, _)) => credentials::adopt(world, source, target, key).await,
+        None => Ok(()),
+    }
 }
 
 async fn remove_marker(world: &World, first_dir: &Path) -> Result<(), BackupError> {

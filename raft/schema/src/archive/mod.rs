@@ -12,7 +12,7 @@ use node_base::{TenantId, Timestamp};
 
 pub use crate::table::range::{KeyRange, RawRow, page};
 pub use rows::{check_importable, is_sign_in, needs_continuity};
-pub use rows::{range_of, ranges, replace_secret};
+pub use rows::{range_of, ranges};
 
 use crate::outcome::Refusal;
 use crate::table::chunk::{Chunk, Chunks};

@@ -4,14 +4,12 @@
 use node_base::TenantId;
 
 use crate::field;
-use crate::format::Format;
 use crate::outcome::Refusal;
-use crate::secret::{self, SealedSecret};
 use crate::table::cluster::ActiveLevels;
 use crate::table::identity::{GrantKind, Grants};
 use crate::table::owner::owner_of;
 use crate::table::people::{AdminRole, Tenants, Users};
-use crate::table::range::{KeyRange, RawRow};
+use crate::table::range::KeyRange;
 use crate::table::transfer::{ExportCounts, ShareFeedOrigins, TenantFeedOrigins};
 use crate::table::{self, ArchiveRule, Key, Table};
 use crate::tables::{Reader, TableError};
@@ -84,36 +82,6 @@ pub fn check_importable(
         return Ok(Ok(()));
     };
     Ok(Err(refusal(problem)))
-}
-
-/// Receives the purpose of a secret, and may replace the secret.
-type SecretVisitor<'a> = &'a mut dyn FnMut(&str, &mut SealedSecret);
-
-/// Visits the sealed secret of a row that has one, and encodes the row again.
-pub fn replace_secret(raw: &mut RawRow, visit: SecretVisitor<'_>) -> Result<(), TableError> {
-    macro_rules! secrets {
-        ($($table:ty, |$key:pat_param, $row:ident| $purpose:expr, $secret:expr;)*) => {$(
-            if let Some(($key, mut $row)) = table::decode::<$table>(&raw.0, &raw.1)?
-                && let Some(sealed) = $secret
-            {
-                visit($purpose, sealed);
-                let encoded = <$table as Table>::Format::encode(&$row);
-                let table = <$table>::NAME;
-                raw.1 = encoded.map_err(|source| TableError::Row { table, source })?.bytes;
-            }
-        )*};
-    }
-    secrets! {
-        table::connector::Connectors, |_, row| secret::CONNECTOR, Some(&mut row.secret);
-        table::directory_sync::Directories, |_, row| secret::DIRECTORY, Some(&mut row.password);
-        table::second_factor::SecondFactors,
-            |(_, user), row| &secret::second_factor(user), Some(&mut row.secret);
-        table::sign_in::TenantSignIns, |_, row| secret::IDENTITY_PROVIDER,
-            row.provider.as_mut().and_then(|provider| provider.client_secret.as_mut());
-        table::vectorization::Providers, |_, row| secret::EMBEDDING_PROVIDER, &mut row.api_key;
-        table::webhook::Webhooks, |_, row| secret::WEBHOOK, &mut row.secret;
-    }
-    Ok(())
 }
 
 /// Whether importing a row needs `feature::TRANSFER_CONTINUITY`.

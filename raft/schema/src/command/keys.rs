@@ -2,9 +2,14 @@
 
 use node_base::TenantId;
 use node_base::crypto::KeyFingerprint;
+use serde::{Deserialize, Serialize};
 
 use super::commands;
+use crate::secret::SealedSecret;
 use crate::table::keys::{KeyReport, WrappedRoot};
+
+/// The most credentials that one command replaces.
+pub const RESEALED_MAX: usize = 100;
 
 commands! {
     pub enum KeyCommand in Command::Key {
@@ -31,5 +36,17 @@ commands! {
             escalates_to Nothing, tenant_alive NotNeeded;
         Report { report: KeyReport } -> (), feature_level 3, by Node, escalates_to Nothing,
             tenant_alive NotNeeded;
+        /// Replaces stored credentials with the same ones under the root key. It skips those that
+        /// have changed since they were read.
+        Reseal { credentials: Vec<ResealedCredential> } -> (), feature_level 7, by Node,
+            escalates_to Nothing, tenant_alive ViaRows;
     }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ResealedCredential {
+    /// The stored key of the row that holds it.
+    pub row_key: Vec<u8>,
+    pub old: SealedSecret,
+    pub new: SealedSecret,
 }

@@ -97,7 +97,8 @@ fn rejection(
 impl Authenticator {
     pub(super) async fn seal_exchanged(&self, token: &ExchangedToken) -> Result<String, ApiError> {
         let content = serde_json::to_string(token).expect("a token is plain data");
-        let sealed = self.tenants.secrets.seal(TenantId::from(0), SEAL_PURPOSE, &content).await?;
+        let sealed =
+            self.tenants.secrets.seal_token(TenantId::from(0), SEAL_PURPOSE, &content).await?;
         Ok(format!("{EXCHANGED_PREFIX}{}", sealed_text::encode(&sealed)))
     }
 
@@ -107,7 +108,8 @@ impl Authenticator {
         let sealed = text.strip_prefix(EXCHANGED_PREFIX).and_then(sealed_text::decode);
         let sealed = sealed.ok_or_else(unknown)?;
         let token: ExchangedToken =
-            match self.tenants.secrets.unseal(TenantId::from(0), SEAL_PURPOSE, &sealed).await {
+            match self.tenants.secrets.unseal_token(TenantId::from(0), SEAL_PURPOSE, &sealed).await
+            {
                 Ok(content) => serde_json::from_str(&content).map_err(|_| unknown())?,
                 Err(UnsealError::WrongKey) => return Err(unknown()),
                 Err(UnsealError::Op(error)) => return Err(error.into()),

@@ -49,7 +49,7 @@ impl Ticket {
     pub(super) async fn seal(&self, secrets: &Secrets, to: Purpose) -> Result<String, OpError> {
         let json = serde_json::to_string(self).expect("a ticket has no maps");
         // The tenant is inside the ticket.
-        let sealed = secrets.seal(TenantId::from(0), to.name(), &json).await?;
+        let sealed = secrets.seal_token(TenantId::from(0), to.name(), &json).await?;
         Ok(sealed_text::encode(&sealed))
     }
 
@@ -63,7 +63,7 @@ impl Ticket {
             return Ok(None);
         }
         let Some(sealed) = sealed_text::decode(text) else { return Ok(None) };
-        match secrets.unseal(TenantId::from(0), purpose.name(), &sealed).await {
+        match secrets.unseal_token(TenantId::from(0), purpose.name(), &sealed).await {
             Ok(json) => Ok(serde_json::from_str(&json).ok()),
             Err(UnsealError::WrongKey) => Ok(None),
             Err(UnsealError::Op(error)) => Err(error),

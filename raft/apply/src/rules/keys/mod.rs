@@ -8,7 +8,7 @@ use node_base::TenantId;
 use node_base::crypto::KeyFingerprint;
 use raft_meta::query::keys;
 use raft_schema::caller::Caller;
-use raft_schema::command::keys::KeyCommand;
+use raft_schema::command::keys::{KeyCommand, RESEALED_MAX};
 use raft_schema::outcome::{CommandOutput, Refusal, ResourceKind};
 use raft_schema::table::audit::Category;
 use raft_schema::table::cluster::Clusters;
@@ -17,7 +17,7 @@ use raft_schema::table::keys::{
     TenantRotations, WrappedRoot,
 };
 use raft_schema::table::people::Tenants;
-use raft_schema::{field, table};
+use raft_schema::{field, stored_secrets, table};
 
 use super::audit::{self, Draft, Payload};
 use super::{Abort, Txn};
@@ -64,6 +64,12 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &KeyCommand) -> Result<CommandOutp
         KeyCommand::Report { report } => {
             let Caller::Node(node) = txn.caller else { return Err(Refusal::WrongCaller.into()) };
             table::put::<KeyReports>(txn.tables, &(node.0,), &report)?;
+        }
+        KeyCommand::Reseal { credentials } => {
+            field::within("credentials", credentials.len() as u64, 1, RESEALED_MAX as u64)?;
+            for it in &credentials {
+                stored_secrets::replace(txn.tables, &it.row_key, &it.old, &it.new)?;
+            }
         }
     }
     Ok(CommandOutput::Done)

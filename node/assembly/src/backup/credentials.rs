@@ -1,0 +1,77 @@
+//! Makes the stored credentials of a restored cluster usable, and lists those that are not.
+
+use std::collections::BTreeSet;
+
+use api_ops::secrets::CredentialKey;
+use node_base::crypto::SecretKey;
+use node_world::World;
+use raft::RestoreTarget;
+use raft_meta::secret::KeySource;
+use raft_meta::stored_secrets::{self, StoredSecret};
+use raft_meta::table::certificate::Sites;
+use raft_meta::table::keys::{RootKeys, WrappedRoot};
+use raft_meta::table::people::Tenants;
+use raft_meta::{Reader, TableError, Writer, query, table};
+
+use super::source::Source;
+use super::{BackupError, RestoreError};
+
+/// Moves the credentials under former root keys to `root`, which may be the only one that the new
+/// cluster has.
+pub(super) async fn adopt(
+    world: &World,
+    source: &Source,
+    target: &RestoreTarget,
+    root: &SecretKey,
+) -> Result<(), RestoreError> {
+    let known = source.repository(world).await.map_err(BackupError::from)?.credential_keys();
+    let (world, new) = (world.clone(), CredentialKey::of_root(root));
+    let reseal = move |tables: &mut dyn Writer| {
+        let is_former = |source| matches!(source, KeySource::Root(_)) && source != new.source();
+        for found in stored_secrets::select(tables, |sealed| is_former(sealed.key_source))? {
+            let StoredSecret { row_key, owner, sealed } = found;
+            let (tenant, purpose) = (owner.sealing_tenant(), &owner.purpose);
+            if let Some(text) = known.iter().find_map(|key| key.unseal(tenant, purpose, &sealed)) {
+                let resealed = new.seal(&world, tenant, purpose, &text);
+                stored_secrets::replace(tables, &row_key, &sealed, &resealed)?;
+            }
+        }
+        Ok(())
+    };
+    Ok(target.change(reseal).await?)
+}
+
+/// Describes the credentials that the backup lacks, or that no restored key opens.
+pub(super) fn missing(tables: &dyn Reader) -> Result<Vec<String>, TableError> {
+    let roots = table::all::<RootKeys>(tables, &())?;
+    let is_restored = |root| roots.iter().any(|(_, row)| row.fingerprint == root);
+    let unusable = stored_secrets::select(tables, |sealed| match sealed.key_source {
+        KeySource::Root(root) => !is_restored(root),
+        KeySource::Cluster | KeySource::KeyFile => sealed.ciphertext.is_empty(),
+    })?;
+    let mut lines = BTreeSet::new();
+    for StoredSecret { owner, .. } in unusable {
+        let tenant = owner.tenant.map(|id| table::get::<Tenants>(tables, &(id,))).transpose()?;
+        lines.insert(match tenant.flatten() {
+            Some(tenant) => format!("{} of tenant {}", owner.description, tenant.name),
+            None => owner.description,
+        });
+    }
+    Ok(lines.into_iter().collect())
+}
+
+/// Removes what is useless without the keys that the backup has left out. The operator can then set
+/// a key for scheduled backups again, and the cluster orders new certificates.
+pub(super) fn drop_keyless(tables: &mut dyn Writer) -> Result<(), TableError> {
+    for (name, site) in table::all::<Sites>(tables, &())? {
+        if site.certificate.is_some_and(|it| it.key.ciphertext.is_empty()) {
+            table::delete::<Sites>(tables, &name)?;
+        }
+    }
+    match query::keys::root(tables)?.map(|(_, row)| row.wrapped) {
+        Some(WrappedRoot::Cluster(sealed)) if sealed.ciphertext.is_empty() => {
+            table::clear::<RootKeys>(tables)
+        }
+        _ => Ok(()),
+    }
+}
