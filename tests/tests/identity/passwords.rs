@@ -72,10 +72,11 @@ fn a_common_password_is_refused_and_changes_to_sign_in_are_mailed() {
     let app = call(server, &ann, "POST /users/me/app-passwords", &json!({"name": "Phone"}), 201);
     let revoke = format!("DELETE /users/me/app-passwords/{}", text(&app["id"]));
     call(server, &ann, &revoke, &json!({}), 204);
+    call(server, &ann, "POST /users/me/app-passwords", &json!({"name": "Tablet"}), 201);
     let change = json!({"current_password": password, "new_password": "another long one"});
     call(server, &ann, "POST /users/me/password", &change, 204);
     let mut expected =
-        vec![("was created", "Phone"), ("was revoked", "Phone"), ("was changed", "administrator")];
+        vec![("was created", "Phone"), ("was revoked", "Phone"), ("was changed", "Tablet")];
     while !expected.is_empty() {
         let mail = smtp.wait_for(email);
         expected.retain(|(subject, body)| {

@@ -80,20 +80,24 @@ pub(super) fn render(context: &MailContext, mail: &AccountMail) -> Letter {
     Letter { subject: subject.to_owned(), blocks }
 }
 
-fn revocation_blocks(context: &MailContext, names: &[String], total: u32) -> [Block; 4] {
-    let language = context.language;
+fn name_list(language: Language, names: &[String], total: u32) -> Block {
     let mut list: Vec<_> = names.iter().map(|name| quoted(language, name)).collect();
     let omitted = (total as usize).saturating_sub(names.len());
     if omitted > 0 {
         list.push(language.tr_with("and {count} more", &[("count", &omitted)]));
     }
+    Block::List(list)
+}
+
+fn revocation_blocks(context: &MailContext, names: &[String], total: u32) -> [Block; 4] {
+    let language = context.language;
     let advice = language.tr(
         "The apps that used them can no longer reach your files. Sign in again in each app, or \
          create a new app password for it.",
     );
     let warning = language.tr("If you did not expect this, contact your administrator.");
     [
-        Block::List(list),
+        name_list(language, names, total),
         Block::Text(advice.to_owned()),
         Block::Button(language.tr("Open ScaiDrive"), context.url("/account")),
         Block::Note(warning.to_owned()),
@@ -102,7 +106,7 @@ fn revocation_blocks(context: &MailContext, names: &[String], total: u32) -> [Bl
 
 fn security_subject(language: Language, change: &SecurityChange) -> &'static str {
     match change {
-        SecurityChange::Password => language.tr("Your ScaiDrive password was changed"),
+        SecurityChange::Password { .. } => language.tr("Your ScaiDrive password was changed"),
         SecurityChange::SecondFactorSet => {
             language.tr("An authenticator app was set up for your ScaiDrive account")
         }
@@ -119,7 +123,7 @@ fn security_subject(language: Language, change: &SecurityChange) -> &'static str
     }
 }
 
-fn security_blocks(context: &MailContext, change: &SecurityChange, at: Timestamp) -> [Block; 3] {
+fn security_blocks(context: &MailContext, change: &SecurityChange, at: Timestamp) -> Vec<Block> {
     let language = context.language;
     let mut facts = vec![security_subject(language, change).to_owned()];
     if let SecurityChange::AppPasswordCreated { name }
@@ -128,10 +132,14 @@ fn security_blocks(context: &MailContext, change: &SecurityChange, at: Timestamp
         facts.push(quoted(language, name));
     }
     facts.push(context.time(at));
+    let mut blocks = vec![Block::List(facts)];
+    if let SecurityChange::Password { app_passwords, total: total @ 1.. } = change {
+        let advice =
+            language.tr("These app passwords still work. Revoke any that you do not know:");
+        blocks.extend([Block::Text(advice.to_owned()), name_list(language, app_passwords, *total)]);
+    }
     let warning = language.tr("If you did not expect this, contact your administrator.");
-    [
-        Block::List(facts),
-        Block::Text(warning.to_owned()),
-        Block::Button(language.tr("Open ScaiDrive"), context.url("/account")),
-    ]
+    blocks.push(Block::Text(warning.to_owned()));
+    blocks.push(Block::Button(language.tr("Open ScaiDrive"), context.url("/account")));
+    blocks
 }

@@ -98,7 +98,9 @@ pub(super) fn set_password(
             .is_some_and(|row| row.last_login_at.is_some());
     let output = set_checked_password(txn, tenant, id, phc)?;
     if is_change {
-        mail::report_security_change(txn, (tenant, id), SecurityChange::Password)?;
+        let (app_passwords, total) = credential::app_password_names(txn, (tenant, id))?;
+        let change = SecurityChange::Password { app_passwords, total };
+        mail::report_security_change(txn, (tenant, id), change)?;
     }
     Ok(output)
 }

@@ -105,12 +105,20 @@ pub enum AccountMail {
 /// A change to how a user signs in.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SecurityChange {
-    Password,
+    /// With the first few names of the app passwords that still work, and their number.
+    Password {
+        app_passwords: Vec<String>,
+        total: u32,
+    },
     SecondFactorSet,
     SecondFactorRemoved,
     RecoveryCodes,
-    AppPasswordCreated { name: String },
-    AppPasswordRevoked { name: String },
+    AppPasswordCreated {
+        name: String,
+    },
+    AppPasswordRevoked {
+        name: String,
+    },
 }
 
 impl AccountMail {

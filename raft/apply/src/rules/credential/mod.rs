@@ -35,7 +35,7 @@ pub(super) use account::replace_tenant_key;
 
 /// The credentials of one user or service account.
 const CREDENTIALS_MAX: usize = 200;
-/// The revoked app passwords that a message names. It counts the rest.
+/// The app passwords that a message names. It counts the rest.
 const MAILED_NAMES_MAX: usize = 20;
 
 pub(crate) fn run(txn: &mut Txn<'_>, command: &CredentialCommand) -> Result<CommandOutput, Abort> {
@@ -231,6 +231,19 @@ fn scope_list(scopes: Scopes) -> String {
     scopes.iter().map(Scope::name).collect::<Vec<_>>().join(" ")
 }
 
+/// Returns the names that a message lists of a user's valid app passwords, and their number.
+pub(super) fn app_password_names(
+    txn: &Txn<'_>,
+    user: (TenantId, UserId),
+) -> Result<(Vec<String>, u32), TableError> {
+    let mut rows = table::all::<Credentials>(txn.reader(), &user)?;
+    rows.retain(|(_, row)| {
+        row.kind == CredentialKind::AppPassword && row.expires_at.is_none_or(|end| txn.now < end)
+    });
+    let total = rows.len() as u32;
+    Ok((rows.into_iter().take(MAILED_NAMES_MAX).map(|(_, row)| row.name).collect(), total))
+}
+
 /// Revokes a user's app passwords, which anyone with the old password could have created. The user
 /// gets a list by mail, because the apps that used them often stop without a message.
 pub(crate) fn revoke_app_passwords(
@@ -238,12 +251,9 @@ pub(crate) fn revoke_app_passwords(
     tenant: TenantId,
     user: UserId,
 ) -> Result<(), Abort> {
-    let mut names = Vec::new();
+    let (names, total) = app_password_names(txn, (tenant, user))?;
     for (key, row) in table::all::<Credentials>(txn.reader(), &(tenant, user))? {
         if row.kind == CredentialKind::AppPassword {
-            if row.expires_at.is_none_or(|end| txn.now < end) {
-                names.push(row.name.clone());
-            }
             remove(txn, key, row)?;
         }
     }
@@ -252,8 +262,6 @@ pub(crate) fn revoke_app_passwords(
     }
     let owner = table::get::<Users>(txn.reader(), &(tenant, user))?;
     if let Some(owner) = owner.filter(mail::is_reachable) {
-        let total = names.len() as u32;
-        names.truncate(MAILED_NAMES_MAX);
         let content = MailContent::Account(AccountMail::AppPasswordsRevoked { user, names, total });
         mail::enqueue(txn, tenant, None, Mail { to: owner.email, content })?;
     }
