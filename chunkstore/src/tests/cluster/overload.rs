@@ -67,6 +67,50 @@ fn a_write_outlasts_a_pause_of_all_other_nodes() {
     });
 }
 
+/// P9: the chunk must survive the loss of the writer, so the late node needs a second shard.
+#[test]
+fn a_late_node_stands_in_for_one_that_stays_silent() {
+    simulate(7, async |sim| {
+        let cluster = Cluster::start(&sim, 3, 1).await;
+        sim.pause(NodeId(2));
+        sim.pause(NodeId(3));
+        let resume = async {
+            sim.sleep(Duration::from_secs(20)).await;
+            sim.resume(NodeId(2));
+        };
+        let (written, ()) = tokio::join!(cluster.try_put(1, 1, 300_000), resume);
+        assert!(matches!(written, Err(PutError::NotDurable { durable: 2 })), "{written:?}");
+    });
+}
+
+/// A starved node lets its connections time out, and their requests are lost.
+#[test]
+fn a_write_is_sent_again_to_nodes_that_still_respond() {
+    simulate(8, async |sim| {
+        let cluster = Cluster::start(&sim, 3, 1).await;
+        sim.partition(NodeId(1), NodeId(2));
+        sim.partition(NodeId(1), NodeId(3));
+        let heal = async {
+            sim.sleep(Duration::from_secs(12)).await;
+            sim.heal();
+        };
+        let (written, ()) = tokio::join!(cluster.try_put(1, 1, 300_000), heal);
+        assert!(matches!(written, Err(PutError::NotDurable { durable: 1 })), "{written:?}");
+    });
+}
+
+#[test]
+fn a_write_is_refused_if_the_other_nodes_stay_silent() {
+    simulate(9, async |sim| {
+        let cluster = Cluster::start(&sim, 3, 1).await;
+        sim.partition(NodeId(1), NodeId(2));
+        sim.partition(NodeId(1), NodeId(3));
+        let refused = cluster.try_put(1, 1, 300_000).await;
+        assert!(matches!(refused, Err(PutError::NotDurable { durable: 1 })), "{refused:?}");
+        assert!(sim.elapsed() < Duration::from_secs(50), "in simulated time");
+    });
+}
+
 #[test]
 fn a_hanging_drive_is_passed_over_and_missing_nodes_refuse_the_write() {
     simulate(4, async |sim| {
@@ -131,6 +175,29 @@ fn a_shard_stops_counting_as_missing_in_the_scan_that_rebuilds_it() {
         limit(None);
         sim.sleep(Duration::from_secs(60)).await;
         assert_eq!((repair_scan().await.repaired_chunks, repair_counts(&cluster)), (1, (0, 0)));
+    });
+}
+
+#[test]
+fn a_request_for_the_status_brings_a_pending_scan_forward() {
+    simulate(10, async |sim| {
+        let cluster = Cluster::start(&sim, 3, 1).await;
+        for (world, store) in cluster.nodes.values() {
+            let store = store.clone();
+            drop(world.spawn(async move { store.run_maintenance().await }));
+        }
+        let pending = || (1..=3).filter(|it| cluster.store(*it).stats().is_scan_pending).count();
+        sim.sleep(Duration::from_secs(5)).await;
+        assert_eq!(pending(), 0);
+        (1..=3).for_each(|node| cluster.store(node).0.request_scan());
+        sim.sleep(Duration::from_secs(10)).await;
+        assert_eq!(pending(), 3, "nobody waits for the result");
+        for n in 0..10 {
+            cluster.put(1 + n % 3, n, 5_000).await;
+            cluster.on(1, |store| async move { store.node_summaries().await }).await;
+            sim.sleep(Duration::from_millis(500)).await;
+        }
+        assert_eq!(pending(), 3);
     });
 }
 
