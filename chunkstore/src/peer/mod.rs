@@ -9,6 +9,7 @@
 mod collect;
 mod fetch;
 mod outbox;
+mod required;
 mod serve;
 mod spread;
 mod wire;
@@ -42,8 +43,6 @@ const SHARD_READ_TIME: Duration = Duration::from_millis(50);
 /// A timeout is at least this multiple of the slowest recent call, up to [`STRETCHED_MAX`].
 const STRETCH_FACTOR: u32 = 3;
 const STRETCHED_MAX: Duration = Duration::from_secs(30);
-/// How long a foreground write or read waits for a node that it cannot do without.
-const REQUIRED_PEER_TIMEOUT: Duration = Duration::from_secs(45);
 /// Waits are counted in such steps, so that a pause of this process is not blamed on a peer.
 const WAIT_STEP: Duration = Duration::from_secs(1);
 /// Short, because every call to a powered-off machine times out, and repair makes one per chunk.
@@ -56,6 +55,8 @@ pub(crate) struct Peers {
     latencies: Mutex<RecentLatencies>,
     /// The peak latency of foreground transfers to and from peers, and of local writes.
     slowest: PeakDelay,
+    /// When each node last replied to a request.
+    replied_at: Mutex<BTreeMap<NodeId, Instant>>,
     outbox: outbox::Outbox,
     level: AtomicU32,
 }
@@ -197,22 +198,15 @@ impl Inner {
         };
         let by_reads = SHARD_READ_TIME.saturating_mul(u32::try_from(reads).unwrap_or(u32::MAX));
         let limit = match class {
-            _ if is_awaited => REQUIRED_PEER_TIMEOUT,
             Class::ShardBackground => self.stretched(BACKGROUND_TIMEOUT + by_size + by_reads),
             _ => self.stretched(FOREGROUND_TIMEOUT + by_size),
         };
-        let (net, started) = (self.world.net(), self.world.now());
-        if !is_awaited {
-            let reply = net.call_in_pieces(address, class, message, limit).await?;
-            return Ok(wire::decode_reply(cluster, request, reply)?);
-        }
-        let reply = match net.call_in_pieces(address.clone(), class, message.clone(), limit).await {
-            // The connection may have timed out while either node was starved. A process that has
-            // ended refuses the next one at once.
-            Err(NetError::Broken(_)) => net.call_in_pieces(address, class, message, limit).await?,
-            reply => reply?,
+        let reply = if is_awaited {
+            self.call_required(address, message).await?
+        } else {
+            self.world.net().call_in_pieces(address, class, message, limit).await?
         };
-        self.record_transfer(started);
+        lock(&self.peers.replied_at).insert(node, self.world.now());
         Ok(wire::decode_reply(cluster, request, reply)?)
     }
 

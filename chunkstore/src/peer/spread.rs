@@ -194,11 +194,7 @@ impl BatchWrite {
                     late.extend(late_writes(&mut result));
                     self.record(result);
                 }
-                Some(writes) = late.next(), if awaits_late => {
-                    for ShardWrite { chunk, index, target } in writes {
-                        self.chunks[chunk].durable.push((index, target));
-                    }
-                }
+                Some(writes) = late.next(), if awaits_late => self.record_late(writes),
                 else => break,
             }
             running.extend(self.send());
@@ -336,6 +332,20 @@ impl BatchWrite {
             self.failed.insert(target.drive);
             self.chunks[chunk].placed.retain(|it| *it != (index, target));
             self.unplaced.insert(chunk);
+        }
+    }
+
+    /// A drive that was only slow can take the duplicates that its chunks still need.
+    fn record_late(&mut self, writes: Vec<ShardWrite>) {
+        for ShardWrite { chunk: at, index, target } in writes {
+            self.failed.remove(&target.drive);
+            self.failed_nodes.remove(&target.node);
+            let chunk = &mut self.chunks[at];
+            chunk.durable.push((index, target));
+            if !chunk.placed.contains(&(index, target)) {
+                chunk.placed.push((index, target));
+            }
+            self.unplaced.extend(chunk.result.is_some().then_some(at));
         }
     }
 

@@ -79,7 +79,8 @@ fn a_late_node_stands_in_for_one_that_stays_silent() {
             sim.resume(NodeId(2));
         };
         let (written, ()) = tokio::join!(cluster.try_put(1, 1, 300_000), resume);
-        assert!(matches!(written, Err(PutError::NotDurable { durable: 2 })), "{written:?}");
+        let key = written.expect("two nodes can store it");
+        assert_eq!(cluster.store(2).indexed_shards(&key).len(), 2);
     });
 }
 
@@ -95,7 +96,10 @@ fn a_write_is_sent_again_to_nodes_that_still_respond() {
             sim.heal();
         };
         let (written, ()) = tokio::join!(cluster.try_put(1, 1, 300_000), heal);
-        assert!(matches!(written, Err(PutError::NotDurable { durable: 1 })), "{written:?}");
+        let key = written.expect("both nodes respond");
+        sim.sleep(Duration::from_secs(1)).await;
+        sim.crash(NodeId(1));
+        assert_eq!(cluster.get(2, key).await.expect("one node may fail"), noise(1, 300_000));
     });
 }
 
