@@ -171,10 +171,7 @@ impl Inner {
                 (Reply::Report(Box::pin(self.report(&down)).await), Vec::new())
             }
             Request::CountSingleCopies => (Reply::SingleCopies(self.single_copies()), Vec::new()),
-            Request::Summary => {
-                let stats = Store(Arc::clone(&self)).stats();
-                (Reply::Summary(stats.into()), Vec::new())
-            }
+            Request::Summary => (Reply::Summary(Store(Arc::clone(&self)).summary()), Vec::new()),
         };
         Ok(wire::encode(self.settings.cluster, &reply, &shards))
     }

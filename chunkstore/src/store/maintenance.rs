@@ -37,6 +37,8 @@ const DEGRADED_CHUNKS_MAX: usize = 100_000;
 /// The wait after an urgent trigger, because one event raises several. The scans that confirm its
 /// repairs back off from there.
 const URGENT_SCAN_WAIT: Duration = Duration::from_millis(250);
+/// The shortest pause before a scan that a request for the status brings forward.
+const AWAITED_SCAN_WAIT: Duration = Duration::from_secs(1);
 /// A scan runs at least this often, even without a trigger.
 const SCAN_INTERVAL_MAX: Duration = Duration::from_secs(24 * 3600);
 /// Scans that make no progress back off to this multiple of their duration, within these bounds.
@@ -156,14 +158,22 @@ impl Store {
         let interval = self.0.settings.maintenance_interval;
         let (world, triggers) = (&self.0.world, &self.0.scan_triggers);
         let (mut scanned_at, mut wait, mut urgent_wait) = (world.now(), interval, URGENT_SCAN_WAIT);
+        let mut rest = AWAITED_SCAN_WAIT;
         loop {
-            if world.within(wait.min(interval), triggers.until_urgent()).await.is_ok() {
-                wait = URGENT_SCAN_WAIT;
-                world.sleep(urgent_wait).await;
-            } else if world.now().since(scanned_at)
-                < if triggers.are_new() { wait } else { SCAN_INTERVAL_MAX }
-            {
-                continue;
+            let rest_left = rest.saturating_sub(world.now().since(scanned_at));
+            tokio::select! {
+                biased;
+                () = triggers.until_urgent() => {
+                    wait = URGENT_SCAN_WAIT;
+                    world.sleep(urgent_wait).await;
+                }
+                () = self.until_scan_is_awaited(rest_left) => {}
+                () = world.sleep(wait.min(interval)) => {
+                    let due = if triggers.are_new() { wait } else { SCAN_INTERVAL_MAX };
+                    if world.now().since(scanned_at) < due {
+                        continue;
+                    }
+                }
             }
             let begun = world.now();
             let report = self.repair_scan().await;
@@ -174,6 +184,11 @@ impl Store {
             urgent_wait =
                 if is_futile { backoff::next(urgent_wait, interval) } else { URGENT_SCAN_WAIT };
             let longest = took.saturating_mul(SCAN_WAIT_FACTOR);
+            // Scans that status requests cause take at most a tenth of the time. They back off while
+            // they can repair nothing, as beside a full drive.
+            let is_blocked = report.repaired_chunks == 0 && report.postponed_chunks > 0;
+            rest = if is_blocked { backoff::next(rest, interval) } else { AWAITED_SCAN_WAIT };
+            rest = rest.max(longest);
             let longest = longest.clamp(SCAN_WAIT_MIN, SCAN_WAIT_MAX).max(interval);
             wait = match (report.repaired_chunks, report.postponed_chunks) {
                 (0, 0) => interval,
@@ -182,6 +197,18 @@ impl Store {
                 (0, _) => backoff::next(wait.max(took), longest),
                 _ => backoff::next(wait, interval),
             };
+        }
+    }
+
+    /// Waits for `rest`, and then until someone asks for the status while a scan could settle it.
+    async fn until_scan_is_awaited(&self, rest: Duration) {
+        self.0.world.sleep(rest).await;
+        loop {
+            self.0.scan_triggers.until_awaited().await;
+            let is_futile = self.0.is_reencoding() || self.0.has_unreachable_target();
+            if self.0.scan_triggers.are_new() && !is_futile {
+                return;
+            }
         }
     }
 

@@ -15,6 +15,8 @@ pub(super) struct ScanTriggers {
     /// The next scan skips its backoff, because an obstacle is gone or there is a new risk.
     are_urgent: AtomicBool,
     became_urgent: Notify,
+    /// Someone has asked for the status while a scan was pending.
+    awaited: Notify,
 }
 
 impl Default for ScanTriggers {
@@ -22,7 +24,8 @@ impl Default for ScanTriggers {
     fn default() -> Self {
         let none = || AtomicU64::new(0);
         let (raised, are_urgent) = (AtomicU64::new(1), AtomicBool::new(true));
-        Self { raised, scanned: none(), cleared: none(), are_urgent, became_urgent: Notify::new() }
+        let (became_urgent, awaited) = (Notify::new(), Notify::new());
+        Self { raised, scanned: none(), cleared: none(), are_urgent, became_urgent, awaited }
     }
 }
 
@@ -42,6 +45,16 @@ impl ScanTriggers {
         while !self.are_urgent() {
             self.became_urgent.notified().await;
         }
+    }
+
+    pub(super) fn note_status_request(&self) {
+        if self.are_new() {
+            self.awaited.notify_one();
+        }
+    }
+
+    pub(super) async fn until_awaited(&self) {
+        self.awaited.notified().await;
     }
 
     /// Returns the value to pass to [`Self::clear`] if the scan finds nothing to do.

@@ -88,6 +88,12 @@ impl From<Stats> for StorageSummary {
 }
 
 impl Store {
+    /// Returns this node's summary. The request brings a pending repair scan forward.
+    pub(crate) fn summary(&self) -> StorageSummary {
+        self.0.scan_triggers.note_status_request();
+        self.stats().into()
+    }
+
     /// Returns every node's summary, or `None` for a node that does not respond in time.
     pub async fn node_summaries(&self) -> Vec<(NodeId, Option<StorageSummary>)> {
         let inner = &self.0;
@@ -99,7 +105,7 @@ impl Store {
             }
         });
         let mut summaries = futures_util::future::join_all(calls).await;
-        summaries.push((self.0.settings.node, Some(self.stats().into())));
+        summaries.push((self.0.settings.node, Some(self.summary())));
         summaries.sort_by_key(|(node, _)| *node);
         summaries
     }

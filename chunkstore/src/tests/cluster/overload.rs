@@ -201,7 +201,7 @@ fn a_request_for_the_status_brings_a_pending_scan_forward() {
             cluster.on(1, |store| async move { store.node_summaries().await }).await;
             sim.sleep(Duration::from_millis(500)).await;
         }
-        assert_eq!(pending(), 3);
+        assert_eq!(pending(), 0);
     });
 }
 
