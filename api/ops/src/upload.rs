@@ -1,8 +1,8 @@
 //! Receives the chunks of an upload session.
 //!
 //! A chunk that the tenant already has is only verified, and the session references the existing
-//! copy. A new chunk is made durable before it is committed, so the metadata never references bytes
-//! that a power failure could lose.
+//! copy once that [is readable](crate::lost::reuse). A new chunk is made durable before it is
+//! committed, so the metadata never references bytes that a power failure could lose.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
@@ -27,6 +27,7 @@ use crate::call::{Call, Ops};
 use crate::error::OpError;
 use crate::gate::Priority;
 use crate::lease::Ticket;
+use crate::lost::reuse::{ReceivedContent, refuse_lost};
 use crate::meter::Meter;
 
 /// A batch waits while this many bytes are being written.
@@ -259,7 +260,8 @@ impl Ops {
     }
 
     /// Reads back a complete session and hashes it. Returns `None` for a single chunk, whose hash
-    /// is known, and for a large file, which is hashed in the background.
+    /// is known, and for a large file, which is hashed in the background. Refuses a session with
+    /// lost chunks, which the client can still send.
     async fn hash_session(
         &self,
         call: &Call,
@@ -267,19 +269,19 @@ impl Ops {
     ) -> Result<Option<ComputedChecksum>, OpError> {
         let owner = (call.tenant(), call.user());
         let status = self.query(call, move |tables, viewer| {
-            Ok(query::upload::status(tables, viewer.now(), owner, id, 0, 1)?)
+            let status = query::upload::status(tables, viewer.now(), owner, id, 0, 1)?;
+            let Some(status) = status.filter(is_full) else { return Ok(None) };
+            Ok(Some((status, refuse_lost(tables, owner.0, id)?)))
         });
         let status = match status.await {
-            Ok(Some(status)) => status,
+            Ok(Some((status, None))) => status,
+            Ok(Some((_, Some(refusal)))) => return Err(refusal.into()),
             // The command will be rejected with the exact reason.
             Ok(None) | Err(OpError::Refused(_)) => return Ok(None),
             Err(error) => return Err(error),
         };
         let upload = status.upload;
-        let is_full = upload.state == UploadState::Open
-            && status.missing.is_empty()
-            && upload.bytes == upload.size;
-        if !is_full || status.chunks <= 1 || upload.size > READ_BACK_MAX {
+        if status.chunks <= 1 || upload.size > READ_BACK_MAX {
             return Ok(None);
         }
         match self
@@ -289,6 +291,7 @@ impl Ops {
             Ok(sha256) => Ok(Some(ComputedChecksum { sha256, replaced: upload.replaced })),
             // Another request may have completed the session, or the failure may be temporary.
             Err(error) => {
+                Box::pin(self.losses().check_session(call.tenant(), id)).await?;
                 tracing::debug!(%error, "an upload is not read back; its checksum stays pending");
                 Ok(None)
             }
@@ -335,10 +338,10 @@ impl Ops {
                 }
             }
         }
-        let verify = Box::pin(self.verify(existing, slot.clone()));
+        let verify = Box::pin(self.verify(call.tenant(), existing, slot.clone()));
         let write = Box::pin(self.write_queued(new, Some(slot), Some(call.user())));
         let (verified, written) = join(verify, write).await;
-        durable.extend(verified);
+        durable.extend(verified?);
         durable.extend(new_known.into_iter().zip(written).map(|((at, known), written)| {
             (at, written.map(|chunk| DurableChunk { chunk, known }))
         }));
@@ -374,23 +377,31 @@ impl Ops {
         }
     }
 
-    /// Hashes deduplicated chunks too: a client must prove that it has the bytes.
+    /// Hashes deduplicated chunks too: a client must prove that it has the bytes. Those then
+    /// repair an unreadable stored copy.
     async fn verify(
         &self,
+        tenant: TenantId,
         chunks: Vec<(usize, bool, Payload, Sha256)>,
         slot: HashSlot,
-    ) -> Vec<(usize, Result<DurableChunk, OpError>)> {
+    ) -> Result<Vec<(usize, Result<DurableChunk, OpError>)>, OpError> {
         let payloads = chunks.iter().map(|(_, _, bytes, _)| bytes.clone()).collect();
         let hashes = slot.hash(&self.world, payloads).await;
+        let mut received = ReceivedContent::new();
         let each = chunks.into_iter().zip(hashes).map(|((at, known, bytes, hash), actual)| {
             let chunk = NewChunk { hash, size: bytes.plain_len() as u32, written: None };
             match actual {
-                Ok(actual) if actual == hash => (at, Ok(DurableChunk { chunk, known })),
+                Ok(actual) if actual == hash => {
+                    received.insert((tenant, hash), bytes);
+                    (at, Ok(DurableChunk { chunk, known }))
+                }
                 Ok(_) => (at, Err(Refusal::ChecksumMismatch.into())),
                 Err(error) => (at, Err(error.into())),
             }
         });
-        each.collect()
+        let verified = each.collect();
+        Box::pin(self.losses().repair_from(received)).await?;
+        Ok(verified)
     }
 
     /// Commits chunks to the session. If a deduplicated chunk has been garbage collected since the
@@ -430,6 +441,13 @@ impl Ops {
             }
         }
     }
+}
+
+/// Whether a session only waits to be completed.
+fn is_full(status: &query::upload::Status) -> bool {
+    status.upload.state == UploadState::Open
+        && status.missing.is_empty()
+        && status.upload.bytes == status.upload.size
 }
 
 /// `cache` holds whether the caller may learn which chunks the share has.

@@ -20,6 +20,7 @@ use crate::call::Ops;
 use crate::error::OpError;
 use crate::file_checksum::FileChecksum;
 use crate::lease::Ticket;
+use crate::lost::reuse::ReceivedContent;
 use crate::meter::Meter;
 
 /// A writer waits while this many bytes are being written.
@@ -277,6 +278,7 @@ impl ChunkedFile {
 impl Ops {
     /// Makes chunks durable together, and returns a result for each in the order given. One that
     /// does not have its expected hash fails with [`raft_meta::Refusal::ChecksumMismatch`].
+    /// Unreadable stored copies of the same content are repaired.
     pub(crate) async fn write_chunks(
         &self,
         chunks: Vec<chunkstore::NewChunk>,
@@ -291,21 +293,31 @@ impl Ops {
         slot: Option<HashSlot>,
         user: Option<UserId>,
     ) -> Vec<Result<NewChunk, OpError>> {
-        let ids: Vec<_> = chunks.iter().map(|chunk| (chunk.tenant, chunk.generation)).collect();
-        let stored = self.store.put_queued(chunks, slot, user).await;
-        if self.store.has_unchecked_content() {
-            // The commit discards a new copy unless the earlier one is recorded as lost.
-            let mut hashes = Vec::new();
-            for (result, (tenant, _)) in stored.iter().zip(&ids) {
-                hashes.extend(result.as_ref().ok().map(|chunk| (*tenant, chunk.hash)));
+        let (sent, mut received) = (chunks.clone(), ReceivedContent::new());
+        let (stored, mut written) = (self.store.put_queued(chunks, slot, user).await, Vec::new());
+        let mut copies = Vec::new();
+        for (chunk, stored) in sent.into_iter().zip(stored) {
+            if let Ok(stored) = &stored {
+                received.insert((chunk.tenant, stored.hash), chunk.payload);
+                copies.push(ChunkKey {
+                    tenant: chunk.tenant,
+                    hash: stored.hash,
+                    generation: chunk.generation,
+                });
             }
-            if let Err(error) = Box::pin(self.losses().check_before_reuse(hashes)).await {
-                tracing::debug!(%error, "cannot check the earlier copies of written chunks");
-                return ids.iter().map(|_| Err(OpError::unavailable())).collect();
-            }
+            written
+                .push(stored.map(|it| to_new_chunk(chunk.generation, it)).map_err(OpError::from));
         }
-        let pairs = stored.into_iter().zip(ids);
-        pairs.map(|(stored, (_, generation))| Ok(to_new_chunk(generation, stored?))).collect()
+        if let Err(error) = Box::pin(self.losses().repair_from(received)).await {
+            self.withdraw_copies(copies);
+            let is_full = matches!(error, OpError::DrivesFull);
+            let error = || match is_full {
+                true => OpError::DrivesFull,
+                false => OpError::Unstored(format!("cannot repair a stored copy: {error}").into()),
+            };
+            return written.iter().map(|_| Err(error())).collect();
+        }
+        written
     }
 
     /// Makes the contents of files durable together.
@@ -386,7 +398,10 @@ impl Ops {
     pub(crate) fn drop_redundant(&self, tenant: TenantId, copies: &[(Sha256, Generation)]) {
         let key =
             |(hash, generation): &(_, _)| ChunkKey { tenant, hash: *hash, generation: *generation };
-        let keys: Vec<ChunkKey> = copies.iter().map(key).collect();
+        self.withdraw_copies(copies.iter().map(key).collect());
+    }
+
+    fn withdraw_copies(&self, keys: Vec<ChunkKey>) {
         if keys.is_empty() {
             return;
         }
@@ -400,7 +415,7 @@ impl Ops {
     }
 }
 
-fn to_new_chunk(generation: Generation, stored: StoredChunk) -> NewChunk {
+pub(crate) fn to_new_chunk(generation: Generation, stored: StoredChunk) -> NewChunk {
     let stored_size = u32::try_from(stored.stored_size).unwrap_or(u32::MAX);
     let written = WrittenChunk { generation, stored_size, profile: stored.profile };
     NewChunk { hash: stored.hash, size: stored.size, written: Some(written) }

@@ -10,6 +10,8 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 
 use chunkstore_core::shard::ChunkKey;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use node_base::NodeId;
 use node_world::Class;
 
@@ -112,6 +114,39 @@ impl Store {
             }
         }
         ShardCounts { intact: shards.iter().map(BTreeSet::len).collect(), is_complete }
+    }
+
+    /// Returns for each chunk whether the drives' indexes list the given number of its shards. It
+    /// is for a client that waits, so a slow node delays it only if its shards are needed.
+    pub async fn lists_shards(&self, chunks: &[(ChunkKey, usize)]) -> Vec<bool> {
+        let inner = &self.0;
+        let intact = |found: Vec<ShardInfo>| {
+            found.into_iter().filter(|found| found.is_intact).map(|found| found.index)
+        };
+        let mut results = Vec::with_capacity(chunks.len());
+        for batch in chunks.chunks(KEYS_MAX) {
+            let mut shards: Vec<BTreeSet<u8>> =
+                batch.iter().map(|(key, _)| intact(inner.find_local(key)).collect()).collect();
+            let keys = batch.iter().map(|(key, _)| WireKey::from(*key)).collect();
+            let (request, mut replies) = (Request::Find { keys }, FuturesUnordered::new());
+            for node in inner.peer_ids() {
+                replies.push(inner.call(node, Class::ShardForeground, &request, &[]));
+            }
+            while shards.iter().zip(batch).any(|(shards, (_, needed))| shards.len() < *needed) {
+                match replies.next().await {
+                    Some(Ok((Reply::Find(found), _))) => {
+                        for (shards, found) in shards.iter_mut().zip(found) {
+                            shards.extend(intact(found));
+                        }
+                    }
+                    Some(_) => {}
+                    None => break,
+                }
+            }
+            drop(replies);
+            results.extend(shards.iter().zip(batch).map(|(shards, it)| shards.len() >= it.1));
+        }
+        results
     }
 }
 

@@ -257,10 +257,8 @@ impl Ops {
         call: &Call,
         mut proposal: Proposal,
     ) -> Result<CommandOutput, OpError> {
-        if let Command::Upload(command) = &proposal.command
-            && self.store.has_unchecked_content()
-        {
-            Box::pin(self.losses().check_upload(call.tenant(), command)).await?;
+        if let Command::Upload(command) = &proposal.command {
+            Box::pin(self.losses().check_declared(call, command)).await?;
         }
         loop {
             match (self.submit(&proposal).await, &mut proposal.idempotency_key) {

@@ -5,7 +5,6 @@
 //! |---|---|---|---|
 //! | cluster-wide | the leader | all chunks | after a recovery, a missing pack file or a scrub |
 //! | local | each node | those that rank it first | after a start or layout change; periodically |
-//! | upload | its node | those that it would reuse | while a local check is due |
 //!
 //! A check reads the drives' indexes, and a chunk's data only if too few shards are listed.
 
@@ -15,14 +14,13 @@ use chunkstore::ChunkKey;
 use node_base::limits::STRIPE_MIN;
 use node_base::{Duration, Sha256, TenantId};
 use node_world::Instant;
-use raft_meta::command::UploadCommand;
 use raft_meta::command::maintenance::{DropLostResults, FinishContentCheck, StartContentCheck};
 use raft_meta::query::chunk;
 use raft_meta::query::lost::{self, ResultKey};
 use raft_meta::table::chunk::Chunk;
 use raft_meta::{Reader, Refusal, TableError};
 
-use super::{ChunkHealth, LossOps, Record, examine};
+use super::{ChunkHealth, Record, examine};
 use crate::call::Ops;
 use crate::error::OpError;
 use crate::loops::LoopMonitor;
@@ -107,7 +105,7 @@ impl Pass {
 }
 
 /// An upper bound: a large chunk that compresses well is stored as full copies, like a small one.
-fn needed_shards(row: &Chunk) -> usize {
+pub(super) fn needed_shards(row: &Chunk) -> usize {
     if (row.size as usize) < STRIPE_MIN { 1 } else { usize::from(row.profile.data) }
 }
 
@@ -132,48 +130,6 @@ async fn check_records(ops: &Ops, records: &[Record]) -> Result<Option<u64>, OpE
         }
     }
     Ok(Some(lost))
-}
-
-impl LossOps<'_> {
-    /// Records which of these chunks are lost, so that an upload replaces them instead of being
-    /// deduplicated against them. Fails if one is unreadable, but not certainly lost.
-    pub(crate) async fn check_before_reuse(
-        self,
-        chunks: Vec<(TenantId, Sha256)>,
-    ) -> Result<(), OpError> {
-        if chunks.is_empty() {
-            return Ok(());
-        }
-        let read = move |tables: &dyn Reader| {
-            let mut records = Vec::new();
-            for (tenant, hash) in chunks {
-                records.extend(Record::find(tables, tenant, hash)?.filter(|it| !it.is_lost));
-            }
-            Ok(records)
-        };
-        let records: Vec<Record> = self.ops.read_linearizable(read).await?;
-        let lost = Box::pin(check_records(self.ops, &records)).await?;
-        lost.map(drop).ok_or(OpError::unavailable())
-    }
-
-    /// Checks the chunks that a command names without having written them.
-    pub(crate) async fn check_upload(
-        self,
-        tenant: TenantId,
-        command: &UploadCommand,
-    ) -> Result<(), OpError> {
-        let chunks: Vec<(TenantId, Sha256)> = match command {
-            UploadCommand::Create { chunks, .. } | UploadCommand::Declare { chunks, .. } => {
-                chunks.iter().map(|chunk| (tenant, chunk.hash)).collect()
-            }
-            UploadCommand::Receive { chunks, .. } => {
-                let reused = chunks.iter().filter(|it| it.chunk.written.is_none());
-                reused.map(|it| (tenant, it.chunk.hash)).collect()
-            }
-            _ => Vec::new(),
-        };
-        self.check_before_reuse(chunks).await
-    }
 }
 
 /// Requests a cluster-wide check and returns its id, or `None` below feature level 4.

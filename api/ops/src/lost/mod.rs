@@ -7,6 +7,7 @@
 //! if every node has responded.
 
 pub(crate) mod check;
+pub(crate) mod reuse;
 
 use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};

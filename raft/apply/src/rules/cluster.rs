@@ -32,6 +32,7 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &MaintenanceCommand) -> Result<Com
         | MaintenanceCommand::AckDeletions { .. }
         | MaintenanceCommand::SetChecksum { .. }
         | MaintenanceCommand::Reencode { .. }
+        | MaintenanceCommand::ReplaceUnreadable { .. }
         | MaintenanceCommand::PinChunks { .. }
         | MaintenanceCommand::SaveResponse { .. }
         | MaintenanceCommand::StartContentCheck { .. }

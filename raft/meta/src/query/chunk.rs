@@ -4,11 +4,12 @@
 //! node that writes for itself. Shards may be deleted only if their generation is not and cannot
 //! become committed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use node_base::{
-    Generation, Permission, PermissionSet, Profile, Sha256, ShareId, TenantId, Timestamp,
+    FileId, Generation, Permission, PermissionSet, Profile, Sha256, ShareId, TenantId, Timestamp,
+    limits,
 };
 use raft_schema::table;
 use raft_schema::table::acl::ItemsWithAcl;
@@ -22,6 +23,8 @@ use raft_schema::table::people::{DedupScope, Tenants};
 use raft_schema::table::upload::Writers;
 use raft_schema::tables::{Reader, TableError};
 
+use super::Denied;
+use super::version::{self, VersionSelector};
 use crate::access::{FilterCache, Viewer};
 
 /// Returns a chunk's record. Use [`visible`] for anything that a client learns.
@@ -96,6 +99,36 @@ pub fn may_probe(tables: &dyn Reader, viewer: &Viewer, share: ShareId) -> Result
         }
     }
     Ok(true)
+}
+
+/// Returns the chunks that an upload may reuse without sending them, or `None` for all that are
+/// [`visible`]. Without READ on the whole share, a guessed hash would yield restricted content, so
+/// only the replaced file counts, if readable. Only its first chunks are read, because apply is
+/// serial.
+pub fn dedup_candidates(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    share: ShareId,
+    replaced: Option<FileId>,
+) -> Result<Option<BTreeSet<Sha256>>, TableError> {
+    if may_probe(tables, viewer, share)? {
+        return Ok(None);
+    }
+    let mut allowed = BTreeSet::new();
+    let Some(file) = replaced else { return Ok(Some(allowed)) };
+    let version = match version::get(tables, viewer, file, VersionSelector::Current) {
+        Ok(numbered) => numbered.version,
+        Err(Denied::Refused(_)) => return Ok(Some(allowed)),
+        Err(Denied::Failed(error)) => return Err(error),
+    };
+    let mut from = Some(0);
+    while let Some(first) = from.filter(|first| *first < limits::DECLARED_CHUNKS_MAX as u64) {
+        let page = version::chunks(tables, viewer.tenant(), &version.content, first)?;
+        let Some(page) = page else { break };
+        allowed.extend(page.chunks.iter().map(|chunk| chunk.hash));
+        from = page.next;
+    }
+    Ok(Some(allowed))
 }
 
 /// The state of one generation of a chunk.

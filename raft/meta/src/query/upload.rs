@@ -1,10 +1,10 @@
 //! The progress of resumable upload sessions: which chunks have arrived, and which the client must
 //! still send. Only the user who opened a session can see it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use node_base::{Permission, TenantId, Timestamp, UploadId, UserId, limits};
+use node_base::{Permission, Sha256, TenantId, Timestamp, UploadId, UserId, limits};
 use raft_schema::caller::Scope;
 use raft_schema::chain::Chain;
 use raft_schema::outcome::Refusal;
@@ -168,6 +168,25 @@ pub fn chunk_at(
     let Ok(number) = u32::try_from(index / page) else { return Ok(None) };
     let row = table::get::<ManifestPages>(tables, &(tenant, id, number))?;
     Ok(row.and_then(|row| row.chunks.get((index % page) as usize).copied().flatten()))
+}
+
+/// Returns the first index of each declared or received chunk.
+pub fn first_indexes(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    id: UploadId,
+) -> Result<BTreeMap<Sha256, u64>, TableError> {
+    let mut indexes = BTreeMap::new();
+    table::scan::<ManifestPages>(tables, &(tenant, id), &mut |key, page| {
+        let first = u64::from(key.2) * limits::MANIFEST_PAGE as u64;
+        for (index, chunk) in (first..).zip(&page.chunks) {
+            if let Some(chunk) = chunk {
+                indexes.entry(chunk.hash).or_insert(index);
+            }
+        }
+        ControlFlow::Continue(())
+    })?;
+    Ok(indexes)
 }
 
 /// Returns up to `limit` missing indexes starting at `from`, ascending.

@@ -80,14 +80,18 @@ commands! {
         /// Removes those of these results (text, vectors, thumbnails) that must be computed again.
         DropLostResults { results: Vec<(TenantId, Sha256, String)> } -> u32, feature_level 4,
             by Node, escalates_to Nothing, tenant_alive ViaRows;
+        /// Switches the record of each unreadable chunk to a copy that an upload has supplied,
+        /// unless the record has changed.
+        ReplaceUnreadable { tenant: TenantId, chunks: Vec<ReencodedChunk> } -> RedundantCopies,
+            feature_level 7, by Node, escalates_to Nothing, tenant_alive ViaRows;
     }
 }
 
-/// A chunk that was written again with other numbers of data and parity shards.
+/// A chunk that was written again, for example with other numbers of data and parity shards.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReencodedChunk {
     pub hash: Sha256,
-    /// The copy that was read.
+    /// The copy that it replaces.
     pub from: Generation,
     pub written: WrittenChunk,
 }

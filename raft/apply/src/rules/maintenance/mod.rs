@@ -32,7 +32,10 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &MaintenanceCommand) -> Result<Com
             return cluster::run(txn, command);
         }
         MaintenanceCommand::Reencode { tenant, chunks } => {
-            return reencode::commit(txn, *tenant, chunks);
+            return reencode::commit(txn, *tenant, chunks, reencode::Purpose::Reencoding);
+        }
+        MaintenanceCommand::ReplaceUnreadable { tenant, chunks } => {
+            return reencode::commit(txn, *tenant, chunks, reencode::Purpose::Repair);
         }
         MaintenanceCommand::PinChunks { hold, seconds } => {
             return gc_pin::set(txn, *hold, *seconds);

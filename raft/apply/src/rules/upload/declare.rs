@@ -4,8 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use node_base::{Sha256, TenantId, UploadId, limits};
-use raft_meta::query::version::{self, VersionSelector};
-use raft_meta::query::{Denied, chunk};
+use raft_meta::query::chunk;
 use raft_schema::command::ChunkSpec;
 use raft_schema::field;
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal};
@@ -118,30 +117,13 @@ fn size_mismatch() -> Refusal {
     field::rule("chunks", "the same SHA-256 is declared with different sizes")
 }
 
-/// Returns the chunks that the caller may deduplicate against, or `None` for all in the share's
-/// scope. Without READ on the whole share, a guessed hash would yield restricted content, so only
-/// the replaced file counts, if readable. Only its first chunks are read, because apply is serial.
+/// See [`chunk::dedup_candidates`].
 fn dedup_candidates(txn: &Txn<'_>, upload: &Upload) -> Result<Option<BTreeSet<Sha256>>, Abort> {
-    let tables = txn.reader();
-    let viewer = txn.viewer()?;
-    if chunk::may_probe(tables, &viewer, upload.share)? {
-        return Ok(None);
-    }
-    let mut allowed = BTreeSet::new();
-    let Destination::Replace { file, .. } = &upload.destination else { return Ok(Some(allowed)) };
-    let version = match version::get(tables, &viewer, *file, VersionSelector::Current) {
-        Ok(numbered) => numbered.version,
-        Err(Denied::Refused(_)) => return Ok(Some(allowed)),
-        Err(Denied::Failed(error)) => return Err(error.into()),
+    let replaced = match upload.destination {
+        Destination::Replace { file, .. } => Some(file),
+        Destination::New { .. } => None,
     };
-    let mut from = Some(0);
-    while let Some(first) = from.filter(|first| *first < limits::DECLARED_CHUNKS_MAX as u64) {
-        let page = version::chunks(tables, viewer.tenant(), &version.content, first)?;
-        let Some(page) = page else { break };
-        allowed.extend(page.chunks.iter().map(|chunk| chunk.hash));
-        from = page.next;
-    }
-    Ok(Some(allowed))
+    Ok(chunk::dedup_candidates(txn.reader(), &txn.viewer()?, upload.share, replaced)?)
 }
 
 fn reference_or_want(
