@@ -109,6 +109,14 @@ impl Group {
         }
     }
 
+    pub(crate) fn other_voters(&self) -> Vec<Peer> {
+        let members = self.raft.metrics().borrow().membership_config.membership().clone();
+        let others = members.voter_ids().filter(|id| *id != self.node.0);
+        let peer =
+            |id| Some(self.addresses.resolve(&self.world, NodeId(id), members.get_node(&id)?));
+        others.filter_map(peer).collect()
+    }
+
     pub(crate) async fn pause(&self) {
         const PAUSE: Duration = Duration::from_millis(20);
         self.world.sleep(PAUSE).await;

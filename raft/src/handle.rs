@@ -11,6 +11,8 @@ use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use node_base::plant::{self, Bug};
 use node_base::{Duration, IncompatibleVersion, Levels, NodeId, Sha256, sha256};
 use node_world::{Class, Peer, Task, World};
@@ -348,6 +350,23 @@ impl Raft {
                 _ => None,
             }
         }
+    }
+
+    /// Returns whether another voter has finished starting, which it has once it
+    /// [reports its health](Self::on_report_request). Needs feature level 7.
+    pub async fn has_serving_voter(&self) -> bool {
+        let (group, mut replies) = (&self.group, FuturesUnordered::new());
+        for peer in group.other_voters() {
+            let timeout = group.settings.timeout();
+            replies
+                .push(async move { group.call_member(&peer, &Control::IsServing, timeout).await });
+        }
+        while let Some(reply) = replies.next().await {
+            if reply == Ok(ControlReply::IsServing(true)) {
+                return true;
+            }
+        }
+        false
     }
 
     pub fn status(&self) -> Status {

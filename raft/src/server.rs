@@ -176,6 +176,7 @@ impl Group {
             }
             Control::Watch => self.handle_watch(from).await,
             Control::Probe => ControlReply::Applied(self.machine.progress().borrow().entry),
+            Control::IsServing => ControlReply::IsServing(self.report_handler.get().is_some()),
             Control::Report => match self.report_handler.get() {
                 Some(report) => ControlReply::Report(report().await),
                 None => ControlReply::Busy,

@@ -163,6 +163,8 @@ pub(crate) enum Control<'a> {
     StopGrowth,
     /// The quorum needs the sender, whose metadata files were deleted. Sent from feature level 5.
     StopWrites,
+    /// Asks whether the receiver has finished starting. Sent from feature level 7.
+    IsServing,
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -206,6 +208,7 @@ pub(crate) enum ControlReply {
     AddressVerdict(AddressVerdict),
     Address(Option<String>),
     Space(SpaceLevel),
+    IsServing(bool),
 }
 
 pub(crate) fn pack<T: Serialize>(cluster: Option<u128>, message: &T) -> Bytes {

@@ -8,14 +8,15 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use node_base::{DeviceId, Duration, FolderId, ShareId};
 use node_world::Instant;
 use raft::Consistency;
-use raft_meta::Reader;
 use raft_meta::access::Viewer;
-use raft_meta::outcome::ItemView;
+use raft_meta::command::maintenance::RecordRollback;
+use raft_meta::outcome::{Expired, ItemView};
 use raft_meta::query::feed::{self, ChangesPage, Since, Stream};
 use raft_meta::query::snapshot::Snapshot;
 use raft_meta::query::topic::{self, Topic};
-use raft_meta::query::{Denied, sync};
+use raft_meta::query::{Denied, restore, sync};
 use raft_meta::table::device::Preference;
+use raft_meta::{Reader, Refusal};
 
 use crate::call::{Call, Ops};
 use crate::error::OpError;
@@ -109,13 +110,21 @@ impl FeedOps<'_> {
             // Taken before the query, so that no later write is missed.
             let applied = self.ops.raft.applied();
             let (consistency, may_wait) = (call.consistency, self.is_before(deadline));
+            let start = from.clone();
             let read = self.ops.query(&call, move |tables, viewer| {
-                let page = feed::changes(tables, viewer, stream, from.since(consistency), limit)?;
+                let page = feed::changes(tables, viewer, stream, start.since(consistency), limit)?;
                 let waits = may_wait && page.changes.is_empty() && !page.has_more;
                 let topics = waits.then(|| topic::of_stream(tables, viewer, stream)).transpose()?;
                 Ok((page, topics))
             });
-            let (page, topics) = read.await?;
+            let read = read.await;
+            if let (Err(OpError::Refused(refusal)), From::Cursor(cursor)) = (&read, from)
+                && *refusal == Refusal::Expired(Expired::Cursor { history_replaced: true })
+                && let Err(error) = Box::pin(self.record_rollback(&call, stream, cursor)).await
+            {
+                tracing::warn!(%error, "cannot check or record whether the cluster was rolled back");
+            }
+            let (page, topics) = read?;
             let Some(topics) = topics else { return Ok(page) };
             if !self.wait_for_write(applied, topics, deadline).await {
                 return Ok(page);
@@ -124,6 +133,29 @@ impl FeedOps<'_> {
             call.consistency = Consistency::Stale;
             from = From::Cursor(page.cursor);
         }
+    }
+
+    /// Records that the cluster runs on an older copy of its data, if an expired cursor proves it.
+    async fn record_rollback(
+        self,
+        call: &Call,
+        stream: Stream,
+        cursor: String,
+    ) -> Result<(), OpError> {
+        let reader = Call::new(call.actor.clone());
+        let is_news = self.ops.query(&reader, move |tables, viewer| {
+            Ok(restore::rollback(tables)?.is_none()
+                && feed::proves_rollback(tables, viewer, stream, &cursor)?)
+        });
+        if is_news.await? {
+            tracing::error!(
+                "a client has seen changes that the cluster lacks, so it runs on an older copy of \
+                 its data; see deploy/runbooks/lost-node.md#node-rolled-back"
+            );
+            let salt = self.ops.world.random() as u64;
+            self.ops.propose_as_node(RecordRollback { salt }).await?;
+        }
+        Ok(())
     }
 
     /// Returns a device's sync preferences as soon as they differ from `known`, or after `wait`.

@@ -428,6 +428,7 @@ impl Node {
             world, mut raft, ops, background, mut repair, layout, state, acme, router, ..
         } = self;
         ops.stop_waiting();
+        position::record_stop(&ops).await;
         // Without a quorum, the last second's usage is not counted against the limits on API use.
         let _ =
             world.within(Duration::from_secs(1), Box::pin(ops.limits().report_budget_use())).await;
@@ -580,10 +581,11 @@ async fn register(
     position::check(world, settings, raft).await?;
     let (address, zone) = (addresses.cluster.clone(), settings.zone.clone());
     let start = Command::Maintenance(MaintenanceCommand::StartNode { node, address, zone });
-    match commit(world, raft, node, start).await? {
-        CommandOutput::Lease(writer) => Ok(writer),
-        _ => Err(StartError::Refused(raft_meta::Refusal::WrongCaller)),
-    }
+    let CommandOutput::Lease(writer) = commit(world, raft, node, start).await? else {
+        return Err(StartError::Refused(raft_meta::Refusal::WrongCaller));
+    };
+    Box::pin(position::record_start(world, raft, node)).await?;
+    Ok(writer)
 }
 
 /// Retries an idempotent command until it is committed.

@@ -6,19 +6,28 @@
 //! Only committed commands are applied, and a node compares only after a linearizable read. Neither
 //! a power loss nor a lagging replica can therefore look like an older copy. A recovery or a
 //! restore creates a new Raft group, to which the earlier numbers do not apply.
+//!
+//! A snapshot of all drives passes that check. The cluster therefore also records its starts and
+//! stops, from which `apply` decides whether clients must be told that the data may be older.
 
 use api_ops::Ops;
 use chunkstore::MetadataPosition;
-use node_base::Duration;
 use node_base::plant::{self, Bug};
+use node_base::{Duration, NodeId, feature};
 use node_world::World;
-use raft::Raft;
+use raft::{Consistency, Raft};
+use raft_meta::command::MaintenanceCommand;
+use raft_meta::command::maintenance::RecordStop;
+use raft_meta::query::level;
+use raft_meta::{Command, CommandOutput};
 
 use crate::{Settings, StartError};
 
 const RECORD_EVERY: Duration = Duration::from_secs(30);
 /// A slow drive delays a start or a stop no longer than this.
 const RECORD_WAIT: Duration = Duration::from_secs(2);
+/// A stop waits no longer for a quorum.
+const STOP_WAIT: Duration = Duration::from_secs(1);
 
 fn current(raft: &Raft) -> Option<MetadataPosition> {
     Some(MetadataPosition { history: raft.group_id()?, changes: raft.applied() })
@@ -46,6 +55,32 @@ pub(crate) async fn check(
         Some(drive) => Err(StartError::OldMetadata { first: first.clone(), drive }),
         None => Ok(()),
     }
+}
+
+/// Must run before this node serves, and before it raises the feature level: the earlier version
+/// has not recorded its stop.
+pub(crate) async fn record_start(
+    world: &World,
+    raft: &Raft,
+    node: NodeId,
+) -> Result<(), StartError> {
+    if raft.query(Consistency::Stale, level::active).await? < feature::ROLLBACK_REPORTS {
+        return Ok(());
+    }
+    let (is_first, salt) = (!raft.has_serving_voter().await, world.random() as u64);
+    let start = Command::Maintenance(MaintenanceCommand::RecordStart { is_first, salt });
+    if crate::commit(world, raft, node, start).await? == CommandOutput::Processed(1) {
+        tracing::info!(
+            "the cluster starts after a crash or a long stop, so Nextcloud clients merge at their \
+             next sync"
+        );
+    }
+    Ok(())
+}
+
+/// Without this, as without a quorum, the next start of the cluster counts as one after a crash.
+pub(crate) async fn record_stop(ops: &Ops) {
+    let _ = ops.world.within(STOP_WAIT, Box::pin(ops.propose_as_node(RecordStop {}))).await;
 }
 
 pub(crate) async fn record(ops: &Ops) {

@@ -27,7 +27,7 @@ use raft_schema::table::keys::{Encryption, Encryptions, RootKey, RootKeys, Tenan
 use raft_schema::table::people::Tenants;
 use raft_schema::table::quota::{QuotaTarget, Usages};
 use raft_schema::table::restore::{
-    Integration, LastBackup, MergingConnectors, PausedIntegrations, Restores,
+    Integration, LastBackup, MergingConnectors, PausedIntegrations, Restores, Rollbacks,
 };
 use raft_schema::table::upload::{Writer as WriteId, Writers};
 use raft_schema::table::{self, clear};
@@ -139,6 +139,7 @@ pub(crate) fn pause(
     cluster.log_time = cluster.log_time.after(Duration::from_millis(1)).max(at);
     table::put::<Clusters>(tables, &(), &cluster)?;
     table::put::<Restores>(tables, &(cluster.log_time,), &restore_id)?;
+    table::delete::<Rollbacks>(tables, &())?;
     let orders_certificates = raft_meta::query::certificate::is_used(tables)?;
     let paused = Integration::paused_by_restore(table::level::active(tables)?, orders_certificates);
     table::put::<PausedIntegrations>(tables, &(), &paused)?;

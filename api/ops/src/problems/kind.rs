@@ -51,6 +51,7 @@ kinds! {
     MetadataFull "metadata_full" Critical,
     MetadataDeleted "metadata_deleted" Critical,
     CertificateMissing "certificate_missing" Critical,
+    RolledBack "rolled_back" Critical,
     NodeDown "node_down" Warning,
     NodeUnreachable "node_unreachable" Warning,
     DriveFailing "drive_failing" Warning,

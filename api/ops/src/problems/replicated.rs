@@ -11,7 +11,7 @@ use raft_meta::command::connector::CONNECTOR_JOB;
 use raft_meta::command::conversion::ENCRYPTION_JOB;
 use raft_meta::command::deletion::TENANT_PURGE_JOB;
 use raft_meta::query::connector::ConnectorView;
-use raft_meta::query::{backup, clock, connector, job, mail, webhook};
+use raft_meta::query::{backup, clock, connector, job, mail, restore, webhook};
 use raft_meta::table::backup::RunKind;
 use raft_meta::table::connector::{ConnectorRuns, FormerTargets, RunMode, RunStatus};
 use raft_meta::table::directory_sync::{DirectoryStates, ListKind, Problem as EntryProblem};
@@ -39,6 +39,11 @@ pub(super) fn problems(tables: &dyn Reader, now: Timestamp) -> Problems {
     let mut found = backups(tables, now)?;
     if let Some(problem) = clock::problem(tables, now)? {
         found.push(Problem::new(ProblemKind::Clock, "a clock may be wrong").because(problem));
+    }
+    if let Some(at) = restore::rollback(tables)? {
+        let message = "the cluster was rolled back to an older copy of its data";
+        let cause = format!("at {at}, a client had seen changes that the cluster lacks");
+        found.push(Problem::new(ProblemKind::RolledBack, message).because(cause));
     }
     for source in [active_jobs, finished_jobs, webhooks, directories, connectors, queued_mail] {
         found.extend(source(tables)?);

@@ -33,6 +33,9 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &MaintenanceCommand) -> Result<Com
         | MaintenanceCommand::SetChecksum { .. }
         | MaintenanceCommand::Reencode { .. }
         | MaintenanceCommand::ReplaceUnreadable { .. }
+        | MaintenanceCommand::RecordStop { .. }
+        | MaintenanceCommand::RecordStart { .. }
+        | MaintenanceCommand::RecordRollback { .. }
         | MaintenanceCommand::PinChunks { .. }
         | MaintenanceCommand::SaveResponse { .. }
         | MaintenanceCommand::StartContentCheck { .. }

@@ -8,7 +8,8 @@ use raft_schema::caller::Scope;
 use raft_schema::table;
 use raft_schema::table::people::AdminRole;
 use raft_schema::table::restore::{
-    Integration, LastBackup, MergingConnectors, PausedIntegrations, Restores,
+    HistorySalts, Integration, LastBackup, MergingConnectors, PausedIntegrations, Restores,
+    Rollbacks,
 };
 use raft_schema::tables::{Reader, TableError};
 
@@ -68,6 +69,16 @@ pub fn is_merging(tables: &dyn Reader, key: (TenantId, ConnectorId)) -> Result<b
 
 pub fn last_backup(tables: &dyn Reader) -> Result<Option<Timestamp>, TableError> {
     table::get::<LastBackup>(tables, &())
+}
+
+/// Returns a number that changes whenever the data may be an older copy, once that has happened.
+pub fn history_salt(tables: &dyn Reader) -> Result<Option<u64>, TableError> {
+    table::get::<HistorySalts>(tables, &())
+}
+
+/// Returns when a client proved a rollback from which the cluster has not been recovered.
+pub fn rollback(tables: &dyn Reader) -> Result<Option<Timestamp>, TableError> {
+    table::get::<Rollbacks>(tables, &())
 }
 
 /// The restores in a cluster's past.

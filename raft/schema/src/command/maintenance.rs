@@ -84,6 +84,16 @@ commands! {
         /// unless the record has changed.
         ReplaceUnreadable { tenant: TenantId, chunks: Vec<ReencodedChunk> } -> RedundantCopies,
             feature_level 7, by Node, escalates_to Nothing, tenant_alive ViaRows;
+        /// The calling node is about to stop in an orderly way.
+        RecordStop {} -> u32, feature_level 7, by Node, escalates_to Nothing,
+            tenant_alive NotNeeded;
+        /// The calling node starts. `is_first` says that no other voter serves, so the data may be
+        /// an older copy. Returns 1 if the random `salt` has become the history's.
+        RecordStart { is_first: bool, salt: u64 } -> u32, feature_level 7, by Node,
+            escalates_to Nothing, tenant_alive NotNeeded;
+        /// A client's cursor has proved that the data is an older copy. Returns 1 if that is news.
+        RecordRollback { salt: u64 } -> u32, feature_level 7, by Node, escalates_to Nothing,
+            tenant_alive NotNeeded;
     }
 }
 

@@ -1,9 +1,9 @@
-//! Backups, restores, and what a restore has paused.
+//! Backups, restores, what a restore has paused, and rollbacks to an older copy of the data.
 //!
 //! A restore writes these rows at any feature level: its node is alone, and raises the level when
 //! it first starts.
 
-use node_base::{ConnectorId, TenantId, Timestamp, feature};
+use node_base::{ConnectorId, NodeId, TenantId, Timestamp, feature};
 use serde::{Deserialize, Serialize};
 
 use super::connector::Connectors;
@@ -21,6 +21,22 @@ tables! {
         owner Tenant, tenant_archive Exported, where deleted_with Connectors[0, 1];
     /// The time of the last complete backup.
     LastBackup(313, "last_backup"): () => Timestamp, owner Cluster, tenant_archive Omitted;
+    /// A random number that is mixed into WebDAV's data fingerprints and folder ETags. It changes
+    /// whenever the data may be an older copy, and is absent until then (feature level 7).
+    HistorySalts(1100, "history_salt"): () => u64, owner Cluster, tenant_archive Omitted;
+    /// Absent once the cluster is known to run again (feature level 7).
+    PlannedStops(1101, "planned_stop"): () => PlannedStop, owner Cluster, tenant_archive Omitted;
+    /// When a client first proved that the data is an older copy (feature level 7). A restore, or a
+    /// recovery from a rollback, removes it.
+    Rollbacks(1102, "rollback"): () => Timestamp, owner Cluster, tenant_archive Omitted;
+}
+
+/// The latest orderly stop of a node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlannedStop {
+    pub at: Timestamp,
+    /// The nodes that have started since, and found no other one serving.
+    pub started: Vec<NodeId>,
 }
 
 /// A kind of work that reaches outside the cluster or destroys data. A restore pauses each of them.

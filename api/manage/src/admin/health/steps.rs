@@ -31,6 +31,12 @@ const STEPS: &[(&[Kind], &str)] = &[
         "Take a backup before you stop {node}. If its files were moved, move them back. Otherwise \
          replace the node, or restore that backup if no other node has the metadata.",
     ),
+    (
+        &[Kind::RolledBack],
+        "Access that ended after the copy was made is back. Follow \
+         deploy/runbooks/lost-node.md#node-rolled-back: recover with `--rolled-back`, and repeat \
+         the revocations.",
+    ),
     (&[Kind::LowSpace], "Free space on {node}, or grow its drive. The work resumes by itself."),
     (&[Kind::DriveFailing], "Check the log of {node}, and replace the drive."),
     (

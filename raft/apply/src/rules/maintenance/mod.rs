@@ -10,6 +10,7 @@ pub(crate) mod gc_pin;
 mod lost;
 mod reencode;
 mod release;
+mod rollback;
 mod shares;
 #[cfg(test)]
 mod tests;
@@ -65,6 +66,11 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &MaintenanceCommand) -> Result<Com
         MaintenanceCommand::DropLostResults { results } => {
             super::derived::drop_obsolete(txn, results)?
         }
+        MaintenanceCommand::RecordStop {} => rollback::record_stop(txn)?,
+        MaintenanceCommand::RecordStart { is_first, salt } => {
+            rollback::record_start(txn, *is_first, *salt)?
+        }
+        MaintenanceCommand::RecordRollback { salt } => rollback::record_proof(txn, *salt)?,
         MaintenanceCommand::SaveResponse { tenant, user, key, response } => {
             return Ok(idempotency::store_response(txn, &(*tenant, *user, key.clone()), response)?);
         }

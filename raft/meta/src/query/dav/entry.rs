@@ -23,7 +23,7 @@ use super::mount::{Layout, Mount, Top, fold};
 use super::shared_folder::{SHARED_FOLDER_NAME, SharedItems, stored_folder};
 use crate::access::{FolderFilter, Viewer};
 use crate::query::path::{self, Resolved};
-use crate::query::{Denied, denied, shared_item};
+use crate::query::{Denied, denied, restore, shared_item};
 
 /// What an entry has to do with the folder "Shared with me".
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,8 +106,8 @@ pub struct Location {
     pub is_shared: bool,
     /// The shared item that the path leads to or through.
     pub shared_mount: Option<SharedMount>,
-    /// Changes with a restore from a backup. Every folder has one, because a client can sync any
-    /// folder as its root.
+    /// Changes with a restore from a backup, and whenever the data may be an older copy. Every
+    /// folder has one, because a client can sync any folder as its root.
     pub incarnation: Option<u64>,
     /// Whether a share's folder name is not stored yet.
     pub has_new_names: bool,
@@ -160,6 +160,9 @@ pub fn locate(
     if is_folder && location.incarnation.is_none() {
         let feed = table::get::<TenantFeeds>(tables, &(viewer.tenant(),))?;
         location.incarnation = Some(feed.unwrap_or_default().incarnation);
+    }
+    if let Some(incarnation) = &mut location.incarnation {
+        *incarnation ^= restore::history_salt(tables)?.unwrap_or(0);
     }
     Ok(location)
 }
@@ -468,6 +471,8 @@ fn scope(tables: &dyn Reader, viewer: &Viewer, folder: &Chain) -> Result<Scope, 
     let (tenant, share) = (viewer.tenant(), folder.share_id);
     let mut context = share.to_bytes().to_vec();
     context.extend(folder.share.incarnation.to_be_bytes());
+    // An older copy gives the stamps of its lost changes to other ones.
+    context.extend(restore::history_salt(tables)?.into_iter().flat_map(u64::to_be_bytes));
     // Memberships expire, and roles and groups change, without a change in this share.
     let roles = crate::access::roles(tables, viewer, share)?;
     let principals: Vec<_> = viewer.principals().collect();

@@ -155,8 +155,7 @@ pub(super) fn read(
     };
     let (signed, given_mac) = bytes.split_at(bytes.len() - MAC);
     let (given, _) = split_groups(signed);
-    let number =
-        |at: usize| given[at..].iter().take(8).fold(0, |n, byte| n << 8 | u64::from(*byte));
+    let number = |at: usize| read_number(given, at);
     let position = Position { incarnation: number(34), last: number(42) };
     let is_of_stream = given.starts_with(&fields(tenant, stream, position));
     // An imported tenant's clients have cursors that another cluster issued. A forged one reveals
@@ -172,9 +171,7 @@ pub(super) fn read(
         }
         return Ok(Err(Refusal::Expired(Expired::Cursor { history_replaced: true })));
     }
-    if blake3::Hash::from_bytes(padded(given_mac))
-        != blake3::Hash::from_bytes(padded(&compute_mac(tables, signed)?))
-    {
+    if !is_authentic(tables, signed, given_mac)? {
         return invalid("is not a valid cursor; use one returned by this server");
     }
     if !is_of_stream {
@@ -182,13 +179,49 @@ pub(super) fn read(
             "belongs to another feed; send it with the share_id that it was returned for",
         );
     }
-    if let Some(given_tag) = given.get(FIELDS + EXPORTS..FIELDS + EXPORTS + TAG)
-        && let Some(tag) = compute_tag(tables, tenant, stream, position.last)?
-        && tag.as_slice() != given_tag
-    {
+    if has_other_tag(tables, tenant, (stream, position.last), given)? {
         return Ok(Err(Refusal::Expired(Expired::Cursor { history_replaced: true })));
     }
     Ok(Ok(position))
+}
+
+/// Returns whether this cluster issued the cursor, in the stream's current incarnation, after a
+/// change that the stream lacks. The tables must be current.
+pub(super) fn follows_lost_change(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    (stream, head): (Stream, Position),
+    text: &str,
+) -> Result<bool, TableError> {
+    let Some(bytes) = unhex(text) else { return Ok(false) };
+    let (signed, given_mac) = bytes.split_at(bytes.len() - MAC);
+    let (given, _) = split_groups(signed);
+    let last = read_number(given, 42);
+    Ok(given.starts_with(&fields(tenant, stream, Position { last, ..head }))
+        && is_authentic(tables, signed, given_mac)?
+        && (last > head.last || has_other_tag(tables, tenant, (stream, last), given)?))
+}
+
+fn read_number(given: &[u8], at: usize) -> u64 {
+    given[at..].iter().take(8).fold(0, |number, byte| number << 8 | u64::from(*byte))
+}
+
+fn is_authentic(tables: &dyn Reader, signed: &[u8], mac: &[u8]) -> Result<bool, TableError> {
+    let expected = compute_mac(tables, signed)?;
+    Ok(blake3::Hash::from_bytes(padded(mac)) == blake3::Hash::from_bytes(padded(&expected)))
+}
+
+/// Returns whether the cursor's position now belongs to another change.
+fn has_other_tag(
+    tables: &dyn Reader,
+    tenant: TenantId,
+    (stream, last): (Stream, u64),
+    given: &[u8],
+) -> Result<bool, TableError> {
+    let Some(given_tag) = given.get(FIELDS + EXPORTS..FIELDS + EXPORTS + TAG) else {
+        return Ok(false);
+    };
+    Ok(compute_tag(tables, tenant, stream, last)?.is_some_and(|tag| tag.as_slice() != given_tag))
 }
 
 /// Returns the share that a text names as its stream. The text is not verified.

@@ -296,6 +296,22 @@ pub fn read_cursor(
     Ok((head.incarnation, last))
 }
 
+/// Returns whether a cursor proves that the cluster runs on an older copy of its data. No cursor
+/// that a client has invented or altered does. The tables must include every acknowledged write.
+///
+/// # Errors
+/// Refused if the share does not exist.
+pub fn proves_rollback(
+    tables: &dyn Reader,
+    viewer: &Viewer,
+    stream: Stream,
+    text: &str,
+) -> Result<bool, Denied> {
+    let Feed { incarnation, last, .. } = head(tables, viewer, stream)?;
+    let head = Position { incarnation, last };
+    Ok(cursor::follows_lost_change(tables, viewer.tenant(), (stream, head), text)?)
+}
+
 pub fn cursor_at(
     tables: &dyn Reader,
     viewer: &Viewer,

@@ -207,7 +207,19 @@ fn a_rollback_expires_only_the_cursors_of_lost_changes() {
                 panic!("{stream:?} accepts the cursor after {later} changes");
             };
             assert_eq!(refusal, Refusal::Expired(Expired::Cursor { history_replaced: true }));
+            let proves = |text: &str| {
+                crate::query::feed::proves_rollback(&tree.fixture.tables, &viewer, stream, text)
+            };
+            assert!(proves(&lost).unwrap() && !proves(&kept).unwrap());
+            for at in 0..lost.len() {
+                let digit = if lost.as_bytes()[at] == b'f' { "0" } else { "f" };
+                assert!(!proves(&[&lost[..at], digit, &lost[at + 1..]].concat()).unwrap(), "{at}");
+            }
         }
+        // A restore or a recovery explains the lost changes.
+        let (tables, now) = (&mut tree.fixture.tables, tree.fixture.now);
+        raft_schema::backup::invalidate_cursors(tables, now).unwrap();
+        assert!(!crate::query::feed::proves_rollback(&*tables, &viewer, stream, &lost).unwrap());
         tree.fixture.tables.clone_from(&copy);
     }
 }
