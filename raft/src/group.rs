@@ -17,6 +17,7 @@ use crate::folder::{Folder, FolderError, Identity};
 use crate::forward::ForwardState;
 use crate::leader_transfer::Successor;
 use crate::log::LogStore;
+use crate::lost_tail::VoteGuard;
 use crate::machine::{Machine, Rules};
 use crate::overload::Delays;
 use crate::pacing::FollowerReads;
@@ -37,6 +38,7 @@ pub(crate) struct Group {
     pub(crate) space: SpaceMonitor,
     pub(crate) addresses: Arc<AddressBook>,
     pub(crate) delays: Delays,
+    pub(crate) vote_guard: VoteGuard,
     /// The cluster id that every message carries.
     pub(crate) cluster: watch::Sender<Option<u128>>,
     /// A lower bound of the feature level (cluster-wide format version). Saves proposals a read.

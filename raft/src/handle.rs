@@ -43,7 +43,7 @@ use crate::types::{Entry, LogId, Types, encode_entry};
 use crate::voters::Voters;
 use crate::watch::Watch;
 use crate::wire::{Control, ControlReply, Raw, pack, unpack_reply};
-use crate::{forward, higher_vote, members};
+use crate::{forward, higher_vote, lost_tail, members};
 
 #[derive(Debug, thiserror::Error)]
 pub enum BootstrapError {
@@ -575,6 +575,7 @@ async fn start(
         space,
         addresses,
         delays,
+        vote_guard: lost_tail::VoteGuard::default(),
         cluster,
         rules,
         known_level: node_base::FIRST_LEVEL.into(),
@@ -594,6 +595,7 @@ async fn start(
         report_handler: std::sync::OnceLock::new(),
         gossip_handler: std::sync::OnceLock::new(),
     });
+    let is_guarded = lost_tail::is_guard_needed(&group).await;
     let weak = serve(&group);
     let mut tasks = vec![
         world.spawn(propose::run(weak.clone(), Batcher::new(&world, proposed))),
@@ -601,6 +603,7 @@ async fn start(
         world.spawn(read::run(weak.clone(), reads)),
         world.spawn(higher_vote::run(weak.clone(), votes)),
     ];
+    tasks.extend(is_guarded.then(|| world.spawn(lost_tail::run(weak.clone()))));
     tasks.extend(start_loops(&world, weak));
     elect_the_only_voter(&group).await;
     Ok(Raft { group, tasks, closed })

@@ -151,7 +151,7 @@ impl Group {
         // Slightly longer than the lease, so that the others will grant their votes.
         self.world.sleep(lease + STAGGER / 4 + stagger).await;
         let is_quiet = *self.leader_seen.borrow() <= since;
-        if is_quiet && metrics.borrow().vote == vote && !self.space.is_exhausted() {
+        if is_quiet && metrics.borrow().vote == vote && self.may_stand() {
             tracing::info!(leader = %node, "the leader's process has ended; starting an election");
             self.elect().await;
         }

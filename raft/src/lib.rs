@@ -29,6 +29,7 @@ mod join;
 mod leader_transfer;
 mod log;
 mod log_rollback;
+mod lost_tail;
 mod low_space;
 mod machine;
 mod members;

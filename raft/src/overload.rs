@@ -121,7 +121,7 @@ pub(crate) async fn guard_elections(weak: Weak<Group>) {
             heard != heard_before || (vote != vote_before && !slack.is_zero())
         });
         silence = if has_news { Duration::ZERO } else { silence + step };
-        group.raft.runtime_config().elect(silence >= step + slack && !group.space.is_exhausted());
+        group.raft.runtime_config().elect(silence >= step + slack && group.may_stand());
     }
 }
 

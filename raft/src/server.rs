@@ -12,6 +12,7 @@ use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
 
 use crate::group::Group;
 use crate::join::JoinParams;
+use crate::lost_tail::is_survey;
 use crate::types::{decode_entry, encode};
 use crate::wire::{Consensus, ConsensusReply, Control, ControlReply, unpack};
 
@@ -88,6 +89,9 @@ impl Group {
             }
             Consensus::Vote { vote, last } => {
                 let request = VoteRequest::new(vote.into(), last.map(Into::into));
+                if !is_survey(request.vote) && !self.vote_guard.supports(request.last_log_id) {
+                    return Err(refuse("this node has restarted, and waits for a longer log"));
+                }
                 let reply = self.raft.vote(request).await.map_err(refuse)?;
                 Ok(ConsensusReply::Vote {
                     vote: reply.vote.into(),

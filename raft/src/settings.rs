@@ -60,6 +60,10 @@ pub struct Settings {
     /// The size of a snapshot's messages. Only tests change it.
     #[serde(skip)]
     pub snapshot_piece_bytes: usize,
+    /// How long a restarted node withholds its vote for a longer log that it knows of or suspects.
+    /// Only tests change it.
+    #[serde(skip)]
+    pub voter_wait_ms: u64,
 }
 
 impl Default for Settings {
@@ -82,6 +86,7 @@ impl Default for Settings {
             reserve_bytes: 0,
             replay_bytes_max: 1 << 20,
             snapshot_piece_bytes: 1 << 20,
+            voter_wait_ms: 30_000,
         }
     }
 }

@@ -38,6 +38,8 @@ pub(super) struct OpenedLog {
     pub(super) state: HardState,
     pub(super) locations: VecDeque<Location>,
     pub(super) committed: Option<LogId>,
+    /// Whether replay dropped bytes at the end that were not zeros.
+    pub(super) had_torn_tail: bool,
 }
 
 pub(super) struct LogFiles {
@@ -103,7 +105,8 @@ impl LogFiles {
             path,
             failure: None,
         };
-        Ok(OpenedLog { files, state, locations: replay.locations, committed: replay.committed })
+        let Replay { locations, committed, had_torn_tail, .. } = replay;
+        Ok(OpenedLog { files, state, locations, committed, had_torn_tail })
     }
 
     pub(super) fn bytes(&self) -> u64 {
@@ -294,11 +297,18 @@ struct Replay {
     locations: VecDeque<Location>,
     last_index: Option<u64>,
     committed: Option<LogId>,
+    had_torn_tail: bool,
 }
 
 impl Replay {
     fn new(purged: Option<LogId>) -> Self {
-        Self { purged, locations: VecDeque::new(), last_index: None, committed: None }
+        Self {
+            purged,
+            locations: VecDeque::new(),
+            last_index: None,
+            committed: None,
+            had_torn_tail: false,
+        }
     }
 
     fn next_index(&self) -> u64 {
@@ -345,6 +355,7 @@ impl Replay {
                 return Err(damaged(at, "a record fails its checksum"));
             }
             if !is_preallocated {
+                self.had_torn_tail = true;
                 tracing::warn!(
                     path = %path.display(),
                     offset = at,

@@ -68,6 +68,7 @@ pub(crate) struct LogStore {
     /// How much of the log is synced. `tables` reports this for the metadata store.
     durable: watch::Sender<Durable>,
     after_append: Option<AppendCallback>,
+    had_torn_tail: bool,
 }
 
 impl LogStore {
@@ -103,6 +104,7 @@ impl LogStore {
             tables,
             durable: watch::channel(synced).0,
             after_append: None,
+            had_torn_tail: opened.had_torn_tail,
         })
     }
 
@@ -116,6 +118,11 @@ impl LogStore {
     pub(crate) fn is_new(&self) -> bool {
         let end = self.end();
         end.last.is_none() && end.vote.is_none()
+    }
+
+    /// Whether opening it dropped an incomplete or damaged write at its end.
+    pub(crate) fn had_torn_tail(&self) -> bool {
+        self.had_torn_tail
     }
 
     /// Whether one of its open files was deleted, moved or replaced.

@@ -6,6 +6,7 @@ mod join;
 mod leader_transfer;
 mod leaders;
 mod levels;
+mod lost_tail;
 mod overload;
 mod recover;
 mod single;
