@@ -265,9 +265,8 @@ impl From<OpError> for ApiError {
             OpError::Refused(refusal) => return refusal.into(),
             OpError::Withheld(withheld) => return withheld.into(),
             OpError::DoesNotFit(shortfall) => return quota::does_not_fit(shortfall),
-            OpError::Unavailable { retry_after } => {
-                let sentence = "The cluster has no leader or quorum. Retry shortly.";
-                Self::unavailable(sentence, retry_after.as_secs().max(1))
+            OpError::Unavailable { retry_after, is_paused } => {
+                Self::unavailable(reasons::describe_outage(is_paused), retry_after.as_secs().max(1))
             }
             OpError::Unknown => Self::new(
                 ErrorCode::Unavailable,

@@ -18,9 +18,10 @@ pub enum OpError {
     /// A copy or move would exceed a quota, and was not started.
     #[error("the {} bytes exceed a quota", .0.needed_bytes)]
     DoesNotFit(Shortfall),
-    /// There is no leader or quorum, or the node is stopping.
-    #[error("the cluster has no leader or quorum")]
-    Unavailable { retry_after: Duration },
+    /// There is no leader or quorum, or the node is stopping. With `is_paused`, the cluster may
+    /// work, but this node takes no part because its metadata drive is full.
+    #[error("{}", describe_outage(*.is_paused))]
+    Unavailable { retry_after: Duration, is_paused: bool },
     /// The command may have been committed. A retry with the same idempotency key is safe.
     #[error("the cluster did not confirm the change, which may or may not have been applied")]
     Unknown,
@@ -60,7 +61,15 @@ impl OpError {
 
     /// The error during a leader election.
     pub(crate) const fn unavailable() -> Self {
-        Self::Unavailable { retry_after: Duration::from_secs(1) }
+        Self::Unavailable { retry_after: Duration::from_secs(1), is_paused: false }
+    }
+}
+
+const fn describe_outage(is_paused: bool) -> &'static str {
+    if is_paused {
+        "this node is paused, because its metadata drive is full"
+    } else {
+        "the cluster has no leader or quorum"
     }
 }
 

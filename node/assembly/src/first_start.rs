@@ -116,6 +116,13 @@ pub(crate) async fn ensure_cluster(
 
 fn warn_no_quorum(raft: &Raft) {
     let status = raft.status();
+    if raft.space_level() == raft::SpaceLevel::Exhausted {
+        tracing::warn!(
+            node = %status.node,
+            "waiting for space: the node is paused, because its first data directory is full"
+        );
+        return;
+    }
     // A joining node learns of the members from the leader's log or snapshot.
     if status.members.is_empty() {
         tracing::info!(node = %status.node, "waiting for the metadata from the cluster's leader");

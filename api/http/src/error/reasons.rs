@@ -47,10 +47,19 @@ pub(super) fn of_refusal(refusal: &Refusal) -> Reason {
     })
 }
 
+pub(super) const fn describe_outage(is_paused: bool) -> &'static str {
+    if is_paused {
+        "This node is paused, because its drive is full. Use another node, or ask your \
+         administrator to add space."
+    } else {
+        "The cluster has no leader or quorum. Retry shortly."
+    }
+}
+
 pub(super) fn of_outage(error: &OpError) -> Reason {
     Reason::new(match error {
-        OpError::Unavailable { .. } => reason::NO_QUORUM,
-        OpError::DrivesFull => reason::DRIVES_FULL,
+        OpError::Unavailable { is_paused: false, .. } => reason::NO_QUORUM,
+        OpError::Unavailable { is_paused: true, .. } | OpError::DrivesFull => reason::DRIVES_FULL,
         OpError::Unreadable(_) if error.is_content_lost() => reason::CONTENT_LOST,
         OpError::Unreadable(_) => reason::TOO_FEW_SHARDS,
         OpError::Unstored(_) => reason::TOO_FEW_DRIVES,

@@ -24,6 +24,17 @@ pub(super) fn require_space(raft: &Raft, command: &Command) -> Result<(), OpErro
     Ok(())
 }
 
+/// A node that is paused falls behind the log, so its requests time out like those without a quorum.
+pub(super) fn explain(raft: &Raft, error: OpError) -> OpError {
+    match error {
+        OpError::Unavailable { retry_after, .. } => {
+            let is_paused = raft.space_level() == SpaceLevel::Exhausted;
+            OpError::Unavailable { retry_after, is_paused }
+        }
+        error => error,
+    }
+}
+
 /// A command that was committed to deleted files has taken effect, but may not survive a restart.
 pub(super) fn require_durable(raft: &Raft, command: &Command) -> Result<(), OpError> {
     if raft.is_metadata_deleted() && !is_needed_for_recovery(command) {

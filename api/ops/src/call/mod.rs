@@ -378,7 +378,8 @@ impl Ops {
 
     async fn submit(&self, proposal: &Proposal) -> Result<CommandOutput, OpError> {
         growth::require_space(&self.raft, &proposal.command)?;
-        let mut outcome = self.raft.propose(proposal).await?;
+        let outcome = self.raft.propose(proposal).await;
+        let mut outcome = outcome.map_err(|error| growth::explain(&self.raft, error.into()))?;
         let mut older: Option<Box<Proposal>> = None;
         while matches!(outcome, Err(Refusal::LevelTooLow { .. }))
             && let Some(next) =
@@ -434,7 +435,8 @@ impl Ops {
                 };
                 Ok(result.map(|result| (result, overrides)))
             })
-            .await?;
+            .await
+            .map_err(|error| growth::explain(&self.raft, error.into()))?;
         let (result, overrides) = result?;
         if !overrides.is_empty() {
             Box::pin(self.record_overrides(call, overrides)).await?;
@@ -478,7 +480,10 @@ impl Ops {
 
     #[inline(never)]
     fn read_erased(&self, consistency: Consistency, read: Read) -> Pending<'_, Erased> {
-        Box::pin(async move { Ok(self.raft.query(consistency, read).await?) })
+        Box::pin(async move {
+            let result = self.raft.query(consistency, read).await;
+            result.map_err(|error| growth::explain(&self.raft, error.into()))
+        })
     }
 }
 
@@ -512,7 +517,9 @@ fn split_refusal<T>(result: Result<T, Denied>) -> Result<Result<T, Refusal>, Tab
 impl From<ProposeError> for OpError {
     fn from(error: ProposeError) -> Self {
         match error {
-            ProposeError::Unavailable { retry_after } => Self::Unavailable { retry_after },
+            ProposeError::Unavailable { retry_after } => {
+                Self::Unavailable { retry_after, is_paused: false }
+            }
             ProposeError::Uncertain { .. } => Self::Unknown,
             ProposeError::TooLarge { max, .. } => Self::TooLarge { max },
             error @ ProposeError::Stopped(_) => Self::Failed(Box::new(error)),
@@ -523,7 +530,9 @@ impl From<ProposeError> for OpError {
 impl From<ReadError> for OpError {
     fn from(error: ReadError) -> Self {
         match error {
-            ReadError::Unavailable { retry_after } => Self::Unavailable { retry_after },
+            ReadError::Unavailable { retry_after } => {
+                Self::Unavailable { retry_after, is_paused: false }
+            }
             error @ ReadError::Tables(_) => Self::Failed(Box::new(error)),
         }
     }

@@ -445,6 +445,19 @@ fn the_last_space_of_a_quorum_is_kept_for_deletions() {
 }
 
 #[test]
+fn a_paused_node_names_its_full_drive() {
+    run(37, async |sim| {
+        let (cluster, files) = Cluster::filled(&sim, 3, &["/data"]).await;
+        let share = cluster.share_of(&files[0]).await;
+        leave_reserve(&sim, NodeId(3), Some(100)).await;
+        cluster.upload(1, &share, "new", "text").await;
+        let (status, error) = cluster.call(3, "GET", &format!("/files/{}", files[0]), "").await;
+        assert!(status == 503 && error.contains("is paused"), "{error}");
+        assert_eq!(super::text(&error, "reason"), "drives_full");
+    });
+}
+
+#[test]
 fn a_quorum_with_deleted_metadata_refuses_writes_but_allows_a_backup() {
     for (nodes, damaged, name) in [(1, 1..=1, "tables/tables.redb"), (3, 2..=3, "log/vote")] {
         run(37, async |sim| {
