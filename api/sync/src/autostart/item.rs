@@ -147,7 +147,7 @@ fn unit(words: &[String]) -> String {
     let line = words.iter().enumerate().map(quote).collect::<Vec<_>>().join(" ");
     format!(
         "[Unit]\nDescription=ScaiDrive sync\n\n[Service]\nExecStart={line}\nRestart=on-failure\n\
-         RestartSec=60\n\n[Install]\nWantedBy=default.target\n"
+         RestartSec=60\nOOMPolicy=continue\n\n[Install]\nWantedBy=default.target\n"
     )
 }
 

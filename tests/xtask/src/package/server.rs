@@ -129,5 +129,6 @@ mod tests {
         let unit = packaged_unit(include_str!("../../../../deploy/systemd/scaidrived.service"));
         assert!(unit.starts_with("[Unit]\n"), "{unit}");
         assert!(unit.contains("\nExecStart=/usr/bin/scaidrived serve "), "{unit}");
+        assert!(unit.contains("\nOOMPolicy=continue\n"), "{unit}");
     }
 }
