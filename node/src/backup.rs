@@ -95,6 +95,10 @@ pub(crate) fn backup_failure(error: &BackupError) -> Failure {
 }
 
 pub(crate) fn run(args: &BackupArgs) -> Result<(), Failure> {
+    crate::ownership::in_backup_dir(&args.to, args.admin.data_dir(), || back_up(args))
+}
+
+fn back_up(args: &BackupArgs) -> Result<(), Failure> {
     if args.to.starts_with("s3:") {
         return Err(Failure::new(Exit::Usage, "--to takes a directory")
             .hint("back up to a bucket with `scaidrived backup schedule`"));

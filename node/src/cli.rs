@@ -352,6 +352,12 @@ impl NodeFlags {
         self.layers()?.load()
     }
 
+    /// Runs a command that writes to the data directories.
+    fn write(&self, run: impl FnOnce(&Settings) -> Result<(), Failure>) -> Result<(), Failure> {
+        let settings = self.settings()?;
+        crate::ownership::in_data_dirs(&settings, || run(&settings))
+    }
+
     /// The same flags as text, for a suggested command about this node.
     fn flags(&self) -> String {
         let folders = self.data_dirs.iter().map(|path| ("data_dir", path.display().to_string()));
@@ -368,9 +374,8 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
     let names = std::env::vars_os().map(|(name, _)| name.to_string_lossy().into_owned());
     settings::unknown_variables(names).iter().for_each(|warning| warn(warning));
     match cli.command.unwrap_or(Command::Serve(cli.serve)) {
-        Command::Serve(node) => {
-            serve::run(&crate::identity::with_client_secrets(node.settings()?)?, node.json)
-        }
+        Command::Serve(node) => node
+            .write(|it| serve::run(&crate::identity::with_client_secrets(it.clone())?, node.json)),
         Command::Status(args) => status::run(&args),
         Command::MayStop(args) => status::may_stop::run(args),
         Command::Settings(WithNode { args, .. }) if args.example => {
@@ -390,9 +395,9 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::Identity(IdentityCommand::Check(WithNode { args, node })) => {
             crate::identity::check(node.settings()?, &args, node.json)
         }
-        Command::Init(node) => cluster::init(&node.settings()?, &node.flags(), node.json),
+        Command::Init(node) => node.write(|it| cluster::init(it, &node.flags(), node.json)),
         Command::Join(WithNode { args, node }) => {
-            cluster::join(&node.settings()?, &args, &node.flags(), node.json)
+            node.write(|it| cluster::join(it, &args, &node.flags(), node.json))
         }
         Command::JoinToken(args) => cluster::join_token(&args),
         Command::Promote(args) => cluster::promote(args),
@@ -409,13 +414,15 @@ pub(crate) fn run(cli: Cli) -> Result<(), Failure> {
         Command::Remove(args) => cluster::remove(&args),
         Command::Scrub(admin) => scrub::run(&admin),
         Command::LostFiles(args) => crate::lost_files::run(&args),
-        Command::Check(WithNode { args, node }) => check::run(&node.settings()?, &args, node.json),
+        Command::Check(WithNode { args, node }) => {
+            node.write(|it| check::run(it, &args, node.json))
+        }
         Command::Backup(command) => command.run(),
         Command::Restore(WithNode { args, node }) => {
-            crate::restore::run(&node.settings()?, &args, &node.flags(), node.json)
+            node.write(|it| crate::restore::run(it, &args, &node.flags(), node.json))
         }
         Command::Recover(WithNode { args, node }) => {
-            recover::run(&node.settings()?, &args, &node.flags(), node.json)
+            node.write(|it| recover::run(it, &args, &node.flags(), node.json))
         }
         Command::Completions { shell } => manual::completions(shell),
         Command::ExtractWorker => api_search_extract::run_worker()

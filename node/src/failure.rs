@@ -33,6 +33,12 @@ impl Failure {
         Self { hint: Some(hint.into()), ..self }
     }
 
+    /// Adds a hint after any earlier one.
+    pub(crate) fn also_hint(self, hint: &str) -> Self {
+        let earlier = self.hint.as_ref().map(|earlier| format!("{earlier}\nhint: "));
+        self.hint(earlier.unwrap_or_default() + hint)
+    }
+
     pub(crate) fn reworded(self, message: String) -> Self {
         Self { message, ..self }
     }

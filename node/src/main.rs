@@ -36,6 +36,7 @@ mod mail;
 mod manual;
 mod memory;
 mod output;
+mod ownership;
 mod progress;
 mod quota;
 mod ready;

@@ -76,6 +76,10 @@ impl AdminClient {
         flag_for(&self.data_dir)
     }
 
+    pub(crate) fn data_dir(&self) -> &Path {
+        &self.data_dir
+    }
+
     /// Returns all data directories of the running node.
     pub(crate) fn data_dirs(&self) -> Result<Vec<PathBuf>, Failure> {
         Ok(self.call(endpoints::CHECK_KEYS, &KeyRequest::default())?.data_dirs)

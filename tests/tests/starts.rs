@@ -254,3 +254,38 @@ fn drives_that_are_unmounted_are_neither_counted_nor_replaced() {
     let (_, log) = start.try_ready().err().expect("it does not start");
     assert!(log.contains("has no metadata") && !log.contains("new cluster"), "{log}");
 }
+
+/// Only root can give files away, so other users have nothing to test.
+#[test]
+fn root_locks_no_user_out_and_a_user_who_is_locked_out_learns_why() {
+    use std::os::unix::fs::{PermissionsExt, chown};
+    use std::os::unix::process::CommandExt;
+
+    const USER: u32 = 65_534;
+    if !rustix::process::geteuid().is_root() {
+        return;
+    }
+    let home = tempfile::tempdir().expect("a temporary folder");
+    fs::set_permissions(home.path(), fs::Permissions::from_mode(0o755)).expect("it is ours");
+    let (data, backups) = (home.path().join("data"), home.path().join("backups"));
+    let (start, to) = (Start::at(&data).without_search(), backups.display().to_string());
+    let server = start.ready();
+    server.command(&["backup", "--to", &to]);
+    chown(backups.join("lock"), Some(USER), None).expect("root may");
+    let backup = server.try_command(&["backup", "--to", &to]);
+    assert!(backup.code != Some(0) && backup.errors.contains("sudo -u"), "{backup:?}");
+    assert_eq!(server.stop(), Some(0));
+
+    // A folder above the program's may be closed to the user.
+    let program = fs::File::open(binary("scaidrived")).expect("it is built");
+    let mut as_user = Command::new("/proc/self/fd/0");
+    as_user.stdin(program).uid(USER).gid(USER);
+    chown(&data, Some(USER), None).expect("root may");
+    let checked = tests::Ran::of(as_user.args(["check", "--data-dir"]).arg(&data));
+    assert!(
+        checked.errors.contains("belongs to root") && checked.errors.contains("chown -R"),
+        "{checked:?}"
+    );
+    chown(data.join("raft/format"), Some(USER), None).expect("root may");
+    refused(&start, "sudo -u");
+}
