@@ -8,6 +8,8 @@ mod nextcloud;
 mod nginx;
 mod phones;
 mod properties;
+mod reuse;
+mod rollback;
 mod shared_items;
 mod speed;
 mod updates;

@@ -144,3 +144,22 @@ fn a_chunk_is_found_outside_the_newest_layout() {
         }
     });
 }
+
+#[test]
+fn the_shards_of_a_chunk_are_confirmed_without_waiting_for_a_node_that_hangs() {
+    simulate(30, async |sim| {
+        let cluster = Cluster::start(&sim, 3, 1).await;
+        let (kept, gone) = (cluster.put(1, 1, 100_000).await, cluster.put(1, 2, 100_000).await);
+        cluster.repair_all().await;
+        for node in [2, 3] {
+            super::repair::lose_shards(&cluster, node, gone).await;
+        }
+        let lists = async |chunks: Vec<_>| {
+            cluster.on(1, |store| async move { store.lists_shards(&chunks).await }).await
+        };
+        assert_eq!(lists(vec![(kept, 2), (gone, 2)]).await, [true, false]);
+        sim.pause(NodeId(2));
+        assert_eq!(lists(vec![(kept, 2)]).await, [true]);
+        assert_eq!(cluster.store(1).stats().failed_calls, 0, "no call has timed out");
+    });
+}
