@@ -277,9 +277,11 @@ fn root_locks_no_user_out_and_a_user_who_is_locked_out_learns_why() {
     assert_eq!(server.stop(), Some(0));
 
     // A folder above the program's may be closed to the user.
-    let program = fs::File::open(binary("scaidrived")).expect("it is built");
-    let mut as_user = Command::new("/proc/self/fd/0");
-    as_user.stdin(program).uid(USER).gid(USER);
+    let (built, program) = (binary("scaidrived"), home.path().join("scaidrived"));
+    let linked = fs::hard_link(&built, &program);
+    linked.or_else(|_| fs::copy(&built, &program).map(drop)).expect("it is built");
+    let mut as_user = Command::new(program);
+    as_user.uid(USER).gid(USER);
     chown(&data, Some(USER), None).expect("root may");
     let checked = tests::Ran::of(as_user.args(["check", "--data-dir"]).arg(&data));
     assert!(

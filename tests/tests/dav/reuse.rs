@@ -20,7 +20,7 @@ fn random_text(len: usize) -> String {
 /// Declares the chunks, and sends those that the server asks for.
 fn in_session(user: &User, share: &str, chunks: &[String], name: &str) -> String {
     let shares = user.get("/shares");
-    let shares = shares.as_array().or_else(|| shares["shares"].as_array()).expect("a list");
+    let shares = shares["shares"].as_array().expect("a list");
     let id = &shares.iter().find(|it| it["name"] == share).expect("the share")["id"];
     let spec = |it: &String| json!({"sha256": sha256(it.as_bytes()).to_string(), "size": it.len()});
     let (size, specs): (usize, Vec<Value>) =
@@ -42,7 +42,7 @@ fn in_session(user: &User, share: &str, chunks: &[String], name: &str) -> String
         if reply.status < 300 {
             return format!("{HOME}/{share}/{name}");
         }
-        missing = reply.json()["error"]["details"]["missing"].clone();
+        missing = reply.json()["error"]["missing"].clone();
         assert!(missing.is_array(), "{reply:?}");
     }
     panic!("the server keeps asking for {missing}")
