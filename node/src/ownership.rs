@@ -1,5 +1,5 @@
-//! Keeps a command that runs as root from locking the node's user out of a directory, and explains a
-//! failure after that has happened. Every file that `scaidrived` creates is private to its owner.
+//! Keeps a command that runs as root from locking the node's user out of a directory, and explains
+//! a failure after that has happened. Every file that `scaidrived` creates is private to its owner.
 #![expect(clippy::disallowed_methods, reason = "World has no owners of files")]
 
 use std::fs;

@@ -1,9 +1,9 @@
 //! Keeps a restarted node whose log may have lost its end from electing a leader without it.
 //!
-//! After a power loss, damage to the last synced entries looks like a write that was never finished,
-//! and replay drops it. If the node had acknowledged those entries, its vote could elect a node that
-//! lacks them, which would erase them on the peers that still have them. A rolled-back node has the
-//! same gap.
+//! After a power loss, damage to the last synced entries looks like a write that was never
+//! finished, and replay drops it. If the node had acknowledged those entries, its vote could elect
+//! a node that lacks them, which would erase them on the peers that still have them. A rolled-back
+//! node has the same gap.
 //!
 //! So after a start, a node asks the other voters where their logs end, and supports no candidate
 //! that is behind one of them. If replay dropped anything, it also waits for the voters that do not
@@ -98,13 +98,11 @@ impl Group {
     }
 }
 
-/// Lifts the guard at once if this node has no other voter to ask. Call it before any election.
+/// Lifts the guard at once unless there are several voters. Call it before any election.
 pub(crate) async fn is_guard_needed(group: &Group) -> bool {
-    let node = group.node.0;
-    let has_others = group.raft.with_raft_state(move |state| {
-        state.membership_state.effective().voter_ids().any(|id| id != node)
-    });
-    let is_needed = has_others.await.unwrap_or(false) && group.settings.voter_wait_ms > 0;
+    let voters =
+        group.raft.with_raft_state(|it| it.membership_state.effective().voter_ids().count());
+    let is_needed = voters.await.unwrap_or(0) > 1 && group.settings.voter_wait_ms > 0;
     if is_needed {
         group.raft.runtime_config().elect(false);
     } else {

@@ -103,7 +103,8 @@ pub(crate) async fn guard_elections(weak: Weak<Group>) {
     while let Some(group) = weak.upgrade() {
         let step = Duration::from_millis(group.settings.election_min_ms);
         let (world, mut role) = (group.world.clone(), group.raft.server_metrics());
-        if !has_other_voters(&role.borrow()) {
+        // Before openraft first publishes its members, a restarted node may not stand yet.
+        if role.borrow().membership_config.membership().voter_ids().count() == 1 {
             group.raft.runtime_config().elect(true);
         }
         drop(group);

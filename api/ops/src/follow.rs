@@ -122,7 +122,7 @@ impl FeedOps<'_> {
                 && *refusal == Refusal::Expired(Expired::Cursor { history_replaced: true })
                 && let Err(error) = Box::pin(self.record_rollback(&call, stream, cursor)).await
             {
-                tracing::warn!(%error, "cannot check or record whether the cluster was rolled back");
+                tracing::warn!(%error, "cannot check or record a rollback of the cluster");
             }
             let (page, topics) = read?;
             let Some(topics) = topics else { return Ok(page) };

@@ -184,8 +184,8 @@ impl Store {
             urgent_wait =
                 if is_futile { backoff::next(urgent_wait, interval) } else { URGENT_SCAN_WAIT };
             let longest = took.saturating_mul(SCAN_WAIT_FACTOR);
-            // Scans that status requests cause take at most a tenth of the time. They back off while
-            // they can repair nothing, as beside a full drive.
+            // Scans that status requests cause take at most a tenth of the time. They back off
+            // while they can repair nothing, as beside a full drive.
             let is_blocked = report.repaired_chunks == 0 && report.postponed_chunks > 0;
             rest = if is_blocked { backoff::next(rest, interval) } else { AWAITED_SCAN_WAIT };
             rest = rest.max(longest);

@@ -24,7 +24,8 @@ pub(super) fn require_space(raft: &Raft, command: &Command) -> Result<(), OpErro
     Ok(())
 }
 
-/// A node that is paused falls behind the log, so its requests time out like those without a quorum.
+/// A node that is paused falls behind the log, so its requests time out like those without a
+/// quorum.
 pub(super) fn explain(raft: &Raft, error: OpError) -> OpError {
     match error {
         OpError::Unavailable { retry_after, .. } => {

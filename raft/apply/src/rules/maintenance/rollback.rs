@@ -1,10 +1,11 @@
-//! Protects clients from a cluster that runs on an older copy of its data, such as the snapshot of a
-//! virtual machine.
+//! Protects clients from a cluster that runs on an older copy of its data, such as the snapshot of
+//! a virtual machine.
 //!
 //! A Nextcloud client deletes what the server lacks, unless the *data fingerprint* has changed. It
-//! sends nothing that would expose a rollback, and a cluster that starts cannot tell a snapshot from
-//! a crash. So the fingerprint changes at every start of the whole cluster, except after a brief,
-//! orderly stop. Only the cursor of a change feed proves a rollback, and only that is reported.
+//! sends nothing that would expose a rollback, and a cluster that starts cannot tell a snapshot
+//! from a crash. So the fingerprint changes at every start of the whole cluster, except after a
+//! brief, orderly stop. Only the cursor of a change feed proves a rollback, and only that is
+//! reported.
 
 use node_base::Duration;
 use raft_schema::caller::Caller;
