@@ -34,6 +34,15 @@ export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   return abortable(elapsed, signal).finally(() => clearTimeout(timer));
 }
 
+let sources: WeakMap<AbortSignal, AbortSignal[]> | undefined;
+
+/**
+ * Returns a signal that aborts with the first of two. It keeps them alive: Node.js holds the
+ * sources of `AbortSignal.any` only weakly, and a timeout that is collected never fires.
+ */
 export function eitherSignal(a?: AbortSignal, b?: AbortSignal): AbortSignal | undefined {
-  return a && b && a !== b ? AbortSignal.any([a, b]) : (a ?? b);
+  if (!a || !b || a === b) return a ?? b;
+  const either = AbortSignal.any([a, b]);
+  (sources ??= new WeakMap()).set(either, [a, b]);
+  return either;
 }
