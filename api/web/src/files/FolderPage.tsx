@@ -35,7 +35,7 @@ import {
 import { AskToEdit, ItemError } from '../sharing/AskForAccess';
 import { FolderPeople } from '../sharing/FolderPeople';
 import { OutsideNotice, useOutsideReaders } from '../sharing/SharingMarks';
-import { hasModifier, useGlobalKeys } from '../shell/keys';
+import { hasModifier, isForPage, useGlobalKeys } from '../shell/keys';
 import { useStore } from '../store';
 import { uploaderTo } from '../upload/checked';
 import { chooseFiles } from '../upload/pick';
@@ -99,7 +99,7 @@ function usePaste(place: Place | undefined, name: string): (() => void) | undefi
   });
   const onPaste = useEffectEvent((event: ClipboardEvent) => {
     const files = [...(event.clipboardData?.files ?? [])];
-    if (place)
+    if (place && isForPage(event))
       uploaderTo(place, name, { showsReaders: true })(
         files.map((file) => ({ path: file.name, file })),
       );

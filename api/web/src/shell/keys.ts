@@ -1,13 +1,20 @@
 import { useEffect, useEffectEvent } from 'react';
 
+const OWNS_INPUT =
+  'input:not([type=checkbox]), textarea, select, [contenteditable], [role=menu], [role=dialog]';
+
+/** Whether a key or a paste is meant for the page, and not for a field, a menu or a dialog. */
+export function isForPage(event: Event): boolean {
+  const isOwned = event.target instanceof Element && event.target.closest(OWNS_INPUT);
+  return !isOwned && !event.defaultPrevented;
+}
+
 /** Handles keys pressed anywhere, except in text fields, menus and dialogs. */
 export function useGlobalKeys(handler: (event: KeyboardEvent) => void): void {
   const handle = useEffectEvent(handler);
   useEffect(() => {
     const listener = (event: KeyboardEvent) => {
-      const ownsKeys = 'input:not([type=checkbox]), textarea, select, [role=menu], [role=dialog]';
-      if (event.target instanceof Element && event.target.closest(ownsKeys)) return;
-      if (!event.defaultPrevented) handle(event);
+      if (isForPage(event)) handle(event);
     };
     document.addEventListener('keydown', listener);
     return () => document.removeEventListener('keydown', listener);
