@@ -460,6 +460,31 @@ for (const isWiped of [false, true]) {
   });
 }
 
+for (const signsInAgain of [false, true]) {
+  const state = signsInAgain ? 'has been replaced by a new sign-in' : 'is lost';
+  test(`a wipe reaches a browser whose cookie ${state}`, async ({ page, context, user }) => {
+    await startMarked(page, user);
+    await leaveUnsent(page);
+    await page.close();
+    const id = (await browserOf(user))?.id;
+    await context.clearCookies();
+    await revoke(user, WIPE);
+    if (signsInAgain) {
+      await context.setOffline(false);
+      const tab = await context.newPage();
+      // The app does not run before this sign-in.
+      await tab.goto('/api/v1/auth/session/start?return_to=/files');
+      await tab.locator('input[name=email]').fill(user.email);
+      await tab.locator('input[name=password]').fill(user.password);
+      await tab.locator('form button').first().click();
+      await expect(tab.getByRole('alert')).toContainText('Unfinished uploads were removed');
+      await expectStores(tab, UNSENT, []);
+    } else await expectNothing(await openRefused(context), user);
+    const { devices } = await user.api<Schemas['SignedInDeviceList']>('GET', DEVICES);
+    expect(devices.find((device) => device.id === id)?.status).toBe('wiped');
+  });
+}
+
 test('an upload that waits survives a password reset', async ({ page, context, user }) => {
   await startMarked(page, user);
   await leaveUnsent(page);

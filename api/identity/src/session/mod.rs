@@ -13,7 +13,9 @@ use api_http::error::ApiError;
 use api_http::extract::Query;
 use api_http::routing::{Routes, route, routes};
 use api_ops::meta::command::audit::ClientInfo;
+use api_ops::meta::{UserCaller, query};
 use api_types::v1::auth::{TokenRequest, Tokens};
+use api_types::v1::devices::WipeCheck;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::session::{SessionStatus, StartSessionQuery};
 use api_types::v1::sign_in::SignInChoice;
@@ -128,13 +130,29 @@ async fn renew(
     Ok(Some(tokens))
 }
 
-/// Returns whether a token is accepted. Fails only if that cannot be decided now.
-async fn is_accepted(state: &IdentityState, token: &str) -> Result<bool, ApiError> {
+/// Returns the caller of a token that is accepted. Fails only if that cannot be decided now.
+async fn accept(state: &IdentityState, token: &str) -> Result<Option<UserCaller>, ApiError> {
     match state.identity.authenticate(token).await {
-        Ok(_) => Ok(true),
-        Err(error) if matches!(error.code.status(), 401 | 403) => Ok(false),
+        Ok(caller) => Ok(Some(caller)),
+        Err(error) if matches!(error.code.status(), 401 | 403) => Ok(None),
         Err(error) => Err(error),
     }
+}
+
+/// Adds what a browser stores to find its wipe order after it has lost its cookies.
+async fn with_receipt(
+    state: &IdentityState,
+    mut status: SessionStatus,
+    caller: Option<UserCaller>,
+    token: &str,
+) -> SessionStatus {
+    let Some(caller) = caller else { return status };
+    let session = state.ops.read_local(move |tables| query::session::current(tables, &caller));
+    if let Ok(Some(session)) = session.await {
+        status.device_id = Some(session.to_string());
+        status.wipe_receipt = Some(WipeCheck::receipt(token));
+    }
+    status
 }
 
 /// Get the browser session
@@ -151,21 +169,29 @@ async fn get_session(
     let cookies = SessionCookies::new(&state);
     let token = cookies.refresh(&headers).or_else(|| Some(cookies.access(&headers)?.token));
     let uses_passwords = token.is_some_and(|token| state.identity.is_from_password(&token));
-    let respond = |expires_in: Option<u64>| {
-        let signed_in = expires_in.is_some();
-        let status = SessionStatus::new(expires_in, signed_in && uses_passwords);
+    let respond = |status: SessionStatus| {
         ([(header::CACHE_CONTROL, "no-store")], Json(status)).into_response()
     };
+    let signed_in = |expires_in| SessionStatus::new(Some(expires_in), uses_passwords);
+    let signed_out = SessionStatus::new(None, false);
     if let Some(access) = cookies.access(&headers)
         && access.expires_in > 0
-        && is_accepted(&state, &access.token).await?
+        && let Some(caller) = accept(&state, &access.token).await?
     {
-        return Ok(respond(Some(access.expires_in)));
+        let status = signed_in(access.expires_in);
+        return Ok(respond(with_receipt(&state, status, Some(caller), &access.token).await));
     }
-    let Some(tokens) = renew(&state, &headers, client).await? else { return Ok(respond(None)) };
+    let Some(tokens) = renew(&state, &headers, client).await? else {
+        return Ok(respond(signed_out));
+    };
     // The old refresh token is used up, so the new one is stored whatever the check returns.
-    let is_rejected = matches!(is_accepted(&state, &tokens.access_token).await, Ok(false));
-    let mut response = respond((!is_rejected).then(|| cookies::lifetime(&tokens)));
+    let mut response = respond(match accept(&state, &tokens.access_token).await {
+        Ok(None) => signed_out,
+        accepted => {
+            let status = signed_in(cookies::lifetime(&tokens));
+            with_receipt(&state, status, accepted.ok().flatten(), &tokens.access_token).await
+        }
+    });
     cookies.store(&tokens, &headers, &mut response)?;
     Ok(response)
 }

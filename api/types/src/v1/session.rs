@@ -12,11 +12,18 @@ pub struct SessionStatus {
     pub can_change_password: bool,
     /// Seconds until the session must be renewed. Null if the browser is not signed in.
     pub expires_in: Option<u64>,
+    /// The id of this sign-in in the user's list of devices. Absent if it is not recorded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub device_id: Option<String>,
+    /// A token that finds this sign-in's wipe order without the cookies, and gives no access.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wipe_receipt: Option<String>,
 }
 
 impl SessionStatus {
     pub fn new(expires_in: Option<u64>, can_change_password: bool) -> Self {
-        Self { signed_in: expires_in.is_some(), can_change_password, expires_in }
+        let signed_in = expires_in.is_some();
+        Self { signed_in, can_change_password, expires_in, device_id: None, wipe_receipt: None }
     }
 }
 

@@ -16,10 +16,10 @@ async function endSession(): Promise<string | null> {
   return response.headers.get('Location');
 }
 
-/** Closes the wipe order of the cookie's session, if there is one. */
-export function reportWipe(removed_files: number): Promise<unknown> {
+/** Closes the wipe order of a receipt or of the cookie's session, if there is one. */
+export function reportWipe(removed_files: number, token = ''): Promise<unknown> {
   const report = { removed_files, kept_files: 0, is_complete: true };
-  return api.POST('/api/v1/auth/wipe/report', { body: { token: '', report } });
+  return api.POST('/api/v1/auth/wipe/report', { body: { token, report } });
 }
 
 /** Completes a sign-out that could not reach the server. Only the server can remove its cookies. */

@@ -61,6 +61,7 @@ async function deleteReceived(spared: string | undefined): Promise<unknown> {
 export async function eraseLocalContent(sparedShare?: string): Promise<void> {
   const owner = localOwner();
   writeLocal('owner');
+  writeLocal('receipts');
   const steps = [
     eraseCopies,
     () => deleteUploads(owner),

@@ -7,7 +7,7 @@ import { BASE } from '../api/base';
 export const PREFIX = `scaidrive:${BASE}:`;
 
 /** `signOut` is set until the server has confirmed one. `cancelled` holds only a user's id. */
-type Key = 'owner' | 'profile' | 'offline' | 'signOut' | `cancelled:${string}`;
+type Key = 'owner' | 'profile' | 'offline' | 'signOut' | 'receipts' | `cancelled:${string}`;
 
 export function readLocal<T>(key: Key): T | undefined {
   try {

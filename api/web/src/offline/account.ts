@@ -49,10 +49,38 @@ export const loadWipe = () => import('./wipe');
  * only copy, so it goes only if a wipe was ordered. Returns whether one was.
  */
 export async function eraseAfterRefusal(): Promise<boolean> {
-  const copies = Object.keys(readLocal<object>('offline') ?? {}).length;
+  const copies = countCopies();
   if (hasProfile() || copies > 0) await eraseCopies();
   // The empty token stands for the cookie.
-  const order = await unwrap(api.POST('/api/v1/auth/wipe/check', { body: { token: '' } }));
-  if (order.wipe) await (await loadWipe()).wipe(copies);
-  return order.wipe;
+  return wipeIfOrdered(['', ...Object.values(readReceipts())], copies);
+}
+
+/** The sign-ins of this browser whose wipe orders it can find without their cookies. */
+const RECEIPTS_MAX = 10;
+
+/** By the id of the device, oldest first. */
+const readReceipts = () => readLocal<Record<string, string>>('receipts') ?? {};
+
+const countCopies = () => Object.keys(readLocal<object>('offline') ?? {}).length;
+
+async function wipeIfOrdered(tokens: string[], copies: number): Promise<boolean> {
+  const check = (token: string) => unwrap(api.POST('/api/v1/auth/wipe/check', { body: { token } }));
+  const orders = await Promise.all(tokens.map(check));
+  const ordered = tokens.filter((_, at) => orders[at]?.wipe);
+  if (ordered.length > 0) await (await loadWipe()).wipe(copies, ordered);
+  return ordered.length > 0;
+}
+
+/** Carries out a wipe of an earlier sign-in in this browser. Returns whether there was one. */
+export function wipeEarlierSignIns({ device_id }: Schemas['SessionStatus']): Promise<boolean> {
+  const earlier = Object.entries(readReceipts()).filter(([id]) => id !== device_id);
+  const tokens = earlier.map(([, receipt]) => receipt);
+  return wipeIfOrdered(tokens, countCopies());
+}
+
+/** Call it after `claimStorage`, because a receipt is erased with the content that it covers. */
+export function saveReceipt({ device_id, wipe_receipt }: Schemas['SessionStatus']): void {
+  if (!device_id || !wipe_receipt || !localOwner()) return;
+  const receipts = Object.entries({ ...readReceipts(), [device_id]: wipe_receipt });
+  writeLocal('receipts', Object.fromEntries(receipts.slice(-RECEIPTS_MAX)));
 }

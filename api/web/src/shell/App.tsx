@@ -23,7 +23,14 @@ import { NameQuestion } from '../files/nameQuestion';
 import { SourceWarningDialog } from '../files/SourceWarning';
 import { readLocal } from '../installed/local';
 import { commonText, shellText } from '../messages';
-import { claimStorage, eraseAfterRefusal, hasProfile, restoreProfile } from '../offline/account';
+import {
+  claimStorage,
+  eraseAfterRefusal,
+  hasProfile,
+  restoreProfile,
+  saveReceipt,
+  wipeEarlierSignIns,
+} from '../offline/account';
 import { watchOfflineFiles } from '../offline/marks';
 import { useStore } from '../store';
 import { uploads } from '../upload/uploads';
@@ -54,7 +61,8 @@ function fetchFirstSession() {
 
 /** Returns the user's id, or nothing if the app leaves for the sign-in page or another language. */
 async function loadUser(): Promise<string | undefined> {
-  if (!(await fetchFirstSession()).signed_in) {
+  const session = await fetchFirstSession();
+  if (!session.signed_in) {
     await eraseAfterRefusal();
     location.replace(signInUrl());
     return undefined;
@@ -62,7 +70,10 @@ async function loadUser(): Promise<string | undefined> {
   const isReloading = adoptLanguage().catch(() => false);
   const brand = queryClient.prefetchQuery(brandQuery);
   const me = await queryClient.fetchQuery(meQuery);
+  // Before anything that is stored here is shown or uploaded.
+  await wipeEarlierSignIns(session);
   await Promise.all([brand, claimStorage(me.id)]);
+  saveReceipt(session);
   if (await isReloading) return undefined;
   // The next start tries again.
   reportTimeZone().catch(() => undefined);

@@ -8,7 +8,14 @@ import { toast } from '../components/Toast';
 import { forgetTrash } from '../files/queries';
 import { readLocal, writeLocal } from '../installed/local';
 import { offlineText } from '../messages';
-import { claimStorage, eraseAfterRefusal, loadWipe, saveProfile } from '../offline/account';
+import {
+  claimStorage,
+  eraseAfterRefusal,
+  loadWipe,
+  saveProfile,
+  saveReceipt,
+  wipeEarlierSignIns,
+} from '../offline/account';
 import { refreshOfflineFiles } from '../offline/marks';
 import { uploads } from '../upload/uploads';
 
@@ -94,7 +101,9 @@ async function connect(): Promise<void> {
     sessionExpired.set(!isSignedIn);
     if (!session.signed_in && (await eraseAfterRefusal())) return await leaveWipedTab();
     if (!isSignedIn) return schedule(connect, 2 * RECONNECT_MS);
+    if (await wipeEarlierSignIns(session)) return await leaveWipedTab();
     await claimStorage(userId);
+    saveReceipt(session);
     reportCancelledUploads();
     saveProfile().catch(() => undefined);
     const renew = () => renewSession().then(connect, connect);
