@@ -2,8 +2,9 @@
 
 use api_types::v1::ResourceType;
 use api_types::v1::access::{
-    AccessPreview, AccessPreviewRequest, AccessReportFormat, AccessReportQuery, ItemAccessReport,
-    ReaderComparison, ReaderComparisonQuery, UserAccessReport,
+    AccessPreview, AccessPreviewRequest, AccessReportFormat, AccessReportQuery,
+    DetailedAccessPreview, ItemAccessReport, ReaderComparison, ReaderComparisonQuery,
+    UserAccessReport,
 };
 use api_types::v1::permissions::InheritanceQuery;
 
@@ -86,6 +87,15 @@ impl Client {
         request: &AccessPreviewRequest,
         query: InheritanceQuery,
     ) -> Result<AccessPreview, CallError> {
+        Ok(self.preview_access_in_detail(request, query).await?.preview)
+    }
+
+    /// Like [`Client::preview_access_with`], and names the links that the changes would disable.
+    pub async fn preview_access_in_detail(
+        &self,
+        request: &AccessPreviewRequest,
+        query: InheritanceQuery,
+    ) -> Result<DetailedAccessPreview, CallError> {
         let call = Call::post(&["permissions", "preview"]).unkeyed().query(&query);
         self.ask(call.json(request)?).await
     }

@@ -1,13 +1,15 @@
 //! External links, as their owners manage them.
 
-use api_types::v1::PageQuery;
+use api_types::v1::content_rules::{ConfirmUncheckedFiles, UncheckedFileList};
 use api_types::v1::links::{
     CreateLink, Link, LinkAccessList, LinkList, LinkQuestion, LinksQuery, PatchLink,
 };
+use api_types::v1::{PageQuery, ResourceType};
 
 use crate::Client;
 use crate::call::Call;
 use crate::error::CallError;
+use crate::permissions::segment;
 
 impl Client {
     /// Creates a link.
@@ -56,6 +58,32 @@ impl Client {
     /// As [`Client::ask`].
     pub async fn revoke_link(&self, id: &str) -> Result<(), CallError> {
         self.remove(Call::delete(&["external", "links", id])).await
+    }
+
+    /// Lists the unconfirmed files at or below a resource that content rules could not check.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn unchecked_files(
+        &self,
+        kind: ResourceType,
+        id: &str,
+    ) -> Result<UncheckedFileList, CallError> {
+        self.ask(Call::get(&["sharing", segment(kind), id, "unchecked-files"])).await
+    }
+
+    /// Lets outsiders get files at or below a resource that content rules could not check.
+    ///
+    /// # Errors
+    /// As [`Client::ask`].
+    pub async fn confirm_unchecked_files(
+        &self,
+        kind: ResourceType,
+        id: &str,
+        files: &ConfirmUncheckedFiles,
+    ) -> Result<(), CallError> {
+        let call = Call::post(&["sharing", segment(kind), id, "unchecked-files"]).json(files)?;
+        self.send(call).await.map(drop)
     }
 
     /// Returns a page of a link's access log, newest first.

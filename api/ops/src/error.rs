@@ -60,7 +60,7 @@ impl OpError {
     }
 
     /// The error during a leader election.
-    pub(crate) const fn unavailable() -> Self {
+    pub const fn unavailable() -> Self {
         Self::Unavailable { retry_after: Duration::from_secs(1), is_paused: false }
     }
 }
@@ -128,6 +128,10 @@ pub enum Withheld {
     Pending,
     #[error("{}", describe_cause(*.0))]
     NotScanned(NotScannedCause),
+    #[error("the content rules could not check the file, and its sender has not confirmed it")]
+    Unchecked,
+    #[error("the content rules have not checked the file's scanned pages yet")]
+    CheckPending,
 }
 
 impl Withheld {

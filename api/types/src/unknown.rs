@@ -40,6 +40,7 @@ declare_fallbacks! {
     v1::admin::UserStatus => Suspended,
     v1::antivirus::NotScannedCause => Unknown,
     v1::antivirus::ScanStatus => Unknown,
+    v1::content_rules::UncheckedCause => Unknown,
     v1::audit::Category => Security,
     v1::audit::Severity => Warning,
     v1::backup_restores::BackupRestoreIssueKind => Failed,

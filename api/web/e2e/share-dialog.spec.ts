@@ -31,16 +31,18 @@ test('a new link says that it lacks the earlier password', async ({ page, user }
   await expect(button(page, 'Undo')).toBeHidden();
 });
 
-test('a restriction says that a link that was just made stays', async ({ page, user }) => {
+test('a restriction offers to keep a link that was just made', async ({ page, user }) => {
   const share = await user.createShare('Team');
   await user.putFiles({ 'Photos/a.txt': 'a' }, share.id);
   await user.signIn(page, `/files/${share.id}/${(await user.item('/Photos', share.id)).id}`);
   const sharing = await openSharing(page);
   await button(sharing, 'Restrict this folder').waitFor();
-  await expect(sharing).not.toContainText('keep working');
+  await expect(sharing).not.toContainText('Restricting disables');
   await sharing.getByRole('radio', { name: 'Anyone with the link' }).click();
-  await expect(sharing).toContainText('Links on this item keep working.');
+  await expect(sharing).toContainText('Restricting disables the links on and in this item');
   await button(sharing, 'Restrict this folder').click();
+  await page.getByRole('checkbox', { name: /^Keep the link/ }).check();
+  await submit(dialog(page, 'Restrict “Photos”?'), 'Restrict');
   await expect(sharing).toContainText('give no access here. Links on this item keep working.');
 });
 

@@ -38,7 +38,7 @@ fn rules_apply_to_new_and_existing_links() {
     let (admin, cli) = (Admin::new(&server), Client::new(&server, ADMIN));
     let contract = admin.upload("contract.pdf", &crate::search::pdf(&["Cover", "No. CT-123456"]));
     admin.upload("disguised.jpg", b"see ct-654321");
-    admin.upload("encrypted.bin", &crate::random_bytes(4_000));
+    let encrypted = admin.upload("encrypted.bin", &crate::random_bytes(4_000));
     let note = admin.upload("note.txt", b"Internal\r\nonly");
     let (to_file, to_share) =
         (link(&admin, 201, "file", &contract), link(&admin, 201, "share", &admin.share));
@@ -60,6 +60,11 @@ fn rules_apply_to_new_and_existing_links() {
     let (status, refusal) = visit(&admin, &to_file, "");
     assert!(status == 403 && !String::from_utf8_lossy(&refusal).contains("Contracts"), "{status}");
     assert_eq!(visit(&admin, &to_share, "/contract.pdf").0, 403);
+    assert_eq!(archived(&admin, &to_share), ["note.txt", "Files left out.txt"]);
+    assert_eq!(link(&admin, 403, "file", &encrypted)["error"]["reason"], "content_not_confirmed");
+    assert!(cli.run(&["inbox"]).output.contains("Unchecked files in"));
+    let confirmed = cli.run(&["link", "unchecked", &admin.share, "--confirm"]).output;
+    assert!(confirmed.lines().count() == 1 && confirmed.contains("encrypted.bin"), "{confirmed}");
     assert_eq!(archived(&admin, &to_share), ["encrypted.bin", "note.txt"]);
     admin.fetch(&format!("/files/{contract}/content"), &[]);
     let matches = admin.events(&format!("action=content_rule.matched&resource_id={contract}"));

@@ -1,6 +1,7 @@
 //! External links, as their owners and visitors use them.
 
 mod cluster;
+mod ending;
 mod rules;
 
 use std::net::Ipv4Addr;

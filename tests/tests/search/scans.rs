@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
+use reqwest::Method;
 use serde_json::{Value, json};
 use tests::{Client, Server, Start};
 
@@ -45,6 +46,32 @@ pub(super) async fn block(admin: &User, keyword: &str, match_unreadable: bool) {
         "match_unreadable": match_unreadable,
     });
     admin.post("/enterprise/dlp/rules", rule).await;
+}
+
+/// Confirms the current version of a file that the rules could not check.
+async fn confirm(user: &User, file: &str) {
+    let path = format!("/sharing/file/{file}/unchecked-files");
+    let listed = user.get(&path).await["files"][0].take();
+    let files = json!([{ "file_id": file, "version_id": listed["version_id"] }]);
+    user.ok("POST", &path, Some(json!({ "files": files }))).await;
+}
+
+/// Returns the reason for which a link does not deliver a file, or null if it does.
+async fn refusal(user: &User, token: &str, name: &str) -> Value {
+    let path = format!("/external/{token}/content?path={name}");
+    let response = user.0.request(Method::GET, &path).send().await.expect("a response");
+    if response.status() == 200 {
+        return Value::Null;
+    }
+    let body = response.bytes().await.expect("a body");
+    serde_json::from_slice::<Value>(&body).expect("an error")["error"]["reason"].take()
+}
+
+async fn link_share(user: &User, share: &str) -> String {
+    let link = json!({
+        "resource_type": "share", "resource_id": share, "share_id": share, "link_type": "DOWNLOAD",
+    });
+    text(&user.post("/external/links", link).await["token"])
 }
 
 /// Puts a link to the machine's Tesseract in the place of `program`.
@@ -94,6 +121,8 @@ async fn tesseract_on_one_node_reads_earlier_scans_for_all() {
     }
     block(&admin, "secret", false).await;
     for file in &files {
+        assert_eq!(link_status(&admin, &share, file).await, 403);
+        confirm(&admin, file).await;
         assert_eq!(link_status(&admin, &share, file).await, 201);
     }
 
@@ -187,4 +216,71 @@ async fn a_search_that_waits_for_a_scan_says_that_it_is_pending() {
     admin.wait_until_found("harvest", &["scan.pdf"]).await;
     admin.indexed().await;
     assert_eq!(admin.post("/search/context", query(&scan)).await["pending"], Value::Null);
+}
+
+#[tokio::test]
+async fn an_outsider_gets_a_scan_only_after_ocr_has_read_it() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let server = search_node(home.path(), 1).ready();
+    let admin = User::at(&server, ADMIN);
+    let share = admin.0.make_share().await;
+    let picture = picture(&admin, &share).await;
+    let token = link_share(&admin, &share).await;
+    block(&admin, "absent", false).await;
+    // The index reads neither file, because of their names.
+    admin.upload(&share, "harmless.bin", &picture).await;
+    while refusal(&admin, &token, "harmless.bin").await == "content_check_pending" {}
+    assert_eq!(refusal(&admin, &token, "harmless.bin").await, Value::Null);
+
+    block(&admin, "harvest", false).await;
+    let scan = admin.upload(&share, "scan.bin", &scanned_pdf(&picture)).await;
+    while refusal(&admin, &token, "scan.bin").await == "content_check_pending" {}
+    assert_eq!(refusal(&admin, &token, "scan.bin").await, "unspecified");
+    assert_eq!(link_status(&admin, &share, &scan).await, 403);
+}
+
+/// Returns a dark, colourful picture without Exif data, as a BMP file.
+fn photo() -> Vec<u8> {
+    let (width, height) = (512_u32, 128_u32);
+    let header = [54 + width * height * 3, 0, 54, 40, width, height, 0x18_0001, 0, 0, 0, 0, 0, 0];
+    let pixels = (0..width * height).flat_map(|at| [at.to_le_bytes()[0], 60, 20]);
+    b"BM"
+        .iter()
+        .copied()
+        .chain(header.into_iter().flat_map(u32::to_le_bytes))
+        .chain(pixels)
+        .collect()
+}
+
+#[tokio::test]
+async fn without_ocr_a_scan_needs_a_confirmation_and_a_photo_or_video_does_not() {
+    let home = tempfile::tempdir().expect("a temporary folder");
+    let server = with_ocr(search_node(home.path(), 1), "ENABLED", "false").ready();
+    let [admin, ann] = [ADMIN, "ann@example.com"].map(|email| User::at(&server, email));
+    let share = admin.0.make_share().await;
+    let picture = picture(&admin, &share).await;
+    let token = link_share(&admin, &share).await;
+    block(&admin, "harvest", false).await;
+    let video = [&b"\0\0\0\x18ftypmp42"[..], &crate::random_bytes(4_000)].concat();
+    for (name, content) in [("a.bmp", photo()), ("a.mp4", video), ("blank.txt", b"\n".to_vec())] {
+        let file = admin.upload(&share, name, &content).await;
+        assert_eq!(link_status(&admin, &share, &file).await, 201, "{name}");
+        assert_eq!(refusal(&admin, &token, name).await, Value::Null, "{name}");
+    }
+
+    let scan = admin.upload(&share, "scan.pdf", &scanned_pdf(&picture)).await;
+    assert_eq!(refusal(&admin, &token, "scan.pdf").await, "content_unchecked");
+    let path = format!("/sharing/share/{share}/unchecked-files");
+    let list = admin.get(&path).await;
+    assert_eq!(each(&list["files"], "path"), ["scan.pdf"]);
+    let files =
+        json!({ "files": [{ "file_id": scan, "version_id": list["files"][0]["version_id"] }] });
+    assert_eq!(ann.send("POST", &path, Some(files.clone())).await.0, 404);
+    confirm(&admin, &scan).await;
+    assert_eq!(refusal(&admin, &token, "scan.pdf").await, Value::Null);
+
+    let put = admin.0.request(Method::PUT, &format!("/files/{scan}/content")).body(picture);
+    put.send().await.expect("a response").error_for_status().expect("a version");
+    assert_eq!(admin.send("POST", &path, Some(files)).await.0, 422);
+    assert_eq!(refusal(&admin, &token, "scan.pdf").await, "content_unchecked");
 }

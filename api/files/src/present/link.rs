@@ -15,6 +15,8 @@ use super::permission::target;
 
 const PAUSED: &str = "The link is paused because it was made with a key or password from someone \
                       who is no longer active. An administrator can adopt it.";
+const FINISHING: &str = "This link has reached its limit and admits nobody new. Visitors who were \
+                         counted can still open what it had then, for up to 8 hours.";
 
 pub const fn link_type(kind: LinkKind) -> LinkType {
     match kind {
@@ -96,6 +98,7 @@ fn unredacted(public_url: &str, ManagedLink { state, name, .. }: ManagedLink) ->
         status: status(link_status),
         status_reason: match state.is_paused {
             true => Some(PAUSED.to_owned()),
+            false if state.is_finishing => Some(FINISHING.to_owned()),
             false => refusal.map(|refusal| refusal.to_string()),
         },
         disabled: settings.disabled,

@@ -17,6 +17,14 @@ impl From<Withheld> for ApiError {
                  downloaded. Ask an administrator or the person who shared it."
             }
             Withheld::Pending => "This file has not been scanned for viruses yet. Try again later.",
+            Withheld::Unchecked => {
+                "The content rules could not check this file. Ask the person who shared it to \
+                 confirm it."
+            }
+            Withheld::CheckPending => {
+                "The content rules are still reading the scanned pages of this file. Try again \
+                 shortly."
+            }
             Withheld::NotScanned(NotScannedCause::TooLarge) => {
                 "This file is too large for the virus scanner, and this organization blocks files \
                  that are not scanned. Ask an administrator or the person who shared it."
@@ -37,6 +45,8 @@ impl From<Withheld> for ApiError {
                 Reason::new(reason::INFECTED).with("signature", signature)
             }
             Withheld::Pending => not_scanned("pending"),
+            Withheld::Unchecked => Reason::new(reason::CONTENT_UNCHECKED),
+            Withheld::CheckPending => Reason::new(reason::CONTENT_CHECK_PENDING),
             Withheld::NotScanned(cause) => not_scanned(cause.name()),
         };
         Self::new(ErrorCode::PermissionDenied, sentence).because(reason)

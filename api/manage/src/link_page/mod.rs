@@ -26,7 +26,9 @@ use api_ops::meta::query;
 use api_types::v1::ResourceType;
 use api_types::v1::error::{Detail, ErrorCode, Loc};
 use api_types::v1::links::{LinkContentQuery, LinkInfo, LinkType};
-use api_types::v1::reason::{INFECTED, INVALID_NAME, NOT_SCANNED};
+use api_types::v1::reason::{
+    CONTENT_CHECK_PENDING, CONTENT_UNCHECKED, INFECTED, INVALID_NAME, NOT_SCANNED,
+};
 use axum::Router;
 use axum::extract::{FromRequestParts, Path};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -245,7 +247,8 @@ pub(crate) fn error_page(status: StatusCode, error: &ApiError) -> Response {
         }
         ErrorCode::Expired => (Icon::Clock, tr("This link is no longer available")),
         ErrorCode::Trashed => (Icon::Alert, tr("This was deleted")),
-        _ if [INFECTED, NOT_SCANNED].contains(&error.reason.name.as_str()) => {
+        _ if error.reason.name == CONTENT_CHECK_PENDING => (Icon::Clock, tr("Try again later")),
+        _ if [INFECTED, NOT_SCANNED, CONTENT_UNCHECKED].contains(&error.reason.name.as_str()) => {
             (Icon::Alert, tr("This file is blocked"))
         }
         ErrorCode::LinkNotAllowed | ErrorCode::PermissionDenied => {

@@ -1,13 +1,13 @@
 //! Access reports and previews.
 
 use api_ops::meta::query::access_report::{
-    Access, Delta, Disclosure, ItemRow, Place, Preview, ReaderDifference, ReaderSet, Source,
-    SourceKind, Subject, UserRow, UserSubject,
+    Access, Delta, Disclosure, ItemRow, LinkSubject, Place, Preview, ReaderDifference, ReaderSet,
+    Source, SourceKind, Subject, UserRow, UserSubject,
 };
 use api_types::v1::access::{
     AccessDelta, AccessDetails, AccessDisclosure, AccessLink, AccessPlace, AccessPreview,
     AccessPreviewEntry, AccessReason, AccessReasonType, AccessUser, AffectedReaders,
-    ItemAccessEntry, ReaderComparison, UserAccessEntry,
+    DetailedAccessPreview, EndedLink, ItemAccessEntry, ReaderComparison, UserAccessEntry,
 };
 use node_base::Timestamp;
 
@@ -36,18 +36,19 @@ pub(crate) fn user(user: UserSubject) -> AccessUser {
 fn subject(subject: Subject) -> (Option<AccessUser>, Option<AccessLink>) {
     match subject {
         Subject::User(found) => (Some(user(found)), None),
-        Subject::Link(link) => {
-            let link = AccessLink {
-                id: link.id.to_string(),
-                link_type: super::link::link_type(link.kind),
-                place: place(link.place),
-                created_by: link.creator.to_string(),
-                created_by_name: link.creator_name,
-                has_password: link.has_password,
-                has_allow_list: link.has_allow_list,
-            };
-            (None, Some(link))
-        }
+        Subject::Link(found) => (None, Some(link(found))),
+    }
+}
+
+fn link(link: LinkSubject) -> AccessLink {
+    AccessLink {
+        id: link.id.to_string(),
+        link_type: super::link::link_type(link.kind),
+        place: place(link.place),
+        created_by: link.creator.to_string(),
+        created_by_name: link.creator_name,
+        has_password: link.has_password,
+        has_allow_list: link.has_allow_list,
     }
 }
 
@@ -102,13 +103,15 @@ fn delta(delta: Delta) -> AccessDelta {
     }
 }
 
-pub(crate) fn preview(preview: Preview, page: (u64, u32)) -> AccessPreview {
+pub(crate) fn preview(preview: Preview, page: (u64, u32)) -> DetailedAccessPreview {
     let (others, total) = api_http::extract::part(preview.others, page);
     let entries = others.into_iter().map(|(other, change)| {
         let (user, link) = subject(other);
         AccessPreviewEntry { user, link, change: delta(change) }
     });
-    AccessPreview {
+    let ended = preview.ended_links.into_iter();
+    let ended = ended.map(|(found, can_keep)| EndedLink::new(link(found), can_keep)).collect();
+    let changes = AccessPreview {
         disclosure: match preview.disclosure {
             Disclosure::Own => AccessDisclosure::Own,
             Disclosure::Summary => AccessDisclosure::Summary,
@@ -122,7 +125,8 @@ pub(crate) fn preview(preview: Preview, page: (u64, u32)) -> AccessPreview {
         rejected: preview.refused.into_iter().map(|position| position as u64).collect(),
         is_complete: preview.is_complete,
         assumes_ownership: preview.assumes_ownership,
-    }
+    };
+    DetailedAccessPreview::new(changes, preview.ended_link_count, ended)
 }
 
 fn affected_readers(set: ReaderSet) -> AffectedReaders {
@@ -139,6 +143,7 @@ pub(crate) fn reader_comparison(found: ReaderDifference) -> ReaderComparison {
     comparison.gaining = affected_readers(found.gaining);
     comparison.losing = affected_readers(found.losing);
     comparison.changes_owner = found.changes_owner;
+    comparison.ends_links = found.ends_links;
     comparison.is_complete = !found.is_uncertain;
     comparison
 }

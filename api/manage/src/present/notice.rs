@@ -29,6 +29,8 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
     let (resource_type, resource_id) = resource(view.target);
     let (mut end, mut comment_id, mut has_more_changes) = (None, None, false);
     let (mut address, mut kept_back, mut infected) = (None, None, None);
+    let is_link_disabled = matches!(view.kind, NoticeKind::LinkDisabled { .. });
+    let has_unchecked_files = view.kind == NoticeKind::UncheckedFiles;
     let notice_type = match view.kind {
         NoticeKind::Shared { expires_at, .. } => {
             end = expires_at.map(Time);
@@ -60,7 +62,9 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
             infected = Some(InfectedNotice::new(signature, version));
             NoticeType::Changed
         }
-        NoticeKind::Undone { .. } => NoticeType::Changed,
+        NoticeKind::Undone { .. }
+        | NoticeKind::LinkDisabled { .. }
+        | NoticeKind::UncheckedFiles => NoticeType::Changed,
         NoticeKind::KeptBack { reason, has_more, .. } => {
             (kept_back, has_more_changes) = (Some(reason), has_more);
             NoticeType::Changed
@@ -90,6 +94,8 @@ pub(crate) fn notice(view: NoticeView) -> DetailedNotice {
     };
     let mut detailed = DetailedNotice::new(notice, kept_back.map(kept_back_reason));
     detailed.infected = infected;
+    detailed.is_link_disabled = is_link_disabled;
+    detailed.has_unchecked_files = has_unchecked_files;
     detailed
 }
 

@@ -14,8 +14,9 @@ use api_ops::meta::table::item::ItemId;
 use api_ops::meta::table::people::Principal;
 use api_ops::meta::{Command, TypedCommand};
 use api_types::v1::access::{
-    AccessChange, AccessPreview, AccessPreviewRequest, AccessReportQuery, AccessSearchQuery,
-    ItemAccessReport, ReaderComparison, ReaderComparisonQuery, UserAccessReport,
+    AccessChange, AccessPreviewRequest, AccessReportQuery, AccessSearchQuery,
+    DetailedAccessPreview, ItemAccessReport, ReaderComparison, ReaderComparisonQuery,
+    UserAccessReport,
 };
 use api_types::v1::audit_trail::AuditExportFormat;
 use api_types::v1::folders;
@@ -54,9 +55,10 @@ fn page(query: AccessReportQuery, headers: &HeaderMap) -> Result<Option<PageRequ
 
 /// List or export who has access to a resource
 ///
-/// Returns the working links and the users that can reach a file, folder or share, with their
-/// permissions and the reasons. Items below it that have their own ACL have their own reports.
-/// Requires MANAGE_PERMISSIONS on the resource. The request is recorded in the audit log.
+/// Returns the open links and the users that can reach a file, folder or share, with their
+/// permissions and the reasons, and the open links inside it. Items below it that have their own
+/// ACL have their own reports. Requires MANAGE_PERMISSIONS on the resource. The request is recorded
+/// in the audit log.
 #[route(get, path = "/permissions/report/{resource_type}/{resource_id}",
     tag = "permissions", params(AccessReportQuery, AccessSearchQuery),
     responses((status = 200, description = "A page of the report, or the export.", content(
@@ -123,12 +125,13 @@ async fn get_user_access(
 /// MANAGE_PERMISSIONS on every changed resource and destination.
 #[route(post, path = "/permissions/preview", tag = "permissions",
     params(InheritanceQuery), request_body = AccessPreviewRequest,
-    responses((status = 200, description = "The changes in access.", body = AccessPreview)))]
+    responses((status = 200, description = "The changes in access.",
+        body = DetailedAccessPreview)))]
 async fn preview_access(
     State(state): State<ApiState>,
     Query(query): Query<InheritanceQuery>,
     AuthenticatedJson(call, request): AuthenticatedJson<AccessPreviewRequest>,
-) -> Result<Json<AccessPreview>, ApiError> {
+) -> Result<Json<DetailedAccessPreview>, ApiError> {
     if !(1..=CHANGES_MAX).contains(&request.changes.len()) {
         let message = format!("must have between 1 and {CHANGES_MAX} entries");
         return Err(ApiError::invalid("body", &["changes"], message));

@@ -65,6 +65,7 @@ mod tenant_sign_in;
 mod tenant_transfers;
 mod tenants;
 mod trash;
+mod unchecked_files;
 mod unreadable;
 mod users;
 mod vector_policies;
@@ -117,6 +118,7 @@ pub fn routes() -> Routes<ApiState> {
         .merge(webhooks::routes())
         .merge(directory_sync::routes())
         .merge(content_rules::routes())
+        .merge(unchecked_files::routes())
         .merge(antivirus::routes())
         .merge(tenant_sign_in::routes())
         .merge(brand::routes())

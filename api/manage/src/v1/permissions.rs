@@ -358,6 +358,8 @@ async fn remove_acl_entries(
 }
 
 /// Turn permission inheritance on or off
+///
+/// Turning it off disables the view and download links on the item and inside it.
 #[route(put, path = "/permissions/acl/{resource_type}/{resource_id}/inheritance",
     tag = "permissions", params(InheritanceQuery), request_body = SetInheritance,
     responses((status = 200, description = "The applied setting.", body = SetInheritance)))]

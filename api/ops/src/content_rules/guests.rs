@@ -3,12 +3,12 @@
 use node_base::{FileId, UserId};
 use raft_meta::query::guest;
 
-use super::{ContentRuleOps, RuleMatch};
+use super::{ContentRuleOps, Findings};
 use crate::call::Call;
 use crate::error::OpError;
 
 impl ContentRuleOps<'_> {
-    /// Returns the rules that match a file that is about to be shared, if that reaches a guest.
+    /// Checks a file that is about to be shared, if that reaches a guest.
     ///
     /// # Errors
     /// If the file cannot be checked at the moment.
@@ -17,11 +17,15 @@ impl ContentRuleOps<'_> {
         call: &Call,
         file: FileId,
         (users, addresses): (Vec<UserId>, Vec<String>),
-    ) -> Result<Vec<RuleMatch>, OpError> {
+    ) -> Result<Findings, OpError> {
         let tenant = call.tenant();
         let reaches = self.ops.read_linearizable(move |tables| {
             guest::reaches_guest(tables, tenant, &users, &addresses)
         });
-        if reaches.await? { self.check_file_for_link(call, file).await } else { Ok(Vec::new()) }
+        if reaches.await? {
+            self.check_file_for_link(call, file).await
+        } else {
+            Ok(Findings::default())
+        }
     }
 }

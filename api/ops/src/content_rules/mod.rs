@@ -1,10 +1,12 @@
 //! Content rules: patterns in a file's text that warn about or block external links and guests.
 //!
 //! A version is checked when a link to it is created and when it passes the gate, never ahead of
-//! time. No upload, move or new rule therefore leaves a moment in which a file is unchecked.
+//! time. No upload, move or new rule therefore leaves a moment in which a file is unchecked. What
+//! the rules cannot read waits for OCR, or else for a sharer's confirmation.
 
 mod guests;
 mod pattern;
+mod unchecked;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -25,6 +27,7 @@ use crate::audit::NewEvent;
 use crate::call::{Call, Ops};
 use crate::error::OpError;
 use pattern::Pattern;
+pub(crate) use unchecked::RuleVerdict;
 
 /// Files whose text is in memory at a time.
 const CHECKS_MAX: usize = 2;
@@ -33,17 +36,32 @@ const RESULTS_MAX: usize = 20_000;
 const PATTERNS_MAX: usize = 200;
 /// The time for all rules on one file. A rule that has not finished by then counts as a match.
 const CHECK_TIME_MAX: Duration = Duration::from_secs(10);
+/// How long a request waits for OCR, and how often it looks for the result.
+const OCR_WAIT_MAX: Duration = Duration::from_secs(20);
+const OCR_POLL: Duration = Duration::from_millis(200);
+
+/// Why a file may hold text that the rules have not seen. A photo or a recording has none.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Unchecked {
+    /// OCR is reading its scanned pages.
+    Pending,
+    /// It has scanned pages, and this node has no OCR.
+    Scanned,
+    Unreadable,
+}
 
 /// The text of a file, as far as it can be read.
 #[derive(Debug, Clone, Default)]
 pub struct FileText {
     pub text: String,
+    /// Whether all of the file is text, and was read without OCR.
     pub is_complete: bool,
+    pub unchecked: Option<Unchecked>,
 }
 
 /// Extracts text. It must not own an [`Ops`], which owns it.
 pub trait TextSource: Send + Sync {
-    /// Fails only if a later attempt may succeed.
+    /// Starts OCR for a file that needs it. Fails only if a later attempt may succeed.
     fn text<'a>(
         &'a self,
         ops: &'a Ops,
@@ -51,7 +69,7 @@ pub trait TextSource: Send + Sync {
         version: &'a NumberedVersion,
     ) -> BoxFuture<'a, Result<FileText, OpError>>;
 
-    /// Returns a value that changes when more text of a version becomes known, as by OCR.
+    /// Returns a value that changes when OCR starts or ends on a version, or becomes available.
     fn revision<'a>(
         &'a self,
         ops: &'a Ops,
@@ -68,11 +86,29 @@ pub struct RuleMatch {
     pub action: RuleAction,
 }
 
+/// What the rules make of a version.
+#[derive(Debug, Clone, Default)]
+pub struct Findings {
+    pub matches: Vec<RuleMatch>,
+    pub unchecked: Option<Unchecked>,
+}
+
+impl Findings {
+    /// Returns the first matching rule that keeps the file from outsiders.
+    pub fn blocking_rule(&self) -> Option<&RuleMatch> {
+        self.matches.iter().find(|found| found.action == RuleAction::BlockExternal)
+    }
+
+    fn is_pending(&self) -> bool {
+        self.unchecked == Some(Unchecked::Pending) && self.blocking_rule().is_none()
+    }
+}
+
 pub(crate) struct ContentChecks {
     source: OnceLock<Box<dyn TextSource>>,
     turns: Semaphore,
     /// By a digest of the version, its name, the revision of its text and the rules.
-    results: Mutex<BTreeMap<Sha256, Vec<RuleMatch>>>,
+    results: Mutex<BTreeMap<Sha256, Findings>>,
     /// By a digest of the rule.
     patterns: Mutex<BTreeMap<Sha256, Pattern>>,
 }
@@ -169,16 +205,12 @@ impl ContentRuleOps<'_> {
         Ok(compiled.map_err(|reason| Refusal::invalid("pattern", Invalid::Rule(reason)))?)
     }
 
-    /// Returns the rules that a file's current version matches, and records them. Returns none if
-    /// the caller may not read the file.
+    /// Checks a file's current version, and records the rules that it matches. Finds nothing if
+    /// the caller may not read the file. A confirmed version does not count as unchecked.
     ///
     /// # Errors
     /// If the file cannot be checked at the moment.
-    pub async fn check_file_for_link(
-        self,
-        call: &Call,
-        file: FileId,
-    ) -> Result<Vec<RuleMatch>, OpError> {
+    pub async fn check_file_for_link(self, call: &Call, file: FileId) -> Result<Findings, OpError> {
         let reader = Call::new(call.actor.clone());
         let found = self.ops.query(&reader, move |tables, viewer| {
             let rules = content_rule::enabled(tables, viewer.tenant())?;
@@ -187,57 +219,30 @@ impl ContentRuleOps<'_> {
             }
             Ok(Some((rules, version::get(tables, viewer, file, VersionSelector::Current)?)))
         });
-        match found.await {
-            Ok(Some((rules, numbered))) => self.apply_rules(call, (file, &numbered), rules).await,
-            Ok(None) | Err(OpError::Refused(_)) => Ok(Vec::new()),
-            Err(error) => Err(error),
-        }
+        let (rules, numbered) = match found.await {
+            Ok(Some(found)) => found,
+            Ok(None) | Err(OpError::Refused(_)) => return Ok(Findings::default()),
+            Err(error) => return Err(error),
+        };
+        let key = (call.tenant(), file);
+        let findings = Box::pin(self.wait_for_findings(key, &numbered, &rules)).await?;
+        self.record_matches(call, (file, &numbered), &findings);
+        self.unless_confirmed(key, &numbered, findings).await
     }
 
-    /// Returns whether a rule blocks a version for outsiders, without an audit event.
-    pub(crate) async fn is_blocked_unrecorded(
-        self,
-        tenant: TenantId,
-        (file, numbered): (FileId, &NumberedVersion),
-    ) -> Result<bool, OpError> {
-        let rules =
-            self.ops.read_local(move |tables| content_rule::enabled(tables, tenant)).await?;
-        if rules.is_empty() {
-            return Ok(false);
-        }
-        let matches = Box::pin(self.find_matches((tenant, file), numbered, rules)).await?;
-        Ok(matches.iter().any(|found| found.action == RuleAction::BlockExternal))
-    }
-
-    /// The same with an audit event for each rule that matches.
-    pub(crate) async fn is_blocked(
-        self,
-        call: &Call,
-        version: (FileId, &NumberedVersion),
-    ) -> Result<bool, OpError> {
-        let tenant = call.tenant();
-        let rules =
-            self.ops.read_local(move |tables| content_rule::enabled(tables, tenant)).await?;
-        if rules.is_empty() {
-            return Ok(false);
-        }
-        let matches = self.apply_rules(call, version, rules).await?;
-        Ok(matches.iter().any(|found| found.action == RuleAction::BlockExternal))
-    }
-
-    async fn apply_rules(
+    /// Records an audit event for each rule that matches.
+    fn record_matches(
         self,
         call: &Call,
         (file, numbered): (FileId, &NumberedVersion),
-        rules: Rows<ContentRules>,
-    ) -> Result<Vec<RuleMatch>, OpError> {
+        findings: &Findings,
+    ) {
         let tenant = call.tenant();
-        let matches = Box::pin(self.find_matches((tenant, file), numbered, rules)).await?;
         let link = match &call.actor {
             raft_meta::Actor::Link(visitor) => Some(visitor.link),
             _ => None,
         };
-        for found in &matches {
+        for found in &findings.matches {
             if self.ops.audit().is_first_this_minute(&(
                 found.id,
                 numbered.version.id,
@@ -257,32 +262,61 @@ impl ContentRuleOps<'_> {
                 self.ops.audit().record_event(tenant, call.actor.clone(), event);
             }
         }
-        Ok(matches)
+    }
+
+    fn source(&self) -> Result<&dyn TextSource, OpError> {
+        let source = self.ops.state::<Arc<ContentChecks>>().source.get();
+        Ok(source.ok_or(OpError::unavailable())?.as_ref())
+    }
+
+    async fn wait_for_findings(
+        self,
+        file: (TenantId, FileId),
+        numbered: &NumberedVersion,
+        rules: &Rows<ContentRules>,
+    ) -> Result<Findings, OpError> {
+        let (world, source) = (&self.ops.world, self.source()?);
+        let end = world.now().after(OCR_WAIT_MAX);
+        loop {
+            let revision = source.revision(self.ops, file, numbered).await?;
+            let findings = Box::pin(self.find_matches(file, numbered, rules)).await?;
+            if !findings.is_pending() {
+                return Ok(findings);
+            }
+            loop {
+                if world.now() >= end || self.ops.is_stopping() {
+                    return Ok(findings);
+                }
+                world.sleep(OCR_POLL).await;
+                if source.revision(self.ops, file, numbered).await? != revision {
+                    break;
+                }
+            }
+        }
     }
 
     async fn find_matches(
         self,
         file: (TenantId, FileId),
         numbered: &NumberedVersion,
-        rules: Rows<ContentRules>,
-    ) -> Result<Vec<RuleMatch>, OpError> {
+        rules: &Rows<ContentRules>,
+    ) -> Result<Findings, OpError> {
         let checks = Arc::clone(self.ops.state::<Arc<ContentChecks>>());
-        let source =
-            self.ops.state::<Arc<ContentChecks>>().source.get().ok_or(OpError::unavailable())?;
+        let source = self.source()?;
         let revision = source.revision(self.ops, file, numbered).await?;
         // The name selects the parser.
-        let key = digest(&(numbered.version.id, &numbered.file_name, revision, &rules));
+        let key = digest(&(numbered.version.id, &numbered.file_name, revision, rules));
         let known = || lock(&self.ops.state::<Arc<ContentChecks>>().results).get(&key).cloned();
-        if let Some(matches) = known() {
-            return Ok(matches);
+        if let Some(findings) = known() {
+            return Ok(findings);
         }
         let _turn = self.ops.state::<Arc<ContentChecks>>().turns.acquire().await;
         // Another request may have checked the file while this one waited.
-        if let Some(matches) = known() {
-            return Ok(matches);
+        if let Some(findings) = known() {
+            return Ok(findings);
         }
         let text = source.text(self.ops, file, numbered).await?;
-        let world = self.ops.world.clone();
+        let (world, rules) = (self.ops.world.clone(), rules.clone());
         let check = move || {
             let deadline = world.now().after(CHECK_TIME_MAX);
             let is_match = |rule: &ContentRule| {
@@ -294,8 +328,12 @@ impl ContentRuleOps<'_> {
             let matches: Vec<_> = matched
                 .map(|((_, id), rule)| RuleMatch { id, name: rule.name, action: rule.action })
                 .collect();
-            remember(&checks.results, RESULTS_MAX, key, matches.clone());
-            matches
+            let findings = Findings { matches, unchecked: text.unchecked };
+            // OCR can end without a result, and the next check must then start it again.
+            if !findings.is_pending() {
+                remember(&checks.results, RESULTS_MAX, key, findings.clone());
+            }
+            findings
         };
         Ok(self.ops.world.blocking(check).await)
     }

@@ -14,6 +14,7 @@ use raft_meta::{Reader, TableError, table};
 
 use super::Candidate;
 use crate::call::{Call, Ops};
+use crate::content_rules::RuleVerdict;
 use crate::error::OpError;
 
 impl Ops {
@@ -51,9 +52,8 @@ impl Ops {
         });
         let (mut withheld, unchecked) = found.await?;
         for (file, numbered) in unchecked {
-            let check =
-                self.content_rules().is_blocked_unrecorded(call.tenant(), (file, &numbered));
-            if Box::pin(check).await.unwrap_or(true) {
+            let verdict = Box::pin(self.content_rules().judge(call, (file, &numbered), false));
+            if !matches!(verdict.await, Ok(RuleVerdict::Allowed)) {
                 withheld.insert(file);
             }
         }

@@ -23,6 +23,7 @@ use raft_meta::table::link::LinkRefusal;
 use raft_meta::{Actor, Reader, Refusal, TableError};
 
 use crate::call::{Call, Ops};
+use crate::content_rules::RuleVerdict;
 use crate::error::OpError;
 pub(crate) use content::Priority;
 pub use content::{FileVersion, OpenContent, VersionSelector};
@@ -146,7 +147,11 @@ impl<'a> Gate<'a> {
         which: VersionSelector,
     ) -> Result<FileVersion, OpError> {
         let candidate = self.find(file, which).await?;
-        self.check_rules(&candidate, RuleAudit::Recorded).await?;
+        // For the same reason, only a rule that blocks the file refuses this.
+        match self.check_rules(&candidate, RuleAudit::Unrecorded).await {
+            Ok(()) | Err(OpError::Withheld(_)) => {}
+            Err(_) => self.check_rules(&candidate, RuleAudit::Recorded).await?,
+        }
         Ok(FileVersion::new(self.ops, self.call, file, candidate.numbered))
     }
 
@@ -199,16 +204,14 @@ impl<'a> Gate<'a> {
             return Ok(());
         }
         let (rules, version) = (self.ops.content_rules(), (candidate.file, &candidate.numbered));
-        let is_blocked = match audit {
-            RuleAudit::Recorded => Box::pin(rules.is_blocked(self.call, version)).await?,
-            RuleAudit::Unrecorded => {
-                Box::pin(rules.is_blocked_unrecorded(self.call.tenant(), version)).await?
+        let verdict = Box::pin(rules.judge(self.call, version, audit == RuleAudit::Recorded));
+        match (verdict.await?, is_for_visitor) {
+            (RuleVerdict::Allowed, _) => Ok(()),
+            (RuleVerdict::Blocked, true) => Err(Refusal::Link(LinkRefusal::ContentBlocked).into()),
+            (RuleVerdict::Blocked, false) => {
+                Err(Refusal::Guest(GuestRefusal::ContentBlocked).into())
             }
-        };
-        match (is_blocked, is_for_visitor) {
-            (false, _) => Ok(()),
-            (true, true) => Err(Refusal::Link(LinkRefusal::ContentBlocked).into()),
-            (true, false) => Err(Refusal::Guest(GuestRefusal::ContentBlocked).into()),
+            (RuleVerdict::Withheld(withheld), _) => Err(OpError::Withheld(withheld)),
         }
     }
 }

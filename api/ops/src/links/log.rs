@@ -60,6 +60,7 @@ pub(super) fn result_name(error: &OpError) -> &'static str {
         OpError::Refused(Refusal::QuotaExceeded { .. }) => "quota_exceeded",
         OpError::Refused(Refusal::BudgetExceeded { .. }) => "budget_exceeded",
         OpError::Withheld(Withheld::Infected { .. }) => "infected",
+        OpError::Withheld(Withheld::Unchecked | Withheld::CheckPending) => "not_checked",
         OpError::Withheld(_) => "not_scanned",
         _ => "failed",
     }

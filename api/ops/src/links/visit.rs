@@ -185,8 +185,9 @@ impl Visit {
             _ if !networks.is_empty() && !self.client.ip.is_some_and(contains) => {
                 Some(LinkRefusal::IpNotAllowed)
             }
-            // A session that was counted keeps its access when the link is used up.
-            blocked if self.has_viewed => blocked,
+            // A session that was counted keeps what the link had when it was used up.
+            None if self.has_viewed && self.state.is_finishing => None,
+            blocked if self.has_viewed && self.state.link.kind == LinkKind::Upload => blocked,
             _ => self.state.refusal(),
         }
     }

@@ -155,6 +155,16 @@ fn from_user(context: &MailContext, mail: &ResolvedMail, notice: &NoticeView) ->
             let detail = describe_kept_back(language, *reason).to_owned();
             (language.tr("{item} was not copied to the connected server"), detail, open)
         }
+        NoticeKind::LinkDisabled { .. } => (
+            language.tr("A link to {item} was disabled, because the item is now restricted"),
+            String::new(),
+            open,
+        ),
+        NoticeKind::UncheckedFiles => (
+            language.tr("Unchecked files in {item} wait for your confirmation"),
+            String::new(),
+            open,
+        ),
         NoticeKind::Undone { .. } => {
             (language.tr("The connected server refused your change to {item}"), String::new(), open)
         }

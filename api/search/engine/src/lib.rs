@@ -34,6 +34,7 @@ mod text_record;
 mod text_source;
 mod text_version;
 mod thumbnail;
+mod urgent_ocr;
 mod vectors;
 mod wait;
 mod waiters;

@@ -186,7 +186,7 @@ impl Lane<'_> {
             if is_image && !options.reads_photos && !self.may_be_scan(content, target).await? {
                 return Ok(Some(Ok(Document::default())));
             }
-            state = Box::pin(self.recognise(content, target, options)).await?;
+            state = Box::pin(recognise(self.contents, content, target, options)).await?;
         }
         // Only stored text is indexed, so that embedding and content rules find the same.
         let ResultState::Finished(row) = state else { return Ok(None) };
@@ -224,42 +224,6 @@ impl Lane<'_> {
         }
     }
 
-    /// Reads a file and stores its text, unless another node is first. Returns the result's state.
-    async fn recognise(
-        &self,
-        content: &FileContent,
-        target: &DerivedTarget,
-        options: OcrOptions,
-    ) -> Result<ResultState, SearchError> {
-        let (contents, targets) = (self.contents, std::slice::from_ref(target));
-        let derived = contents.ops.derived(content.tenant);
-        match derived.claim(targets).await?.pop() {
-            Some(ResultState::Open(Some(_))) => {}
-            state => return Ok(state.unwrap_or(ResultState::Busy)),
-        }
-        let work = async {
-            let Ok(bytes) = contents.read(content).await? else { return Ok(()) };
-            contents.extractions.fetch_add(1, Ordering::Relaxed);
-            let is_picture = content.format == Format::Image && !content.is_tiff;
-            let text = match contents.extractor.recognise(content.format, bytes, options).await {
-                Err(ExtractError::NotAScan) => Ok(Document::default()),
-                Err(ExtractError::Unsupported | ExtractError::Corrupt(_)) if is_picture => {
-                    Ok(Document::default())
-                }
-                recognised => outcome(recognised)?,
-            };
-            // A full drive must not have the same file read over and over.
-            let stored = contents.try_store(content.tenant, target, &text).await;
-            stored
-                .map_err(|it| SearchError::Unavailable(format!("the text cannot be stored: {it}")))
-        };
-        if let Err(error) = derived.holding(targets, Box::pin(work)).await {
-            derived.release(targets).await;
-            return Err(error);
-        }
-        Ok(contents.state(content.tenant, target).await?)
-    }
-
     async fn write(
         &self,
         tenant: &Arc<Tenant>,
@@ -285,4 +249,39 @@ impl Lane<'_> {
         };
         self.engine.writer.run(write).await
     }
+}
+
+/// Reads a file and stores its text, unless another node is first. Returns the result's state.
+pub(crate) async fn recognise(
+    contents: &Contents,
+    content: &FileContent,
+    target: &DerivedTarget,
+    options: OcrOptions,
+) -> Result<ResultState, SearchError> {
+    let targets = std::slice::from_ref(target);
+    let derived = contents.ops.derived(content.tenant);
+    match derived.claim(targets).await?.pop() {
+        Some(ResultState::Open(Some(_))) => {}
+        state => return Ok(state.unwrap_or(ResultState::Busy)),
+    }
+    let work = async {
+        let Ok(bytes) = contents.read(content).await? else { return Ok(()) };
+        contents.extractions.fetch_add(1, Ordering::Relaxed);
+        let is_picture = content.format == Format::Image && !content.is_tiff;
+        let text = match contents.extractor.recognise(content.format, bytes, options).await {
+            Err(ExtractError::NotAScan) => Ok(Document::default()),
+            Err(ExtractError::Unsupported | ExtractError::Corrupt(_)) if is_picture => {
+                Ok(Document::default())
+            }
+            recognised => outcome(recognised)?,
+        };
+        // A full drive must not have the same file read over and over.
+        let stored = contents.try_store(content.tenant, target, &text).await;
+        stored.map_err(|it| SearchError::Unavailable(format!("the text cannot be stored: {it}")))
+    };
+    if let Err(error) = derived.holding(targets, Box::pin(work)).await {
+        derived.release(targets).await;
+        return Err(error);
+    }
+    Ok(contents.state(content.tenant, target).await?)
 }

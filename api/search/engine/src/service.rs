@@ -30,6 +30,7 @@ use crate::resources::{Shared, lock};
 use crate::storage::Storage;
 use crate::text_source::ExtractedText;
 use crate::thumbnail::Thumbnails;
+use crate::urgent_ocr::UrgentOcr;
 use crate::vectors;
 use crate::withheld::{clear_excerpts, drop_passages};
 
@@ -44,6 +45,8 @@ struct Service {
     thumbnails: Thumbnails,
     media: MediaThumbnails,
     conversions: Conversions,
+    /// The content rules hold it weakly, because it owns the `Ops` that own them.
+    _urgent_ocr: Arc<UrgentOcr>,
     /// `None` if search is turned off.
     engine: Option<watch::Receiver<Option<Arc<Engine>>>>,
 }
@@ -55,8 +58,6 @@ pub fn start(parts: SearchParts) -> Arc<dyn Search> {
     providers.enable(Embedders::new);
     let extractor = Extractor::of_this_program(Limits::default());
     let contents = Contents { ops: ops.clone(), extractor, extractions: Arc::default() };
-    let Contents { extractor, extractions, .. } = contents.clone();
-    ops.content_rules().install_text_source(Box::new(ExtractedText { extractor, extractions }));
     let shared = Arc::new(Shared {
         contents: contents.clone(),
         ocr: Ocr::new(settings.ocr),
@@ -68,6 +69,10 @@ pub fn start(parts: SearchParts) -> Arc<dyn Search> {
         embedded_tokens: AtomicU64::new(0),
         error: Mutex::default(),
     });
+    let Contents { extractor, extractions, .. } = contents.clone();
+    let urgent_ocr = UrgentOcr::new(Arc::clone(&shared));
+    let source = ExtractedText { extractor, extractions, ocr: Arc::downgrade(&urgent_ocr) };
+    ops.content_rules().install_text_source(Box::new(source));
     let engine = settings.enabled.then(|| {
         let (sender, receiver) = watch::channel(None);
         ops.world.spawn(supervise(Arc::clone(&shared), sender));
@@ -88,7 +93,8 @@ pub fn start(parts: SearchParts) -> Arc<dyn Search> {
     let conversions =
         Conversions::new(contents.clone(), settings.libreoffice, settings.libreoffice_dir);
     let media = MediaThumbnails::new(contents.clone());
-    Arc::new(Service { shared, media, conversions, thumbnails: Thumbnails::new(contents), engine })
+    let thumbnails = Thumbnails::new(contents);
+    Arc::new(Service { shared, media, conversions, thumbnails, _urgent_ocr: urgent_ocr, engine })
 }
 
 async fn supervise(shared: Arc<Shared>, current: watch::Sender<Option<Arc<Engine>>>) {

@@ -2,21 +2,24 @@
 //!
 //! The first bytes select the parser, so a rename cannot hide text from a rule.
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Weak};
 
-use api_ops::content_rules::{FileText, TextSource};
+use api_ops::content_rules::{FileText, TextSource, Unchecked};
 use api_ops::meta::query::derived;
 use api_ops::meta::query::version::NumberedVersion;
 use api_ops::meta::table::derived::DerivedResult;
 use api_ops::{OpError, Ops};
-use api_search::SearchError;
-use api_search_extract::{DETECTION_BYTES, Document, Extractor, Format, Scans, detect_format};
+use api_search::{Cause, SearchError};
+use api_search_extract::{
+    DETECTION_BYTES, Document, ExtractError, Extractor, Format, Scans, detect_format, is_recording,
+};
 use futures_util::future::BoxFuture;
 use node_base::{FileId, TenantId};
 
-use crate::content::{Contents, FileContent, outcome, stamp};
+use crate::content::{Contents, FileContent, Outcome, outcome, stamp};
 use crate::text_record::gap;
+use crate::urgent_ocr::{OcrProgress, UrgentOcr};
 
 /// A line of this many Base64 characters is part of an encoded attachment.
 const BASE64_LINE_MIN: usize = 60;
@@ -24,6 +27,7 @@ const BASE64_LINE_MIN: usize = 60;
 pub(crate) struct ExtractedText {
     pub(crate) extractor: Extractor,
     pub(crate) extractions: Arc<AtomicU64>,
+    pub(crate) ocr: Weak<UrgentOcr>,
 }
 
 impl TextSource for ExtractedText {
@@ -35,14 +39,15 @@ impl TextSource for ExtractedText {
     ) -> BoxFuture<'a, Result<FileText, OpError>> {
         Box::pin(async move {
             if numbered.version.size == 0 {
-                return Ok(FileText { text: String::new(), is_complete: true });
+                return Ok(FileText { is_complete: true, ..FileText::default() });
             }
             let contents = Contents {
                 ops: ops.clone(),
                 extractor: self.extractor.clone(),
                 extractions: Arc::clone(&self.extractions),
             };
-            let reader = VersionReader { contents: &contents, file, numbered };
+            let ocr = self.ocr.upgrade().ok_or(OpError::unavailable())?;
+            let reader = VersionReader { contents: &contents, ocr: &ocr, file, numbered };
             Box::pin(reader.read_all()).await.map_err(|error| match error {
                 SearchError::Op(error) => error,
                 error => OpError::Unreadable(Box::new(error)),
@@ -56,12 +61,16 @@ impl TextSource for ExtractedText {
         file: (TenantId, FileId),
         numbered: &'a NumberedVersion,
     ) -> BoxFuture<'a, Result<u64, OpError>> {
-        Box::pin(async move { Ok(stamp(&ocr_results(ops, file, numbered).await?)) })
+        Box::pin(async move {
+            let state = self.ocr.upgrade().map(|ocr| ocr.state((file.0, numbered.version.id)));
+            Ok(stamp(&(state, ocr_results(ops, file, numbered).await?)))
+        })
     }
 }
 
 struct VersionReader<'a> {
     contents: &'a Contents,
+    ocr: &'a Arc<UrgentOcr>,
     file: (TenantId, FileId),
     numbered: &'a NumberedVersion,
 }
@@ -69,11 +78,12 @@ struct VersionReader<'a> {
 impl VersionReader<'_> {
     /// Joins every reading of the version. The detected format decides whether it is complete.
     async fn read_all(&self) -> Result<FileText, SearchError> {
-        let Self { contents, file, numbered } = *self;
-        let detected = Box::pin(self.detect()).await?;
+        let numbered = self.numbered;
+        let (detected, has_no_text) = Box::pin(self.detect()).await?;
         // Markup may be XML or source code, whose tags and attributes are content too.
         let first = if detected == Format::Html { Format::Text } else { detected };
         let mut all = Box::pin(self.read(first)).await?;
+        all.unchecked = all.unchecked.filter(|_| !has_no_text);
         let is_certain = all.is_complete && first != Format::Text;
         if first == Format::Email {
             // The parser omits most headers, and the file may only look like a message.
@@ -87,44 +97,114 @@ impl VersionReader<'_> {
         }
         // The name can only add text, such as that of an archive with a program in front.
         let named = Format::of(&numbered.file_name, Some(&numbered.version.mime_type));
+        let named = named.filter(|it| it.has_text());
         if let Some(named) = named.filter(|it| !is_certain && ![first, detected].contains(it)) {
             append(&mut all, &Box::pin(self.read(named)).await?.text);
         }
+        Box::pin(self.add_scans(first, &mut all)).await?;
+        Ok(all)
+    }
+
+    /// Adds what OCR has read, and requests that if it is missing.
+    async fn add_scans(&self, format: Format, all: &mut FileText) -> Result<(), SearchError> {
+        let Self { contents, ocr, file, numbered } = *self;
+        let content = locate(&contents.ops, file, numbered, format).await?;
+        // Before the results are read, so that one which arrives meanwhile is not missed.
+        if all.unchecked == Some(Unchecked::Scanned) {
+            all.unchecked = Some(match Box::pin(ocr.request(content.clone())).await? {
+                OcrProgress::Pending => Unchecked::Pending,
+                OcrProgress::Finished => Unchecked::Unreadable,
+                OcrProgress::Unavailable => Unchecked::Scanned,
+            });
+        } else if all.unchecked.is_some() {
+            return Box::pin(self.add_recognised(all)).await.map(drop);
+        }
+        if let Some(document) = Box::pin(self.add_recognised(all)).await?
+            && all.unchecked.is_some()
+        {
+            // A drawing on white looks like paper, and has no text.
+            let is_drawing = format == Format::Image && document.skipped.is_none();
+            let has_gap = match gap(&content, &Ok(document)) {
+                Some((Cause::NoText, _)) => !is_drawing,
+                gap => gap.is_some(),
+            };
+            all.unchecked = has_gap.then_some(Unchecked::Unreadable);
+        }
+        Ok(())
+    }
+
+    /// Appends the newest result of OCR, and returns it.
+    async fn add_recognised(&self, all: &mut FileText) -> Result<Option<Document>, SearchError> {
+        let Self { contents, file, numbered, .. } = *self;
         for row in ocr_results(&contents.ops, file, numbered).await? {
             if let Ok(document) = Box::pin(contents.load::<Document>(file.0, &row)).await?
                 && document.scans == Scans::Recognised
             {
-                append(&mut all, &document.text);
-                break;
+                append(all, &document.text);
+                return Ok(Some(document));
             }
         }
-        Ok(all)
+        Ok(None)
     }
 
-    async fn detect(&self) -> Result<Format, SearchError> {
+    /// Returns the format, and whether the file is a recording or blank.
+    async fn detect(&self) -> Result<(Format, bool), SearchError> {
         let (ops, mut start) = (&self.contents.ops, self.numbered.clone());
         start.version.size = start.version.size.min(DETECTION_BYTES);
         let content = locate(ops, self.file, &start, Format::Text).await?;
         let bytes = self.contents.read(&content).await?.unwrap_or_default();
-        Ok(ops.world.blocking(move || detect_format(&bytes)).await)
+        let is_whole = bytes.len() as u64 == self.numbered.version.size;
+        let detect = move || {
+            let is_blank = is_whole && bytes.trim_ascii().is_empty();
+            (detect_format(&bytes), is_blank || is_recording(&bytes))
+        };
+        Ok(ops.world.blocking(detect).await)
+    }
+
+    /// Tells a picture that looks like a scan from a photo or an icon.
+    async fn classify_picture(
+        &self,
+        content: &FileContent,
+    ) -> Result<Option<Unchecked>, SearchError> {
+        let Ok(bytes) = self.contents.read(content).await? else {
+            return Ok(Some(Unchecked::Unreadable));
+        };
+        Ok(match self.contents.extractor.extract_all(Format::Image, bytes).await {
+            Err(ExtractError::NotAScan) => None,
+            read => Some(outcome(read)?.map_or(Unchecked::Unreadable, |_| Unchecked::Scanned)),
+        })
     }
 
     async fn read(&self, format: Format) -> Result<FileText, SearchError> {
         let content = locate(&self.contents.ops, self.file, self.numbered, format).await?;
+        if format == Format::Image {
+            let unchecked = Box::pin(self.classify_picture(&content)).await?;
+            return Ok(FileText { unchecked, ..FileText::default() });
+        }
         let indexed = Box::pin(self.contents.text_without_ocr(&content)).await?;
+        let unchecked = find_unchecked(&content, &indexed);
         let (has_gap, is_readable) = (gap(&content, &indexed).is_some(), indexed.is_ok());
         let document = indexed.unwrap_or_default();
         // OCR misses handwriting and stamps, so a scan never counts as completely read.
         let is_complete = !has_gap && document.scans == Scans::None && !document.text.is_empty();
-        let mut all = FileText { text: document.text, is_complete };
+        let mut all = FileText { text: document.text, is_complete, unchecked };
         // A deletion can interrupt a phrase, so rules need the text both with and without it.
         if is_readable && matches!(format, Format::Office | Format::Archive | Format::Email) {
             let bytes = self.contents.read(&content).await?.unwrap_or_default();
             let hidden = outcome(self.contents.extractor.extract_all(format, bytes).await)?;
             all.is_complete &= gap(&content, &hidden).is_none();
+            all.unchecked = find_unchecked(&content, &hidden);
             append(&mut all, &hidden.unwrap_or_default().text);
         }
         Ok(all)
+    }
+}
+
+fn find_unchecked(content: &FileContent, read: &Outcome<Document>) -> Option<Unchecked> {
+    match (gap(content, read), read) {
+        (Some((Cause::NeedsOcr, _)), _) => Some(Unchecked::Scanned),
+        (None, Ok(document)) if !document.text.is_empty() => None,
+        _ => Some(Unchecked::Unreadable),
     }
 }
 

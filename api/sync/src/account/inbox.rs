@@ -141,6 +141,12 @@ fn title(entry: &DetailedNotice, language: Language) -> String {
             Some(_) => language.tr("Malware was found in {item}"),
             None => language.tr("Malware was found in a file that you uploaded"),
         },
+        NoticeType::Changed if entry.is_link_disabled => {
+            language.tr("A link to {item} was disabled, because the item is now restricted")
+        }
+        NoticeType::Changed if entry.has_unchecked_files => {
+            language.tr("Unchecked files in {item} wait for your confirmation")
+        }
         NoticeType::Changed if kept_back.is_some() => {
             language.tr("{item} was not copied to the connected server")
         }

@@ -57,7 +57,10 @@ impl Session {
         let filter = LinksQuery { resource_id, status, ..LinksQuery::default() };
         let mut links = self.client.links(&filter).await?;
         links.retain(|it| {
-            it.resource_id == id && it.link_type != LinkType::Upload && !it.url.is_empty()
+            it.resource_id == id
+                && it.link_type != LinkType::Upload
+                && !it.url.is_empty()
+                && it.status_reason.is_none()
         });
         let existing = links.into_iter().min_by_key(|link| {
             let is_personal = link.custom_name.is_some() || link.custom_message.is_some();

@@ -22,7 +22,13 @@ Examples:
   scaidrive acl set Team:/reports everyone delete --deny
 
 An existing entry with the same user or group, type and --applies-to is replaced.")]
-    Set(NewEntry),
+    Set {
+        #[command(flatten)]
+        entry: NewEntry,
+        /// With --deny: keep the links on and in the item, which denying read would disable
+        #[arg(long, requires = "deny")]
+        keep_links: bool,
+    },
     /// Remove the entries that a file, folder or share has for a user or group
     #[command(after_help = "Example:\n  scaidrive acl remove Team:/reports bob@example.com")]
     Remove {
@@ -84,6 +90,9 @@ Examples:
         /// With off: copy the inherited entries, so that every user keeps the same access
         #[arg(long)]
         copy: bool,
+        /// With off: keep the links on and in the item, which would be disabled
+        #[arg(long)]
+        keep_links: bool,
     },
 }
 

@@ -311,6 +311,9 @@ command. See `scaidrive jobs`.")]
         /// Do not ask before a connector deletes the files on its file server or in SharePoint
         #[arg(short, long)]
         yes: bool,
+        /// Keep the links that a move into a restricted folder would disable
+        #[arg(long)]
+        keep_links: bool,
     },
     /// Copy a file or folder on the server, without transferring its content
     #[command(after_help = "\

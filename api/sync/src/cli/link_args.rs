@@ -24,6 +24,25 @@ Examples:
         #[arg(long)]
         all: bool,
     },
+    /// Enable a link that was disabled, for example by a restriction
+    #[command(after_help = "Example:\n  scaidrive link enable lnk_01MAJTHNB9BHY7F74PFE6EVBZH")]
+    Enable {
+        /// The link's id or URL
+        link: String,
+    },
+    /// List the files that content rules could not check, and confirm them for sharing
+    #[command(after_help = "\
+Examples:
+  scaidrive link unchecked Team:/reports
+  scaidrive link unchecked Team:/reports/scan.pdf --confirm")]
+    Unchecked {
+        /// Share, folder or file
+        #[arg(value_name = "SHARE[:/PATH]")]
+        place: String,
+        /// Let guests and the visitors of links get the current versions of these files
+        #[arg(long)]
+        confirm: bool,
+    },
     /// Revoke a link permanently
     #[command(after_help = "Example:\n  scaidrive link revoke lnk_01MAJTHNB9BHY7F74PFE6EVBZH")]
     Revoke {

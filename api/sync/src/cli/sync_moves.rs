@@ -45,6 +45,8 @@ pub(crate) fn describe(question: &MoveQuestion) -> String {
     effects.extend(readers(&change.gaining).map(|who| format!("{who} would gain access")));
     effects.extend(readers(&change.losing).map(|who| format!("{who} would lose access")));
     effects.extend(change.changes_owner.then(|| "the destination has another owner".to_owned()));
+    let ends_links = change.ends_links && !question.is_incoming;
+    effects.extend(ends_links.then(|| "any links to them would be disabled".to_owned()));
     effects.extend((!change.is_complete).then(|| "other people's access may change".to_owned()));
     let items = list(paths, *count as u64);
     if question.is_incoming {

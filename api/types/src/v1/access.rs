@@ -201,7 +201,8 @@ pub struct AccessDetails {
     pub expires_at: Option<Time>,
 }
 
-/// A user or a link that can reach a resource.
+/// A user or a link that can reach a resource. For a link on an item inside the resource, `access`
+/// is about that item, which `link.place` names.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ItemAccessEntry {
     pub user: Option<AccessUser>,
@@ -358,6 +359,42 @@ pub struct AccessPreview {
     pub assumes_ownership: bool,
 }
 
+/// An open link that a restriction would disable.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct EndedLink {
+    pub link: AccessLink,
+    /// Whether the caller can keep it, by setting its `disabled` to false after the change.
+    pub can_keep: bool,
+}
+
+impl EndedLink {
+    pub fn new(link: AccessLink, can_keep: bool) -> Self {
+        Self { link, can_keep }
+    }
+}
+
+/// Who would gain or lose access, and which links would be disabled.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct DetailedAccessPreview {
+    #[serde(flatten)]
+    pub preview: AccessPreview,
+    /// The number of open links on and in the items that the changes restrict, or move into a
+    /// restricted folder.
+    #[serde(default)]
+    pub ended_link_count: u64,
+    /// Those links. Without full disclosure, only the ones that the caller manages.
+    #[serde(default)]
+    pub ended_links: Vec<EndedLink>,
+}
+
+impl DetailedAccessPreview {
+    pub fn new(preview: AccessPreview, ended_link_count: u64, ended_links: Vec<EndedLink>) -> Self {
+        Self { preview, ended_link_count, ended_links }
+    }
+}
+
 /// The two folders whose readers are compared.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -399,6 +436,9 @@ pub struct ReaderComparison {
     pub losing: AffectedReaders,
     /// The destination's share has another owner.
     pub changes_owner: bool,
+    /// The destination is restricted, so the move disables the links to what it moves.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ends_links: bool,
     /// The other fields list every difference. False at the server's work limit, if access depends
     /// on who owns the item, or if the caller may not know what differs.
     pub is_complete: bool,

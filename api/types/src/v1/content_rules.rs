@@ -99,3 +99,74 @@ pub struct PatchContentRule {
     #[schema(value_type = bool, required = false)]
     pub enabled: Patch<bool>,
 }
+
+/// Why the content rules have not checked all of a file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum UncheckedCause {
+    /// OCR is reading its scanned pages. A confirmation does not end that wait.
+    Pending,
+    /// It has scanned pages, and OCR is not available.
+    Scanned,
+    /// It is encrypted, corrupt, too large or in an unknown format, or a part of it is.
+    Unreadable,
+    /// A value from a later server. No server sends or accepts this variant.
+    #[serde(skip_deserializing)]
+    Unknown,
+}
+
+/// A version of a file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ConfirmedFile {
+    pub file_id: String,
+    pub version_id: String,
+}
+
+/// A file that the content rules could not check, and that no sharer has confirmed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct UncheckedFile {
+    pub file_id: String,
+    pub version_id: String,
+    /// Relative to the folder or share. For a file, its name.
+    pub path: String,
+    #[serde(deserialize_with = "crate::unknown::fallback")]
+    pub cause: UncheckedCause,
+}
+
+impl UncheckedFile {
+    pub fn new(file_id: String, version_id: String, path: String, cause: UncheckedCause) -> Self {
+        Self { file_id, version_id, path, cause }
+    }
+}
+
+/// The unchecked files at or below a resource, by path.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct UncheckedFileList {
+    pub files: Vec<UncheckedFile>,
+    /// False if the server reached its work limit. Another request gets further, unless the
+    /// resource has more than 10,000 items.
+    pub is_complete: bool,
+}
+
+/// The files that outsiders may get without a full check.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ConfirmUncheckedFiles {
+    /// Each in its current version. A later version needs its own confirmation.
+    #[schema(max_items = 10000)]
+    pub files: Vec<ConfirmedFile>,
+}
+
+impl ConfirmUncheckedFiles {
+    pub fn new(files: &[UncheckedFile]) -> Self {
+        let confirmed = |file: &UncheckedFile| ConfirmedFile {
+            file_id: file.file_id.clone(),
+            version_id: file.version_id.clone(),
+        };
+        Self { files: files.iter().map(confirmed).collect() }
+    }
+}

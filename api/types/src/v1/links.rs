@@ -22,8 +22,9 @@ pub enum LinkType {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum LinkStatus {
+    /// Someone can use it. At a limit, those are only the visitors that were already counted.
     Active,
-    /// Past its expiry, or at one of its limits.
+    /// Past its expiry, or at one of its limits with no visitor left.
     Expired,
     /// Revoked, or its item or creator was permanently deleted.
     Revoked,
@@ -55,7 +56,7 @@ pub struct Link {
     pub short_url: String,
     #[serde(deserialize_with = "crate::unknown::fallback")]
     pub status: LinkStatus,
-    /// Why the link is not active.
+    /// Why the link admits no new visitor.
     pub status_reason: Option<String>,
     pub disabled: bool,
     pub password_required: bool,

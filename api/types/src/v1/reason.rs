@@ -70,6 +70,12 @@ pub const GUEST_EXPIRED: &str = "guest_expired";
 pub const GUEST_NOT_ALLOWED: &str = "guest_not_allowed";
 /// A content rule keeps the file from guests.
 pub const GUEST_CONTENT_BLOCKED: &str = "guest_content_blocked";
+/// The content rules could not check the file, and no sharer has confirmed it.
+pub const CONTENT_UNCHECKED: &str = "content_unchecked";
+/// The caller must confirm a file that the content rules could not check, before sharing it.
+pub const CONTENT_NOT_CONFIRMED: &str = "content_not_confirmed";
+/// The content rules wait for OCR to read the file. A later request can succeed.
+pub const CONTENT_CHECK_PENDING: &str = "content_check_pending";
 /// The link has expired.
 pub const LINK_EXPIRED: &str = "link_expired";
 /// The link has reached a limit on its use.

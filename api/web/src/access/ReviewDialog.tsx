@@ -1,10 +1,14 @@
 import { Button } from '../components/Button';
 import { Dialog } from '../components/Dialog';
+import { Checkbox } from '../components/Field';
 import { accessText as text, commonText, filesText } from '../messages';
 import { AccessPreview } from './AccessPreview';
 import type { Question } from './confirm';
+import type { LinkChoice } from './endedLinks';
 import { NewReaders, Warning } from './NewReaders';
 import { listNames } from './outcomes';
+import type { Preview } from './preview';
+import { describePlace } from './subjects';
 
 const PATHS_MAX = 10;
 
@@ -13,6 +17,31 @@ const listPaths = (paths: string[]) =>
     paths.map((path) => filesText.subject(1, path)),
     PATHS_MAX,
   );
+
+/** Names the links that the change disables, and offers to keep each. */
+function EndedLinks({ preview, choice }: { preview: Preview; choice?: LinkChoice }) {
+  const { ended_links: links = [], ended_link_count: count = 0 } = preview;
+  if (count === 0) return null;
+  return (
+    <fieldset className="choices">
+      <legend>{text.endedLinks}</legend>
+      {links.map(({ link, can_keep }) => {
+        const name = text.linkOrigin(describePlace(link.place), link.created_by_name);
+        return can_keep && choice ? (
+          <Checkbox
+            key={link.id}
+            label={text.keepLink(describePlace(link.place), link.created_by_name)}
+            defaultChecked={choice.get(link.id)}
+            onChange={(event) => choice.set(link.id, event.target.checked)}
+          />
+        ) : (
+          <p key={link.id}>{name}</p>
+        );
+      })}
+      {count > links.length && <p>{text.otherEndedLinks(count - links.length)}</p>}
+    </fieldset>
+  );
+}
 
 export default function ReviewDialog(props: Question) {
   const { title, subject, submitLabel, description, resolve } = props;
@@ -46,6 +75,7 @@ export default function ReviewDialog(props: Question) {
         {warning && <p>{warning}</p>}
         {isUnchecked && <Warning>{text.failed('')}</Warning>}
       </div>
+      {preview && <EndedLinks preview={preview} choice={props.links} />}
       {preview && <AccessPreview known={preview} {...{ changes, subject }} />}
     </Dialog>
   );

@@ -11,6 +11,7 @@ import { filesText, outsideText } from '../messages';
 import { fetchOutsiders, type Outsider } from '../sharing/SharingMarks';
 import { createStore, useStore } from '../store';
 import { copyMayGainReaders, moveMayGainReaders } from './copies';
+import { keepChosenLinks, type LinkChoice } from './endedLinks';
 import {
   type Change,
   changeOf,
@@ -34,6 +35,8 @@ export interface Findings {
   opensTo?: string;
   /** Some of the effect is unknown. */
   isUnchecked?: boolean;
+  /** The user has been asked about the links that the preview ends. */
+  hasOfferedLinks?: boolean;
 }
 
 interface Action {
@@ -46,6 +49,8 @@ interface Action {
   description?: string;
   /** It may ask at any time, so it waits for an open question instead of cancelling it. */
   isBackground?: boolean;
+  /** Receives the user's choice about the links that the changes disable. */
+  links?: LinkChoice;
 }
 
 export interface Question extends Action, Findings {
@@ -64,7 +69,7 @@ function questionChanged(): Promise<void> {
   });
 }
 
-async function ask(asked: Action & Findings): Promise<boolean> {
+export async function ask(asked: Action & Findings): Promise<boolean> {
   while (asked.isBackground && question.get()) await questionChanged();
   question.get()?.resolve(false);
   // An earlier preview in the cache would be shown instead of this one.
@@ -77,6 +82,7 @@ function hasNews(found: Findings, seen: Findings): boolean {
   const isSame = (one: unknown, other: unknown) => JSON.stringify(one) === JSON.stringify(other);
   return [
     preview && needsReview(preview) && !isSame(preview, seen.preview),
+    preview?.ended_link_count && !(seen.hasOfferedLinks && isSame(preview, seen.preview)),
     outsiders?.some((one) => !seen.outsiders?.some((other) => isSame(one, other))),
     warning && warning !== seen.warning,
     opensTo && opensTo !== seen.opensTo,
@@ -96,7 +102,10 @@ async function review(
 ): Promise<boolean> {
   const found = await check();
   if (!found || (!alwaysAsks && !hasNews(found, seen))) return true;
-  return (await ask({ ...action, ...found })) && review(action, check, found);
+  for (const { link, can_keep } of found.preview?.ended_links ?? [])
+    if (can_keep && !action.links?.has(link.id)) action.links?.set(link.id, false);
+  const isConfirmed = await ask({ ...action, ...found });
+  return isConfirmed && review(action, check, { ...found, hasOfferedLinks: true });
 }
 
 async function checkChanges(changes: Change[]): Promise<Findings | undefined> {
@@ -126,6 +135,28 @@ export function confirmChanges(
 ): Promise<boolean> {
   const subject = filesText.subject(1, target.name);
   return review({ ...action, subject, changes }, () => checkChanges(changes), {}, alwaysAsks);
+}
+
+/**
+ * Makes changes that restrict an item. If they disable links, it asks first which to keep. Returns
+ * that choice, or nothing if the user cancels.
+ */
+export async function restrictIfConfirmed(
+  target: { name: string },
+  changes: Change[],
+  action: Omit<Action, 'subject'>,
+  restrict: () => Promise<unknown>,
+): Promise<LinkChoice | undefined> {
+  const links: LinkChoice = new Map();
+  const check = async () => {
+    const found = await checkChanges(changes);
+    return found?.isUnchecked || found?.preview?.ended_link_count ? found : undefined;
+  };
+  const subject = filesText.subject(1, target.name);
+  if (!(await review({ ...action, subject, changes, links }, check))) return undefined;
+  await restrict();
+  await keepChosenLinks(links);
+  return links;
 }
 
 /** Returns the outsiders whom the user has accepted, or nothing if the user cancels. */

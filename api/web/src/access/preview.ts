@@ -2,7 +2,7 @@ import { api, type Schemas, unwrap } from '../api/client';
 import { type MovedItem, type Place, ROOT } from '../files/items';
 
 export type Change = Schemas['AccessChange'];
-export type Preview = Schemas['AccessPreview'];
+export type Preview = Schemas['DetailedAccessPreview'];
 /** A change without the resource that it applies to. */
 export type Edit = Omit<Change, 'resource_type' | 'resource_id'>;
 

@@ -54,6 +54,9 @@ export function describeError(
     return errorsText.fileTooLarge(formatBytes(params.limit_bytes));
   if (reason === 'infected') return scanningText.errors.infected;
   if (reason === 'not_scanned') return describeUnscanned(params);
+  if (reason === 'content_unchecked') return errorsText.contentUnchecked;
+  if (reason === 'content_not_confirmed') return errorsText.contentNotConfirmed;
+  if (reason === 'content_check_pending') return errorsText.contentCheckPending;
   if (reason === 'delete_at_source') return errorsText.deleteAtSource;
   if (reason === 'source_inactive') return errorsText.sourceInactive;
   return (

@@ -56,6 +56,7 @@ export function MoveQuestionCard({ folder, question }: { folder: Folder; questio
       {!isIncoming && (
         <Readers title={text.losing} readers={change.losing} folder={lastName(from)} />
       )}
+      {!isIncoming && change.ends_links && <p>{text.endsLinks}</p>}
       {change.changes_owner && <p>{wording.owner(lastName(to))}</p>}
       {!change.is_complete && <p>{wording.uncertain}</p>}
       <div className="row wrap">

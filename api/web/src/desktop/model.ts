@@ -161,6 +161,7 @@ export interface MoveQuestion {
     gaining: AffectedReaders;
     losing: AffectedReaders;
     changes_owner: boolean;
+    ends_links?: boolean;
     is_complete: boolean;
   };
   /** A colleague moved the items, and they have unsent changes here. */

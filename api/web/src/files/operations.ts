@@ -8,6 +8,7 @@ import {
   confirmOutsiders,
   type Findings,
 } from '../access/confirm';
+import { keepChosenLinks, type LinkChoice } from '../access/endedLinks';
 import { formerOutsiders } from '../access/restores';
 import { hasScanStates } from '../antivirus/states';
 import { api, type Schemas, unwrap } from '../api/client';
@@ -224,15 +225,18 @@ async function moveIfConfirmed(...request: Parameters<typeof confirmMove>): Prom
   const [wanted, place, action, seen] = request;
   if (wanted.length === 0) return [];
   const { items, replaced } = await (await import('./takenNames')).settleNames(wanted, place);
+  const links: LinkChoice = new Map();
   // Access is checked last, so that no other dialog stands between the check and the move.
   const isConfirmed =
     items.length > 0 &&
     (replaced.size === 0 || (await confirmRemoval([...replaced.values()]))) &&
     (await confirmRemoval(items, place)) &&
-    (await confirmMove(items, place, { ...action, subject: subject(items) }, seen));
+    (await confirmMove(items, place, { ...action, subject: subject(items), links }, seen));
   if (!isConfirmed) return [];
   const move = (item: Item) => moveItem(item, place, replaced.get(item.id));
-  return applyToEach(items, move, [[...LISTS, 'folder']]);
+  const moved = await applyToEach(items, move, [[...LISTS, 'folder']]);
+  await keepChosenLinks(links).catch(toastError);
+  return moved;
 }
 
 /** Returns items from `place` to the folders that they were listed in. */

@@ -10,6 +10,7 @@ import {
   FileWarning,
   History,
   KeyRound,
+  Link2Off,
   MailWarning,
   MessageSquare,
   MessageSquareReply,
@@ -55,6 +56,8 @@ function describe(notice: Notice): string {
   const [who, name] = [author_name ?? text.someone, resource_name ?? ''];
   if (notice.infected) return name ? withheldText.notice(name) : withheldText.noticeUnnamed;
   if (notice.kept_back) return text.keptBack(name);
+  if (notice.is_link_disabled) return text.linkDisabled(name);
+  if (notice.has_unchecked_files) return text.uncheckedFiles(name);
   // A personal share has the name of its owner.
   if (type === 'shared' && notice.resource_type === 'share' && name === who)
     return text.sharedPersonal(who);
@@ -118,8 +121,11 @@ interface InboxProps {
   onOpen?: () => void;
 }
 
-function iconOf({ infected, kept_back, notice_type }: Notice) {
+function iconOf(notice: Notice) {
+  const { infected, kept_back, notice_type } = notice;
   if (infected) return ShieldX;
+  if (notice.is_link_disabled) return Link2Off;
+  if (notice.has_unchecked_files) return FileWarning;
   return kept_back ? FileWarning : ICONS[knownOr(ICONS, notice_type, 'changed')];
 }
 

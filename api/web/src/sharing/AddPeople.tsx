@@ -19,6 +19,7 @@ import { grantsOf } from './grants';
 import { Recipients } from './Recipients';
 import { grantOptions, type GrantRole, roleFields } from './roles';
 import { ACCESS_KEYS, type Target } from './target';
+import { shareIfConfirmed } from './unchecked';
 
 /** A choice of several addresses becomes one recipient for each. */
 function recipientsOf(choice: Choice): Choice[] {
@@ -77,13 +78,15 @@ export function AddPeople({ target, sharing }: { target: Target; sharing: Schema
         formOptional(form, 'message'),
         formDeadline(form, 'expires_at'),
       ];
-      const created = await grantsOf(target).create({
-        recipients,
-        ...roleFields(role),
-        message,
-        expires_at,
-        include_history: form.has('include_history') || undefined,
-      });
+      const created = await shareIfConfirmed(target, () =>
+        grantsOf(target).create({
+          recipients,
+          ...roleFields(role),
+          message,
+          expires_at,
+          include_history: form.has('include_history') || undefined,
+        }),
+      );
       await refresh(ACCESS_KEYS);
       toast(created.has_mail ? text.sharedAndMailed : text.shared);
       setChosen([]);

@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 
 import { WithPreview } from '../access/AccessPreview';
+import { AccessQuestion, restrictIfConfirmed } from '../access/confirm';
 import { type Change, changeOf } from '../access/preview';
 import { UserError } from '../api/errors';
 import { Checkbox, Select } from '../components/Field';
@@ -9,7 +10,7 @@ import { optionsOf } from '../forms/Fields';
 import { EditDialog } from '../forms/Forms';
 import { Identity } from '../forms/Identity';
 import { type Choice, Picker, requireChoice } from '../forms/Picker';
-import { permissionsText as text } from '../messages';
+import { accessText, permissionsText as text, restrictionText } from '../messages';
 import {
   type Entry,
   isExplicit,
@@ -98,7 +99,11 @@ export function EntryDialog(props: { target: Target; entry?: Entry; onClose: () 
   const draft = (): Draft => ({ ...principal(), ace_type: type, applies_to, permissions });
   const save = () => {
     if (permissions.length === 0) throw new UserError(text.pickOne);
-    return saveEntry(target, draft(), entry);
+    const store = () => saveEntry(target, draft(), entry);
+    if (type !== 'deny' || !permissions.includes('READ')) return store();
+    const title = accessText.titles.restrict(target.name);
+    const action = { title, submitLabel: restrictionText.submit };
+    return restrictIfConfirmed(target, changesOf(target, entries, draft(), entry), action, store);
   };
   const isReady = permissions.length > 0 && (!!entry || kind !== 'named' || !!choice);
   return (
@@ -143,6 +148,7 @@ export function EntryDialog(props: { target: Target; entry?: Entry; onClose: () 
         )}
         <PermissionBoxes value={permissions} onChange={setPermissions} />
       </WithPreview>
+      <AccessQuestion />
     </EditDialog>
   );
 }

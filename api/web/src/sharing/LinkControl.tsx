@@ -20,6 +20,7 @@ import {
 import { copyAddress, dismissCopied } from './copyAddress';
 import {
   describeAudience,
+  isFinishing,
   isMoreOpen,
   itemLinksQuery,
   linkPolicyQuery,
@@ -97,6 +98,7 @@ function Choice(props: Props & { links: Link[]; policy: Schemas['LinkPolicy'] })
   const link = mainLink(links, me.id);
   const readers = useLinkReaders(target);
   const active = links.filter(opensItem);
+  const finishing = link ? undefined : active.find(isFinishing);
   const copy = (one?: Link) => void copyAddress(target, one, dialogs);
   const edit = (one: Link) =>
     dialogs.open((onClose) => <EditLinkDialog link={one} {...{ policy, onClose }} />);
@@ -139,7 +141,8 @@ function Choice(props: Props & { links: Link[]; policy: Schemas['LinkPolicy'] })
       </div>
       <div className="row wrap">
         <p className="small muted grow">
-          {(link || !readers) && describeAudience(link)} {!isOpen && refusal}
+          {finishing ? linksText.finishingHint : (link || !readers) && describeAudience(link)}{' '}
+          {!isOpen && refusal}
         </p>
         {link && (
           <Button variant="ghost" className="accent" onClick={() => edit(link)}>
@@ -152,7 +155,7 @@ function Choice(props: Props & { links: Link[]; policy: Schemas['LinkPolicy'] })
           </Button>
         )}
       </div>
-      {!link && !isSaving && readers && <OtherLinks {...props} readers={readers} />}
+      {!link && !finishing && !isSaving && readers && <OtherLinks {...props} readers={readers} />}
       {dialogs.element}
     </div>
   );

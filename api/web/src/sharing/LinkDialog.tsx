@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { type ReactNode, useState } from 'react';
 
+import { AccessQuestion } from '../access/confirm';
 import { api, type Schemas, unwrap } from '../api/client';
 import { Checkbox, formText, Select, TextArea, TextField } from '../components/Field';
 import { toast, toastError } from '../components/Toast';
@@ -17,6 +18,7 @@ import {
 } from '../forms/values';
 import { contentRulesText, formsText, linkActionsText, linksText as text } from '../messages';
 import type { Target } from './target';
+import { shareIfConfirmed } from './unchecked';
 
 type Link = Schemas['Link'];
 type LinkType = Link['link_type'];
@@ -300,7 +302,9 @@ type NewLink = Omit<Schemas['CreateLink'], 'resource_type' | 'resource_id' | 'sh
 export async function createLink(target: Target, options: NewLink): Promise<Link> {
   const resource = { resource_type: target.type, resource_id: target.id, share_id: target.shareId };
   const body = { ...resource, ...options };
-  const link = await unwrap(api.POST('/api/v1/external/links', { body }));
+  const link = await shareIfConfirmed(target, () =>
+    unwrap(api.POST('/api/v1/external/links', { body })),
+  );
   if (link.content_warnings?.length) {
     toast(contentRulesText.linkWarning(link.content_warnings), { isError: true, persistent: true });
   }
@@ -341,6 +345,7 @@ export function CreateLinkDialog(props: CreateProps) {
         <p className="muted">{linkActionsText.omitsRestricted}</p>
       )}
       <Options type={type} policy={policy} isRequest={isRequest} />
+      {target.type === 'file' && <AccessQuestion />}
     </EditDialog>
   );
 }

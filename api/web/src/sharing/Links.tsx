@@ -26,7 +26,7 @@ import {
 import { Name } from '../forms/Identity';
 import { PagedTable } from '../forms/PagedTable';
 import { formsText, linksText as text, overrideText } from '../messages';
-import { linkPolicyQuery } from './itemLink';
+import { isFinishing, linkPolicyQuery } from './itemLink';
 import { CreateLinkDialog, EditLinkDialog } from './LinkDialog';
 import { LinkLog } from './LinkLog';
 import type { Target } from './target';
@@ -110,7 +110,7 @@ function Actions(props: { link: Link; policy: Policy; dialogs: Dialogs }) {
   const log = { label: text.log, icon: ScrollText, onSelect: showLog };
   return (
     <div className="row">
-      {link.status === 'active' && (
+      {link.status === 'active' && !isFinishing(link) && (
         <IconButton
           icon={Copy}
           label={text.copyFor(name)}
@@ -142,6 +142,7 @@ function Summary({ link, linksToItem }: { link: Link; linksToItem: boolean }) {
         </strong>
       )}
       <span className="small muted">{traits.filter(Boolean).join(' · ')}</span>
+      {isFinishing(link) && <span className="small">{text.finishingHint}</span>}
       {link.status === 'disabled' && !link.disabled && (
         <span className="small danger">{link.status_reason}</span>
       )}

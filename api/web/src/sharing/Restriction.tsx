@@ -5,7 +5,13 @@ import { Lock, LockOpen } from 'lucide-react';
 import { useState } from 'react';
 
 import { WithPreview } from '../access/AccessPreview';
-import { confirmAccessChange, confirmChanges } from '../access/confirm';
+import {
+  AccessQuestion,
+  confirmAccessChange,
+  confirmChanges,
+  restrictIfConfirmed,
+} from '../access/confirm';
+import { enableLinks, keepChosenLinks, type LinkChoice } from '../access/endedLinks';
 import { listNames } from '../access/outcomes';
 import { changeOf, restrictionQuery } from '../access/preview';
 import { api, type Schemas } from '../api/client';
@@ -29,6 +35,13 @@ async function setInheritance(target: Target, body: Schemas['SetInheritance']) {
   return api.PUT(`${ACL_PATH}/inheritance`, { params: { ...resourceParams(target), query }, body });
 }
 
+/** Turns inheritance off. See `restrictIfConfirmed`. */
+function stopInheriting(target: Target, body: Schemas['SetInheritance']) {
+  const changes = [changeOf(target, { set_inheritance: body })];
+  const action = { title: accessText.titles.restrict(target.name), submitLabel: text.submit };
+  return restrictIfConfirmed(target, changes, action, () => setInheritance(target, body));
+}
+
 function RestrictDialog({ target, onClose }: { target: Target; onClose: () => void }) {
   const [copies, setCopies] = useState(false);
   const body = { inherit_from_parent: false, copy_inherited: copies, keep_caller: !copies };
@@ -44,7 +57,7 @@ function RestrictDialog({ target, onClose }: { target: Target; onClose: () => vo
       title={titleOf(target)}
       submitLabel={text.submit}
       refreshes={ACCESS_KEYS}
-      onSubmit={() => setInheritance(target, body)}
+      onSubmit={() => stopInheriting(target, body)}
       onClose={onClose}
       size="wide"
     >
@@ -54,8 +67,9 @@ function RestrictDialog({ target, onClose }: { target: Target; onClose: () => vo
           <Checkbox {...radio(false)} label={text.onlyAdded} hint={text.onlyAddedHint} />
           <Checkbox {...radio(true)} label={text.everyone} hint={text.everyoneHint} />
         </fieldset>
-        {isLinked && <p className="notice">{text.links}</p>}
+        {isLinked && <p className="notice">{text.endsLinks}</p>}
       </WithPreview>
+      <AccessQuestion />
     </EditDialog>
   );
 }
@@ -81,10 +95,11 @@ export async function restrictToRole(
     ...(isLimited(role) ? [] : [{ update_grant: { principal_id, role } }]),
   ];
   const changes = edits.map((edit) => changeOf(target, edit));
-  const description = `${text.lowerHint} ${text.links}`;
-  const action = { title: titleOf(target), submitLabel: text.submit, description };
+  const [description, links] = [text.lowerHint, new Map() as LinkChoice];
+  const action = { title: titleOf(target), submitLabel: text.submit, description, links };
   if (!(await confirmChanges(target, changes, action, { alwaysAsks: true }))) return;
   await setInheritance(target, body);
+  await keepChosenLinks(links);
   // The copied entries may last longer than the grant.
   await grants.change(principal_id, { ...roleFields(role), expires_at: expires_at ?? undefined });
 }
@@ -92,10 +107,12 @@ export async function restrictToRole(
 /** Restricts an item to the user and the people who were added to it, and offers to undo that. */
 async function restrict(target: Target, { grants }: Schemas['Sharing'], userId: string) {
   const hadGrant = grants.some((one) => one.principal_id === userId && !one.inherited_from);
-  await setInheritance(target, { inherit_from_parent: false, keep_caller: true });
+  const links = await stopInheriting(target, { inherit_from_parent: false, keep_caller: true });
+  if (!links) return;
   const undo = async () => {
     await setInheritance(target, { inherit_from_parent: true });
     if (!hadGrant) await grantsOf(target).remove(userId);
+    await enableLinks(links.keys());
   };
   const onSelect = () => void runAction(ACCESS_KEYS, undo());
   toast(text.done(target.name), { action: { label: commonText.undo, onSelect } });
@@ -112,7 +129,7 @@ export function RestrictionEffect(props: { target: Target; sharing: Schemas['Sha
   const names = [...new Set(others.map(nameOf))];
   const sentences = [
     names.length > 0 && text.effect(listNames(names, NAMES_MAX)),
-    isLinked && `${text.afterwards} ${text.links}`,
+    isLinked && text.endsLinks,
   ].filter(Boolean);
   return sentences.length > 0 && <p className="small muted">{sentences.join(' ')}</p>;
 }

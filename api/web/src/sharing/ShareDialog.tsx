@@ -22,6 +22,7 @@ import { Permissions } from './Permissions';
 import { ShareSettings } from './ShareSettings';
 import { MARKS_KEY } from './SharingMarks';
 import { effectiveQuery, type Target } from './target';
+import { UncheckedFiles } from './UncheckedFiles';
 
 const LABELS = { ...sharingText.tabs, access: accessText.title, links: linksText.title };
 type Tab = keyof typeof LABELS;
@@ -93,6 +94,12 @@ export default function ShareDialog(props: ShareDialogProps) {
                   onOpen={setAbove}
                   onShowAll={() => setTab('links')}
                 />
+                {sharing && (
+                  <UncheckedFiles
+                    target={target}
+                    hasGuests={!!sharing.outside_access?.has_guests}
+                  />
+                )}
               </People>
             ) : (
               <Advanced {...{ target, tab, mine, canLink, onClose }} onChange={setTab} />

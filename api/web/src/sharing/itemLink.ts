@@ -45,6 +45,9 @@ export function useLinkReaders(target: Target) {
 /** A file request does not show the item. */
 export const opensItem = (link: Link) => link.status === 'active' && link.link_type !== 'UPLOAD';
 
+/** A used-up link admits nobody new, but stays open for the visitors that it has counted. */
+export const isFinishing = (link: Link) => link.status === 'active' && !!link.status_reason;
+
 /** A link with limits, recipients or a message was made for someone in particular. */
 function isGeneral(link: Link): boolean {
   const limit = link.max_views ?? link.max_downloads ?? link.max_files;
@@ -67,7 +70,7 @@ export function isMoreOpen(link: Link, earlier: Link): boolean {
 }
 
 export function mainLink(links: Link[], userId: string): Link | undefined {
-  const usable = links.filter((link) => opensItem(link) && link.url);
+  const usable = links.filter((link) => opensItem(link) && !isFinishing(link) && link.url);
   const own = usable.filter((link) => link.created_by === userId);
   return own.find(isGeneral) ?? own[0] ?? usable[0];
 }

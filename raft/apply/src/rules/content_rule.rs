@@ -1,26 +1,32 @@
 //! Lets a tenant's administrators manage content rules: patterns that are searched for in a file's
 //! text before it is shared externally, to prevent data leaks.
 
-use node_base::{ContentRuleId, TenantId};
+use node_base::{ContentRuleId, FileId, TenantId, VersionId};
+use raft_meta::query::content_rule as query;
+use raft_schema::caller::Scope;
 use raft_schema::command::content_rule::ContentRuleCommand;
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal, ResourceKind};
+use raft_schema::table::acl::Target;
 use raft_schema::table::audit::Category;
-use raft_schema::table::content_rule::{ContentRule, ContentRules};
+use raft_schema::table::content_rule::{ConfirmedVersions, ContentRule, ContentRules};
+use raft_schema::table::item::ItemId;
+use raft_schema::table::notice::NoticeKind;
 use raft_schema::{field, table};
 
 use super::audit::{self, Draft};
+use super::item::commit;
+use super::job::restore::stop;
 use super::vectorization::load;
-use super::{Abort, Txn};
+use super::{Abort, Txn, notice};
 use crate::rules::authorize;
 
 const RULES_MAX: usize = 50;
 const PATTERN_BYTES_MAX: u64 = 32 << 10;
 
 pub(crate) fn run(txn: &mut Txn<'_>, command: &ContentRuleCommand) -> Result<CommandOutput, Abort> {
-    authorize::require_admin(txn)?;
-    let (tenant, _) = txn.author()?;
     match command {
         ContentRuleCommand::Create { row } => {
+            let tenant = administered_tenant(txn)?;
             if table::some::<ContentRules>(txn.reader(), &(tenant,), RULES_MAX)?.len() == RULES_MAX
             {
                 let rule = format!("a tenant can have at most {RULES_MAX} rules; delete one first");
@@ -31,18 +37,64 @@ pub(crate) fn run(txn: &mut Txn<'_>, command: &ContentRuleCommand) -> Result<Com
             return Ok(CommandOutput::ContentRule(id));
         }
         ContentRuleCommand::Update { id, base, row } => {
+            let tenant = administered_tenant(txn)?;
             let old =
                 load::<ContentRules>(txn, &(tenant, *id), ResourceKind::ContentRule, Some(*base))?;
             let row = ContentRule { created_at: old.created_at, ..row.clone() };
             put(txn, (tenant, *id), row, "content_rule.updated")?;
         }
         ContentRuleCommand::Delete { id } => {
+            let tenant = administered_tenant(txn)?;
             let old = load::<ContentRules>(txn, &(tenant, *id), ResourceKind::ContentRule, None)?;
             table::delete::<ContentRules>(txn.tables, &(tenant, *id))?;
             record(txn, (tenant, *id), None, old, "content_rule.deleted")?;
         }
+        ContentRuleCommand::ConfirmUnchecked { target, files } => confirm(txn, *target, files)?,
+        ContentRuleCommand::ReportUnchecked { tenant, sharer, target } => {
+            let sharer = (*tenant, *sharer);
+            if !query::is_reported(txn.reader(), txn.now, sharer, *target)? {
+                notice::send_from_system(txn, sharer, *target, NoticeKind::UncheckedFiles)?;
+            }
+        }
     }
     Ok(CommandOutput::Done)
+}
+
+fn administered_tenant(txn: &mut Txn<'_>) -> Result<TenantId, Abort> {
+    authorize::require_admin(txn)?;
+    Ok(txn.author()?.0)
+}
+
+fn confirm(txn: &mut Txn<'_>, target: Target, files: &[(FileId, VersionId)]) -> Result<(), Abort> {
+    if !txn.user()?.scopes.contains(Scope::FilesWrite) {
+        return Err(Refusal::ScopeMissing(Scope::FilesWrite).into());
+    }
+    if files.len() > query::FILES_MAX {
+        let too_many = Invalid::TooMany { max: query::FILES_MAX as u64 };
+        return Err(Refusal::invalid("files", too_many).into());
+    }
+    let viewer = txn.viewer()?;
+    query::shareable(txn.reader(), &viewer, target).map_err(stop)?;
+    for &(file, version) in files {
+        let key = (viewer.tenant(), ItemId::File(file));
+        let chain = query::shareable(txn.reader(), &viewer, Target::Item(key.1)).map_err(stop)?;
+        let mut above = chain.items.iter().map(|(id, _)| Target::Item(*id));
+        if target != Target::Share(chain.share_id) && !above.any(|it| it == target) {
+            return Err(Refusal::NotFound(ResourceKind::File).into());
+        }
+        let current = commit::file_of(&chain)?;
+        if current.version_id != version {
+            let rule = "has a file that has changed; list the unchecked files again";
+            return Err(field::rule("files", rule).into());
+        }
+        if !query::is_confirmed(txn.reader(), (key.0, file), version)? {
+            table::put::<ConfirmedVersions>(txn.tables, &key, &version)?;
+            let payload = vec![("version", current.version.to_string())];
+            let event = Draft::info(Category::Compliance, "content_rule.confirmed", file, payload);
+            audit::record(txn, key.0, event)?;
+        }
+    }
+    Ok(())
 }
 
 fn put(

@@ -138,7 +138,7 @@ impl Inherited {
         Ok(Self {
             access: Arc::clone(&self.access),
             decisions,
-            in_reach: self.reaches(acls, id) && !ends_link,
+            in_reach: self.reaches(acls, id) && !ends_link && !acls.viewer.is_cut_off(id, item),
             boundary,
             contributors_can_share: self.contributors_can_share,
             is_trashed: self.is_trashed || item.state != ItemState::Live,
@@ -177,7 +177,9 @@ impl Inherited {
         let can_share = self.contributors_can_share
             || is_owner && decision.honours_ownership() && self.is_own_file_link(acls, id)?;
         let decision = with_sharing(decision, can_share);
-        let in_reach = self.reaches(acls, id) && !self.ends_link(acls, &entries, inherits)?;
+        let in_reach = self.reaches(acls, id)
+            && !self.ends_link(acls, &entries, inherits)?
+            && !acls.viewer.is_cut_off(id, item);
         Ok(finish(acls.viewer, &self.access, decision, is_owner, in_reach))
     }
 
@@ -322,6 +324,11 @@ impl<'v> FolderFilter<'v> {
         })
     }
 
+    /// Returns whether children that only inherit may still be hidden, by a used-up link.
+    pub(crate) fn has_cutoff(&self) -> bool {
+        self.viewer.has_cutoff()
+    }
+
     /// Returns a digest of everything that decides what the viewer may READ below the folder,
     /// except for the ACLs and owners of the items there.
     pub fn fingerprint(&self, tables: &dyn Reader) -> Result<[u8; 32], TableError> {
@@ -340,7 +347,7 @@ impl<'v> FolderFilter<'v> {
         let ShareAccess { share, memberships, is_public, manages, is_guest, withheld } = &**access;
         let acls = AclReader::now(tables, viewer);
         let boundary = boundary.as_ref().map(|it| it.fingerprint(&acls)).transpose()?;
-        let reach = (viewer.root(), viewer.link().is_some(), boundary);
+        let reach = (viewer.root(), viewer.link().is_some(), boundary, viewer.cutoff);
         let inputs = (
             (viewer.user(), &viewer.groups, viewer.bypasses_acls(), viewer.cap(), reach),
             (

@@ -17,6 +17,7 @@
 //! - A link's visitor and a token with a [`TokenLimit`] are confined to one subtree, their *reach*,
 //!   and to a mask. A *narrowed* (limited or delegated) token has no administrator's role.
 //! - A link's reach ends at the restricted items below the linked folder.
+//! - A used-up link does not reach the items that have arrived or changed since its *cutoff*.
 
 pub mod copy;
 mod decide;
@@ -38,7 +39,8 @@ use raft_schema::table;
 use raft_schema::table::acl::{Acls, Entry, Membership, Target, Trustee};
 use raft_schema::table::change::PreviousAcl;
 use raft_schema::table::connector::RoleLimits;
-use raft_schema::table::item::ItemId;
+use raft_schema::table::item::{Item, ItemId};
+use raft_schema::table::link::LinkCutoffs;
 use raft_schema::table::people::{AdminRole, Principal, UserGroups, Users};
 use raft_schema::table::share::{Member, Members, Share};
 use raft_schema::tables::{Reader, TableError};
@@ -71,6 +73,8 @@ pub struct Viewer {
     hides_old_trash: bool,
     /// Whether the root of the token's limit is in the trash or deleted.
     is_root_gone: bool,
+    /// The log index at which the link that the viewer visits was used up.
+    cutoff: Option<u64>,
     now: Timestamp,
     overrides: Overrides,
 }
@@ -101,8 +105,13 @@ impl Viewer {
             Some(root) => Chain::of_target(tables, key.0, root)?.is_none_or(|it| it.is_trashed()),
             None => false,
         };
+        let cutoff = match &actor {
+            Actor::Link(visitor) => table::get::<LinkCutoffs>(tables, &(key.0, visitor.link))?,
+            Actor::User(_) | Actor::System(_) | Actor::Connector(_) => None,
+        };
         Ok(Self {
             actor,
+            cutoff,
             groups: groups.into_iter().map(|((_, _, group), ())| group).collect(),
             admin_role,
             is_guest,
@@ -136,6 +145,18 @@ impl Viewer {
             Actor::Link(visitor) => Some(visitor),
             Actor::User(_) | Actor::System(_) | Actor::Connector(_) => None,
         }
+    }
+
+    /// Returns whether the viewer visits a used-up link. Items with equal ACLs can then differ.
+    pub(crate) fn has_cutoff(&self) -> bool {
+        self.cutoff.is_some()
+    }
+
+    /// Returns whether an item is new to the used-up link that the viewer visits. The linked folder
+    /// itself never is.
+    pub(crate) fn is_cut_off(&self, id: ItemId, item: &Item) -> bool {
+        self.cutoff.is_some_and(|cutoff| item.revision > cutoff)
+            && (matches!(id, ItemId::File(_)) || self.root() != Some(Target::Item(id)))
     }
 
     /// Returns the share, folder or file to which a link or a token is limited.

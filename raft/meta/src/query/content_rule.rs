@@ -1,11 +1,17 @@
 //! Reads a tenant's content rules, which scan files for text before a public link delivers them.
 
+mod unchecked;
+
 use node_base::{ContentRuleId, TenantId};
 use raft_schema::outcome::ResourceKind;
 use raft_schema::table::content_rule::{ContentRule, ContentRules};
 use raft_schema::table::{self, Rows};
 use raft_schema::tables::{Reader, TableError};
 
+pub use self::unchecked::{
+    FILES_MAX, SharedFile, is_confirmed, is_reported, may_confirm, shareable, shared_files,
+    sharer_to_tell,
+};
 use super::Denied;
 use super::vectorization::{administered_tenant, marked};
 use crate::access::Viewer;

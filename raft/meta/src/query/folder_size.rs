@@ -188,8 +188,8 @@ impl Counter<'_> {
         filter: &FolderFilter<'_>,
     ) -> Result<Option<Tally>, TableError> {
         let (parent, version) = (folder.map(|(id, _)| id), self.version(folder)?);
-        let inherits_read =
-            filter.inherited_masks().map(|mask| mask.contains(Permission::Read)) == [true; 2];
+        let inherits_read = !filter.has_cutoff()
+            && filter.inherited_masks().map(|mask| mask.contains(Permission::Read)) == [true; 2];
         let shared = (self.tenant, target_of(self.share, parent), None);
         let private = (shared.0, shared.1, Some(filter.fingerprint(self.tables)?));
         let cached = |key| self.cache.0.get(key).filter(|(of, _)| *of == version);

@@ -2,13 +2,17 @@
 //! *drop zone* is an upload-only link.
 
 mod control;
+mod enclosed;
 mod sender;
 
 use std::ops::ControlFlow;
 
-use node_base::{Duration, LinkId, Permission, ShareId, TenantId, Timestamp, UserId, VersionId};
+use node_base::{
+    Duration, LinkId, Permission, ShareId, TenantId, Timestamp, UserId, VersionId, feature,
+};
 
 pub use self::control::LinkControl;
+pub use self::enclosed::{enters_restriction, within};
 pub use self::sender::{sender, sender_at, senders};
 use raft_schema::actor::{Actor, LinkVisitor};
 use raft_schema::caller::Scope;
@@ -17,9 +21,9 @@ use raft_schema::command::link::SessionId;
 use raft_schema::outcome::{ItemView, Refusal, ResourceKind};
 use raft_schema::table::acl::Target;
 use raft_schema::table::link::{
-    Attempts, Link, LinkAccesses, LinkAttempts, LinkGrants, LinkKeys, LinkKind, LinkPolicies,
-    LinkPolicy, LinkQuestions, LinkRefusal, LinkUsage, LinkUsages, Links, LinksByCreator,
-    LinksByTarget, LoggedAccess, days, view_grant,
+    Attempts, Link, LinkAccesses, LinkAttempts, LinkCutoffs, LinkGrants, LinkKeys, LinkKind,
+    LinkPolicies, LinkPolicy, LinkQuestions, LinkRefusal, LinkUsage, LinkUsages, Links,
+    LinksByCreator, LinksByTarget, LoggedAccess, days, view_grant,
 };
 use raft_schema::table::people::UserStatus;
 use raft_schema::table::{self, range};
@@ -47,6 +51,8 @@ pub struct LinkState {
     pub blocked: Option<LinkRefusal>,
     /// Whether it is blocked by an inactive creator, until an administrator takes it over.
     pub is_paused: bool,
+    /// Whether it is used up, but still serves the sessions that it has counted.
+    pub is_finishing: bool,
 }
 
 /// Returns what a drop zone asks its visitors. Checks no permission.
@@ -84,12 +90,25 @@ impl LinkState {
             expires_at: ends.into_iter().flatten().min(),
             blocked: None,
             is_paused: false,
+            is_finishing: false,
             link,
         };
         state.blocked = state.find_block(tables, now)?;
         state.is_paused = state.blocked == Some(LinkRefusal::CreatorDenied)
             && super::source::is_paused(tables, tenant, table::belonging::Belonging::Link(id))?;
+        state.is_finishing =
+            state.blocked.is_none() && state.is_used_up() && state.has_sessions(tables, now)?;
         Ok(Some(state))
+    }
+
+    /// Returns whether a counted session can still read through this link, which is used up.
+    fn has_sessions(&self, tables: &dyn Reader, now: Timestamp) -> Result<bool, TableError> {
+        let key = (self.tenant, self.id);
+        let latest = range::read::<LinkGrants>(tables, &key, None, true, 1)?;
+        Ok(self.link.kind != LinkKind::Upload
+            && latest.first().is_some_and(|(grant, _)| now < grant.2)
+            && (table::has::<LinkCutoffs>(tables, &key)?
+                || table::level::active(tables)? < feature::USED_UP_LINKS))
     }
 
     fn find_block(
@@ -112,8 +131,12 @@ impl LinkState {
             return Ok(Some(LinkRefusal::Expired));
         }
         let actor = Actor::Link(self.visitor());
+        let visitor = Viewer::of_actor(tables, now, actor.clone())?;
+        if chain.items.first().is_some_and(|(id, item)| visitor.is_cut_off(*id, item)) {
+            return Ok(Some(LinkRefusal::LimitReached));
+        }
         if people::admit_actor(tables, now, &actor)?.is_err()
-            || Viewer::of_actor(tables, now, actor)?.mask(tables, chain)?.is_empty()
+            || visitor.mask(tables, chain)?.is_empty()
         {
             return Ok(Some(LinkRefusal::CreatorDenied));
         }
@@ -158,8 +181,13 @@ impl LinkState {
         self.blocked.or(self.is_used_up().then_some(LinkRefusal::LimitReached))
     }
 
+    /// Returns whether anyone can use the link: a new visitor, or one that was already counted.
+    pub fn is_open(&self) -> bool {
+        self.refusal().is_none() || self.is_finishing
+    }
+
     pub fn status(&self) -> LinkStatus {
-        match self.refusal() {
+        match self.refusal().filter(|_| !self.is_open()) {
             None => LinkStatus::Active,
             Some(LinkRefusal::Revoked | LinkRefusal::Deleted) => LinkStatus::Revoked,
             Some(LinkRefusal::Expired | LinkRefusal::LimitReached) => LinkStatus::Expired,

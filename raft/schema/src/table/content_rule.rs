@@ -1,13 +1,19 @@
 //! Rules that look for text in files before an external link delivers them. Needs feature level 2.
 
-use node_base::{ContentRuleId, TenantId, Timestamp};
+use node_base::{ContentRuleId, TenantId, Timestamp, VersionId};
 use serde::{Deserialize, Serialize};
 
+use super::item::{ItemId, Items};
 use super::tables;
 
 tables! {
     ContentRules(216, "content_rules"): (TenantId, ContentRuleId) => ContentRule,
         owner Tenant, tenant_archive Exported;
+    /// The version of a file that outsiders may get although the rules could not check it. Needs
+    /// `feature::UNCHECKED_CONTENT`.
+    ConfirmedVersions(1111, "confirmed_versions"): (TenantId, ItemId) => VersionId,
+        owner Tenant, tenant_archive Exported, on_item copy Nothing, move Nothing, restore Nothing,
+        where deleted_with Items[0, 1];
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use node_base::{
-    CommentId, ConnectorId, Duration, PermissionSet, ShareId, TenantId, Timestamp, UserId,
+    CommentId, ConnectorId, Duration, LinkId, PermissionSet, ShareId, TenantId, Timestamp, UserId,
 };
 use serde::{Deserialize, Serialize};
 
@@ -131,6 +131,14 @@ pub enum NoticeKind {
         signature: String,
         version: u32,
     },
+    /// A restriction has disabled this link. The recipient created the link or made the
+    /// restriction. Needs `feature::ENCLOSED_LINKS`.
+    LinkDisabled {
+        link: LinkId,
+    },
+    /// An outsider was refused a file at or below the target, which the content rules could not
+    /// check. Needs `feature::UNCHECKED_CONTENT`.
+    UncheckedFiles,
 }
 
 impl NoticeKind {
@@ -138,6 +146,8 @@ impl NoticeKind {
         match self {
             Self::Shared { .. }
             | Self::Undelivered { .. }
+            | Self::LinkDisabled { .. }
+            | Self::UncheckedFiles
             | Self::KeptBack { .. }
             | Self::Undone { .. }
             | Self::Infected { .. } => NoticeCategory::Shares,

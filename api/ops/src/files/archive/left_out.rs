@@ -1,4 +1,4 @@
-//! The note in an archive that names the files which the virus scanner has kept out of it.
+//! The note in an archive that names the files which the gate has withheld from it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -39,6 +39,47 @@ pub fn detect_format(start: &[u8]) -> Format {
     }
 }
 
+/// Returns whether a file with this start is a video, a sound recording, or a camera's picture in a
+/// format that has no parser here. Such a file is no document.
+pub fn is_recording(start: &[u8]) -> bool {
+    const SIGNATURES: [(usize, &[u8]); 22] = [
+        // MP4, QuickTime, HEIF, AVIF and Canon's raw files.
+        (4, b"ftyp"),
+        (4, b"moov"),
+        (4, b"mdat"),
+        (4, b"wide"),
+        // Matroska and WebM, ASF, MPEG program streams, Flash video and MXF.
+        (0, b"\x1a\x45\xdf\xa3"),
+        (0, b"\x30\x26\xb2\x75\x8e\x66\xcf\x11"),
+        (0, b"\0\0\x01\xba"),
+        (0, b"FLV\x01"),
+        (0, b"\x06\x0e\x2b\x34\x02\x05\x01\x01"),
+        (8, b"AVI LIST"),
+        (8, b"WAVE"),
+        (8, b"AIFF"),
+        (0, b"OggS\0"),
+        (0, b"fLaC"),
+        (0, b"ID3"),
+        // The frames of MP3 without a tag, and of AAC.
+        (0, b"\xff\xfb"),
+        (0, b"\xff\xf3"),
+        (0, b"\xff\xf1"),
+        (0, b"#!AMR"),
+        // The raw files of Fujifilm, Olympus and Panasonic.
+        (0, b"FUJIFILMCCD-RAW"),
+        (0, b"IIRO"),
+        (0, b"IIU\0"),
+    ];
+    let has = |(at, word): &(usize, &[u8])| start.get(*at..).is_some_and(|it| it.starts_with(word));
+    // An MPEG transport stream has no header, but each of its packets has a sync byte.
+    let is_stream = |(at, size): (usize, usize)| {
+        (0..5).all(|packet| start.get(at + packet * size) == Some(&0x47))
+    };
+    // Several signatures are letters that a text can start with.
+    (SIGNATURES.iter().any(has) || [(0, 188), (4, 192)].into_iter().any(is_stream))
+        && nested::is_binary(start)
+}
+
 fn is_message(text: &str) -> bool {
     let is_header = |line: &&str| {
         line.starts_with([' ', '\t'])
@@ -48,4 +89,20 @@ fn is_message(text: &str) -> bool {
     let text = text.to_ascii_lowercase().replace("\r\n", "\n");
     let mut headers = text.split(['\r', '\n']).take_while(is_header);
     headers.any(|line| MESSAGE_HEADERS.iter().any(|name| line.starts_with(name)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_recording;
+
+    #[test]
+    fn recordings_are_told_from_text_and_other_binary_files() {
+        let noise = |start: &[u8]| [start, &[0, 1, 0x80, 0xfe, 0, 0, 3, 0xc0].repeat(200)].concat();
+        for start in [&b"\0\0\0\x18ftypmp42"[..], b"\x1a\x45\xdf\xa3", b"ID3\x04", b"OggS\0"] {
+            assert!(is_recording(&noise(start)), "{start:?}");
+        }
+        for other in [noise(b"7z\xbc\xaf\x27\x1c"), b"ID3 tags of the album".to_vec(), Vec::new()] {
+            assert!(!is_recording(&other), "{other:?}");
+        }
+    }
 }

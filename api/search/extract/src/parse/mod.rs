@@ -34,7 +34,7 @@ use crate::error::ExtractError;
 use crate::format::Format;
 
 use archive::Archive;
-pub use detect::{DETECTION_BYTES, detect_format};
+pub use detect::{DETECTION_BYTES, detect_format, is_recording};
 pub(crate) use nested::read_nested;
 
 /// The largest file that is read without a worker process.
@@ -139,6 +139,9 @@ fn read_office(content: &[u8], out: &mut DocumentBuilder) -> Result<(), ExtractE
 fn read_package(content: &[u8], out: &mut DocumentBuilder) -> Result<(), ExtractError> {
     let mut archive = Archive::open(content)?;
     out.charge(archive.expanded_bytes())?;
+    if out.coverage == Coverage::All {
+        scan::note_pasted_pages(&mut archive, out);
+    }
     if archive.has("META-INF/container.xml") {
         epub::read(&mut archive, out)
     } else if archive.has("content.xml") || archive.has("encrypted-package") {

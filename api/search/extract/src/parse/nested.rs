@@ -3,7 +3,7 @@
 use std::io::Read;
 
 use super::{COMPOUND_FILE, ZIP_FILE, bundle};
-use crate::document::DocumentBuilder;
+use crate::document::{Coverage, DocumentBuilder};
 use crate::encoding;
 use crate::error::ExtractError;
 use crate::format::{DOCUMENT_BYTES_MAX, Format};
@@ -24,6 +24,10 @@ pub(super) fn read_file(
     out: &mut DocumentBuilder,
 ) -> Result<(), ExtractError> {
     let named = Format::of(name.rsplit('/').next().unwrap_or(name), mime);
+    // For content rules, a video or a photo leaves nothing unread in its container.
+    if out.coverage == Coverage::All && super::is_recording(content) {
+        return Ok(());
+    }
     let is_package = named == Some(Format::Office) && content.starts_with(ZIP_FILE);
     let mut format = detect(content).filter(|_| !is_package).or(named).unwrap_or(Format::Text);
     if matches!(format, Format::Text | Format::Markdown | Format::Html) && is_binary(content) {
@@ -34,7 +38,10 @@ pub(super) fn read_file(
         out.skip(ExtractError::TooLarge { limit });
     }
     let start = out.text().len();
-    super::read(format, &content[..limit as usize], out)?;
+    match super::read(format, &content[..limit as usize], out) {
+        Err(ExtractError::NotAScan) if out.coverage == Coverage::All => return Ok(()),
+        read => read?,
+    }
     // It may hold only pictures, and its name must not make it pass as read.
     if named == Some(Format::Office) && limit > 0 && out.text().len() == start {
         out.skip(ExtractError::Limit("a document inside the file has no text".to_owned()));
@@ -53,7 +60,7 @@ pub(super) fn detect(content: &[u8]) -> Option<Format> {
     }
 }
 
-fn is_binary(content: &[u8]) -> bool {
+pub(super) fn is_binary(content: &[u8]) -> bool {
     encoding::decode(&content[..content.len().min(SAMPLE_BYTES)], None).is_none()
 }
 

@@ -5,7 +5,8 @@ use std::io::Cursor;
 use image::metadata::Orientation;
 use image::{DynamicImage, GenericImageView, GrayImage, ImageDecoder, ImageError, ImageReader};
 
-use crate::document::{Document, DocumentBuilder};
+use super::archive::Archive;
+use crate::document::{Coverage, Document, DocumentBuilder};
 use crate::error::ExtractError;
 use crate::format::Format;
 use crate::ocr::{self, OcrOptions, Recogniser};
@@ -14,6 +15,10 @@ use crate::tiff_variants::readable_page;
 
 /// An image whose longer edge has fewer pixels is an icon or a thumbnail.
 const EDGE_MIN: u32 = 400;
+/// A picture in a document is a page if its shorter edge has this many pixels, and it has the
+/// proportions of paper. Those of screens and logos differ.
+const PAGE_EDGE_MIN: u32 = 800;
+const PAGE_RATIOS: std::ops::Range<f64> = 1.25..1.45;
 /// The most memory for the pixels of one page.
 const PIXEL_BYTES_MAX: u64 = 512 << 20;
 /// The pixels along each edge that are sampled to find the colour of the background.
@@ -39,6 +44,11 @@ pub(crate) fn recognise(
 pub(super) fn read_image(content: &[u8], out: &mut DocumentBuilder) -> Result<(), ExtractError> {
     let pages = tiff_pages::count(content);
     let is_wanted = pages > 1 || out.ocr.reads_photos();
+    let is_for_rules = out.coverage == Coverage::All;
+    // A camera's raw file is a TIFF file whose pixels may have no decoder.
+    if is_for_rules && find_exposure_time(content).is_some() {
+        return Err(ExtractError::NotAScan);
+    }
     let first = readable_page(content, 1)?;
     let mut header = open(&first)?;
     let (width, height) = header.dimensions();
@@ -49,6 +59,10 @@ pub(super) fn read_image(content: &[u8], out: &mut DocumentBuilder) -> Result<()
         return Err(ExtractError::NotAScan);
     }
     drop(header);
+    // Content rules must tell a scan from a photo without Exif data, also where OCR is missing.
+    if is_for_rules && pages == 1 {
+        decode(&first, false)?;
+    }
     drop(first);
     for number in 1..=pages {
         let text = out.ocr.read(|| decode(&readable_page(content, number)?, is_wanted));
@@ -65,6 +79,26 @@ pub(super) fn read_image(content: &[u8], out: &mut DocumentBuilder) -> Result<()
         }
     }
     Ok(())
+}
+
+/// Marks a document as incomplete if it holds a picture of a page. OCR does not read those.
+pub(super) fn note_pasted_pages(archive: &mut Archive<'_>, out: &mut DocumentBuilder) {
+    let is_page = |content: &[u8]| {
+        let Ok((width, height)) = open(content).map(|header| header.dimensions()) else {
+            return false;
+        };
+        let (short, long) = (width.min(height), width.max(height));
+        short >= PAGE_EDGE_MIN
+            && PAGE_RATIOS.contains(&(f64::from(long) / f64::from(short)))
+            && read_image(content, &mut DocumentBuilder::covering(Coverage::All))
+                != Err(ExtractError::NotAScan)
+    };
+    let mut pictures = archive.names();
+    pictures.retain(|name| Format::of(name, None) == Some(Format::Image));
+    if pictures.iter().any(|name| archive.bytes(name).ok().flatten().is_some_and(|it| is_page(&it)))
+    {
+        out.skip(ExtractError::Limit("a picture in the document looks like a scan".to_owned()));
+    }
 }
 
 /// Appends the lines of OCR text that `known` lacks, and joins hyphenated words.

@@ -116,3 +116,21 @@ async fn fax_palette_and_ycbcr_files_are_decoded() {
         assert!(row.iter().enumerate().all(|(x, pixel)| (*pixel > 128) == (x < 8)), "{tags:?}");
     }
 }
+
+#[tokio::test]
+async fn content_rules_learn_of_a_page_that_was_pasted_into_a_document() {
+    let body = "<document xmlns='http://schemas.openxmlformats.org/wordprocessingml/2006/main'>\
+                <body><p><r><t>See below</t></r></p></body></document>";
+    for (size, shade, is_page) in
+        [((850, 1100), 255, true), ((850, 1100), 40, false), ((1440, 810), 255, false)]
+    {
+        let picture = png(&GrayImage::from_pixel(size.0, size.1, [shade].into()), &[]);
+        let document = crate::packages::package(&[
+            (" officeDocument word/document.xml", body.as_bytes()),
+            ("word/document.xml image word/media/image1.png", &picture),
+        ]);
+        let read =
+            extractor(Limits::default()).extract_all(Format::Office, document).await.unwrap();
+        assert_eq!((read.text.trim(), read.skipped.is_some()), ("See below", is_page), "{size:?}");
+    }
+}

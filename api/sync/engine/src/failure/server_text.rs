@@ -67,6 +67,19 @@ const SENTENCES: &[(&str, &str)] = &[
          person who shared it.",
     ),
     (
+        reason::CONTENT_UNCHECKED,
+        "The content rules could not check this file. Ask the person who shared it to confirm it.",
+    ),
+    (
+        reason::CONTENT_NOT_CONFIRMED,
+        "The content rules could not check this file. To share it anyway, confirm that in its \
+         share dialog in the web app.",
+    ),
+    (
+        reason::CONTENT_CHECK_PENDING,
+        "The content rules are still reading the scanned pages of this file. Try again shortly.",
+    ),
+    (
         reason::INFECTED,
         "The virus scanner found malware in this file, so it cannot be opened or downloaded. Ask \
          an administrator or the person who shared it.",

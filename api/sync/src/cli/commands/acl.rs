@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use api_client::Client;
+use api_types::v1::access::AccessChange;
 use api_types::v1::folders::FolderQuery;
 use api_types::v1::links::{LinkStatus, LinkType, LinksQuery};
 use api_types::v1::permissions::{
@@ -14,6 +15,7 @@ use api_types::v1::{Item, ResourceType};
 
 use crate::cli::acl_args::{AclCommand, AppliesToArgument, NewEntry, PermissionArgument, Switch};
 use crate::cli::commands::Cli;
+use crate::cli::commands::ended_links::EndedLinks;
 use crate::cli::commands::sharing::stated_id;
 use crate::cli::principal::{Names, Principal};
 use crate::cli::table::Table;
@@ -124,7 +126,9 @@ pub(crate) async fn run(cli: &Cli, command: AclCommand) -> Result<(), Failure> {
     let client = cli.client()?;
     let result = match command {
         AclCommand::List { place } => list(cli, &client, &place).await,
-        AclCommand::Set(entry) => set(cli, &client, entry).await,
+        AclCommand::Set { entry, keep_links } => {
+            Box::pin(set(cli, &client, entry, keep_links)).await
+        }
         AclCommand::Remove { place, who, allow, deny } => {
             let only = allow.then_some(AceType::Allow).or(deny.then_some(AceType::Deny));
             remove(cli, &client, &place, &who, only).await
@@ -134,8 +138,8 @@ pub(crate) async fn run(cli: &Cli, command: AclCommand) -> Result<(), Failure> {
         AclCommand::Release { place, guesses } => {
             super::carried::release(cli, &client, &place, guesses).await
         }
-        AclCommand::Inherit { place, state, copy } => {
-            inherit(cli, &client, &place, state == Switch::On, copy).await
+        AclCommand::Inherit { place, state, copy, keep_links } => {
+            Box::pin(inherit(cli, &client, &place, state == Switch::On, copy, keep_links)).await
         }
     };
     result.map_err(|failure| match super::needs_permission_hint(&failure) {
@@ -196,11 +200,17 @@ pub(super) fn new_entry(trustee: &Trustee, new: &NewEntry) -> AddAclEntry {
     }
 }
 
-async fn set(cli: &Cli, client: &Client, new: NewEntry) -> Result<(), Failure> {
+async fn set(cli: &Cli, client: &Client, new: NewEntry, keeps_links: bool) -> Result<(), Failure> {
     let resource = Resource::find(client, &new.place).await?;
     let trustee = Trustee::find(client, &new.who).await?;
-    let entry =
-        client.add_acl_entry(resource.kind, &resource.id, &new_entry(&trustee, &new)).await?;
+    let (wanted, mut ended) = (new_entry(&trustee, &new), EndedLinks::default());
+    if new.deny && wanted.permissions.contains(&PermissionName::Read) {
+        let add_entry = Some(wanted.clone());
+        let change = AccessChange { add_entry, ..AccessChange::of(resource.kind, &resource.id) };
+        ended = EndedLinks::find(client, change, InheritanceQuery::default(), keeps_links).await?;
+    }
+    let entry = client.add_acl_entry(resource.kind, &resource.id, &wanted).await?;
+    ended.settle(cli, client).await?;
     cli.output.show(&entry, || {
         let verb = if new.deny { "denied" } else { "allowed" };
         let permissions = permission_list(&entry.permissions);
@@ -377,6 +387,7 @@ async fn inherit(
     text: &str,
     on: bool,
     copy: bool,
+    keeps_links: bool,
 ) -> Result<(), Failure> {
     if on && copy {
         return Err(Failure::usage("--copy applies only when inheritance is turned off"));
@@ -392,7 +403,14 @@ async fn inherit(
         true => InheritanceQuery::default(),
         false => Box::pin(restriction_options(client, resource.kind, &resource.id)).await,
     };
+    let mut ended = EndedLinks::default();
+    if !on {
+        let unchanged = AccessChange::of(resource.kind, &resource.id);
+        let restriction = AccessChange { set_inheritance: Some(change), ..unchanged };
+        ended = EndedLinks::find(client, restriction, query, keeps_links).await?;
+    }
     let change = client.set_inheritance_with(resource.kind, &resource.id, &change, query).await?;
+    ended.settle(cli, client).await?;
     if !on {
         if !query.limit_owners {
             cli.output.message(

@@ -2,12 +2,14 @@
 
 use api_client::{CallError, Client, Started};
 use api_types::Patch;
+use api_types::v1::access::AccessChange;
 use api_types::v1::files::PatchFile;
 use api_types::v1::folders::{FolderQuery, PatchFolder, ROOT, Target};
-use api_types::v1::permissions::EffectiveQuery;
+use api_types::v1::permissions::{EffectiveQuery, InheritanceQuery};
 use api_types::v1::{Item, ItemType, ResourceType};
 use serde_json::json;
 
+use super::ended_links::EndedLinks;
 use crate::cli::commands::{Cli, jobs};
 use crate::cli::source_warning::confirm_removal;
 use crate::failure::{Exit, Failure};
@@ -141,7 +143,13 @@ async fn resolve_destination(
     }
 }
 
-pub(crate) async fn mv(cli: &Cli, from: &str, to: &str, yes: bool) -> Result<(), Failure> {
+pub(crate) async fn mv(
+    cli: &Cli,
+    from: &str,
+    to: &str,
+    yes: bool,
+    keeps_links: bool,
+) -> Result<(), Failure> {
     let client = cli.client()?;
     let source = Place::read(&client, from).await?;
     let target = Place::read(&client, to).await?;
@@ -155,11 +163,20 @@ pub(crate) async fn mv(cli: &Cli, from: &str, to: &str, yes: bool) -> Result<(),
     let destination = goal.resource_id();
     confirm_removal(cli.output, &client, (item.id(), &source.shown()), Some(destination), yes)
         .await?;
-    let started = client.start_move(kind(&item), item.id(), &goal.target(item.name())).await;
-    let parent = match &item {
-        Item::File(file) => file.folder_id.as_deref(),
-        Item::Folder(folder) => folder.parent_id.as_deref(),
+    let (resource_type, parent) = match &item {
+        Item::File(file) => (ResourceType::File, file.folder_id.as_deref()),
+        Item::Folder(folder) => (ResourceType::Folder, folder.parent_id.as_deref()),
     };
+    // Neither a share's root nor the item's own folder is a restricted folder that it enters.
+    let ended = if goal.folder == ROOT || parent == Some(goal.folder.as_str()) {
+        EndedLinks::default()
+    } else {
+        let move_to = Some(goal.target(item.name()));
+        let change = AccessChange { move_to, ..AccessChange::of(resource_type, item.id()) };
+        Box::pin(EndedLinks::find(&client, change, InheritanceQuery::default(), keeps_links))
+            .await?
+    };
+    let started = client.start_move(kind(&item), item.id(), &goal.target(item.name())).await;
     // A move needs DELETE, which an editor lacks. A rename does not.
     if started.as_ref().is_err_and(|error| error.status() == Some(403))
         && goal.share_id == source.share.id
@@ -173,7 +190,8 @@ pub(crate) async fn mv(cli: &Cli, from: &str, to: &str, yes: bool) -> Result<(),
         return cli.output.show(&target.find_item(&client).await?, Vec::new);
     }
     let about = format!("cannot move {} to {}", source.shown(), target.shown());
-    complete(cli, &client, started, &about).await
+    complete(cli, &client, started, &about).await?;
+    Box::pin(ended.settle(cli, &client)).await
 }
 
 /// Waits for a copy or move that became a job. `--json` prints the resulting item either way, or

@@ -6,10 +6,10 @@ use api_types::v1::error::ErrorCode;
 use api_types::v1::links::{
     CreateLink, Link, LinkSender, LinkStatus, LinkType, LinksQuery, PatchLink,
 };
-use api_types::v1::{Item, PageQuery, ResourceType};
+use api_types::v1::{Item, PageQuery, ResourceType, reason};
 use node_base::limits;
 
-use crate::cli::commands::Cli;
+use crate::cli::commands::{Cli, ended_links, unchecked};
 use crate::cli::link_args::{EventArgument, LinkCommand, NewLink, TypeArgument};
 use crate::cli::table::Table;
 use crate::failure::{Exit, Failure};
@@ -20,6 +20,17 @@ pub(crate) async fn run(cli: &Cli, command: LinkCommand) -> Result<(), Failure> 
     match command {
         LinkCommand::Create(new) => create(cli, &client, *new).await,
         LinkCommand::List { place, all } => list(cli, &client, place.as_deref(), all).await,
+        LinkCommand::Enable { link } => {
+            let id = find_id(&client, &link).await?;
+            let link = client.update_link(&id, &ended_links::enabling()).await.map_err(failure)?;
+            if let Some(reason) = &link.status_reason {
+                cli.output.message(&format!("warning: {reason}"));
+            }
+            cli.output.show(&link, || vec![format!("enabled link {id}")])
+        }
+        LinkCommand::Unchecked { place, confirm } => {
+            Box::pin(unchecked::run(cli, &client, &place, confirm)).await
+        }
         LinkCommand::Revoke { link } => {
             let id = find_id(&client, &link).await?;
             client.revoke_link(&id).await.map_err(failure)?;
@@ -74,6 +85,21 @@ fn read_password() -> Result<String, Failure> {
     line.ok_or_else(|| Failure::usage("--password-stdin found no password on standard input"))
 }
 
+fn refusal(error: CallError, place: &Place) -> Failure {
+    let place = place.shown();
+    let hint = match (error.reason().name.as_str(), error.code()) {
+        (reason::CONTENT_CHECK_PENDING, _) => return error.into(),
+        (reason::CONTENT_NOT_CONFIRMED, _) => {
+            format!("or confirm it with: scaidrive link unchecked {place} --confirm")
+        }
+        (_, Some(ErrorCode::PermissionDenied)) => {
+            format!("a link needs the share permission; check with: scaidrive acl explain {place}")
+        }
+        _ => return failure(error),
+    };
+    Failure::from(error).hint(hint)
+}
+
 async fn create(cli: &Cli, client: &Client, new: NewLink) -> Result<(), Failure> {
     fn set<T>(value: Option<T>) -> Patch<T> {
         value.map_or(Patch::Absent, Patch::Set)
@@ -106,13 +132,7 @@ async fn create(cli: &Cli, client: &Client, new: NewLink) -> Result<(), Failure>
     let place = Place::read(client, &new.place).await?;
     let request =
         CreateLink::new(resource(client, &place).await?, place.share.id.clone(), kind, options);
-    let link = client.create_link(&request).await.map_err(|error| match error.code() {
-        Some(ErrorCode::PermissionDenied) => Failure::from(error).hint(format!(
-            "a link needs the share permission; check with: scaidrive acl explain {}",
-            place.shown()
-        )),
-        _ => failure(error),
-    })?;
+    let link = client.create_link(&request).await.map_err(|error| refusal(error, &place))?;
     if new.question.is_some()
         && let Err(error) = Box::pin(client.set_link_question(&link.id, new.question)).await
     {
@@ -131,6 +151,8 @@ async fn create(cli: &Cli, client: &Client, new: NewLink) -> Result<(), Failure>
             "note: the link leaves out the restricted items in this folder, and the items that \
              you may not share",
         );
+        let (kind, id) = (link.resource_type, &link.resource_id);
+        Box::pin(unchecked::warn(cli, client, kind, id, &place.shown())).await;
     }
     let expiry = link.expires_at.map_or("never".to_owned(), |time| cli.output.time(time));
     cli.output
@@ -158,6 +180,7 @@ async fn list(cli: &Cli, client: &Client, place: Option<&str>, all: bool) -> Res
             LinkType::Upload => ("upload", link.upload_count, link.max_files),
         };
         let status = match link.status {
+            LinkStatus::Active if link.status_reason.is_some() => "finishing",
             LinkStatus::Active => "active",
             LinkStatus::Expired => "expired",
             LinkStatus::Revoked => "revoked",

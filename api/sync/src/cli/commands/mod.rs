@@ -17,6 +17,7 @@ mod desktop;
 mod devices;
 mod directory;
 mod docs;
+mod ended_links;
 mod history;
 mod holds;
 mod import;
@@ -41,6 +42,7 @@ mod status;
 mod sync;
 mod tenants;
 mod text;
+mod unchecked;
 mod uploads;
 mod watch;
 mod webhooks;
@@ -166,7 +168,9 @@ async fn dispatch(cli: &Cli, command: Command) -> Result<(), Failure> {
             Box::pin(change::rm(cli, &places, change::RemoveOptions { recursive, permanent, yes }))
                 .await
         }
-        Command::Mv { from, to, yes } => Box::pin(change::mv(cli, &from, &to, yes)).await,
+        Command::Mv { from, to, yes, keep_links } => {
+            Box::pin(change::mv(cli, &from, &to, yes, keep_links)).await
+        }
         Command::Cp { from, to } => Box::pin(change::cp(cli, &from, &to)).await,
         Command::Put { files, place, recursive } => {
             Box::pin(copy::put(cli, &files, &place, recursive)).await

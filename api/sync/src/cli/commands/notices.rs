@@ -121,7 +121,8 @@ async fn list(cli: &Cli, client: &Client, all: bool) -> Result<(), Failure> {
     cli.output.table(&table, if all { "No notices." } else { "No unread notices." })
 }
 
-fn describe(DetailedNotice { notice, kept_back, infected, .. }: &DetailedNotice) -> String {
+fn describe(entry: &DetailedNotice) -> String {
+    let DetailedNotice { notice, kept_back, infected, .. } = entry;
     let who = notice.author_name.as_deref().unwrap_or("Someone");
     let item = notice.resource_name.as_deref().unwrap_or(&notice.resource_id);
     let text = match notice.notice_type {
@@ -139,6 +140,12 @@ fn describe(DetailedNotice { notice, kept_back, infected, .. }: &DetailedNotice)
             format!("The e-mail to {address} about \"{item}\" was not delivered; check the address")
         }
         NoticeType::Changed if infected.is_some() => format!("Malware was found in \"{item}\""),
+        NoticeType::Changed if entry.is_link_disabled => {
+            format!("A link to \"{item}\" was disabled, because the item is now restricted")
+        }
+        NoticeType::Changed if entry.has_unchecked_files => {
+            format!("Unchecked files in \"{item}\" wait for you: scaidrive link unchecked")
+        }
         NoticeType::Changed => {
             let names: Vec<_> = notice.changes.iter().map(|it| it.name.as_str()).collect();
             let more = if notice.has_more_changes { ", ..." } else { "" };

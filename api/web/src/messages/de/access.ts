@@ -48,6 +48,7 @@ export const accessText = {
     remove: (name: string) => `${name} entfernen?`,
     removeEntry: (name: string) => `Eintrag für ${name} entfernen?`,
     restoreEntry: (name: string) => `Eintrag für ${name} wiederherstellen?`,
+    restrict: (name: string) => `„${name}“ einschränken?`,
     unrestrict: (name: string) => `Einschränkung von „${name}“ aufheben?`,
     openToAll: (name: string) => `„${name}“ für die Organisation öffnen?`,
     closeToAll: (name: string) => `„${name}“ auf Mitglieder beschränken?`,
@@ -71,6 +72,9 @@ export const accessText = {
   otherGuestsOf: (name: string) => `alle weiteren Gäste von „${name}“`,
   otherReadersOf: (name: string) => `alle weiteren mit Zugriff auf „${name}“`,
   readersOf: (name: string) => `Jeder mit Zugriff auf „${name}“`,
+  endedLinks: 'Diese Links werden deaktiviert',
+  keepLink: (place: string, name: string) => `Link zu ${place} von ${name} behalten`,
+  otherEndedLinks: (count: number) => `Links anderer Benutzer: ${count}`,
   linkToHidden: 'Jede Person mit einem Link auf ein eingeschränktes Element',
   anyoneWithLink: (name: string) => `Jeder mit dem Link zu „${name}“`,
   restrictedLinkTo: (name: string) =>

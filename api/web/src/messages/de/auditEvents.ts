@@ -64,6 +64,7 @@ export const auditEventsText = {
   'connector.permissions_kept': 'Importierte Berechtigungen beibehalten',
   'connector.resumed': 'Konnektor fortgesetzt',
   'connector.updated': 'Konnektor geändert',
+  'content_rule.confirmed': 'Ungeprüfte Datei zum Teilen bestätigt',
   'content_rule.created': 'Inhaltsregel erstellt',
   'content_rule.deleted': 'Inhaltsregel gelöscht',
   'content_rule.matched': 'Inhaltsregel ausgelöst',

@@ -196,6 +196,9 @@ export const desktopText = {
       `Das Verschieben aus „${from}“ gilt bisher nur auf diesem Computer. ` +
       `Ihre anderen Dateien werden weiter synchronisiert.`,
     gaining: 'Würden Zugriff erhalten',
+    endsLinks:
+      'Das Ziel ist eingeschränkt. Links auf die verschobenen Elemente werden deshalb ' +
+      'deaktiviert.',
     losing: 'Würden den Zugriff verlieren',
     people: (folder: string) => `Personen mit Zugriff auf „${folder}“`,
     more: (count: number) => `und ${plural(count, 'weitere Person', 'weitere Personen')}`,

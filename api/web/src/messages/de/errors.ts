@@ -13,6 +13,15 @@ export const errorsText = {
   fileTooLarge: (limit: string) => `Die Datei ist größer als die erlaubten ${limit}.`,
   caseClash: (name: string) =>
     `„${name}“ existiert hier bereits. Groß- und Kleinschreibung unterscheidet Namen nicht.`,
+  contentUnchecked:
+    'Die Inhaltsregeln konnten diese Datei nicht prüfen. Bitten Sie die Person, die sie ' +
+    'geteilt hat, um eine Bestätigung.',
+  contentCheckPending:
+    'Die Inhaltsregeln lesen noch die gescannten Seiten dieser Datei. Versuchen Sie es ' +
+    'gleich erneut.',
+  contentNotConfirmed:
+    'Die Inhaltsregeln konnten diese Datei nicht prüfen. Um sie trotzdem zu teilen, ' +
+    'bestätigen Sie das in ihrem Dialog zum Teilen in der Web-App.',
   deleteAtSource:
     'Die Berechtigungen vom Dateiserver erlauben Ihnen nicht, dies hier zu löschen oder zu ' +
     'verschieben. Tun Sie es auf dem Dateiserver, oder fragen Sie dessen Administrator.',

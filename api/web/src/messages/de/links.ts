@@ -43,6 +43,27 @@ export const linksText = {
   },
   use: 'Nutzung',
   expires: 'Läuft ab',
+  finishingHint:
+    'Das Limit ist erreicht, neue Besucher kommen nicht hinein. Bereits gezählte Besucher ' +
+    'können bis zu 8 Stunden lang öffnen, was der Link damals enthielt.',
+  unchecked: {
+    title: (subject: string) => `${subject} ohne Prüfung teilen?`,
+    scannedHint:
+      'Die Inhaltsregeln können die gescannten Seiten nicht lesen. Vergewissern Sie sich, ' +
+      'dass Außenstehende die Datei sehen dürfen.',
+    unreadableHint:
+      'Die Inhaltsregeln können nicht alles davon lesen. Vergewissern Sie sich, dass ' +
+      'Außenstehende die Datei sehen dürfen.',
+    share: 'Trotzdem teilen',
+    cancelled: 'Die Datei wurde nicht geteilt.',
+    listHint:
+      'Die Inhaltsregeln konnten diese Dateien nicht prüfen. Kann eine Regel sperren, ' +
+      'erhalten Gäste und Link-Besucher sie erst nach Ihrer Bestätigung.',
+    pending: (path: string) => `${path} (wird noch gelesen)`,
+    incomplete:
+      'Noch nicht alle Dateien sind geprüft. Sie werden benachrichtigt, wenn eine ' +
+      'zurückgehalten wird.',
+  },
   createdBy: 'Erstellt von',
   views: (count: number) => plural(count, 'Aufruf', 'Aufrufe'),
   downloads: (count: number) => plural(count, 'Download', 'Downloads'),
@@ -121,6 +142,7 @@ export const linksText = {
     email_not_allowed: 'E-Mail-Adresse nicht erlaubt',
     email_required: 'E-Mail-Adresse erforderlich',
     infected: 'Datei infiziert',
+    not_checked: 'Datei nicht von Inhaltsregeln geprüft',
     not_scanned: 'Datei nicht geprüft',
     creator_denied: 'Ersteller ohne Zugriff',
   },

@@ -21,6 +21,9 @@ export const noticesText = {
   replied: (who: string, name: string) => `${who} hat bei „${name}“ geantwortet`,
   sharedPersonal: (who: string) => `${who} hat die eigenen Dateien mit Ihnen geteilt`,
   commented: (who: string, name: string) => `${who} hat „${name}“ kommentiert`,
+  linkDisabled: (name: string) =>
+    `Ein Link zu „${name}“ wurde deaktiviert, weil das Element jetzt eingeschränkt ist`,
+  uncheckedFiles: (name: string) => `Ungeprüfte Dateien in „${name}“ warten auf Ihre Bestätigung`,
   undelivered: (address: string, name: string) =>
     `Die E-Mail an ${address} zu „${name}“ wurde nicht zugestellt`,
   keptBack: (name: string) => `„${name}“ wurde nicht auf den verbundenen Server kopiert`,

@@ -58,7 +58,9 @@ export const restrictionText = {
   links:
     'Links auf dieses Element funktionieren weiter. ' +
     'Ein Link auf einen übergeordneten Ordner lässt es aus.',
-  afterwards: 'Nach dem Einschränken:',
+  endsLinks:
+    'Das Einschränken deaktiviert die Links auf dieses Element und darin, sofern Sie sie ' +
+    'nicht behalten. Ein Link auf einen übergeordneten Ordner lässt es aus.',
   lowerHint:
     'Andere Personen und Gruppen behalten ihre Rollen. Wer später zum Teamordner hinzugefügt ' +
     'wird, erhält hier keinen Zugriff.',

@@ -64,6 +64,7 @@ export const auditEventsText = {
   'connector.permissions_kept': 'Imported permissions kept',
   'connector.resumed': 'Connector resumed',
   'connector.updated': 'Connector updated',
+  'content_rule.confirmed': 'Unchecked file confirmed for sharing',
   'content_rule.created': 'Content rule created',
   'content_rule.deleted': 'Content rule deleted',
   'content_rule.matched': 'Content rule matched',

@@ -188,6 +188,7 @@ export const desktopText = {
       `So far, the move from “${from}” has happened only on this computer. ` +
       `Your other files keep syncing.`,
     gaining: 'Would gain access',
+    endsLinks: 'The destination is restricted, so any links to what you move will be disabled.',
     losing: 'Would lose access',
     people: (folder: string) => `People with access to “${folder}”`,
     more: (count: number) => `and ${plural(count, 'other')}`,

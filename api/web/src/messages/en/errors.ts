@@ -12,6 +12,13 @@ export const errorsText = {
   fileTooLarge: (limit: string) => `The file exceeds the limit of ${limit}.`,
   caseClash: (name: string) =>
     `“${name}” already exists here, and capitals do not make a name different.`,
+  contentUnchecked:
+    'The content rules could not check this file. Ask the person who shared it to confirm ' + 'it.',
+  contentCheckPending:
+    'The content rules are still reading the scanned pages of this file. Try again shortly.',
+  contentNotConfirmed:
+    'The content rules could not check this file. To share it anyway, confirm that in its ' +
+    'share dialog in the web app.',
   deleteAtSource:
     'The permissions from the file server do not let you delete or move this here. Do it on ' +
     'the file server, or ask its administrator.',

@@ -34,6 +34,22 @@ export const linksText = {
   statuses: { active: 'Active', disabled: 'Disabled', expired: 'Expired', revoked: 'Revoked' },
   use: 'Use',
   expires: 'Expires',
+  finishingHint:
+    'The limit is reached, so nobody new gets in. Visitors who were counted can still ' +
+    'open what the link had then, for up to 8 hours.',
+  unchecked: {
+    title: (subject: string) => `Share ${subject} without a check?`,
+    scannedHint:
+      'The content rules cannot read its scanned pages. Make sure that outsiders may see it.',
+    unreadableHint: 'The content rules cannot read all of it. Make sure that outsiders may see it.',
+    share: 'Share anyway',
+    cancelled: 'The file was not shared.',
+    listHint:
+      'The content rules could not check these files. Where a rule can block, guests and ' +
+      'link visitors get them only after you confirm.',
+    pending: (path: string) => `${path} (still being read)`,
+    incomplete: 'Not all files have been checked yet. You get a notification if one is held back.',
+  },
   createdBy: 'Created by',
   views: (count: number) => plural(count, 'view'),
   downloads: (count: number) => plural(count, 'download'),
@@ -112,6 +128,7 @@ export const linksText = {
     email_not_allowed: 'E-mail address not allowed',
     email_required: 'E-mail address required',
     infected: 'File infected',
+    not_checked: 'File not checked by content rules',
     not_scanned: 'File not scanned',
     creator_denied: 'Creator lost access',
   },

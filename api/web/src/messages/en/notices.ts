@@ -20,6 +20,9 @@ export const noticesText = {
   replied: (who: string, name: string) => `${who} replied on “${name}”`,
   sharedPersonal: (who: string) => `${who} shared their personal files with you`,
   commented: (who: string, name: string) => `${who} commented on “${name}”`,
+  linkDisabled: (name: string) =>
+    `A link to “${name}” was disabled, because the item is now restricted`,
+  uncheckedFiles: (name: string) => `Unchecked files in “${name}” wait for your confirmation`,
   undelivered: (address: string, name: string) =>
     `The e-mail to ${address} about “${name}” was not delivered`,
   keptBack: (name: string) => `“${name}” was not copied to the connected server`,

@@ -55,7 +55,9 @@ export const restrictionText = {
     'This removes the deny entries that keep you from reading the item, also for others to ' +
     'whom they apply.',
   links: 'Links on this item keep working. A link on a folder above leaves it out.',
-  afterwards: 'After restricting:',
+  endsLinks:
+    'Restricting disables the links on and in this item, unless you keep them. A link on ' +
+    'a folder above leaves it out.',
   lowerHint:
     'Other people and groups keep their roles. People who are added to the team folder later get ' +
     'no access here.',

@@ -47,6 +47,7 @@ export const accessText = {
     remove: (name: string) => `¿Quitar a ${name}?`,
     removeEntry: (name: string) => `¿Quitar la entrada de ${name}?`,
     restoreEntry: (name: string) => `¿Restaurar la entrada de ${name}?`,
+    restrict: (name: string) => `¿Restringir «${name}»?`,
     unrestrict: (name: string) => `¿Quitar la restricción de «${name}»?`,
     openToAll: (name: string) => `¿Abrir «${name}» a la organización?`,
     closeToAll: (name: string) => `¿Limitar «${name}» a sus miembros?`,
@@ -70,6 +71,9 @@ export const accessText = {
   otherGuestsOf: (name: string) => `cualquier otro invitado de «${name}»`,
   otherReadersOf: (name: string) => `cualquier otra persona con acceso a «${name}»`,
   readersOf: (name: string) => `Cualquiera con acceso a «${name}»`,
+  endedLinks: 'Estos enlaces se desactivarán',
+  keepLink: (place: string, name: string) => `Conservar el enlace a ${place}, de ${name}`,
+  otherEndedLinks: (count: number) => `Enlaces de otros usuarios: ${count}`,
   linkToHidden: 'Cualquiera con un enlace a un elemento restringido',
   anyoneWithLink: (name: string) => `Cualquiera con el enlace a «${name}»`,
   restrictedLinkTo: (name: string) =>

@@ -64,6 +64,7 @@ export const auditEventsText = {
   'connector.permissions_kept': 'Permisos importados conservados',
   'connector.resumed': 'Conector reanudado',
   'connector.updated': 'Conector actualizado',
+  'content_rule.confirmed': 'Archivo sin comprobar confirmado para compartir',
   'content_rule.created': 'Regla de contenido creada',
   'content_rule.deleted': 'Regla de contenido eliminada',
   'content_rule.matched': 'Coincidencia con regla de contenido',

@@ -197,6 +197,7 @@ export const desktopText = {
       `El traslado desde «${from}» solo se ha hecho en este equipo. ` +
       `Tus otros archivos se siguen sincronizando.`,
     gaining: 'Obtendrían acceso',
+    endsLinks: 'El destino está restringido, así que se desactivarán los enlaces a lo que muevas.',
     losing: 'Perderían el acceso',
     people: (folder: string) => `Personas con acceso a «${folder}»`,
     more: (count: number) => `y ${plural(count, 'persona', 'personas')} más`,

@@ -12,6 +12,15 @@ export const errorsText = {
   fileTooLarge: (limit: string) => `El archivo supera el límite de ${limit}.`,
   caseClash: (name: string) =>
     `«${name}» ya existe aquí, y las mayúsculas no distinguen los nombres.`,
+  contentUnchecked:
+    'Las reglas de contenido no pudieron comprobar este archivo. Pide a quien lo ' +
+    'compartió que lo confirme.',
+  contentCheckPending:
+    'Las reglas de contenido aún están leyendo las páginas escaneadas de este archivo. ' +
+    'Inténtalo de nuevo en breve.',
+  contentNotConfirmed:
+    'Las reglas de contenido no pudieron comprobar este archivo. Para compartirlo de ' +
+    'todos modos, confírmalo en su diálogo de compartir de la aplicación web.',
   deleteAtSource:
     'Los permisos del servidor de archivos no te permiten eliminar ni mover esto aquí. Hazlo ' +
     'en el servidor de archivos o pídeselo a su administrador.',

@@ -36,6 +36,28 @@ export const linksText = {
   statuses: { active: 'Activo', disabled: 'Desactivado', expired: 'Vencido', revoked: 'Revocado' },
   use: 'Uso',
   expires: 'Vence',
+  finishingHint:
+    'Se alcanzó el límite y no entra nadie nuevo. Los visitantes ya contados pueden abrir ' +
+    'durante un máximo de 8 horas lo que el enlace contenía entonces.',
+  unchecked: {
+    title: (subject: string) => `¿Compartir ${subject} sin comprobación?`,
+    scannedHint:
+      'Las reglas de contenido no pueden leer sus páginas escaneadas. Asegúrate de que ' +
+      'pueden verlo personas externas.',
+    unreadableHint:
+      'Las reglas de contenido no pueden leerlo por completo. Asegúrate de que pueden verlo ' +
+      'personas externas.',
+    share: 'Compartir de todos modos',
+    cancelled: 'El archivo no se compartió.',
+    listHint:
+      'Las reglas de contenido no pudieron comprobar estos archivos. Si una regla puede ' +
+      'bloquear, los invitados y los visitantes de enlaces solo los reciben cuando lo ' +
+      'confirmes.',
+    pending: (path: string) => `${path} (aún se está leyendo)`,
+    incomplete:
+      'Aún no se han comprobado todos los archivos. Recibirás una notificación si se ' +
+      'retiene alguno.',
+  },
   createdBy: 'Creado por',
   views: (count: number) => plural(count, 'visita', 'visitas'),
   downloads: (count: number) => plural(count, 'descarga', 'descargas'),
@@ -119,6 +141,7 @@ export const linksText = {
     email_not_allowed: 'Correo no permitido',
     email_required: 'Correo obligatorio',
     infected: 'Archivo infectado',
+    not_checked: 'Archivo sin comprobar por las reglas de contenido',
     not_scanned: 'Archivo sin analizar',
     creator_denied: 'El creador perdió el acceso',
   },

@@ -21,6 +21,10 @@ export const noticesText = {
   replied: (who: string, name: string) => `${who} ha respondido en «${name}»`,
   sharedPersonal: (who: string) => `${who} ha compartido sus archivos personales contigo`,
   commented: (who: string, name: string) => `${who} ha comentado en «${name}»`,
+  linkDisabled: (name: string) =>
+    `Se desactivó un enlace a «${name}» porque el elemento ahora está restringido`,
+  uncheckedFiles: (name: string) =>
+    `Hay archivos sin comprobar en «${name}» que esperan tu confirmación`,
   undelivered: (address: string, name: string) =>
     `No se ha entregado el correo a ${address} sobre «${name}»`,
   keptBack: (name: string) => `«${name}» no se ha copiado al servidor conectado`,

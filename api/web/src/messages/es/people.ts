@@ -56,7 +56,9 @@ export const restrictionText = {
     'afectadas.',
   links:
     'Los enlaces a este elemento siguen funcionando. Un enlace a una carpeta superior lo omite.',
-  afterwards: 'Tras restringir:',
+  endsLinks:
+    'Restringir desactiva los enlaces a este elemento y a su contenido, salvo que los ' +
+    'conserves. Un enlace a una carpeta superior lo omite.',
   lowerHint:
     'Las demás personas y grupos conservan su rol. Quien se añada después a la ' +
     'carpeta de equipo no tendrá acceso aquí.',

@@ -49,6 +49,7 @@ export const accessText = {
     remove: (name: string) => `Retirer ${name}\u00a0?`,
     removeEntry: (name: string) => `Supprimer l’entrée de ${name}\u00a0?`,
     restoreEntry: (name: string) => `Rétablir l’entrée de ${name}\u00a0?`,
+    restrict: (name: string) => `Restreindre «\u00a0${name}\u00a0»\u00a0?`,
     unrestrict: (name: string) => `Lever la restriction de «\u00a0${name}\u00a0»\u00a0?`,
     openToAll: (name: string) => `Ouvrir «\u00a0${name}\u00a0» à l’organisation\u00a0?`,
     closeToAll: (name: string) => `Réserver «\u00a0${name}\u00a0» à ses membres\u00a0?`,
@@ -72,6 +73,9 @@ export const accessText = {
   otherGuestsOf: (name: string) => `tout autre invité de «\u00a0${name}\u00a0»`,
   otherReadersOf: (name: string) => `toute autre personne ayant accès à «\u00a0${name}\u00a0»`,
   readersOf: (name: string) => `Toute personne ayant accès à «\u00a0${name}\u00a0»`,
+  endedLinks: 'Ces liens seront désactivés',
+  keepLink: (place: string, name: string) => `Conserver le lien vers ${place}, de ${name}`,
+  otherEndedLinks: (count: number) => `Liens d’autres utilisateurs\u00a0: ${count}`,
   linkToHidden: 'Toute personne ayant un lien vers un élément restreint',
   anyoneWithLink: (name: string) => `Toute personne ayant le lien vers «\u00a0${name}\u00a0»`,
   restrictedLinkTo: (name: string) =>

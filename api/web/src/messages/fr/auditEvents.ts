@@ -64,6 +64,7 @@ export const auditEventsText = {
   'connector.permissions_kept': 'Autorisations importées conservées',
   'connector.resumed': 'Connecteur relancé',
   'connector.updated': 'Connecteur modifié',
+  'content_rule.confirmed': 'Partage d’un fichier non vérifié confirmé',
   'content_rule.created': 'Règle de contenu créée',
   'content_rule.deleted': 'Règle de contenu supprimée',
   'content_rule.matched': 'Règle de contenu déclenchée',

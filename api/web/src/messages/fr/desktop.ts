@@ -208,6 +208,9 @@ export const desktopText = {
       `Le déplacement depuis «\u00a0${from}\u00a0» n’a eu lieu que sur cet ordinateur. ` +
       `Vos autres fichiers restent synchronisés.`,
     gaining: 'Obtiendraient l’accès',
+    endsLinks:
+      'La destination est restreinte. Les liens vers les éléments déplacés seront donc ' +
+      'désactivés.',
     losing: 'Perdraient l’accès',
     people: (folder: string) => `Des personnes ayant accès à «\u00a0${folder}\u00a0»`,
     more: (count: number) => `et ${plural(count, 'autre', 'autres')}`,

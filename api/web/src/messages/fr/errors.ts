@@ -12,6 +12,15 @@ export const errorsText = {
   fileTooLarge: (limit: string) => `Le fichier dépasse la limite de ${limit}.`,
   caseClash: (name: string) =>
     `«\u00a0${name}\u00a0» existe déjà ici, et les majuscules ne distinguent pas les noms.`,
+  contentUnchecked:
+    'Les règles de contenu n’ont pas pu vérifier ce fichier. Demandez à la personne qui ' +
+    'l’a partagé de le confirmer.',
+  contentCheckPending:
+    'Les règles de contenu lisent encore les pages numérisées de ce fichier. Réessayez ' +
+    'dans un instant.',
+  contentNotConfirmed:
+    'Les règles de contenu n’ont pas pu vérifier ce fichier. Pour le partager quand même, ' +
+    'confirmez-le dans sa fenêtre de partage de l’application web.',
   deleteAtSource:
     'Les autorisations du serveur de fichiers ne vous permettent pas de supprimer ou de ' +
     'déplacer cet élément ici. Faites-le sur le serveur de fichiers, ou demandez à son ' +

@@ -43,6 +43,28 @@ export const linksText = {
   statuses: { active: 'Actif', disabled: 'Désactivé', expired: 'Expiré', revoked: 'Révoqué' },
   use: 'Usage',
   expires: 'Expiration',
+  finishingHint:
+    'La limite est atteinte et aucun nouveau visiteur n’est admis. Les visiteurs déjà ' +
+    'comptés peuvent encore ouvrir ce que le lien contenait alors, pendant 8 heures au ' +
+    'plus.',
+  unchecked: {
+    title: (subject: string) => `Partager ${subject} sans vérification\u00a0?`,
+    scannedHint:
+      'Les règles de contenu ne peuvent pas lire ses pages numérisées. Assurez-vous que des ' +
+      'personnes externes peuvent le voir.',
+    unreadableHint:
+      'Les règles de contenu ne peuvent pas le lire en entier. Assurez-vous que des ' +
+      'personnes externes peuvent le voir.',
+    share: 'Partager quand même',
+    cancelled: 'Le fichier n’a pas été partagé.',
+    listHint:
+      'Les règles de contenu n’ont pas pu vérifier ces fichiers. Si une règle peut bloquer, ' +
+      'les invités et les visiteurs des liens ne les reçoivent qu’après votre confirmation.',
+    pending: (path: string) => `${path} (lecture en cours)`,
+    incomplete:
+      'Tous les fichiers ne sont pas encore vérifiés. Vous recevrez une notification si ' +
+      'l’un d’eux est retenu.',
+  },
   createdBy: 'Créé par',
   views: (count: number) => plural(count, 'vue', 'vues'),
   downloads: (count: number) => plural(count, 'téléchargement', 'téléchargements'),
@@ -126,6 +148,7 @@ export const linksText = {
     email_not_allowed: 'Adresse e-mail non autorisée',
     email_required: 'Adresse e-mail requise',
     infected: 'Fichier infecté',
+    not_checked: 'Fichier non vérifié par les règles de contenu',
     not_scanned: 'Fichier non analysé',
     creator_denied: 'Le créateur n’a plus accès',
   },

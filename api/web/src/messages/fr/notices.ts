@@ -21,6 +21,10 @@ export const noticesText = {
   replied: (who: string, name: string) => `${who} a répondu sur « ${name} »`,
   sharedPersonal: (who: string) => `${who} a partagé ses fichiers personnels avec vous`,
   commented: (who: string, name: string) => `${who} a commenté «\u00a0${name}\u00a0»`,
+  linkDisabled: (name: string) =>
+    `Un lien vers «\u00a0${name}\u00a0» a été désactivé, car l’élément est désormais restreint`,
+  uncheckedFiles: (name: string) =>
+    `Des fichiers non vérifiés dans «\u00a0${name}\u00a0» attendent votre confirmation`,
   undelivered: (address: string, name: string) =>
     `L’e-mail à ${address} au sujet de «\u00a0${name}\u00a0» n’a pas été distribué`,
   keptBack: (name: string) => `« ${name} » n’a pas été copié sur le serveur connecté`,

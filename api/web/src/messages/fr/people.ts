@@ -56,7 +56,9 @@ export const restrictionText = {
     'Les entrées qui vous refusent la lecture sont supprimées, y compris pour les autres ' +
     'personnes concernées.',
   links: 'Les liens vers cet élément restent valables. Un lien vers un dossier parent l’exclut.',
-  afterwards: 'Après la restriction\u00a0:',
+  endsLinks:
+    'La restriction désactive les liens vers cet élément et son contenu, sauf si vous les ' +
+    'conservez. Un lien vers un dossier parent l’exclut.',
   lowerHint:
     'Les autres personnes et groupes gardent leur rôle. Les personnes ajoutées plus tard au ' +
     'dossier d’équipe n’auront pas accès ici.',

@@ -47,6 +47,7 @@ export const accessText = {
     remove: (name: string) => `${name} verwijderen?`,
     removeEntry: (name: string) => `Regel voor ${name} verwijderen?`,
     restoreEntry: (name: string) => `Regel voor ${name} herstellen?`,
+    restrict: (name: string) => `‘${name}’ beperken?`,
     unrestrict: (name: string) => `Beperking van ‘${name}’ opheffen?`,
     openToAll: (name: string) => `‘${name}’ openen voor de organisatie?`,
     closeToAll: (name: string) => `‘${name}’ beperken tot de leden?`,
@@ -70,6 +71,9 @@ export const accessText = {
   otherGuestsOf: (name: string) => `eventuele andere gasten van ‘${name}’`,
   otherReadersOf: (name: string) => `alle anderen met toegang tot ‘${name}’`,
   readersOf: (name: string) => `Iedereen met toegang tot ‘${name}’`,
+  endedLinks: 'Deze links worden uitgezet',
+  keepLink: (place: string, name: string) => `Link naar ${place} van ${name} behouden`,
+  otherEndedLinks: (count: number) => `Links van andere gebruikers: ${count}`,
   linkToHidden: 'Iedereen met een link naar een beperkt item',
   anyoneWithLink: (name: string) => `Iedereen met de link naar ‘${name}’`,
   restrictedLinkTo: (name: string) =>

@@ -64,6 +64,7 @@ export const auditEventsText = {
   'connector.permissions_kept': 'Geïmporteerde rechten behouden',
   'connector.resumed': 'Connector hervat',
   'connector.updated': 'Connector gewijzigd',
+  'content_rule.confirmed': 'Niet-gecontroleerd bestand bevestigd voor delen',
   'content_rule.created': 'Inhoudsregel gemaakt',
   'content_rule.deleted': 'Inhoudsregel verwijderd',
   'content_rule.matched': 'Treffer op inhoudsregel',

@@ -189,6 +189,7 @@ export const desktopText = {
       `Het verplaatsen uit ‘${from}’ is alleen nog op deze computer gebeurd. ` +
       `Je andere bestanden blijven synchroniseren.`,
     gaining: 'Zouden toegang krijgen',
+    endsLinks: 'De bestemming is beperkt, dus links naar wat je verplaatst worden uitgezet.',
     losing: 'Zouden toegang verliezen',
     people: (folder: string) => `Mensen met toegang tot ‘${folder}’`,
     more: (count: number) => `en ${plural(count, 'ander', 'anderen')}`,

@@ -13,6 +13,14 @@ export const errorsText = {
   fileTooLarge: (limit: string) => `Het bestand is groter dan de limiet van ${limit}.`,
   caseClash: (name: string) =>
     `‘${name}’ bestaat hier al, en hoofdletters maken een naam niet anders.`,
+  contentUnchecked:
+    'De inhoudsregels konden dit bestand niet controleren. Vraag degene die het heeft ' +
+    'gedeeld om het te bevestigen.',
+  contentCheckPending:
+    'De inhoudsregels lezen de gescande pagina’s van dit bestand nog. Probeer het zo ' + 'opnieuw.',
+  contentNotConfirmed:
+    'De inhoudsregels konden dit bestand niet controleren. Wil je het toch delen, ' +
+    'bevestig dat dan in het deelvenster in de webapp.',
   deleteAtSource:
     'Met de rechten van de bestandsserver kun je dit hier niet verwijderen of verplaatsen. ' +
     'Doe het op de bestandsserver, of vraag het aan de beheerder daarvan.',

@@ -37,6 +37,27 @@ export const linksText = {
   statuses: { active: 'Actief', disabled: 'Uitgezet', expired: 'Verlopen', revoked: 'Ingetrokken' },
   use: 'Gebruik',
   expires: 'Verloopt',
+  finishingHint:
+    'De limiet is bereikt, dus er komt niemand meer bij. Getelde bezoekers kunnen nog ' +
+    'maximaal 8 uur openen wat de link toen bevatte.',
+  unchecked: {
+    title: (subject: string) => `${subject} zonder controle delen?`,
+    scannedHint:
+      'De inhoudsregels kunnen de gescande pagina’s niet lezen. Ga na of buitenstaanders ' +
+      'het bestand mogen zien.',
+    unreadableHint:
+      'De inhoudsregels kunnen het niet helemaal lezen. Ga na of buitenstaanders het ' +
+      'bestand mogen zien.',
+    share: 'Toch delen',
+    cancelled: 'Het bestand is niet gedeeld.',
+    listHint:
+      'De inhoudsregels konden deze bestanden niet controleren. Als een regel kan ' +
+      'blokkeren, krijgen gasten en linkbezoekers ze pas na je bevestiging.',
+    pending: (path: string) => `${path} (wordt nog gelezen)`,
+    incomplete:
+      'Nog niet alle bestanden zijn gecontroleerd. Je krijgt een melding als er een wordt ' +
+      'tegengehouden.',
+  },
   createdBy: 'Gemaakt door',
   views: (count: number) => plural(count, 'weergave', 'weergaven'),
   downloads: (count: number) => plural(count, 'download', 'downloads'),
@@ -115,6 +136,7 @@ export const linksText = {
     email_not_allowed: 'E-mailadres niet toegestaan',
     email_required: 'E-mailadres vereist',
     infected: 'Bestand besmet',
+    not_checked: 'Bestand niet door inhoudsregels gecontroleerd',
     not_scanned: 'Bestand niet gescand',
     creator_denied: 'Maker is toegang kwijt',
   },

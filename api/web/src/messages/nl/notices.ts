@@ -21,6 +21,10 @@ export const noticesText = {
   replied: (who: string, name: string) => `${who} heeft gereageerd bij ‘${name}’`,
   sharedPersonal: (who: string) => `${who} heeft de eigen bestanden met je gedeeld`,
   commented: (who: string, name: string) => `${who} heeft een opmerking geplaatst bij ‘${name}’`,
+  linkDisabled: (name: string) =>
+    `Een link naar ‘${name}’ is uitgeschakeld, omdat het item nu beperkt is`,
+  uncheckedFiles: (name: string) =>
+    `Niet-gecontroleerde bestanden in ‘${name}’ wachten op je bevestiging`,
   undelivered: (address: string, name: string) =>
     `De e-mail aan ${address} over ‘${name}’ is niet bezorgd`,
   keptBack: (name: string) => `‘${name}’ is niet naar de gekoppelde server gekopieerd`,

@@ -56,7 +56,9 @@ export const restrictionText = {
     'De regels die jou het lezen weigeren worden verwijderd, ook voor anderen voor wie ze ' +
     'gelden.',
   links: 'Links naar dit item blijven werken. Een link naar een bovenliggende map laat het weg.',
-  afterwards: 'Na het beperken:',
+  endsLinks:
+    'Beperken zet de links naar en in dit item uit, tenzij je ze behoudt. Een link naar ' +
+    'een bovenliggende map laat het weg.',
   lowerHint:
     'Andere mensen en groepen houden hun rol. Wie later aan de teammap wordt toegevoegd, ' +
     'krijgt hier geen toegang.',

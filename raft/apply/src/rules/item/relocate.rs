@@ -26,7 +26,9 @@ use super::tree::{
 use super::{hooks, trash, version};
 use crate::rules::quota::{self, Delta};
 use crate::rules::save::successor;
-use crate::rules::{Abort, Txn, authorize, content, feed, history, lock, permission, second_stage};
+use crate::rules::{
+    Abort, Txn, authorize, content, feed, history, link, lock, permission, second_stage,
+};
 
 /// The most chunks and conflicts that one command moves to another share.
 const CHUNKS_MAX: usize = 100_000;
@@ -135,6 +137,7 @@ fn move_within_share(txn: &mut Txn<'_>, transfer: &Transfer) -> Result<(), Abort
     if old == new {
         return Ok(());
     }
+    link::enclosed::on_move(txn, transfer)?;
     lock::release_urls(txn, item.share, id)?;
     unlist(txn, tenant, id, &item)?;
     let kind = if old.0 == new.0 { ChangeKind::Renamed } else { ChangeKind::Moved };
@@ -266,6 +269,7 @@ impl<'a> ShareMove<'a> {
     pub(crate) fn top(&mut self, txn: &mut Txn<'_>) -> Result<Item, Abort> {
         let Transfer { source, target, name, .. } = self.transfer;
         let (id, item) = leaf(source)?;
+        link::enclosed::on_move(txn, self.transfer)?;
         unlist(txn, self.tenant, id, &item)?;
         let mut moved = Item { parent: parent_of(target), name: name.clone(), ..item.clone() };
         if moved.name != item.name {

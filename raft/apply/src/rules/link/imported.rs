@@ -227,7 +227,7 @@ fn update(
 }
 
 fn save(txn: &mut Txn<'_>, key: (TenantId, LinkId), old: &Link, link: &Link) -> Result<(), Abort> {
-    table::put::<Links>(txn.tables, &key, link)?;
+    super::put_settings(txn, key, link)?;
     let payload = vec![("link_type", kind_name(link.kind)), ("old_link_type", kind_name(old.kind))];
     let payload = audit::with_changes(txn, payload, Some(&old.settings), Some(&link.settings))?;
     record(txn, "import.link_updated", key, link.root, payload)

@@ -2,6 +2,7 @@
 //! creator's permissions. Their commands are in `visit`.
 
 mod drop_zone;
+pub(crate) mod enclosed;
 pub(crate) mod imported;
 mod settings;
 #[cfg(test)]
@@ -22,9 +23,9 @@ use raft_schema::table::audit::Category;
 use raft_schema::table::belonging::Belonging;
 use raft_schema::table::item::ItemId;
 use raft_schema::table::link::{
-    LIFETIME_DAYS_MAX, Link, LinkAccesses, LinkAttempts, LinkChange, LinkCounts, LinkGrants,
-    LinkKeys, LinkKind, LinkPolicies, LinkQuestions, LinkRefusal, LinkSecrets, LinkSettings, Links,
-    LinksByCreator, LinksByTarget, days,
+    LIFETIME_DAYS_MAX, Link, LinkAccesses, LinkAttempts, LinkChange, LinkCounts, LinkCutoffs,
+    LinkGrants, LinkKeys, LinkKind, LinkPolicies, LinkQuestions, LinkRefusal, LinkSecrets,
+    LinkSettings, Links, LinksByCreator, LinksByTarget, days,
 };
 use raft_schema::{field, table};
 
@@ -293,12 +294,36 @@ fn update(
         table::delete::<LinkAttempts>(txn.tables, &(tenant, id))?;
     }
     if !changed.is_empty() {
-        table::put::<Links>(txn.tables, &(tenant, id), &link)?;
+        put_settings(txn, (tenant, id), &link)?;
         payload.insert(0, ("fields", changed.join(",")));
         let payload = audit::with_changes(txn, payload, Some(&old), Some(&link.settings))?;
         record(txn, "link.updated", (tenant, id), link.root, payload)?;
     }
     Ok(CommandOutput::Link(id))
+}
+
+/// Stores a link whose limits may have changed.
+fn put_settings(txn: &mut Txn<'_>, key: (TenantId, LinkId), link: &Link) -> Result<(), Abort> {
+    let old = LinkState::read(txn.reader(), txn.now, key)?;
+    table::put::<Links>(txn.tables, &key, link)?;
+    let Some(old) = old else { return Ok(()) };
+    let was_used_up = old.is_used_up();
+    update_cutoff(txn, &LinkState { link: link.clone(), ..old }, was_used_up)
+}
+
+/// Records the moment at which a link is used up, and forgets it when a higher limit reopens it.
+fn update_cutoff(txn: &mut Txn<'_>, state: &LinkState, was_used_up: bool) -> Result<(), Abort> {
+    if state.is_used_up() == was_used_up
+        || state.link.kind == LinkKind::Upload
+        || txn.level()? < feature::USED_UP_LINKS
+    {
+        return Ok(());
+    }
+    let key = (state.tenant, state.id);
+    match was_used_up {
+        true => Ok(table::delete::<LinkCutoffs>(txn.tables, &key)?),
+        false => Ok(table::put::<LinkCutoffs>(txn.tables, &key, &txn.index)?),
+    }
 }
 
 fn set_question(txn: &mut Txn<'_>, id: LinkId, text: &str) -> Result<CommandOutput, Abort> {

@@ -1,7 +1,9 @@
 //! Tests of the rules for links.
 
 mod drop_zone;
+mod enclosed;
 mod own_files;
+mod used_up;
 
 use node_base::{Duration, FolderId, LinkId, Role, UserId, VersionId, sha256};
 use proptest::prelude::{any, prop_assert, prop_assert_eq, proptest};

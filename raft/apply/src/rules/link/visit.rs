@@ -154,6 +154,7 @@ pub(super) fn count(
     let is_enforced = !plant::on(Bug::UncheckedLinkCap);
     let limit_reached = Err(Refusal::Link(LinkRefusal::LimitReached).into());
     expire_grants(txn, key, GRANTS_EXPIRED_PER_REQUEST)?;
+    let was_used_up = state.is_used_up();
     let is_view = !query::has_viewed(txn.reader(), key, session)?;
     if is_view {
         if state.is_used_up() && is_enforced {
@@ -178,6 +179,7 @@ pub(super) fn count(
         budget::charge(txn, state.tenant, state.link.creator, BudgetKind::LinkDownloads, 1)?;
         notify(txn, &mut state, LinkActivity::Downloaded, path.as_deref())?;
     }
+    super::update_cutoff(txn, &state, was_used_up)?;
     if is_view || is_download {
         let action = if is_download { "link.downloaded" } else { "link.viewed" };
         record_access(txn, &state, (Category::FileAccess, action), path.as_deref())?;

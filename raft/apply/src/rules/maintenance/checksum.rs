@@ -45,10 +45,14 @@ pub(super) fn set(
         && body.version_id == version.id
     {
         body.checksum = version.checksum;
-        item.revision = txn.index;
+        // The smallest step changes the `ETag`, and does not make the file new to a used-up link.
+        item.revision = match txn.level()? >= node_base::feature::USED_UP_LINKS {
+            true => item.revision + 1,
+            false => txn.index,
+        };
         index::put(txn, tenant, key.1, &item)?;
         // A job that is moving the file has staged its row, and need not start over for this.
-        let (checksum, revision) = (version.checksum, txn.index);
+        let (checksum, revision) = (version.checksum, item.revision);
         raft_schema::staging::amend::<Items>(txn.tables, &key, |staged| {
             if let Body::File(body) = &mut staged.body {
                 (body.checksum, staged.revision) = (checksum, revision);

@@ -119,8 +119,8 @@ pub(crate) fn send(
     Ok(())
 }
 
-/// Notifies a user on behalf of a connector or the virus scanner. For the limits, all connectors
-/// are one author, and the scanner is another.
+/// Notifies a user on behalf of a connector, the virus scanner or a rule for outsiders. For the
+/// limits, all connectors are one author, and each of the others is another.
 pub(crate) fn send_from_system(
     txn: &mut Txn<'_>,
     (tenant, user): (TenantId, UserId),
@@ -135,6 +135,8 @@ pub(crate) fn send_from_system(
     let is_full = own.len() >= SECTION_MAX;
     own.retain(|(_, row)| match kind {
         NoticeKind::Infected { .. } => matches!(row.kind, NoticeKind::Infected { .. }),
+        NoticeKind::LinkDisabled { .. } => matches!(row.kind, NoticeKind::LinkDisabled { .. }),
+        NoticeKind::UncheckedFiles => row.kind == NoticeKind::UncheckedFiles,
         _ => matches!(row.kind, NoticeKind::KeptBack { .. } | NoticeKind::Undone { .. }),
     });
     let recent = own.iter().filter(|(_, row)| txn.now.since(row.at) < HOUR).count();

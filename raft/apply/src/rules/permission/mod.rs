@@ -40,6 +40,7 @@ use raft_schema::{field, table};
 
 use super::audit::{self, Draft};
 use super::history;
+use super::link::enclosed;
 use super::{Abort, Txn};
 use crate::rules::authorize;
 
@@ -290,8 +291,11 @@ fn add_entry(
     let id = wanted.put(&mut acl.entries, || txn.new_id());
     change(txn, &chain, acl)?;
     record(txn, tenant, "permission.entry_added", target, payload)?;
-    let is_wider = !(wanted.permissions & !old.unwrap_or_default()).is_empty();
-    if let Some(recipient) = recipient.filter(|_| is_wider) {
+    let added = wanted.permissions & !old.unwrap_or_default();
+    if wanted.effect == Effect::Deny && added.contains(Permission::Read) {
+        enclosed::on_restriction(txn, target, wanted.applies_to != AppliesTo::ThisOnly)?;
+    }
+    if let Some(recipient) = recipient.filter(|_| !added.is_empty()) {
         let expires_at = wanted.grant.and_then(|grant| grant.expires_at);
         super::sharing::notify(txn, recipient, target, (wanted.permissions, expires_at), None)?;
     }
@@ -410,6 +414,9 @@ fn set_inheritance(
     let old = [("old_inherit_from_parent", inherited.to_string())];
     let payload = audit::with_details(txn, payload, old)?;
     record(txn, tenant, "permission.inheritance_set", target, payload)?;
+    if stops_inheriting {
+        enclosed::on_restriction(txn, target, true)?;
+    }
     Ok(CommandOutput::Done)
 }
 

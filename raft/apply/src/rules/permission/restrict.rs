@@ -15,7 +15,7 @@ use super::acl_store::{Acl, load_acl, save};
 use super::intersect::{self, own_depths};
 use super::{change, manageable, mirrored, own_end, owner_limit, private_acl, record};
 use crate::rules::item::tree::leaf;
-use crate::rules::{Abort, Txn};
+use crate::rules::{Abort, Txn, link};
 
 /// The most items that one command releases.
 const RELEASED_MAX: usize = 1_000;
@@ -61,6 +61,13 @@ pub(crate) fn is_more_restricted(
     Ok(is_restricted(txn.reader(), txn.author()?.0, own)? && would_narrow(txn, source, item)?)
 }
 
+/// Returns whether `folder` is, or lies in, a restricted folder that does not contain `item`.
+pub(crate) fn is_entered(txn: &Txn<'_>, folder: &Chain, item: &Chain) -> Result<bool, Abort> {
+    let is_outside = |id: &ItemId| item.items.iter().all(|(above, _)| above != id);
+    let depth = folder.items.iter().take_while(|(id, _)| is_outside(id)).count();
+    hides_content(txn, folder, depth, Fact::Content)
+}
+
 /// Makes `item` no more open than `source`, if that is restricted. Gives no user more access.
 pub(crate) fn carry_over(
     txn: &mut Txn<'_>,
@@ -71,6 +78,9 @@ pub(crate) fn carry_over(
     let Some(mut acl) = narrowed(txn, source, item, fact)? else { return Ok(()) };
     for entry in acl.entries.iter_mut().filter(|entry| entry.id == intersect::no_id()) {
         entry.id = txn.new_id();
+    }
+    if (age, fact) == (Age::Existing, Fact::Path) {
+        link::enclosed::on_restriction(txn, item.target(), true)?;
     }
     store(txn, item, acl, Some(source), (age, fact))
 }

@@ -1,5 +1,6 @@
-//! Everyone who can reach an item: first the links, then the users, each in the order of their ids.
-//! A page reads a bounded number of rows. The *reader* is the user who requests the report.
+//! Everyone who can reach an item: first the links, also those inside it, then the users, each in
+//! the order of their ids. A page reads a bounded number of rows. The *reader* is the user who
+//! requests the report.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -22,7 +23,7 @@ use super::{
 };
 use crate::access::Viewer;
 use crate::query::cipher::Cipher;
-use crate::query::link::LinkState;
+use crate::query::link::{self, LinkState};
 use crate::query::people::fold_search;
 use crate::query::{Denied, permission};
 
@@ -38,6 +39,7 @@ type CursorFields = (u8, Target, LinkId, UserId);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ItemRow {
     pub subject: Subject,
+    /// For a link inside the item, its access to the item that it is on.
     pub access: Access,
     /// Empty for a link.
     pub sources: Vec<Source>,
@@ -48,8 +50,8 @@ pub struct ItemRow {
 /// A user's part of an [`ItemRow`].
 type Explained = (Access, Vec<Source>, Option<Timestamp>);
 
-/// Returns a page of the users and working links that can reach the target. With `search`, it lists
-/// only users whose name or address contains that text.
+/// Returns a page of the users and open links that can reach the target, and of the links on items
+/// inside it. With `search`, it lists only users whose name or address contains that text.
 ///
 /// # Errors
 /// Refused unless the reader may change the target's ACL, and for a cursor of another report.
@@ -80,7 +82,9 @@ pub fn of_item(
     };
     let search = search.map(fold_search);
     let skips_links = search.is_some() || user != UserId::from(0);
-    let is_done = (skips_links || report.add_links()?) && report.add_users(search.as_deref())?;
+    let is_done = (skips_links
+        || report.add_links(&link::within(tables, reader.tenant(), target)?)?)
+        && report.add_users(search.as_deref())?;
     let fields: CursorFields = (CURSOR_KIND, target, report.link, report.user);
     Ok(ReportPage { rows: report.rows, next_cursor: (!is_done).then(|| cipher.seal(&fields)) })
 }
@@ -104,12 +108,13 @@ impl Report<'_> {
         fits
     }
 
-    /// Returns whether all links were examined.
-    fn add_links(&mut self) -> Result<bool, TableError> {
+    /// Returns whether all links were examined. `inner` has those on and below the item, in order.
+    fn add_links(&mut self, inner: &[LinkId]) -> Result<bool, TableError> {
         let tenant = self.reader.tenant();
         loop {
-            let mut ids = Vec::new();
-            for target in targets(self.chain) {
+            let unseen = &inner[inner.partition_point(|id| *id <= self.link)..];
+            let mut ids = Vec::from_iter(unseen.iter().copied().take(BATCH_ROWS));
+            for target in targets(self.chain).skip(1) {
                 let (prefix, start) = ((tenant, target), (tenant, target, self.link));
                 let rows = range::read::<LinksByTarget>(
                     self.tables,
@@ -140,11 +145,15 @@ impl Report<'_> {
     fn link_row(&self, id: LinkId) -> Result<Option<ItemRow>, TableError> {
         let (tables, now) = (self.tables, self.reader.now());
         let state = LinkState::read(tables, now, (self.reader.tenant(), id))?;
-        let Some(state) = state.filter(|state| state.refusal().is_none()) else { return Ok(None) };
+        let Some(state) = state.filter(LinkState::is_open) else { return Ok(None) };
+        let Some(root) = &state.chain else { return Ok(None) };
+        let is_inside = targets(root).any(|above| above == self.chain.target());
+        let place = if is_inside { root } else { self.chain };
         let visitor = Viewer::of_actor(tables, now, Actor::Link(state.visitor()))?;
-        let access = Access::of(tables, &visitor, self.chain)?;
-        let reaches = access.is_unconditional() && is_usable(&visitor, self.chain.target());
-        let Some(root) = state.chain.as_ref().filter(|_| reaches) else { return Ok(None) };
+        let access = Access::of(tables, &visitor, place)?;
+        if !access.is_unconditional() || !is_usable(&visitor, place.target()) {
+            return Ok(None);
+        }
         let subject = Subject::Link(LinkSubject::of(tables, self.reader, &state, root)?);
         Ok(Some(ItemRow { subject, access, sources: Vec::new(), expires_at: state.expires_at }))
     }

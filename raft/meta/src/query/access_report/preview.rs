@@ -25,7 +25,7 @@ use super::subtree::{self, Subtree, links_on};
 use super::{Access, Evaluation, LinkSubject, Subject, UserSubject, is_file, is_usable, targets};
 use crate::access::{self, ExposureCheck, FolderFilter, Viewer};
 use crate::query::Denied;
-use crate::query::link::LinkState;
+use crate::query::link::{self, LinkControl, LinkState};
 
 /// The rows that one preview reads. It then ends as incomplete.
 const READS_MAX: u64 = 3_000_000;
@@ -89,6 +89,10 @@ pub struct Preview {
     pub others_lose: bool,
     /// With full disclosure: links, then guests, then the other users by name.
     pub others: Vec<(Subject, Delta)>,
+    /// The open links that a restriction would disable.
+    pub ended_link_count: u64,
+    /// Those of them that the reader may know, each with whether the reader can enable it again.
+    pub ended_links: Vec<(LinkSubject, bool)>,
     /// The positions of the moves that would be refused, and are left out.
     pub refused: Vec<usize>,
     /// False if the work limit was reached: more may change than is listed.
@@ -353,14 +357,35 @@ impl<'a> Comparison<'a> {
         let (key, now) = ((self.reader.tenant(), id), self.reader.now());
         let old = LinkState::read(self.before, now, key)?;
         let new = LinkState::read(self.after, now, key)?;
-        let works = [&old, &new].map(|it| it.as_ref().is_some_and(|it| it.refusal().is_none()));
+        let works = [&old, &new].map(|it| it.as_ref().is_some_and(LinkState::is_open));
         let Some(state) = old.filter(|_| works.contains(&true)) else { return Ok(()) };
+        if let Some(new) = new.filter(|new| new.link.settings.disabled) {
+            self.add_ended_link(&state, &new, preview)?;
+        }
         let visitor = Viewer::of_actor(self.before, now, Actor::Link(state.visitor()))?;
         let delta = self.delta(&visitor, works, preview)?;
         if let Some(root) = state.chain.as_ref().filter(|_| note_other(preview, delta)) {
             let link = LinkSubject::of(self.before, self.reader, &state, root)?;
             preview.others.push((Subject::Link(link), delta));
         }
+        Ok(())
+    }
+
+    fn add_ended_link(
+        &self,
+        old: &LinkState,
+        new: &LinkState,
+        preview: &mut Preview,
+    ) -> Result<(), TableError> {
+        preview.ended_link_count += 1;
+        let manages = link::manages(self.after, self.reader, new)?;
+        let is_known = manages || preview.disclosure == Disclosure::Full;
+        let Some(root) = old.chain.as_ref().filter(|_| is_known) else { return Ok(()) };
+        // Asking for an administrator's control would be audited as an override.
+        let can_keep = manages
+            && (self.reader.bypasses_acls()
+                || LinkControl::new(self.after, self.reader).is_full(new)?);
+        preview.ended_links.push((LinkSubject::of(self.before, self.reader, old, root)?, can_keep));
         Ok(())
     }
 

@@ -19,7 +19,7 @@ use super::subtree::links_on;
 use super::{Access, targets};
 use crate::access::{self, ExposureCheck, Viewer};
 use crate::query::Denied;
-use crate::query::link::LinkState;
+use crate::query::link::{self, LinkState};
 
 /// The rows that one comparison reads. It then ends as uncertain.
 const READS_MAX: u64 = 500_000;
@@ -42,6 +42,8 @@ pub struct ReaderDifference {
     pub gaining: ReaderSet,
     pub losing: ReaderSet,
     pub changes_owner: bool,
+    /// The move enters a restricted folder, which disables links. It is set only if more differs.
+    pub ends_links: bool,
     /// More may differ than the other fields say.
     pub is_uncertain: bool,
 }
@@ -81,6 +83,8 @@ pub fn compare_readers(
     } else {
         result?;
     }
+    found.ends_links = found != ReaderDifference::default()
+        && link::enters_restriction(tables, caller.tenant(), &chains)?;
     if caller.is_guest() || caller.actor().is_narrowed() {
         let is_uncertain = found != ReaderDifference::default();
         found = ReaderDifference { is_uncertain, ..ReaderDifference::default() };

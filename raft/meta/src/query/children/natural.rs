@@ -95,7 +95,9 @@ pub(super) fn read(
     let Listing { sort, descending, include_deleted, .. } = *source.listing;
     let after = after.map(|position| SortKey::new(sort, position));
     // Items leave the trash without a row in the feed.
-    let may_cache = !include_deleted && is_indexed(source.tables, source.viewer.tenant())?;
+    let may_cache = !include_deleted
+        && !source.viewer.has_cutoff()
+        && is_indexed(source.tables, source.viewer.tenant())?;
     let total = if may_cache { source.count(Section::Live)? } else { 0 };
     if total < CACHED_CHILDREN_MIN {
         let listing = &Listing { sort: index_of(sort), ..*source.listing };

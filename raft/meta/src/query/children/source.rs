@@ -35,6 +35,7 @@ impl Source<'_> {
         count: usize,
     ) -> Result<(Vec<Position>, u64), TableError> {
         let is_indexed = Sort::ALL.contains(&self.listing.sort)
+            && !self.viewer.has_cutoff()
             && super::is_indexed(self.tables, self.viewer.tenant())?;
         let sections = match self.listing.include_deleted {
             true => &[Section::Live, Section::Trashed][..],

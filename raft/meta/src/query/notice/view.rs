@@ -258,7 +258,13 @@ fn add_details(
             (view.can_edit, view.text) = (false, Some(answer.clone()));
             Ok(true)
         }
-        (NoticeKind::Undelivered { .. }, target) => {
+        (NoticeKind::LinkDisabled { link }, target) => {
+            view.can_edit = false;
+            view.web_path = format!("{}?share=1", open_path(target));
+            let link = table::get::<table::link::Links>(tables, &(viewer.tenant(), *link))?;
+            Ok(link.is_some_and(|link| link.settings.disabled && link.revoked_at.is_none()))
+        }
+        (NoticeKind::Undelivered { .. } | NoticeKind::UncheckedFiles, target) => {
             view.can_edit = false;
             view.web_path = format!("{}?share=1", open_path(target));
             Ok(true)

@@ -53,7 +53,7 @@ fn viewer(world: &World, who: Who, top: Target, now: Timestamp) -> Option<Viewer
             let state = LinkState::read(tables, now, (tenant, id)).unwrap()?;
             let is_useless = state.link.kind == LinkKind::Upload && is_file(top);
             let visitor = Viewer::of_actor(tables, now, Actor::Link(state.visitor())).unwrap();
-            (state.refusal().is_none() && !is_useless).then_some(visitor)
+            (state.is_open() && !is_useless).then_some(visitor)
         }
     }
 }
@@ -69,7 +69,16 @@ fn access(world: &World, viewer: Option<&Viewer>, chain: &Chain) -> Access {
 }
 
 pub(super) fn check_item(world: &World, chain: &Chain, rows: &[ItemRow]) -> Checked {
-    let at = |who, now| access(world, viewer(world, who, chain.target(), now).as_ref(), chain);
+    let inner_root = |who| {
+        let Who::Link(id) = who else { return None };
+        let fixture = &world.tree.fixture;
+        let state = LinkState::read(world.tables(), fixture.now, (fixture.tenant, id)).unwrap()?;
+        state.chain.filter(|root| targets(root).any(|above| above == chain.target()))
+    };
+    let at = |who, now| {
+        let place = inner_root(who).unwrap_or_else(|| chain.clone());
+        access(world, viewer(world, who, place.target(), now).as_ref(), &place)
+    };
     let mut expected = Vec::new();
     for who in everyone(world) {
         let found = at(who, world.tree.fixture.now);

@@ -1,0 +1,17 @@
+import { api } from '../api/client';
+
+/** The links that a restriction disables and the user could keep, by id: true for those kept. */
+export type LinkChoice = Map<string, boolean>;
+
+export async function enableLinks(ids: Iterable<string>): Promise<void> {
+  for (const id of ids)
+    await api.PATCH('/api/v1/external/links/{id}', {
+      params: { path: { id } },
+      body: { disabled: false },
+    });
+}
+
+/** Call it after the change, which has disabled all of them. */
+export function keepChosenLinks(choice: LinkChoice): Promise<void> {
+  return enableLinks([...choice.keys()].filter((id) => choice.get(id)));
+}
