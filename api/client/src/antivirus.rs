@@ -55,7 +55,23 @@ impl Client {
 
     /// Lists all infected and released versions.
     pub async fn infected_files(&self) -> Result<Vec<InfectedFile>, CallError> {
+        self.listed_files(None).await
+    }
+
+    /// Lists all versions that the scanner could not check, including the released ones.
+    pub async fn unscanned_files(&self) -> Result<Vec<InfectedFile>, CallError> {
+        let mut files = self.listed_files(Some(true)).await?;
+        // A server that lacks this list responds with the other.
+        files.retain(|file| file.cause.is_some());
+        Ok(files)
+    }
+
+    async fn listed_files(
+        &self,
+        not_scanned: Option<bool>,
+    ) -> Result<Vec<InfectedFile>, CallError> {
         let mut query = InfectedFilesQuery::default();
+        query.not_scanned = not_scanned;
         query.limit = Some(PAGE_MAX);
         let mut files = Vec::new();
         loop {
@@ -69,7 +85,7 @@ impl Client {
         }
     }
 
-    /// Releases an infected version, and all equal content in the tenant.
+    /// Releases an infected or unscanned version, and all equal content in the tenant.
     pub async fn release_infected_file(&self, id: &str, version: u32) -> Result<(), CallError> {
         let number = version.to_string();
         let path = [ADMIN, ANTIVIRUS, "files", id, "versions", &number, "release"];

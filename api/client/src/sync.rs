@@ -1,5 +1,6 @@
 //! The sync endpoints: devices, the change feed, snapshots and conflicts.
 
+use api_types::v1::antivirus::{ChangesWithScans, FeedScans};
 use api_types::v1::conflicts::{Conflict, ConflictList, ResolveQuery, Strategy};
 use api_types::v1::predecessors::{DeclarePredecessors, DeclaredPredecessors};
 use api_types::v1::reason::ItemResults;
@@ -9,6 +10,7 @@ use api_types::v1::sync::{
     MinimalSnapshotLine, RegisterDevice, SnapshotEnd, SnapshotItem, SnapshotLine, SnapshotQuery,
 };
 use api_types::v1::{Item, ResourceType};
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -35,12 +37,36 @@ impl Client {
     /// # Errors
     /// As [`Client::ask`]; 410 when the cursor is older than the kept history.
     pub async fn changes(&self, query: &ChangesQuery) -> Result<Changes, CallError> {
-        let call = Call::get(&["sync", "changes"]).query(query).accepting_zstd();
+        Ok(self.changes_with_scans(query, false).await?.page)
+    }
+
+    /// Like [`Client::changes`], with the verdicts of the virus scanner. With `infected_versions`,
+    /// it also lists those of the query's share.
+    ///
+    /// # Errors
+    /// As [`Client::changes`].
+    pub async fn changes_with_scans(
+        &self,
+        query: &ChangesQuery,
+        infected_versions: bool,
+    ) -> Result<ChangesWithScans, CallError> {
+        #[derive(Serialize)]
+        struct Parameters<'a> {
+            #[serde(flatten)]
+            query: &'a ChangesQuery,
+            #[serde(skip_serializing_if = "std::ops::Not::not")]
+            infected_versions: bool,
+        }
+        let parameters = Parameters { query, infected_versions };
+        let call = Call::get(&["sync", "changes"]).query(&parameters).accepting_zstd();
         let name = call.name();
         let body = self.bytes(call).await?;
-        serde_json::from_slice(&body)
-            .or_else(|_| parse_with_unknown_changes(&body))
-            .map_err(|source| CallError::Unreadable { call: name, source })
+        // Two passes are faster than the buffering of flattened fields.
+        let page = serde_json::from_slice(&body).or_else(|_| parse_with_unknown_changes(&body));
+        page.and_then(|page| {
+            Ok(ChangesWithScans::new(page, serde_json::from_slice::<FeedScans>(&body)?))
+        })
+        .map_err(|source| CallError::Unreadable { call: name, source })
     }
 
     /// Streams all items of a share or a subtree.

@@ -119,7 +119,7 @@ impl From<chunkstore::PutError> for OpError {
     }
 }
 
-/// Why content is not delivered. Unscanned content is withheld only if the tenant's policy says so.
+/// Why content is not delivered. The tenant's policy decides on what cannot be scanned.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Withheld {
     #[error("the virus scanner found malware in the file")]
@@ -140,7 +140,10 @@ impl Withheld {
         state.is_withheld.then(|| match &state.status {
             Some(ScanStatus::Infected(name)) => Self::Infected { signature: name.clone() },
             Some(ScanStatus::NotScanned(cause)) => Self::NotScanned(*cause),
-            Some(ScanStatus::Clean | ScanStatus::Released(_)) | None => Self::Pending,
+            Some(
+                ScanStatus::Clean | ScanStatus::Released(_) | ScanStatus::ReleasedUnscanned(_),
+            )
+            | None => Self::Pending,
         })
     }
 }
@@ -149,6 +152,7 @@ const fn describe_cause(cause: NotScannedCause) -> &'static str {
     match cause {
         NotScannedCause::TooLarge => "the file is too large for the virus scanner",
         NotScannedCause::Encrypted => "the virus scanner cannot check an encrypted file",
+        NotScannedCause::Unsupported => "the virus scanner cannot unpack the file",
         NotScannedCause::Failed => "the virus scanner could not check the file",
     }
 }

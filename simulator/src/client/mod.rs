@@ -147,13 +147,17 @@ impl Client {
                     // Retries do not bring back lost data.
                     failures += u32::from(reply.status == 500 && request.method == Method::GET);
                     let is_final_401 = request.accepts_401 && reply.status == 401;
-                    if !is_retryable(reply.status) || is_final_401 || failures > READ_RETRIES_MAX {
+                    let is_pending = awaits_scan(&reply);
+                    if !(is_retryable(reply.status) || is_pending)
+                        || is_final_401
+                        || failures > READ_RETRIES_MAX
+                    {
                         attempts.reply = Some(reply);
                         return attempts;
                     }
                     attempts.last_status = Some(reply.status);
                     attempts.lost += u32::from(may_have_happened(reply.status));
-                    interruptions += u32::from(reply.status == 503);
+                    interruptions += u32::from(reply.status == 503 || is_pending);
                 }
                 Err(ConnectionError::Lost) => {
                     attempts.lost += 1;
@@ -213,6 +217,13 @@ impl Client {
         let (parts, body) = Box::pin(self.cluster.call(node, built)).await?.into_parts();
         Ok(Reply { status: parts.status.as_u16(), headers: parts.headers, body })
     }
+}
+
+/// A download is refused while its virus scan takes longer than a request waits.
+fn awaits_scan(reply: &Reply) -> bool {
+    reply.status == 403
+        && serde_json::from_slice::<serde_json::Value>(&reply.body)
+            .is_ok_and(|body| body["error"]["params"]["cause"] == "pending")
 }
 
 /// Includes 401, because a node with a skewed clock rejects valid tokens.

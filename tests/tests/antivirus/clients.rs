@@ -17,7 +17,7 @@ use crate::desktop::harness::{Desktop, Setup, text};
 use crate::identity::call;
 use crate::random_bytes;
 
-const BOB: &str = "bob@example.com";
+pub(super) const BOB: &str = "bob@example.com";
 const INFECTED: &str = "folder5/file55.txt";
 /// Synced files that get an infected version. The large one is downloaded in ranges.
 const SMALL: &str = "folder1/file11.txt";
@@ -25,18 +25,18 @@ const LARGE: &str = "folder2/file22.txt";
 const MESSAGE: &str = "The virus scanner found malware in this file";
 
 /// File contents by path.
-type Files = BTreeMap<String, Vec<u8>>;
+pub(super) type Files = BTreeMap<String, Vec<u8>>;
 
 /// A server that scans, with Ann's share `Team`.
-struct Office {
-    ann: Setup,
-    share_id: String,
-    admin_token: String,
-    clamd: Clamd,
+pub(super) struct Office {
+    pub(super) ann: Setup,
+    pub(super) share_id: String,
+    pub(super) admin_token: String,
+    pub(super) clamd: Clamd,
 }
 
 impl Office {
-    fn new(clamd: Clamd) -> Self {
+    pub(super) fn new(clamd: Clamd) -> Self {
         let ann = Setup::new();
         clamd.enable(&ann.server);
         ann.server.command(&["user", "add", "root@example.com", "--role", "tenant_admin"]);
@@ -56,7 +56,7 @@ impl Office {
     }
 
     /// Returns when the files have their verdicts.
-    fn upload(&self, files: &Files) {
+    pub(super) fn upload(&self, files: &Files) {
         let source = tempfile::tempdir().expect("a temporary folder");
         files.iter().for_each(|(path, content)| write(source.path(), path, content));
         let tops = fs::read_dir(source.path()).expect("listed");
@@ -66,11 +66,11 @@ impl Office {
         wait_until_scanned(&self.ann.server);
     }
 
-    fn put(&self, path: &str, content: &[u8]) {
+    pub(super) fn put(&self, path: &str, content: &[u8]) {
         self.upload(&Files::from([(path.to_owned(), content.to_vec())]));
     }
 
-    fn stat(&self, path: &str) -> Value {
+    pub(super) fn stat(&self, path: &str) -> Value {
         self.ann.client.json(&["stat", &format!("Team:/{path}")])
     }
 
@@ -88,19 +88,19 @@ impl Office {
         versions
     }
 
-    fn release(&self, path: &str, version: u32) {
+    pub(super) fn release(&self, path: &str, version: u32) {
         let id = text(&self.stat(path)["id"]);
         let request = format!("PUT /admin/antivirus/files/{id}/versions/{version}/release");
         call(&self.ann.server, &self.admin_token, &request, &Null, 204);
     }
 
-    fn set_policy(&self, unscanned_files: &str) {
+    pub(super) fn set_policy(&self, unscanned_files: &str) {
         let policy = json!({"unscanned_files": unscanned_files});
         call(&self.ann.server, &self.admin_token, "PUT /admin/antivirus/policy", &policy, 200);
     }
 
     /// Returns a member of the share.
-    fn bob(&self) -> Client {
+    pub(super) fn bob(&self) -> Client {
         let bob = Client::new(&self.ann.server, BOB);
         self.ann.client.run(&["share", "add", "Team", BOB]);
         bob
@@ -119,18 +119,18 @@ impl Office {
     }
 }
 
-fn marked(content: &[u8]) -> Vec<u8> {
+pub(super) fn marked(content: &[u8]) -> Vec<u8> {
     [content, Clamd::MARKER.as_bytes()].concat()
 }
 
-fn write(root: &Path, path: &str, content: &[u8]) {
+pub(super) fn write(root: &Path, path: &str, content: &[u8]) {
     let path = root.join(path);
     fs::create_dir_all(path.parent().expect("a parent")).expect("created");
     fs::write(path, content).expect("written");
 }
 
 /// Returns all files below `root`, including hidden ones.
-fn read_all(root: &Path) -> Files {
+pub(super) fn read_all(root: &Path) -> Files {
     let (mut files, mut folders) = (Files::new(), vec![root.to_owned()]);
     while let Some(folder) = folders.pop() {
         for path in fs::read_dir(folder).expect("listed").map(|it| it.expect("an entry").path()) {
@@ -146,7 +146,7 @@ fn read_all(root: &Path) -> Files {
 }
 
 #[track_caller]
-fn assert_same(found: &Files, expected: &Files) {
+pub(super) fn assert_same(found: &Files, expected: &Files) {
     let paths = found.keys().chain(expected.keys());
     let differing = Vec::from_iter(paths.filter(|path| found.get(*path) != expected.get(*path)));
     assert!(differing.is_empty(), "these files differ: {differing:?}");
@@ -158,6 +158,8 @@ struct Device<'a> {
     sync: Box<dyn Fn() -> Ran + 'a>,
     /// The client of 0.5.0 keeps the hidden file of a refused download.
     keeps_parts: bool,
+    /// It moves an infected file to its local trash.
+    sets_aside: bool,
 }
 
 impl Device<'_> {
@@ -203,8 +205,9 @@ fn check_one_infected_among_100(office: &Office, device: &Device<'_>) {
     (device.sync)();
     assert_same(&device.files(), &files);
 
-    // The device that uploads an infected version keeps it, and can replace it.
-    for content in [marked(&files[LARGE]), [&files[LARGE][..], b" twice"].concat()] {
+    // A device that keeps the infected version that it has uploaded can replace it.
+    let contents = [marked(&files[LARGE]), [&files[LARGE][..], b" twice"].concat()];
+    for content in contents.into_iter().skip(usize::from(device.sets_aside)) {
         write(&device.root, LARGE, &content);
         (device.sync)();
         wait_until_scanned(&office.ann.server);
@@ -237,7 +240,7 @@ fn sync_skips_one_infected_file_among_100_and_deletes_nothing() {
         fs::create_dir(bob.path("Team")).expect("created");
         let sync = Box::new(|| bob.try_run(&["sync", "Team", "Team", "--once"]));
         let keeps_parts = binaries != tests::binaries();
-        let device = Device { root: bob.path("Team"), sync, keeps_parts };
+        let device = Device { root: bob.path("Team"), sync, keeps_parts, sets_aside: !keeps_parts };
         check_one_infected_among_100(&office, &device);
 
         office.release(INFECTED, 1);
@@ -261,7 +264,8 @@ fn nextcloudcmd_skips_one_infected_file_among_100_and_deletes_nothing() {
         command.arg(bob.path("nextcloud")).arg(&office.ann.server.url);
         Ran::of(command.env("HOME", bob.home()).env("LC_ALL", "C.UTF-8").stdin(Stdio::null()))
     });
-    let device = Device { root: bob.path("nextcloud/Team"), sync, keeps_parts: false };
+    let root = bob.path("nextcloud/Team");
+    let device = Device { root, sync, keeps_parts: false, sets_aside: false };
     check_one_infected_among_100(&office, &device);
 }
 

@@ -2,8 +2,8 @@
 
 use api_http::error::ApiError;
 use api_identity::state::IdentityState;
-use api_ops::OpError;
 use api_ops::meta::Refusal;
+use api_ops::{OpError, Withheld};
 use api_search::SearchError;
 use api_types::v1::error::ErrorCode;
 use axum::response::{IntoResponse, Response};
@@ -89,6 +89,10 @@ impl From<OpError> for DavError {
                 "The cluster did not confirm the change, which may or may not have been applied. \
                  Reload the folder and try again.",
             ),
+            // After 403, Nextcloud's client leaves a file out for a while, and rclone gives up.
+            pending @ OpError::Withheld(Withheld::Pending) => {
+                Self { status: StatusCode::LOCKED, ..ApiError::from(pending).into() }
+            }
             other => ApiError::from(other).into(),
         }
     }

@@ -95,25 +95,41 @@ pub(super) async fn transfer(request: &DavRequest, is_move: bool) -> Result<Resp
         is_shallow,
     };
     let replaced = replaced_item(request, &transfer, &source, &destination)?;
-    let conditions = Conditions::check(request, &source, Some(&destination)).await?;
-    if is_move {
-        conditions.require_tokens(&source, Effect::Remove)?;
+    let result = Box::pin(perform(request, transfer, (&source, &destination), replaced)).await;
+    // The client gets the result of its own request, whatever becomes of this.
+    if let (Err(_), ItemId::File(file), true) = (&result, item, is_move)
+        && let Err(error) = Box::pin(request.files().restrict_draft(file, to, name)).await
+    {
+        tracing::warn!(%error, "cannot restrict the temporary file of a refused save");
     }
-    conditions.require_tokens(&destination, Effect::Remove)?;
+    let status = if replaced.is_some() { StatusCode::NO_CONTENT } else { StatusCode::CREATED };
+    Ok(item_response(request.app(), status, &result?))
+}
+
+/// Checks the conditions and locks of a transfer, and applies it.
+async fn perform(
+    request: &DavRequest,
+    transfer: Transfer<'_>,
+    (source, destination): (&Resource, &Resource),
+    replaced: Option<ItemId>,
+) -> Result<ItemView, DavError> {
+    let conditions = Conditions::check(request, source, Some(destination)).await?;
+    if transfer.is_move {
+        conditions.require_tokens(source, Effect::Remove)?;
+    }
+    conditions.require_tokens(destination, Effect::Remove)?;
     let call = request.conditional_call(transfer.source, conditions.names_etag);
     let transfer = Transfer { files: request.state.ops.files(&call), ..transfer };
-    let view = match Box::pin(transfer.apply(request.local_files(), replaced)).await {
+    match Box::pin(transfer.apply(request.local_files(), replaced)).await {
         // The client has already moved its own copy, and does not fall back to an upload.
         Err(OpError::Refused(Refusal::MoveOutOfShare))
             if replaced.is_none() && request.app() == App::Desktop =>
         {
             let copy = Transfer { files: request.local_files(), is_move: false, ..transfer };
-            Box::pin(copy.copy_and_delete()).await?
+            Ok(Box::pin(copy.copy_and_delete()).await?)
         }
-        result => result?,
-    };
-    let status = if replaced.is_some() { StatusCode::NO_CONTENT } else { StatusCode::CREATED };
-    Ok(item_response(request.app(), status, &view))
+        result => Ok(result?),
+    }
 }
 
 fn is_deep(request: &DavRequest) -> bool {

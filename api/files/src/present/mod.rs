@@ -5,6 +5,7 @@ pub mod job;
 pub mod link;
 pub mod permission;
 pub mod rendition;
+pub mod scan;
 pub mod search;
 pub mod seen;
 pub mod sender;

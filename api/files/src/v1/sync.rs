@@ -1,5 +1,7 @@
 //! Change feeds, snapshots and device cursors.
 
+use std::collections::BTreeSet;
+
 use api_http::download;
 use api_http::error::ApiError;
 use api_http::extract::{Query, bearer, bounds, device, id, invalid_query};
@@ -10,8 +12,13 @@ use api_identity::caller::{Authenticated, AuthenticatedJson};
 use api_ops::meta::outcome::ItemView;
 use api_ops::meta::query::feed::{self, Stream};
 use api_ops::meta::query::{self};
+use api_ops::meta::table::acl::Target;
+use api_ops::meta::table::change::ChangeKind;
+use api_ops::meta::table::item::ItemId;
 use api_ops::meta::{Refusal, command};
 use api_ops::{FollowFrom, OpError, SnapshotReader};
+use api_types::v1::antivirus::{ChangesWithScans, FeedScans, InfectedVersionsQuery};
+use api_types::v1::devices::SyncedVersion;
 use api_types::v1::folders::ROOT;
 use api_types::v1::sync::{
     AcknowledgeCursor, Changes, ChangesQuery, DownloadQuery, SnapshotEnd, SnapshotLine,
@@ -106,13 +113,15 @@ async fn device_status(
 /// many seconds. A poll that would have to wait is refused with 429 if the user has too many
 /// waiting connections, or with 503 if the node has; retry after `Retry-After`.
 #[route(
-    get, path = "/sync/changes", operation_id = "list_changes", tag = "sync", params(ChangesQuery),
-    responses((status = 200, description = "A page of changes.", body = Changes)),
+    get, path = "/sync/changes", operation_id = "list_changes", tag = "sync",
+    params(ChangesQuery, InfectedVersionsQuery),
+    responses((status = 200, description = "A page of changes.", body = ChangesWithScans)),
 )]
 async fn changes(
     State(state): State<FileState>,
     Authenticated(call): Authenticated,
     Query(asked): Query<ChangesQuery>,
+    Query(infected): Query<InfectedVersionsQuery>,
     wait_limits: WaitLimits,
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
@@ -155,6 +164,11 @@ async fn changes(
         }
         _ => None,
     };
+    let infected_in = match (stream, infected.infected_versions) {
+        (Stream::Share(share), Some(true)) => Some(share),
+        _ => None,
+    };
+    let scans = feed_scans(&state, &call, &page.changes, infected_in).await?;
     let tenant = call.tenant();
     let changes = Changes {
         changes: page.changes.iter().map(|entry| present::change(tenant, entry)).collect(),
@@ -163,7 +177,40 @@ async fn changes(
         share_id: asked.share_id,
         restrictions,
     };
-    Ok(Json(changes).into_response())
+    Ok(Json(ChangesWithScans::new(changes, scans)).into_response())
+}
+
+/// Returns the scan states that the entries report, and the infected versions in a share.
+async fn feed_scans(
+    state: &FileState,
+    call: &api_ops::Call,
+    entries: &[feed::FeedEntry],
+    infected_in: Option<ShareId>,
+) -> Result<FeedScans, ApiError> {
+    let files = entries.iter().filter_map(|entry| match (entry.kind, entry.target) {
+        (ChangeKind::Attributes, Target::Item(ItemId::File(file))) => Some(file),
+        _ => None,
+    });
+    let files = Vec::from_iter(BTreeSet::from_iter(files));
+    if files.is_empty() && infected_in.is_none() {
+        return Ok(FeedScans::default());
+    }
+    let read = state.ops.query(call, move |tables, viewer| {
+        let mut scans = FeedScans::default();
+        if !query::antivirus::has_states(tables, viewer.tenant())? {
+            return Ok(scans);
+        }
+        let states = query::antivirus::current_states(tables, viewer, &files)?;
+        scans.scan_states = states.into_iter().map(present::scan::state).collect();
+        if let Some(share) = infected_in {
+            for (file, version) in query::antivirus::infected_in_share(tables, viewer, share)? {
+                let (file_id, version_id) = (file.to_string(), version.to_string());
+                scans.infected_versions.push(SyncedVersion { file_id, version_id });
+            }
+        }
+        Ok(scans)
+    });
+    Ok(read.await?)
 }
 
 /// Returns the cursor after the caller's creations if they have this digest, or else `cursor`.

@@ -34,7 +34,7 @@ impl From<Withheld> for ApiError {
                  organization blocks files that are not scanned. Ask an administrator or the \
                  person who shared it."
             }
-            Withheld::NotScanned(NotScannedCause::Failed) => {
+            Withheld::NotScanned(NotScannedCause::Failed | NotScannedCause::Unsupported) => {
                 "The virus scanner could not check this file, and this organization blocks files \
                  that are not scanned. Ask an administrator or the person who shared it."
             }

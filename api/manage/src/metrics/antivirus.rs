@@ -8,8 +8,8 @@ use super::page::Page;
 
 pub(super) async fn write(page: &mut Page, ops: &Ops) {
     let counters = ops.antivirus().counters();
-    let help = "Virus scans on this node by result: clean, infected, too_large, encrypted or \
-                failed (one attempt)";
+    let help = "Virus scans on this node by result: clean, infected, too_large, encrypted, \
+                unsupported or failed (one attempt)";
     page.metric("counter", "scaidrive_virus_scans", help);
     for (result, count) in counters.by_result() {
         page.sample(&[("result", &result)], count);

@@ -1,43 +1,15 @@
 //! Scan states, the policy for unscanned files, and infected files.
 
+use api_files::present::scan::{cause, state};
 use api_ops::meta::query::antivirus as query;
 use api_ops::meta::table::antivirus as stored;
 use api_types::Time;
-use api_types::v1::antivirus::{
-    InfectedFile, NotScannedCause, ScanState, ScanStateList, ScanStatus, UnscannedFiles,
-};
+use api_types::v1::antivirus::{InfectedFile, ScanStateList, UnscannedFiles};
 
 pub(crate) fn states(scans: Vec<query::VersionScan>) -> ScanStateList {
     let mut list = ScanStateList::default();
     list.states = scans.into_iter().map(state).collect();
     list
-}
-
-fn state(scan: query::VersionScan) -> ScanState {
-    let mut state = ScanState::default();
-    state.file_id = scan.file.to_string();
-    state.version = scan.number;
-    state.scanned_at = scan.state.scanned_at.map(Time);
-    state.is_withheld = scan.state.is_withheld;
-    (state.status, state.signature) = match scan.state.status {
-        None => (ScanStatus::Pending, None),
-        Some(stored::ScanStatus::Clean) => (ScanStatus::Clean, None),
-        Some(stored::ScanStatus::Infected(signature)) => (ScanStatus::Infected, Some(signature)),
-        Some(stored::ScanStatus::Released(signature)) => (ScanStatus::Released, Some(signature)),
-        Some(stored::ScanStatus::NotScanned(stored)) => {
-            state.cause = Some(cause(stored));
-            (ScanStatus::NotScanned, None)
-        }
-    };
-    state
-}
-
-const fn cause(cause: stored::NotScannedCause) -> NotScannedCause {
-    match cause {
-        stored::NotScannedCause::TooLarge => NotScannedCause::TooLarge,
-        stored::NotScannedCause::Encrypted => NotScannedCause::Encrypted,
-        stored::NotScannedCause::Failed => NotScannedCause::Failed,
-    }
 }
 
 pub(crate) const fn policy(policy: stored::UnscannedFiles) -> UnscannedFiles {
@@ -63,6 +35,7 @@ pub(crate) fn infected_file(row: query::InfectedFile) -> InfectedFile {
     file.path = row.path;
     file.size = row.size;
     file.signature = row.signature;
+    file.cause = row.cause.map(cause);
     file.found_at = Time(row.found_at);
     file.uploaded_by = row.uploaded_by.to_string();
     file.uploader_name = row.uploader_name;

@@ -97,6 +97,7 @@ async fn get_antivirus(
         summary.unscanned_files = present::policy(found.policy);
         summary.infected_versions = found.infected;
         summary.released_versions = found.released;
+        summary.not_scanned_versions = found.not_scanned;
         summary.waiting_versions = found.waiting;
         Ok(summary)
     });
@@ -126,7 +127,8 @@ fn parse_cursor(text: &str) -> Result<(FileId, u32), ApiError> {
 
 /// List the tenant's infected files
 ///
-/// The list includes earlier versions, files in the trash, and released files.
+/// The list includes earlier versions, files in the trash, and released files. With `not_scanned`,
+/// it has the files that the scanner could not check instead.
 #[route(get, path = "/admin/antivirus/files", tag = "antivirus", params(InfectedFilesQuery),
     responses((status = 200, description = "A page of versions.", body = InfectedFileList)))]
 async fn list_infected_files(
@@ -136,9 +138,13 @@ async fn list_infected_files(
 ) -> Result<Json<InfectedFileList>, ApiError> {
     let (_, limit) = bounds(paging.limit, None, limits::PAGE_MAX)?;
     let after = paging.cursor.as_deref().map(parse_cursor).transpose()?;
-    let read = state
-        .ops
-        .query(&call, move |tables, viewer| query::infected(tables, viewer, after, limit as usize));
+    let finding = match paging.not_scanned {
+        Some(true) => query::Finding::NotScanned,
+        Some(false) | None => query::Finding::Infected,
+    };
+    let read = state.ops.query(&call, move |tables, viewer| {
+        query::infected(tables, viewer, finding, after, limit as usize)
+    });
     let page = read.await?;
     let mut list = InfectedFileList::default();
     list.files = page.files.into_iter().map(present::infected_file).collect();
@@ -152,7 +158,8 @@ fn version_in_path((id, number): &(String, String)) -> Result<(FileId, u32), Api
 
 /// Release an infected version
 ///
-/// The server delivers it again, and every other version in the tenant with the same content.
+/// The server delivers it again, and every other version in the tenant with the same content. A
+/// version that the scanner could not check can be released too. A later finding ends that release.
 #[route(put, path = "/admin/antivirus/files/{id}/versions/{number}/release", tag = "antivirus",
     params(("id" = String, Path), ("number" = u32, Path)),
     responses((status = 204, description = "The content is released.")))]

@@ -134,6 +134,7 @@ fn present(row: carried::CarriedRestriction) -> CarriedRestriction {
         Some(Fact::Content) => CarryReason::Content,
         Some(Fact::NameForm) => CarryReason::Backup,
         Some(Fact::Path) => CarryReason::Path,
+        Some(Fact::Temporary) => CarryReason::Temporary,
         None => CarryReason::Guess,
     };
     let resource = (item_type(row.id), item_id(row.id));

@@ -56,6 +56,7 @@ pub struct ScanCounters {
     pub infected: AtomicU64,
     pub too_large: AtomicU64,
     pub encrypted: AtomicU64,
+    pub unsupported: AtomicU64,
     /// Attempts, of which one file may have several.
     pub failed: AtomicU64,
     /// Content that was passed to the scanner.
@@ -64,12 +65,13 @@ pub struct ScanCounters {
 
 impl ScanCounters {
     /// Returns the number of scans with each result.
-    pub fn by_result(&self) -> [(&'static str, u64); 5] {
+    pub fn by_result(&self) -> [(&'static str, u64); 6] {
         let counters = [
             ("clean", &self.clean),
             ("infected", &self.infected),
             ("too_large", &self.too_large),
             ("encrypted", &self.encrypted),
+            ("unsupported", &self.unsupported),
             ("failed", &self.failed),
         ];
         counters.map(|(name, counter)| (name, counter.load(Ordering::Relaxed)))

@@ -26,6 +26,8 @@ pub enum ScanOutcome {
     /// The content exceeds one of the scanner's limits.
     TooLarge,
     Encrypted,
+    /// The content is, or contains, an archive that the scanner does not unpack.
+    Unsupported,
 }
 
 /// Why a scan has no outcome.

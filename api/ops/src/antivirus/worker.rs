@@ -10,13 +10,14 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::stream::{self, StreamExt, TryStreamExt};
-use node_base::Duration;
+use node_base::{Duration, feature};
 use raft_meta::Reader;
 use raft_meta::command::antivirus::{
     ClaimScans, RecordScans, RenewScans, SCAN_BATCH_MAX, SCAN_LEASE, ScanRecord, ScanResult,
     ScanTask,
 };
 use raft_meta::query::antivirus::{self, PreparedScan};
+use raft_meta::query::level;
 use raft_meta::query::topic::Topic;
 use raft_meta::table::antivirus::{ScanSize, ScanTicket, ScannerSettings};
 use tokio::sync::mpsc;
@@ -203,6 +204,11 @@ impl Worker<'_> {
             Ok(ScanOutcome::Infected(signature)) => ScanResult::Infected(signature),
             Ok(ScanOutcome::TooLarge) => ScanResult::TooLarge,
             Ok(ScanOutcome::Encrypted) => ScanResult::Encrypted,
+            Ok(ScanOutcome::Unsupported) => match self.ops.read_local(level::active).await {
+                Ok(level) if level >= feature::UNSCANNED_RELEASE => ScanResult::Unsupported,
+                Ok(_) => ScanResult::Failed,
+                Err(_) => ScanResult::Returned,
+            },
             Err(error) => self.handle_failure(task.ticket, &error),
         };
         (result, Some(working.signatures))
@@ -251,6 +257,7 @@ impl Worker<'_> {
             ScanResult::Infected(_) => &counters.infected,
             ScanResult::TooLarge => &counters.too_large,
             ScanResult::Encrypted => &counters.encrypted,
+            ScanResult::Unsupported => &counters.unsupported,
             ScanResult::Failed => &counters.failed,
             ScanResult::Returned | ScanResult::Known => return,
         };

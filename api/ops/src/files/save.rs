@@ -8,11 +8,11 @@ use raft_meta::command::dav::Overwrite;
 use raft_meta::command::output::CommitResult;
 use raft_meta::command::save::{
     Declaration, DeclarationStatus, DeclarePredecessors, DeleteByName, NameTransfer, ReserveName,
-    TransferByName,
+    RestrictDraft, TransferByName,
 };
 use raft_meta::command::{FileDestination, ParentRef};
 use raft_meta::outcome::ItemView;
-use raft_meta::query::{dav, level};
+use raft_meta::query::{dav, draft, level};
 use raft_meta::table::item::ItemId;
 
 use super::{FileDetails, Files, Operation};
@@ -64,6 +64,24 @@ impl Files<'_> {
             }
             result => result.map(Some),
         }
+    }
+
+    /// Call it after the move of a file to a name was refused. If that was the save of a restricted
+    /// document, the file gets the document's restrictions.
+    pub async fn restrict_draft(
+        &self,
+        file: FileId,
+        to: ParentRef,
+        name: &str,
+    ) -> Result<(), OpError> {
+        let is_draft = self.ops.query(self.call, move |tables, viewer| {
+            Ok(draft::is_draft(tables, (viewer.tenant(), viewer.user()), file, viewer.now())?)
+        });
+        if !is_draft.await? {
+            return Ok(());
+        }
+        let command = RestrictDraft { file, to, name: name.to_owned() };
+        self.run(Operation::Update, self.ops.propose(self.call, command)).await
     }
 
     /// Like [`Self::delete`], but a file comes back if the deletion was a step of a save.

@@ -6,8 +6,8 @@ use node_base::{FileId, TenantId};
 use node_world::Instant;
 use raft::Consistency;
 use raft_meta::query::antivirus::ScanState;
+use raft_meta::query::content_rule;
 use raft_meta::query::version::NumberedVersion;
-use raft_meta::query::{antivirus, content_rule};
 use raft_meta::table::content_rule::RuleAction;
 use raft_meta::table::item::{Body, ItemId, Items, Versions};
 use raft_meta::{Reader, TableError, table};
@@ -19,7 +19,7 @@ use crate::error::OpError;
 
 impl Ops {
     /// Returns those of the caller's search results whose text the caller must not get. A file that
-    /// cannot be checked is among them. This waits for no scan, so the policy decides at once.
+    /// cannot be checked is among them. This waits for no scan and no save.
     ///
     /// # Errors
     /// If the caller is rejected, or the metadata cannot be read.
@@ -33,16 +33,15 @@ impl Ops {
             let tenant = viewer.tenant();
             let has_rules = viewer.is_guest() && has_blocking_rules(tables, tenant)?;
             let (mut withheld, mut unchecked) = (BTreeSet::new(), Vec::new());
-            if !has_rules && !antivirus::has_states(tables, tenant)? {
-                return Ok((withheld, unchecked));
-            }
             for file in files {
                 let Some(numbered) = current_version(tables, tenant, file)? else {
                     withheld.insert(file);
                     continue;
                 };
                 let candidate = Candidate::of_version(tables, viewer, file, numbered)?;
-                if candidate.scan.as_ref().is_some_and(|state| state.is_withheld) {
+                if candidate.scan.as_ref().is_some_and(|state| state.is_withheld)
+                    || candidate.held_until.is_some()
+                {
                     withheld.insert(file);
                 } else if has_rules {
                     unchecked.push((file, candidate.numbered));

@@ -1,16 +1,17 @@
-//! The one check between stored content and its reader: the verdict of the virus scanner, and for
-//! outsiders the content rules.
+//! The one check between stored content and its reader: the verdict of the virus scanner, the wait
+//! for a save in progress, and for outsiders the content rules.
 //!
 //! The functions that read chunks are private to this module. Other code gets an [`OpenContent`] or
 //! [`AdmittedChunks`] from the [`Gate`], or calls one of the named readers in [`exempt`].
 
 mod content;
+mod draft;
 mod excerpts;
 pub(crate) mod exempt;
 mod verdict;
 
 use chunkstore::{ChunkKey, GetError, VerifiedChunk};
-use node_base::{ConflictId, FileId};
+use node_base::{ConflictId, FileId, Timestamp, UserId};
 use raft_meta::access::Viewer;
 use raft_meta::outcome::ResourceKind;
 use raft_meta::query::antivirus::{self, ScanState};
@@ -37,6 +38,10 @@ pub(crate) struct Candidate {
     is_for_guest: bool,
     /// `None` if the scanner has no say.
     scan: Option<ScanState>,
+    /// The user who reads in person.
+    reader: Option<UserId>,
+    /// It may be the temporary file of a save in progress.
+    held_until: Option<Timestamp>,
 }
 
 impl Candidate {
@@ -58,8 +63,11 @@ impl Candidate {
         numbered: NumberedVersion,
     ) -> Result<Box<Self>, TableError> {
         let (now, tenant) = (viewer.now(), viewer.tenant());
-        let scan = antivirus::state(tables, now, tenant, subject, &numbered.version)?;
-        Ok(Box::new(Self { file, numbered, subject, is_for_guest: viewer.is_guest(), scan }))
+        let (reader, version) = (viewer.in_person(), &numbered.version);
+        let scan = antivirus::state_for_reader(tables, now, (tenant, reader), subject, version)?;
+        let held_until = raft_meta::query::draft::held_until(tables, viewer, file, version)?;
+        let is_for_guest = viewer.is_guest();
+        Ok(Box::new(Self { file, numbered, subject, is_for_guest, scan, reader, held_until }))
     }
 }
 
@@ -194,6 +202,9 @@ impl<'a> Gate<'a> {
     async fn check(self, candidate: &Candidate, audit: RuleAudit) -> Result<(), OpError> {
         if let Some(state) = &candidate.scan {
             Box::pin(self.check_verdict(candidate, state)).await?;
+        }
+        if let Some(until) = candidate.held_until {
+            Box::pin(self.wait_for_save(candidate.file, until)).await?;
         }
         self.check_rules(candidate, audit).await
     }

@@ -24,12 +24,13 @@ const REQUESTED_MAX: usize = 256;
 pub(crate) struct ScanWait(OnceLock<Instant>);
 
 impl Gate<'_> {
-    /// Returns whether the reader waits for a scan: the content leaves the organization, came from
-    /// outside, or would be refused without one.
+    /// Returns whether the reader waits for a scan: the content would be refused without one, or
+    /// is not the reader's own and leaves the organization or came from outside.
     fn awaits(self, candidate: &Candidate, state: &ScanState) -> bool {
         let leaves = candidate.is_for_guest
             || matches!(self.call.actor, Actor::Link(_) | Actor::Connector(_));
-        state.is_due() && (leaves || state.is_from_outsider || state.is_withheld)
+        state.is_due()
+            && (state.is_withheld || (!state.is_own && (leaves || state.is_from_outsider)))
     }
 
     /// Queues the content whose verdict is missing or has aged, and moves to the front what the
@@ -81,13 +82,14 @@ impl Gate<'_> {
         urgent_max: Option<Duration>,
     ) -> Result<Option<ScanState>, OpError> {
         let (ops, tenant, subject) = (self.ops, self.call.tenant(), candidate.subject);
+        let reader = (tenant, candidate.reader);
         loop {
             // Taken before the read, so that no later verdict is missed.
             let applied = ops.raft.applied();
             let (version, wall) = (candidate.numbered.version.clone(), ops.world.wall());
             let read = ops.read_local(move |tables| {
                 let now = log_time(tables)?.max(wall);
-                let state = antivirus::state(tables, now, tenant, subject, &version)?;
+                let state = antivirus::state_for_reader(tables, now, reader, subject, &version)?;
                 Ok((state, antivirus::is_down(tables)?, now))
             });
             let (Some(state), is_down, now) = read.await? else { return Ok(None) };

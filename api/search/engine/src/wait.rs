@@ -9,7 +9,6 @@ use api_ops::meta::query::catalog::Filter;
 use api_ops::meta::query::feed::{self, CursorReach};
 use api_ops::meta::query::{Denied, antivirus, item, vectorization};
 use api_ops::meta::table::acl::Target;
-use api_ops::meta::table::antivirus::UnscannedFiles;
 use api_ops::meta::table::item::ItemId;
 use api_ops::{Call, Consistency, OpError};
 use api_search::{Query, SearchError, Wait};
@@ -151,15 +150,15 @@ impl Scope<'_> {
         Ok(ticket)
     }
 
-    /// Returns the awaited files in the scope that the tenant's policy may withhold until their
-    /// virus scan. The scanner's queue has no positions in the feed, so a cursor covers all of it.
+    /// Returns the awaited files in the scope that may be withheld until their virus scan.
+    /// The scanner's queue has no positions in the feed, so a cursor covers all of it.
     fn files_needing_verdicts(
         &self,
         wait: &Wait,
         filter: &Filter,
     ) -> Result<BTreeSet<FileId>, SearchError> {
         let mut files = BTreeSet::new();
-        if antivirus::policy(self.tables, self.tenant.id)? != UnscannedFiles::Refuse {
+        if !antivirus::is_enabled(self.tables)? {
             return Ok(files);
         }
         let reach = wait.cursor.as_ref().map(|it| feed::cursor_reach(self.tables, self.viewer, it));

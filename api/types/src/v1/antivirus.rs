@@ -3,6 +3,8 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::devices::SyncedVersion;
+use super::sync::Changes;
 use crate::Time;
 
 /// What the virus scanner says about a version. Only `clean` means that it found nothing.
@@ -35,6 +37,8 @@ pub enum NotScannedCause {
     Encrypted,
     /// Every attempt failed.
     Failed,
+    /// It is, or contains, an archive that the scanner does not unpack.
+    Unsupported,
     /// A value from a later server. No server sends or accepts this variant.
     #[serde(skip_deserializing)]
     Unknown,
@@ -56,7 +60,7 @@ pub struct ScanState {
     pub cause: Option<NotScannedCause>,
     /// When the verdict was recorded. Null for `pending`, and for an empty file.
     pub scanned_at: Option<Time>,
-    /// Whether the server refuses to deliver this version in its present state.
+    /// Whether the server refuses to deliver this version to the caller in its present state.
     pub is_withheld: bool,
 }
 
@@ -86,7 +90,48 @@ pub struct ScanStateList {
     pub states: Vec<ScanState>,
 }
 
-/// Whether the server delivers versions that are `pending` or `not_scanned`.
+/// Asks the change feed for infected versions.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[non_exhaustive]
+pub struct InfectedVersionsQuery {
+    /// Adds `infected_versions` to a page of a share's feed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub infected_versions: Option<bool>,
+}
+
+/// What the virus scanner adds to a page of the change feed.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct FeedScans {
+    /// The current states of the files that have an `attributes_only` entry in this page. A verdict
+    /// or a release causes such an entry.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub scan_states: Vec<ScanState>,
+    /// If requested: the share's infected versions that the caller can read, including earlier
+    /// ones. A program that has stored one should remove it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub infected_versions: Vec<SyncedVersion>,
+}
+
+/// One page of the change feed, with the verdicts of the virus scanner.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct ChangesWithScans {
+    #[serde(flatten)]
+    pub page: Changes,
+    #[serde(flatten)]
+    pub scans: FeedScans,
+}
+
+impl ChangesWithScans {
+    pub const fn new(page: Changes, scans: FeedScans) -> Self {
+        Self { page, scans }
+    }
+}
+
+/// Whether the server delivers versions that are `not_scanned`, or `pending` while the scanner is
+/// down. While it works, only the uploader gets a `pending` version, and only under `allow`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -124,6 +169,9 @@ pub struct AntivirusSummary {
     pub infected_versions: u64,
     /// The versions that an administrator has released.
     pub released_versions: u64,
+    /// The versions that the scanner could not check, including the released ones.
+    #[serde(default)]
+    pub not_scanned_versions: u64,
     /// The versions in the scanner's queue.
     pub waiting_versions: u64,
 }
@@ -140,9 +188,12 @@ pub struct InfectedFilesQuery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(minimum = 1, maximum = 100, default = 50)]
     pub limit: Option<u32>,
+    /// Lists the versions that the scanner could not check, instead of the infected ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_scanned: Option<bool>,
 }
 
-/// A version of a file in which the scanner found malware.
+/// A version of a file in which the scanner found malware, or which it could not check.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
 #[non_exhaustive]
 pub struct InfectedFile {
@@ -154,9 +205,13 @@ pub struct InfectedFile {
     /// The path from the share's root, with a leading slash.
     pub path: String,
     pub size: u64,
-    /// The scanner's name for what it found.
+    /// The scanner's name for what it found. Empty for a version that was not scanned.
     pub signature: String,
-    /// When the version was found to be infected.
+    /// Why the version was not scanned. Absent for an infected one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "crate::unknown::optional_fallback")]
+    pub cause: Option<NotScannedCause>,
+    /// When the verdict was recorded.
     pub found_at: Time,
     /// The id of the version's author. For an upload through a link, that is the link's creator.
     pub uploaded_by: String,

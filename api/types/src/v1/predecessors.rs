@@ -100,7 +100,8 @@ impl CarriedRestriction {
 
 /// `content`: it has the other item's content. `backup`: it is named as its backup, temporary file
 /// or conflict copy. `path`: a WebDAV client wrote it to the other item's path. `guess`: a release
-/// up to 0.5.0 restricted it, for which a similar name or a neighbour was enough.
+/// up to 0.5.0 restricted it, for which a similar name or a neighbour was enough. `temporary`: a
+/// WebDAV client left it beside a restricted file, under the name of a temporary file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -109,6 +110,7 @@ pub enum CarryReason {
     Backup,
     Path,
     Guess,
+    Temporary,
     /// A value from a later server. No server sends or accepts this variant.
     #[serde(skip_deserializing)]
     Unknown,

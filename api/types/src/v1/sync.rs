@@ -203,7 +203,7 @@ pub struct Change {
     /// The item's current attributes. Omitted if it has none, or if the entry is a deletion.
     #[serde(default, skip_serializing_if = "Attributes::is_empty")]
     pub attributes: Attributes,
-    /// If true, this `updated` entry changed nothing but attributes.
+    /// If true, this `updated` entry changed nothing but attributes or the state of a virus scan.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub attributes_only: bool,
 }

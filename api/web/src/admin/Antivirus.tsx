@@ -4,6 +4,7 @@ import { useEffect, useRef } from 'react';
 
 import { api, type Schemas, unwrap } from '../api/client';
 import { invalidate } from '../api/queries';
+import { describeVerdict } from '../antivirus/verdicts';
 import { Button } from '../components/Button';
 import { Checkbox } from '../components/Field';
 import { Page } from '../components/Page';
@@ -101,7 +102,7 @@ function Actions({ file, dialogs }: { file: InfectedFile; dialogs: Dialogs }) {
   const release = () =>
     dialogs.confirm({
       title: text.releaseTitle(name),
-      message: text.releaseWarning(file.signature),
+      message: file.cause ? text.releaseUnscanned : text.releaseWarning(file.signature),
       submitLabel: text.release,
       refreshes,
       onSubmit: () => api.PUT(`${VERSION}/release`, { params }),
@@ -116,11 +117,12 @@ function Actions({ file, dialogs }: { file: InfectedFile; dialogs: Dialogs }) {
       refreshes,
       onSubmit: () => api.DELETE(VERSION, { params }),
     });
+  const deletion = { label: filesText.delete, icon: Trash2, danger: true, onSelect: remove };
   const items = file.is_released
     ? [{ label: text.blockAgain, icon: ShieldBan, onSelect: block }]
     : [
         { label: text.release, icon: ShieldCheck, onSelect: release },
-        { label: filesText.delete, icon: Trash2, danger: true, onSelect: remove },
+        ...(file.cause ? [] : [deletion]),
       ];
   return <RowMenu name={name} items={items} />;
 }
@@ -137,6 +139,18 @@ function FileCell({ file }: { file: InfectedFile }) {
 }
 
 function FindingCell({ file }: { file: InfectedFile }) {
+  if (file.cause)
+    return (
+      <>
+        {file.is_released && <span className="badge badge-warning">{text.released}</span>}
+        <p className="small">
+          {
+            describeVerdict({ status: 'not_scanned', cause: file.cause, is_withheld: false })
+              .sentence
+          }
+        </p>
+      </>
+    );
   return (
     <>
       <span className={`badge badge-${file.is_released ? 'warning' : 'danger'}`}>
@@ -149,18 +163,26 @@ function FindingCell({ file }: { file: InfectedFile }) {
   );
 }
 
-function InfectedFiles({ summary }: { summary: Summary }) {
+/** Lists the infected files, or those that the scanner could not check. */
+function ListedFiles({ summary, notScanned }: { summary: Summary; notScanned?: boolean }) {
+  const title = notScanned ? text.unscannedFiles : text.files;
   const dialogs = useDialogs();
   const query = useInfiniteQuery({
-    queryKey: FILES_KEY,
+    queryKey: [...FILES_KEY, notScanned],
     staleTime: 0,
     initialPageParam: undefined as string | undefined,
     queryFn: ({ pageParam: cursor }) =>
-      unwrap(api.GET('/api/v1/admin/antivirus/files', { params: { query: { cursor } } })),
+      unwrap(
+        api.GET('/api/v1/admin/antivirus/files', {
+          params: { query: { cursor, not_scanned: notScanned } },
+        }),
+      ),
     getNextPageParam: (page) => page.next_cursor,
   });
   // The list can have many pages, so it is read again only when the counts change.
-  const counts = [summary.infected_versions, summary.released_versions].join();
+  const counts = notScanned
+    ? String(summary.not_scanned_versions)
+    : [summary.infected_versions, summary.released_versions].join();
   const listedCounts = useRef(counts);
   useEffect(() => {
     if (listedCounts.current !== counts) void invalidate(FILES_KEY);
@@ -180,11 +202,11 @@ function InfectedFiles({ summary }: { summary: Summary }) {
   ];
   const rowKey = (file: InfectedFile) => `${file.file_id} ${file.version}`;
   return (
-    <Section card title={text.files} description={text.filesHint}>
+    <Section card title={title} description={notScanned ? text.unscannedHint : text.filesHint}>
       <Loaded query={query}>
         {() =>
           files.length > 0 ? (
-            <Table label={text.files} rows={files} rowKey={rowKey} columns={columns} />
+            <Table label={title} rows={files} rowKey={rowKey} columns={columns} />
           ) : (
             <p className="muted">{text.noFiles}</p>
           )
@@ -212,7 +234,10 @@ export function Antivirus() {
         {(summary) => (
           <>
             <Status summary={summary} />
-            {isScanningUsed(summary) && <InfectedFiles summary={summary} />}
+            {isScanningUsed(summary) && <ListedFiles summary={summary} />}
+            {summary.is_enabled && !!summary.not_scanned_versions && (
+              <ListedFiles summary={summary} notScanned />
+            )}
             {summary.is_enabled && <Policy saved={summary.unscanned_files} />}
           </>
         )}

@@ -17,7 +17,7 @@ const ICONS = {
 export function ScanMark({ file }: { file: FileItem }) {
   const state = useScanState(file);
   const isInfected = state?.status === 'infected';
-  // The change feed has no verdicts, and the offline copy may be this version.
+  // The offline copy may be this version.
   useEffect(() => {
     if (isInfected) refreshOfflineFiles(file.id);
   }, [file.id, isInfected]);

@@ -15,7 +15,7 @@ const FAST_POLL_MS = 2000;
 const SLOW_POLL_MS = 30_000;
 
 /**
- * Returns when to ask again, because verdicts and releases are not in the change feed. All queries
+ * Returns when to ask again, because a new policy or an outage is not in the change feed. All queries
  * are due at the same moments, so the rows of a list share one request.
  */
 export function pollInterval(states: ScanState[], polls: number): number | false {

@@ -73,6 +73,10 @@ fn raise(txn: &mut Txn<'_>) -> Result<(), TableError> {
             if known < Some(3) && lowest >= 3 {
                 super::save::history::start_backfill(txn)?;
             }
+            let level = node_base::feature::UNSCANNED_RELEASE;
+            if known < Some(level) && lowest >= level {
+                super::antivirus::rescan_after_upgrade(txn)?;
+            }
             // The time only matters for shares that had the same name at level 2.
             if known == Some(2) && table::some::<Shares>(txn.reader(), &(), 2)?.len() == 2 {
                 table::put::<table::dav::MountNamesSince>(txn.tables, &(), &txn.now)?;

@@ -208,6 +208,11 @@ impl Viewer {
         self.actor.tenant()
     }
 
+    /// Returns the user, unless a link's visitor, a connector or the system acts in their name.
+    pub fn in_person(&self) -> Option<UserId> {
+        matches!(self.actor(), Actor::User(_)).then(|| self.user())
+    }
+
     pub fn user(&self) -> UserId {
         self.actor.user()
     }

@@ -35,6 +35,7 @@ pub mod derived;
 pub mod directory;
 pub mod directory_sign_in;
 pub mod directory_sync;
+pub mod draft;
 pub mod editor;
 pub mod feed;
 pub mod folder_size;

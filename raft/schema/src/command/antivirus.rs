@@ -49,6 +49,7 @@ commands! {
         SetScanPolicy { unscanned_files: UnscannedFiles } -> (), feature_level 6, by User,
             escalates_to Nothing, tenant_alive ViaCaller, guests Refused, scoped_tokens Refused;
         /// Allows the delivery of an infected version and all equal content, or withholds it again.
+        /// From feature level 7, it also applies to a version that could not be scanned.
         ReleaseInfected { file: FileId, number: u32, is_released: bool } -> (), feature_level 6,
             by User, escalates_to Nothing, tenant_alive ViaCaller, guests Refused,
             scoped_tokens Refused;
@@ -89,4 +90,6 @@ pub enum ScanResult {
     Returned,
     /// The key has a current verdict, so the node did not scan.
     Known,
+    /// Needs feature level 7.
+    Unsupported,
 }

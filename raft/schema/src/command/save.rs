@@ -31,6 +31,11 @@ commands! {
             declarations: Vec<Declaration>,
         } -> Vec<DeclarationStatus>, feature_level 3, by User, escalates_to Nothing,
             tenant_alive ViaCaller, guests IfPermitted, scoped_tokens IfPermitted;
+        /// Follows a refused move of a file to a name. If that was the save of a restricted
+        /// document, the file gets the document's restrictions.
+        RestrictDraft { file: FileId, to: ParentRef, name: String } -> (), feature_level 7, by User,
+            escalates_to Nothing, tenant_alive ViaCaller, guests IfPermitted,
+            scoped_tokens IfPermitted;
     }
 }
 

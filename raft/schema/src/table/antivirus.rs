@@ -49,6 +49,10 @@ tables! {
     InfectedVersions(1018, "infected_versions"): (TenantId, FileId, u32) => (),
         owner Tenant, tenant_archive Omitted, on_item copy BuiltIn, move BuiltIn, restore BuiltIn,
         where child_of Versions[0, 1, 2];
+    /// The same for the versions whose content could not be scanned. Needs feature level 7.
+    UnscannedVersions(1120, "unscanned_versions"): (TenantId, FileId, u32) => (),
+        owner Tenant, tenant_archive Omitted, on_item copy BuiltIn, move BuiltIn, restore BuiltIn,
+        where child_of Versions[0, 1, 2];
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -113,13 +117,23 @@ pub enum ScanStatus {
     /// Infected, but an administrator has allowed its delivery.
     Released(String),
     NotScanned(NotScannedCause),
+    /// Not scanned, but an administrator has allowed its delivery. Needs feature level 7.
+    ReleasedUnscanned(NotScannedCause),
 }
 
 impl ScanStatus {
     pub fn signature(&self) -> Option<&str> {
         match self {
             Self::Infected(signature) | Self::Released(signature) => Some(signature),
-            Self::Clean | Self::NotScanned(_) => None,
+            Self::Clean | Self::NotScanned(_) | Self::ReleasedUnscanned(_) => None,
+        }
+    }
+
+    /// Returns why the content was not scanned.
+    pub const fn cause(&self) -> Option<NotScannedCause> {
+        match self {
+            Self::NotScanned(cause) | Self::ReleasedUnscanned(cause) => Some(*cause),
+            Self::Clean | Self::Infected(_) | Self::Released(_) => None,
         }
     }
 }
@@ -131,6 +145,8 @@ pub enum NotScannedCause {
     Encrypted,
     /// Every attempt failed while the scanner was working.
     Failed,
+    /// It is, or contains, an archive that the scanner does not unpack. Needs feature level 7.
+    Unsupported,
 }
 
 impl NotScannedCause {
@@ -139,6 +155,7 @@ impl NotScannedCause {
             Self::TooLarge => "too_large",
             Self::Encrypted => "encrypted",
             Self::Failed => "failed",
+            Self::Unsupported => "unsupported",
         }
     }
 }
@@ -250,6 +267,8 @@ pub struct QueuedScan {
     pub index: u64,
     /// The time of that command.
     pub queued_at: Timestamp,
+    /// A guest or a link's visitor wrote it. From feature level 7, this also marks content that its
+    /// author did not send: a connector's, or a copy of another user's.
     pub is_from_outsider: bool,
     pub failures: u32,
 }

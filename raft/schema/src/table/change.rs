@@ -115,7 +115,8 @@ pub enum ChangeKind {
     Renamed,
     Restored,
     Permissions,
-    /// Only the item's attributes changed. Needs feature level 4.
+    /// Only the item's attributes changed. Needs feature level 4. From level 7, a new state of a
+    /// file's virus scan has this kind too.
     Attributes,
 }
 

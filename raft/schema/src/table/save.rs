@@ -15,6 +15,7 @@ tables! {
     /// By folder and case-folded name. The empty name lists the deleted folders that the folder
     /// itself has replaced or, in a share's root, the restricted files that were just deleted.
     /// A name after a slash lists the items that WebDAV clients have just moved away from it.
+    /// The empty name of a file marks it as the possible draft of a save.
     /// A row may outlive the items that it names until it is next due.
     NameHistories(190, "name_histories"): (TenantId, Target, String) => NameHistory,
         owner Tenant, tenant_archive Exported, on_item copy Nothing, move BuiltIn, restore Nothing;
@@ -130,6 +131,9 @@ pub enum Fact {
     NameForm,
     /// A client that knows only paths has written it to that item's path.
     Path,
+    /// Such a client has written it beside a restricted file, under a name that programs use while
+    /// they save. Needs feature level 7.
+    Temporary,
 }
 
 /// Version 1 of [`RestrictionOrigin`]. Frozen.

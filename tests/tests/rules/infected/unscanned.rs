@@ -61,8 +61,8 @@ fn what_goes_to_or_comes_from_an_outsider_waits_for_its_verdict() {
     ] {
         clamd.pause();
         replace(scene, &content);
-        // A member does not wait for a member's file.
-        assert_eq!(get(scene, "ann", "files/{file}/content").text(), content);
+        // The uploader does not wait.
+        assert_eq!(get(scene, "bob", "files/{file}/content").text(), content);
         let response = download_during_scan(&stage, &clamd, &link, None);
         assert!(response.contains(expected), "{response}");
     }
@@ -77,8 +77,8 @@ fn what_goes_to_or_comes_from_an_outsider_waits_for_its_verdict() {
 }
 
 #[test]
-fn the_policy_decides_when_the_wait_ends_without_a_verdict() {
-    let clamd = Clamd::start();
+fn the_policy_decides_while_the_scanner_is_down() {
+    let mut clamd = Clamd::start();
     let stage = start(&clamd);
     let scene = &mut stage.scene(1);
     scene.expand("{scene} {link}");
@@ -86,7 +86,9 @@ fn the_policy_decides_when_the_wait_ends_without_a_verdict() {
     clamd.pause();
     replace(scene, "Harmless.");
     let link = "external/{link}/content?path=/payroll.txt";
-    assert_eq!(get(scene, "visitor", link).text(), "Harmless.");
+    clamd.kill();
+    wait("the scanner is down", || stage.server.problem("scanner_down").is_some());
+    wait("the file is delivered", || get(scene, "visitor", link).text() == "Harmless.");
 
     set_policy(&stage, "refuse");
     for (caller, url) in [("visitor", link), ("ann", "files/{file}/content")] {
@@ -95,7 +97,7 @@ fn the_policy_decides_when_the_wait_ends_without_a_verdict() {
         assert_eq!((reply.status, &error["reason"]), (403, &json!("not_scanned")), "{reply}");
         assert_eq!(error["params"], json!({"cause": "pending"}));
     }
-    clamd.resume();
+    clamd.restart();
     wait_for_verdicts(&stage);
     assert_eq!(get(scene, "visitor", link).text(), "Harmless.");
 }

@@ -187,7 +187,7 @@ fn not_scanned(cause: &str) -> Option<&'static str> {
             "This file is encrypted, so the virus scanner cannot check it, and this organization \
              blocks files that are not scanned. Ask an administrator or the person who shared it."
         }
-        "failed" => {
+        "failed" | "unsupported" => {
             "The virus scanner could not check this file, and this organization blocks files that \
              are not scanned. Ask an administrator or the person who shared it."
         }

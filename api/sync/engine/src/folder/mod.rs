@@ -31,7 +31,7 @@ mod synced_change;
 pub mod target;
 pub mod top_items;
 pub mod wipe;
-mod withheld;
+pub(crate) mod withheld;
 
 pub use self::actions::{Action, Keep};
 pub use self::check::{FolderCheck, check_new_folder};

@@ -192,6 +192,8 @@ impl Rounds<'_> {
                 if let Some(lent) = self.lent.take().filter(|it| is_same_pair(&it.0, &folder.pair))
                 {
                     (folder.pair, held) = *lent;
+                    // The borrower has read this folder's feed.
+                    *folder.pair.memory.has_no_infected.get_mut() = false;
                     folder.notices.clear();
                 }
                 slot.insert(Session { held, ..Session::new(world, folder, self.frontend) })
@@ -465,10 +467,14 @@ impl Session {
             memory.unsure_since.get_or_insert(self.scanned.millis());
             (self.scanned, self.next_scan) = (world.wall(), now.after(SCAN_EVERY));
             memory.watcher.iter().for_each(|watcher| watcher.forget());
+            *memory.has_no_infected.get_mut() = false;
         }
         if now.since(self.retried) >= REFUSED_FOR {
             self.retried = now;
             memory.refused.clear();
+        }
+        if self.page.as_ref().is_some_and(|page| !page.changes.scans.scan_states.is_empty()) {
+            memory.next_scan_check = now;
         }
         Box::pin(withheld::recheck(world, client, memory)).await;
         let SyncedFolder { pair, state, .. } = &mut self.folder;

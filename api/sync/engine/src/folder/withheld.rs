@@ -1,7 +1,8 @@
 //! Notices when the server delivers a file that it withheld because of its virus scan.
 //!
 //! A release, a verdict or a new policy leaves the version as it is, so the plan has the same
-//! refused step. One request for many scan states costs less than a download attempt for each.
+//! refused step. The feed reports verdicts and releases. A new policy or a scanner's outage has no
+//! entry there, so the states are also polled, which costs less than a download attempt for each.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +13,7 @@ use api_types::v1::reason::{self, Reason};
 use node_base::Duration;
 use node_world::World;
 
-use crate::failure::SkipCause;
+use crate::failure::{Failure, SkipCause};
 use crate::reconcile::pair::Memory;
 
 const IDS_MAX: usize = ScanStatesRequest::IDS_MAX;
@@ -45,6 +46,22 @@ pub(super) async fn recheck(world: &World, client: &Client, memory: &mut Memory)
             }
         }
     }
+}
+
+/// Forgets the refusals that the `states` in the change feed have ended. Returns whether it did.
+pub(crate) fn forget_outdated(
+    refused: &mut BTreeMap<Step, Failure>,
+    states: &BTreeMap<String, ScanState>,
+) -> bool {
+    let before = refused.len();
+    refused.retain(|step, failure| {
+        let Step::Download { id, .. } = step else { return true };
+        states.get(id).is_none_or(|state| {
+            let reason = failure.reason();
+            SkipCause::of_withheld(&reason).is_none() || is_withheld_for(state, &reason)
+        })
+    });
+    refused.len() < before
 }
 
 /// Whether a download would be refused for this reason. The user must see a reason that changed.

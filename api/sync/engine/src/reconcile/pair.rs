@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use api_sync_core::{Stamp, Step};
@@ -92,6 +93,8 @@ pub struct Memory {
     pub refused: BTreeMap<Step, Failure>,
     /// When the virus scans of the refused downloads may be looked up again.
     pub next_scan_check: Instant,
+    /// No synced file is infected, as far as the change feed has been read.
+    pub has_no_infected: AtomicBool,
     /// All items that the last round could not sync.
     pub skipped: Vec<(String, SkipCause)>,
     /// Since when, in milliseconds, changes may have been missed.

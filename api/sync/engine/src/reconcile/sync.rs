@@ -6,6 +6,7 @@
 //! In continuous sync, slow transfers outlive their round, and later rounds plan around them.
 
 mod content;
+mod infected;
 mod joint;
 mod open_documents;
 mod overlap;
@@ -137,7 +138,7 @@ async fn run_passes(
         state.write_unsynced(&[Edit::Folder(folder.clone())])?;
     }
     let mut run = Run { page, ..Run::new(engine, pair, state, transfers, capabilities, history)? };
-    while Box::pin(run.pass(is_other)).await? {}
+    Box::pin(run.passes(is_other)).await?;
     run.outcome.transferring = run.transfers.steps().count();
     run.outcome.is_unfinished |= run.has_postponed;
     run.questions.finish(pair, &mut run.outcome)?;

@@ -3,6 +3,7 @@
 use std::future::pending;
 
 use api_client::{CallError, Client};
+use api_types::v1::antivirus::ChangesWithScans;
 use api_types::v1::sync::ChangesQuery;
 use node_base::Duration;
 use node_world::World;
@@ -46,7 +47,8 @@ pub(crate) async fn prefetch(
     from: String,
 ) -> Option<FetchedPage> {
     let query = page_query(&pair.device.share_id, &from);
-    let changes = world.within(PREFETCH_MAX, client.changes(&query)).await.ok()?.ok()?;
+    let page = client.changes_with_scans(&query, false);
+    let changes = world.within(PREFETCH_MAX, page).await.ok()?.ok()?;
     Some(FetchedPage { from, changes, received: world.now() })
 }
 
@@ -62,8 +64,10 @@ async fn remote_change(
         ChangesQuery { wait: Some(POLL_SECONDS), ..page_query(&pair.device.share_id, &from) };
     loop {
         let started = engine.world.now();
-        match engine.client.changes(&query).await {
-            Ok(page) if page.changes.is_empty() && !page.has_more && query.wait.is_some() => {
+        match engine.client.changes_with_scans(&query, false).await {
+            Ok(ChangesWithScans { page, .. })
+                if page.changes.is_empty() && !page.has_more && query.wait.is_some() =>
+            {
                 query.cursor = Some(page.cursor);
             }
             Ok(changes) => {

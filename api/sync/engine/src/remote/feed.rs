@@ -8,12 +8,14 @@
 //! folder. The feed is read again after each snapshot, which can miss items that move during it.
 
 mod root;
+mod verdicts;
 mod write_access;
 
 use std::collections::BTreeSet;
 
 use api_client::{CallError, Client};
 use api_sync_core::RemoteFile;
+use api_types::v1::antivirus::ChangesWithScans;
 use api_types::v1::error::ErrorCode;
 use api_types::v1::files::File;
 use api_types::v1::folders::{Folder, FolderQuery};
@@ -28,6 +30,7 @@ use node_base::{Name, NamePolicy, sha256};
 use node_world::Instant;
 
 pub use self::root::SingleFile;
+use self::verdicts::Verdicts;
 use crate::failure::{Cause, Failure};
 use crate::remote::authors::Authors;
 use crate::remote::confirmations::Confirmations;
@@ -89,7 +92,7 @@ impl Touched {
 pub struct FetchedPage {
     /// The cursor that it continues.
     pub(crate) from: String,
-    pub(crate) changes: Changes,
+    pub(crate) changes: ChangesWithScans,
     pub(crate) received: Instant,
 }
 
@@ -121,6 +124,7 @@ pub struct Feed {
     authors: Option<Authors>,
     /// Changes to the state that are not stored yet.
     edits: Vec<Edit>,
+    pub(crate) verdicts: Verdicts,
 }
 
 /// A pull in progress. It has no effect on the state until it is committed.
@@ -148,7 +152,8 @@ impl Feed {
     pub fn new(share_id: String, root: Option<String>) -> Self {
         let (outside, touched, edits) = (BTreeSet::new(), Touched::default(), Vec::new());
         let (file, fetched, created, authors) = (None, None, Vec::new(), None);
-        Self { share_id, root, file, outside, touched, fetched, created, authors, edits }
+        let verdicts = Verdicts::default();
+        Self { share_id, root, file, outside, touched, fetched, created, authors, edits, verdicts }
     }
 
     /// Limits the tree to one file, if there is one.
@@ -175,7 +180,7 @@ impl Feed {
 
     /// Gives the next pull its first page. Unless that `is_current`, the pull asks for more.
     pub(crate) fn start_from(&mut self, mut page: FetchedPage, is_current: bool) {
-        page.changes.has_more |= !is_current;
+        page.changes.page.has_more |= !is_current;
         self.fetched = Some(page);
     }
 
@@ -315,6 +320,7 @@ impl Pull<'_> {
         folder_id: Option<String>,
     ) -> Result<String, PullError> {
         (self.walked, self.feed.touched.is_all) = (true, true);
+        self.feed.verdicts.needs_infected = true;
         self.note_snapshot(folder_id.as_deref());
         if self.feed.file.is_some() {
             return Box::pin(self.latest_cursor(client)).await;
@@ -387,7 +393,7 @@ impl Pull<'_> {
 
     /// Returns the page after a cursor, and keeps the restrictions that come with it.
     async fn page(&mut self, client: &Client, cursor: &str) -> Result<Changes, CallError> {
-        let Feed { share_id, touched, fetched, created, .. } = &mut *self.feed;
+        let Feed { share_id, touched, fetched, created, verdicts, .. } = &mut *self.feed;
         let (mut query, created) = (page_query(share_id, cursor), std::mem::take(created));
         // A few rows cost less than a list of all restrictions. Open intents need their rows.
         if (ITEM_IDS_MAX + 1..=SKIP_CREATED_MAX).contains(&created.len())
@@ -398,10 +404,14 @@ impl Pull<'_> {
         if touched.needs_all() {
             query.restrictions = Some(RestrictionScope::All);
         }
-        let mut page = match fetched.take().filter(|page| page.from == cursor) {
+        let fetched = fetched.take().filter(|page| page.from == cursor);
+        let has_infected = fetched.is_none() && verdicts.needs_infected;
+        let ChangesWithScans { mut page, scans, .. } = match fetched {
             Some(page) => page.changes,
-            None => client.changes(&query).await?,
+            None => client.changes_with_scans(&query, has_infected).await?,
         };
+        verdicts.record(scans, has_infected);
+        page.has_more |= verdicts.needs_infected;
         let covers_all = |it: &FeedRestrictions| it.scope == RestrictionScope::All;
         touched.listed =
             page.restrictions.take().filter(|it| covers_all(it) || touched.ids.is_empty());

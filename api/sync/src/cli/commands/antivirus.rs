@@ -28,8 +28,12 @@ Examples:
     },
     /// List infected and released versions (administrators)
     #[command(after_help = "Example:\n  scaidrive antivirus list")]
-    List,
-    /// Deliver a file that was reported wrongly, and all equal content (administrators)
+    List {
+        /// List the versions that the scanner could not check instead
+        #[arg(long)]
+        not_scanned: bool,
+    },
+    /// Deliver a file that was reported wrongly or not scanned, and equal content (administrators)
     #[command(after_help = "Example:\n  scaidrive antivirus release Team:/setup.exe")]
     Release {
         #[command(flatten)]
@@ -87,7 +91,7 @@ pub(crate) async fn run(cli: &Cli, command: AntivirusCommand) -> Result<(), Fail
         AntivirusCommand::Status { place: Some(place) } => {
             Box::pin(show_file(cli, &client, &place)).await
         }
-        AntivirusCommand::List => list(cli, &client).await,
+        AntivirusCommand::List { not_scanned } => list(cli, &client, not_scanned).await,
         AntivirusCommand::Release { target, undo } => release(cli, &client, &target, undo).await,
         AntivirusCommand::Delete { target, yes } => delete(cli, &client, &target, yes).await,
         AntivirusCommand::Policy { policy } => {
@@ -120,6 +124,7 @@ fn describe_summary(summary: &AntivirusSummary) -> Vec<String> {
         describe_policy(summary.unscanned_files),
         format!("infected versions: {}", summary.infected_versions),
         format!("released versions: {}", summary.released_versions),
+        format!("versions that are not scanned: {}", summary.not_scanned_versions),
         format!("waiting versions: {}", summary.waiting_versions),
     ]
 }
@@ -141,6 +146,7 @@ fn describe_state(state: Option<&ScanState>) -> String {
         (_, Some(NotScannedCause::TooLarge)) => "not scanned: too large".to_owned(),
         (_, Some(NotScannedCause::Encrypted)) => "not scanned: encrypted".to_owned(),
         (_, Some(NotScannedCause::Failed)) => "not scanned: the scan failed".to_owned(),
+        (_, Some(NotScannedCause::Unsupported)) => "not scanned: unsupported archive".to_owned(),
         (ScanStatus::NotScanned, _) => "not scanned".to_owned(),
         _ => "unknown".to_owned(),
     };
@@ -151,12 +157,21 @@ fn place_of(file: &InfectedFile) -> String {
     format!("{}:{}", file.share_name, file.path)
 }
 
-async fn list(cli: &Cli, client: &Client) -> Result<(), Failure> {
-    let files = client.infected_files().await?;
+async fn list(cli: &Cli, client: &Client, not_scanned: bool) -> Result<(), Failure> {
+    let (files, status, detail, empty) = if not_scanned {
+        (
+            client.unscanned_files().await?,
+            "not scanned",
+            "CAUSE",
+            "The scanner could check every file.",
+        )
+    } else {
+        (client.infected_files().await?, "infected", "SIGNATURE", "No infected files.")
+    };
     if cli.output.json {
         return files.iter().try_for_each(|file| cli.output.document(file));
     }
-    let headings = ["FILE", "VERSION", "STATUS", "SIGNATURE", "UPLOADER", "FOUND", "ID"];
+    let headings = ["FILE", "VERSION", "STATUS", detail, "UPLOADER", "FOUND", "ID"];
     let mut table = Table::new(&headings);
     for file in &files {
         let version = match file {
@@ -164,13 +179,14 @@ async fn list(cli: &Cli, client: &Client) -> Result<(), Failure> {
             InfectedFile { is_current: false, .. } => format!("{} (old)", file.version),
             _ => file.version.to_string(),
         };
-        let status = if file.is_released { "released" } else { "infected" };
+        let status = if file.is_released { "released" } else { status };
+        let detail = file.cause.map_or_else(|| file.signature.clone(), variant_name);
         let uploader = file.uploader_name.as_deref().unwrap_or(&file.uploaded_by);
         let found = cli.output.time(file.found_at);
         let place = place_of(file);
-        table.row(&[&place, &version, status, &file.signature, uploader, &found, &file.file_id]);
+        table.row(&[&place, &version, status, &detail, uploader, &found, &file.file_id]);
     }
-    cli.output.table(&table, "No infected files.")
+    cli.output.table(&table, empty)
 }
 
 /// Selects the one version that the arguments name. The list also has files in the trash, which a
@@ -204,7 +220,8 @@ fn describe_version(file: &InfectedFile) -> String {
 }
 
 async fn release(cli: &Cli, client: &Client, target: &Target, undo: bool) -> Result<(), Failure> {
-    let mut file = select(client.infected_files().await?, target)?;
+    let listed = [client.infected_files().await?, client.unscanned_files().await?].concat();
+    let mut file = select(listed, target)?;
     let verb = if undo {
         client.withhold_released_file(&file.file_id, file.version).await?;
         "withheld"

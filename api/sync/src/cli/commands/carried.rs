@@ -36,6 +36,7 @@ pub(super) async fn list(cli: &Cli, client: &Client, text: &str) -> Result<(), F
             CarryReason::Content => "same content",
             CarryReason::Backup => "backup",
             CarryReason::Path => "same path",
+            CarryReason::Temporary => "temporary file",
             CarryReason::Guess => "guess",
             _ => "unknown",
         };

@@ -32,8 +32,8 @@ export const antivirusText = {
   waitingCount: 'In der Warteschlange',
   policy: 'Nicht geprüfte Dateien',
   policyHint:
-    'Das sind Dateien, die noch warten, zu groß oder verschlüsselt sind oder deren Prüfung ' +
-    'fehlschlug.',
+    'Das sind Dateien, die der Scanner nicht lesen kann, und neue Dateien, solange er ' +
+    'ausfällt.',
   policies: {
     allow: 'Erlauben',
     refuse: 'Sperren',
@@ -46,6 +46,11 @@ export const antivirusText = {
   },
   files: 'Infizierte Dateien',
   filesHint: 'Löschen Sie eine Version, oder lassen Sie sie bei einem Fehlalarm zu.',
+  unscannedFiles: 'Dateien, die nicht geprüft werden konnten',
+  unscannedHint: 'Wenn solche Dateien gesperrt sind, können Sie eine freigeben, der Sie vertrauen.',
+  releaseUnscanned:
+    'Der Scanner konnte diese Datei nicht prüfen. Sie und jede Datei mit demselben Inhalt ' +
+    'lassen sich dann herunterladen, auch wenn solche Dateien gesperrt sind.',
   noFiles: 'Es wurden keine infizierten Dateien gefunden.',
   file: 'Datei',
   finding: 'Befund',

@@ -29,6 +29,7 @@ export const carriedText = {
     content: 'Gleicher Inhalt',
     backup: 'Sicherung, temporäre Datei oder Konfliktkopie',
     path: 'Unter demselben Pfad gespeichert',
+    temporary: 'Rest eines unvollständigen Speicherns',
     guess: 'Vermutung einer früheren ScaiDrive-Version',
     unknown: 'Anderer Grund',
   },

@@ -10,6 +10,7 @@ export const scanningText = {
   causes: {
     too_large: 'Nicht geprüft: zu groß',
     encrypted: 'Nicht geprüft: verschlüsselt',
+    unsupported: 'Nicht geprüft: nicht unterstütztes Format',
     failed: 'Nicht geprüft: Prüfung fehlgeschlagen',
   },
   errors: {

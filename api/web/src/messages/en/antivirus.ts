@@ -26,7 +26,7 @@ export const antivirusText = {
   releasedCount: 'Released',
   waitingCount: 'In the queue',
   policy: 'Files that are not scanned',
-  policyHint: 'These are files that still wait, are too large or encrypted, or whose scan failed.',
+  policyHint: 'These are files that the scanner cannot read, and new files while it is down.',
   policies: {
     allow: 'Allow them',
     refuse: 'Block them',
@@ -39,6 +39,11 @@ export const antivirusText = {
   },
   files: 'Infected files',
   filesHint: 'Delete a version, or release it if the finding is a false alarm.',
+  unscannedFiles: 'Files that could not be scanned',
+  unscannedHint: 'If such files are blocked, you can release one that you trust.',
+  releaseUnscanned:
+    'The scanner could not check this file. It, and every file with the same content, can ' +
+    'then be downloaded even if such files are blocked.',
   noFiles: 'No infected files have been found.',
   file: 'File',
   finding: 'Finding',

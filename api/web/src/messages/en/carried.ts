@@ -25,6 +25,7 @@ export const carriedText = {
     content: 'Same content',
     backup: 'Backup, temporary file or conflict copy',
     path: 'Saved to the same path',
+    temporary: 'Left by an unfinished save',
     guess: 'Guess by an earlier version of ScaiDrive',
     unknown: 'Other reason',
   },

@@ -10,6 +10,7 @@ export const scanningText = {
   causes: {
     too_large: 'Not scanned: too large',
     encrypted: 'Not scanned: encrypted',
+    unsupported: 'Not scanned: unsupported format',
     failed: 'Not scanned: the scan failed',
   },
   errors: {

@@ -29,9 +29,7 @@ export const antivirusText = {
   releasedCount: 'Desbloqueadas',
   waitingCount: 'En cola',
   policy: 'Archivos sin analizar',
-  policyHint:
-    'Son los archivos que aún esperan, son demasiado grandes, están cifrados o cuyo análisis ' +
-    'falló.',
+  policyHint: 'Son los archivos que el antivirus no puede leer, y los nuevos mientras está caído.',
   policies: {
     allow: 'Permitirlos',
     refuse: 'Bloquearlos',
@@ -44,6 +42,11 @@ export const antivirusText = {
   },
   files: 'Archivos infectados',
   filesHint: 'Elimina una versión, o desbloquéala si es una falsa alarma.',
+  unscannedFiles: 'Archivos que no se pudieron analizar',
+  unscannedHint: 'Si estos archivos están bloqueados, puede liberar uno en el que confíe.',
+  releaseUnscanned:
+    'El antivirus no pudo analizar este archivo. Este y todo archivo con el mismo contenido ' +
+    'se podrán descargar, aunque estos archivos estén bloqueados.',
   noFiles: 'No se han encontrado archivos infectados.',
   file: 'Archivo',
   finding: 'Detección',

@@ -28,6 +28,7 @@ export const carriedText = {
     content: 'Mismo contenido',
     backup: 'Copia de seguridad, archivo temporal o copia en conflicto',
     path: 'Guardado en la misma ruta',
+    temporary: 'Quedó de un guardado sin terminar',
     guess: 'Suposición de una versión anterior de ScaiDrive',
     unknown: 'Otro motivo',
   },

@@ -10,6 +10,7 @@ export const scanningText = {
   causes: {
     too_large: 'Sin analizar: demasiado grande',
     encrypted: 'Sin analizar: cifrado',
+    unsupported: 'Sin analizar: formato no compatible',
     failed: 'Sin analizar: el análisis falló',
   },
   errors: {

@@ -32,8 +32,8 @@ export const antivirusText = {
   waitingCount: 'En attente',
   policy: 'Fichiers non analysés',
   policyHint:
-    'Ce sont les fichiers encore en attente, trop volumineux, chiffrés ou dont l’analyse a ' +
-    'échoué.',
+    'Ce sont les fichiers que l’antivirus ne peut pas lire, et les nouveaux fichiers pendant ' +
+    'sa panne.',
   policies: {
     allow: 'Les autoriser',
     refuse: 'Les bloquer',
@@ -46,6 +46,12 @@ export const antivirusText = {
   },
   files: 'Fichiers infectés',
   filesHint: 'Supprimez une version, ou débloquez-la s’il s’agit d’une fausse alerte.',
+  unscannedFiles: 'Fichiers qui n’ont pas pu être analysés',
+  unscannedHint:
+    'Si ces fichiers sont bloqués, vous pouvez en débloquer un auquel vous faites confiance.',
+  releaseUnscanned:
+    'L’antivirus n’a pas pu analyser ce fichier. Celui-ci et tout fichier de même contenu ' +
+    'pourront être téléchargés, même si ces fichiers sont bloqués.',
   noFiles: 'Aucun fichier infecté n’a été trouvé.',
   file: 'Fichier',
   finding: 'Détection',

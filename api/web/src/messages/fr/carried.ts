@@ -28,6 +28,7 @@ export const carriedText = {
     content: 'Même contenu',
     backup: 'Sauvegarde, fichier temporaire ou copie de conflit',
     path: 'Enregistré au même chemin',
+    temporary: 'Laissé par un enregistrement inachevé',
     guess: 'Supposition d’une ancienne version de ScaiDrive',
     unknown: 'Autre raison',
   },

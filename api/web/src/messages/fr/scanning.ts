@@ -10,6 +10,7 @@ export const scanningText = {
   causes: {
     too_large: 'Non analysé\u00a0: trop volumineux',
     encrypted: 'Non analysé\u00a0: chiffré',
+    unsupported: 'Non analysé\u00a0: format non pris en charge',
     failed: 'Non analysé\u00a0: l’analyse a échoué',
   },
   errors: {

@@ -32,8 +32,8 @@ export const antivirusText = {
   waitingCount: 'In de wachtrij',
   policy: 'Niet-gescande bestanden',
   policyHint:
-    'Dit zijn bestanden die nog wachten, te groot of versleuteld zijn, of waarvan de scan is ' +
-    'mislukt.',
+    'Dit zijn bestanden die de scanner niet kan lezen, en nieuwe bestanden zolang hij niet ' +
+    'werkt.',
   policies: {
     allow: 'Toestaan',
     refuse: 'Blokkeren',
@@ -46,6 +46,11 @@ export const antivirusText = {
   },
   files: 'Besmette bestanden',
   filesHint: 'Verwijder een versie, of geef deze vrij als het vals alarm is.',
+  unscannedFiles: 'Bestanden die niet konden worden gescand',
+  unscannedHint: 'Als zulke bestanden zijn geblokkeerd, kunt u er een vrijgeven dat u vertrouwt.',
+  releaseUnscanned:
+    'De scanner kon dit bestand niet controleren. Dit bestand en elk bestand met dezelfde ' +
+    'inhoud kan dan worden gedownload, ook als zulke bestanden zijn geblokkeerd.',
   noFiles: 'Er zijn geen besmette bestanden gevonden.',
   file: 'Bestand',
   finding: 'Bevinding',

@@ -27,6 +27,7 @@ export const carriedText = {
     content: 'Zelfde inhoud',
     backup: 'Back-up, tijdelijk bestand of conflictkopie',
     path: 'Op hetzelfde pad opgeslagen',
+    temporary: 'Achtergebleven na onvoltooid opslaan',
     guess: 'Vermoeden van een eerdere versie van ScaiDrive',
     unknown: 'Andere reden',
   },

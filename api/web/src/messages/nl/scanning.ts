@@ -10,6 +10,7 @@ export const scanningText = {
   causes: {
     too_large: 'Niet gescand: te groot',
     encrypted: 'Niet gescand: versleuteld',
+    unsupported: 'Niet gescand: niet-ondersteunde indeling',
     failed: 'Niet gescand: de scan is mislukt',
   },
   errors: {

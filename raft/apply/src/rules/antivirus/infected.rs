@@ -4,13 +4,14 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use node_base::{FileId, Permission, TenantId, UserId};
-use raft_meta::query::antivirus::{self as query, ListedVersion};
+use node_base::{FileId, Permission, TenantId, UserId, feature};
+use raft_meta::query::antivirus::{self as query, Finding, ListedVersion};
 use raft_schema::chain::Chain;
 use raft_schema::outcome::{Refusal, ResourceKind};
 use raft_schema::table::acl::Target;
 use raft_schema::table::antivirus::{
     ContentScans, InfectedVersions, ScanStatus, ScanSubject, ScanTicket, ScanVerdict,
+    UnscannedVersions,
 };
 use raft_schema::table::audit::Category;
 use raft_schema::table::conflict::Conflicts;
@@ -39,8 +40,8 @@ impl Reporter {
         self.reported
     }
 
-    /// Lists a version if its content has a signature. The first time, an infected one also gets
-    /// an audit event and notices. A conflict gets only the event.
+    /// Lists a version if its content has a signature or was not scanned. The first time, an
+    /// infected one also gets an audit event and notices. A conflict gets only the event.
     pub(super) fn report(
         &mut self,
         txn: &mut Txn<'_>,
@@ -49,6 +50,9 @@ impl Reporter {
     ) -> Result<(), Abort> {
         let found = query::verdict(txn.reader(), tenant, &version.content)?;
         let Some(status) = found.map(|(_, verdict)| verdict.status) else { return Ok(()) };
+        if let ScanSubject::Version(file, number) = subject {
+            list_unscanned(txn, (tenant, file, number), status.cause().is_some())?;
+        }
         let Some(signature) = status.signature() else { return Ok(()) };
         let is_infected = matches!(status, ScanStatus::Infected(_));
         let (item, detail) = match subject {
@@ -102,9 +106,28 @@ impl Reporter {
     }
 }
 
-fn load_for_admin(txn: &Txn<'_>, (file, number): (FileId, u32)) -> Result<ListedVersion, Abort> {
+fn list_unscanned(
+    txn: &mut Txn<'_>,
+    key: (TenantId, FileId, u32),
+    is_unscanned: bool,
+) -> Result<(), TableError> {
+    if txn.level()? < feature::UNSCANNED_RELEASE {
+        return Ok(());
+    }
+    match (is_unscanned, table::has::<UnscannedVersions>(txn.reader(), &key)?) {
+        (true, false) => table::put::<UnscannedVersions>(txn.tables, &key, &()),
+        (false, true) => table::delete::<UnscannedVersions>(txn.tables, &key),
+        _ => Ok(()),
+    }
+}
+
+fn load_for_admin(
+    txn: &Txn<'_>,
+    (file, number): (FileId, u32),
+    finding: Finding,
+) -> Result<ListedVersion, Abort> {
     authorize::require_admin(txn)?;
-    let found = query::listed(txn.reader(), (txn.author()?.0, file, number))?;
+    let found = query::listed(txn.reader(), (txn.author()?.0, file, number), finding)?;
     Ok(found.ok_or(Refusal::NotFound(ResourceKind::Version))?)
 }
 
@@ -114,8 +137,9 @@ fn record(
     (file, number): (FileId, u32),
     verdict: &ScanVerdict,
 ) -> Result<(), Abort> {
-    let signature = verdict.status.signature().unwrap_or_default().to_owned();
-    let payload = vec![("version", number.to_string()), ("signature", signature)];
+    let mut payload = vec![("version", number.to_string())];
+    payload.extend(verdict.status.signature().map(|name| ("signature", name.to_owned())));
+    payload.extend(verdict.status.cause().map(|cause| ("cause", cause.name().to_owned())));
     audit::record(txn, txn.author()?.0, Draft::warning(Category::Security, action, file, payload))
 }
 
@@ -124,20 +148,30 @@ pub(super) fn release(
     version: (FileId, u32),
     is_released: bool,
 ) -> Result<(), Abort> {
-    let ListedVersion { key, mut verdict, .. } = load_for_admin(txn, version)?;
-    let action;
-    (verdict.status, action) = match (verdict.status, is_released) {
-        (ScanStatus::Infected(name), true) => (ScanStatus::Released(name), "file.released"),
-        (ScanStatus::Released(name), false) => (ScanStatus::Infected(name), "file.release_undone"),
+    let (tenant, _) = txn.author()?;
+    let is_unscanned = txn.level()? >= feature::UNSCANNED_RELEASE
+        && query::listed(txn.reader(), (tenant, version.0, version.1), Finding::NotScanned)?
+            .is_some();
+    let finding = if is_unscanned { Finding::NotScanned } else { Finding::Infected };
+    let ListedVersion { key, mut verdict, .. } = load_for_admin(txn, version, finding)?;
+    verdict.status = match (verdict.status, is_released) {
+        (ScanStatus::Infected(name), true) => ScanStatus::Released(name),
+        (ScanStatus::Released(name), false) => ScanStatus::Infected(name),
+        (ScanStatus::NotScanned(cause), true) => ScanStatus::ReleasedUnscanned(cause),
+        (ScanStatus::ReleasedUnscanned(cause), false) => ScanStatus::NotScanned(cause),
         _ => return Ok(()),
     };
-    let (tenant, _) = txn.author()?;
     table::put::<ContentScans>(txn.tables, &key.in_tenant(tenant), &verdict)?;
-    record(txn, action, version, &verdict)
+    super::feed::report_release(txn, tenant, finding, key)?;
+    if is_released {
+        record(txn, "file.released", version, &verdict)
+    } else {
+        record(txn, "file.release_undone", version, &verdict)
+    }
 }
 
 pub(super) fn delete(txn: &mut Txn<'_>, file: FileId, number: u32) -> Result<(), Abort> {
-    let found = load_for_admin(txn, (file, number))?;
+    let found = load_for_admin(txn, (file, number), Finding::Infected)?;
     if found.is_released() {
         return Err(field::rule("version", "is released; undo the release first").into());
     }
@@ -167,7 +201,7 @@ fn last_good_version(txn: &Txn<'_>, file: FileId, current: u32) -> Result<Option
     let mut keys = table::some::<Versions>(tables, &(tenant, file), usize::MAX)?;
     keys.sort_by_key(|(_, _, number)| (*number > current, Reverse(*number)));
     for key in keys {
-        if query::listed(tables, key)?.is_none_or(|found| found.is_released()) {
+        if query::listed(tables, key, Finding::Infected)?.is_none_or(|found| found.is_released()) {
             return Ok(Some(key.2));
         }
     }

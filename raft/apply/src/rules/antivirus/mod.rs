@@ -4,6 +4,7 @@
 //! records the verdict. The queue's rows have keys of their own, so that a large copy can write
 //! them into its staging layer. The shared rows, such as claims and audit events, come later.
 
+mod feed;
 mod infected;
 pub(crate) mod job;
 pub(crate) mod queue;
@@ -18,7 +19,7 @@ use raft_schema::command::antivirus::AntivirusCommand;
 use raft_schema::outcome::{CommandOutput, Invalid, Refusal};
 use raft_schema::table::antivirus::{
     ContentScans, InfectedVersions, ManifestKeys, ScanClaims, ScanPolicies, Scanner, ScannerReport,
-    ScannerReports, ScannerSettings, Scanners, UnscannedFiles,
+    ScannerReports, ScannerSettings, Scanners, UnscannedFiles, UnscannedVersions,
 };
 use raft_schema::table::audit::{Category, Severity};
 use raft_schema::table::job::{LayerState, StagingLayers};
@@ -128,15 +129,31 @@ fn disable(txn: &mut Txn<'_>) -> Result<(), Abort> {
 
 fn start_scan(txn: &mut Txn<'_>, again: bool) -> Result<CommandOutput, Abort> {
     let off = || field::rule("antivirus", "is off; run `scaidrived antivirus enable` first");
-    let mut scanner = enabled(txn)?.ok_or_else(off)?;
+    enabled(txn)?.ok_or_else(off)?;
     if again {
-        scanner.round = scanner.round.wrapping_add(1);
-        table::put::<Scanners>(txn.tables, &(), &scanner)?;
+        age_verdicts(txn)?;
     }
     let id = job::start(txn, None)?;
     let payload = vec![("again", again.to_string()), ("job_id", id.to_string())];
     record_cluster_event(txn, ("antivirus.scan_started", Severity::Info), payload)?;
     Ok(CommandOutput::Job(id))
+}
+
+/// Makes all verdicts but the infected ones count as aged.
+fn age_verdicts(txn: &mut Txn<'_>) -> Result<(), TableError> {
+    let Some(mut scanner) = table::get::<Scanners>(txn.reader(), &())? else { return Ok(()) };
+    scanner.round = scanner.round.wrapping_add(1);
+    table::put::<Scanners>(txn.tables, &(), &scanner)
+}
+
+/// Scans everything again when the cluster reaches level 7. Below it, an archive that the scanner
+/// did not unpack counts as clean.
+pub(crate) fn rescan_after_upgrade(txn: &mut Txn<'_>) -> Result<(), TableError> {
+    age_verdicts(txn)?;
+    if enabled(txn)?.is_some() {
+        job::start(txn, None)?;
+    }
+    Ok(())
 }
 
 fn store_report(txn: &mut Txn<'_>, report: &ScannerReport) -> Result<(), Abort> {
@@ -192,15 +209,19 @@ pub(crate) fn remove_with_manifest(
     Ok(())
 }
 
-/// Takes a deleted version off the administrators' list. The next claim drops its queue entry.
+/// Takes a deleted version off the administrators' lists. The next claim drops its queue entry.
 pub(crate) fn remove_with_version(
     txn: &mut Txn<'_>,
     key: &(TenantId, FileId, u32),
 ) -> Result<(), TableError> {
-    if table::has::<Scanners>(txn.reader(), &())?
-        && table::has::<InfectedVersions>(txn.reader(), key)?
-    {
+    if !table::has::<Scanners>(txn.reader(), &())? {
+        return Ok(());
+    }
+    if table::has::<InfectedVersions>(txn.reader(), key)? {
         table::delete::<InfectedVersions>(txn.tables, key)?;
+    }
+    if table::has::<UnscannedVersions>(txn.reader(), key)? {
+        table::delete::<UnscannedVersions>(txn.tables, key)?;
     }
     Ok(())
 }

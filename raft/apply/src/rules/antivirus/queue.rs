@@ -1,6 +1,6 @@
 //! Adds content to the queue for virus scans, and takes it out.
 
-use node_base::TenantId;
+use node_base::{FileId, TenantId, feature};
 use raft_meta::query::antivirus::{self as query, ScanState};
 use raft_schema::caller::Caller;
 use raft_schema::command::antivirus::SCAN_REQUESTS_MAX;
@@ -8,7 +8,7 @@ use raft_schema::table::antivirus::{
     InfectedVersions, QueuedScan, QueuedScans, ScanPriority, ScanQueue, ScanSize, ScanSubject,
     content_id,
 };
-use raft_schema::table::item::Version;
+use raft_schema::table::item::{Version, Versions};
 use raft_schema::table::{self, Table};
 use raft_schema::tables::TableError;
 
@@ -34,7 +34,8 @@ pub(crate) fn add_new(
         let ScanSubject::Version(file, number) = subject else { return Ok(()) };
         return table::put::<InfectedVersions>(txn.tables, &(tenant, file, number), &());
     }
-    if !state.is_due() && state.status.as_ref().is_none_or(|it| it.signature().is_none()) {
+    let has_signature = state.status.as_ref().is_some_and(|it| it.signature().is_some());
+    if !state.is_due() && !has_signature && !state.is_unlisted() {
         return Ok(());
     }
     let is_from_outsider = match txn.caller {
@@ -42,7 +43,30 @@ pub(crate) fn add_new(
         Caller::User(caller) => table::guest::is_guest(txn.reader(), tenant, caller.user)?,
         Caller::Node(_) | Caller::System(_) => false,
     };
-    put(txn, key, version, priority(&state, is_from_outsider), is_from_outsider)
+    let is_imported = txn.caller.connector().is_some() && txn.level()? >= feature::PENDING_DELIVERY;
+    put(txn, key, version, priority(&state, is_from_outsider), is_from_outsider || is_imported)
+}
+
+/// Returns whether the caller did not upload a version that they are about to copy.
+pub(crate) fn is_foreign(txn: &Txn<'_>, file: FileId, number: u32) -> Result<bool, Abort> {
+    if !query::is_enabled(txn.reader())? || txn.level()? < feature::PENDING_DELIVERY {
+        return Ok(false);
+    }
+    let (tenant, user) = txn.author()?;
+    let version = table::get::<Versions>(txn.reader(), &(tenant, file, number))?;
+    let key = (tenant, ScanSubject::Version(file, number));
+    Ok(version.is_some_and(|version| version.created_by != user)
+        || table::get::<QueuedScans>(txn.reader(), &key)?.is_some_and(|it| it.is_from_outsider))
+}
+
+/// Makes the author of such a copy wait for its verdict like everyone else.
+pub(crate) fn mark_foreign(txn: &mut Txn<'_>, file: FileId, number: u32) -> Result<(), Abort> {
+    let key = (txn.author()?.0, ScanSubject::Version(file, number));
+    if let Some(entry) = table::get::<QueuedScans>(txn.reader(), &key)? {
+        let entry = QueuedScan { is_from_outsider: true, ..entry };
+        table::put::<QueuedScans>(txn.tables, &key, &entry)?;
+    }
+    Ok(())
 }
 
 fn priority(state: &ScanState, is_urgent: bool) -> ScanPriority {

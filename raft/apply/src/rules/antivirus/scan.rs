@@ -1,6 +1,6 @@
 //! Hands queued content to the nodes under a lease, and stores the verdicts that they record.
 
-use node_base::{Duration, NodeId};
+use node_base::{Duration, NodeId, feature};
 use raft_meta::query::antivirus::{self as query, Unclaimed};
 use raft_schema::command::antivirus::{
     SCAN_BATCH_MAX, SCAN_LEASE, ScanRecord, ScanResult, ScanTask,
@@ -8,14 +8,14 @@ use raft_schema::command::antivirus::{
 use raft_schema::table;
 use raft_schema::table::antivirus::{
     ContentKey, ContentScans, ManifestKeys, NotScannedCause, QueuedScans, ScanClaim, ScanClaims,
-    ScanPriority, ScanSize, ScanStatus, ScanTicket, ScanVerdict, content_id,
+    ScanPriority, ScanSize, ScanStatus, ScanSubject, ScanTicket, ScanVerdict, content_id,
 };
 use raft_schema::table::chunk::Chunks;
 use raft_schema::table::item::{Content, Version};
 use raft_schema::tables::TableError;
 
 use super::infected::Reporter;
-use super::{calling_node, check_count, job, queue};
+use super::{calling_node, check_count, feed, job, queue};
 use crate::rules::{Abort, Txn};
 
 /// Failed scans after which content counts as not scanned.
@@ -83,7 +83,7 @@ pub(super) fn claim(
     Ok(tasks)
 }
 
-/// Ends the entry and the claim of a subject that needs no further scan, and reports an infection.
+/// Ends the entry and the claim of a subject that needs no further scan, and reports its verdict.
 fn settle(
     txn: &mut Txn<'_>,
     ticket: ScanTicket,
@@ -91,11 +91,17 @@ fn settle(
     reporter: &mut Reporter,
 ) -> Result<(), Abort> {
     table::delete::<ScanClaims>(txn.tables, &(ticket.tenant, ticket.content))?;
-    let was_queued = queue::remove(txn, (ticket.tenant, ticket.subject))?.is_some();
-    match version {
-        Some(version) if was_queued => reporter.report(txn, ticket, version),
-        _ => Ok(()),
-    }
+    let entry = queue::remove(txn, (ticket.tenant, ticket.subject))?;
+    let Some((entry, version)) = entry.zip(version) else { return Ok(()) };
+    reporter.report(txn, ticket, version)?;
+    let ScanSubject::Version(file, _) = ticket.subject else { return Ok(()) };
+    let found = query::verdict(txn.reader(), ticket.tenant, &version.content)?;
+    // No reader has waited for an existing file, and a device may hold an earlier version.
+    let is_news = found.is_some_and(|(_, verdict)| {
+        matches!(verdict.status, ScanStatus::Infected(_))
+            || (entry.priority != ScanPriority::Existing && version.superseded_at.is_none())
+    });
+    if is_news { feed::report(txn, ticket.tenant, file) } else { Ok(()) }
 }
 
 pub(super) fn renew(txn: &mut Txn<'_>, tickets: &[ScanTicket]) -> Result<(), Abort> {
@@ -134,18 +140,14 @@ pub(super) fn record(
             }
             ScanResult::TooLarge => Some(ScanStatus::NotScanned(NotScannedCause::TooLarge)),
             ScanResult::Encrypted => Some(ScanStatus::NotScanned(NotScannedCause::Encrypted)),
+            ScanResult::Unsupported => Some(ScanStatus::NotScanned(NotScannedCause::Unsupported)),
             ScanResult::Failed if is_holder => count_failure(txn, ticket)?,
             ScanResult::Failed | ScanResult::Returned | ScanResult::Known => None,
         };
         let scanned = key.zip(status);
         if let Some((key, status)) = scanned.clone() {
             let (scanned_at, round) = (txn.now, scanner.round);
-            store_verdict(
-                txn,
-                ticket,
-                key,
-                &ScanVerdict { status, scanned_at, signatures, round },
-            )?;
+            store_verdict(txn, ticket, key, ScanVerdict { status, scanned_at, signatures, round })?;
         }
         // A node with old signatures records a verdict that may count as aged at once.
         if scanned.is_some() || !is_due(txn, ticket, &version)? {
@@ -190,15 +192,22 @@ fn store_verdict(
     txn: &mut Txn<'_>,
     ScanTicket { tenant, .. }: ScanTicket,
     key: ContentKey,
-    verdict: &ScanVerdict,
+    mut verdict: ScanVerdict,
 ) -> Result<(), TableError> {
     let old = table::get::<ContentScans>(txn.reader(), &key.in_tenant(tenant))?;
     // Neither a node with older signatures nor a late scan undoes a finding or a release.
     if old.as_ref().is_some_and(|old| old.status.signature().is_some()) {
         return Ok(());
     }
-    table::put::<ContentScans>(txn.tables, &key.in_tenant(tenant), verdict)?;
-    if old.is_some() && verdict.status.signature().is_some() {
+    let old = old.map(|old| old.status);
+    if let (Some(ScanStatus::ReleasedUnscanned(_)), Some(cause)) = (&old, verdict.status.cause()) {
+        verdict.status = ScanStatus::ReleasedUnscanned(cause);
+    }
+    table::put::<ContentScans>(txn.tables, &key.in_tenant(tenant), &verdict)?;
+    let was_clean = old == Some(ScanStatus::Clean) && txn.level()? >= feature::UNSCANNED_RELEASE;
+    if (old.is_some() && verdict.status.signature().is_some())
+        || (was_clean && verdict.status.cause().is_some())
+    {
         // Other versions with this content have left the queue, and no index leads to them.
         job::start(txn, Some(tenant))?;
     }

@@ -29,7 +29,7 @@ use super::tree::{
 use super::version;
 use crate::rules::permission::restrict::Age;
 use crate::rules::quota::{self, Delta};
-use crate::rules::save::{document, split_move, successor};
+use crate::rules::save::{document, draft, split_move, successor};
 use crate::rules::{Abort, Txn, antivirus, content, feed, import};
 
 /// Fully stored content, with one reference to it.
@@ -192,6 +192,7 @@ pub(crate) fn create(
     record(txn, tenant, "file.created", ItemId::File(id), Vec::new())?;
     successor::inherit(txn, ItemId::File(id), (folder, &item.name), Age::New)?;
     split_move::after_upload(txn, item.share, ItemId::File(id), Age::New)?;
+    draft::protect(txn, id, Age::New)?;
     Ok(id)
 }
 

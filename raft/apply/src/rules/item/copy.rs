@@ -41,6 +41,7 @@ pub(crate) fn plan(
 ) -> Result<Transfer, Abort> {
     let source = load_live(txn, id, Permission::Read)?;
     super::require_revision(txn, &source)?;
+    crate::rules::save::draft::require_not_held(txn, &source)?;
     let target = destination_of(txn, to)?;
     descendants.require(txn, &source, Permission::Read)?;
     let name = parse_name(text.unwrap_or(leaf(&source)?.1.name.as_str()), &target)?;
@@ -211,6 +212,9 @@ impl<'a> Copier<'a> {
         let copy: FileId = txn.new_id();
         let version = Version { id: txn.new_id(), created_by: user, created_at: txn.now, ..row };
         super::version::put(txn, (tenant, copy, 1), &version)?;
+        if antivirus::queue::is_foreign(txn, id, number)? {
+            antivirus::queue::mark_foreign(txn, copy, 1)?;
+        }
         if plant::on(Bug::ForgetCopyScan) {
             antivirus::queue::remove(txn, (tenant, ScanSubject::Version(copy, 1)))?;
         }

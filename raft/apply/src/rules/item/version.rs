@@ -50,8 +50,13 @@ pub(crate) fn restore(txn: &mut Txn<'_>, file: FileId, number: u32) -> Result<It
         return super::view(txn, ItemId::File(id));
     }
     content::add_ref(txn, tenant, item.share, &row.content)?;
+    let is_foreign = antivirus::queue::is_foreign(txn, id, number)?;
     let version = new_version(txn, user, Prepared::from(row));
     supersede(txn, tenant, id, item, version, ChangeKind::Updated)?;
+    if is_foreign {
+        let restored = super::commit::stored_file(txn, id, false)?.number;
+        antivirus::queue::mark_foreign(txn, id, restored)?;
+    }
     let payload = vec![("version", number.to_string())];
     record_change(txn, "version.restored", &chain, payload)?;
     super::view(txn, ItemId::File(id))

@@ -86,10 +86,24 @@ pub(crate) fn carry_over(
 }
 
 /// Leaves only the caller's access, for content whose restrictions are unknown.
-pub(crate) fn make_private(txn: &mut Txn<'_>, item: &Chain, age: Age) -> Result<(), Abort> {
+pub(crate) fn make_private(
+    txn: &mut Txn<'_>,
+    item: &Chain,
+    (age, fact): (Age, Fact),
+) -> Result<(), Abort> {
     let permissions = txn.viewer()?.without_limit().verdict(txn.reader(), item)?.uncapped();
     let acl = private_acl(txn, &[item], permissions)?;
-    store(txn, item, acl, None, (age, Fact::Content))
+    store(txn, item, acl, None, (age, fact))
+}
+
+/// Gives an item the permissions of its folder. Checks no permission.
+pub(crate) fn lift(txn: &mut Txn<'_>, item: &Chain) -> Result<(), Abort> {
+    change(txn, item, Acl { entries: Vec::new(), inherits: true })
+}
+
+/// Returns whether an item is hidden from a reader of its folder.
+pub(crate) fn is_hidden_in_folder(txn: &Txn<'_>, item: &Chain) -> Result<bool, Abort> {
+    hides_content(txn, item, 1, Fact::Content)
 }
 
 /// Gives items whose restrictions were carried over the permissions of their folders.
@@ -109,7 +123,7 @@ pub(super) fn release(txn: &mut Txn<'_>, share: ShareId, items: &[ItemId]) -> Re
         }
         mirrored::check_edit(txn, &chain)?;
         own_end::require_none(txn, &chain, "ids")?;
-        change(txn, &chain, Acl { entries: Vec::new(), inherits: true })?;
+        lift(txn, &chain)?;
         record(txn, tenant, "permission.released", chain.target(), Vec::new())?;
     }
     Ok(())

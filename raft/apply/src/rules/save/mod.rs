@@ -4,12 +4,14 @@
 //!    because a mistake would make an external link serve an unrelated file.
 //! 2. A new item has its folder's permissions, unless a fact ties it to a restricted item
 //!    ([`successor`]). A mistake would keep the item from its readers.
+//! 3. The temporary file of a save reaches nobody before the save ends ([`draft`]).
 //!
-//! Both are decided in the commit of the write, and need feature level 3.
+//! Each is decided in the commit of the write. The first two need feature level 3, and the last 7.
 
 mod declare;
 pub(crate) mod departure;
 pub(crate) mod document;
+pub(crate) mod draft;
 mod guesses;
 pub(crate) mod history;
 pub(crate) mod scratch;
@@ -40,6 +42,9 @@ pub(super) fn run(txn: &mut Txn<'_>, command: &SaveCommand) -> Result<CommandOut
         }
         SaveCommand::ReserveName { folder, name } => {
             document::reserve(txn, *folder, name).map(CommandOutput::Item)
+        }
+        SaveCommand::RestrictDraft { file, to, name } => {
+            draft::restrict_refused(txn, *file, *to, name).map(|()| CommandOutput::Done)
         }
         SaveCommand::DeclarePredecessors { share, declarations } => {
             declare::run(txn, *share, declarations).map(CommandOutput::Declarations)

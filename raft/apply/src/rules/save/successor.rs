@@ -163,7 +163,7 @@ pub(super) fn restrict_for(
     let predecessor = match predecessor {
         Some(predecessor) => predecessor,
         None if is_protected => return Err(Refusal::TokenLimited.into()),
-        None => return restrict::make_private(txn, &chain, age),
+        None => return restrict::make_private(txn, &chain, (age, Fact::Content)),
     };
     let Some(source) = readable(txn, predecessor)? else { return Ok(()) };
     if is_protected && restrict::would_narrow(txn, &source, &chain)? {

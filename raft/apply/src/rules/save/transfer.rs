@@ -10,17 +10,19 @@ use raft_schema::outcome::{ItemView, Refusal};
 use raft_schema::table::item::ItemId;
 use raft_schema::table::save::{Fact, SAVE_WINDOW, Vacancy};
 
-use super::{chain_of, document, folder_chain, scratch, successor, tenant};
+use super::{chain_of, document, draft, folder_chain, scratch, successor, tenant};
 use crate::rules::dav::{copy_properties, overwrite};
 use crate::rules::item::subtree::Descendants;
 use crate::rules::item::tree::{id_string, leaf, load_live, parse_name, record};
 use crate::rules::item::{self, commit, copy, purge, relocate, trash};
 use crate::rules::permission::restrict::{self, Age};
-use crate::rules::{Abort, Txn, audit, authorize, content};
+use crate::rules::{Abort, Txn, antivirus, audit, authorize, content};
 
 struct ResolvedTransfer<'a> {
     command: &'a NameTransfer,
     source: Chain,
+    /// The source's revision before this command.
+    revision: u64,
     folder: Chain,
     name: Name,
 }
@@ -38,12 +40,14 @@ pub(super) fn run(txn: &mut Txn<'_>, command: &NameTransfer) -> Result<ItemView,
         return Err(Refusal::PreconditionFailed.into());
     }
     let is_file = matches!(command.item, ItemId::File(_));
+    let was_private = command.is_move && draft::end_privacy(txn, &source, occupant.is_some())?;
+    let source = if was_private { chain_of(txn, command.item)? } else { source };
     let sets_aside = is_file
         && command.is_move
         && source.share_id == folder.share_id
         && !document::is_temporary_folder(&source.parent())
         && document::is_set_aside(&folder, &name, row.name.as_str());
-    let transfer = ResolvedTransfer { command, source, folder, name };
+    let transfer = ResolvedTransfer { command, source, revision: row.revision, folder, name };
     if sets_aside && transfer.needs_backup_copy(txn)? {
         let backup = run(txn, &NameTransfer { is_move: false, ..command.clone() })?;
         document::set_aside_in_place(txn, &transfer.source)?;
@@ -57,6 +61,9 @@ pub(super) fn run(txn: &mut Txn<'_>, command: &NameTransfer) -> Result<ItemView,
         return item::view(txn, document);
     }
     let id = transfer.replace(txn)?;
+    if let (ItemId::File(file), true) = (id, was_private) {
+        draft::protect(txn, file, Age::Existing)?;
+    }
     if sets_aside {
         document::vacate(txn, (id, &row), None)?;
     }
@@ -100,14 +107,13 @@ impl ResolvedTransfer<'_> {
     /// Returns whether the source is new content for a vacancy, and not another document that
     /// takes the name, as when two files swap theirs.
     fn fills(&self, txn: &Txn<'_>, vacancy: &Vacancy) -> Result<bool, Abort> {
-        let (id, row) = leaf(&self.source)?;
-        if id == vacancy.document {
+        if self.command.item == vacancy.document {
             return Ok(!self.command.is_move);
         }
         let is_beside = self.source.parent().target() == self.folder.target()
             || document::is_temporary_folder(&self.source.parent());
         let was_ready =
-            vacancy.deletion.as_ref().is_none_or(|it| is_beside && row.revision < it.index);
+            vacancy.deletion.as_ref().is_none_or(|it| is_beside && self.revision < it.index);
         Ok(was_ready && (self.is_temporary()? || self.is_fresh(txn)?))
     }
 
@@ -150,6 +156,9 @@ impl ResolvedTransfer<'_> {
         {
             relocate::require_may_leave_share(txn, &self.source)?;
         }
+        draft::require_not_held(txn, &self.source)?;
+        let (file, body) = (commit::file_item(&self.source)?.0, commit::file_of(&self.source)?);
+        let is_foreign = antivirus::queue::is_foreign(txn, file, body.version)?;
         let prepared = overwrite::content_of(txn, &self.source, &chain_of(txn, document)?)?;
         content::add_ref(txn, tenant, self.folder.share_id, &prepared.content)?;
         copy_properties(txn, tenant, source, document)?;
@@ -161,6 +170,10 @@ impl ResolvedTransfer<'_> {
         let chain = load_live(txn, document, Permission::Write)?;
         if !self.is_placeholder(txn)? {
             commit::replace(txn, &chain, prepared)?;
+            if is_foreign {
+                let saved = commit::stored_file(txn, commit::file_item(&chain)?.0, false)?;
+                antivirus::queue::mark_foreign(txn, saved.file, saved.number)?;
+            }
         }
         if is_trashed {
             successor::restrict_to(txn, source, Some(document), Age::Trashed)?;

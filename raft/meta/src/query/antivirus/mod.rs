@@ -14,13 +14,16 @@ use raft_schema::table::antivirus::{
 use raft_schema::tables::{Reader, TableError};
 
 pub use infected::{
-    InfectedFile, InfectedPage, ListedVersion, ScanSummary, infected, listed, summary,
+    Finding, InfectedFile, InfectedPage, ListedVersion, ScanSummary, infected, infected_in_share,
+    listed, summary,
 };
 pub use queue::{
     PreparedScan, Unclaimed, has_backlog, has_claimable, newly_queued, prepare, queued,
     subject_version,
 };
-pub use state::{ScanState, VersionScan, current_states, state, verdict, version_states};
+pub use state::{
+    ScanState, VersionScan, current_states, state, state_for_reader, verdict, version_states,
+};
 
 /// Returns `None` while scanning is off.
 pub fn settings(tables: &dyn Reader) -> Result<Option<ScannerSettings>, TableError> {

@@ -2,11 +2,12 @@
 
 use node_base::limits::CLOCK_SKEW_MAX;
 use node_base::plant::{self, Bug};
-use node_base::{Duration, FileId, TenantId, Timestamp};
+use node_base::{Duration, FileId, TenantId, Timestamp, UserId, feature};
 use raft_schema::table;
 use raft_schema::table::antivirus::{
     ContentKey, ContentScans, InfectedVersions, ManifestKeys, NotScannedCause, QueuedScans,
     ScanPriority, ScanStatus, ScanSubject, ScanVerdict, Scanner, Scanners, UnscannedFiles,
+    UnscannedVersions,
 };
 use raft_schema::table::item::{Content, Version};
 use raft_schema::tables::{Reader, TableError};
@@ -29,12 +30,14 @@ pub struct ScanState {
     /// Whether the content must not be delivered now.
     pub is_withheld: bool,
     pub policy: UnscannedFiles,
-    /// A guest or a link's visitor wrote it, and it is still queued.
+    /// It is still queued, and came from a guest, a link's visitor, a connector or a copy.
     pub is_from_outsider: bool,
+    /// The reader has uploaded it, and waits for no scan that the policy does not demand.
+    pub is_own: bool,
     /// Since when it is queued as [`ScanPriority::Urgent`].
     pub urgent_since: Option<Timestamp>,
     is_queued: bool,
-    /// It has a signature, but the administrators' list lacks it.
+    /// It has a signature or was not scanned, but the administrators' list lacks it.
     is_unlisted: bool,
     /// The verdict is from before the operator ordered everything to be scanned again.
     is_from_earlier_round: bool,
@@ -44,6 +47,11 @@ impl ScanState {
     /// Returns whether the content needs a scan, which a reader can wait for.
     pub const fn is_due(&self) -> bool {
         self.status.is_none() || self.is_aged
+    }
+
+    /// Returns whether the version belongs in one of the administrators' lists, and is not there.
+    pub const fn is_unlisted(&self) -> bool {
+        self.is_unlisted
     }
 
     /// Returns whether a reader should propose `RequestScans`. Once that is applied it returns
@@ -99,9 +107,9 @@ pub(super) fn is_aged(
     Ok(match verdict.status {
         ScanStatus::Infected(_) | ScanStatus::Released(_) => false,
         _ if verdict.round != scanner.round => true,
-        ScanStatus::NotScanned(NotScannedCause::TooLarge | NotScannedCause::Encrypted) => false,
-        ScanStatus::NotScanned(NotScannedCause::Failed) => {
-            is_older_than(settings.rescan_after.min(FAILURE_KEPT_MAX))
+        ScanStatus::NotScanned(cause) | ScanStatus::ReleasedUnscanned(cause) => {
+            cause == NotScannedCause::Failed
+                && is_older_than(settings.rescan_after.min(FAILURE_KEPT_MAX))
         }
         ScanStatus::Clean => {
             is_older_than(settings.rescan_after)
@@ -136,14 +144,23 @@ pub fn state(
         state.status = Some(ScanStatus::Clean);
     }
     state.is_withheld = match state.status {
-        Some(ScanStatus::Clean | ScanStatus::Released(_)) => false,
+        Some(ScanStatus::Clean | ScanStatus::Released(_) | ScanStatus::ReleasedUnscanned(_)) => {
+            false
+        }
         Some(ScanStatus::Infected(_)) => {
             version.superseded_at.is_none() || !plant::on(Bug::SkipGateForOldVersions)
         }
         Some(ScanStatus::NotScanned(_)) | None => state.policy == UnscannedFiles::Refuse,
     };
-    if let (true, ScanSubject::Version(file, number)) = (is_enabled && has_signature, subject) {
-        state.is_unlisted = !table::has::<InfectedVersions>(tables, &(tenant, file, number))?;
+    if let (true, ScanSubject::Version(file, number)) = (is_enabled, subject) {
+        let key = (tenant, file, number);
+        if has_signature {
+            state.is_unlisted = !table::has::<InfectedVersions>(tables, &key)?;
+        } else if state.status.as_ref().is_some_and(|status| status.cause().is_some())
+            && table::level::active(tables)? >= feature::UNSCANNED_RELEASE
+        {
+            state.is_unlisted = !table::has::<UnscannedVersions>(tables, &key)?;
+        }
     }
     if (state.is_due() || state.is_unlisted)
         && let Some(entry) = table::get::<QueuedScans>(tables, &(tenant, subject))?
@@ -155,6 +172,26 @@ pub fn state(
     Ok(Some(state))
 }
 
+/// Like [`state`], for one reader. While a scanner works, content without a verdict is withheld
+/// from everyone but its uploader. `reader` is that of [`Viewer::in_person`].
+pub fn state_for_reader(
+    tables: &dyn Reader,
+    now: Timestamp,
+    (tenant, reader): (TenantId, Option<UserId>),
+    subject: ScanSubject,
+    version: &Version,
+) -> Result<Option<ScanState>, TableError> {
+    let Some(mut state) = state(tables, now, tenant, subject, version)? else { return Ok(None) };
+    if state.status.is_none() && table::level::active(tables)? >= feature::PENDING_DELIVERY {
+        // An upload through a link has the link's creator as its author.
+        state.is_own = reader == Some(version.created_by)
+            && (!state.is_from_outsider
+                || table::guest::is_guest(tables, tenant, version.created_by)?);
+        state.is_withheld |= !state.is_own && !super::is_down(tables)?;
+    }
+    Ok(Some(state))
+}
+
 fn of_version(
     tables: &dyn Reader,
     viewer: &Viewer,
@@ -162,7 +199,8 @@ fn of_version(
     NumberedVersion { number, version, .. }: NumberedVersion,
 ) -> Result<Option<VersionScan>, TableError> {
     let subject = ScanSubject::Version(file, number);
-    let state = state(tables, viewer.now(), viewer.tenant(), subject, &version)?;
+    let reader = (viewer.tenant(), viewer.in_person());
+    let state = state_for_reader(tables, viewer.now(), reader, subject, &version)?;
     Ok(state.map(|state| VersionScan { file, number, state }))
 }
 

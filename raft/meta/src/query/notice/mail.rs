@@ -139,7 +139,8 @@ pub fn resolve(
     if let NoticeKind::Infected { version, .. } = notices[0].kind
         && let target @ Target::Item(ItemId::File(file)) = notices[0].target
         && view::administers(tables, &viewer)?
-        && let Some(found) = antivirus::listed(tables, (tenant, file, version))?
+        && let Some(found) =
+            antivirus::listed(tables, (tenant, file, version), antivirus::Finding::Infected)?
     {
         let folders = found.chain.items.iter().skip(1).rev().map(|(_, item)| item.name.as_str());
         let names = Vec::from_iter([found.chain.share.name.as_str()].into_iter().chain(folders));

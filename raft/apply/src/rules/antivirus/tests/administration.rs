@@ -81,7 +81,7 @@ fn only_administrators_decide_and_only_readers_see_states() {
         let states = query::version_states(tables, &viewer, file, 0, 9).ok();
         assert_eq!(states.map(|states| states.len()), all);
         assert!(query::summary(tables, &viewer).is_err());
-        assert!(query::infected(tables, &viewer, None, 9).is_err());
+        assert!(query::infected(tables, &viewer, query::Finding::Infected, None, 9).is_err());
     }
 }
 

@@ -1,11 +1,12 @@
 //! A model scanner that works through the queue with the real commands.
 
 mod administration;
+mod delivery;
 mod random;
 mod scans;
 
 use node_base::{Duration, FileId, NodeId, Sha256, UserId};
-use raft_meta::query::antivirus::{self as query, InfectedFile, ScanState};
+use raft_meta::query::antivirus::{self as query, Finding, InfectedFile, ScanState};
 use raft_meta::query::job;
 use raft_schema::caller::Caller;
 use raft_schema::command::antivirus::{
@@ -174,9 +175,14 @@ impl Scans {
 
     /// Returns the administrators' list, which it reads in small pages.
     fn list(&self) -> Vec<InfectedFile> {
+        self.list_of(Finding::Infected)
+    }
+
+    fn list_of(&self, finding: Finding) -> Vec<InfectedFile> {
         let (fixture, mut files, mut after) = (&self.tree.fixture, Vec::new(), None);
         loop {
-            let page = query::infected(&fixture.tables, &fixture.viewer(fixture.root), after, 2);
+            let viewer = fixture.viewer(fixture.root);
+            let page = query::infected(&fixture.tables, &viewer, finding, after, 2);
             let page = page.expect("an administrator may");
             files.extend(page.files);
             after = page.next;

@@ -1,5 +1,6 @@
 //! Saves as scripts of steps over WebDAV. Ann owns the share, and Bob is denied `pay.txt`.
 
+mod drafts;
 mod facts;
 mod random_acls;
 
