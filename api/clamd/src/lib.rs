@@ -6,6 +6,7 @@
 
 mod address;
 mod exchange;
+mod inspect;
 mod probe;
 mod reply;
 
@@ -13,11 +14,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use api_ops::antivirus::{OpenScanner, ScanError, ScanInput, ScanOutcome, Scanner, Signatures};
-use futures_util::stream;
+use futures_util::{TryStreamExt, stream};
 use node_base::Duration;
 use node_world::{BoxFuture, Instant, World};
 
 use crate::exchange::Exchange;
+use crate::inspect::{Findings, Inspector};
 use crate::reply::Reply;
 
 /// A clean verdict needs a probe of at most this age, because `clamd` may have been restarted with
@@ -32,10 +34,28 @@ pub fn opener(world: World) -> OpenScanner {
             world,
             address,
             timeout,
-            probed_at: Arc::default(),
+            probed: Arc::default(),
             is_suspect: Arc::default(),
         })
     })
+}
+
+#[derive(Clone, Copy)]
+enum Ability {
+    /// Debian's `clamd` lacks the library for it.
+    OpensRar,
+    /// It needs `AlertEncrypted`.
+    ReportsEncryption,
+}
+
+/// What `clamd` has shown since it last passed the probe of its limits.
+#[derive(Clone, Copy)]
+struct Probed {
+    at: Instant,
+    /// Whether it has each [`Ability`], once that was needed.
+    abilities: [Option<bool>; 2],
+    /// It scans an entry of this size completely.
+    entry_bytes: u64,
 }
 
 #[derive(Clone)]
@@ -43,15 +63,19 @@ struct Clamd {
     world: World,
     address: Arc<str>,
     timeout: Duration,
-    /// When `clamd` last passed the probe. A failed scan clears it.
-    probed_at: Arc<Mutex<Option<Instant>>>,
+    /// A failed scan clears it.
+    probed: Arc<Mutex<Option<Probed>>>,
     /// Whether the last check did not succeed.
     is_suspect: Arc<AtomicBool>,
 }
 
 impl Clamd {
-    fn probed_at(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.probed_at.lock().unwrap_or_else(PoisonError::into_inner)
+    fn probed(&self) -> MutexGuard<'_, Option<Probed>> {
+        self.probed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn send(&self, bytes: Vec<u8>) -> Result<Reply, ScanError> {
+        self.connect().await?.instream(Box::pin(stream::iter([Ok(bytes.into())]))).await
     }
 
     async fn connect(&self) -> Result<Exchange<'_>, ScanError> {
@@ -64,11 +88,10 @@ impl Clamd {
     /// Fails unless `clamd` reports content that exceeds its limits. By default it calls such
     /// content clean.
     async fn probe(&self) -> Result<(), ScanError> {
-        let content = stream::iter([Ok(probe::nested_archive().into())]);
-        let reply = self.connect().await?.instream(Box::pin(content)).await?;
-        let error = match reply {
+        let error = match self.send(probe::nested_archive()).await? {
             Reply::LimitExceeded => {
-                *self.probed_at() = Some(self.world.now());
+                *self.probed() =
+                    Some(Probed { at: self.world.now(), abilities: [None; 2], entry_bytes: 0 });
                 return Ok(());
             }
             Reply::Clean => {
@@ -86,7 +109,7 @@ impl Clamd {
         // The caller drops this future if `clamd` hangs, so the flag is reset only by success.
         let has_failed = self.is_suspect.swap(true, Ordering::Relaxed);
         let signatures = self.connect().await?.version().await?;
-        if has_failed || self.probed_at().is_none() {
+        if has_failed || self.probed().is_none() {
             self.probe().await?;
         }
         self.is_suspect.store(false, Ordering::Relaxed);
@@ -94,18 +117,72 @@ impl Clamd {
     }
 
     async fn scan_content(&self, content: ScanInput) -> Result<ScanOutcome, ScanError> {
-        Ok(match self.connect().await?.instream(content).await? {
+        let inspector = Arc::new(Mutex::new(Inspector::default()));
+        let (world, shared) = (self.world.clone(), Arc::clone(&inspector));
+        let content = content.and_then(move |piece| {
+            let (world, inspector) = (world.clone(), Arc::clone(&shared));
+            let read = move || {
+                inspector.lock().unwrap_or_else(PoisonError::into_inner).read(&piece);
+                piece
+            };
+            async move { Ok(world.blocking(read).await) }
+        });
+        Ok(match self.connect().await?.instream(Box::pin(content)).await? {
             Reply::Clean => {
-                let probed_at = *self.probed_at();
-                if probed_at.is_none_or(|at| self.world.now().since(at) > PROBE_AGE_MAX) {
+                let probed = *self.probed();
+                if probed.is_none_or(|it| self.world.now().since(it.at) > PROBE_AGE_MAX) {
                     self.probe().await?;
                 }
-                ScanOutcome::Clean
+                let findings = inspector.lock().unwrap_or_else(PoisonError::into_inner).finish();
+                self.judge(findings).await?
             }
             Reply::Found(signature) => ScanOutcome::Infected(signature),
             Reply::LimitExceeded | Reply::StreamTooLong => ScanOutcome::TooLarge,
             Reply::Encrypted => ScanOutcome::Encrypted,
         })
+    }
+
+    /// Returns the outcome for content in which `clamd` has found nothing.
+    async fn judge(&self, findings: Findings) -> Result<ScanOutcome, ScanError> {
+        Ok(if findings.has_encrypted {
+            ScanOutcome::Encrypted
+        } else if findings.has_unsupported
+            || (findings.has_rar && !self.has(Ability::OpensRar).await?)
+            || ((findings.has_rar || findings.may_be_encrypted)
+                && !self.has(Ability::ReportsEncryption).await?)
+        {
+            ScanOutcome::Unsupported
+        } else if findings.is_too_large || !self.scans_entry(findings.entry_bytes_max).await? {
+            ScanOutcome::TooLarge
+        } else {
+            ScanOutcome::Clean
+        })
+    }
+
+    async fn has(&self, ability: Ability) -> Result<bool, ScanError> {
+        let known = self.probed().and_then(|probed| probed.abilities[ability as usize]);
+        if let Some(has) = known {
+            return Ok(has);
+        }
+        let (sample, expected) = match ability {
+            Ability::OpensRar => (probe::rar_archive(), Reply::LimitExceeded),
+            Ability::ReportsEncryption => (probe::encrypted_archive(), Reply::Encrypted),
+        };
+        let has = self.send(sample).await? == expected;
+        if let Some(probed) = self.probed().as_mut() {
+            probed.abilities[ability as usize] = Some(has);
+        }
+        Ok(has)
+    }
+
+    /// No command returns `MaxFileSize`, so this asks about one size.
+    async fn scans_entry(&self, bytes: u64) -> Result<bool, ScanError> {
+        let known = self.probed().map_or(0, |probed| probed.entry_bytes);
+        let fits = bytes <= known || self.send(probe::tar_start(bytes)).await? == Reply::Clean;
+        if let (true, Some(probed)) = (fits, self.probed().as_mut()) {
+            probed.entry_bytes = probed.entry_bytes.max(bytes);
+        }
+        Ok(fits)
     }
 }
 
@@ -120,7 +197,7 @@ impl Scanner for Clamd {
         Box::pin(async move {
             let outcome = clamd.scan_content(content).await;
             if matches!(outcome, Err(ScanError::Unreachable(_) | ScanError::Scanner(_))) {
-                *clamd.probed_at() = None;
+                *clamd.probed() = None;
             }
             outcome
         })
