@@ -12,6 +12,7 @@ mod reuse;
 mod rollback;
 mod shared_items;
 mod speed;
+mod temporary_files;
 mod updates;
 mod webdav;
 

@@ -78,27 +78,32 @@ fn trash_size(ann: &User) -> Value {
     ann.get(&format!("/trash?share_id={share}"))["total"].clone()
 }
 
-struct Rclone<'a> {
+pub(super) struct Rclone<'a> {
     user: &'a User,
     password: String,
 }
 
 impl<'a> Rclone<'a> {
-    fn new(user: &'a User) -> Self {
+    pub(super) fn new(user: &'a User) -> Self {
         let ran = Ran::of(Command::new("rclone").args(["obscure", &user.password]));
         Self { user, password: ran.output.trim().to_owned() }
     }
 
-    fn try_run(&self, arguments: &[&str]) -> Ran {
+    pub(super) fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new("rclone");
         command.args(arguments).args(["--config", "", "--retries=1", "--low-level-retries=1"]);
         command.args(["--webdav-url", &format!("{}{HOME}", self.user.url)]);
         command.args(["--webdav-vendor", "nextcloud", "--webdav-user", &self.user.email]);
-        Ran::of(command.args(["--webdav-pass", &self.password]).current_dir(self.user.cli.home()))
+        command.args(["--webdav-pass", &self.password]).current_dir(self.user.cli.home());
+        command
+    }
+
+    fn try_run(&self, arguments: &[&str]) -> Ran {
+        Ran::of(&mut self.command(arguments))
     }
 
     #[track_caller]
-    fn run(&self, arguments: &[&str]) -> String {
+    pub(super) fn run(&self, arguments: &[&str]) -> String {
         let ran = self.try_run(arguments);
         assert_eq!(ran.code, Some(0), "{arguments:?}: {ran:?}");
         ran.output
