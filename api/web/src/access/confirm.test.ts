@@ -67,7 +67,7 @@ vi.mock('../api/client', () => {
   const api = { GET: send('GET'), POST: send('POST'), DELETE: send('DELETE') };
   return { api, unwrap: (body: unknown) => body, sessionExpired: { get: () => false } };
 });
-vi.mock('../components/Toast', () => ({ toast: () => () => undefined }));
+vi.mock('../components/Toast', () => ({ toast: () => () => undefined, toastError: vi.fn() }));
 vi.mock('../upload/uploads', () => ({ uploads: { add: () => server.writes++ } }));
 
 beforeEach(() => {
