@@ -472,11 +472,7 @@ for (const signsInAgain of [false, true]) {
     if (signsInAgain) {
       await context.setOffline(false);
       const tab = await context.newPage();
-      // The app does not run before this sign-in.
-      await tab.goto('/api/v1/auth/session/start?return_to=/files');
-      await tab.locator('input[name=email]').fill(user.email);
-      await tab.locator('input[name=password]').fill(user.password);
-      await tab.locator('form button').first().click();
+      await user.signIn(tab, '/files', user.node.url, true);
       await expect(tab.getByRole('alert')).toContainText('Unfinished uploads were removed');
       await expectStores(tab, UNSENT, []);
     } else await expectNothing(await openRefused(context), user);

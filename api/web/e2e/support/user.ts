@@ -96,11 +96,19 @@ export class User {
     });
   }
 
-  /** Opens a page of the app, by default My files, and signs in through the form. */
-  async signIn(page: Page, path = '/files', origin = this.node.url): Promise<void> {
+  /**
+   * Opens a page of the app, by default My files, and signs in through the form. With `isDirect`,
+   * the app does not run before the sign-in.
+   */
+  async signIn(
+    page: Page,
+    path = '/files',
+    origin = this.node.url,
+    isDirect = IS_QUICK_TIER,
+  ): Promise<void> {
     // The app redirects there, so starting there saves loading it once.
     const start = `/api/v1/auth/session/start?return_to=${encodeURIComponent(path)}`;
-    await page.goto(origin + (IS_QUICK_TIER && origin === this.node.url ? start : path));
+    await page.goto(origin + (isDirect && origin === this.node.url ? start : path));
     await page.locator('input[name=email]').fill(this.email);
     await page.locator('input[name=password]').fill(this.password);
     await page.locator('form button').first().click();
