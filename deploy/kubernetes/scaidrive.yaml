@@ -126,7 +126,7 @@ spec:
         # The first pod creates the cluster while there is no join token; the others join.
         # A volume that already belongs to a node is left unchanged.
         - name: enter
-          image: scaidrive:1.0.0
+          image: scaidrive:1.1.0-dev
           command:
             - sh
             - -c
@@ -166,7 +166,7 @@ spec:
             - {name: join, mountPath: /join, readOnly: true}
       containers:
         - name: node
-          image: scaidrive:1.0.0
+          image: scaidrive:1.1.0-dev
           # The output may contain the initial password (also in data/first-sign-in).
           command: [sh, -c, "exec scaidrived serve >/dev/null"]
           env: *environment
