@@ -313,5 +313,3 @@ pub const SECURITY_MAIL: u32 = 7;
 pub const CONNECTOR_EDITORS: u32 = 7;
 /// An item in the trash stays hidden from a link when the linked folder loses a reader.
 pub const TRASHED_LINK_MARKS: u32 = 7;
-/// A WebDAV client's cleanup after a refused update leaves the file in place.
-pub const REFUSED_UPDATES: u32 = 7;
